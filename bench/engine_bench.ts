@@ -59,7 +59,7 @@ class Requests {
 const path = createPath();
 
 function createPath(): EnginePath {
-  const path = new EnginePath();
+  const path = new EnginePath(null, [], { clock: "system" });
   for (let number = 0; number < KEYS; number++) {
     path.run(new TextEncoder().encode(command("SET", keyName(number), VALUE)), OK_BYTES);
   }

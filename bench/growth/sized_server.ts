@@ -4,7 +4,7 @@ import { EnginePath } from "../../tests/support/engine/engine_path.ts";
 import { expand, type Request } from "./script.ts";
 
 export class SizedServer {
-  readonly #engine = new EnginePath(null, [], null, null, true).engine;
+  readonly #engine = new EnginePath(null, [], { hasIndexMemory: true, clock: "system" }).engine;
   readonly #clients: EngineClient[] = [];
   /** Other clients that are neither blocked nor subscribed. */
   readonly #idle: EngineClient[] = [];

@@ -17,7 +17,7 @@ const scope = self as unknown as Worker;
 
 scope.onmessage = ({ data: { shared, workload, ms } }: MessageEvent<EngineOrder>) => {
   if (path === null) {
-    path = new EnginePath(null, [], shared);
+    path = new EnginePath(null, [], { shared, clock: "system" });
     const replyBytes = replyBytesOf({ ...workload, command: "SET" }) * DEPTH;
     if (shared.workerIndex === 0) {
       for (const bytes of fillingPipelines(DEPTH)) path.run(bytes, replyBytes);

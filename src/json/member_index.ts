@@ -1,10 +1,11 @@
 // A hash table of an object's members by name. It stores offsets, so millions of members need no
 // heap objects.
+import { createHashKey } from "../runtime/hash_seed.ts";
 import { type JsonNode, quotedName } from "./json_node.ts";
 
 const BACKSLASH = 92;
 /** The hash seed. It is random, so that clients cannot choose names that collide. */
-const SEED = Math.random() * 2 ** 32 | 0;
+const SEED = createHashKey()[0];
 
 export class MemberIndex {
   /**

@@ -2,6 +2,7 @@
 //
 // `MAYFLY_TEST_PLATFORM=darwin-aarch64` selects the code paths of another platform, so that tests
 // on Linux cover them.
+import { readVariable } from "./environment.ts";
 
 export interface Platform {
   /**
@@ -56,18 +57,9 @@ export const platform: Platform = detect();
 export const NULL_DEVICE: string = Deno.build.os === "windows" ? "NUL" : "/dev/null";
 
 function detect(): Platform {
-  const real = platformOf(`${Deno.build.os}-${Deno.build.arch}`), override = readOverride();
+  const real = platformOf(`${Deno.build.os}-${Deno.build.arch}`), override = readVariable(OVERRIDE);
   if (override === "") return real;
   const chosen = platformOf(override);
   // An override may add barriers, but never remove those that the processor needs.
   return { ...chosen, isWeaklyOrdered: chosen.isWeaklyOrdered || real.isWeaklyOrdered };
-}
-
-function readOverride(): string {
-  try {
-    return Deno.env.get(OVERRIDE) ?? "";
-  } catch {
-    // No permission to read the variable.
-    return "";
-  }
 }

@@ -1,5 +1,6 @@
 // A store's shared memory, which the process reserves once and each thread opens.
 import { createClockMemory } from "../clock.ts";
+import { createHashKey } from "../runtime/hash_seed.ts";
 import { AccessClock, createAccessClockMemory } from "./policy/access_clock.ts";
 import { Account } from "./memory/account.ts";
 import { type BankMemory, Banks, createBankMemory } from "./memory/bank.ts";
@@ -84,7 +85,6 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
   const { shardCount, bankBytes, bankCount, homeCount, reachBytes } = planStore(options);
   const { isKeysOnly = false } = options,
     stringTableBytes = isKeysOnly ? EMPTY_TABLE_BYTES : STRING_TABLE_BYTES;
-  const random = crypto.getRandomValues(new Int32Array(2));
   const memory: StoreMemory = {
     shards: createShardMemories(shardCount, reachBytes),
     banks: createBankMemory(bankBytes, bankCount, homeCount, options.isServing),
@@ -103,7 +103,7 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
     ruleState: createRuleStateMemory(),
     disk: createDiskMemory(shardCount, options.disk),
     slotCounts: options.countsSlots ? createSlotCountMemory() : null,
-    hashKey: options.hashKey ?? [random[0], random[1]],
+    hashKey: options.hashKey ?? createHashKey(),
   };
   const account = new Account(memory.account);
   account.ringBytes = options.ringBytes ?? 0;

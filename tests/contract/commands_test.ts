@@ -4,13 +4,15 @@ import { Buffer } from "node:buffer";
 import { connect, ErrorReply, plain, type RespClient } from "../support/clients/resp_client.ts";
 import { until } from "../support/polling.ts";
 import { startServer } from "../support/servers/server.ts";
+import { ServerClock } from "../support/servers/server_clock.ts";
 import { CASES, textLine } from "./command_cases.ts";
 
 const BIG = 3_000_000;
 const WAIT_MS = 10_000;
 
 Deno.test("the command cases pass over RESP and the text protocol", async (t) => {
-  await using server = await startServer({ workers: 2 });
+  using clock = new ServerClock();
+  await using server = await startServer({ workers: 2, clock });
   for (const { name, calls, inText } of CASES) {
     await t.step(`${name}, RESP`, async () => {
       using client = await connect(server.port);
@@ -39,7 +41,8 @@ Deno.test("the command cases pass over RESP and the text protocol", async (t) =>
 });
 
 Deno.test("a text session answers line by line", async () => {
-  await using server = await startServer();
+  using clock = new ServerClock();
+  await using server = await startServer({ clock });
   using client = await connect(server.port);
   await client.send(
     'SET a hello world EX 10\nGET a\nPUT b 2 EX 5\nMGET a b c\nDEL b\nGET b\n\nSET m {"score": 0.95} ' +
@@ -68,7 +71,8 @@ async function equalBulk(client: RespClient, key: string, value: Uint8Array): Pr
 }
 
 Deno.test("commands treat large values as they do small ones", async () => {
-  await using server = await startServer({ workers: 2 });
+  using clock = new ServerClock();
+  await using server = await startServer({ workers: 2, clock });
   using client = await connect(server.port);
   const one = pattern(BIG, 1), two = pattern(BIG + 77, 2), small = pattern(100, 3);
 
@@ -78,10 +82,10 @@ Deno.test("commands treat large values as they do small ones", async () => {
   assert.equal(await client.command("STRLEN", "v"), BIG);
   assert.deepEqual(await client.command("GETSET", "v", two), one);
   assert.deepEqual(await client.command("SET", "v", small, "GET", "EX", "100"), two);
-  assert.ok((await client.command("TTL", "v") as number) > 90);
+  assert.equal(await client.command("TTL", "v"), 100);
   await equalBulk(client, "v", small);
   assert.deepEqual(await client.command("SET", "v", one, "GET", "KEEPTTL"), small);
-  assert.ok((await client.command("TTL", "v") as number) > 90);
+  assert.equal(await client.command("TTL", "v"), 100);
   assert.ok(await client.command("INCR", "v") instanceof ErrorReply);
   assert.equal(await client.command("SETNX", "v", two), 0);
   assert.equal(await client.command("SETNX", "w", two), 1);

@@ -4,7 +4,7 @@
 // MAYFLY_TEST_SEED replays a run.
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../support/seeded_fast_check.ts";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { needsReference, startReference } from "../support/servers/redis_server.ts";
 import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";

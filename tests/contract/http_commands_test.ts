@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { postCommand, SocketPeer } from "../support/clients/http_client.ts";
 import { startServer } from "../support/servers/server.ts";
+import { ServerClock } from "../support/servers/server_clock.ts";
 import { CASES, type Expected } from "./command_cases.ts";
 
 /** Converts an expected RESP2 reply to its JSON form. */
@@ -18,7 +19,8 @@ function value(reply: Expected): unknown {
 
 Deno.test("the command cases pass over /v1/command and /ws", async (t) => {
   using data = new DataDirectory();
-  await using server = await startServer({ workers: 2, flags: data.flags("interval") });
+  using clock = new ServerClock();
+  await using server = await startServer({ workers: 2, flags: data.flags("interval"), clock });
   for (const { name, calls } of CASES) {
     const words = calls.map(([args]) => args);
     const expected = calls.map(([, reply]) => result(reply));

@@ -1,6 +1,6 @@
 // Generators of random commands with valid and invalid arguments over few keys, for comparison
 // tests.
-import fc from "fast-check";
+import fc from "../support/seeded_fast_check.ts";
 
 const key = fc.constantFrom("a", "b", "c", "d", "");
 const odd = fc.constantFrom(

@@ -1,6 +1,6 @@
 // ACL rules must allow and deny the same commands as in redis-server.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../support/seeded_fast_check.ts";
 import { needsReference, startReference } from "../support/servers/redis_server.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";

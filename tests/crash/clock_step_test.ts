@@ -3,62 +3,55 @@
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { until } from "../support/polling.ts";
-import { ROOT } from "../support/servers/serve_task.ts";
 import { runMayfly, startServer } from "../support/servers/server.ts";
 import { infoNumber } from "../support/servers/server_numbers.ts";
-import { STEP_MS, stepSoon } from "../support/faults/stepped_clock.ts";
+import { ServerClock } from "../support/servers/server_clock.ts";
 
+const STEP_MS = 3_600_000;
 const SETS = 50;
-/** Generous for a slow disk, but far below the hour that a confused timer would wait. */
-const SETS_MS_MAX = 30_000;
 const GIVEN_S = 1000;
-/** The time that this test may take on a slow machine. */
-const TEST_S_MAX = 120;
 
 Deno.test("TTLs, reported times and syncs stay correct when the clock is set back", async () => {
+  using clock = new ServerClock();
   const folder = Deno.makeTempDirSync({ prefix: "mayfly-clock-" }), dataDir = `${folder}/data`;
   try {
     await using server = await startServer({
+      clock,
       workers: 2,
       flags: ["--persistence", "on", "--data-dir", dataDir, "--fsync", "interval"],
-      mainPath: `${ROOT}tests/support/faults/stepped_server.ts`,
     });
     using client = await connect(server.port);
     const number = async (...command: string[]) => Number(plain(await client.command(...command)));
     const time = async () => Number((plain(await client.command("TIME")) as string[])[0]);
-    const isAbout = (seen: number, wanted: number) =>
-      assert.ok(Math.abs(seen - wanted) < TEST_S_MAX, `${seen}, not about ${wanted}`);
     const given = String(GIVEN_S);
     assert.equal(plain(await client.command("SET", "before", "1", "EX", given)), "+OK");
     await client.command("HSETEX", "hash", "EX", given, "FIELDS", "1", "f", "v");
-    stepSoon(`${dataDir}.step`);
-    const backS = await until("the clock is put back", time, (now) => {
-      return now < (Date.now() - STEP_MS / 2) / 1000;
-    });
+    clock.advance(-STEP_MS);
+    const backS = clock.nowMs / 1000;
+    assert.equal(await time(), backS);
 
-    isAbout(await number("TTL", "before"), GIVEN_S);
-    isAbout(await number("EXPIRETIME", "before"), backS + GIVEN_S);
+    assert.equal(await number("TTL", "before"), GIVEN_S);
+    assert.equal(await number("EXPIRETIME", "before"), backS + GIVEN_S);
     const fieldTime = await client.command("HEXPIRETIME", "hash", "FIELDS", "1", "f");
-    isAbout((plain(fieldTime) as number[])[0], backS + GIVEN_S);
+    assert.equal((plain(fieldTime) as number[])[0], backS + GIVEN_S);
 
     const atS = String(backS + GIVEN_S);
     await client.command("SET", "at", "1", "EXAT", atS);
     await client.command("HSETEX", "hash", "EXAT", atS, "FIELDS", "1", "g", "v");
     assert.equal(await number("EXPIRETIME", "at"), Number(atS));
-    isAbout(await number("TTL", "at"), GIVEN_S);
+    assert.equal(await number("TTL", "at"), GIVEN_S);
     const dump = await client.command("DUMP", "at") as Uint8Array;
     await client.command("RESTORE", "restored", `${atS}000`, dump, "ABSTTL");
     assert.equal(await number("EXPIRETIME", "restored"), Number(atS));
 
     await client.command("SET", "lock", "held", "PX", "300");
-    await until("a new entry expires", () => number("EXISTS", "lock"), (count) => count === 0);
+    clock.advance(301);
+    assert.equal(await number("EXISTS", "lock"), 0);
 
-    const syncs = await infoNumber(client, "log_syncs"), startMs = performance.now();
+    const syncs = await infoNumber(client, "log_syncs");
     for (let i = 0; i < SETS; i++) {
       assert.equal(plain(await client.command("SET", `key:${i}`, String(i))), "+OK");
     }
-    const tookMs = performance.now() - startMs;
-    assert.ok(tookMs < SETS_MS_MAX, `${SETS} writes took ${tookMs.toFixed(0)} ms`);
     await until("it is synced", () => infoNumber(client, "log_syncs"), (now) => now > syncs);
     // A snapshot must start automatically, or a restart would extend the earlier TTLs by an hour.
     await until("a snapshot is made", () => infoNumber(client, "rdb_saves"), (saves) => saves > 0);
@@ -68,7 +61,7 @@ Deno.test("TTLs, reported times and syncs stay correct when the clock is set bac
     const lines = stdout.trimEnd().split("\n").map((line) => JSON.parse(line));
     for (const key of ["before", "at"]) {
       const { expiresAtMs } = lines.find((line) => line.key === key);
-      isAbout(expiresAtMs / 1000, backS + GIVEN_S);
+      assert.equal(expiresAtMs / 1000, backS + GIVEN_S);
     }
   } finally {
     Deno.removeSync(folder, { recursive: true });

@@ -4,12 +4,12 @@
 // MAYFLY_TEST_SEED determines when the servers are killed.
 
 import assert from "node:assert/strict";
-import { until } from "../support/polling.ts";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
 import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
+import { ServerClock } from "../support/servers/server_clock.ts";
 
 const GROUP_KEYS = 1000;
 /**
@@ -87,10 +87,11 @@ Deno.test("MSET, EXEC and DEL of the longest keys are logged completely, even if
 });
 
 Deno.test("a key that is recreated after expiry or deletion keeps nothing of its old value", async () => {
+  using clock = new ServerClock();
   using data = new DataDirectory();
   const flags = data.flags("always"), old = "old".repeat(10), large = "old".repeat(10_000);
   const names = Array.from({ length: 100 }, (_, i) => `key:${i}`);
-  const server = await startServer({ workers: 2, flags });
+  const server = await startServer({ clock, workers: 2, flags });
   try {
     using client = await connect(server.port);
     for (const [i, name] of names.entries()) {
@@ -101,15 +102,12 @@ Deno.test("a key that is recreated after expiry or deletion keeps nothing of its
       if (i === 50) assert.equal(plain(await client.command("SAVE")), "+OK");
     }
     await client.command("DEL", ...names.filter((_, i) => i % 2 === 1));
-    await until(
-      "all have run out",
-      async () => plain(await client.command("EXISTS", ...names)),
-      (count) => count === 0,
-    );
+    clock.advance(151);
+    assert.equal(await client.command("EXISTS", ...names), 0);
     for (const [i, name] of names.entries()) await makeAgain(client, name, i);
     await assertMadeAgain(client, names);
     await server.kill();
-    await using again = await startServer({ workers: 1, flags });
+    await using again = await startServer({ clock, workers: 1, flags });
     using reader = await connect(again.port);
     await assertMadeAgain(reader, names);
   } finally {

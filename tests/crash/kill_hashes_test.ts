@@ -5,14 +5,16 @@ import { until } from "../support/polling.ts";
 import { DataDirectory, wholeState } from "../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
+import { ServerClock } from "../support/servers/server_clock.ts";
 
 const LARGE_FIELDS = 100_000;
 const FIELDS_PER_COMMAND = 5000;
 
 Deno.test("a hash that is recreated after it expired or was emptied has only its new field after a kill", async () => {
+  using clock = new ServerClock();
   using data = new DataDirectory();
   const flags = data.flags("always");
-  const server = await startServer({ workers: 2, flags });
+  const server = await startServer({ clock, workers: 2, flags });
   const lives = ["key", "fields", "removed", "large"];
   try {
     using client = await connect(server.port);
@@ -25,18 +27,13 @@ Deno.test("a hash that is recreated after it expired or was emptied has only its
     await client.command("PEXPIRE", "large", "60");
     await client.command("HPEXPIRE", "fields", "60", "FIELDS", "2", "old", "older");
     await client.command("HDEL", "removed", "old", "older");
-    for (const key of lives) {
-      await until(
-        `${key} is gone`,
-        async () => plain(await client.command("HLEN", key)),
-        (length) => length === 0,
-      );
-    }
+    clock.advance(61);
+    for (const key of lives) assert.equal(await client.command("HLEN", key), 0, key);
     for (const key of lives) {
       assert.equal(plain(await client.command("HSET", key, "new", "3")), 1);
     }
     await server.kill();
-    await using again = await startServer({ workers: 1, flags });
+    await using again = await startServer({ clock, workers: 1, flags });
     using reader = await connect(again.port);
     for (const key of lives) {
       assert.deepEqual(plain(await reader.command("HGETALL", key)), ["new", "3"], key);

@@ -1,6 +1,6 @@
 // The effects of all commands survive kill -9 and a restart: the contract's calls, and random ones.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../support/seeded_fast_check.ts";
 import { commandSequences, inFull } from "../contract/random_commands.ts";
 import { CALL_GROUPS, wordsOf } from "../contract/redis_calls.ts";
 import { DataDirectory, wholeState } from "../support/servers/data_directory.ts";

@@ -9,7 +9,6 @@ import { DiskMover } from "../support/engine/disk_mover.ts";
 import { encodeCommands, EngineClient } from "../support/engine/engine_client.ts";
 import { invocationOf } from "../support/engine/invocation.ts";
 import { ReplayedPath } from "../support/engine/replayed_path.ts";
-import { withClock } from "../support/engine/timed_path.ts";
 import { SEED } from "../support/seed.ts";
 import { randomFrom } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
@@ -18,7 +17,6 @@ import { FUZZED, RandomCalls } from "./random_calls.ts";
 const COMMAND_COUNT = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 2500);
 const FLAGS = "--maxmemory 256mb --max-value-bytes 1mb".split(" ");
 const DISK_FLAGS = "--disk-cache 1gb --disk-cache-min-bytes 256".split(" ");
-const NOW_MS = Date.UTC(2030, 0);
 /** These are random, describe the storage form, or wait. */
 const EXCLUDED = /^(?:randomkey|scan|keys|object|migrate|wait|getlease|lease|sort|vecget)/;
 const COMPARED = FUZZED.filter(({ name, definition }) =>
@@ -50,7 +48,7 @@ for (const flags of [[], ["--compress-min-bytes", "512", "--cache-rule", "string
     async fn() {
       const random = randomFrom(SEED), calls = new RandomCalls(random, COMPARED);
       const [tiered, usual] = [DISK_FLAGS, []].map((more) =>
-        withClock(() => NOW_MS, () => new ReplayedPath([...FLAGS, ...flags, ...more], 2 ** 24))
+        new ReplayedPath([...FLAGS, ...flags, ...more], 2 ** 24)
       );
       const clients = [tiered, usual].map((each) =>
         new EngineClient(each.path.engine, () => each.write())
@@ -94,7 +92,7 @@ for (const flags of [[], ["--compress-min-bytes", "512", "--cache-rule", "string
       assert.equal(store.totals().evicted, 0);
 
       assert.equal(store.totals().clientValueBytes, 0);
-      assert.equal(tiered.replayed(1, NOW_MS), tiered.state);
+      assert.equal(tiered.replayed(1, tiered.path.clock.nowMs), tiered.state);
     },
   });
 }

@@ -13,7 +13,6 @@ import type { Reply } from "../support/clients/reply_parser.ts";
 import { creationOf, KEY_TYPES, type KeyType } from "../support/data/sample_calls.ts";
 import { randomFrom } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
-import { withClock } from "../support/engine/timed_path.ts";
 import { KEYS_PER_TYPE, RandomCalls } from "./random_calls.ts";
 
 const FLAGS = [
@@ -21,7 +20,6 @@ const FLAGS = [
   ...["--enable-debug-command", "yes"],
 ];
 const RING_BYTES = 2 ** 24;
-const START_MS = Date.UTC(2030, 0);
 const COMMANDS_PER_CHECK = 10_000;
 const COMMANDS_PER_RULES = 300;
 const BYSTANDER_DATABASE = "7";
@@ -62,9 +60,9 @@ export async function fuzzRound(seed: number, count: number, hasRules = false): 
 
 /** An exception in a handler is thrown by the engine's log, which `EnginePath` provides. */
 class FuzzRound {
-  #nowMs = START_MS;
   readonly #calls: RandomCalls;
-  readonly #replayed = withClock(() => this.#nowMs, () => new ReplayedPath(FLAGS, RING_BYTES));
+  readonly #replayed = new ReplayedPath(FLAGS, RING_BYTES);
+  readonly #clock = this.#replayed.path.clock;
   readonly #engine = this.#replayed.path.engine;
   readonly #client = this.#connect();
   readonly #other = this.#connect();
@@ -105,7 +103,7 @@ class FuzzRound {
 
   async runOne(): Promise<void> {
     const calls = this.#calls;
-    if (calls.oneIn(4)) this.#nowMs += calls.pick([1, 1, 10, 900]);
+    if (calls.oneIn(4)) this.#clock.advance(calls.pick([1, 1, 10, 900]));
     if (calls.oneIn(10)) {
       const [type, name] = calls.pick(KEYS);
       const removal = calls.oneIn(4) ? [["DEL", name]] : [];
@@ -176,8 +174,9 @@ class FuzzRound {
    * unlogged.
    */
   checkRestart(): void {
-    const { store } = this.#engine, recovered = this.#replayed.replayed(1, this.#nowMs).split("\n");
-    for (const shard of store.shards) store.sweepAll(shard, this.#nowMs);
+    const { store } = this.#engine,
+      recovered = this.#replayed.replayed(1, this.#clock.nowMs).split("\n");
+    for (const shard of store.shards) store.sweepAll(shard, this.#clock.nowMs);
     const live = this.#replayed.state.split("\n");
     const different = new Set(live).symmetricDifference(new Set(recovered));
     assert.deepEqual([...different].map((line) => line.slice(0, 300)), [], "data after a restart");

@@ -36,12 +36,9 @@ export class MatrixServer {
   readonly #logged: LoggedPath;
   readonly path: EnginePath;
   readonly http: HttpPath;
-  readonly proxy: EnginePath = new EnginePath(
-    null,
-    [...FLAGS, "--cluster-forward", "yes"],
-    null,
-    createBoard(2),
-  );
+  readonly proxy: EnginePath = new EnginePath(null, [...FLAGS, "--cluster-forward", "yes"], {
+    cluster: createBoard(2),
+  });
   readonly #admin: EngineClient;
   readonly #account: Store["account"];
   #mover: DiskMover | undefined;
@@ -175,7 +172,7 @@ export class MatrixServer {
 
   /** Pauses writes until a client waits. If `leave` is given, it is called then, and the wait must end by that. */
   async pauseUntilBlocked(leave?: () => void): Promise<void> {
-    this.path.engine.services.settings.pause(Date.now() + 3_600_000, true);
+    this.path.engine.services.settings.pause(this.path.clock.nowMs + 3_600_000, true);
     if (leave === undefined) await turn();
     while (this.isPaused && this.blockedClients === 0) await turn();
     if (leave !== undefined) {

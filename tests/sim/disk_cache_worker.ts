@@ -27,7 +27,7 @@ const scope = self as unknown as {
 };
 
 scope.onmessage = async ({ data: { shared, task } }) => {
-  const path = new EnginePath(null, task.flags, shared),
+  const path = new EnginePath(null, task.flags, { shared, clock: "system" }),
     isMover = shared.workerIndex === task.writers;
   scope.postMessage(isMover ? move(path, task) : await write(path, task, shared.workerIndex));
 };

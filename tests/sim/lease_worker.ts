@@ -37,7 +37,8 @@ const scope = self as unknown as {
 };
 
 scope.onmessage = async ({ data: { shared, task } }) => {
-  const path = new EnginePath(null, [], shared), untilMs = performance.now() + task.durationMs;
+  const path = new EnginePath(null, [], { shared, clock: "system" }),
+    untilMs = performance.now() + task.durationMs;
   const notes: LeaseNote[] = [], states: Record<string, number> = {};
   let lateMsMax = 0, ids = 0, state = task.seed * 16 + shared.workerIndex + 1;
   const draw = (count: number) => {

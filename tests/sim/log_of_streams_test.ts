@@ -122,7 +122,7 @@ Deno.test("a snapshot of changing streams and the WAL restore their state", () =
   }
 });
 
-Deno.test("the WAL records when a consumer was last seen, and every repeated delivery", async () => {
+Deno.test("the WAL records when a consumer was last seen, and every repeated delivery", () => {
   const logged = new ReplayedPath();
   logged.run(command("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM"));
   logged.run(command("XGROUP", "CREATECONSUMER", "s", "g", "c"));
@@ -134,7 +134,7 @@ Deno.test("the WAL records when a consumer was last seen, and every repeated del
     command("XAUTOCLAIM", "s", "g", "c", 0, "0"),
   ];
   for (const use of uses) {
-    await new Promise((resolve) => setTimeout(resolve, 2));
+    logged.path.clock.advance(2);
     logged.run(use);
     assert.equal(logged.replayed(1), logged.state, use);
   }

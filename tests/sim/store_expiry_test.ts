@@ -1,7 +1,7 @@
 // The expiry index compared with a Map of expiry times, under random writes, TTL changes, deletions
 // and jumps in time. After each jump, exactly the expired keys must be gone.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../support/seeded_fast_check.ts";
 import * as L from "../../src/store/layout.ts";
 import { openStore, type StoreAccess } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";

@@ -1,7 +1,7 @@
 // Hashes compared with a model under random operations, from small to large and back. The store's
 // invariants are checked after each phase.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../support/seeded_fast_check.ts";
 import { entries, Evictor } from "../../src/store/store.ts";
 import { ALLKEYS_RANDOM } from "../../src/config/eviction_policies.ts";
 import { bytesOf, HashModel } from "../support/store/hash_model.ts";

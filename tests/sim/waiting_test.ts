@@ -48,9 +48,12 @@ Deno.test("blocked clients on several workers receive each value exactly once", 
       ),
     );
     const path = new EnginePath(null, [], {
-      store,
-      inboxes: [createInboxMemory()],
-      workerIndex: 0,
+      shared: {
+        store,
+        inboxes: [createInboxMemory()],
+        workerIndex: 0,
+      },
+      clock: "system",
     });
     const left = KEYS.map((key) => path.replies(`GETDEL ${key}\r\n`))
       .filter((reply) => reply !== "$-1\r\n").map((reply) => reply.split("\r\n")[1]);

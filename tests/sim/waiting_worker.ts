@@ -24,7 +24,8 @@ const scope = self as unknown as {
 
 scope.onmessage = async ({ data: task }) => {
   const { shared, keys, clientCount, durationMs } = task, { workerIndex } = shared;
-  const path = new EnginePath(null, [], shared), untilMs = performance.now() + durationMs;
+  const path = new EnginePath(null, [], { shared, clock: "system" }),
+    untilMs = performance.now() + durationMs;
   const made: string[] = [], taken: string[] = [];
   let timeouts = 0, state = task.seed * 16 + workerIndex + 1;
   const draw = (count: number) => {

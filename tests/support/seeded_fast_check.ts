@@ -1,7 +1,7 @@
-// fast-check with the tests' seed as its default. tests/deno.json resolves "fast-check" to this
-// file, so no property test can draw its seed from the clock.
+// fast-check with the tests' seed as its default. Tests import this file instead of the package,
+// so that no property draws its seed from the clock.
 
-import fc from "fast-check-unseeded";
+import fc from "fast-check";
 import { SEED } from "./seed.ts";
 
 fc.configureGlobal({ seed: SEED });

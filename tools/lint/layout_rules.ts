@@ -126,9 +126,11 @@ const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "
   .map((name) => `src/${name}`);
 
 /**
- * The files for platform differences and scheduling. Every file may import them, even ROOT_LEAVES.
+ * The files for platform differences, scheduling and hash seeds. Every file may import them, even
+ * ROOT_LEAVES.
  */
 const PORTABILITY_FILES: readonly string[] = [
+  "hash_seed.ts",
   "pacing.ts",
   "platform.ts",
   "seqlock.ts",

@@ -30,7 +30,7 @@ for asker in askers:
     asker.join()
 assert answers == [b"answer"] * 20 and len(calls) == 1, (answers, calls)
 assert recipes["cached"](client, "q", model) == b"answer" and len(calls) == 1
-assert 590 < client.ttl("q") <= 600
+assert client.ttl("q") == 600
 
 # A question in other words has the answer to the first, another one its own.
 asked = []
@@ -56,7 +56,7 @@ assert recipes["cached_prefix"](client, "m", tokens[:600] + [7] * 300) == blocks
 assert recipes["cached_prefix"](client, "m", [7] + tokens) == []
 
 assert recipes["spend"](client, "a", 600, 1000) and not recipes["spend"](client, "a", 401, 1000)
-assert recipes["spend"](client, "a", 400, 1000) and 86000 < client.ttl("budget:a") <= 86400
+assert recipes["spend"](client, "a", 400, 1000) and client.ttl("budget:a") == 86400
 
 if numpy is not None:
     rows = numpy.arange(400, dtype="<f4").reshape(100, 4)

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { Redis } from "ioredis";
 import { freePort, startServer } from "../../support/servers/server.ts";
-import { assertTtl } from "../../support/clients/ttl_replies.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const RECONNECT_MS = 20;
@@ -15,7 +15,8 @@ function createClient(port: number, more: Record<string, unknown> = {}): Redis {
 
 for (const protocol of [2, 3]) {
   Deno.test(`ioredis works in RESP${protocol}`, async (t) => {
-    await using server = await startServer({ workers: 2 });
+    using clock = new ServerClock();
+    await using server = await startServer({ clock, workers: 2 });
     const client = createClient(server.port, { protocol });
     try {
       await t.step("ordinary calls", async () => {
@@ -49,7 +50,7 @@ for (const protocol of [2, 3]) {
           ["a", "42", "b", "zwei"],
         ]);
         assert.deepEqual(await client.hexpire("h", 100, "FIELDS", 2, "a", "nobody"), [1, -2]);
-        assertTtl(await client.httl("h", "FIELDS", 2, "a", "b"), [100, -1]);
+        assert.deepEqual(await client.httl("h", "FIELDS", 2, "a", "b"), [100, -1]);
         assert.deepEqual(await client.hpersist("h", "FIELDS", 1, "a"), [1]);
         assert.equal(await client.hdel("h", "a", "b", "f"), 3);
         await client.hset("h", new Map([[BYTES, BYTES]]));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { createClient, RESP_TYPES, WatchError } from "redis";
 import { freePort, startServer } from "../../support/servers/server.ts";
-import { assertTtl } from "../../support/clients/ttl_replies.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const RECONNECT_MS = 20;
@@ -18,7 +18,8 @@ async function connected(port: number, RESP: 2 | 3) {
 
 for (const version of [2, 3] as const) {
   Deno.test(`node-redis works in RESP${version}`, async (t) => {
-    await using server = await startServer({ workers: 2 });
+    using clock = new ServerClock();
+    await using server = await startServer({ clock, workers: 2 });
     const client = await connected(server.port, version);
     try {
       await t.step("ordinary calls", async () => {
@@ -65,14 +66,14 @@ for (const version of [2, 3] as const) {
         const drawn = await client.hRandFieldCountWithValues("h", 3);
         assert.deepEqual(drawn.map(({ field }) => field).sort(), ["a", "b", "f"]);
         assert.deepEqual(await client.hExpire("h", ["a", "nobody"], 100), [1, -2]);
-        assertTtl(await client.hTTL("h", ["a", "b"]), [100, -1]);
+        assert.deepEqual(await client.hTTL("h", ["a", "b"]), [100, -1]);
         assert.deepEqual(
           await client.hGetEx("h", ["b"], { expiration: { type: "EX", value: 60 } }),
           [
             "zwei",
           ],
         );
-        assertTtl(await client.hTTL("h", ["b"]), [60]);
+        assert.deepEqual(await client.hTTL("h", ["b"]), [60]);
         assert.deepEqual(await client.hPersist("h", ["a"]), [1]);
         assert.deepEqual(await client.hGetDel("h", ["a", "nobody"]), ["42", null]);
         const options = { expiration: { type: "EX", value: 30 }, mode: "FNX" } as const;

@@ -9,7 +9,7 @@ every_byte = bytes(range(256))
 assert client.ping()
 assert client.set("a", every_byte, ex=100) and client.get("a") == every_byte
 assert client.get("nobody") is None
-assert 0 < client.ttl("a") <= 100
+assert client.ttl("a") == 100
 assert client.info("server")["redis_mode"] == "standalone"
 assert any(each["id"] == str(client.client_id()) for each in client.client_list())
 assert client.config_get("maxclients") == {"maxclients": "10000"}
@@ -75,8 +75,7 @@ assert dict(client.hscan_iter("h", match="[ab]")) == {b"a": b"42", b"b": b"zwei"
 assert sorted(client.hrandfield("h", 3)) == [b"a", b"b", b"f"]
 if hasattr(client, "hexpire"):
     assert client.hexpire("h", 100, "a", "nobody") == [1, -2]
-    expiring, lasting = client.httl("h", "a", "b")
-    assert 90 < expiring <= 100 and lasting == -1 and client.hpersist("h", "a") == [1]
+    assert client.httl("h", "a", "b") == [100, -1] and client.hpersist("h", "a") == [1]
 assert client.hdel("h", "a", "b", "f") == 3 and not client.exists("h")
 client.set("text", "x")
 try:

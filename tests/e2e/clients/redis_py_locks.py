@@ -34,9 +34,9 @@ lock = r.lock("a", timeout=10)
 assert lock.acquire(blocking=False)
 assert not connect().lock("a", timeout=10).acquire(blocking=False)
 assert lock.locked() and lock.owned()
-assert lock.extend(100) and r.pttl("a") > 50_000
-assert lock.extend(5, replace_ttl=True) and r.pttl("a") <= 5_000
-assert lock.reacquire() and r.pttl("a") > 5_000
+assert lock.extend(100) and r.pttl("a") == 110_000
+assert lock.extend(5, replace_ttl=True) and r.pttl("a") == 5_000
+assert lock.reacquire() and r.pttl("a") == 10_000
 r.set("a", "another's")
 for call in (lambda: lock.extend(10), lock.reacquire, lock.release):
     try:

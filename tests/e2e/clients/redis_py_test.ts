@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const SCRIPTS = {
   "redis-py's calls, pipelines and transactions get what they should": "redis_py_calls.py",
@@ -16,7 +17,8 @@ for (const [name, file] of Object.entries(SCRIPTS)) {
     name,
     ...needsPythonModule("redis"),
     fn: async () => {
-      await using server = await startServer({ workers: 2 });
+      using clock = new ServerClock();
+      await using server = await startServer({ workers: 2, clock });
       const script = fileURLToPath(new URL(file, import.meta.url));
       const { code, stdout, stderr } = await new Deno.Command(pythonWith("redis")!, {
         args: [script, String(server.port)],

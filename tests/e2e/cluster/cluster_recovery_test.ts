@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { openStreams } from "../../support/servers/nats_servers.ts";
-import { needs } from "../../support/needs.ts";
+import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import {
   ask,
   concurrently,
@@ -135,7 +135,7 @@ async function natsAway(): Promise<void> {
 
 Deno.test(
   "a shard group survives faults of its NATS server",
-  needs("nats-server"),
+  needsAll(needs("nats-server"), needsUnix("SIGHUP")),
   async (test) => {
     await concurrently(test, {
       "a new node gets past a gap in the log by a snapshot of the primary": gapWithPrimary,

@@ -1,6 +1,5 @@
 // Cache rules on a real server with two workers: coalesced and stale reads, and restarts.
 import assert from "node:assert/strict";
-import { setTimeout as sleep } from "node:timers/promises";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import {
   connect,
@@ -8,8 +7,15 @@ import {
   plain,
   type RespClient,
 } from "../../support/clients/resp_client.ts";
-import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
+import {
+  runMayfly,
+  type RunningServer,
+  type ServerOptions,
+  startServer,
+} from "../../support/servers/server.ts";
 import { randomBytes } from "node:crypto";
+import { ServerClock } from "../../support/servers/server_clock.ts";
+import { until } from "../../support/polling.ts";
 
 /** `llm:` waits for longer than a test runs, so a read that returns has not timed out. */
 const RULES = [
@@ -40,10 +46,8 @@ class Clients {
   }
 
   async untilWaiting(name: string, count: number): Promise<void> {
-    for (let tries = 0; (await this.figures(name)).waiters !== String(count); tries++) {
-      assert.ok(tries < 1000, `${count} readers are not waiting`);
-      await sleep(10);
-    }
+    const waiters = async () => (await this.figures(name)).waiters;
+    await until(`${count} readers wait`, waiters, (seen) => seen === String(count));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -52,8 +56,8 @@ class Clients {
   }
 }
 
-async function start(): Promise<Clients> {
-  return new Clients(await startServer({ workers: 2, flags: RULES }));
+async function start(options: ServerOptions = {}): Promise<Clients> {
+  return new Clients(await startServer({ workers: 2, flags: RULES, ...options }));
 }
 
 async function ask(client: RespClient, line: string): Promise<unknown> {
@@ -121,7 +125,8 @@ Deno.test("a wait never blocks a write, and holders, transactions and scripts ne
   await other.send(encodeCommand(["GET", "llm:a"]));
   await clients.untilWaiting("llm", 1);
   await other.send(encodeCommand(["GET", "x"]));
-  await sleep(30);
+  // Each round trip is a chance for the server to end the wait.
+  for (let i = 0; i < 20; i++) await ask(holder, "PING");
   await clients.untilWaiting("llm", 1);
   await other.send(encodeCommand(["SET", "y", "v".repeat(2_000_000)]));
   assert.deepEqual([await other.reply(), await other.reply(), await other.reply()].map(plain), [
@@ -177,7 +182,8 @@ Deno.test("DEL passes the lease to one waiter, and a waiter that leaves is forgo
 });
 
 Deno.test("after soft-ttl one reader misses and all others get the stale value", async () => {
-  await using clients = await start();
+  using clock = new ServerClock();
+  await using clients = await start({ clock });
   const [first, second, reading, tracking] = await clients.open(4);
   await ask(first, "ACL SETUSER reader on nopass ~* +@read");
   await ask(reading, "AUTH reader x");
@@ -185,7 +191,9 @@ Deno.test("after soft-ttl one reader misses and all others get the stale value",
   await ask(tracking, "CLIENT TRACKING ON");
   await ask(first, "SET soft:a old");
   await ask(first, "HSET soft:h f old");
-  await sleep(80);
+  clock.advance(49);
+  assert.equal(await ask(first, "GET soft:a"), "old");
+  clock.advance(2);
   assert.deepEqual([await ask(reading, "GET soft:a"), await ask(tracking, "GET soft:a")], [
     "old",
     "old",
@@ -235,10 +243,11 @@ Deno.test("a bad rule stops the start, and CONFIG SET keeps the old rules", asyn
 });
 
 Deno.test("after kill -9 and without rules, no older value reappears and max-age still holds", async () => {
+  using clock = new ServerClock();
   using directory = new DataDirectory();
   const flags = directory.flags("always");
   {
-    await using server = await startServer({ flags });
+    await using server = await startServer({ clock, flags });
     using client = await connect(server.port);
     await ask(client, "MSET kv:a old kv:untouched old");
     await ask(client, "SAVE");
@@ -246,7 +255,7 @@ Deno.test("after kill -9 and without rules, no older value reappears and max-age
     await ask(client, "MSET kv:a new kv:b new llm:a v");
     await server.kill();
   }
-  await using server = await startServer({ flags });
+  await using server = await startServer({ clock, flags });
   using client = await connect(server.port);
   assert.deepEqual(await ask(client, "MGET kv:a kv:b kv:untouched llm:a"), [
     null,
@@ -255,10 +264,11 @@ Deno.test("after kill -9 and without rules, no older value reappears and max-age
     "v",
   ]);
   await ask(client, "EXPIRE llm:a 100000");
-  assert.ok(Number(await ask(client, "TTL llm:a")) <= 3600);
+  assert.equal(await ask(client, "TTL llm:a"), 3600);
 });
 
 Deno.test("a snapshot keeps the deadlines of values in every form, and skips transient keys", async () => {
+  using clock = new ServerClock();
   using directory = new DataDirectory();
   const flags = [...directory.flags("never"), "--compress-min-bytes", "20000"];
   const noise = (bytes: number) => randomBytes(bytes),
@@ -273,11 +283,13 @@ Deno.test("a snapshot keeps the deadlines of values in every form, and skips tra
   ];
   {
     const rules = ["--cache-rule", "llm:* max-age=1h soft-ttl=1ms kv:* persist=no"];
-    await using server = await startServer({ flags: [...flags, ...rules] });
+    await using server = await startServer({ clock, flags: [...flags, ...rules] });
     using client = await connect(server.port);
     await client.pipeline([...writes, ["SET", "kv:a", "v"], ["SAVE"]]);
   }
+  clock.advance(600_000);
   await using server = await startServer({
+    clock,
     flags: [...flags, "--cache-rule", "llm:* soft-ttl=1h"],
   });
   using client = await connect(server.port);
@@ -286,6 +298,6 @@ Deno.test("a snapshot keeps the deadlines of values in every form, and skips tra
   for (const [, key] of writes) {
     await client.command("PERSIST", key);
     const ttl = Number(plain(await client.command("TTL", key)));
-    assert.ok(ttl > 3000 && ttl <= 3600, `${key}: ${ttl}`);
+    assert.equal(ttl, 3000, String(key));
   }
 });

@@ -5,54 +5,44 @@ import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { infoNumber, readInfo, readStats } from "../../support/servers/server_numbers.ts";
-import { assertTtl } from "../../support/clients/ttl_replies.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const STORM_KEYS = 30_000;
+const STORM_TTL_MS = 2000;
 const BATCH = 1000;
 
-/** Stores keys that all expire in `inMs`, and returns that time. */
-async function fillStorm(client: RespClient, count: number, inMs: number): Promise<number> {
-  const atMs = Date.now() + inMs, value = "x".repeat(64);
+/** Stores keys that all expire in STORM_TTL_MS. */
+async function fillStorm(client: RespClient, count: number): Promise<void> {
+  const value = "x".repeat(64);
   for (let from = 0; from < count; from += BATCH) {
     const batch = Array.from(
       { length: BATCH },
-      (_, i) => ["SET", `storm:${from + i}`, value, "PXAT", String(atMs)],
+      (_, i) => ["SET", `storm:${from + i}`, value, "PX", String(STORM_TTL_MS)],
     );
     for (const reply of await client.pipeline(batch)) assert.equal(plain(reply), "+OK");
   }
-  return atMs;
-}
-
-/**
- * Calls `fillStorm()` with more and more time, so that it works on a machine of any speed. Also
- * returns INFO from before the keys expire.
- */
-async function storm(client: RespClient, count: number) {
-  for (let inMs = 2000; inMs <= 16_000; inMs *= 2) {
-    const atMs = await fillStorm(client, count, inMs), full = await readInfo(client);
-    if (Date.now() < atMs) return { atMs, full };
-  }
-  throw new Error(`${count} keys were not stored within 16 s`);
 }
 
 const size = async (client: RespClient) => plain(await client.command("DBSIZE")) as number;
 
 for (const workers of [1, 4]) {
   Deno.test(`[long] keys that expire together are deleted soon by ${workers} workers, and others stay`, async () => {
-    await using server = await startServer({ workers, flags: ["--maxmemory", "256mb"] });
+    using clock = new ServerClock();
+    await using server = await startServer({ clock, workers, flags: ["--maxmemory", "256mb"] });
     using client = await connect(server.port);
     using reader = await connect(server.port);
     const others = Array.from({ length: 500 }, (_, i) => `other:${i}`);
     await client.pipeline(others.map((key, i) => ["SET", key, key, ...i % 2 ? ["EX", "900"] : []]));
-    const { atMs, full } = await storm(client, STORM_KEYS), before = full.number("expired_keys");
+    await fillStorm(client, STORM_KEYS);
+    const full = await readInfo(client), before = full.number("expired_keys");
+    clock.advance(STORM_TTL_MS + 1000);
     const isRunning = { value: true };
     const reading = (async () => {
       for (let i = 0; isRunning.value; i++) {
         const key = others[i % others.length];
         assert.equal(plain(await reader.command("GET", key)), key);
-        const beganMs = Date.now();
         const found = plain(await reader.command("GET", `storm:${i * 7 % STORM_KEYS}`));
-        if (beganMs > atMs) assert.equal(found, null, "a value that has expired");
+        assert.equal(found, null, "a value that has expired");
       }
     })();
     await until("the storm is over", () => size(client), (count) => count === others.length);
@@ -65,13 +55,17 @@ for (const workers of [1, 4]) {
     assert.ok(info.number("expire_cycle_cpu_milliseconds") > 0);
     for (const key of others) assert.equal(plain(await client.command("GET", key)), key);
     // A quiet second later nothing is late any more, and nothing waits.
-    await until("no lag", () => infoNumber(client, "expiry_lag_ms"), (ms) => ms === 0);
+    await until("no lag", async () => {
+      clock.advance(100);
+      return await infoNumber(client, "expiry_lag_ms") === 0;
+    });
     assert.equal(await infoNumber(client, "expired_stale_perc"), 0);
   });
 }
 
 Deno.test("EXPIRY FORECAST, STATS, INFO and /metrics report the same forecast", async () => {
-  await using server = await startServer({ workers: 2 });
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, workers: 2 });
   using client = await connect(server.port);
   const ttls: [number, number][] = [[300, 8], [200, 30], [100, 300], [50, 3000], [25, 90_000]];
   for (const [count, seconds] of ttls) {
@@ -104,8 +98,9 @@ Deno.test("EXPIRY FORECAST, STATS, INFO and /metrics report the same forecast", 
 });
 
 Deno.test("TTL rules are reported, changed at run time and rewritten", async () => {
+  using clock = new ServerClock();
   const flags = ["--ttl-rule", "a:*=60", "--ttl-rule", "b:*=0", "--default-ttl", "500"];
-  await using server = await startServer({ flags });
+  await using server = await startServer({ clock, flags });
   using client = await connect(server.port);
   const get = async (name: string) =>
     (plain(await client.command("CONFIG", "GET", name)) as string[])[1];
@@ -117,7 +112,7 @@ Deno.test("TTL rules are reported, changed at run time and rewritten", async () 
   assert.equal(info.number("default_ttl_seconds"), 500);
   await client.command("MSET", "a:1", "v", "b:1", "v", "c", "v");
   const ttl = async (key: string) => plain(await client.command("TTL", key)) as number;
-  assertTtl([await ttl("a:1"), await ttl("b:1"), await ttl("c")], [60, -1, 500]);
+  assert.deepEqual([await ttl("a:1"), await ttl("b:1"), await ttl("c")], [60, -1, 500]);
   const set = async (...pairs: string[]) => plain(await client.command("CONFIG", "SET", ...pairs));
   assert.equal(await set("default-ttl", "0", "active-expire-effort", "10"), "+OK");
   assert.match(String(await set("active-expire-effort", "11")), /between 1 and 10/);
@@ -132,7 +127,7 @@ Deno.test("TTL rules are reported, changed at run time and rewritten", async () 
   });
   assert.ok(put.ok);
   await put.body?.cancel();
-  assertTtl(await ttl("a:2"), 60);
+  assert.deepEqual(await ttl("a:2"), 60);
 });
 
 Deno.test("after kill -9 every key keeps the expiry time from its rule and jitter", async () => {
@@ -161,11 +156,12 @@ Deno.test("after kill -9 every key keeps the expiry time from its rule and jitte
 });
 
 Deno.test("[long] kill -9 during mass expiry brings no expired key back", async () => {
+  using clock = new ServerClock();
   using data = new DataDirectory();
   const flags = [...data.flags("always"), "--maxmemory", "256mb"];
   const count = 30_000, remade = Array.from({ length: 300 }, (_, i) => `storm:${i * 90}`);
-  let kept: string[] = [];
-  const server = await startServer({ workers: 2, flags });
+  const kept = Array.from({ length: 100 }, (_, i) => `storm:${i * 90 + 1}`);
+  const server = await startServer({ clock, workers: 2, flags });
   try {
     using client = await connect(server.port);
     await client.pipeline(
@@ -174,12 +170,10 @@ Deno.test("[long] kill -9 during mass expiry brings no expired key back", async 
         (_, i) => ["SET", `other:${i}`, "o", ...i % 2 ? ["EX", "900"] : []],
       ),
     );
-    await storm(client, count);
+    await fillStorm(client, count);
     // Some are kept from expiring: a replay must not drop them before it has met this.
-    const persisted = (await client.pipeline(
-      Array.from({ length: 100 }, (_, i) => ["PERSIST", `storm:${i * 90 + 1}`]),
-    )).map(plain);
-    kept = persisted.flatMap((reply, i) => reply === 1 ? [`storm:${i * 90 + 1}`] : []);
+    await client.pipeline(kept.map((name) => ["PERSIST", name]));
+    clock.advance(STORM_TTL_MS + 1000);
     await until("it has begun", () => size(client), (left) => left < count);
     // New lives, by commands that would leave parts of the old value.
     const made = await client.pipeline(
@@ -189,7 +183,7 @@ Deno.test("[long] kill -9 during mass expiry brings no expired key back", async 
   } finally {
     await server.kill();
   }
-  await using again = await startServer({ workers: 2, flags });
+  await using again = await startServer({ clock, workers: 2, flags });
   using client = await connect(again.port);
   assert.equal(await size(client), 500 + kept.length + remade.length);
   for (const name of remade) assert.equal(plain(await client.command("GET", name)), "new");

@@ -3,14 +3,12 @@ import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { assertTtl } from "../../support/clients/ttl_replies.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const SOON_MS = 60;
 const FAR_MS = 33_177_117_420_123;
 
 const ask = async (client: RespClient, ...words: string[]) => plain(await client.command(...words));
-const hasGone = (client: RespClient, key: string, field: string) =>
-  until(`${field} has expired`, () => ask(client, "HEXISTS", key, field), (found) => found === 0);
 
 /** A field that expires soon, told apart from the rest by nothing else. */
 async function endSoon(client: RespClient, key: string, ...fields: string[]): Promise<void> {
@@ -21,16 +19,16 @@ async function endSoon(client: RespClient, key: string, ...fields: string[]): Pr
 
 for (const count of [3, 500]) {
   Deno.test(`a field that has expired is absent to every command, in a hash of ${count} fields`, async () => {
+    using clock = new ServerClock();
     const flags = ["--enable-debug-command", "local"];
-    await using server = await startServer({ workers: 2, flags });
+    await using server = await startServer({ clock, workers: 2, flags });
     using client = await connect(server.port);
     // Nothing is removed before somebody looks.
     assert.equal(await ask(client, "DEBUG", "SET-ACTIVE-EXPIRE", "0"), "+OK");
     const names = Array.from({ length: count }, (_, i) => `f${i}`);
     await client.command("HSET", "h", ...names.flatMap((name) => [name, "1"]));
     await endSoon(client, "h", "f0", "f1");
-    await hasGone(client, "h", "f0");
-    await hasGone(client, "h", "f1");
+    clock.advance(SOON_MS + 1000);
     const left = names.slice(2).sort();
     assert.equal(await ask(client, "HLEN", "h"), count - 2);
     assert.equal(await ask(client, "HGET", "h", "f0"), null);
@@ -60,15 +58,16 @@ for (const count of [3, 500]) {
 }
 
 Deno.test("EXISTS and TYPE ignore a hash whose fields have all expired, before it is deleted", async () => {
+  using clock = new ServerClock();
   const flags = ["--enable-debug-command", "local"];
-  await using server = await startServer({ workers: 1, flags });
+  await using server = await startServer({ clock, workers: 1, flags });
   using client = await connect(server.port);
   assert.equal(await ask(client, "DEBUG", "SET-ACTIVE-EXPIRE", "0"), "+OK");
   await client.command("HSET", "all", "a", "1", "b", "2");
   await client.command("HSET", "some", "a", "1", "b", "2");
   await endSoon(client, "all", "a", "b");
   await endSoon(client, "some", "a");
-  await hasGone(client, "some", "a");
+  clock.advance(SOON_MS + 1000);
   assert.equal(await ask(client, "DBSIZE"), 2);
   assert.equal(await ask(client, "EXISTS", "all", "some", "all"), 1);
   assert.equal(await ask(client, "TOUCH", "all"), 0);
@@ -81,7 +80,8 @@ Deno.test("EXISTS and TYPE ignore a hash whose fields have all expired, before i
 });
 
 Deno.test("a hash expires with its last field, both on reads and in the background", async () => {
-  await using server = await startServer({ workers: 2 });
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, workers: 2 });
   using client = await connect(server.port);
   await client.command("HSET", "read", "a", "1", "b", "2");
   await client.command("HSET", "unread", "a", "1");
@@ -89,8 +89,8 @@ Deno.test("a hash expires with its last field, both on reads and in the backgrou
   await endSoon(client, "read", "a", "b");
   await endSoon(client, "unread", "a");
   await endSoon(client, "stays", "a");
-  await hasGone(client, "read", "a");
-  await until("its key is gone", () => ask(client, "EXISTS", "read"), (count) => count === 0);
+  clock.advance(SOON_MS + 1000);
+  assert.equal(await ask(client, "EXISTS", "read"), 0);
   assert.equal(await ask(client, "TYPE", "read"), "+none");
   assert.deepEqual(await ask(client, "HGETALL", "read"), []);
   await until("the keys are removed", () => ask(client, "DBSIZE"), (count) => count === 1);
@@ -101,7 +101,8 @@ Deno.test("a hash expires with its last field, both on reads and in the backgrou
 });
 
 Deno.test("changing a field keeps or resets its TTL", async () => {
-  await using server = await startServer({ workers: 1 });
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, workers: 1 });
   using client = await connect(server.port);
   const moments = (...fields: string[]) =>
     ask(client, "HPEXPIRETIME", "h", "FIELDS", String(fields.length), ...fields);
@@ -116,7 +117,7 @@ Deno.test("changing a field keeps or resets its TTL", async () => {
   assert.deepEqual(await moments(..."abcde"), [-1, FAR_MS, FAR_MS, FAR_MS, -1]);
   await client.command("EXPIRE", "h", "100");
   assert.deepEqual(await moments("b"), [FAR_MS]);
-  assertTtl(await ask(client, "TTL", "h"), 100);
+  assert.deepEqual(await ask(client, "TTL", "h"), 100);
 });
 
 Deno.test("fields keep their TTL when a hash is renamed, copied, moved and restored", async () => {
@@ -168,21 +169,22 @@ Deno.test("a transaction that watches a hash is aborted by a change of a field, 
 });
 
 Deno.test("a new hash gets its TTL from a rule, and keeps it", async () => {
+  using clock = new ServerClock();
   const flags = ["--ttl-rule", "row:*=500", "--default-ttl", "900"];
-  await using server = await startServer({ workers: 1, flags });
+  await using server = await startServer({ clock, workers: 1, flags });
   using client = await connect(server.port);
   await client.command("HSET", "row:1", "a", "1");
   await client.command("HINCRBY", "row:2", "a", "1");
   await client.command("HSETEX", "other", "EX", "50", "FIELDS", "1", "a", "1");
   for (const [key, ttl] of [["row:1", 500], ["row:2", 500], ["other", 900]] as const) {
-    assertTtl(await ask(client, "TTL", key), ttl, key);
+    assert.deepEqual(await ask(client, "TTL", key), ttl, key);
   }
   await client.command("EXPIRE", "row:1", "100");
   await client.command("HSET", "row:1", "b", "2");
-  assertTtl(await ask(client, "TTL", "row:1"), 100);
+  assert.deepEqual(await ask(client, "TTL", "row:1"), 100);
   await client.command("PERSIST", "row:1");
   await client.command("HDEL", "row:1", "b");
-  assertTtl(await ask(client, "TTL", "row:1"), -1);
+  assert.deepEqual(await ask(client, "TTL", "row:1"), -1);
 });
 
 Deno.test("HRANDFIELD above the output limit is rejected, and the client stays connected", async () => {

@@ -5,6 +5,7 @@ import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { type Argument, connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { bytesOf, syntheticVectors } from "../../support/data/synthetic_vectors.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 /** `ask` splits its first argument at spaces. */
 async function open(port: number) {
@@ -107,7 +108,8 @@ Deno.test("an index on JSON follows every change of its documents, and survives 
 });
 
 Deno.test("cursors work from any connection, and FT.HYBRID fuses two rankings", async () => {
-  await using server = await startServer({ workers: 2 });
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, workers: 2 });
   const sessions = await Promise.all(Array.from({ length: 6 }, () => open(server.port))),
     { ask, info } = sessions[0];
   await ask(
@@ -164,7 +166,7 @@ Deno.test("cursors work from any connection, and FT.HYBRID fuses two rankings", 
   assert.deepEqual(await ask("FT.SEARCH i @m>=0 NOCONTENT"), [1, "k1"]);
   // An expired field stops matching even before it is removed.
   await ask("HPEXPIRE k1 1 FIELDS 1 x");
-  await new Promise((resolve) => setTimeout(resolve, 5));
+  clock.advance(5);
   assert.deepEqual([
     await ask("FT.SEARCH i changed"),
     await ask("FT.SEARCH i ismissing(@x) NOCONTENT"),

@@ -7,6 +7,7 @@ import { createClient, SCHEMA_FIELD_TYPE } from "redis";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 function bytes(...numbers: number[]): Uint8Array {
   return new Uint8Array(new Float32Array(numbers).buffer);
@@ -199,7 +200,8 @@ function scanned(vectors: ReadonlyMap<string, Float32Array>, query: Float32Array
 }
 
 Deno.test("searches match a plain scan and return no deleted key, while other workers change hashes", async () => {
-  await using server = await startServer({ workers: 2 });
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, workers: 2 });
   // Connections are shared out among the workers.
   const clients = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
   await ask(clients[0], ...CREATE);
@@ -230,6 +232,7 @@ Deno.test("searches match a plain scan and return no deleted key, while other wo
           String(Date.now()),
         );
         await ask(client, i % 3 === 0 ? "UNLINK" : "PEXPIRE", key, ...i % 3 === 0 ? [] : ["20"]);
+        clock.advance(1);
         continue;
       }
       if (i % 2 === 0) {
@@ -264,7 +267,7 @@ Deno.test("searches match a plain scan and return no deleted key, while other wo
   }));
   assert.equal(wrong, 0);
   assert.ok(told > 0 && compared > 0);
-  await new Promise((resolve) => setTimeout(resolve, 30));
+  clock.advance(30);
   const all = ["FT.SEARCH", "llmcache", "*", "NOCONTENT", "LIMIT", "0", "200"];
   const [total, ...left] = await ask(clients[1], ...all) as [number, ...string[]];
   assert.equal(total, stays.size);

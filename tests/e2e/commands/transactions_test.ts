@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { connect, ErrorReply, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { until } from "../../support/polling.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const ACCOUNTS = 40;
 const TRANSFERS = 300;
@@ -55,7 +55,8 @@ Deno.test("[long] transfers under WATCH on all workers preserve the total that r
 });
 
 Deno.test("WATCH notices expiry, and the changes of another worker's clients", async () => {
-  await using server = await startServer({ workers: 2 });
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, workers: 2 });
   const clients = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
   try {
     const [one, ...others] = clients;
@@ -67,17 +68,8 @@ Deno.test("WATCH notices expiry, and the changes of another worker's clients", a
       assert.equal(replies[2], null);
       assert.equal(plain(await other.command("GET", "k")), "vw");
     }
-    await until("the key is watched before it expires", async () => {
-      const commands = [["UNWATCH"], ["SET", "k", "v", "PX", "60"], ["WATCH", "k"], [
-        "EXISTS",
-        "k",
-      ]];
-      return (await one.pipeline(commands)).at(-1) === 1;
-    });
-    const deadlineMs = performance.now() + WAIT_MS;
-    while (plain(await others[0].command("EXISTS", "k")) === 1) {
-      assert.ok(performance.now() < deadlineMs);
-    }
+    await one.pipeline([["SET", "k", "v", "PX", "60"], ["WATCH", "k"]]);
+    clock.advance(61);
     const replies = await one.pipeline([["MULTI"], ["PING"], ["EXEC"]]);
     assert.equal(replies[2], null);
   } finally {

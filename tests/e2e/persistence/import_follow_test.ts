@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { contentsOf, differencesOf } from "../../support/data/server_contents.ts";
-import { needs } from "../../support/needs.ts";
+import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { makeCertificates } from "../../support/servers/certificates.ts";
 import { ImportFollower } from "../../support/servers/import_follower.ts";
@@ -19,7 +19,7 @@ const config = "repl-diskless-sync-delay 0\nenable-debug-command yes";
 const WRITERS = 4;
 
 function test(name: string, fn: () => Promise<void>, need = needsReference()): void {
-  Deno.test({ name, ...need, fn });
+  Deno.test({ name, ...needsAll(needsUnix("signals"), need), fn });
 }
 
 async function run({ port }: Server, commands: string): Promise<unknown> {

@@ -15,49 +15,61 @@ import { ask, untilReply } from "../../support/servers/node_group.ts";
 import { needsReference, startReference } from "../../support/servers/redis_server.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { runHere, type ToolRun } from "../../support/servers/tool_run.ts";
+import { needsAll, needsUnix } from "../../support/needs.ts";
 
 type Server = { readonly port: number };
 
-Deno.test("imported keys get no default TTL on any route", needsReference(), async () => {
-  await using source = await startReference({
-    // Under `everysec`, Redis postpones its writes while the disk is slow.
-    config: "repl-diskless-sync-delay 0\nappendfsync no",
-    isLogged: true,
-  });
-  const directory = Deno.makeTempDirSync(), dump = `${directory}/dump.rdb`;
-  using _ = { [Symbol.dispose]: () => Deno.removeSync(directory, { recursive: true }) };
-  await ask(source, "MSET", "text", "value", "ruled", "value");
-  await ask(source, "HSET", "hash", "field", "value");
-  await ask(source, "SAVE");
-  Deno.copyFileSync(`${source.directory}/dump.rdb`, dump);
-  await using target = await startServer({
-    workers: 1,
-    flags: [
-      ...["--default-ttl", "9000", "--ttl-rule", "ruled*=8000", "--cache-rule", "h* field-ttl=1h"],
-      ...["--persistence", "on", "--data-dir", directory],
-    ],
-  });
-  const check = async (route: string): Promise<void> => {
-    for (const key of ["text", "ruled", "hash"]) {
-      assert.equal(Number(await ask(target, "TTL", key)), -1, `${route}: ${key}`);
+Deno.test(
+  "imported keys get no default TTL on any route",
+  needsAll(needsReference(), needsUnix("SIGINT")),
+  async () => {
+    await using source = await startReference({
+      // Under `everysec`, Redis postpones its writes while the disk is slow.
+      config: "repl-diskless-sync-delay 0\nappendfsync no",
+      isLogged: true,
+    });
+    const directory = Deno.makeTempDirSync(), dump = `${directory}/dump.rdb`;
+    using _ = { [Symbol.dispose]: () => Deno.removeSync(directory, { recursive: true }) };
+    await ask(source, "MSET", "text", "value", "ruled", "value");
+    await ask(source, "HSET", "hash", "field", "value");
+    await ask(source, "SAVE");
+    Deno.copyFileSync(`${source.directory}/dump.rdb`, dump);
+    await using target = await startServer({
+      workers: 1,
+      flags: [
+        ...[
+          "--default-ttl",
+          "9000",
+          "--ttl-rule",
+          "ruled*=8000",
+          "--cache-rule",
+          "h* field-ttl=1h",
+        ],
+        ...["--persistence", "on", "--data-dir", directory],
+      ],
+    });
+    const check = async (route: string): Promise<void> => {
+      for (const key of ["text", "ruled", "hash"]) {
+        assert.equal(Number(await ask(target, "TTL", key)), -1, `${route}: ${key}`);
+      }
+      assert.equal(String(await ask(target, "HTTL", "hash", "FIELDS", "1", "field")), "-1", route);
+      await ask(target, "FLUSHALL");
+    };
+    await untilReply(target, /^3$/, "DBSIZE");
+    await check("startup");
+    for (
+      const from of [dump, `redis://127.0.0.1:${source.port}`, `${source.directory}/appendonlydir`]
+    ) {
+      assert.equal((await runHere("import", from, "--port", String(target.port))).code, 0);
+      await check(from);
     }
-    assert.equal(String(await ask(target, "HTTL", "hash", "FIELDS", "1", "field")), "-1", route);
-    await ask(target, "FLUSHALL");
-  };
-  await untilReply(target, /^3$/, "DBSIZE");
-  await check("startup");
-  for (
-    const from of [dump, `redis://127.0.0.1:${source.port}`, `${source.directory}/appendonlydir`]
-  ) {
-    assert.equal((await runHere("import", from, "--port", String(target.port))).code, 0);
-    await check(from);
-  }
-  await using follower = new ImportFollower(source.port, target.port);
-  await follower.untilPrinted(/^caught up/);
-  await ask(source, "SET", "text", "new");
-  assert.equal((await follower.interrupt()).code, 0);
-  await check("follow");
-});
+    await using follower = new ImportFollower(source.port, target.port);
+    await follower.untilPrinted(/^caught up/);
+    await ask(source, "SET", "text", "new");
+    assert.equal((await follower.interrupt()).code, 0);
+    await check("follow");
+  },
+);
 
 /** Imports, but ends abruptly after so many writes. Returns whether the import was complete. */
 async function importUpTo(writes: number, address: string, { port }: Server): Promise<boolean> {

@@ -195,7 +195,7 @@ Deno.test("shutdown lets an answer finish, and cuts one that does not", async ()
   model.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).write(EVENTS[0]);
   const finishing = await proxy.open(CHAT, STREAMED);
   const endless = await proxy.open(CHAT, chat("b", { stream: true })), stopped = server.stop();
-  await until("it stops", () => /shutting down|SIGTERM/.test(server.output().stderr));
+  await server.untilLogged(/stopping: /);
   model.calls[0].response.end(EVENTS.slice(1).join(""));
   assert.equal((await received(finishing)).text, EVENTS.join(""));
   assert.ok((await received(endless)).isCut);

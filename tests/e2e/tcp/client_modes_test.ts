@@ -5,6 +5,7 @@ import { connect, plain } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { readInfo } from "../../support/servers/server_numbers.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 Deno.test("CLIENT PAUSE holds commands of all workers until CLIENT UNPAUSE, and loses none", async () => {
   await using server = await startServer({ workers: 2 });
@@ -65,14 +66,16 @@ Deno.test("CLIENT PAUSE holds a large value that arrives meanwhile, whole", asyn
 });
 
 Deno.test("CLIENT PAUSE WRITE lets reads through and ends by itself", async () => {
-  await using server = await startServer();
+  using clock = new ServerClock();
+  await using server = await startServer({ clock });
   using control = await connect(server.port);
   using writer = await connect(server.port);
   using reader = await connect(server.port);
   await control.command("SET", "k", "old");
-  await control.command("CLIENT", "PAUSE", "4000", "WRITE");
+  await control.command("CLIENT", "PAUSE", "300", "WRITE");
   const writes = writer.pipeline([["GET", "k"], ["SET", "k", "new"], ["FLUSHDB"], ["GET", "k"]]);
   assert.equal(plain(await reader.command("GET", "k")), "old");
+  clock.advance(301);
   assert.deepEqual((await writes).map(plain), ["old", "+OK", "+OK", null]);
 });
 
@@ -156,18 +159,18 @@ Deno.test("DEBUG is refused unless it was allowed at the start", async () => {
 });
 
 Deno.test("DEBUG SET-ACTIVE-EXPIRE 0 leaves expired keys where they are", async () => {
-  await using server = await startServer({ flags: ["--enable-debug-command", "yes"] });
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, flags: ["--enable-debug-command", "yes"] });
   using client = await connect(server.port);
   await client.command("DEBUG", "SET-ACTIVE-EXPIRE", "0");
   await client.pipeline(Array.from({ length: 100 }, (_, i) => ["SET", `k${i}`, "v", "PX", "1"]));
-  await new Promise((resolve) => setTimeout(resolve, 500)); // sweeps would have come
+  clock.advance(1000);
+  // The sweeper runs on a timer, and nothing shows a cycle that it skips.
+  await new Promise((resolve) => setTimeout(resolve, 300));
   assert.equal(plain(await client.command("DBSIZE")), 100);
   assert.equal(plain(await client.command("GET", "k1")), null);
   await client.command("DEBUG", "SET-ACTIVE-EXPIRE", "1");
-  for (let tries = 0; plain(await client.command("DBSIZE")) !== 0; tries++) {
-    assert.ok(tries < 500, "expired keys stay");
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  await until("the keys are deleted", () => client.command("DBSIZE"), (size) => size === 0);
 });
 
 Deno.test("CLIENT LIST shows its caller during the command, with any number of workers", async () => {

@@ -3,7 +3,7 @@
 // hang or an unreadable reply. MAYFLY_FUZZ_MS sets the duration, and MAYFLY_TEST_SEED replays a
 // run.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { extensionCommand } from "../../support/data/random_extensions.ts";
 import { ErrorReply, ReplyParser } from "../../support/clients/reply_parser.ts";

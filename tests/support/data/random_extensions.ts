@@ -1,5 +1,5 @@
 // Random, mostly valid commands for search indexes, JSON documents and leases.
-import fc from "fast-check";
+import fc from "../seeded_fast_check.ts";
 
 type Words = fc.Arbitrary<(string | Uint8Array)[]>;
 type Part = string | Uint8Array | fc.Arbitrary<string | Uint8Array>;

@@ -49,6 +49,7 @@ import { createSettingsMemory, ProcessState, Settings } from "../../../src/confi
 import { createStoreMemory, Store, type StoreMemory } from "../../../src/store/store.ts";
 import { NodeLink } from "../../../src/cluster/routing/node_link.ts";
 import { createNodeInboxes } from "../../../src/process/node_inboxes.ts";
+import { StoppedClock } from "../stopped_clock.ts";
 
 // Tests run commands synchronously, so they cannot wait for this.
 await keepingMessages(Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load()]));
@@ -74,6 +75,16 @@ export interface SharedMemories {
   readonly cacheBytes?: Uint8Array | undefined;
 }
 
+export interface PathOptions {
+  /** Makes this one of several connected workers. */
+  readonly shared?: SharedMemories | null;
+  /** Makes this a worker of a cluster node. */
+  readonly cluster?: SharedClusterState | null;
+  readonly hasIndexMemory?: boolean;
+  /** The default is a new stopped clock. Workers that share a store must agree on the time. */
+  readonly clock?: StoppedClock | "system";
+}
+
 /** One worker's parser, engine and writers over a store of their own; no thread, no socket. */
 export class EnginePath {
   readonly #batch = new RequestBatch();
@@ -85,6 +96,7 @@ export class EnginePath {
   #view = new DataView(this.#bytes.buffer);
   readonly #session = new LoneSession(true, "", "", 0);
   readonly #limits: ParseLimits;
+  readonly #clock: StoppedClock | null;
   #others: Promise<unknown> = Promise.resolve();
   /** Resolves at the end of the wait that has last made a synchronous method throw. */
   lastWait: Promise<void> = Promise.resolve();
@@ -99,16 +111,14 @@ export class EnginePath {
 
   /**
    * `effects` is the effect log, or a function that creates it. `flags` are command-line flags.
-   * With `shared` this is one of several connected workers, and with `cluster` a worker of a
-   * cluster node.
    */
   constructor(
     effects: EffectLog | ((store: Store) => EffectLog) | null = null,
     flags: readonly string[] = [],
-    shared: SharedMemories | null = null,
-    cluster: SharedClusterState | null = null,
-    hasIndexMemory = false,
+    { shared = null, cluster = null, hasIndexMemory = false, clock: time }: PathOptions = {},
   ) {
+    const stopped = this.#clock = time === "system" ? null : time ?? new StoppedClock();
+    const readMs = stopped === null ? Date.now : () => stopped.nowMs;
     const workerIndex = shared?.workerIndex ?? 0;
     const metricsMemory = createMetricsMemory(workerIndex + 1);
     const metrics = new WorkerMetrics(metricsMemory, workerIndex);
@@ -126,7 +136,8 @@ export class EnginePath {
         driveBytes: 0,
       },
     });
-    const store = new Store(memory), clock = new Clock(memory.clock);
+    const store = new Store(memory), clock = new Clock(memory.clock, readMs);
+    if (stopped !== null) store.leases.nowMs = readMs;
     if (store.disk.isOn) {
       this.cacheFile = shared?.cacheBytes
         ? new MemoryRingFile(shared.cacheBytes)
@@ -256,6 +267,12 @@ export class EnginePath {
       }
     }
     return parts.join("");
+  }
+
+  /** The clock of expiry, leases and rules. Throws if the path runs on the system clock. */
+  get clock(): StoppedClock {
+    if (this.#clock === null) throw new Error("this path runs on the system clock");
+    return this.#clock;
   }
 
   get session(): Session {

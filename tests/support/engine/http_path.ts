@@ -14,7 +14,7 @@ export interface HttpPathOptions {
   readonly path?: EnginePath;
   readonly password?: string;
   /** The text of an ACL file. */
-  readonly users?: string;
+  readonly users?: string | undefined;
   readonly config?: Partial<Config>;
   readonly remoteHost?: string;
   readonly server?: Partial<RequestServiceOptions>;

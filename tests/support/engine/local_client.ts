@@ -7,6 +7,7 @@ import type { LocalNode } from "./local_node.ts";
 import { type Reply, ReplyParser } from "../clients/reply_parser.ts";
 import { type Argument, encodeCommand } from "../clients/resp_client.ts";
 import type { Random } from "../store/store_access.ts";
+import type { StoppedClock } from "../stopped_clock.ts";
 
 const CHANGES = 1500;
 const KEYS = 700;
@@ -48,6 +49,7 @@ export class LocalClient {
  */
 export async function fill(
   client: Commander,
+  clock: StoppedClock,
   random: Random,
   changeCount = CHANGES,
   hasTransactions = true,
@@ -74,7 +76,8 @@ export async function fill(
       await client.command(...changes[below(changes.length)]!);
     }
     if (isTransaction) await client.command("EXEC");
-    // Let the replication log advance, and keys expire.
+    clock.advance(1);
+    // Let the replication log advance.
     if (i % 10 === 0) await new Promise((resolve) => setTimeout(resolve, 0));
   }
 }

@@ -34,6 +34,7 @@ import { EnginePath } from "./engine_path.ts";
 import { connectNode, LocalPubSub } from "./node_pair.ts";
 import { indexReplicatedChanges } from "../../../src/search/replica_indexer.ts";
 import { SimulatedDisk } from "../faults/simulated_disk.ts";
+import { StoppedClock } from "../stopped_clock.ts";
 
 const RING_BYTES = 2 ** 20;
 const RECORD_BYTES_MAX = 100_000;
@@ -84,6 +85,8 @@ class ListLog implements ReplicationLog {
 
 export class LocalCluster implements AsyncDisposable {
   readonly nodes: LocalNode[] = [];
+  /** The system clock of all nodes. */
+  readonly clock: StoppedClock = new StoppedClock();
   readonly #logs = new Map<number, ListLog>();
   /** Called before each request between groups. It may delay the request. */
   beforeRequest: (request: MigrationRequest) => Promise<void> | void = () => {};
@@ -137,7 +140,11 @@ export class LocalNode {
     const clusterState = this.clusterState = new SharedClusterState(createClusterMemory(), ring);
     const record = (store: Store) =>
       Object.assign(new EffectRecorder(store, ring), { changedKeys: clusterState.uncommittedKeys });
-    this.path = new EnginePath(record, flags, null, clusterState, cluster.pubSub !== null);
+    this.path = new EnginePath(record, flags, {
+      cluster: clusterState,
+      hasIndexMemory: cluster.pubSub !== null,
+      clock: cluster.clock,
+    });
     const store = this.store = new ReplicaStore(this.path.memory);
     const { settings } = this.path.engine.services,
       { clock } = this.path.engine,

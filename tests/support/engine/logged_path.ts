@@ -1,5 +1,4 @@
 // A worker's request path with a WAL on an in-memory disk.
-import { Clock } from "../../../src/clock.ts";
 import { FSYNC_NEVER, REQUEST_SYNC, ROLE_WAL_THREAD } from "../../../src/wal/wal_state.ts";
 import { LogWriter } from "../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
@@ -30,18 +29,15 @@ export class LoggedPath<WalDisk extends Disk = ByteDisk> {
   ) {
     const ring = this.#ring = new Ring(createRingMemory(ringBytes));
     ring.fsync = FSYNC_NEVER;
-    this.path = new EnginePath(
-      (store) => this.#recorder = new EffectRecorder(store, ring),
-      flags,
-      null,
+    this.path = new EnginePath((store) => this.#recorder = new EffectRecorder(store, ring), flags, {
       cluster,
-    );
+    });
     const parts = new StoreParts(this.path.engine.store), firstSequence = 1;
     const writer = new LogWriter({ disk, ring, parts, serverId: SERVER_ID, firstSequence });
     ring.waitForRole(ROLE_WAL_THREAD);
     writer.open();
     ring.releaseRole();
-    const clock = new Clock(this.path.memory.clock), nowMs = () => 0, log = () => {};
+    const { clock } = this.path.engine, nowMs = () => 0, log = () => {};
     this.#loop = new WriterLoop({ ring, writer, waiting: NO_WAITING, clock, nowMs, log });
   }
 

@@ -23,7 +23,7 @@ class ParkingSession extends ClientSession {
   abortSignal(): null {
     return null;
   }
-  push(): void {}
+  push(_bytes: Uint8Array): void {}
   kill(): void {}
   bufferedBytes(): { input: number; output: number } {
     return { input: 0, output: 0 };

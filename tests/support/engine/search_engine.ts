@@ -8,7 +8,7 @@ export class SearchEngine {
   readonly client: EngineClient;
 
   constructor(...flags: string[]) {
-    this.path = new EnginePath(null, flags, null, null, true);
+    this.path = new EnginePath(null, flags, { hasIndexMemory: true });
     this.client = this.connect();
   }
 

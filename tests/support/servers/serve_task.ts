@@ -8,6 +8,7 @@ export { ROOT };
 /** Returns Deno's arguments up to mayfly's own. */
 export function mayflyArguments(
   mainPath: string = ROOT + (Deno.env.get(TEST_ENTRY_VARIABLE) ?? SOURCE_ENTRY),
+  denoArguments: readonly string[] = [],
 ): string[] {
-  return ["run", ...runtimeFlags(), mainPath];
+  return ["run", ...runtimeFlags(), ...denoArguments, mainPath];
 }

@@ -6,6 +6,8 @@ import { connect, plain } from "../clients/resp_client.ts";
 import { mayflyArguments, ROOT } from "./serve_task.ts";
 import { assertNoHandlerException } from "../../../tools/cluster/handler_exceptions.ts";
 import { until } from "../polling.ts";
+import { hashSeedEnvironment } from "../seed.ts";
+import type { ServerClock } from "./server_clock.ts";
 
 export { freePort };
 
@@ -32,6 +34,8 @@ export interface ServerOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** `--workers`. */
   readonly workers?: number;
+  /** Replaces the system clock. */
+  readonly clock?: ServerClock;
   /** A port instead of a free one. */
   readonly port?: number;
   /** The address to connect to. The default is 127.0.0.1. */
@@ -226,7 +230,7 @@ export class MayflyProcess {
     this.#child = new Deno.Command(limits.length === 0 ? Deno.execPath() : "sh", {
       args: [
         ...limits.length === 0 ? [] : limited,
-        ...mayflyArguments(options.mainPath),
+        ...mayflyArguments(options.mainPath, options.clock ? [options.clock.denoArgument] : []),
         ...args,
       ],
       cwd: ROOT,
@@ -236,6 +240,7 @@ export class MayflyProcess {
         ...Object.fromEntries(inherited),
         NO_COLOR: "1",
         MAYFLY_HTTP_PORT: "0",
+        ...hashSeedEnvironment(),
         ...options.env,
       },
       stdin: "null",

@@ -1,6 +1,6 @@
 // The WebAssembly loops over long strings, against plain loops.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { kernelsOf } from "../../../src/bytes/bulk_kernels.ts";
 import { FlatBytes } from "../../../src/bytes/piecewise_bytes.ts";
 import { createSharedBytes, moveWords, openSharedMemory } from "../../../src/bytes/shared_copy.ts";

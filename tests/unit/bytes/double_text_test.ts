@@ -1,6 +1,6 @@
 // parseDouble() and parseBound() compared with strtod().
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { parseBound, parseDouble } from "../../../src/bytes/double_text.ts";
 
 function parsed(parse: typeof parseDouble, text: string): number {

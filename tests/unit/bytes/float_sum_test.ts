@@ -1,6 +1,6 @@
 // The fast path of float increments, against the emulated `long double`.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { FLOAT_SUM_BYTES_MAX, FloatSum } from "../../../src/bytes/float_sum.ts";
 import { latin1, latin1Bytes } from "../../../src/bytes/latin1.ts";
 import {

@@ -1,6 +1,6 @@
 // globMatches(): the same results as in Redis 7.0, at a bounded cost.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../../src/bytes/glob.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
 

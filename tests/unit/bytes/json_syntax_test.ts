@@ -1,6 +1,6 @@
 // jsonErrorOffset() must accept the same texts as JSON.parse() with a strict UTF-8 decoder.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { JSON_DEPTH_MAX, jsonErrorOffset } from "../../../src/bytes/json_syntax.ts";
 
 const encoder = new TextEncoder();

@@ -1,7 +1,7 @@
 // suite: test
 // Round trips of arbitrary bytes through lossless UTF-8 decoding.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { decodeLossless, encodeLossless } from "../../../src/bytes/lossless_utf8.ts";
 
 Deno.test("decodeLossless() decodes UTF-8, and encodeLossless() restores invalid bytes", () => {

@@ -1,6 +1,6 @@
 // Parsing and formatting of integers at their boundaries.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import {
   INTEGER_BYTES_MAX,
   parseBigInteger,

@@ -3,6 +3,11 @@ import assert from "node:assert/strict";
 import { progressText, reshard } from "../../../src/cli/cluster/resharding.ts";
 import type { Endpoint, Reply } from "../../../src/cli/client/connection.ts";
 import { clusterStatus } from "../../../src/cli/cluster/status.ts";
+import type { ByteSocket, ClientSocket } from "../../../src/cli/client/socket.ts";
+
+function opened(socket: ByteSocket): Promise<ClientSocket> {
+  return Promise.resolve({ ...socket, close() {} } as ClientSocket);
+}
 
 function encoded(reply: Reply): string {
   if (typeof reply === "number") return `:${reply}\r\n`;
@@ -29,14 +34,13 @@ Deno.test("clusterStatus() shows the version of each node, also of older and unr
     open() {
       if (infos[port] === null) return Promise.reject(new Error("Connection refused"));
       let request = "";
-      return Promise.resolve({
+      return opened({
         write: (bytes) => Promise.resolve((request = new TextDecoder().decode(bytes)).length),
         read(into) {
           const groups = [["group", 1, "slots", "0-16383", "nodes", nodes]];
           const reply = /INFO/.test(request) ? infos[port] : /GROUPS/.test(request) ? groups : [];
           return Promise.resolve(new TextEncoder().encodeInto(encoded(reply), into).written);
         },
-        close() {},
       });
     },
   });
@@ -84,7 +88,7 @@ Deno.test("reshard() continues when a primary closes its connection or has stepp
     at,
     open() {
       const request = Promise.withResolvers<string>();
-      return Promise.resolve({
+      return opened({
         write(bytes: Uint8Array) {
           request.resolve(new TextDecoder().decode(bytes));
           return Promise.resolve(bytes.length);
@@ -93,12 +97,11 @@ Deno.test("reshard() continues when a primary closes its connection or has stepp
           const reply = answer(port, (await request.promise).split("\r\n")[4]);
           return reply === null ? null : new TextEncoder().encodeInto(encoded(reply), into).written;
         },
-        close() {},
       });
     },
   });
-  const run = () =>
-    reshard(at("node", 1), { print: (text) => void (printed += text) }, { added: [], removed: 2 });
+  const output = { print: (text: string) => void (printed += text), columns: 80, progress: null };
+  const run = () => reshard(at("node", 1), output, { added: [], removed: 2 });
   await run();
   assert.match(printed, /^8192 slots have moved/);
   assert.deepEqual(Object.values(failures).flat(), []);

@@ -14,7 +14,7 @@ import { until } from "../../support/polling.ts";
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };
 
 Deno.test("a node that has not reached NATS yet does not report itself as a standalone primary", () => {
-  const path = new EnginePath(null, [], null, new SharedClusterState(createClusterMemory()));
+  const path = new EnginePath(null, [], { cluster: new SharedClusterState(createClusterMemory()) });
   assert.match(path.replies("role\r\n"), /^\*5\r\n\$5\r\nslave\r\n/);
   assert.match(path.replies("info replication\r\n"), /role:slave[^]*master_link_status:down/);
   assert.match(path.replies("cluster slots\r\n"), /^-LOADING /);

@@ -1,7 +1,7 @@
 // suite: test
 // Command name lookup: every name in any case, and no near miss.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { CommandLookup } from "../../../src/commands/command_lookup.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { WORD_PADDING_BYTES } from "../../../src/limits.ts";

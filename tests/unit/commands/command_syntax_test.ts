@@ -1,6 +1,6 @@
 // The notation for the arguments of a command.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { parseSyntax } from "../../../src/commands/command_syntax.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 

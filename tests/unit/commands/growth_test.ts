@@ -91,9 +91,11 @@ Deno.test("FUNCTION LOAD and DELETE compile no other library", async () => {
 Deno.test("another worker finds a function that has moved to another library", async () => {
   const first = new EnginePath();
   const second = new EnginePath(null, [], {
-    store: first.memory,
-    inboxes: [createInboxMemory()],
-    workerIndex: 0,
+    shared: {
+      store: first.memory,
+      inboxes: [createInboxMemory()],
+      workerIndex: 0,
+    },
   });
   const one = new EngineClient(first.engine), other = new EngineClient(second.engine);
   await run(one, ...times(20, (i) => load(`f${i}`)));

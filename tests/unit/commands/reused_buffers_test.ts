@@ -1,6 +1,6 @@
 // Commands that reuse a buffer or an earlier computation must not see what another has left there.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { EngineClient } from "../../support/engine/engine_client.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 

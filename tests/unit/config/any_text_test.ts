@@ -1,6 +1,6 @@
 // Arbitrary text in flags, variables and files yields a configuration or an error, never a throw.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { environmentName, type FlagName, FLAGS } from "../../../src/config/flags.ts";
 import { parseConfig } from "../../support/engine/parsed_config.ts";
 

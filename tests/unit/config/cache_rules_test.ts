@@ -1,6 +1,6 @@
 // The syntax of cache rules, and their place in flags, files and CONFIG REWRITE.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { CacheRules, parseCacheRules } from "../../../src/config/cache_rules.ts";
 import { parseConfigFile } from "../../../src/config/config_file.ts";
 import { rewriteConfigFile } from "../../../src/config/config_rewrite.ts";

@@ -1,7 +1,7 @@
 // suite: test
 // Whatever CONFIG SET accepts loads again after CONFIG REWRITE.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { parseCacheRules } from "../../../src/config/cache_rules.ts";
 import {
   rewriteConfigFile,

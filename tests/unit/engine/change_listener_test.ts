@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import type { ChangeListener } from "../../../src/store/store.ts";
 import { INTERESTS, LOCK } from "../../../src/store/layout.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
-import { pathAt } from "../../support/engine/timed_path.ts";
 
 const LOCK_BITS = 3;
 
@@ -96,12 +95,11 @@ Deno.test("a listener receives the events of commands newer than Redis 7.0", () 
 });
 
 Deno.test("a listener is notified of expired keys and fields, by lazy and by active expiry", () => {
-  let ms = 1e12;
-  const path = pathAt(() => ms), { store, clock } = path.engine, listener = new Listener(path);
+  const path = new EnginePath(), { store, clock } = path.engine, listener = new Listener(path);
   const expiring = "SET a 1 PX 1\nSET b 1 PX 1\nHSETEX h PX 1 FIELDS 1 f 1\nHSET i g 1\n" +
     "HPEXPIRE i 1 FIELDS 1 g\nHSET i stays 1";
   listener.after(expiring);
-  ms += 2;
+  path.clock.advance(2);
   assert.deepEqual(listener.after("SETNX a 2\nHDEL i nosuch\nHSET h f 2"), [
     "expired 0 a",
     "set 0 a",
@@ -111,7 +109,7 @@ Deno.test("a listener is notified of expired keys and fields, by lazy and by act
     "hset 0 h",
   ]);
   listener.after("FLUSHALL\n" + expiring);
-  ms += 2;
+  path.clock.advance(2);
   for (const shard of store.shards) store.sweepAll(shard, clock.nowMs());
   store.listeners.unlocked();
   assert.deepEqual(listener.handedOn.splice(0).sort(), [

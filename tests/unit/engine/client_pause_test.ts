@@ -5,7 +5,6 @@ import { createHash } from "node:crypto";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { turn } from "../../support/engine/node_pair.ts";
 import { ParkingClient } from "../../support/engine/parking_client.ts";
-import { withClock } from "../../support/engine/timed_path.ts";
 
 const NO_WRITES = "#!lua flags=no-writes\nreturn 1";
 const LIBRARY = `#!lua name=views
@@ -14,13 +13,12 @@ redis.register_function('touch', function() return 1 end)`;
 const sha1Of = (text: string) => createHash("sha1").update(text).digest("hex");
 
 class Server implements AsyncDisposable {
-  nowMs = Date.UTC(2030, 0);
   readonly path: EnginePath;
   readonly admin: ParkingClient;
   #lastId = 1;
 
   constructor(...flags: string[]) {
-    this.path = withClock(() => this.nowMs, () => new EnginePath(null, flags));
+    this.path = new EnginePath(null, flags);
     this.admin = this.open();
   }
 
@@ -83,14 +81,14 @@ Deno.test("a pause is never shortened or weakened by another", async () => {
   await server.admin.run("CLIENT PAUSE 10000 ALL");
   await server.admin.run("CLIENT PAUSE 30000 WRITE");
   await server.admin.run("CLIENT PAUSE 10 WRITE");
-  server.nowMs += 5000;
+  server.path.clock.advance(5000);
   assert.deepEqual(await paused(), [true, true]);
-  server.nowMs += 10_000;
+  server.path.clock.advance(10_000);
   assert.deepEqual(await paused(), [false, true]);
   await server.admin.run("CLIENT PAUSE 10 ALL");
-  server.nowMs += 10_000;
+  server.path.clock.advance(10_000);
   assert.deepEqual(await paused(), [true, true]);
-  server.nowMs += 5000;
+  server.path.clock.advance(5000);
   assert.deepEqual(await paused(), [false, false]);
 });
 

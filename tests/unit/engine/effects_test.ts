@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { EffectLines } from "../../support/engine/effect_lines.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
-import { pathAt } from "../../support/engine/timed_path.ts";
 
 const CASES: readonly (readonly [line: string, effects: string])[] = [
   ["SET a 1", "( put 0:a )"],
@@ -102,13 +101,12 @@ Deno.test("Engine logs the changed fields of an existing hash, and all of a new 
 });
 
 Deno.test("Engine logs a whole hash if its key or fields had expired, without the old fields", () => {
-  let ms = 1e12;
-  const sink = new EffectLines(), path = pathAt(() => ms, sink);
+  const sink = new EffectLines(), path = new EnginePath(sink);
   for (const expire of ["PEXPIREAT h", "HPEXPIREAT h"]) {
     const fields = expire.startsWith("H") ? " FIELDS 2 f g" : "";
-    path.replies(`HSET h f 1 g 2\r\n${expire} ${ms + 20}${fields}\r\n`);
+    path.replies(`HSET h f 1 g 2\r\n${expire} ${path.clock.nowMs + 20}${fields}\r\n`);
     assert.match(inOneGroup(sink.take()), /^\( put 0:h expire/);
-    ms += 21;
+    path.clock.advance(21);
     path.replies("HSET h new 3\r\n");
     assert.equal(sink.take(), "( put 0:h )", expire);
     assert.equal(path.replies("HGETALL h\r\n"), "*2\r\n$3\r\nnew\r\n$1\r\n3\r\n");
@@ -142,8 +140,7 @@ function inOneGroup(effects: string): string {
 }
 
 Deno.test("Engine logs a whole long value if its key had expired, without the old contents", () => {
-  let ms = 1e12;
-  const sink = new EffectLines(), path = pathAt(() => ms, sink);
+  const sink = new EffectLines(), path = new EnginePath(sink);
   const changes = [
     "SETBIT k 12000 1",
     "APPEND k x",
@@ -152,8 +149,8 @@ Deno.test("Engine logs a whole long value if its key had expired, without the ol
   ];
   for (const length of [2000, 40_000]) {
     for (const change of changes) {
-      path.replies(`SET k ${"v".repeat(length)} PXAT ${ms + 2}\r\n`);
-      ms += 3;
+      path.replies(`SET k ${"v".repeat(length)} PXAT ${path.clock.nowMs + 2}\r\n`);
+      path.clock.advance(3);
       sink.take();
       path.replies(`${change}\r\n`);
       assert.equal(sink.take(), "( put 0:k )", `${change} after ${length} bytes`);

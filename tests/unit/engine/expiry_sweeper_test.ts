@@ -268,7 +268,13 @@ function withStore(
   time: { nowMs: number; elapsedMs: number },
   workerIndex: number,
 ) {
-  const settings = { isActiveExpire: true, activeExpireEffort: 1, state: ProcessState.READY };
+  const settings = {
+    isActiveExpire: true,
+    activeExpireEffort: 1,
+    state: ProcessState.READY,
+    isReplaying: false,
+    pauseEndsAtMs: 0,
+  };
   const sweeper = new ExpirySweeper({
     store: access.store,
     settings,

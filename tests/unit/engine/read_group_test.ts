@@ -112,9 +112,11 @@ Deno.test("Engine answers a read whose shard becomes locked in the middle of its
 Deno.test("SRANDMEMBER returns a current member if its set is replaced during the draw", () => {
   const reader = new EnginePath(), { random } = Math;
   const writer = new EnginePath(null, [], {
-    store: reader.memory,
-    inboxes: [createInboxMemory()],
-    workerIndex: 0,
+    shared: {
+      store: reader.memory,
+      inboxes: [createInboxMemory()],
+      workerIndex: 0,
+    },
   });
   writer.engine.services.bus.close();
   const replace = (prefix: string, count: number) => {

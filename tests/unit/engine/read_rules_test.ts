@@ -8,29 +8,26 @@ import { ParkingClient } from "../../support/engine/parking_client.ts";
 import { ReplayedPath } from "../../support/engine/replayed_path.ts";
 import { creationOf, sampleCall } from "../../support/data/sample_calls.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
-import { withClock } from "../../support/engine/timed_path.ts";
 
 const RULES = "llm:* soft-ttl=1m max-age=1h pool:* soft-ttl=1m coalesce=5s pooled=yes";
 
 function createServer() {
-  const time = { nowMs: Date.UTC(2030, 0) };
   const flags = ["--cache-rule", RULES, "--maxmemory", "32mb"];
-  const logged = withClock(() => time.nowMs, () => new ReplayedPath(flags, 2 ** 22));
-  const { engine } = logged.path,
+  const logged = new ReplayedPath(flags, 2 ** 22);
+  const { engine, clock } = logged.path,
     [holder, other] = [2, 3].map((id) => new ParkingClient(engine, id));
-  engine.store.leases.nowMs = () => time.nowMs;
   /** Runs `create`, lets its key become stale, and gives the holder its miss. */
   const miss = async (create: string, read: string) => {
     await other.run(`DEL ${create.split(" ")[1]}`);
     await other.run(create);
-    time.nowMs += 61_000;
+    clock.advance(61_000);
     assert.notEqual(await holder.run(read), await other.run(read));
   };
   const assertRecovered = () => {
     checkInvariants(engine.store);
-    assert.ok(logged.replayed(1, time.nowMs) === logged.state, "the recovered data differs");
+    assert.ok(logged.replayed(1, clock.nowMs) === logged.state, "the recovered data differs");
   };
-  return { time, logged, holder, other, miss, assertRecovered };
+  return { clock, logged, holder, other, miss, assertRecovered };
 }
 
 Deno.test("the first write after a soft-ttl miss starts from an absent key, also after a restart", async () => {
@@ -59,7 +56,7 @@ Deno.test("the first write after a soft-ttl miss starts from an absent key, also
 });
 
 Deno.test("a write that depends on the stale value changes that value", async () => {
-  const { time, logged, holder, other, miss, assertRecovered } = createServer();
+  const { clock, logged, holder, other, miss, assertRecovered } = createServer();
   const readAndIncrement = (read: string) =>
     holder.send(["EVAL", `redis.call('GET', '${read}') redis.call('INCR', 'llm:n')`, "0"]);
   await miss("SET llm:n 10", "GET llm:n");
@@ -77,7 +74,7 @@ Deno.test("a write that depends on the stale value changes that value", async ()
   for (const line of ["DELIFEQ llm:a wrong", "DELEX llm:a IFEQ wrong"]) await holder.run(line);
   assert.equal(await holder.run("SET llm:a new IFEQ old"), "OK");
   const http = new HttpPath({ path: logged.path });
-  time.nowMs += 61_000;
+  clock.advance(61_000);
   assert.equal((await http.request("/v1/keys/llm:a")).status, 404);
   const headers = { "if-match": (await http.request("/v1/keys/llm:a")).headers.get("etag")! };
   assert.ok((await http.request("/v1/keys/llm:a", { method: "PUT", body: "newer", headers })).ok);
@@ -101,23 +98,23 @@ Deno.test("a write that fails or stores nothing leaves the stale value, and a de
 });
 
 Deno.test("the key stays for other clients, after their write, and after the lease", async () => {
-  const { time, holder, other, miss } = createServer();
+  const { clock, holder, other, miss } = createServer();
   await miss("HSET llm:a old 1", "HGETALL llm:a");
   await other.run("HSET llm:a theirs 2");
   await holder.run("HSET llm:a ours 3");
   assert.equal(await other.run("HLEN llm:a"), "3");
   await miss("SET llm:b old", "GET llm:b");
   assert.equal(await other.run("SETNX llm:b new"), "0");
-  time.nowMs += 10_001;
+  clock.advance(10_001);
   assert.equal(await holder.run("SETNX llm:b new"), "0");
 });
 
 Deno.test("with a pool or HTTP, the refresh may arrive over another connection", async () => {
-  const { time, logged, other, miss } = createServer(), http = new HttpPath({ path: logged.path });
+  const { clock, logged, other, miss } = createServer(), http = new HttpPath({ path: logged.path });
   await miss("SET pool:a old", "GET pool:a");
   assert.equal(await other.run("SETNX pool:a new"), "1");
   await other.run("SET llm:a old");
-  time.nowMs += 61_000;
+  clock.advance(61_000);
   assert.equal((await http.request("/v1/keys/llm:a")).status, 404);
   assert.equal(await other.run("SETNX llm:a theirs"), "0");
   const put = { method: "PUT", body: "new", headers: { "if-none-match": "*" } };

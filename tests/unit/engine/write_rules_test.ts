@@ -5,16 +5,14 @@ import { EngineClient } from "../../support/engine/engine_client.ts";
 import { ReplayedPath } from "../../support/engine/replayed_path.ts";
 import { plain } from "../../support/clients/reply_parser.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
-import { withClock } from "../../support/engine/timed_path.ts";
 
 class Server {
-  nowMs = Date.UTC(2030, 0);
   readonly logged: ReplayedPath;
   readonly #client: EngineClient;
 
   constructor(rules: string, ...flags: string[]) {
     const all = ["--cache-rule", rules, "--maxmemory", "32mb", ...flags];
-    this.logged = withClock(() => this.nowMs, () => new ReplayedPath(all, 2 ** 22));
+    this.logged = new ReplayedPath(all, 2 ** 22);
     this.#client = new EngineClient(this.logged.path.engine, () => this.logged.write());
   }
 
@@ -37,8 +35,9 @@ class Server {
 
   /** The keys that a restart finds, after checking that it finds all persistent data as it is. */
   recoveredKeys(): string[] {
-    const { store } = this.logged.path.engine, recovered = this.logged.replayed(1, this.nowMs);
-    for (const shard of store.shards) store.sweepAll(shard, this.nowMs);
+    const { engine: { store }, clock } = this.logged.path,
+      recovered = this.logged.replayed(1, clock.nowMs);
+    for (const shard of store.shards) store.sweepAll(shard, clock.nowMs);
     checkInvariants(store);
     assert.ok(recovered === this.logged.state, "the recovered data differs");
     return [...new Set(recovered.match(/\b(?:kv|llm|db):\w+/g))].sort();
@@ -65,7 +64,7 @@ for (const [type, [create, modify]] of Object.entries(CREATIONS)) {
     const server = new Server("llm:* max-age=100s");
     await server.runAll(create.replace("KEY", "llm:a"));
     assert.equal(await server.run("PTTL llm:a"), 100_000);
-    server.nowMs += 40_000;
+    server.logged.path.clock.advance(40_000);
     await server.runAll(modify.replace("KEY", "llm:a"), "EXPIRE llm:a 1000");
     assert.equal(await server.run("TTL llm:a"), 60);
     await server.runAll("EXPIRE llm:a 10");
@@ -75,7 +74,7 @@ for (const [type, [create, modify]] of Object.entries(CREATIONS)) {
     await server.runAll("PERSIST db:b", modify.replace("KEY", "db:c"), "PERSIST db:c");
     assert.deepEqual([await server.run("TTL db:b"), await server.run("TTL db:c")], [60, 60]);
     assert.deepEqual(server.recoveredKeys(), ["db:b", "db:c"]);
-    server.nowMs += 60_000;
+    server.logged.path.clock.advance(60_000);
     assert.equal(await server.run("EXISTS db:b db:c"), 0);
   });
 
@@ -105,7 +104,7 @@ Deno.test("only a full replacement resets max-age", async () => {
     "SADD llm:u a",
     "SET llm:t a EX 150",
   );
-  server.nowMs += 40_000;
+  server.logged.path.clock.advance(40_000);
   await server.runAll("GETEX llm:s EX 1000");
   assert.equal(await server.run("TTL llm:s"), 60);
   await server.runAll("SET llm:s b EX 1000", "SET llm:k b KEEPTTL", "JSON.SET llm:j $ 2");
@@ -141,7 +140,7 @@ Deno.test("field-ttl is the TTL of fields that are stored without one", async ()
     "HINCRBY db:h n 1",
   );
   assert.deepEqual(await ttls(), [100, 100, 7, 100, 100]);
-  server.nowMs += 5000;
+  server.logged.path.clock.advance(5000);
   await server.runAll("HSET db:h a 5", "HINCRBY db:h n 1", "HPERSIST db:h FIELDS 1 d");
   assert.deepEqual(await ttls(), [100, 95, 2, -1, 95]);
   assert.deepEqual(server.recoveredKeys(), ["db:h"]);

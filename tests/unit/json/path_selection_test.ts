@@ -1,6 +1,6 @@
 // Paths and edits on JSON texts, compared with json-p3 on parsed values.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { query } from "json-p3";
 import { joinBytes } from "../../../src/bytes/piecewise_bytes.ts";
 import { compactJson } from "../../../src/json/compact_json.ts";

@@ -4,6 +4,7 @@ import { TtlPolicy } from "../../../src/keyspace/ttl_policy.ts";
 import { formatTtlRules, parseTtlRules, TTL_RULES_MAX } from "../../../src/config/ttl_rules.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { PrefixTable } from "../../../src/config/prefix_table.ts";
+import { START_MS } from "../../support/stopped_clock.ts";
 
 const NOW_MS = 1_700_000_000_000.25;
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -135,12 +136,12 @@ Deno.test("jitter applies to relative TTLs, but not to absolute expiry times", (
     for (let i = 0; i < 20; i++) {
       run(path, command);
       const ttl = ttlOf(path, "k");
-      assert.ok(ttl >= 499 && ttl <= 1000, `${command}: ${ttl}`);
+      assert.ok(ttl >= 500 && ttl <= 1000, `${command}: ${ttl}`);
       seen.add(ttl);
     }
     assert.ok(seen.size > 5, `${command}: ${[...seen]}`);
   }
-  const at = Math.floor(Date.now() / 1000) + 5000;
+  const at = START_MS / 1000 + 5000;
   for (const command of [`SET k v EXAT ${at}`, `EXPIREAT k ${at}`, `GETEX k EXAT ${at}`]) {
     run(path, command);
     assert.equal(run(path, "EXPIRETIME k")[0], `:${at}`, command);

@@ -17,7 +17,9 @@ const CONFIG = {
   httpPort: 7171,
   tlsPort: null,
   httpsPort: null,
+  proxyPort: null,
   unixSocket: null,
+  diskCacheBytes: 0,
 };
 
 Deno.test("findClientCapacity() allows the requested clients if there are enough descriptors", () => {

@@ -2,7 +2,7 @@
 // JsonWriter and ValueWriter: arbitrary replies must parse as JSON, with every small chunk size and
 // after rewinds.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { JsonWriter, RESULT_FRAME } from "../../../src/protocol/json_writer.ts";
 import { createChunk, ReplyBuffer, type ValueSource } from "../../../src/protocol/reply_buffer.ts";
 import type { ReplyWriter } from "../../../src/protocol/reply_writer.ts";

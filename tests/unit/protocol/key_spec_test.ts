@@ -1,6 +1,6 @@
 // findArguments(), with the key specs of real commands.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { findArguments } from "../../../src/protocol/key_spec.ts";
 import { invocationOf } from "../../support/engine/invocation.ts";

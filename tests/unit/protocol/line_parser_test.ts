@@ -1,6 +1,6 @@
 // parseRequests() on lines: inline commands, the text protocol, and errors.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import {
   type ParseLimits,
   RequestBatch,

@@ -2,7 +2,7 @@
 // parseRequests() on RESP: complete and split input, limits, errors, and values received directly
 // into the store.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import {
   BATCH_ARGUMENTS_SOFT_MAX,
   BATCH_COMMANDS_MAX,

@@ -1,7 +1,7 @@
 // suite: test
 // The exact output of RespWriter and TextWriter, with every small chunk size and with rewinds.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import {
   type Chunk,
   type ChunkPool,

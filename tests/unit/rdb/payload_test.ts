@@ -1,6 +1,6 @@
 // DUMP and RESTORE payloads: round trips, Redis's other hash encodings, and invalid input.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { crc64 } from "../../../src/rdb/crc64.ts";
 import type { ByteRange } from "../../../src/rdb/byte_range.ts";
 import type { FieldCursor } from "../../../src/rdb/hash.ts";
@@ -40,6 +40,7 @@ function readPayload(payload: Uint8Array) {
     assert.equal(scores.length, read.count);
     return scores;
   }
+  if (read instanceof Error) throw read;
   const fields: HashField[] = [];
   for (read.rewind(); read.next();) {
     const { name, value, expiresAtMs } = read;

@@ -1,7 +1,7 @@
 // Sorted set payloads: every encoding that servers write is read, they round-trip, and malformed
 // ones are rejected.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { crc64 } from "../../../src/rdb/crc64.ts";
 import { RDB_VERSION, readPayload, withFooter, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
 import { beginSortedSet, RestoredScores, writeScored } from "../../../src/rdb/sorted_set.ts";

@@ -1,7 +1,7 @@
 // suite: test
 // FLAT vector search is exact for any finite input: it is compared with brute force.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { IndexedStore, vectorField } from "../../support/engine/indexed_store.ts";
 
 const METRICS = ["COSINE", "IP", "L2"] as const;

@@ -1,6 +1,6 @@
 // Fuzzy and wildcard matching, compared with the full table of distances and with regular expressions.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { isNear, wildcardOf } from "../../../src/search/text/word_patterns.ts";
 
 function distanceOf(a: string, b: string): number {

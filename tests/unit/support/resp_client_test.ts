@@ -1,7 +1,7 @@
 // Tests of the test client's parser and sockets; the end-to-end tests rely on both.
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { ByteQueue } from "../../support/clients/byte_queue.ts";
 import { ReplyParser } from "../../support/clients/reply_parser.ts";
 import {

@@ -1,7 +1,7 @@
 // Randomized tests are repeatable.
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { SEED } from "../../support/seed.ts";
 import { DEFAULT_SEED, parseSeed } from "../../../tools/gate/seed_variable.ts";
 

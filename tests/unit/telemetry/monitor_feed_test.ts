@@ -88,7 +88,7 @@ Deno.test("MonitorFeed sends lines to its own monitors after the batch, in their
 
 Deno.test("MonitorFeed forgets a monitor whose connection is gone", async () => {
   const { feed, session, sessions, own, sent } = watched(false);
-  sessions.clear();
+  sessions.delete(7);
   feed.note(batchOf("ping"), 0, undefined, session, 1000);
   await Promise.resolve();
   assert.equal(own.monitors, 0);

@@ -11,6 +11,9 @@ const UPDATE = "update both lists, then run `deno install --frozen=false` in . a
 /** Required by @hono/zod-openapi as peer dependencies, whether or not src/ imports them. */
 const PEERS = ["hono", "zod"];
 
+const UNIT_TEST_PACKAGES = Object.entries<string>(server.scopes["./tests/"])
+  .filter(([, specifier]) => specifier.startsWith("npm:"));
+
 function sourcesIn(folder: string): string {
   return [...Deno.readDirSync(folder)].map(({ name, isDirectory }) => {
     if (isDirectory) return sourcesIn(`${folder}/${name}`);
@@ -27,7 +30,7 @@ Deno.test("deno.json lists only packages that the server or its build imports", 
 });
 
 Deno.test("tests run the server's code with the server's packages and settings", () => {
-  for (const [name, specifier] of Object.entries(server.imports)) {
+  for (const [name, specifier] of [...Object.entries(server.imports), ...UNIT_TEST_PACKAGES]) {
     assert.equal(tests.imports[name], specifier, `${name}: ${UPDATE}`);
   }
   const locked = read("tests/deno.lock").npm;
@@ -36,6 +39,17 @@ Deno.test("tests run the server's code with the server's packages and settings",
     assert.deepEqual(tests[setting], server[setting], setting);
   }
   assert.equal(tests.fmt.lineWidth, server.fmt.lineWidth);
+});
+
+Deno.test("the server downloads only two small packages of the tests", () => {
+  const serverSpecifiers = Object.values<string>(server.imports);
+  const others = Object.keys(read("deno.lock").specifiers)
+    .filter((locked) => !serverSpecifiers.some((specifier) => specifier.startsWith(locked)));
+  assert.deepEqual(others, [tests.imports["@msgpack/msgpack"], tests.imports["fast-check"]]);
+});
+
+Deno.test("only seeded_fast_check.ts imports fast-check", () => {
+  assert.equal(sourcesIn(`${ROOT}tests`).match(/^import .* from "fast-check"/gm)?.length, 1);
 });
 
 Deno.test("both lock files are frozen", () => {

@@ -2,7 +2,7 @@
 // ACL users without a server: rules and their text, permission checks in a batch, and passwords.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import { sha256Hex } from "../../../src/bytes/digest.ts";
 import { mergeEntries } from "../../../src/users/denial_log.ts";
 import { createUsersMemory } from "../../../src/users/shared_users.ts";

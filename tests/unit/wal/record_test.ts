@@ -2,7 +2,7 @@
 // Effects as MessagePack: they round-trip, any library can read them, and malformed ones are
 // rejected.
 import { decodeMulti, ExtData } from "@msgpack/msgpack";
-import fc from "fast-check";
+import fc from "../../support/seeded_fast_check.ts";
 import assert from "node:assert/strict";
 import { FRAME_HEADER_BYTES, isFrameValid, readFrameHeader } from "../../../src/wal/files/frame.ts";
 import { EFFECT_KINDS, VALUE_LAYOUTS } from "../../../src/wal/effect_kinds.ts";

@@ -59,7 +59,7 @@ Deno.test({
     const isSettled = ({ node }: LocalNode) => node.slots.entries.every(({ state }) => state <= 1);
     const upper = [[MIDDLE, LAST_SLOT]] as const, lower = [[0, MIDDLE - 1]] as const;
     for (let round = 0; round < ROUNDS; round++) {
-      await fill(client, random, CHANGES_PER_ROUND, false);
+      await fill(client, cluster.clock, random, CHANGES_PER_ROUND, false);
       for (let i = 0; i < KEPT_PER_ROUND; i++) {
         const key = `kept:${random.below(1000)}`, value = `${round}`;
         if (plain(await client.command("SET", key, value)) === "+OK") kept.set(key, value);

@@ -91,16 +91,18 @@ Deno.test("slot migration", OPTIONS, async (test) => {
 
   await step("the destination holds back expiry while a TTL may still be extended", async () => {
     first.run("set brief 1 px 100000");
-    let boundMs = Infinity, putAtMs = 0;
+    const { clock } = cluster, startMs = clock.nowMs, { clusterState } = second;
+    let boundMs = Infinity;
     beforeRequest = async ({ type }) => {
       if (type !== "put") return;
-      putAtMs ||= Date.now();
-      await sleep(600);
-      boundMs = second.clusterState.expiryBoundMs;
+      clock.advance(600);
+      const { leaseEndsAtMs } = clusterState;
+      await until("the next commit", () => clusterState.leaseEndsAtMs > leaseEndsAtMs);
+      boundMs = clusterState.expiryBoundMs;
     };
     await move(first, second, slotsOf("brief"));
-    assert.ok(boundMs <= putAtMs + 100, `${boundMs - putAtMs} ms`);
-    await until("expiry continues", () => second.clusterState.expiryBoundMs > Date.now());
+    assert.ok(boundMs <= startMs, `${boundMs - startMs} ms`);
+    await until("expiry continues", () => clusterState.expiryBoundMs > clock.nowMs);
   });
 
   await step(

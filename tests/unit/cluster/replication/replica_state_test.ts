@@ -1,7 +1,7 @@
 // suite: long
 // The nodes of a group hold the same data under random commands, expiry, eviction and a failover.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../../support/seeded_fast_check.ts";
 import { commandSequences } from "../../../contract/random_commands.ts";
 import { fill, holdTheSame, latin1, LocalClient } from "../../../support/engine/local_client.ts";
 import { LocalCluster, type LocalNode } from "../../../support/engine/local_node.ts";
@@ -30,7 +30,7 @@ Deno.test({
       }
       await client.command("DISCARD");
       await client.command("SELECT", "0");
-      await fill(client, randomFrom(seed + from));
+      await fill(client, cluster.clock, randomFrom(seed + from));
     };
     await run(first, 0);
     await holdTheSame([first, second], `seed ${seed}, at first`);

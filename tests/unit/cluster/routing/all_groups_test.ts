@@ -30,7 +30,10 @@ class Group {
   readonly client: EngineClient;
 
   constructor(readonly number: number, pubSub: LocalPubSub) {
-    this.path = new EnginePath(null, ["--cluster-forward", "yes"], null, createBoard(number), true);
+    this.path = new EnginePath(null, ["--cluster-forward", "yes"], {
+      cluster: createBoard(number),
+      hasIndexMemory: true,
+    });
     this.client = new EngineClient(this.path.engine);
     connectNode(this.path, number, pubSub);
   }

@@ -20,8 +20,7 @@ function createPrimary() {
     (store) =>
       Object.assign(new EffectRecorder(store, ring), { changedKeys: cluster.uncommittedKeys }),
     [],
-    null,
-    cluster,
+    { cluster },
   );
   const reads = path.engine.readDependencies!;
   /** Runs commands as another client, whose replies are of no interest. */

@@ -17,7 +17,8 @@ import { until } from "../../../support/polling.ts";
 function createPair(...flags: string[]) {
   const pubSub = new LocalPubSub();
   return [1, 2].map((group) => {
-    const clusterState = createBoard(group), path = new EnginePath(null, flags, null, clusterState);
+    const clusterState = createBoard(group),
+      path = new EnginePath(null, flags, { cluster: clusterState });
     connectNode(path, group, pubSub);
     return {
       path,

@@ -26,7 +26,7 @@ const slot = (key: string) => slotOf(new TextEncoder().encode(key));
 /** The node has the slots of keys that `isOwn` holds for. */
 function createNode(isOwn: (slot: number) => boolean, role = NODE_PRIMARY) {
   const clusterState = new SharedClusterState(createClusterMemory()),
-    path = new EnginePath(null, [], null, clusterState);
+    path = new EnginePath(null, [], { cluster: clusterState });
   const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOwn(i) ? OWN : OTHER);
   const groups = [
     {

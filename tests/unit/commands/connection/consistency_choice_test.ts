@@ -17,7 +17,7 @@ import { EnginePath } from "../../../support/engine/engine_path.ts";
 function createPath(role: number, flags: readonly string[] = []) {
   const clusterState = new SharedClusterState(createClusterMemory());
   clusterState.role = role;
-  return new EnginePath(null, flags, null, clusterState);
+  return new EnginePath(null, flags, { cluster: clusterState });
 }
 
 /** Runs lines as one pipeline, and gives what their replies wait for. */

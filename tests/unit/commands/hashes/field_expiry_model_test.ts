@@ -2,9 +2,10 @@
 // Random field TTL commands against a model of Redis 8, with few keys and fields, and expiry times
 // in the distant past or future. MAYFLY_TEST_SEED replays a run.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../../support/seeded_fast_check.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { SEED } from "../../../support/seed.ts";
+import { START_MS } from "../../../support/stopped_clock.ts";
 
 const RUNS = 1_000;
 const FAR = [33_177_117_420_123, 33_177_117_420_999, 40_000_000_000_000];
@@ -113,9 +114,9 @@ function expire(hash: Hash, field: string, moment: number, condition: string): n
   if ((condition === "XX" || condition === "GT") && now === 0) return 0;
   if (condition === "GT" && moment <= now) return 0;
   if (condition === "LT" && now !== 0 && moment >= now) return 0;
-  if (moment > Date.now()) found.expiresAtMs = moment;
+  if (moment > START_MS) found.expiresAtMs = moment;
   else hash.delete(field);
-  return moment > Date.now() ? 1 : 2;
+  return moment > START_MS ? 1 : 2;
 }
 
 const key = fc.constantFrom("a", "b");

@@ -45,15 +45,12 @@ Deno.test("Engine logs the changed fields of an existing hash, and all of a new 
   }
 });
 
-Deno.test("Engine logs the whole hash if all its old fields had expired", async () => {
+Deno.test("Engine logs the whole hash if all its old fields had expired", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   path.replies("HSET h a 1 b 2\r\nHPEXPIRE h 1 FIELDS 2 a b\r\n");
   sink.take();
-  const endMs = Date.now() + 5_000;
-  while (path.replies("HLEN h\r\n") !== ":0\r\n") {
-    assert.ok(Date.now() < endMs, "the fields do not expire");
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
+  path.clock.advance(2);
+  assert.equal(path.replies("HLEN h\r\n"), ":0\r\n");
   path.replies("HSET h c 3\r\n");
   assert.equal(sink.take(), "( put 0:h )");
   assert.equal(path.replies("HGETALL h\r\n"), "*2\r\n$1\r\nc\r\n$1\r\n3\r\n");

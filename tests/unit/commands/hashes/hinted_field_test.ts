@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/engine/effect_lines.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
-import { pathAt } from "../../../support/engine/timed_path.ts";
 import { type Random, randomFrom, StoreAccess } from "../../../support/store/store_access.ts";
 import { stateOf } from "../../../support/store/store_state.ts";
 import { SEED } from "../../../support/seed.ts";
@@ -43,11 +42,10 @@ Deno.test("pipelined field commands reply, log and store the same as single ones
 });
 
 Deno.test("a pipeline finds no field in an expired hash that has not been freed yet", () => {
-  let ms = 1e12;
-  const told = new EffectLines(), path = pathAt(() => ms, told);
+  const told = new EffectLines(), path = new EnginePath(told);
   for (const line of ["HGET h f", "HEXISTS h f", "HSTRLEN h f", "HSET h f 2"]) {
-    path.replies(`HSET h f 1\r\nPEXPIREAT h ${ms + 10}\r\n`);
-    ms += 11;
+    path.replies(`HSET h f 1\r\nPEXPIREAT h ${path.clock.nowMs + 10}\r\n`);
+    path.clock.advance(11);
     told.take();
     const replies = path.replies(`${line}\r\nHLEN h\r\n`);
     const isSet = line.startsWith("HSET ");

@@ -3,19 +3,16 @@ import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM } from "../../../../src/config/eviction_policies.ts";
 import { Evictor } from "../../../../src/store/store.ts";
 import { ParkingClient } from "../../../support/engine/parking_client.ts";
-import { pathAt } from "../../../support/engine/timed_path.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
 
-/** Clients of one worker; `pass()` lets the time pass by which leases end, and `age()` that of entries. */
+/** Returns clients of one worker, and `pass()`, which advances its clock. */
 function open(count: number) {
-  let nowMs = 1_000, entriesMs = 1e12;
-  const path = pathAt(() => entriesMs), { engine } = path;
-  engine.store.leases.nowMs = () => nowMs;
+  const path = new EnginePath(), { engine } = path;
   const clients = Array.from({ length: count }, (_, i) => new ParkingClient(engine, i + 10));
   return {
     clients,
     path,
-    pass: (ms: number) => nowMs += ms,
-    age: (ms: number) => entriesMs += ms,
+    pass: (ms: number) => path.clock.advance(ms),
   };
 }
 
@@ -42,16 +39,16 @@ Deno.test("GETLEASE grants one client the lease, and the others get the value th
   assert.deepEqual(await settled(waits), [null, null]);
   assert.equal(await a.run(`SET k v PX 60000 LEASE ${token}`), "OK");
   for (const wait of [...waits, b.run("GETLEASE k")]) {
-    assert.match(await wait, /^hit v 0 (60000|59\d{3})$/);
+    assert.equal(await wait, "hit v 0 60000");
   }
   assert.equal(await a.run(`SET k w LEASE ${token}`), "nil");
   assert.equal(await a.run("GET k"), "v");
 });
 
 Deno.test("GETLEASE returns the stale value after its soft TTL, and grants one client the lease", async () => {
-  const { clients: [a, b], path, age } = open(2);
+  const { clients: [a, b], path, pass } = open(2);
   assert.equal(await a.run("SET k old SOFTPX 1"), "OK");
-  age(3);
+  pass(3);
   assert.equal(await a.run("GET k"), "old");
   assert.equal(await a.run("TTL k"), "-1");
   const token = tokenOf(await a.run("GETLEASE k"), "old");
@@ -129,11 +126,11 @@ for (
   const change of ["DEL k", "UNLINK other k", "DELPREFIX x k", "FLUSHALL", "FLUSHDB", "DELEX k"]
 ) {
   Deno.test(`${change} invalidates the token, and the oldest waiter gets the lease`, async () => {
-    const { clients: [a, b, c, d], age } = open(4);
+    const { clients: [a, b, c, d], pass } = open(4);
     for (const exists of [false, true]) {
       if (exists) {
         await a.run("SET k old SOFTPX 1");
-        age(3);
+        pass(3);
       }
       const token = tokenOf(await a.run("GETLEASE k"), exists ? "old" : "nil");
       const waits = exists ? [] : [b, c].map((client) => client.run("GETLEASE k WAIT 5000"));
@@ -169,21 +166,21 @@ Deno.test("any command that stores a value ends the lease and serves the waiters
 });
 
 Deno.test("a lease survives the expiry of the value", async () => {
-  const { clients: [a, b], age } = open(2);
+  const { clients: [a, b], pass } = open(2);
   await a.run("SET k old PX 500 SOFTPX 1");
-  age(3);
+  pass(3);
   const token = tokenOf(await a.run("GETLEASE k"), "old");
   await a.run("EXPIRE k 0 GT");
-  age(500);
+  pass(500);
   assert.equal(await b.run("EXISTS k"), "0");
   assert.equal(await b.run("GETLEASE k"), "busy nil 0 -2");
   assert.equal(await a.run(`SET k v LEASE ${token}`), "OK");
 });
 
 Deno.test("a lease survives the eviction of the stale value", async () => {
-  const { clients: [a, b], path, age } = open(2), { store, clock } = path.engine;
+  const { clients: [a, b], path, pass } = open(2), { store, clock } = path.engine;
   await a.run("SET k old SOFTPX 1");
-  age(3);
+  pass(3);
   const token = tokenOf(await a.run("GETLEASE k"), "old"), evictor = new Evictor(store, null);
   evictor.begin(ALLKEYS_RANDOM, clock.nowMs(), false);
   for (const shard of store.shards) {
@@ -225,10 +222,10 @@ Deno.test("GETLEASE waits no longer than asked, and never in a transaction", asy
 });
 
 Deno.test("a replica returns values but grants no leases", async () => {
-  const { clients: [a], path, age } = open(1);
+  const { clients: [a], path, pass } = open(1);
   await a.run("SET fresh v");
   await a.run("SET old v SOFTPX 1");
-  age(3);
+  pass(3);
   const reason = "READONLY You can't write against a read only replica.";
   Object.defineProperty(path.engine, "isReplica", { value: true });
   assert.equal(await a.run("GETLEASE fresh"), "hit v 0 -1");

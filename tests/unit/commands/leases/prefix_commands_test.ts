@@ -15,7 +15,7 @@ Deno.test("DELPREFIX deletes the keys with a prefix, only in the selected databa
   await client.run("SELECT 2");
   await client.run("SET v1:a 2");
   await client.run("SELECT 0");
-  await new Promise((resolve) => setTimeout(resolve, 3));
+  path.clock.advance(2);
   sink.take();
   assert.equal(await client.run("DELPREFIX v1: old: é v1:a"), "5");
   const told = sink.take().replaceAll(/[()]/g, "").trim().split(/ *remove /).slice(1).sort();

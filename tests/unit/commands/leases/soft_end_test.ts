@@ -10,6 +10,7 @@ import { LoggedPath } from "../../../support/engine/logged_path.ts";
 import { SERVER_ID } from "../../../support/engine/log_maker.ts";
 import { openStore, StoreAccess } from "../../../support/store/store_access.ts";
 import { checkInvariants } from "../../../support/store/store_invariants.ts";
+import { START_MS } from "../../../support/stopped_clock.ts";
 
 /** In a record, compressed, in parts, and in a block. */
 const VALUES: Readonly<Record<string, string>> = {
@@ -30,7 +31,7 @@ function send(path: EnginePath, ...words: readonly string[]): string {
 function endsOf(access: StoreAccess, name: string): string {
   const key = access.key(name), shard = access.shardOf(key), ref = entries.findKey(shard, key);
   const times = [record.softEndsAtMsOf(shard, ref), record.expiresAtMsOf(shard, ref)]
-    .map((ms) => ms === 0 ? 0 : Math.round((ms - Date.now()) / 1e6));
+    .map((ms) => ms === 0 ? 0 : Math.round((ms - START_MS) / 1e6));
   return times.join(" ");
 }
 

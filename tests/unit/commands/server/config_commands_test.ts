@@ -13,7 +13,8 @@ Deno.test("CONFIG SET maxmemory limits the store of a primary, but not that of a
   for (const role of [NODE_PRIMARY, NODE_REPLICA]) {
     const clusterState = new SharedClusterState(createClusterMemory());
     clusterState.role = role;
-    const path = new EnginePath(null, [], null, clusterState), { account } = path.engine.store;
+    const path = new EnginePath(null, [], { cluster: clusterState }),
+      { account } = path.engine.store;
     const beforeBytes = account.limitBytes, bytes = beforeBytes / 2;
     const { services } = path.engine, { settings, config } = services;
     Object.assign(services, { parameters: listParameters(settings, config, beforeBytes, null) });

@@ -6,6 +6,7 @@ import { command } from "../../../support/engine/replayed_path.ts";
 import { linesOf } from "../../../support/clients/reply_lines.ts";
 import { StoreAccess } from "../../../support/store/store_access.ts";
 import { checkInvariants } from "../../../support/store/store_invariants.ts";
+import { START_MS } from "../../../support/stopped_clock.ts";
 
 const encoder = new TextEncoder();
 
@@ -47,9 +48,9 @@ Deno.test("XADD stores values of any length among other entries, and XTRIM frees
 });
 
 Deno.test("XADD * follows the clock, and continues from an ID that is ahead of it", () => {
-  const streams = new Streams(), before = Date.now();
+  const streams = new Streams();
   const [ms, seq] = streams.run("XADD", "s", "*", "f", "v").split("-").map(Number);
-  assert.ok(ms >= before && ms <= Date.now() && seq === 0, `${ms}-${seq}`);
+  assert.deepEqual([ms, seq], [START_MS, 0]);
   streams.run("XADD", "s", "99999999999999-18446744073709551615", "f", "v");
   assert.equal(streams.run("XADD", "s", "*", "f", "v"), "100000000000000-0");
   assert.equal(streams.run("XADD", "s", "*", "f", "v"), "100000000000000-1");

@@ -1,6 +1,6 @@
 // countOnes() and findBit() against a string of 0s and 1s, on contiguous and split values.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../../support/seeded_fast_check.ts";
 import { countOnes, findBit } from "../../../../src/commands/strings/bit_search.ts";
 import { FlatBytes } from "../../../../src/bytes/piecewise_bytes.ts";
 import type { StringValue } from "../../../../src/store/store.ts";

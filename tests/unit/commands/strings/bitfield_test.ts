@@ -1,7 +1,7 @@
 // BITFIELD and BITFIELD_RO through the engine, against a model that keeps the whole value as one
 // number.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../../support/seeded_fast_check.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 
 const BYTES = 24;

@@ -1,6 +1,6 @@
 // LCS against a plain implementation, and the release of its pins.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../../support/seeded_fast_check.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { randomFrom } from "../../../support/store/store_access.ts";
 

@@ -73,7 +73,7 @@ Deno.test("MSETEX applies the jitter to each key separately", () => {
   path.replies(`MSETEX 20 ${keys.map((key) => `${key} v`).join(" ")} PX 1000000\r\n`);
   const ttls = linesOf(path.replies(keys.map((key) => `PTTL ${key}\r\n`).join(""))).map(Number);
   assert.ok(new Set(ttls).size > 10, ttls.join(" "));
-  assert.ok(ttls.every((ttl) => ttl > 400_000 && ttl <= 1_000_000), ttls.join(" "));
+  assert.ok(ttls.every((ttl) => ttl >= 500_000 && ttl <= 1_000_000), ttls.join(" "));
 });
 
 Deno.test("MSETEX logs one WAL record and DELEX a deletion, but nothing if their condition fails", () => {

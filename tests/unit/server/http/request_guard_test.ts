@@ -2,7 +2,7 @@
 // The HTTP request guard: passwords, host names, addresses, cross-origin pages and arbitrary
 // bodies.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../../support/seeded_fast_check.ts";
 import {
   formDecode,
   percentDecode,

@@ -86,7 +86,7 @@ Deno.test("/put takes a ttl in seconds, and with --text-dialect hld 256 bytes at
   const put = (body: object) => http.post("/put", body);
   assert.equal((await put({ key: "t", value: "1", ttl: 1.5 })).status, 200);
   const pttl = Number((await http.request("/v1/keys/t")).headers.get("mayfly-pttl"));
-  assert.ok(pttl > 500 && pttl <= 1500, String(pttl));
+  assert.equal(pttl, 1500);
   const longest = "ü".repeat(128);
   assert.equal((await put({ key: longest, value: longest })).status, 200);
   assert.equal((await put({ key: longest, value: `${longest}x` })).status, 400);
@@ -169,7 +169,7 @@ Deno.test("PUT of a key accepts an expiry in seconds or milliseconds, or keeps t
   assert.equal((await put("ttl=100")).status, 201);
   const got = await http.request("/v1/keys/a");
   assert.equal(got.headers.get("mayfly-ttl"), "100");
-  assert.ok(Number(got.headers.get("mayfly-pttl")) > 99_000);
+  assert.equal(got.headers.get("mayfly-pttl"), "100000");
   assert.equal((await put("keepttl")).status, 204);
   assert.equal((await http.request("/v1/keys/a")).headers.get("mayfly-ttl"), "100");
   assert.equal((await put("pttl=50000")).status, 204);

@@ -6,6 +6,7 @@ import { Downloads, sourceBytes, sourcePieces } from "../../../../src/server/htt
 import { Uploads } from "../../../../src/server/http/uploads.ts";
 import { CountedTurns } from "../../../support/engine/counted_turns.ts";
 import { HttpPath } from "../../../support/engine/http_path.ts";
+import { START_MS } from "../../../support/stopped_clock.ts";
 
 const counters = () => new WorkerMetrics(createMetricsMemory(1), 0).counters;
 
@@ -206,7 +207,7 @@ Deno.test("no route replies before its writes are in the WAL, or after a WAL fai
 
 Deno.test("a list of commands with a blocked one waits for the WAL position of its earlier writes", async () => {
   const gate = new TestGate(), http = new HttpPath({ server: { gate } });
-  http.services.settings.pause(Date.now() + 60_000, true);
+  http.services.settings.pause(START_MS + 60_000, true);
   let answer: Response | null = null;
   const commands = [["GET", "a"], ["SET", "a", "1"], ["GET", "a"]];
   const coming = http.post("/v1/command", commands).then((each) => answer = each);

@@ -1,6 +1,6 @@
 // The proxy's parsers: JSON spans, stored entries, the check of answers, and its flags.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../../support/seeded_fast_check.ts";
 import { cachePaths, proxyRoutes, proxyTtl } from "../../../../src/config/proxy_settings.ts";
 import { runNow } from "../../../../src/runtime/pacing.ts";
 import { AnswerCheck } from "../../../../src/server/proxy/answers/answer_check.ts";

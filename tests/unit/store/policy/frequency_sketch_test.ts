@@ -1,6 +1,6 @@
 // The frequency sketch compared with exact counts: how much it overestimates, and when it ages.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import fc from "../../../support/seeded_fast_check.ts";
 import {
   clearSketch,
   countUse,

@@ -1,0 +1,24 @@
+// Makes `Date.now()` return the time of a `ServerClock` in the threads of a server. The main thread
+// runs no commands and keeps the real time.
+
+const file = Deno.openSync(new URL(import.meta.url).searchParams.get("path")!);
+/** The file holds the time twice, to reveal a read that overlaps a write. */
+const times = new Float64Array(2), bytes = new Uint8Array(times.buffer);
+
+function readMs(): number {
+  do {
+    file.seekSync(0, Deno.SeekMode.Start);
+    file.readSync(bytes);
+  } while (times[0] !== times[1]);
+  return times[0];
+}
+
+if ("WorkerGlobalScope" in globalThis) Date.now = readMs;
+
+globalThis.Worker = class extends Worker {
+  constructor(entry: string | URL, options?: WorkerOptions) {
+    // The entry comes first, because it derives the origin of `monotonicMs()` from the real time.
+    const source = [entry, import.meta.url].map((url) => `import ${JSON.stringify(url)};`).join("");
+    super(`data:text/javascript,${encodeURIComponent(source)}`, options);
+  }
+};
