@@ -5,6 +5,7 @@ import { postCommand, SocketPeer } from "../support/clients/http_client.ts";
 import { startServer } from "../support/servers/server.ts";
 import { ServerClock } from "../support/servers/server_clock.ts";
 import { CASES, type Expected } from "./command_cases.ts";
+import { sharedServer } from "../support/servers/shared_server.ts";
 
 /** Converts an expected RESP2 reply to its JSON form. */
 function result(reply: Expected): unknown {
@@ -42,7 +43,7 @@ Deno.test("the command cases pass over /v1/command and /ws", async (t) => {
 });
 
 Deno.test("blocking commands preserve the order of replies over HTTP and WebSocket", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   await using peer = await SocketPeer.open(server.httpPort);
   peer.send({ id: 1, command: ["CLIENT", "SETNAME", "me"] });
   peer.send({ id: 2, command: ["CLIENT", "LIST"] });
@@ -74,7 +75,7 @@ Deno.test("blocking commands preserve the order of replies over HTTP and WebSock
 });
 
 Deno.test("CLIENT KILL closes a WebSocket client on any worker", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   await using peer = await SocketPeer.open(server.httpPort);
   peer.send({ command: ["CLIENT", "ID"] });
   const { result: id } = await peer.next() as { result: number };
@@ -101,7 +102,7 @@ Deno.test("the longest and deepest replies are valid JSON, with maps as objects"
 });
 
 Deno.test("MONITOR streams other clients' commands over /ws, and ends with its request over HTTP", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const monitors = async () => {
     const { result } = await postCommand(server.httpPort, ["INFO", "stats"]) as { result: string };
     return /\r\nmonitors:(\d+)/.exec(result)?.[1];

@@ -1,3 +1,4 @@
+// suite: long
 // The system clock is set back by an hour while a server takes writes. Keys keep their TTL, replies
 // and the WAL use the corrected clock, and syncs continue on schedule.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Two shard groups on three NATS servers, whose primaries are killed while clients write and slots
 // migrate.
 import assert from "node:assert/strict";

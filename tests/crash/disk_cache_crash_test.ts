@@ -1,3 +1,4 @@
+// suite: long
 // Seeded crashes, power cuts and corruptions of a disk cache whose ring wraps, some during snapshots
 // and some in the middle of a batch. No value may come back wrong, partial or older than is allowed.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // A disk that fails for a while, starting at any operation of the WAL, a rotation or a snapshot.
 // Writes stop and then resume automatically, and no power cut before, during or after the failure
 // loses durable data.

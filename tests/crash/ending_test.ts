@@ -1,3 +1,4 @@
+// suite: long
 // Shutdown and restart with a WAL: signals, SHUTDOWN, a second server, a backup copy, and
 // directories that startup must reject.
 

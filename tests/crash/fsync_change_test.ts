@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // CONFIG SET appendfsync while clients wait for a sync: every reply arrives in time, whatever the
 // new policy is.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // A real disk that fills up under a real server: writes are rejected, reads continue, service
 // resumes, and nothing is lost.
 

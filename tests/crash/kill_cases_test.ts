@@ -1,3 +1,4 @@
+// suite: long
 // Recovery after a kill. Large records stay atomic, earlier values of a key do not come back, and
 // concurrent writes to one key keep their order.
 //

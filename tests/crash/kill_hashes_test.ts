@@ -1,3 +1,4 @@
+// suite: long
 // Hashes across a kill: acknowledged fields survive, old fields do not return, and large hashes
 // survive RENAME and COPY.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Scripts across a kill: the changes of each run are recovered completely or not at all.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/servers/data_directory.ts";

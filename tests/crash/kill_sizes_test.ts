@@ -1,3 +1,4 @@
+// suite: long
 // Values and fields of 1 byte to 8 MiB in a full cache with two workers: whatever survives a kill
 // is intact.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Servers that are killed at random times under load: acknowledged writes survive the restart.
 //
 // MAYFLY_CRASH_ROUNDS is the number of rounds (default 50), and MAYFLY_TEST_SEED their seed.

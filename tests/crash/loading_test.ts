@@ -1,3 +1,4 @@
+// suite: long
 // Loading at startup: a large snapshot that all workers load in parallel, corruption in it, and
 // keys that have expired meanwhile.
 import assert from "node:assert/strict";

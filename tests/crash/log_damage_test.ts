@@ -1,4 +1,3 @@
-// suite: test
 // A small WAL that is corrupted at every byte and truncated at every length: recovery never
 // produces a wrong state, and never throws.
 import assert from "node:assert/strict";

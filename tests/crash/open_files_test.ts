@@ -1,3 +1,4 @@
+// suite: long
 // Clients hold all of the server's file descriptors, but the WAL and snapshots can still open their
 // files.
 

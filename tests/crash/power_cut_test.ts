@@ -1,3 +1,4 @@
+// suite: long
 // A crash at every operation of the WAL, a rotation or a snapshot, on a disk that loses and
 // reorders unsynced writes.
 //

@@ -1,3 +1,4 @@
+// suite: long
 // The effects of all commands survive kill -9 and a restart: the contract's calls, and random ones.
 import assert from "node:assert/strict";
 import fc from "../support/seeded_fast_check.ts";

@@ -1,3 +1,4 @@
+// suite: long, alone
 // Group commit under `always`: concurrent writes share syncs, over both TCP and HTTP.
 import assert from "node:assert/strict";
 import { needsUnix } from "../support/needs.ts";
@@ -13,18 +14,6 @@ const ROUNDS = 20;
  * group commit.
  */
 const SHARE_MIN = 8;
-
-/** On a busy machine, a sync may start while the worker is descheduled in the middle of a round. */
-const TRIES_MAX = 10;
-
-/** Returns the lowest number of syncs over several tries, stopping once it is low enough. */
-async function fewestSyncsOf(...args: Parameters<typeof syncsOf>): Promise<number> {
-  let fewest = Infinity;
-  for (let tries = 0; tries < TRIES_MAX && fewest * SHARE_MIN > CLIENTS * ROUNDS; tries++) {
-    fewest = Math.min(fewest, await syncsOf(...args));
-  }
-  return fewest;
-}
 
 /**
  * Runs rounds in which every client sends one write and waits for its reply. Returns the number of
@@ -59,7 +48,7 @@ Deno.test("concurrent writes share their syncs", needsUnix("SIGSTOP"), async () 
   await using server = await startServer({ workers: 1, flags: data.flags("always") });
   using client = await connect(server.port);
   const writes = CLIENTS * ROUNDS;
-  const overTcp = await fewestSyncsOf(
+  const overTcp = await syncsOf(
     client,
     server.pid,
     server.port,
@@ -69,7 +58,7 @@ Deno.test("concurrent writes share their syncs", needsUnix("SIGSTOP"), async () 
     overTcp > 0 && overTcp * SHARE_MIN <= writes,
     `${overTcp} syncs for ${writes} writes over TCP`,
   );
-  const overHttp = await fewestSyncsOf(client, server.pid, server.httpPort, (id) => {
+  const overHttp = await syncsOf(client, server.pid, server.httpPort, (id) => {
     const body = JSON.stringify({ key: `key${id}`, value: "value" });
     return new TextEncoder().encode(
       "POST /put HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n" +

@@ -1,3 +1,4 @@
+// suite: long
 // Snapshots that fail while the server keeps running. INFO must report each failure, because
 // monitoring and backups rely on it.
 

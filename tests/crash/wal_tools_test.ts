@@ -1,3 +1,4 @@
+// suite: long
 // `mayfly wal` on torn and corrupt directories: what it reports, and what repair saves, for damage
 // at any offset.
 import assert from "node:assert/strict";

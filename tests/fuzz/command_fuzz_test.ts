@@ -1,3 +1,4 @@
+// suite: long
 // A short run of the command fuzzer. `deno task fuzz` runs it for longer.
 import { SEED } from "../support/seed.ts";
 import { fuzzRound } from "./fuzz_round.ts";
@@ -12,7 +13,7 @@ Deno.test({
 
 Deno.test({
   name:
-    "[long] random commands under changing cache rules recover with the same deadlines, and without transient keys",
+    "random commands under changing cache rules recover with the same deadlines, and without transient keys",
   sanitizeOps: false,
   sanitizeResources: false,
   fn: () => fuzzRound(SEED, 15_000, true),

@@ -1,3 +1,4 @@
+// suite: long
 // TinyLFU admission: the store compared with an exact W-TinyLFU on the same traces, and switching
 // the filter on and off.
 import assert from "node:assert/strict";

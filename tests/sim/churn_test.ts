@@ -1,3 +1,4 @@
+// suite: long
 // Fragmentation over cycles of filling, overwriting with changing sizes, and expiry. The memory per
 // live byte must not grow.
 //

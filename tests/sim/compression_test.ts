@@ -1,3 +1,4 @@
+// suite: long
 // Compressed values behave like plain ones. The same random commands go to two stores, one of which
 // compresses.
 //

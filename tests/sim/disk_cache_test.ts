@@ -1,3 +1,4 @@
+// suite: long
 // Threads change and read values while another moves them to a disk cache whose ring wraps.
 import assert from "node:assert/strict";
 import { createStoreMemory, Store } from "../../src/store/store.ts";

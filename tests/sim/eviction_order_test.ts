@@ -1,3 +1,4 @@
+// suite: long
 // Eviction order across shards, in a cache that a few large values fill.
 import assert from "node:assert/strict";
 import {

@@ -1,3 +1,4 @@
+// suite: long
 // Eviction policies compared with reference caches on the same traces, and the store's invariants
 // after eviction.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // A full cache with values of varying size: its memory efficiency, and which values it keeps.
 import assert from "node:assert/strict";
 import { clockKindOf, EVICTION_POLICIES } from "../../src/config/eviction_policies.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // Four threads on one full store. No value may be torn and no write rejected, and the invariants
 // must hold afterwards.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Four threads set TTLs and sweep each other's keys. No key may expire early or outlive its TTL,
 // and the expiry index must be consistent afterwards. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set
 // the duration and seed.

@@ -1,3 +1,4 @@
+// suite: long
 // The WAL on a disk of a few times the data's size, with workers that write flat out and threads
 // that lag arbitrarily. The WAL must never take the space that the next snapshot needs, and no
 // writer may wait forever.

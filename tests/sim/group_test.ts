@@ -1,3 +1,4 @@
+// suite: long
 // Random histories of one shard group, whose nodes crash, pause and are partitioned, on a
 // replication log with every kind of fault.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Hashes in a store that is full of strings of other sizes. They must grow into the memory that
 // eviction frees, and not be evicted themselves.
 import assert from "node:assert/strict";

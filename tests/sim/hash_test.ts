@@ -1,3 +1,4 @@
+// suite: long
 // Four threads on the hashes of one store. No field may be torn, no pair half written, each
 // thread's own hashes must match its model, and the invariants must hold afterwards.
 // MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set the duration and seed.

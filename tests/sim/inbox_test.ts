@@ -1,3 +1,4 @@
+// suite: long
 // Threads send to each other's inboxes across every wraparound, while some readers stall. No
 // message may be lost, duplicated or torn. Each connection's messages keep their order, and
 // messages sent under one lock have the same order for all readers. MAYFLY_TEST_SEED sets the seed,

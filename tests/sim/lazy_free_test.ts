@@ -1,3 +1,4 @@
+// suite: long
 // Lazy freeing of large collections. Their memory must come back in steps, whatever else happens in
 // the shard.
 import assert from "node:assert/strict";

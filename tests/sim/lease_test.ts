@@ -1,3 +1,4 @@
+// suite: long
 // Clients of three workers miss the same keys, and some give up, disconnect or finish late. No
 // client may compute a value that exists or is being computed, and none may wait forever.
 // MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set the duration and seed.

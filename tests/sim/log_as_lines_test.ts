@@ -1,3 +1,4 @@
+// suite: long
 // A WAL with values of every type, dumped as JSON lines and loaded again. The result must have the
 // same dump and the same keys.
 import assert from "node:assert/strict";

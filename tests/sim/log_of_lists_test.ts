@@ -1,3 +1,4 @@
+// suite: long
 // Random list commands through the engine, the recorder and the WAL writer. Replaying the WAL must
 // restore the same lists, also twice, and onto snapshots taken while the lists changed.
 import assert from "node:assert/strict";

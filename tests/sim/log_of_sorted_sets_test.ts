@@ -1,3 +1,4 @@
+// suite: long
 // Sorted set commands through the engine, the recorder and the WAL writer. Replaying the WAL must
 // restore the same state.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Hash field values of any length: replies, memory, and what the WAL and snapshots restore.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

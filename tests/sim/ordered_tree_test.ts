@@ -1,3 +1,4 @@
+// suite: long
 // Ordered trees compared with a sorted array while their leaves split, merge and are moved by
 // compaction, and then with lock-free readers on other threads. MAYFLY_SIM_SECONDS and
 // MAYFLY_TEST_SEED set the duration and seed.

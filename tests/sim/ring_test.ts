@@ -1,3 +1,4 @@
+// suite: long
 // Threads append to one WAL ring while another consumes it, across every wraparound. No record may
 // be lost, duplicated or torn, and each producer's records keep their order. MAYFLY_TEST_SEED sets
 // the seed, and MAYFLY_SIM_GROUPS the length of the run.

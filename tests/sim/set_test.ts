@@ -1,3 +1,4 @@
+// suite: long
 // Sets compared with a model, as integer arrays, as small hashes, and in parts that compaction
 // moves. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";

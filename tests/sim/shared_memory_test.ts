@@ -1,3 +1,4 @@
+// suite: long
 // Four threads on one store. No value may be torn and no update lost, the final state must match
 // each writer's model, and the invariants must hold. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set
 // the duration and seed. With MAYFLY_SIM_BREAK=confirm, readers skip validation and the test must

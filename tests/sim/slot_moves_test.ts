@@ -1,3 +1,4 @@
+// suite: long
 // Slot migration between shard groups while clients write, primaries fail, and messages are lost or
 // duplicated.
 import assert from "node:assert/strict";

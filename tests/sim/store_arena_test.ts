@@ -1,3 +1,4 @@
+// suite: long, alone
 // The arena: memory moves between size classes, none is stranded, and the limit holds. Nothing here
 // returns memory to the system, so free resident pages count as well as used ones.
 import assert from "node:assert/strict";

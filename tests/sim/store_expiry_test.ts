@@ -1,3 +1,4 @@
+// suite: long
 // The expiry index compared with a Map of expiry times, under random writes, TTL changes, deletions
 // and jumps in time. After each jump, exactly the expired keys must be gone.
 import assert from "node:assert/strict";

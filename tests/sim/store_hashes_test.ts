@@ -1,3 +1,4 @@
+// suite: long
 // Hashes compared with a model under random operations, from small to large and back. The store's
 // invariants are checked after each phase.
 import assert from "node:assert/strict";

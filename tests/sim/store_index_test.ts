@@ -1,3 +1,4 @@
+// suite: long
 // The index: resizing bucket by bucket, its memory per key, and SCAN's guarantee while it resizes
 // between steps, which different threads may serve.
 import assert from "node:assert/strict";

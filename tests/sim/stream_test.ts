@@ -1,3 +1,4 @@
+// suite: long
 // Streams compared with a model, while leaves split, merge and are moved by compaction.
 // MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";

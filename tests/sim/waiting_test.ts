@@ -1,3 +1,4 @@
+// suite: long
 // Clients of three workers block on the same keys, while all workers write values. Each value must
 // be taken exactly once, and no wait may be left behind. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED
 // set the duration and seed.

@@ -19,6 +19,6 @@ Deno.test.beforeEach(() => void (serverCount = 0));
  * Returns the environment that seeds the hash function of the next server. As in production, a
  * restarted server and the nodes of a cluster each get a different seed.
  */
-export function hashSeedEnvironment(): Record<string, string> {
-  return { [HASH_SEED_VARIABLE]: String(SEED + ++serverCount) };
+export function hashSeedEnvironment(serverNumber: number = ++serverCount): Record<string, string> {
+  return { [HASH_SEED_VARIABLE]: String(SEED + serverNumber) };
 }

@@ -5,17 +5,18 @@ import { MODES, type Selection } from "./gate_steps.ts";
 
 const HELP = `usage: deno task ${MODES.join("|")} [PATH...] [OPTIONS]
 
-  quick      format, lint, types, and the fast unit tests
-  test       quick, and every feature end to end
-  test:long  simulations, crash loops and fault injection
+  check      format, lint, and the types of src/
+  quick      check, and the unit tests of test
+  test       unit tests, and every feature end to end
+  test:long  simulations, crash loops, load tests and the other I/O back ends
   test:all   test and test:long
-  ok         test:all, and the benchmarks at toy size
+  ok         check, test:all, and the benchmarks at toy size
 
   PATH                run only the test files whose path contains this text
   --filter TEXT       run only the tests whose title contains TEXT, or matches /REGEX/
-  --jobs N            run N files at a time
+  --jobs N            run N steps at a time, except those that run alone
   --list              print the selected steps without running them
-  --verbose           print a line for every file
+  --verbose           print a line for every step
   --require-programs  fail, instead of skipping, when a test needs a missing program
 
 MAYFLY_TEST_SEED=random draws a fresh seed for the randomized tests; a number replays one.`;

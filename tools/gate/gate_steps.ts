@@ -1,8 +1,9 @@
-// The steps of each test task: static checks, one process per test file, and benchmarks.
+// The steps of each test task: static checks, tests and benchmarks.
 
-import { LONG_TITLES, OTHER_TITLES, type Suite, SUITES, type TestFile } from "./test_suites.ts";
+import type { Suite, TestFile } from "./test_suites.ts";
+import { testVariants } from "./test_variants.ts";
 
-export const MODES = ["quick", "test", "test:long", "test:all", "ok"] as const;
+export const MODES = ["check", "quick", "test", "test:long", "test:all", "ok"] as const;
 export type Mode = (typeof MODES)[number];
 
 export interface Selection {
@@ -20,16 +21,28 @@ export interface Step {
   readonly name: string;
   readonly args: readonly string[];
   readonly tests: boolean;
+  /** True if no other step may run at the same time. */
+  readonly isAlone: boolean;
   readonly timeoutMs: number;
   readonly env: Readonly<Record<string, string>>;
 }
 
-const MODE_SUITES: Readonly<Record<Mode, readonly Suite[]>> = {
-  quick: ["quick"],
-  test: ["quick", "test"],
-  "test:long": ["long"],
-  "test:all": ["quick", "test", "long"],
-  ok: ["quick", "test", "long"],
+interface Task {
+  readonly hasChecks: boolean;
+  readonly suites: readonly Suite[];
+  /** Limits the suites to this folder. */
+  readonly folder?: string;
+}
+
+const UNIT_FOLDER = "tests/unit/";
+
+const TASKS: Readonly<Record<Mode, Task>> = {
+  check: { hasChecks: true, suites: [] },
+  quick: { hasChecks: true, suites: ["test"], folder: UNIT_FOLDER },
+  test: { hasChecks: false, suites: ["test"] },
+  "test:long": { hasChecks: false, suites: ["long"] },
+  "test:all": { hasChecks: false, suites: ["test", "long"] },
+  ok: { hasChecks: true, suites: ["test", "long"] },
 };
 
 /**
@@ -38,51 +51,11 @@ const MODE_SUITES: Readonly<Record<Mode, readonly Suite[]>> = {
  */
 const TIMEOUT_MS = 900_000;
 
-/** Makes the server use Deno's public API in place of its internals, to test those fallbacks. */
-const PUBLIC_RUNTIME_ENV = { MAYFLY_PUBLIC_RUNTIME: "yes" };
-export const PUBLIC_RUNTIME_TESTS = [
-  "http/http",
-  "tcp/protocol",
-  "tcp/last_reply",
-  "tcp/large_value",
-]
-  .map((name) => `tests/e2e/${name}_test.ts`);
-
-/** The tests that are repeated on the other I/O back ends. Their first run uses the default. */
-export const BACKEND_TESTS = [
-  "tcp/connections",
-  "operations/ending",
-  "tcp/fair_turns",
-  "tcp/large_value",
-  "tcp/last_reply",
-  "tcp/protocol",
-  "tcp/reply_order",
-  "tcp/slow_reader",
-  "tcp/waiting_clients",
-].map((name) => `tests/e2e/${name}_test.ts`);
-
-/** The simulations with real threads run a second time with the memory barriers of arm64. */
-const BARRIERS_ENV = { MAYFLY_TEST_PLATFORM: `${Deno.build.os}-aarch64` };
-const BARRIER_TESTS = [
-  "eviction",
-  "expiry",
-  "hash",
-  "lease",
-  "ordered_tree",
-  "ring",
-  "shared_memory",
-  "waiting",
-]
-  .map((name) => `tests/sim/${name}_test.ts`);
-
-/** Tests and benchmarks have their own dependency list, so that the server does not download it. */
-const CONFIG = "--config=tests/deno.json";
-
 /**
- * The arguments that install the packages. Installation runs first, because the steps' time limits
- * leave no time for downloads.
+ * End-to-end tests and benchmarks have their own dependency list, so that the server does not
+ * download it. Unit tests run without it, as they do under plain `deno test`.
  */
-export const INSTALL_ARGS = ["install", CONFIG];
+export const CONFIG = "--config=tests/deno.json";
 
 const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
 
@@ -106,60 +79,63 @@ const BENCHMARKS = [
  * pass.
  */
 export function gateSteps(selection: Selection, files: readonly TestFile[]): Step[] {
-  const { mode, paths, title } = selection, suites = MODE_SUITES[mode];
-  const inTask = files.filter(({ suite, hasLongTests }) =>
-    suites.includes(suite) || (hasLongTests && suites.includes("long"))
+  const { mode, paths, title, otherBackends = [] } = selection;
+  const { hasChecks, suites, folder = "" } = TASKS[mode];
+  const selected = files.filter(({ path }) =>
+    paths.length === 0 || paths.some((part) => path.includes(part))
+  );
+  const inTask = selected.filter(({ path, suite }) =>
+    suites.includes(suite) && path.startsWith(folder)
+  );
+  const repeated = (suites.includes("long") ? testVariants(otherBackends) : []).flatMap((variant) =>
+    selected.filter(({ path }) => variant.paths.includes(path)).map((file) => ({
+      ...file,
+      variant,
+    }))
   );
   for (const part of paths) {
-    if (inTask.some(({ path }) => path.includes(part))) continue;
+    if ([...inTask, ...repeated].some(({ path }) => path.includes(part))) continue;
     const other = files.find(({ path }) => path.includes(part));
     const hint = other === undefined ? "" : `; \`deno task test:all ${part}\` runs ${other.path}`;
     throw new Error(`no test file of \`${mode}\` matches "${part}"${hint}`);
   }
-  const selected = inTask
-    .filter(({ path }) => paths.length === 0 || paths.some((part) => path.includes(part)))
-    // Slow files first, so that no core is idle at the end.
-    .sort((a, b) => SUITES.indexOf(b.suite) - SUITES.indexOf(a.suite));
-  const tests = selected.flatMap((file) => testSteps(file.path, title ?? titlesOf(file, suites)));
-  if (suites.includes("long")) tests.unshift(...backendSteps(files, selection));
+  // Unit tests come first, because they can run while the other tests' packages are downloaded.
+  const ordered = inTask.toSorted((a, b) => Number(isUnit(b)) - Number(isUnit(a)));
+  const tests = [
+    ...Map.groupBy(ordered, groupOf).values().map((group) => testStep(group, title)),
+    ...repeated.map(({ variant: { name, env }, ...file }) => ({
+      ...testStep([file], title),
+      name: `${file.path} (${name})`,
+      env,
+    })),
+  ];
   if (paths.length > 0 || title !== undefined) return tests;
-  return [...suites.includes("quick") ? CHECKS : [], ...tests, ...mode === "ok" ? BENCHMARKS : []];
+  return [...hasChecks ? CHECKS : [], ...tests, ...mode === "ok" ? BENCHMARKS : []];
 }
 
-/** Returns the title filter for the file's tests in `suites`, or undefined if all are in them. */
-function titlesOf(file: TestFile, suites: readonly Suite[]): string | undefined {
-  if (!file.hasLongTests) return undefined;
-  if (!suites.includes(file.suite)) return LONG_TITLES;
-  return suites.includes("long") ? undefined : OTHER_TITLES;
+function isUnit({ path }: TestFile): boolean {
+  return path.startsWith(UNIT_FOLDER);
 }
 
-function backendSteps(
-  files: readonly TestFile[],
-  { paths, title, otherBackends = [] }: Selection,
-): Step[] {
-  return files.map(({ path }) => path)
-    .filter((path) => BACKEND_TESTS.includes(path))
-    .filter((path) => paths.length === 0 || paths.some((part) => path.includes(part)))
-    .flatMap((path) => {
-      const [step] = testSteps(path, title);
-      // Skip the `runtime` back end for files that already run with the public runtime.
-      return otherBackends
-        .filter((io) => io !== "runtime" || !PUBLIC_RUNTIME_TESTS.includes(path))
-        .map((io) => ({ ...step, name: `${path} (--io ${io})`, env: { MAYFLY_IO: io } }));
-    });
+/** Returns the name of the file's process. The short tests of a folder of `unit` share one. */
+function groupOf(file: TestFile): string {
+  const isShared = isUnit(file) && file.suite === "test" && !file.isAlone;
+  return isShared ? file.path.split("/", 3).join("/") : file.path;
 }
 
-function testSteps(path: string, title: string | undefined): Step[] {
-  const filter = title === undefined ? [] : [`--filter=${title}`];
-  const args = ["test", "-A", CONFIG, "--no-check", ...filter, path];
-  const step = { ...plainStep(path, args), tests: true };
-  if (BARRIER_TESTS.includes(path)) {
-    return [step, { ...step, name: `${path} (arm64 barriers)`, env: BARRIERS_ENV }];
-  }
-  if (!PUBLIC_RUNTIME_TESTS.includes(path)) return [step];
-  return [step, { ...step, name: `${path} (public runtime)`, env: PUBLIC_RUNTIME_ENV }];
+function testStep(files: readonly TestFile[], title: string | undefined): Step {
+  const [first] = files, isGroup = files.length > 1;
+  const args = [
+    ...["test", "-A", "--no-check"],
+    ...isUnit(first) ? [] : [CONFIG],
+    ...title === undefined ? [] : [`--filter=${title}`],
+    ...isGroup ? ["tools/gate/test_group.ts", "--"] : [],
+    ...files.map(({ path }) => path),
+  ];
+  const name = isGroup ? `${groupOf(first)}/` : first.path;
+  return { ...plainStep(name, args), tests: true, isAlone: first.isAlone };
 }
 
 function plainStep(name: string, args: readonly string[], env: Step["env"] = {}): Step {
-  return { name, args, tests: false, timeoutMs: TIMEOUT_MS, env };
+  return { name, args, tests: false, isAlone: false, timeoutMs: TIMEOUT_MS, env };
 }

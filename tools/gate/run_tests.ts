@@ -1,18 +1,22 @@
-// The test runner behind `deno task quick`, `test`, `test:long`, `test:all` and `ok`. It runs each
-// test file in its own process, shows progress, and ends with `N passed, N failed, N skipped`.
+// The runner behind `deno task check`, `quick`, `test`, `test:long`, `test:all` and `ok`. It runs
+// each step once in its own process, shows progress, and ends with `N passed, N failed, N skipped`.
 
 import { parseSeed, SEED_VARIABLE } from "./seed_variable.ts";
 import { type GateArguments, readGateArguments } from "./gate_arguments.ts";
 import { GateReport } from "./gate_report.ts";
-import { gateSteps, INSTALL_ARGS, type Step } from "./gate_steps.ts";
+import { CONFIG, gateSteps, type Step } from "./gate_steps.ts";
 import { ROOT } from "../build/runtime_flags.ts";
-import { serverEntry, SOURCE_ENTRY, TEST_ENTRY_VARIABLE } from "../build/server_entry.ts";
+import { serverEntry, TEST_ENTRY_VARIABLE } from "../build/server_entry.ts";
 import { findOtherBackends } from "./other_backends.ts";
 import { killRunningSteps, runStep } from "./step_process.ts";
+import { runScheduled } from "./step_schedule.ts";
+import { HASH_SEED_VARIABLE } from "../../src/runtime/hash_seed.ts";
 import { findTestFiles } from "./test_suites.ts";
 
 /** Tests that start servers often wait, so one job more than cores keeps the cores busy. */
 const DEFAULT_JOBS = Math.min(navigator.hardwareConcurrency + 1, 6);
+/** The time limit of the download, which is not part of any step's. */
+const INSTALL_TIMEOUT_MS = 3_600_000;
 const IS_TERMINAL = Deno.stdout.isTerminal();
 const PROGRESS_INTERVAL_MS = IS_TERMINAL ? 500 : 10_000;
 const ERASE_LINE = IS_TERMINAL ? "\r\x1b[K" : "";
@@ -28,10 +32,18 @@ function printProgress(line: string): void {
   Deno.stdout.writeSync(new TextEncoder().encode(text));
 }
 
-/** Installs the tests' packages, and returns true on success. Deno prints the progress itself. */
-async function installPackages(): Promise<boolean> {
-  const command = new Deno.Command(Deno.execPath(), { args: INSTALL_ARGS, stdin: "null" });
-  return (await command.spawn().status).success;
+/**
+ * Installs the packages of the end-to-end tests, and builds the entry module that they start, as
+ * `deno task serve` does. Returns its path, or null after reporting a failure.
+ */
+async function prepareServers(report: GateReport): Promise<string | null> {
+  const [{ exitCode, output }, entry] = await Promise.all([
+    runStep(["install", "--quiet", CONFIG], {}, INSTALL_TIMEOUT_MS),
+    serverEntry(ROOT, (reason) => print(`testing the source, not a bundle: ${reason}`)),
+  ]);
+  if (exitCode === 0) return entry;
+  report.fail(`deno install ${CONFIG}`, output);
+  return null;
 }
 
 async function runSteps(
@@ -41,12 +53,6 @@ async function runSteps(
   folder: string,
 ): Promise<void> {
   const seed = String(parseSeed(Deno.env.get(SEED_VARIABLE)));
-  // Tests start the same entry module as `deno task serve`. The quick tests start hardly any
-  // server, so they use the source.
-  const entry = options.mode === "quick"
-    ? SOURCE_ENTRY
-    : await serverEntry(ROOT, (reason) => print(`testing the source, not a bundle: ${reason}`));
-  const env = { [SEED_VARIABLE]: seed, [TEST_ENTRY_VARIABLE]: entry };
   const jobs = options.jobs ?? DEFAULT_JOBS, running = new Set<string>();
   print(`${options.mode}: ${steps.length} steps, ${jobs} at a time, ${SEED_VARIABLE}=${seed}`);
   const startedAtMs = performance.now();
@@ -58,22 +64,32 @@ async function runSteps(
     printProgress(`[${done}/${steps.length}] ${elapsed} s, ${report.failed} failed: ${names}`);
   }, PROGRESS_INTERVAL_MS);
 
-  const queue = steps.entries();
-  await Promise.all(Array.from({ length: jobs }, async () => {
-    for (const [index, step] of queue) {
-      const junitPath = `${folder}/${index}.xml`, stepStartedAtMs = performance.now();
-      const args = step.tests ? [...step.args, `--junit-path=${junitPath}`] : step.args;
-      running.add(step.name);
-      const outcome = await runStep(args, { ...step.env, ...env }, step.timeoutMs);
-      running.delete(step.name);
-      done++;
-      const junit = await Deno.readTextFile(junitPath).catch(() => null);
-      const seconds = secondsSince(stepStartedAtMs);
-      const passed = report.add(step, { ...outcome, junit, seconds });
-      if (passed && !options.verbose) continue;
-      print(`${passed ? "ok    " : "FAILED"} ${step.name} (${seconds.toFixed(1)} s)`);
+  const needsServers = ({ args }: Step) => args.includes(CONFIG);
+  let prepared: Promise<string | null> | null = null;
+  if (steps.some(needsServers)) {
+    const name = "packages and bundle";
+    running.add(name);
+    prepared = prepareServers(report).finally(() => running.delete(name));
+  }
+  await runScheduled(steps, jobs, async (step) => {
+    const env: Record<string, string> = { [SEED_VARIABLE]: seed, [HASH_SEED_VARIABLE]: seed };
+    if (needsServers(step)) {
+      const entry = await prepared;
+      if (entry === null) return;
+      env[TEST_ENTRY_VARIABLE] = entry;
     }
-  }));
+    const junitPath = `${folder}/${steps.indexOf(step)}.xml`, stepStartedAtMs = performance.now();
+    const args = step.tests ? step.args.toSpliced(1, 0, `--junit-path=${junitPath}`) : step.args;
+    running.add(step.name);
+    const outcome = await runStep(args, { ...step.env, ...env }, step.timeoutMs);
+    running.delete(step.name);
+    done++;
+    const junit = await Deno.readTextFile(junitPath).catch(() => null);
+    const seconds = secondsSince(stepStartedAtMs);
+    const passed = report.add(step, { ...outcome, junit, seconds });
+    if (passed && !options.verbose) return;
+    print(`${passed ? "ok    " : "FAILED"} ${step.name} (${seconds.toFixed(1)} s)`);
+  });
   clearInterval(timer);
   print(`${options.mode} took ${secondsSince(startedAtMs).toFixed(0)} s`);
 }
@@ -94,7 +110,7 @@ async function main(): Promise<never> {
     Deno.exit(2);
   }
   if (options.list) {
-    for (const { name } of steps) console.log(name);
+    for (const { name, isAlone } of steps) console.log(isAlone ? `${name} (alone)` : name);
     Deno.exit(0);
   }
 
@@ -117,8 +133,7 @@ async function main(): Promise<never> {
     });
   }
   try {
-    if (await installPackages()) await runSteps(steps, options, report, folder);
-    else report.fail("packages", `\`deno ${INSTALL_ARGS.join(" ")}\` failed`);
+    await runSteps(steps, options, report, folder);
   } catch (error) {
     report.fail("the test runner", Deno.inspect(error));
   }

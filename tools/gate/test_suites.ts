@@ -1,39 +1,29 @@
-// Finds the test files and assigns each to a suite, by its folder or by a `// suite: NAME` line.
-// A single test moves to the long suite by a title that starts with "[long] ".
+// Finds the test files. A file's first line alone decides how it runs:
+//
+//   (any other line)         in `deno task test`
+//   // suite: long           in `deno task test:long`
+//   // suite: NAME, alone    in the suite `test` or `long`, while no other test runs
 
-/** The test suites. `deno task test` runs `quick` and `test`, but not `long`. */
-export const SUITES = ["quick", "test", "long"] as const;
-export type Suite = (typeof SUITES)[number];
+export type Suite = "test" | "long";
 
 export interface TestFile {
   /** Relative to the project root, with forward slashes. */
   readonly path: string;
   readonly suite: Suite;
-  readonly hasLongTests: boolean;
+  readonly isAlone: boolean;
 }
 
-/** Values for `deno test --filter`. Every title matches exactly one of them. */
-export const LONG_TITLES = "/^\\[/";
-export const OTHER_TITLES = "/^[^\\[]/";
+const SUITE_LINE = /^\/\/ suite: (test|long)(, alone)?\r?\n/;
 
-/** The default suite by folder of `tests/`. Files in any other folder belong to `test`. */
-const FOLDER_SUITES: Readonly<Record<string, Suite>> = {
-  unit: "quick",
-  crash: "long",
-  sim: "long",
-};
-
-/** Classifies a test file. Throws if its `// suite:` line names an unknown suite. */
+/** Classifies a test file. Throws if it has a `// suite:` line that would be ignored. */
 export function testFile(path: string, source: string): TestFile {
-  return { path, suite: suiteOf(path, source), hasLongTests: /["'`]\[long\] /.test(source) };
-}
-
-function suiteOf(path: string, source: string): Suite {
-  const named = /^\/\/ suite: (.*?)\r?$/m.exec(source)?.[1];
-  if (named === undefined) return FOLDER_SUITES[path.split("/")[1]] ?? "test";
-  const suite = SUITES.find((each) => each === named);
-  if (suite !== undefined) return suite;
-  throw new Error(`${path}: unknown suite "${named}", expected one of ${SUITES.join(", ")}`);
+  const [line = "", suite = "test", alone] = SUITE_LINE.exec(source) ?? [];
+  const invalid = /^\/\/ *suite:.*/im.exec(source.slice(line.length));
+  if (invalid !== null) {
+    const expected = '"// suite: test|long[, alone]" as the first line';
+    throw new Error(`${path}: expected ${expected}: received "${invalid[0]}"`);
+  }
+  return { path, suite: suite as Suite, isAlone: alone !== undefined };
 }
 
 /** Every `*_test.ts` below `root`'s `tests/`, sorted by path. `root` ends with a separator. */

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { needsPlatform, pythonWith } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import { startServer } from "../../support/servers/server.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const PAGE = new URL("../../../docs/ai-libraries.md", import.meta.url);
 const SCRIPT = fileURLToPath(new URL("ai_libraries.py", import.meta.url));
@@ -17,7 +17,7 @@ function needsCondaModule(name: string) {
 
 for (const library of ["redisvl", "litellm", "feast"]) {
   Deno.test(`${library} runs unchanged`, { ...needsCondaModule(library) }, async () => {
-    await using server = await startServer({ workers: 2 });
+    await using server = await sharedServer({ workers: 2 });
     const { code, stdout, stderr } = await new Deno.Command(pythonWith(library)!, {
       args: ["-B", SCRIPT, library, String(server.port)],
     }).output();
@@ -28,7 +28,7 @@ for (const library of ["redisvl", "litellm", "feast"]) {
 }
 
 Deno.test("LangGraph's saver and store run unchanged", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   const [, recipe] = /^```js\n(.*?)^```$/ms.exec(Deno.readTextFileSync(PAGE))!;
   const { openMemory } = await import(`data:text/javascript,${encodeURIComponent(recipe)}`);

@@ -1,3 +1,4 @@
+// suite: long
 // Celery, a Python job queue, against a real server. Skipped if Celery is not installed.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";

@@ -4,13 +4,13 @@ import { fileURLToPath } from "node:url";
 import { createClient } from "redis";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import { startServer } from "../../support/servers/server.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 Deno.test({
   name: "redis-py caches reads until the key changes",
   ...needsPythonModule("redis.cache"),
   async fn() {
-    await using server = await startServer({ workers: 2 });
+    await using server = await sharedServer({ workers: 2 });
     const script = fileURLToPath(new URL("./client_side_cache.py", import.meta.url));
     const { stdout, stderr } = await new Deno.Command(pythonWith("redis.cache")!, {
       args: [script, String(server.port)],
@@ -20,7 +20,7 @@ Deno.test({
 });
 
 Deno.test("node-redis caches reads until the key changes", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using other = await connect(server.port);
   const client = createClient({
     url: `redis://127.0.0.1:${server.port}`,

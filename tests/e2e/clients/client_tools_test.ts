@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { freePort, runMayfly, runPing, startServer } from "../../support/servers/server.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 Deno.test("mayfly ping exits with 0 if a server is ready, and with 1 and a message otherwise", async () => {
-  await using server = await startServer();
+  await using server = await sharedServer({ workers: 2 });
   const good = await runPing(["--port", String(server.port)]);
   assert.deepEqual([good.code, good.stdout, good.stderr], [0, "PONG\n", ""]);
   const bad = await runPing(["--port", String(freePort())]);
@@ -44,7 +45,7 @@ Deno.test("mayfly ping takes its password from a file, and is refused without it
 });
 
 Deno.test("mayfly bench sends exactly the requested load, and reports throughput and percentiles", async () => {
-  await using server = await startServer();
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   const arguments_ = ["--port", String(server.port), "--clients", "7", "--requests", "1003"];
   const end = await runMayfly([
@@ -89,7 +90,7 @@ Deno.test("mayfly bench exits with 1 and the first error reply", async () => {
 Deno.test("mayfly bench --seconds reports a steady load by interval, and writes an HTML report", async () => {
   const page = await Deno.makeTempFile({ suffix: ".html" });
   try {
-    await using server = await startServer();
+    await using server = await sharedServer({ workers: 2 });
     const load = ["--seconds", "2", "--clients", "20", "--arrivals", "100", "--rate", "10"];
     const { code, stdout, stderr } = await runMayfly(
       ["bench", "--port", `${server.port}`, ...load, "--json", "--html", page],

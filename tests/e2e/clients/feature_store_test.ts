@@ -1,3 +1,4 @@
+// suite: long
 // Two patterns of inference services through node-redis: a feature store's hashes, and the cache of an LLM proxy.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

@@ -1,3 +1,4 @@
+// suite: long
 // Caches that are built on keyv: @keyv/redis by itself, and cache-manager over it.
 import assert from "node:assert/strict";
 import KeyvRedis from "@keyv/redis";

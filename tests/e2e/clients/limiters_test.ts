@@ -1,3 +1,4 @@
+// suite: long
 // Rate limiting libraries against a real server: rate-limiter-flexible, and express-rate-limit with
 // rate-limit-redis.
 import assert from "node:assert/strict";
@@ -8,13 +9,13 @@ import { Redis } from "ioredis";
 import { type RedisReply, RedisStore } from "rate-limit-redis";
 import { RateLimiterRedis, RateLimiterRes } from "rate-limiter-flexible";
 import { createClient } from "redis";
-import { startServer } from "../../support/servers/server.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const LIMIT = 50;
 const CALLS = 80;
 
 Deno.test("rate-limiter-flexible admits exactly its limit, across clients of all workers", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const clients = Array.from({ length: 4 }, () => new Redis(server.port));
   try {
     const limiters = clients.map((storeClient) =>
@@ -38,7 +39,7 @@ Deno.test("rate-limiter-flexible admits exactly its limit, across clients of all
 });
 
 Deno.test("express-rate-limit keeps its counters in the server through rate-limit-redis", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const client = createClient({ socket: { port: server.port } });
   client.on("error", () => {});
   await client.connect();

@@ -1,11 +1,12 @@
+// suite: long
 // The lock libraries redlock and redis-semaphore against a real server. Their scripts release and
 // extend locks.
 import assert from "node:assert/strict";
 import { Redis } from "ioredis";
 import Redlock from "redlock";
 import { Mutex, Semaphore } from "redis-semaphore";
-import { startServer } from "../../support/servers/server.ts";
 import { until } from "../../support/polling.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const HOLDERS = 6;
 const ROUNDS = 10;
@@ -34,7 +35,7 @@ async function countWith(
 }
 
 Deno.test("redlock's locks are exclusive, can be extended, and are released only by their holder", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const settings = { retryCount: 10_000, retryDelay: 5, retryJitter: 5 };
   await countWith(server.port, async (client, use) => {
     const lock = await new Redlock([client], settings).lock("lock:count", TTL_MS);
@@ -58,7 +59,7 @@ Deno.test("redlock's locks are exclusive, can be extended, and are released only
 });
 
 Deno.test("redis-semaphore's Mutex is exclusive, and refreshes its lock", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   await countWith(server.port, async (client, use) => {
     const options = { acquireTimeout: 60_000, lockTimeout: TTL_MS, retryInterval: 5 };
     const mutex = new Mutex(client, "count", options);
@@ -85,7 +86,7 @@ Deno.test("redis-semaphore's Mutex is exclusive, and refreshes its lock", async 
 });
 
 Deno.test("redis-semaphore's Semaphore admits up to its limit, and one more client for each release", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const clients = Array.from({ length: HOLDERS }, () => new Redis(server.port)), limit = 2;
   let inside = 0, most = 0;
   try {

@@ -1,3 +1,4 @@
+// suite: long
 // Libraries that depend on pushed messages: node-redis's client-side cache, Pub/Sub between two
 // libraries, and socket.io over several servers.
 import assert from "node:assert/strict";
@@ -10,10 +11,10 @@ import { Server } from "socket.io";
 import { io } from "socket.io-client";
 import { connect } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
-import { startServer } from "../../support/servers/server.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 Deno.test("node-redis serves repeated reads from its cache, and drops keys that others change", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using other = await connect(server.port);
   const client = createClient({
     RESP: 3,
@@ -53,7 +54,7 @@ async function stats(port: number): Promise<{ commands: number }> {
 }
 
 Deno.test("node-redis and ioredis publish to each other", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const node = createClient({ RESP: 3, socket: { port: server.port } });
   const io = new Redis({ port: server.port }), publisher = new Redis({ port: server.port });
   node.on("error", () => {});
@@ -96,7 +97,7 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   fn: async () => {
-    await using server = await startServer({ workers: 2 });
+    await using server = await sharedServer({ workers: 2 });
     const redis = Array.from({ length: 4 }, () => new Redis({ port: server.port }));
     const servers = await Promise.all([0, 1].map(async (i) => {
       const http = createServer();

@@ -1,3 +1,4 @@
+// suite: long
 // The client library redis (node-redis) against the server: calls, pipelines, transactions, bytes, a restart.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

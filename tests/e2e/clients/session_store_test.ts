@@ -1,17 +1,18 @@
+// suite: long
 // Web session stores: connect-redis over node-redis, and PHP's session handler with locking.
 import assert from "node:assert/strict";
 import { RedisStore } from "connect-redis";
 import type { SessionData } from "express-session";
 import { createClient } from "redis";
 import { needsPhpRedis } from "../../support/needs.ts";
-import { startServer } from "../../support/servers/server.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const VISITS = 4;
 const ROUNDS = 20;
 
 for (const RESP of [2, 3] as const) {
   Deno.test(`connect-redis keeps web sessions in RESP${RESP}`, async () => {
-    await using server = await startServer({ workers: 2 });
+    await using server = await sharedServer({ workers: 2 });
     const client = createClient({ RESP, socket: { port: server.port } });
     client.on("error", () => {});
     await client.connect();
@@ -55,7 +56,7 @@ Deno.test({
   name: "PHP's locked sessions lose no update from concurrent requests",
   ...needsPhpRedis(),
   fn: async () => {
-    await using server = await startServer({ workers: 2 });
+    await using server = await sharedServer({ workers: 2 });
     const settings = {
       "session.save_handler": "redis",
       "session.save_path": `tcp://127.0.0.1:${server.port}?timeout=10`,

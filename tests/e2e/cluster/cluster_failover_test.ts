@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // What clients of one shard group see across a failover: redirects, Sentinel discovery, users and scripts.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";

@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // Compares the replies that describe a cluster with those of a real Redis Cluster, before and after a restart.
 import assert from "node:assert/strict";
 import { HEARTBEAT_MS } from "../../../src/limits.ts";

@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // CLUSTER FAILOVER and SENTINEL FAILOVER on real nodes. The unit tests inject the faults.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
@@ -37,17 +37,9 @@ Deno.test("a planned switch-over", { ...needs("nats-server") }, async (test) => 
     group.add("--cluster-group", "2", "--cluster-forward", "yes"),
   ]);
   let [primary, replica] = pair;
-  /** A busy machine can make an attempt time out, so it is repeated. */
   const switchBy = async (node: RunningServer, ...command: string[]) => {
-    await until(() => group.output, async () => {
-      const failures = () => primary.output().stderr.split("cannot hand over").length;
-      const before = failures(), reply = `${await ask(node, ...command)}`;
-      assert.match(reply, /^(?:\+OK|-INPROG|-NOGOODSLAVE|-ERR (?:the|this|Master|You)) ?/);
-      if (reply !== "+OK") return /^master/.test(`${await ask(replica, "ROLE")}`);
-      const isDone = async () => /^master/.test(`${await ask(replica, "ROLE")}`);
-      await until("the attempt ends", async () => await isDone() || failures() > before);
-      return await isDone();
-    });
+    assert.equal(await ask(node, ...command), "+OK", group.output);
+    await untilReply(replica, /^master/, "ROLE");
     [primary, replica] = [replica, primary];
     await untilReply(replica, /^slave,.*,connected,/, "ROLE");
   };

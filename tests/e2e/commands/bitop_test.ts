@@ -1,3 +1,4 @@
+// suite: long
 // BITOP on strings of every stored form, against a loop over bytes. Only a real server uses SIMD.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

@@ -7,15 +7,10 @@ import {
   plain,
   type RespClient,
 } from "../../support/clients/resp_client.ts";
-import {
-  runMayfly,
-  type RunningServer,
-  type ServerOptions,
-  startServer,
-} from "../../support/servers/server.ts";
-import { randomBytes } from "node:crypto";
+import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
 import { until } from "../../support/polling.ts";
+import { type SharedServer, sharedServer } from "../../support/servers/shared_server.ts";
 
 /** `llm:` waits for longer than a test runs, so a read that returns has not timed out. */
 const RULES = [
@@ -27,7 +22,7 @@ const RULES = [
 class Clients {
   readonly #all: RespClient[] = [];
 
-  constructor(readonly server: RunningServer) {}
+  constructor(readonly server: SharedServer) {}
 
   async open(count: number): Promise<RespClient[]> {
     const clients = await Promise.all(
@@ -56,8 +51,10 @@ class Clients {
   }
 }
 
-async function start(options: ServerOptions = {}): Promise<Clients> {
-  return new Clients(await startServer({ workers: 2, flags: RULES, ...options }));
+const OPTIONS = { workers: 2, flags: RULES };
+
+async function start(): Promise<Clients> {
+  return new Clients(await sharedServer(OPTIONS));
 }
 
 async function ask(client: RespClient, line: string): Promise<unknown> {
@@ -183,7 +180,7 @@ Deno.test("DEL passes the lease to one waiter, and a waiter that leaves is forgo
 
 Deno.test("after soft-ttl one reader misses and all others get the stale value", async () => {
   using clock = new ServerClock();
-  await using clients = await start({ clock });
+  await using clients = new Clients(await startServer({ ...OPTIONS, clock }));
   const [first, second, reading, tracking] = await clients.open(4);
   await ask(first, "ACL SETUSER reader on nopass ~* +@read");
   await ask(reading, "AUTH reader x");
@@ -220,7 +217,7 @@ Deno.test("after soft-ttl one reader misses and all others get the stale value",
 });
 
 Deno.test("a shutdown answers waiting readers", async () => {
-  await using clients = await start();
+  await using clients = new Clients(await startServer(OPTIONS));
   const [holder, reader] = await clients.open(2);
   await ask(holder, "GET llm:a");
   const reply = ask(reader, "GET llm:a");
@@ -265,39 +262,4 @@ Deno.test("after kill -9 and without rules, no older value reappears and max-age
   ]);
   await ask(client, "EXPIRE llm:a 100000");
   assert.equal(await ask(client, "TTL llm:a"), 3600);
-});
-
-Deno.test("a snapshot keeps the deadlines of values in every form, and skips transient keys", async () => {
-  using clock = new ServerClock();
-  using directory = new DataDirectory();
-  const flags = [...directory.flags("never"), "--compress-min-bytes", "20000"];
-  const noise = (bytes: number) => randomBytes(bytes),
-    many = Array.from({ length: 20_000 }, (_, i) => String(i));
-  const writes = [
-    ...[8, 8000, 16_000, 600_000].map((bytes) => ["SET", `llm:${bytes}`, noise(bytes)]),
-    ["SET", "llm:compressed", "a".repeat(50_000)],
-    ["HSET", "llm:block", "f", noise(600_000)],
-    ["HSET", "llm:small", "f", "v"],
-    ["HSET", "llm:hash", ...many],
-    ["RPUSH", "llm:list", ...many],
-  ];
-  {
-    const rules = ["--cache-rule", "llm:* max-age=1h soft-ttl=1ms kv:* persist=no"];
-    await using server = await startServer({ clock, flags: [...flags, ...rules] });
-    using client = await connect(server.port);
-    await client.pipeline([...writes, ["SET", "kv:a", "v"], ["SAVE"]]);
-  }
-  clock.advance(600_000);
-  await using server = await startServer({
-    clock,
-    flags: [...flags, "--cache-rule", "llm:* soft-ttl=1h"],
-  });
-  using client = await connect(server.port);
-  assert.equal(Number(await ask(client, "DBSIZE")), writes.length);
-  assert.deepEqual(await ask(client, "HGETALL llm:small"), []);
-  for (const [, key] of writes) {
-    await client.command("PERSIST", key);
-    const ttl = Number(plain(await client.command("TTL", key)));
-    assert.equal(ttl, 3000, String(key));
-  }
 });

@@ -1,9 +1,11 @@
+// suite: long
 // Hash field expiry as clients see it: on reads, on writes, in the background, and after a move.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const SOON_MS = 60;
 const FAR_MS = 33_177_117_420_123;
@@ -121,7 +123,7 @@ Deno.test("changing a field keeps or resets its TTL", async () => {
 });
 
 Deno.test("fields keep their TTL when a hash is renamed, copied, moved and restored", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   const far = String(FAR_MS);
   const check = async (key: string) => {
@@ -147,7 +149,7 @@ Deno.test("fields keep their TTL when a hash is renamed, copied, moved and resto
 });
 
 Deno.test("a transaction that watches a hash is aborted by a change of a field, but not by a read", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   using other = await connect(server.port);
   await client.command("HSET", "h", "a", "1", "b", "2");

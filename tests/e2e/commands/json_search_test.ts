@@ -1,3 +1,4 @@
+// suite: long
 // A real server: indexes on JSON, cursors, FT.HYBRID, and search in transactions, in scripts and at full memory.
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
@@ -174,7 +175,7 @@ Deno.test("cursors work from any connection, and FT.HYBRID fuses two rankings", 
   for (const session of sessions) session.client.close();
 });
 
-Deno.test("[long] an index under eviction stays within maxmemory, and finds each write while workers link vectors", async () => {
+Deno.test("an index under eviction stays within maxmemory, and finds each write while workers link vectors", async () => {
   await using server = await startServer({
     workers: 2,
     flags: ["--maxmemory", "16mb", "--search-graph-min-vectors", "100"],

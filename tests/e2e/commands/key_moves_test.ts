@@ -1,9 +1,11 @@
+// suite: long
 // Keys that change name or database while others use them: large values, other workers, whole databases.
 
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const LARGE = new Uint8Array(32 * 1024 * 1024).map((_, i) => (i * 2654435761) >>> 24);
 
@@ -55,7 +57,7 @@ Deno.test("SETRANGE and SETBIT on a large value that is being sent change a copy
 });
 
 Deno.test("RENAME back and forth on two workers neither loses nor creates a key", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const clients = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
   await clients[0].command("SET", "a", "the one");
   let moves = 0;
@@ -74,7 +76,7 @@ Deno.test("RENAME back and forth on two workers neither loses nor creates a key"
 });
 
 Deno.test("SWAPDB swaps both databases atomically for clients of all workers", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const readers = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
   using swapper = await connect(server.port);
   await swapper.pipeline([["MSET", "name", "zero", "other", "zero"], ["SELECT", "1"], [

@@ -5,6 +5,7 @@ import { connect, plain, type RespClient } from "../../support/clients/resp_clie
 import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { readInfo } from "../../support/servers/server_numbers.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 async function subscribed(port: number, ...channels: string[]): Promise<RespClient> {
   const client = await connect(port);
@@ -13,7 +14,7 @@ async function subscribed(port: number, ...channels: string[]): Promise<RespClie
 }
 
 Deno.test("all subscribers receive the messages of several publishers in the same order", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const listeners = await Promise.all(
     Array.from({ length: 12 }, () => subscribed(server.port, "news")),
   );
@@ -64,7 +65,7 @@ Deno.test("a subscriber that does not read is disconnected, without affecting ot
 });
 
 Deno.test("messages of any length reach the subscribers of all workers", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using publisher = await connect(server.port);
   const listeners = await Promise.all(
     Array.from({ length: 8 }, () => subscribed(server.port, "large")),
@@ -80,7 +81,7 @@ Deno.test("messages of any length reach the subscribers of all workers", async (
 });
 
 Deno.test("PUBLISH within MULTI and in scripts is delivered only after all their commands have run", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using publisher = await connect(server.port);
   using listener = await subscribed(server.port, "done");
   const replies = await publisher.pipeline([
@@ -98,7 +99,7 @@ Deno.test("PUBLISH within MULTI and in scripts is delivered only after all their
 });
 
 Deno.test("text protocol and /ws clients can subscribe", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using publisher = await connect(server.port);
   using line = await connect(server.port);
   await line.send("SUBSCRIBE news\n");
@@ -127,7 +128,7 @@ Deno.test("text protocol and /ws clients can subscribe", async () => {
 });
 
 Deno.test("CLIENT LIST and INFO show subscribers until they disconnect", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using asker = await connect(server.port);
   const listener = await subscribed(server.port, "a", "b");
   // Each channel has a reply of its own.

@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { readStats } from "../../support/servers/server_numbers.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 Deno.test("server runs a burst of writes to one key in groups and replies in order", async () => {
-  await using server = await startServer({ workers: 1 });
+  await using server = await sharedServer({ workers: 1 });
   using client = await connect(server.port);
   const sizes: number[] = [];
   // The batch after one that took long runs command by command, so that each is timed: then the next one counts.
@@ -57,7 +58,7 @@ Deno.test("grouped writes have the same results as single ones", async () => {
 });
 
 Deno.test("grouped writes never mix up their large values", async () => {
-  await using server = await startServer({ workers: 1 });
+  await using server = await sharedServer({ workers: 1 });
   using client = await connect(server.port);
   const large = "v".repeat(20_000);
   const refused = [["SET", "a", ""], ["SET", "a", large, "NX"], ["APPEND", "a", "x"], ["GET", "a"]];

@@ -8,6 +8,7 @@ import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 function bytes(...numbers: number[]): Uint8Array {
   return new Uint8Array(new Float32Array(numbers).buffer);
@@ -118,7 +119,7 @@ Deno.test("a semantic cache finds its answers, before and after a restart", asyn
 });
 
 Deno.test("node-redis creates, queries and drops an index in RESP2 and RESP3, and LangChain's store runs", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   for (const RESP of [2, 3] as const) {
     const client = createClient({ RESP, socket: { port: server.port } });
     await client.connect();
@@ -278,7 +279,7 @@ Deno.test("searches match a plain scan and return no deleted key, while other wo
 });
 
 Deno.test("FT.CREATE and FT.SEARCH report invalid and unsupported arguments", async () => {
-  await using server = await startServer();
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   const vector = (...attributes: string[]) =>
     `SCHEMA v VECTOR FLAT ${attributes.length} ${attributes.join(" ")}`;

@@ -1,7 +1,8 @@
+// suite: long
 // SWAPDB is atomic for the clients of other workers.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import { startServer } from "../../support/servers/server.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const SWAPS = 150, CLIENTS = 3;
 const SWAPS_AND_FLUSHES: Readonly<Record<string, string[][]>> = {
@@ -15,7 +16,7 @@ const LIBRARY = `#!lua name=swaps
 
 for (const [name, commands] of Object.entries(SWAPS_AND_FLUSHES)) {
   Deno.test(`no client sees the flush of a database that ${name} has swapped out`, async () => {
-    await using server = await startServer({ workers: 3 });
+    await using server = await sharedServer({ workers: 3 });
     using swapper = await connect(server.port);
     await swapper.pipeline([["SET", "key", "value"], ["SELECT", "1"], [
       "FUNCTION",

@@ -1,58 +1,11 @@
 // Transactions on real servers: atomic for other clients and across a crash, on every protocol.
 import assert from "node:assert/strict";
-import { connect, ErrorReply, plain, type RespClient } from "../../support/clients/resp_client.ts";
+import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
-const ACCOUNTS = 40;
-const TRANSFERS = 300;
-const SUM = ACCOUNTS * 100;
 const WAIT_MS = 10_000;
-/** A cache that is full soon, and lets nothing go. */
-const FULL_FLAGS = ["--maxmemory", "16mb", "--maxmemory-policy", "noeviction"];
-
-Deno.test("[long] transfers under WATCH on all workers preserve the total that readers see in EXEC", async () => {
-  await using server = await startServer({ workers: 3 });
-  using setUp = await connect(server.port);
-  const names = Array.from({ length: ACCOUNTS }, (_, i) => `account:${i}`);
-  await setUp.command("MSET", ...names.flatMap((name) => [name, "100"]));
-  let isDone = false, refused = 0, sums = 0;
-  const transfer = async (seed: number) => {
-    using client = await connect(server.port);
-    let state = seed;
-    const next = (below: number) => (state = (state * 48271) % 2147483647) % below;
-    for (let done = 0; done < TRANSFERS;) {
-      const from = `account:${next(ACCOUNTS)}`, to = `account:${next(ACCOUNTS)}`;
-      if (from === to) continue;
-      const [, a, b] = await client.pipeline([["WATCH", from, to], ["GET", from], ["GET", to]]);
-      const [left, right] = [Number(plain(a)), Number(plain(b))];
-      const replies = await client.pipeline([
-        ["MULTI"],
-        ["SET", from, String(left - 1)],
-        ["SET", to, String(right + 1)],
-        ["EXEC"],
-      ]);
-      if (replies[3] === null) refused++;
-      else done++;
-    }
-  };
-  const watchSum = async () => {
-    using client = await connect(server.port);
-    while (!isDone) {
-      const replies = await client.pipeline([["MULTI"], ...names.map((name) => ["GET", name]), [
-        "EXEC",
-      ]]);
-      const values = plain(replies.at(-1)!) as string[];
-      assert.equal(values.reduce((sum, value) => sum + Number(value), 0), SUM);
-      sums++;
-    }
-  };
-  const readers = Promise.all([watchSum(), watchSum()]);
-  await Promise.all([1, 22, 333, 4444, 55555, 666666].map(transfer)).finally(() => isDone = true);
-  await readers;
-  assert.ok(refused > 0, "no two transfers ever met");
-  assert.ok(sums > 0);
-});
 
 Deno.test("WATCH notices expiry, and the changes of another worker's clients", async () => {
   using clock = new ServerClock();
@@ -167,7 +120,7 @@ Deno.test("EXEC is atomic across kill -9, and its values are recovered", async (
 });
 
 Deno.test("EXEC returns the answers of other threads in command order", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   using other = await connect(server.port);
   await other.command("CLIENT", "SETNAME", "other");
@@ -194,7 +147,7 @@ Deno.test("EXEC returns the answers of other threads in command order", async ()
 });
 
 Deno.test("CLIENT LIST shows who is in a transaction and what is watched", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   using looker = await connect(server.port);
   await client.command("CLIENT", "SETNAME", "me");
@@ -210,7 +163,7 @@ Deno.test("CLIENT LIST shows who is in a transaction and what is watched", async
 });
 
 Deno.test("a list of commands over HTTP may hold a transaction, which ends with the request", async () => {
-  await using server = await startServer({ workers: 1 });
+  await using server = await sharedServer({ workers: 1 });
   const post = async (body: unknown) => {
     const response = await fetch(`http://127.0.0.1:${server.httpPort}/v1/command`, {
       method: "POST",
@@ -244,7 +197,7 @@ Deno.test("a list of commands over HTTP may hold a transaction, which ends with 
 });
 
 Deno.test("a WebSocket client has its own transactions", async () => {
-  await using server = await startServer({ workers: 1 });
+  await using server = await sharedServer({ workers: 1 });
   const open = async () => {
     const socket = new WebSocket(`ws://127.0.0.1:${server.httpPort}/ws`);
     await new Promise((resolve, reject) => {
@@ -273,83 +226,6 @@ Deno.test("a WebSocket client has its own transactions", async () => {
     const closed = new Promise((resolve) => socket.onclose = resolve);
     socket.close();
     await closed;
-  }
-});
-
-Deno.test("[long] without memory EXEC is rejected whole if its large values do not fit", async () => {
-  await using server = await startServer({ workers: 1, flags: FULL_FLAGS });
-  using client = await connect(server.port);
-  const value = new Uint8Array(6_000_000).fill(7);
-  assert.equal(plain(await client.command("SET", "first", value)), "+OK");
-  const replies = await client.pipeline([
-    ["MULTI"],
-    ["SET", "small", "1"],
-    ["MSET", "a", value, "b", value],
-    ["EXEC"],
-    ["EXISTS", "small", "a", "b"],
-  ]);
-  assert.match(plain(replies[3]) as string, /^-EXECABORT Transaction discarded because of: OOM /);
-  assert.equal(plain(replies[4]), 0);
-  assert.equal(plain(await client.command("SET", "small", "1")), "+OK");
-});
-
-Deno.test("[long] a full cache runs a transaction to its end, and rejects the next one whole", async () => {
-  await using server = await startServer({ workers: 2, flags: FULL_FLAGS });
-  using client = await connect(server.port);
-  const value = new Uint8Array(12_000).fill(1);
-  for (let i = 0; i < 3000; i++) {
-    const reply = plain(await client.command("SET", `fill:${i}`, value)) as string;
-    if (reply !== "+OK") break;
-  }
-  const replies = await client.pipeline([
-    ["MULTI"],
-    ...Array.from({ length: 50 }, (_, i) => ["SET", `more:${i}`, value]),
-    ["APPEND", "fill:0", new Uint8Array(60_000)],
-    ["COPY", "fill:0", "copy"],
-    ["GET", "fill:1"],
-    ["DEL", "fill:1"],
-    ["EXEC"],
-  ]);
-  const results = replies.at(-1) as unknown[];
-  assert.equal(results.length, 54);
-  const stored = results.slice(0, 50).filter((each) => !(each instanceof ErrorReply));
-  assert.equal(stored.length, 50);
-  assert.deepEqual(results[52], value);
-  assert.equal(results[53], 1);
-  const next = await client.pipeline([["MULTI"], ["DEL", "fill:2"], ["SET", "a", "1"], ["EXEC"]]);
-  assert.match(next.map(plain).join(), /^\+OK,\+QUEUED,-OOM .*,-EXECABORT /);
-  assert.equal(plain(await client.command("EXISTS", "fill:2")), 1);
-  using other = await connect(server.port);
-  assert.equal(plain(await other.command("PING")), "+PONG");
-});
-
-Deno.test("[long] EXEC at a full cache evicts old keys, as single commands do", async () => {
-  const directory = await Deno.makeTempDir({ prefix: "mayfly-transactions-" });
-  try {
-    const flags = ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru"];
-    flags.push("--persistence", "on", "--data-dir", directory);
-    await using server = await startServer({ workers: 2, flags });
-    const fill = async (writer: number) => {
-      using client = await connect(server.port);
-      for (let round = 0; round < 60; round++) {
-        const length = [100, 3000, 12_000, 40_000][round % 4];
-        const value = new Uint8Array(length).fill(round);
-        const key = (i: number) => `w${writer}:${round}:${i}`;
-        const replies = await client.pipeline([
-          ["MULTI"],
-          ...Array.from({ length: 40 }, (_, i) => ["SET", key(i), value]),
-          ["MSET", key(100), value, key(101), value, key(102), value],
-          ["APPEND", key(103), value],
-          ["EXEC"],
-        ]);
-        assert.deepEqual(plain(replies.at(-1)!), [...new Array(41).fill("+OK"), length]);
-      }
-    };
-    await Promise.all([1, 2, 3].map(fill));
-    using client = await connect(server.port);
-    assert.ok(await numberOf(client, "stats", "evicted_keys") > 0, "the cache was not full");
-  } finally {
-    await Deno.remove(directory, { recursive: true });
   }
 });
 

@@ -1,27 +1,10 @@
-// HTTP and WebSocket on real servers: large and endless bodies, slow clients, passwords, ports and
-// shutdown.
+// HTTP and WebSocket on real servers: workers, passwords, ports, shutdown and recovery.
 import assert from "node:assert/strict";
 import { postCommand, SocketPeer } from "../../support/clients/http_client.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
-
-/** What the server sends until it closes, or until `isEnough`. */
-async function answerOf(
-  socket: Deno.TcpConn,
-  isEnough: (text: string) => boolean = () => false,
-): Promise<string> {
-  const buffer = new Uint8Array(65_536), decoder = new TextDecoder();
-  let text = "";
-  while (!isEnough(text)) {
-    const count = await socket.read(buffer).catch(() => null);
-    if (count === null) break;
-    text += decoder.decode(buffer.subarray(0, count), { stream: true });
-  }
-  return text;
-}
-
-const send = (socket: Deno.TcpConn, text: string) => socket.write(new TextEncoder().encode(text));
+import { answerOf, frame, send, upgrade } from "./http_setup.ts";
 
 Deno.test("every worker serves HTTP on one port, with the same data as TCP", async () => {
   await using server = await startServer({ workers: 2 });
@@ -53,87 +36,6 @@ Deno.test("every worker serves HTTP on one port, with the same data as TCP", asy
     const { status, headers } = await fetch(url + path, { method: "HEAD" });
     assert.deepEqual([status, headers.get("content-length")], [200, expected], path);
   }
-});
-
-Deno.test("[long] HTTP stores and returns 64 MiB, and frees the memory of an interrupted transfer", async () => {
-  await using server = await startServer({
-    workers: 1,
-    flags: ["--maxmemory", "512mb", "--max-value-bytes", "64mb"],
-  });
-  const url = `http://127.0.0.1:${server.httpPort}/v1/keys/large`;
-  const value = new Uint8Array(64 * 1024 * 1024);
-  for (let i = 0; i < value.length; i += 997) value[i] = i & 255;
-  const put = await fetch(url, { method: "PUT", body: value });
-  assert.deepEqual([put.status, await put.text()], [201, ""]);
-  const got = await fetch(url);
-  assert.equal(got.headers.get("content-length"), String(value.length));
-  const bytes = await got.bytes();
-  assert.equal(bytes.length, value.length);
-  for (let i = 0; i < value.length; i += 997) assert.equal(bytes[i], value[i]);
-
-  // A download that is left, and an upload that is.
-  const left = await fetch(url);
-  await left.body!.cancel();
-  using upload = await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort });
-  await send(
-    upload,
-    "PUT /v1/keys/half HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 9000000\r\n\r\nabc",
-  );
-  upload.close();
-  const info = async (section: string, line: RegExp) => {
-    const { result } = await postCommand(server.httpPort, ["INFO", section]) as { result: string };
-    return line.test(result);
-  };
-  await until("no pin", () => info("memory", /\r\npinned_blocks:0\r\n/));
-  await until("no buffer", () => info("memory", /\r\nbuffers_bytes:0\r\n/));
-  assert.equal((await fetch(`${url}x`).then((each) => each.text().then(() => each))).status, 404);
-  const tooLong = await fetch(url, { method: "PUT", body: new Uint8Array(value.length + 1) });
-  assert.equal(tooLong.status, 413);
-  await tooLong.body?.cancel();
-});
-
-Deno.test("[long] HTTP cuts an endless body off at its limit and serves others meanwhile", async () => {
-  await using server = await startServer({ workers: 1, flags: ["--max-value-bytes", "1mb"] });
-  for (const path of ["/v1/keys/a", "/v1/mget", "/put"]) {
-    using socket = await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort });
-    await send(
-      socket,
-      `${path === "/v1/keys/a" ? "PUT" : "POST"} ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n` +
-        "Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n",
-    );
-    const piece = new Uint8Array(65_536).fill(32);
-    let isOver = false;
-    const answer = answerOf(socket, (text) => text.includes("\r\n\r\n")).then((text) => {
-      isOver = true;
-      return text;
-    });
-    for (let i = 0; i < 10_000 && !isOver; i++) {
-      try {
-        await send(socket, "10000\r\n");
-        for (let at = 0; at < piece.length;) at += await socket.write(piece.subarray(at));
-        await send(socket, "\r\n");
-      } catch {
-        break; // closed by the server
-      }
-    }
-    assert.match(await answer, path === "/put" ? /^HTTP\/1\.1 400 / : /^HTTP\/1\.1 413 /, path);
-    assert.equal(
-      (await postCommand(server.httpPort, ["PING"]) as { result: string }).result,
-      "PONG",
-    );
-  }
-});
-
-Deno.test("[long] HTTP serves other clients while a body arrives byte by byte", async () => {
-  await using server = await startServer({ workers: 1 });
-  using socket = await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort });
-  await send(socket, "PUT /v1/keys/slow HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 20\r\n\r\n");
-  for (let i = 0; i < 19; i++) {
-    await send(socket, "x");
-    assert.deepEqual(await postCommand(server.httpPort, ["EXISTS", "slow"]), { result: 0 });
-  }
-  await send(socket, "x");
-  assert.match(await answerOf(socket, (text) => text.includes("\r\n\r\n")), /^HTTP\/1\.1 201 /);
 });
 
 Deno.test("HTTP requires the same password as TCP, and /ws accepts it through AUTH", async () => {
@@ -242,39 +144,6 @@ Deno.test("/ws replies to malformed messages, streams statistics, and uses the r
   });
 });
 
-/** A short text message of a client, masked with zeros. */
-function frame(text: string): Uint8Array {
-  const payload = new TextEncoder().encode(text);
-  assert.ok(payload.length < 126);
-  return Uint8Array.of(0x81, 0x80 | payload.length, 0, 0, 0, 0, ...payload);
-}
-
-Deno.test("[long] /ws disconnects a client that does not answer the close frame", async () => {
-  await using server = await startServer({ workers: 1 });
-  using client = await connect(server.port);
-  await client.command("SET", "a", "x".repeat(100_000));
-  using socket = await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort });
-  await upgrade(socket);
-  const list = async () => String(plain(await client.command("CLIENT", "LIST")));
-  // The kernels' buffers take some MB of the 30.
-  for (let i = 0; i < 300; i++) await socket.write(frame('{"command":["GET","a"]}'));
-  await until("unread replies", async () => / omem=[1-9]\d{6,} .*cmd=get /.test(await list()));
-  const id = /id=(\d+) .* laddr=127\.0\.0\.1 /.exec(await list())![1];
-  assert.equal(plain(await client.command("CLIENT", "KILL", "ID", id)), 1);
-  await until("the client's end", async () => !(await list()).includes(`id=${id} `));
-  assert.match(String(plain(await client.command("INFO", "clients"))), /connected_clients:1\r\n/);
-});
-
-/** Makes the connection one of /ws. */
-async function upgrade(socket: Deno.TcpConn): Promise<void> {
-  await send(
-    socket,
-    "GET /ws HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
-      "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n",
-  );
-  await answerOf(socket, (text) => text.includes("\r\n\r\n"));
-}
-
 Deno.test("/ws drops a client that does not read its replies, and serves the others", async () => {
   const flags = ["--client-output-bytes-max", "1mb"];
   await using server = await startServer({ workers: 1, flags });
@@ -300,26 +169,6 @@ Deno.test("/ws drops a client that does not read its replies, and serves the oth
   const stats = String(plain(await client.command("INFO", "stats")));
   assert.match(stats, /client_output_buffer_limit_disconnections:1\r\n/);
   await server.untilLogged(/WebSocket client 127\.0\.0\.1:\d+ dropped: replies of \d+/);
-});
-
-Deno.test("[long] /ws drops only the client with the largest backlog when the total limit is exceeded", async () => {
-  // All clients together may leave a quarter of it.
-  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "32mb"] });
-  using client = await connect(server.port);
-  await client.command("SET", "a", "x".repeat(100_000));
-  await using quiet = await SocketPeer.open(server.httpPort);
-  using socket = await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort });
-  await upgrade(socket);
-  // The kernels' buffers take some MB of the 30.
-  for (let i = 0; i < 300; i++) await socket.write(frame('{"command":["GET","a"]}'));
-  const stats = async () => String(plain(await client.command("INFO", "stats")));
-  const list = async () => String(plain(await client.command("CLIENT", "LIST")));
-  await until("a disconnection", async () => {
-    return (await stats()).includes("client_output_buffer_limit_disconnections:1\r\n");
-  });
-  quiet.send({ command: ["PING"] });
-  assert.deepEqual(await quiet.next(), { result: "PONG" });
-  await until("the client's end", async () => !/cmd=get /.test(await list()));
 });
 
 Deno.test("/ws clients count towards --max-clients", async () => {

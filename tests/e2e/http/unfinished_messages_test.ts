@@ -1,3 +1,4 @@
+// suite: long, alone
 // The limit on WebSocket messages that arrive in fragments and never end.
 import assert from "node:assert/strict";
 import { needsLinux } from "../../support/needs.ts";

@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // Compares `used_memory` with the RSS of the process.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";

@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // The manual's bound on peak RSS holds under the loads of `envelope_loads.ts`, and RSS falls back afterwards.
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";

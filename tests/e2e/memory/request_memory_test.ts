@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // The memory of one large request is returned, although no similar request follows it.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";

@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // A full and busy server with a maxmemory of 128 MB fits a container of 256 MiB.
 import assert from "node:assert/strict";
 import { needsLinux } from "../../support/needs.ts";

@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // Scripts and transactions move units between accounts in a full cache. MAYFLY_SIM_SECONDS=1800 makes it a soak test.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../../support/servers/data_directory.ts";

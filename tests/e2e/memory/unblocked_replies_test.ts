@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // One write that unblocks many clients takes memory for its value once, not for each client.
 import assert from "node:assert/strict";
 import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";

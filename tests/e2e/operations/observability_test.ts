@@ -3,12 +3,7 @@
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
-import {
-  infoNumber,
-  readInfo,
-  ServerInfo,
-  untilInfo,
-} from "../../support/servers/server_numbers.ts";
+import { readInfo, ServerInfo, untilInfo } from "../../support/servers/server_numbers.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
 const CLIENTS_MAX = 64;
@@ -85,7 +80,7 @@ Deno.test("SLOWLOG merges the workers' entries, newest first, and RESET empties 
 Deno.test("SLOWLOG and LATENCY catch one slow command in the middle of a pipeline", async () => {
   await using server = await startServer({ flags: ["--enable-debug-command", "yes"] });
   using client = await connect(server.port);
-  await client.command("CONFIG", "SET", "latency-monitor-threshold", "20");
+  await client.command("CONFIG", "SET", "latency-monitor-threshold", "400");
   // So high that a machine with more to do does not make a quick command slow.
   await client.command("CONFIG", "SET", "slowlog-log-slower-than", "400000");
   const quick = Array.from({ length: 50 }, (_, i) => ["SET", `k${i}`, "v"]);
@@ -102,11 +97,12 @@ Deno.test("SLOWLOG and LATENCY catch one slow command in the middle of a pipelin
   assert.ok(Number(entries[0][2]) >= 500_000, String(entries[0]));
   const latest = plain(await client.command("LATENCY", "LATEST")) as unknown[][];
   const [, , ms, maxMs] = latest.find(([event]) => event === "command")!;
-  assert.ok(Number(ms) >= 20 && Number(maxMs) >= 500, String(latest));
+  assert.ok(Number(ms) >= 500 && Number(maxMs) >= 500, String(latest));
   // The commands beside it did not take its time.
   const [, percentiles] = (plain(await client.command("INFO", "latencystats")) as string)
     .split("latency_percentiles_usec_set:");
   assert.ok(Number(/^p50=([\d.]+)/.exec(percentiles)![1]) < 50_000, percentiles);
+  await client.command("CONFIG", "SET", "latency-monitor-threshold", "20");
   // Longer than between two looks at the loop.
   await client.command("DEBUG", "SLEEP", "0.3");
   const lag = await until(
@@ -186,30 +182,4 @@ Deno.test("MONITOR shows the commands of the clients of all workers, in RESP and
   await control.command("SET", "after", "1");
   assert.equal(plain(await watcher.command("PING")), "+PONG");
   for (const client of clients) client.close();
-});
-
-Deno.test("[long] a monitor that does not read is dropped, without affecting the others", async () => {
-  await using server = await startServer({ workers: 2 });
-  using control = await connect(server.port);
-  const watchers: RespClient[] = [];
-  for (let i = 0; i < 4; i++) {
-    const watcher = await connect(server.port);
-    await watcher.command("MONITOR");
-    watchers.push(watcher);
-  }
-  await untilInfo(control, "monitors", 4);
-  const value = "x".repeat(15_000);
-  const commands = Array.from({ length: 100 }, () => ["ECHO", value]);
-  await until(
-    "all monitors were dropped",
-    async () => {
-      await control.pipeline(commands);
-      return await infoNumber(control, "monitors");
-    },
-    (monitors) => monitors === 0,
-    60_000,
-  );
-  await untilInfo(control, "client_output_buffer_limit_disconnections", 4);
-  await untilInfo(control, "connected_clients", 1);
-  for (const watcher of watchers) watcher.close();
 });

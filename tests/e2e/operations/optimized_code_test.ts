@@ -1,3 +1,4 @@
+// suite: long
 // V8's optimized code relies on assumptions about the whole thread, called protectors. A request
 // that breaks one slows all later commands of its worker; see src/bytes/mapped_bytes.ts.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // `mayfly wal verify` and startup agree on each directory, and over-long names do not prevent either.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../src/bytes/slots.ts";

@@ -4,6 +4,7 @@ import { type Example, examples, PAGES, readPage } from "../../support/manual.ts
 import { needs } from "../../support/needs.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 /** INFO's estimates are of the second before. */
 const RIGHT_WITHIN_MS = 10_000;
@@ -27,13 +28,12 @@ Deno.test({
   name: "the manual's curl and nc examples have the documented output",
   ...needs("curl", "nc", "sh"),
   fn: async () => {
+    using clock = new ServerClock();
     const found = blocks.flat().filter(({ command }) => /^curl |\| nc /.test(command));
     assert.ok(found.length >= 12, `only ${found.length} examples were found`);
-    await using server = await startServer({ workers: 2 });
+    await using server = await startServer({ clock, workers: 2 });
     for (const { command, output } of found) {
-      // A TTL of an hour falls while the next example starts.
-      const shown = (await shell(command, server)).replace(/^200 359\d$/m, "200 3600");
-      assert.equal(shown, output, command);
+      assert.equal(await shell(command, server), output, command);
     }
   },
 });
@@ -42,12 +42,13 @@ Deno.test({
   name: "the manual's redis-cli sessions have the documented output",
   ...needs("redis-cli"),
   fn: async () => {
+    using clock = new ServerClock();
     const sessions = blocks.map((block) =>
       // The shell's line above a session.
       block.filter(({ command }) => command !== "redis-cli")
     ).filter((block) => /^[A-Z]+ /.test(block[0]?.command ?? ""));
     assert.ok(sessions.length >= 3, `only ${sessions.length} sessions were found`);
-    await using server = await startServer({ workers: 2 });
+    await using server = await startServer({ clock, workers: 2 });
     using client = await connect(server.port);
     for (const session of sessions) {
       await client.command("FLUSHALL");

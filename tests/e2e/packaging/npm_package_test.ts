@@ -1,3 +1,4 @@
+// suite: long
 // The npm package: packed, installed into an empty folder, and run there as users do.
 
 import assert from "node:assert/strict";

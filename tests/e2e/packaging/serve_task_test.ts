@@ -1,8 +1,9 @@
+// suite: long
 // `deno task serve` as a user runs it: from a bundle that follows the source, or from source where none can be built.
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { serverEntry } from "../../../tools/build/server_entry.ts";
-import { freePort } from "../../support/servers/free_port.ts";
+import { assertSmokeCheck } from "./smoke_run.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
 /** A project with the real configuration in a folder whose name has a space and non-ASCII letters. */
@@ -20,14 +21,7 @@ async function withProject(paths: string[], use: (root: string) => Promise<void>
 
 Deno.test("deno task serve serves from a bundle, with Lua, the dashboard and snapshots", () =>
   withProject(["src", "tests/support", "tests/release"], async (root) => {
-    const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["run", "-A", "tests/release/smoke_check.ts"],
-      cwd: root,
-      env: { MAYFLY_PORT: `${freePort()}`, MAYFLY_HTTP_PORT: `${freePort()}`, MAYFLY_WORKERS: "2" },
-    }).output();
-    const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
-    assert.ok(success, output);
-    assert.doesNotMatch(output, /running from source/);
+    await assertSmokeCheck(root);
     assert.equal([...Deno.readDirSync(`${root}dist/serve`)].length, 1);
   }));
 

@@ -1,3 +1,4 @@
+// suite: long
 // `mayfly import` with default TTLs, and with values and commands above the request limits.
 import assert from "node:assert/strict";
 import {
@@ -117,7 +118,7 @@ async function replay({ port }: Server, ...commands: string[][]): Promise<ToolRu
   return await runHere("import", path, "--port", String(port));
 }
 
-Deno.test("[long] a logged command above the request limits is split or named", async () => {
+Deno.test("a logged command above the request limits is split or named", async () => {
   await using target = await startServer({ workers: 1, flags: ["--maxmemory", "128mb"] });
   const many = new Array<string>(ARGUMENTS_MAX).fill("a");
   const { code, stdout } = await replay(target, ["SUNIONSTORE", "set", ...many], [

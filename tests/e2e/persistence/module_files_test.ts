@@ -1,3 +1,4 @@
+// suite: long
 // Files with the data of Redis 8.8's modules. They are built here from the formats in the sources of
 // RedisJSON and RediSearch 8.8.0, because the reference server has no modules.
 import assert from "node:assert/strict";

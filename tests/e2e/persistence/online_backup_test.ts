@@ -1,3 +1,4 @@
+// suite: long
 // The manual's online backup: BGSAVE, copy, verify, and start a server from the copy.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";

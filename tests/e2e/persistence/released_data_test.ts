@@ -1,3 +1,4 @@
+// suite: long
 // Data directories written by released versions load intact, with every data type, functions,
 // search indexes and soft TTLs in both the snapshot and the WAL. tests/release/release_fixture.ts adds one.
 

@@ -1,3 +1,4 @@
+// suite: long
 // Stream state that Redis 8 introduced survives a crash and a snapshot, and moves through DUMP and RESTORE both ways.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../../support/servers/data_directory.ts";

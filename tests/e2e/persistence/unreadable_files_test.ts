@@ -1,3 +1,4 @@
+// suite: long
 // Files that the server's user may not read. Each causes a one-line error and exit code 1.
 import assert from "node:assert/strict";
 import { needsUnix } from "../../support/needs.ts";

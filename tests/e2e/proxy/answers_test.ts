@@ -15,12 +15,15 @@ import {
 } from "../../support/proxy/proxy_client.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const ANSWER = wholeAnswer("chat/completions", "id", ["text"]);
 const STORED = "fwd=miss; stored";
 
 Deno.test("the proxy caches whole answers", async (t) => {
+  using clock = new ServerClock();
   await using setup = await startProxy({
+    clock,
     flags: ["--proxy-cache-path", "/v2/models/*/infer", "--proxy-ignore-header", "X-Trace"],
   });
   const { model, proxy, server } = setup;
@@ -42,7 +45,7 @@ Deno.test("the proxy caches whole answers", async (t) => {
       assert.equal(model.calls.length, 6);
       const [key] = await proxy.command("KEYS", "*") as string[];
       assert.match(key, /^proxy:m:[0-9a-f]{64}$/);
-      assert.ok(Math.abs(Number(await proxy.command("TTL", key)) - 86_400) < 600);
+      assert.equal(await proxy.command("TTL", key), 86_400);
       assert.match(
         String(await proxy.command("INFO", "proxy")),
         /^proxy_model0:name="m",hits=6,collapsed=0,partial=0,misses=6,.*model_calls=6,.*tokens_saved=78,/m,
@@ -125,8 +128,11 @@ Deno.test("the proxy caches whole answers", async (t) => {
         assert.notEqual(fresh.text, first.text);
         assert.equal((await proxy.post(CHAT, chat("a"))).text, fresh.text);
       }
-      const tooOld = () => statusOf(chat("a"), directive("max-age=1"));
-      assert.equal(await until("it ages", tooOld, (each) => each !== "hit"), "fwd=request; stored");
+      const withinSecond = () => statusOf(chat("a"), directive("max-age=1"));
+      clock.advance(1000);
+      assert.equal(await withinSecond(), "hit");
+      clock.advance(1);
+      assert.equal(await withinSecond(), "fwd=request; stored");
     },
 
     async "errors, no-store and incomplete answers are not stored"() {

@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // The model proxy's rows of the memory envelope: its term in the manual's formula holds, and is returned.
 import assert from "node:assert/strict";
 import { needsLinux } from "../../support/needs.ts";

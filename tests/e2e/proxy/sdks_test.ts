@@ -1,26 +1,14 @@
-// The official SDKs, LangChain and LiteLLM use the model proxy with their default settings.
+// The official JavaScript SDKs and LangChain use the model proxy with their default settings.
 import assert from "node:assert/strict";
-import { fileURLToPath } from "node:url";
 import Anthropic from "@anthropic-ai/sdk";
 import { ChatOpenAI, OpenAIEmbeddings } from "@langchain/openai";
 import OpenAI from "openai";
-import { needsPlatform, pythonWith } from "../../support/needs.ts";
-import { EVENT_HEADERS, type MockModel } from "../../support/proxy/mock_model.ts";
+import { EVENT_HEADERS } from "../../support/proxy/mock_model.ts";
 import { answerEvents, vectorOf } from "../../support/proxy/model_answers.ts";
 import { proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
+import { requestsComputed } from "./sdks_setup.ts";
 
 const CHAT = { model: "m", temperature: 0, messages: [{ role: "user" as const, content: "a" }] };
-
-/**
- * Counts the model's calls. Each input of an embedding request is claimed on its own, so two workers
- * may send one of its two inputs each. Such a call counts as half.
- */
-function requestsComputed({ calls }: MockModel): number {
-  const shares = calls.map(({ url, json }) =>
-    url.endsWith("/embeddings") ? json.input.length / 2 : 1
-  );
-  return shares.reduce((sum, share) => sum + share, 0);
-}
 
 Deno.test("the JavaScript SDKs make one model call for equal requests", async (t) => {
   await using setup = await startProxy();
@@ -88,22 +76,3 @@ Deno.test("the JavaScript SDKs make one model call for equal requests", async (t
     },
   });
 });
-
-const PYTHON = pythonWith("litellm");
-const LITELLM = needsPlatform(PYTHON !== null, "the Python module litellm (see .ci/run)");
-
-Deno.test(
-  "[long] Python's openai and LiteLLM make one model call for equal requests",
-  LITELLM,
-  async () => {
-    await using setup = await startProxy();
-    setup.model.delayMs = 200;
-    const script = fileURLToPath(new URL("sdks.py", import.meta.url));
-    const { code, stdout, stderr } = await new Deno.Command(PYTHON!, {
-      args: ["-B", script, `${setup.proxy.url}/v1`],
-    }).output();
-    const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
-    assert.ok(code === 0 && output.includes("all passed\n"), output);
-    assert.equal(requestsComputed(setup.model), 5);
-  },
-);

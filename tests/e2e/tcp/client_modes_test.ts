@@ -6,9 +6,10 @@ import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { readInfo } from "../../support/servers/server_numbers.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 Deno.test("CLIENT PAUSE holds commands of all workers until CLIENT UNPAUSE, and loses none", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   using control = await connect(server.port);
   const clients = await Promise.all(Array.from({ length: 16 }, () => connect(server.port)));
   assert.equal(plain(await control.command("CLIENT", "PAUSE", "60000")), "+OK");
@@ -32,7 +33,7 @@ Deno.test("CLIENT PAUSE holds commands of all workers until CLIENT UNPAUSE, and 
 });
 
 Deno.test("CLIENT PAUSE holds lines with quotes and escapes, and they mean the same afterwards", async () => {
-  await using server = await startServer();
+  await using server = await sharedServer({ workers: 2 });
   using control = await connect(server.port);
   using client = await connect(server.port);
   await control.command("CLIENT", "PAUSE", "60000");
@@ -52,7 +53,7 @@ Deno.test("CLIENT PAUSE holds lines with quotes and escapes, and they mean the s
 });
 
 Deno.test("CLIENT PAUSE holds a large value that arrives meanwhile, whole", async () => {
-  await using server = await startServer();
+  await using server = await sharedServer({ workers: 2 });
   using control = await connect(server.port);
   using writer = await connect(server.port);
   const large = new Uint8Array(3 * 1024 * 1024).map((_, i) => (i * 2654435761) >>> 24);
@@ -80,7 +81,7 @@ Deno.test("CLIENT PAUSE WRITE lets reads through and ends by itself", async () =
 });
 
 Deno.test("CLIENT REPLY OFF and SKIP suppress exactly the right replies", async () => {
-  await using server = await startServer();
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   const silent = [
     ["SET", "a", "1"],
@@ -116,7 +117,7 @@ Deno.test("CLIENT REPLY OFF and SKIP suppress exactly the right replies", async 
 });
 
 Deno.test("CLIENT NO-TOUCH leaves access times alone, other reads do not", async () => {
-  await using server = await startServer();
+  await using server = await sharedServer({ workers: 2 });
   using client = await connect(server.port);
   await client.pipeline([["SET", "a", "1"], ["DUMP", "a"]]);
   const [, dump] = await client.pipeline([["PING"], ["DUMP", "a"]]);
@@ -133,7 +134,7 @@ Deno.test("CLIENT NO-TOUCH leaves access times alone, other reads do not", async
 });
 
 Deno.test("CONFIG RESETSTAT resets the counters of all workers, but not the gauges", async () => {
-  await using server = await startServer({ workers: 2 });
+  await using server = await sharedServer({ workers: 2 });
   const clients = await Promise.all(Array.from({ length: 12 }, () => connect(server.port)));
   for (const client of clients) {
     await client.pipeline([["GET", "nobody"], ["NOSUCH"], ["INCR", "x", "y"]]);

@@ -1,4 +1,5 @@
-// The choice of the I/O back end, the spread of connections over workers, and the release of memory.
+// suite: long
+// The choice of the I/O back end, and the spread of connections over workers.
 import assert from "node:assert/strict";
 import { LIBC_PATHS } from "../../../src/runtime/libc.ts";
 import { needsLinux } from "../../support/needs.ts";
@@ -8,8 +9,6 @@ import { findOtherBackends } from "../../../tools/gate/other_backends.ts";
 import { until } from "../../support/polling.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { readInfo, untilInfo } from "../../support/servers/server_numbers.ts";
-
-const MIB = 2 ** 20;
 
 async function backendOf(client: RespClient): Promise<string | undefined> {
   return /multiplexing_api:(\w+)/.exec(String(plain(await client.command("INFO", "server"))))?.[1];
@@ -63,16 +62,3 @@ Deno.test(
     for (const client of clients) client.close();
   },
 );
-
-Deno.test("[long] RSS falls after FLUSHALL", needsLinux("madvise"), async () => {
-  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
-  using client = await connect(server.port, { timeoutMs: 60_000 });
-  const rss = async () => (await readInfo(client)).number("used_memory_rss");
-  const empty = await rss(), value = "v".repeat(100_000);
-  for (let i = 0; i < 3000; i++) await client.command("SET", `key:${i}`, value);
-  assert.ok(await rss() > empty + 250 * MIB);
-  await client.command("FLUSHALL");
-  await until("RSS is back", rss, (bytes) => bytes < empty + 60 * MIB, 30_000);
-  await client.command("SET", "key", value);
-  assert.equal(plain(await client.command("GET", "key")), value);
-});

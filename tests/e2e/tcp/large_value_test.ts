@@ -3,55 +3,21 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { assertSameBytes, payload } from "../../support/data/payload.ts";
-import {
-  connect,
-  encodeCommand,
-  plain,
-  type RespClient,
-} from "../../support/clients/resp_client.ts";
+import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
-import { type RunningServer, startServer } from "../../support/servers/server.ts";
-import { infoNumber, readInfo, untilInfo } from "../../support/servers/server_numbers.ts";
-
-const MIB = 1 << 20;
-const LARGEST = 64 * MIB;
-const TIMEOUT_MS = 30_000;
-
-let server: RunningServer;
-let client: RespClient;
-/** Pages of the one small entry that keeps each shard's page in use through all tests. */
-let pagesBefore: number;
-
-Deno.test.beforeAll(async () => {
-  server = await startServer({
-    workers: 1,
-    flags: ["--maxmemory", "1gb", "--max-value-bytes", "64mb", "--enable-debug-command", "yes"],
-  });
-  client = await connect(server.port, { timeoutMs: TIMEOUT_MS });
-  pagesBefore = await infoNumber(client, "used_memory_pages");
-});
-
-Deno.test.afterAll(async () => {
-  client.close();
-  assert.equal(await server.stop(), 0, server.output().stderr);
-});
-
-/** Empties the store and asserts that every page came back and no block is held by anybody. */
-async function assertNothingLeaks(): Promise<void> {
-  assert.equal(plain(await client.command("FLUSHALL")), "+OK");
-  await untilInfo(client, "pinned_blocks", 0);
-  await untilInfo(client, "used_memory_pages", pagesBefore);
-}
+import { infoNumber, untilInfo } from "../../support/servers/server_numbers.ts";
+import {
+  client,
+  LARGEST,
+  MIB,
+  pagesBefore,
+  server,
+  test,
+  TIMEOUT_MS,
+} from "./large_value_setup.ts";
 
 function joined(...parts: Uint8Array[]): Uint8Array<ArrayBuffer> {
   return new Uint8Array(Buffer.concat(parts));
-}
-
-function test(name: string, fn: () => Promise<void>): void {
-  Deno.test(name, async () => {
-    await fn();
-    await assertNothingLeaks();
-  });
 }
 
 test("SET and GET transfer 64 MiB intact", async () => {
@@ -104,14 +70,14 @@ test("values at each size boundary stay intact under every full and partial read
 
 test("SET accepts options after a large value", async () => {
   const value = payload(3 * MIB, 2);
-  assert.equal(plain(await client.command("SET", "k", value, "EX", "1000")), "+OK");
-  const ttl = plain(await client.command("PTTL", "k")) as number;
-  assert.ok(ttl > 900_000 && ttl <= 1_000_000, `PTTL ${ttl}`);
+  const atMs = Date.now() + 1_000_000;
+  assert.equal(plain(await client.command("SET", "k", value, "PXAT", String(atMs))), "+OK");
+  assert.equal(await client.command("PEXPIRETIME", "k"), atMs);
   assertSameBytes(await client.command("GET", "k"), value);
   const next = payload(2 * MIB, 3);
   assertSameBytes(await client.command("SET", "k", next, "XX", "GET", "KEEPTTL"), value);
   assertSameBytes(await client.command("GET", "k"), next);
-  assert.ok(plain(await client.command("PTTL", "k")) as number > 0);
+  assert.equal(await client.command("PEXPIRETIME", "k"), atMs);
 });
 
 test("a large value that its command does not store leaves no page behind", async () => {
@@ -186,31 +152,6 @@ test("a client that disconnects while it reads 64 MiB unpins the value", async (
   await untilInfo(client, "used_memory_pages", pagesBefore);
 });
 
-test("a slow reader gets the old value whole while its key is overwritten and deleted", async () => {
-  const old = payload(LARGEST, 7);
-  assert.equal(plain(await client.command("SET", "big", old)), "+OK");
-  using slow = await connect(server.port, { timeoutMs: TIMEOUT_MS });
-  await slow.send("GET big\r\nSTRLEN big\r\n");
-  const parts = [await slow.readRaw(`$${LARGEST}\r\n`), await slow.readRaw(1000)];
-  for (let seed = 8; seed < 11; seed++) { // what is freed by mistake would be written over
-    assert.equal(plain(await client.command("SET", "big", payload(LARGEST, seed))), "+OK");
-    parts.push(await slow.readRaw(4 * MIB));
-  }
-  assert.equal(plain(await client.command("APPEND", "big", "tail")), LARGEST_REFUSED);
-  assert.equal(plain(await client.command("DEL", "big")), 1);
-  assert.equal(plain(await client.command("SET", "other", payload(LARGEST, 11))), "+OK");
-  const read = parts.slice(1).reduce((total, part) => total + part.length, 0);
-  parts.push(await slow.readRaw(LARGEST - read));
-  let at = 0;
-  for (const part of parts.slice(1)) {
-    assertSameBytes(part, old.subarray(at, at + part.length), `part at ${at}`);
-    at += part.length;
-  }
-  assert.equal(new TextDecoder().decode(await slow.readRaw(2)), "\r\n");
-  assert.equal(typeof plain(await slow.reply()), "number");
-});
-const LARGEST_REFUSED = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)";
-
 test("a read in progress is unaffected by an APPEND to its value", async () => {
   const old = payload(20 * MIB + 5, 12), tail = payload(MIB, 13);
   assert.equal(plain(await client.command("SET", "big", old)), "+OK");
@@ -260,38 +201,6 @@ test("MSET and MGET handle a mix of large and small values", async () => {
   assert.equal(plain(await client.command("MSET", ...pairs, "odd")), MSET_ARITY);
 });
 const MSET_ARITY = "-ERR wrong number of arguments for 'mset' command";
-
-test("MSET of 1,500 values of 20,000 bytes is received without repeated copying", async () => {
-  const value = payload(20_000, 29), keys = Array.from({ length: 1500 }, (_, i) => `g${i}`);
-  const serverCpuMs = async () => (await readInfo(client)).number("used_cpu_user") * 1000;
-  const startMs = await serverCpuMs();
-  assert.equal(plain(await client.command("MSET", ...keys.flatMap((key) => [key, value]))), "+OK");
-  // 30 MB, copied at each of 1,500 arguments, would be 22 GB: more than ten times as long.
-  const tookMs = await serverCpuMs() - startMs;
-  assert.ok(tookMs < 1500, `took ${tookMs} ms of CPU`);
-  for (const got of await client.pipeline(keys.map((key) => ["GET", key]))) {
-    assertSameBytes(got, value);
-  }
-});
-
-test("MGET returns hundreds of large values within the memory for replies", async () => {
-  const value = payload(500_000, 30), count = 400;
-  assert.equal(plain(await client.command("SET", "v", value)), "+OK");
-  const rssBefore = await infoNumber(client, "used_memory_rss");
-  using reader = await connect(server.port, { timeoutMs: TIMEOUT_MS });
-  const bulk = "$1\r\nv\r\n".repeat(count);
-  await reader.send(`*${count + 1}\r\n$4\r\nMGET\r\n${bulk}`);
-  let info = await readInfo(client);
-  for (let i = 0; i < 500 && info.number("clients_output_buffer_bytes") === 0; i++) {
-    info = await readInfo(client);
-  }
-  const waiting = info.number("clients_output_buffer_bytes");
-  assert.ok(waiting > 0 && waiting < 2 * MIB, `${waiting} bytes`);
-  assert.ok(info.number("used_memory_rss") - rssBefore < 100 * MIB);
-  const got = await reader.reply() as unknown[];
-  assert.equal(got.length, count);
-  got.forEach((each, i) => assertSameBytes(each, value, `value ${i}`));
-});
 
 test("GETSET and GETDEL return the old large value", async () => {
   const first = payload(2 * MIB, 31), second = payload(3 * MIB, 32);
@@ -357,27 +266,4 @@ test("server continues a pipeline after a large value when the later commands yi
     assert.equal(plain(await client.reply()), value.length);
     assert.equal(plain(await client.reply()), "+PONG");
   }
-});
-
-Deno.test("[long] values of up to 512 MiB are taken by default, and no request takes more memory than the cache allows", async () => {
-  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "400mb"] });
-  using client = await connect(server.port, { timeoutMs: TIMEOUT_MS });
-  const limit = await client.command("CONFIG", "GET", "proto-max-bulk-len") as Uint8Array[];
-  assert.equal(plain(limit[1]), "536870912");
-  // A third of the cache at a time: it is received where it will be.
-  for (const seed of [40, 41, 42]) {
-    const value = payload(130 * MIB, seed);
-    assert.equal(plain(await client.command("SET", "v", value)), "+OK");
-    assertSameBytes(await client.command("GET", "v"), value);
-  }
-  assert.equal(plain(await client.command("APPEND", "v", payload(60 * MIB, 43))), 190 * MIB);
-  // Half of maxmemory may be gathered for a command that is no SET, and nothing beyond maxmemory is stored.
-  for (const [command, bytes] of [["APPEND", 210 * MIB], ["SET", 410 * MIB]] as const) {
-    using sender = await connect(server.port);
-    await sender.send(`*3\r\n$${command.length}\r\n${command}\r\n$1\r\nw\r\n$${bytes}\r\nbegin`);
-    const error = /^-ERR Protocol error: request of \d+ bytes is too large: at most 210763776 /;
-    assert.match(String(plain(await sender.reply())), error);
-    await sender.ended();
-  }
-  assert.equal(plain(await client.command("DBSIZE")), 1);
 });

@@ -1,8 +1,8 @@
 // A client that the server disconnects receives its last replies, whatever else it has sent.
 import assert from "node:assert/strict";
 import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
-import { startServer } from "../../support/servers/server.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 /** More than a client's kernel takes before it is read; and more of requests than the server reads at once. */
 const VALUE_BYTES = 3_000_000;
@@ -21,7 +21,7 @@ for (
   ]
 ) {
   Deno.test(`a client that keeps sending after ${what} can read all earlier replies`, async () => {
-    await using server = await startServer({ workers: 1 });
+    await using server = await sharedServer({ workers: 1 });
     using client = await connect(server.port);
     assert.equal(plain(await client.command("SET", "large", "x".repeat(VALUE_BYTES))), "+OK");
     await client.send(encodeCommand(["GET", "large"]));
@@ -38,7 +38,7 @@ for (
 }
 
 Deno.test("a client that is refused may finish sending before it learns why", async () => {
-  await using server = await startServer({ workers: 1 });
+  await using server = await sharedServer({ workers: 1 });
   using first = await connect(server.port);
   await untilInfo(first, "connected_clients", 1); // the launcher's own has gone
   assert.equal(plain(await first.command("CONFIG", "SET", "maxclients", "1")), "+OK");

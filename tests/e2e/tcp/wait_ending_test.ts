@@ -1,3 +1,4 @@
+// suite: long
 // How waits end, and in which order, over real sockets: disconnects, half-closes, rule changes and CLIENT PAUSE.
 import assert from "node:assert/strict";
 import { SocketPeer } from "../../support/clients/http_client.ts";
@@ -9,6 +10,7 @@ import {
 } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { infoNumber, untilInfo } from "../../support/servers/server_numbers.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const RULES = "llm:* coalesce=10m";
 const decoder = new TextDecoder();
@@ -144,7 +146,7 @@ Deno.test("a client that blocks during another's large upload takes no job after
 });
 
 Deno.test("INFO and CLIENT LIST show what waiting clients wait for", async () => {
-  await using server = await startServer({ workers: 1 });
+  await using server = await sharedServer({ workers: 1 });
   using observer = await connect(server.port);
   using timed = await connect(server.port);
   using untimed = await connect(server.port);
@@ -178,7 +180,7 @@ Deno.test("a blocked client that leaves after a long pipeline takes no element",
 });
 
 Deno.test("waiting clients and monitors are not idle, and the end of a wait is activity", async () => {
-  await using server = await startServer({ workers: 1 });
+  await using server = await sharedServer({ workers: 1 });
   using observer = await connect(server.port);
   using blocked = await connect(server.port);
   using monitor = await connect(server.port);

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Round trips of arbitrary bytes through lossless UTF-8 decoding.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";

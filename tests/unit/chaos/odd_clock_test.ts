@@ -3,8 +3,6 @@ import assert from "node:assert/strict";
 
 const CLOCK = new URL("../../chaos/odd_clock.ts", import.meta.url);
 const TELLER = new URL("../../support/simulation/clock_teller.ts", import.meta.url);
-/** A thread takes its time to answer. */
-const INEXACT_MS = 25_000;
 
 interface Times {
   readonly steadyMs: number;
@@ -29,18 +27,21 @@ async function ask(ageMs: number, odd: Readonly<Record<string, number>>): Promis
   }
 }
 
-const isAbout = (ms: number, expectedMs: number) => Math.abs(ms - expectedMs) < INEXACT_MS;
+/** Allows for the time since `beganMs`, at up to twice the speed. */
+function isAbout(ms: number, expectedMs: number, beganMs: number): boolean {
+  return Math.abs(ms - expectedMs) <= 2 * (Date.now() - beganMs + 1);
+}
 
 Deno.test("a node's clock runs at another speed, starting at the same time in all threads", async () => {
   const beganMs = Date.now(), { steadyMs, wallMs } = await ask(60_000, { speed: 2 });
-  assert.ok(isAbout(wallMs, beganMs + 60_000), `${wallMs - beganMs} ms ahead`);
-  assert.ok(isAbout(steadyMs, wallMs), `${steadyMs - wallMs} ms apart`);
+  assert.ok(isAbout(wallMs, beganMs + 60_000, beganMs), `${wallMs - beganMs} ms ahead`);
+  assert.ok(isAbout(steadyMs, wallMs, beganMs), `${steadyMs - wallMs} ms apart`);
 });
 
 Deno.test("a node's wall clock steps back after startup, and its monotonic clock does not", async () => {
   const beganMs = Date.now(), back = 100_000;
   const before = await ask(-60_000, { back }), after = await ask(6000, { back });
-  assert.ok(isAbout(before.wallMs, beganMs), `${before.wallMs - beganMs} ms ahead`);
-  assert.ok(isAbout(after.wallMs, beganMs - back), `${after.wallMs - beganMs} ms ahead`);
-  assert.ok(isAbout(after.steadyMs, beganMs), `${after.steadyMs - beganMs} ms ahead`);
+  assert.ok(isAbout(before.wallMs, beganMs, beganMs), `${before.wallMs - beganMs} ms ahead`);
+  assert.ok(isAbout(after.wallMs, beganMs - back, beganMs), `${after.wallMs - beganMs} ms ahead`);
+  assert.ok(isAbout(after.steadyMs, beganMs, beganMs), `${after.steadyMs - beganMs} ms ahead`);
 });

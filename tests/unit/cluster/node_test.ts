@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // What a node answers before it has started, and when it sends the batches that replies wait for.
 import assert from "node:assert/strict";
 import { SUSPECT_MS } from "../../../src/limits.ts";

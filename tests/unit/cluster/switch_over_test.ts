@@ -1,4 +1,4 @@
-// suite: test
+// suite: long, alone
 // Planned switch-overs between in-process nodes, with a fault at each step.
 import assert from "node:assert/strict";
 import type { Heartbeat } from "../../../src/cluster/replication/membership.ts";
@@ -72,8 +72,8 @@ async function backAndForth(): Promise<void> {
         run(primary, command);
       }
     }
-    // A busy machine can make an attempt time out, and the replica then still lags.
-    await until("the replica takes over", () => promote(replica), () => isPrimary(replica));
+    assert.equal(await promote(replica), null);
+    await until("the replica takes over", () => isPrimary(replica));
     await until("both serve", () => nodes.every((node) => node.run("exists a") === ":1\r\n"));
     assert.deepEqual(contentsOf(primary), contentsOf(replica), `round ${round}`);
   }

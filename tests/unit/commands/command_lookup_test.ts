@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Command name lookup: every name in any case, and no near miss.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";

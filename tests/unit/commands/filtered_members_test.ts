@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Commands that skip members by a filter or a bound must not lose any result.
 import assert from "node:assert/strict";
 import { ScoredMembers } from "../../../src/keyspace/scored_members.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Commands whose work must not depend on how much else exists. They count operations; `bench:growth` measures time.
 import assert from "node:assert/strict";
 import { createInboxMemory } from "../../../src/process/inbox.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Fragmentation as MEMORY reports it, and its removal by MEMORY PURGE and in the background.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../support/engine/engine_path.ts";

@@ -1,4 +1,3 @@
-// suite: test
 // Whatever CONFIG SET accepts loads again after CONFIG REWRITE.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";

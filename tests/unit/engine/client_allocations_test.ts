@@ -1,4 +1,4 @@
-// suite: test
+// suite: long, alone
 // Short requests that ask for much memory get an error before it is allocated, and large ordinary
 // ones still work.
 import assert from "node:assert/strict";

@@ -1,4 +1,3 @@
-// suite: test
 // CLIENT PAUSE: which commands wait, overlapping pauses, and that the data stays unchanged meanwhile.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

@@ -29,7 +29,7 @@ Deno.test("an expiry is delivered once, whether the sweep or a command deletes t
   for (const expire of [() => sweep(path), () => path.replies("DEL key\r\n")]) {
     path.replies("SET key value EX 3600\r\n");
     delivered.length = 0;
-    path.engine.clock.raise(path.engine.clock.nowMs() + 3_600_001);
+    path.clock.advance(3_600_001);
     expire();
     assert.deepEqual(delivered, ["expired"]);
   }

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Active expiry with fake clocks: what a slice deletes, and how long it rests afterwards.
 import assert from "node:assert/strict";
 import { ExpirySweeper } from "../../../src/engine/expiry_sweeper.ts";

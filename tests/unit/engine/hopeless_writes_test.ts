@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Writes that cannot fit even after all evictable keys are gone. They evict nothing, and scan
 // nothing twice.
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Pipelined writes while a cluster node's replication log is nearly full.
 import assert from "node:assert/strict";
 import { LOG_NEARLY_FULL } from "../../../src/process/shared_cluster_state.ts";

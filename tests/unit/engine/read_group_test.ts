@@ -6,6 +6,7 @@ import { COUNTER, type Counter } from "../../../src/telemetry/metrics.ts";
 import { createInboxMemory } from "../../../src/process/inbox.ts";
 import type { Shard } from "../../../src/store/store.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
+import { SkippingClock } from "../../support/faults/skipping_clock.ts";
 
 const SETUP = [
   "SET a 1",
@@ -72,10 +73,12 @@ Deno.test("Engine replies to each read of a group that meets a shard being writt
 });
 
 Deno.test("Engine notices a change of a shard that was read early in a group", () => {
+  // After a slow batch, the commands of the next would run one by one, so that each is timed.
+  using _ = new SkippingClock();
   const path = new EnginePath(), store = path.engine.store;
   path.replies(SETUP);
   const beginRead = store.beginRead.bind(store);
-  let shardOfA: Shard | null = null, begun = 0, tries = 0;
+  let shardOfA: Shard | null = null, begun = 0;
   store.beginRead = (shard) => {
     if (begun++ === 0) shardOfA = shard;
     else if (begun === 3) {
@@ -85,12 +88,8 @@ Deno.test("Engine notices a change of a shard that was read early in a group", (
     }
     return beginRead(shard);
   };
-  // After a batch that took long the commands of the next run one by one, so that each is timed.
-  for (; tries < 100 && begun !== 6; tries++) {
-    begun = 0;
-    const replies = path.replies("GET a\r\nGET b\r\nGET nobody\r\n");
-    assert.equal(replies, "$1\r\n1\r\n$3\r\ntwo\r\n$-1\r\n");
-  }
+  const replies = path.replies("GET a\r\nGET b\r\nGET nobody\r\n");
+  assert.equal(replies, "$1\r\n1\r\n$3\r\ntwo\r\n$-1\r\n");
   assert.equal(begun, 6, "each read once with the group and once by itself");
 });
 

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // What follows a miss under a cache rule: the refresh of a stale key, and leases that nobody uses.
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../../src/commands/table.ts";

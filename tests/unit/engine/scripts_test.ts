@@ -1,4 +1,3 @@
-// suite: test
 // Scripts with slow calls, and with replies that exceed Lua's memory.
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../../src/commands/table.ts";

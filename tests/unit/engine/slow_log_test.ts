@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Large values at a full cache with a slow WAL: writes wait, and evict no more than they need.
 import assert from "node:assert/strict";
 import { ForgetfulDisk } from "../../support/faults/forgetful_disk.ts";

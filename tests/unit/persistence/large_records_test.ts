@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // WAL records of scripts and transactions that write far more than they leave behind.
 import assert from "node:assert/strict";
 import { command, ReplayedPath } from "../../support/engine/replayed_path.ts";

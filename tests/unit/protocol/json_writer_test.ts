@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // JsonWriter and ValueWriter: arbitrary replies must parse as JSON, with every small chunk size and
 // after rewinds.
 import assert from "node:assert/strict";

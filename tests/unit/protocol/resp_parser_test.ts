@@ -1,4 +1,3 @@
-// suite: test
 // parseRequests() on RESP: complete and split input, limits, errors, and values received directly
 // into the store.
 import assert from "node:assert/strict";

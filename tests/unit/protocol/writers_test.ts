@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // The exact output of RespWriter and TextWriter, with every small chunk size and with rewinds.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // The native event loop on real sockets: both back ends against one set of expectations.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";

@@ -86,6 +86,8 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
   };
   assert.ok(texts.size > 5);
   const usePublicFunctionsOnly = [
+    "environment.ts",
+    "hash_seed.ts",
     "pacing.ts",
     "shared_text.ts",
     "platform.ts",

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Scripts that exceed a resource limit: each fails with a clear error, and the next script runs.
 import assert from "node:assert/strict";
 import { SCRIPT_MEMORY_BYTES_MIN } from "../../../src/limits.ts";

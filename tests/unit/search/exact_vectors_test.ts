@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // FLAT vector search is exact for any finite input: it is compared with brute force.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";

@@ -1,4 +1,3 @@
-// suite: test
 // The query language and the options of FT.SEARCH: what they match, and what their errors say.
 import assert from "node:assert/strict";
 import { loadLanguage } from "../../../src/search/text/word_forms.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Filters, ranking and memory of an index whose documents are added, changed and removed, compared with a model.
 import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM } from "../../../src/config/eviction_policies.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // The invariant checker itself. It must detect each kind of deliberate corruption.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";

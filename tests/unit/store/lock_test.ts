@@ -1,4 +1,3 @@
-// suite: test
 // A shard's seqlock: wraparound, read validation, waiters, and mutual exclusion between threads.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";

@@ -1,3 +1,4 @@
+// suite: test, alone
 // Reserved memory is not resident until it is used, even if the process has freed memory before.
 import assert from "node:assert/strict";
 

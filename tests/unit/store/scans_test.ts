@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Scans and random keys of a small database that shares its shards with a large one.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Lock-free reads of arbitrarily torn lists, sets and sorted sets. Each must terminate and stay
 // within the views. Streams and hashes are in `torn_read_test.ts`.
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // The expiry forecast against the stored keys, both counted and sampled.
 import assert from "node:assert/strict";
 import { countForecast, forecastInSteps } from "../../../src/telemetry/forecast_walk.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // The MONITOR feed without a server: who receives lines, and that the feed ends.
 
 import assert from "node:assert/strict";

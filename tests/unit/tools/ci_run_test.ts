@@ -1,4 +1,4 @@
-// `.ci/run` runs both test tasks and adds up their totals.
+// `.ci/run` runs the checks and both test tasks, and adds up their totals.
 import assert from "node:assert/strict";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
@@ -8,18 +8,20 @@ async function run(
   test: string,
   long: string,
   lineCount = 1,
+  check = "echo 0 passed, 0 failed, 0 skipped",
 ): Promise<[code: number, ...lastLines: string[]]> {
   const script = Deno.readTextFileSync(`${ROOT}.ci/run`);
   const npx = `npx() { case "$1 $2 $3 $4" in
+    "--yes deno@${Deno.version.deno} task check") ${check};;
     "--yes deno@${Deno.version.deno} task test") ${test};;
     "--yes deno@${Deno.version.deno} task test:long") ${long};; esac; }`;
   const { code, stdout } = await new Deno.Command("bash", {
-    args: ["-euo", "pipefail", "-c", `${npx}\n${script.slice(script.indexOf("# Both tasks"))}`],
+    args: ["-euo", "pipefail", "-c", `${npx}\n${script.slice(script.indexOf("# All tasks"))}`],
   }).output();
   return [code, ...new TextDecoder().decode(stdout).trimEnd().split("\n").slice(-lineCount)];
 }
 
-Deno.test(".ci/run ends with the total of both tasks, and fails if either does", {
+Deno.test(".ci/run ends with the total of all tasks, and fails if any does", {
   ...needsAll(needsUnix("a POSIX shell"), needs("bash")),
 }, async () => {
   const good = "echo progress; echo 5 passed, 0 failed, 1 skipped";
@@ -27,6 +29,7 @@ Deno.test(".ci/run ends with the total of both tasks, and fails if either does",
   assert.deepEqual(await run(good, good), [0, "10 passed, 0 failed, 2 skipped"]);
   assert.deepEqual(await run(bad, good), [1, "8 passed, 2 failed, 1 skipped"]);
   assert.deepEqual(await run(good, bad), [1, "8 passed, 2 failed, 1 skipped"]);
+  assert.deepEqual(await run(good, good, 1, bad), [1, "13 passed, 2 failed, 2 skipped"]);
   const reported = `printf 'slowest: a\\nFAILED a\\n  why\\n'; ${bad}`;
   assert.deepEqual(await run(reported, good, 3), [
     1,

@@ -1,35 +1,36 @@
 // Which steps each test task runs.
 
 import assert from "node:assert/strict";
-import { gateSteps, type Mode, PUBLIC_RUNTIME_TESTS } from "../../../tools/gate/gate_steps.ts";
+import { gateSteps, type Mode } from "../../../tools/gate/gate_steps.ts";
 import { ROOT } from "../../../tools/build/runtime_flags.ts";
-import {
-  findTestFiles,
-  LONG_TITLES,
-  OTHER_TITLES,
-  type TestFile,
-  testFile,
-} from "../../../tools/gate/test_suites.ts";
+import { runScheduled } from "../../../tools/gate/step_schedule.ts";
+import { testVariants } from "../../../tools/gate/test_variants.ts";
+import { findTestFiles, type TestFile, testFile } from "../../../tools/gate/test_suites.ts";
 
 const UNIT = "tests/unit/a_test.ts", E2E = "tests/e2e/b_test.ts", SIM = "tests/sim/c_test.ts";
-const FILES: TestFile[] = [UNIT, E2E, SIM].map((path) => testFile(path, ""));
+const FILES: TestFile[] = [
+  testFile(E2E, ""),
+  testFile(SIM, "// suite: long\n"),
+  testFile(UNIT, ""),
+];
 const CHECKS = ["types", "format", "lint"];
 
 function names(mode: Mode, paths: string[] = [], title?: string): string[] {
   return gateSteps({ mode, paths, title }, FILES).map(({ name }) => name);
 }
 
-Deno.test("gateSteps() gives each task its suites, slow files first", () => {
+Deno.test("gateSteps() gives each task its suites, unit tests first", () => {
+  assert.deepEqual(names("check"), CHECKS);
   assert.deepEqual(names("quick"), [...CHECKS, UNIT]);
-  assert.deepEqual(names("test"), [...CHECKS, E2E, UNIT]);
+  assert.deepEqual(names("test"), [UNIT, E2E]);
   assert.deepEqual(names("test:long"), [SIM]);
-  assert.deepEqual(names("test:all"), [...CHECKS, SIM, E2E, UNIT]);
+  assert.deepEqual(names("test:all"), [UNIT, E2E, SIM]);
   const benchmarks = ["bench", "bench:peers", "bench:growth", "bench:commands", "bench:threads"];
-  assert.deepEqual(names("ok"), [...CHECKS, SIM, E2E, UNIT, ...benchmarks]);
+  assert.deepEqual(names("ok"), [...CHECKS, UNIT, E2E, SIM, ...benchmarks]);
 });
 
 Deno.test("gateSteps() runs only tests under a filter", () => {
-  assert.deepEqual(names("ok", ["e2e", "a_test"]), [E2E, UNIT]);
+  assert.deepEqual(names("ok", ["e2e", "a_test"]), [UNIT, E2E]);
   const [step, ...others] = gateSteps({ mode: "quick", paths: [], title: "GET" }, FILES);
   assert.ok(step.args.includes("--filter=GET"));
   assert.deepEqual(others, []);
@@ -44,15 +45,22 @@ Deno.test("test and test:long together run every test file exactly once", () => 
   const files = findTestFiles(ROOT);
   const run = (["test", "test:long"] as const)
     .flatMap((mode) => gateSteps({ mode, paths: [], title: undefined }, files))
-    .filter(({ tests, env }) => tests && env.MAYFLY_TEST_PLATFORM === undefined)
-    .filter(({ env }) => env.MAYFLY_IO === undefined)
-    .filter(({ args }) => !args.includes(`--filter=${LONG_TITLES}`));
-  const paths = (isPublic: boolean) =>
-    run.filter(({ env }) => (env.MAYFLY_PUBLIC_RUNTIME === "yes") === isPublic)
-      .map(({ args }) => args.at(-1)).sort();
+    .filter(({ env }) => Object.keys(env).length === 0)
+    .flatMap(({ args }) => args.filter((arg) => arg.endsWith("_test.ts")));
   assert.ok(files.some(({ path }) => import.meta.url.endsWith(path)));
-  assert.deepEqual(paths(false), files.map(({ path }) => path).sort());
-  assert.deepEqual(paths(true), PUBLIC_RUNTIME_TESTS.toSorted());
+  assert.deepEqual(run.sort(), files.map(({ path }) => path).sort());
+});
+
+Deno.test("only test:long repeats files in other environments, and all of them exist", () => {
+  const otherBackends = ["epoll", "runtime"], files = findTestFiles(ROOT);
+  const repeated = (mode: Mode) =>
+    gateSteps({ mode, paths: [], title: undefined, otherBackends }, files)
+      .filter(({ env }) => Object.keys(env).length > 0).map(({ args }) => args.at(-1)).sort();
+  assert.deepEqual(repeated("test"), []);
+  assert.deepEqual(
+    repeated("test:long"),
+    testVariants(otherBackends).flatMap(({ paths }) => paths).sort(),
+  );
 });
 
 Deno.test("gateSteps() repeats a thread simulation with the barriers of arm64", () => {
@@ -69,29 +77,50 @@ Deno.test("gateSteps() runs benchmarks at toy size, and every step with locked p
     assert.ok(step.timeoutMs > 0 && step.timeoutMs <= 1_200_000, step.name);
     if (step.name.startsWith("bench")) assert.equal(step.env.MAYFLY_BENCH_TOY, "1");
     if (CHECKS.includes(step.name)) continue;
-    assert.ok(step.args.includes("--config=tests/deno.json"), step.name);
+    assert.equal(step.args.includes("--config=tests/deno.json"), step.name !== UNIT, step.name);
   }
 });
 
-Deno.test("gateSteps() splits a file that has long tests between test and test:long", () => {
-  const longTitle = "[long]" + " a"; // In two parts, or this file would have long tests.
-  const files = [testFile(E2E, `Deno.test("${longTitle}")`)];
-  const filters = (mode: Mode) =>
-    gateSteps({ mode, paths: [E2E], title: undefined }, files)
-      .map(({ args }) => args.find((arg) => arg.startsWith("--filter="))?.slice(9));
-  const modes = ["test", "test:long", "test:all"] as const;
-  assert.deepEqual(modes.map(filters), [[OTHER_TITLES], [LONG_TITLES], [undefined]]);
-  const matches = (title: string) =>
-    [OTHER_TITLES, LONG_TITLES].map((filter) => new RegExp(filter.slice(1, -1)).test(title));
-  assert.deepEqual(["a [b]", longTitle].map(matches), [[true, false], [false, true]]);
+Deno.test("gateSteps() runs a folder's unit tests in one process, unless they are long or alone", () => {
+  const lines = {
+    "x/a": "",
+    "x/y/b": "",
+    "x/c": "// suite: test, alone\n",
+    "x/d": "// suite: long\n",
+  };
+  const files = Object.entries(lines).map(([name, line]) => testFile(`tests/unit/${name}`, line));
+  const steps = gateSteps({ mode: "test:all", paths: [], title: undefined }, files);
+  assert.deepEqual(steps.map(({ name, isAlone }) => [name, isAlone]), [
+    ["tests/unit/x/", false],
+    ["tests/unit/x/c", true],
+    ["tests/unit/x/d", false],
+  ]);
+  assert.deepEqual(steps[0].args.slice(-2), ["tests/unit/x/a", "tests/unit/x/y/b"]);
 });
 
-Deno.test("testFile() prefers a file's suite line to its folder", () => {
-  const suiteOf = (path: string, source: string) => testFile(path, source).suite;
-  assert.equal(suiteOf("tests/new_folder/a_test.ts", ""), "test");
-  assert.equal(suiteOf("tests/crash/a_test.ts", ""), "long");
-  assert.equal(suiteOf(UNIT, "// Title.\r\n// suite: long\r\n"), "long");
-  assert.throws(() => suiteOf(UNIT, "// suite: slow\n"), /a_test.ts: unknown suite "slow"/);
+Deno.test("runScheduled() runs each step once, and nothing beside a step that runs alone", async () => {
+  const steps = [..."aBcdEf"].map((name) => ({ name, isAlone: name < "a" }));
+  const running = new Set<string>(), seen: string[] = [];
+  await runScheduled(steps, 2, async ({ name }) => {
+    seen.push([...running.add(name)].join(""));
+    await new Promise((resolve) => setTimeout(resolve));
+    running.delete(name);
+  });
+  assert.deepEqual(seen, ["a", "ac", "cd", "df", "B", "E"]);
+});
+
+Deno.test("testFile() takes the suite from the first line only, and rejects a mistaken line", () => {
+  assert.deepEqual(testFile(SIM, ""), { path: SIM, suite: "test", isAlone: false });
+  assert.deepEqual(testFile(UNIT, "// suite: long, alone\r\n"), {
+    path: UNIT,
+    suite: "long",
+    isAlone: true,
+  });
+  for (
+    const source of ["// suite: slow\n", "// suite: long alone\n", "// Title.\n// suite: long\n"]
+  ) {
+    assert.throws(() => testFile(UNIT, source), /a_test.ts: expected .* received "\/\/ suite: /);
+  }
 });
 
 Deno.test("gateSteps() type-checks only the source, and lints everything", () => {

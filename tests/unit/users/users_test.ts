@@ -1,4 +1,3 @@
-// suite: test
 // ACL users without a server: rules and their text, permission checks in a batch, and passwords.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Effects as MessagePack: they round-trip, any library can read them, and malformed ones are
 // rejected.
 import { decodeMulti, ExtData } from "@msgpack/msgpack";

@@ -1,4 +1,3 @@
-// suite: test
 // Import and export in process: keys of every type, through files and between engines, with broken
 // connections and corrupt files.
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Values of all types move with their slots, whole, and with what belongs to them: times, scores, groups of readers.
 import assert from "node:assert/strict";
 import { LocalCluster } from "../../../support/engine/local_node.ts";

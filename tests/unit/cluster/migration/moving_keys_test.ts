@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // What clients see while slots move: each key once, no stale watch or lease, no dropped definition.
 import assert from "node:assert/strict";
 import { slotOf, type SlotRange } from "../../../../src/bytes/slots.ts";

@@ -1,4 +1,3 @@
-// suite: test
 // Slots that move between two groups of whole nodes while their clients write: every key is where its slot is.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Keys in slots that a shard group does not own are reported and kept; leftovers of an import are not.
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";

@@ -1,4 +1,3 @@
-// suite: test
 // Changes that arrive through the replication log reach watches, blocked clients and leases.
 import assert from "node:assert/strict";
 import { LocalCluster } from "../../../support/engine/local_node.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Commands for all shard groups, with slots that move and clients that leave at chosen points.
 import assert from "node:assert/strict";
 import { SLOTS } from "../../../../src/bytes/slots.ts";

@@ -170,11 +170,17 @@ Deno.test("blocked, coalesced and paused commands end when their slot moves or t
 });
 
 Deno.test("a forwarded miss under soft-ttl applies only to its own client", async () => {
-  const [{ path }] = createPair("--cluster-forward", "yes", "--cache-rule", "k* soft-ttl=1ms");
+  const [{ path }, owner] = createPair(
+    "--cluster-forward",
+    "yes",
+    "--cache-rule",
+    "k* soft-ttl=1ms",
+  );
   const [holder, other] = [2, 3].map((id) => new ParkingClient(path.engine, id)),
     [, key] = keysOf(2);
   await other.run(`SET ${key} old`);
-  await until("a miss", () => holder.run(`GET ${key}`), (reply) => reply !== "old");
+  owner.path.clock.advance(2);
+  assert.equal(await holder.run(`GET ${key}`), "nil");
   assert.equal(await other.run(`SETNX ${key} theirs`), "0");
   assert.equal(await holder.run(`SETNX ${key} new`), "1");
 });

@@ -1,4 +1,3 @@
-// suite: test
 // CLIENT TRACKING with many prefixes or many clients.
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";

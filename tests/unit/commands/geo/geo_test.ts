@@ -1,4 +1,3 @@
-// suite: test
 // Geo commands: Redis's encoding and precision, and searches against a brute-force scan.
 import assert from "node:assert/strict";
 import { cellAt, positionOf, scoreOf, STEPS_MAX } from "../../../../src/commands/geo/geohash.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Random field TTL commands against a model of Redis 8, with few keys and fields, and expiry times
 // in the distant past or future. MAYFLY_TEST_SEED replays a run.
 import assert from "node:assert/strict";

@@ -1,4 +1,3 @@
-// suite: test
 // Pipelined hash commands, which use the look-ahead's hints, must behave as they do one at a time.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/engine/effect_lines.ts";

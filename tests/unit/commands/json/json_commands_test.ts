@@ -1,4 +1,3 @@
-// suite: test
 // JSON documents: replies, interaction with other commands, and persistence in the WAL and
 // snapshots.
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Queries and cursors stay within `search-query-memory`, and take nothing from the keys.
 import assert from "node:assert/strict";
 import { HALF_CLOSED_WAIT_MS } from "../../../../src/limits.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Queries and writes whose work must depend only on what they match or change. They count calls.
 import assert from "node:assert/strict";
 import { TermMatcher } from "../../../../src/search/query/term_matcher.ts";

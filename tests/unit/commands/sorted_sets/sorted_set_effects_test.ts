@@ -1,4 +1,3 @@
-// suite: test
 // The effects of sorted set commands: a new set is logged whole, later changes per member, and the
 // removal of the last member as a deletion.
 import assert from "node:assert/strict";

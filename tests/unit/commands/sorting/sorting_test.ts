@@ -1,4 +1,3 @@
-// suite: test
 // SORT and SORT_RO: replies, stored results, WAL records and concurrent changes.
 import assert from "node:assert/strict";
 import type { Store } from "../../../../src/store/store.ts";

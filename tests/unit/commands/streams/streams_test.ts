@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Stream behaviour that cannot be compared with redis-server: long entries, times, memory and cost.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine/engine_path.ts";

@@ -1,4 +1,3 @@
-// suite: test
 // VECGET on keys that exist, are missing, or have another length or type, in every storage form.
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";

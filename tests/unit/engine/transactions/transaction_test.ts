@@ -1,4 +1,3 @@
-// suite: test
 // MULTI, EXEC, DISCARD and WATCH on one worker: replies, WAL records, and what aborts an EXEC.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine/engine_path.ts";

@@ -1,4 +1,3 @@
-// suite: test
 // HTTP requests and WebSocket clients follow the rules of TCP clients: value size, idle timeout, permissions, CLIENT KILL.
 import assert from "node:assert/strict";
 import { registerClientAnswers } from "../../../../src/commands/connection/client_requests.ts";

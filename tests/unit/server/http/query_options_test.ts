@@ -1,4 +1,3 @@
-// suite: test
 // Query parameters: the database on every data route, options of other routes, and flags.
 import assert from "node:assert/strict";
 import { HttpPath } from "../../../support/engine/http_path.ts";

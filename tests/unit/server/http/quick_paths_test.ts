@@ -1,4 +1,3 @@
-// suite: test
 // The HTTP fast paths agree with the general ones: key lookup, headers and request bodies.
 import assert from "node:assert/strict";
 import { COMMAND_NAMES } from "../../../../src/engine/command_numbers.ts";
@@ -79,14 +78,20 @@ Deno.test("the lookup fast path counts as GET, and its latency is sampled", asyn
   assert.equal(commands.latency(number).timed, before + 20, "the first ones are all timed");
 });
 
+/** Sends requests during a CLIENT PAUSE, and checks that none is answered before it ends. */
+async function acrossPause(http: HttpPath, send: () => Promise<Response>[]): Promise<Response[]> {
+  await (await http.post("/v1/command", ["CLIENT", "PAUSE", "10"])).text();
+  const responses = send(), nextTurn = new Promise((resolve) => setTimeout(resolve, 0, "held"));
+  assert.equal(await Promise.race([...responses, nextTurn]), "held");
+  http.path.clock.advance(11);
+  return await Promise.all(responses);
+}
+
 Deno.test("the lookup fast path respects CLIENT PAUSE and per-command timing", async () => {
   const http = new HttpPath(), { counters } = http.path.engine.metrics;
   await http.request("/v1/keys/k", { method: "PUT", body: "1" });
-  // From before the pause on: a machine that is busy may take all of it between two requests.
-  const askedAtMs = performance.now();
-  await (await http.post("/v1/command", ["CLIENT", "PAUSE", "200"])).text();
-  assert.equal(await (await http.request("/v1/keys/k")).text(), "1");
-  assert.ok(performance.now() - askedAtMs > 190, "it was held back");
+  const [held] = await acrossPause(http, () => [http.request("/v1/keys/k")]);
+  assert.equal(await held.text(), "1");
   http.services.settings.slowLogSlowerThanUs = 0;
   const before = counters[COUNTER.slowCommands];
   await (await http.request("/get?key=k")).text();
@@ -247,10 +252,8 @@ Deno.test("the fast path of /v1/mget gives the same replies, counts and waits as
   assert.deepEqual(JSON.parse((await answerOf(await mget(many)))[2] as string), {
     values: new Array(9000).fill(decoder.decode(VALUES[14])),
   });
-  const askedAtMs = performance.now();
-  await (await http.post("/v1/command", ["CLIENT", "PAUSE", "200"])).text();
-  assert.deepEqual(await answerOf(await mget(plain)), short);
-  assert.ok(performance.now() - askedAtMs > 190, "it was held back");
+  const [held] = await acrossPause(http, () => [mget(plain)]);
+  assert.deepEqual(await answerOf(held), short);
 });
 
 Deno.test("the fast path of /put stores the same values, and waits as SET does", async () => {
@@ -265,14 +268,12 @@ Deno.test("the fast path of /put stores the same values, and waits as SET does",
     }
   }
   assert.equal(commands.calls(number), before + 12);
-  const askedAtMs = performance.now();
-  await (await http.post("/v1/command", ["CLIENT", "PAUSE", "200"])).text();
-  const put = http.request("/put", { method: "POST", body: '{"key":"k","value":"paused"}' });
-  // What others run meanwhile is not what has to wait.
-  const other = http.request("/put", { method: "POST", body: '{"key":"l","value":"other"}' });
-  assert.equal((await put).status, 200);
-  assert.equal((await other).status, 200);
-  assert.ok(performance.now() - askedAtMs > 190, "it was held back");
+  const held = await acrossPause(http, () => [
+    http.request("/put", { method: "POST", body: '{"key":"k","value":"paused"}' }),
+    // What others run meanwhile is not what has to wait.
+    http.request("/put", { method: "POST", body: '{"key":"l","value":"other"}' }),
+  ]);
+  assert.deepEqual(held.map(({ status }) => status), [200, 200]);
   assert.equal(await (await http.request("/v1/keys/k")).text(), "paused");
   assert.equal(await (await http.request("/v1/keys/l")).text(), "other");
 });

@@ -1,4 +1,3 @@
-// suite: test
 // The HTTP request guard: passwords, host names, addresses, cross-origin pages and arbitrary
 // bodies.
 import assert from "node:assert/strict";

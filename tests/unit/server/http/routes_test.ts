@@ -1,4 +1,3 @@
-// suite: test
 // The HTTP routes on an in-process store, without a socket: statuses, bodies, headers, byte for
 // byte.
 import assert from "node:assert/strict";

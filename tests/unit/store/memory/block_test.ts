@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Blocks: a pinned block never changes, whatever happens to its key, and every page is freed.
 import assert from "node:assert/strict";
 import * as L from "../../../../src/store/layout.ts";

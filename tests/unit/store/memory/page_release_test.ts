@@ -1,4 +1,4 @@
-// suite: test
+// suite: long, alone
 // Free memory goes back to the system, and nothing that is in use or pinned is touched.
 import assert from "node:assert/strict";
 import * as L from "../../../../src/store/layout.ts";

@@ -45,7 +45,7 @@ Deno.test("a victim counts as expired if its TTL has passed, and otherwise as ev
   const { path, store, ask, set } = open("allkeys-lru");
   const old = names("old:", 100), fresh = names("fresh:", 300);
   set(old, VALUE, "EX", "3600");
-  path.engine.clock.raise(path.engine.clock.nowMs() + 3_600_001);
+  path.clock.advance(3_600_001);
   set(fresh, VALUE);
   const { expired, evicted } = store.totals(), { entries } = store.entryCounts(0);
   assert.ok(expired > 0);

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Plain LRU evicts large values in nearly exact order across all shards.
 import assert from "node:assert/strict";
 import { encodeCommands } from "../../../support/engine/engine_client.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // The real data directory, when the file system or the process lacks a capability or resource.
 import assert from "node:assert/strict";
 import { DirectoryDisk, lockDirectory } from "../../../../src/wal/disk/disk.ts";

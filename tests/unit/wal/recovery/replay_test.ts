@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Replay into a real store gives the same state when it is repeated, or applied to a snapshot that
 // is newer than its starting point.
 import assert from "node:assert/strict";

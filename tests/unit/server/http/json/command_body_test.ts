@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // JSON command lists are parsed in pieces. The result equals that of a single parse, and other
 // clients run between the pieces.
 import assert from "node:assert/strict";
