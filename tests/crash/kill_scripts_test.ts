@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
+import { until } from "../support/polling.ts";
 
 const KEYS = 200;
 const ROUNDS = 3;
@@ -24,7 +25,7 @@ Deno.test("after a kill, all keys that a script writes have the value of the sam
       const writing = (async () => {
         for (;; run++) await client.command("EVAL", SCRIPT, "0", `${round}:${run}`);
       })().catch(() => {});
-      while (run < RUNS_MIN + round) await new Promise((resolve) => setTimeout(resolve, 5));
+      await until("enough scripts have run", () => run >= RUNS_MIN + round);
       await current.kill();
       await writing;
       current = await startServer({ workers: 2, flags });

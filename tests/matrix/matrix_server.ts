@@ -135,7 +135,7 @@ export class MatrixServer {
     );
   }
 
-  /** Applies every cache rule to the keys under test. They are stale at once, and no read waits for long. */
+  /** Applies every cache rule to the keys under test. They are stale after 1 ms, and no read waits long. */
   setCacheRule(): void {
     const rule =
       `${OWN_TAG}* coalesce=2ms soft-ttl=1ms max-age=1h field-ttl=1h persist=no evict=no`;

@@ -205,6 +205,7 @@ export const STATES: readonly State[] = [
     name: "cache rule",
     calls: (each) => each.keys.length === 0 ? [] : [callOf(each, "runs")],
     prepare: (server) => server.setCacheRule(),
+    enter: (server) => server.path.clock.advance(2),
   },
   {
     ...USUAL,

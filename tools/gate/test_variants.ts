@@ -56,6 +56,11 @@ export function testVariants(otherBackends: readonly string[]): Variant[] {
   return [
     { name: "public runtime", env: { MAYFLY_PUBLIC_RUNTIME: "yes" }, paths: PUBLIC_RUNTIME_TESTS },
     { name: "arm64 barriers", env: { MAYFLY_TEST_PLATFORM: platform }, paths: BARRIER_TESTS },
+    {
+      name: "more batches",
+      env: { MAYFLY_PROXY_BATCHES: "1000" },
+      paths: testsIn("e2e", ["proxy/embeddings"]),
+    },
     ...otherBackends.map((io) => ({
       name: `--io ${io}`,
       env: { MAYFLY_IO: io },

@@ -5,6 +5,7 @@ import { createClient } from "redis";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { sharedServer } from "../../support/servers/shared_server.ts";
+import { until } from "../../support/polling.ts";
 
 Deno.test({
   name: "redis-py caches reads until the key changes",
@@ -36,10 +37,7 @@ Deno.test("node-redis caches reads until the key changes", async () => {
       /cmdstat_get:calls=1,/,
     );
     await other.command("SET", "k", "new");
-    for (const deadlineMs = Date.now() + 10_000; await client.get("k") !== "new";) {
-      assert.ok(Date.now() < deadlineMs, "the cache was not invalidated");
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
+    await until("the cache is invalidated", async () => await client.get("k") === "new");
     for (let i = 0; i < 100; i++) {
       await client.set("k", String(i));
       assert.equal(await client.get("k"), String(i));

@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // Cache rules in a real cluster: replicas, failovers and slot migrations.
 import assert from "node:assert/strict";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";

@@ -217,9 +217,8 @@ Deno.test("searches match a plain scan and return no deleted key, while other wo
     await ask(clients[i % 8], "PEXPIRE", `llmcache:goes${i}`, `${200 + i * 25}`);
   }
   let told = 0, wrong = 0, compared = 0;
-  const untilMs = performance.now() + 1500;
   await Promise.all(clients.map(async (client, number) => {
-    for (let i = 0; i < 4 || performance.now() < untilMs; i++) {
+    for (let i = 0; i < 100; i++) {
       const key = `llmcache:${number}:${i % 7}`;
       if (number < 4) {
         // Of each client's hashes the last seven are there for at most 20 ms.
@@ -233,7 +232,7 @@ Deno.test("searches match a plain scan and return no deleted key, while other wo
           String(Date.now()),
         );
         await ask(client, i % 3 === 0 ? "UNLINK" : "PEXPIRE", key, ...i % 3 === 0 ? [] : ["20"]);
-        clock.advance(1);
+        clock.advance(3);
         continue;
       }
       if (i % 2 === 0) {

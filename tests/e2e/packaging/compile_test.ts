@@ -1,4 +1,4 @@
-// The container: what the Dockerfile builds on.
+// The build's advice after a failed download, and what the container builds on.
 
 import assert from "node:assert/strict";
 import { downloadHint } from "../../../tools/build/compile.ts";

@@ -8,7 +8,7 @@ import { EMBEDDINGS, proxySteps, startProxy } from "../../support/proxy/proxy_cl
 import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 
-const BATCHES = Number(Deno.env.get("MAYFLY_PROXY_BATCHES") ?? 1000);
+const BATCHES = Number(Deno.env.get("MAYFLY_PROXY_BATCHES") ?? 200);
 
 Deno.test("the proxy caches embeddings per input", async (t) => {
   await using setup = await startProxy();

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { connect, plain, type Reply, type RespClient } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
+import { until } from "../../support/polling.ts";
 
 /** A reply as text, arrays with commas between. */
 function shown(reply: Reply): string {
@@ -24,7 +25,7 @@ class Clients {
   async wait(...words: string[]): Promise<{ reply: Promise<string>; client: RespClient }> {
     const client = await this.connect(), before = await this.waiting();
     const reply = client.command(...words).then(shown);
-    while (await this.waiting() === before) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until("the client is blocked", async () => await this.waiting() !== before);
     return { reply, client };
   }
 
@@ -131,7 +132,7 @@ Deno.test("clients that wait for lists and sorted sets", async (t) => {
     while (await clients.waiting() === 0);
     left.abort();
     await assert.rejects(gone);
-    while (await clients.waiting() > 0);
+    await until("the client is gone", async () => await clients.waiting() === 0);
     assert.equal(await run("RPUSH", "http", "b"), "1");
     assert.equal(await run("LPOP", "http"), "b");
   });
@@ -149,7 +150,7 @@ Deno.test("clients that wait for lists and sorted sets", async (t) => {
     const gone = await clients.wait("BLPOP", "queue", "0");
     gone.reply.catch(() => {});
     gone.client[Symbol.dispose]();
-    while (await clients.waiting() > 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until("the client is gone", async () => await clients.waiting() === 0);
     await run("RPUSH", "queue", "kept");
     assert.equal(await run("LRANGE", "queue", "0", "-1"), "[kept]");
   });

@@ -3,6 +3,7 @@ import { until } from "../polling.ts";
 import { type NatsConfig, NatsServers } from "./nats_servers.ts";
 import { connect, plain } from "../clients/resp_client.ts";
 import { type RunningServer, startServer } from "./server.ts";
+import type { ServerClock } from "./server_clock.ts";
 
 export const WAIT_MS = 40_000;
 
@@ -10,6 +11,8 @@ export class NodeGroup implements AsyncDisposable {
   readonly nodes: RunningServer[] = [];
   readonly #directories: string[] = [];
 
+  /** Replaces the system clock of new nodes. */
+  clock: ServerClock | null = null;
   /** The value of MAYFLY_CLUSTER for new nodes. */
   urls: string;
   /** The main module of another version, for new nodes. */
@@ -34,6 +37,7 @@ export class NodeGroup implements AsyncDisposable {
       env: { MAYFLY_CLUSTER: this.urls },
       workers: 1,
       ...this.mainPath === null ? {} : { mainPath: this.mainPath },
+      ...this.clock === null ? {} : { clock: this.clock },
       ...port,
     });
     this.nodes.push(node);

@@ -12,6 +12,7 @@ import {
 import { openStore } from "../../support/store/store_access.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
 import { type LockTask, SIGNS } from "./lock_worker.ts";
+import { until } from "../../support/polling.ts";
 
 const HANG_MS = 30_000;
 
@@ -131,10 +132,7 @@ for (
         assert.ok(rounds < 20, "no waiter was ever woken");
         lock(words);
         const isDone = runThreads(1, { words: words.buffer, counter, rounds: 1, readingEvery: 2 });
-        for (let polls = 0; Atomics.load(words, L.WAITERS) === 0; polls++) {
-          assert.ok(polls < 10_000, "nobody waits");
-          await new Promise((resolve) => setTimeout(resolve, 1));
-        }
+        await until("the lock has its waiters", () => Atomics.load(words, L.WAITERS) > 0);
         await new Promise((resolve) => setTimeout(resolve, 5));
         unlock(words);
         await isDone;
@@ -150,10 +148,7 @@ Deno.test("lockWrite() serves all of several waiters in turn", async () => {
   const words = header(0), counter = new SharedArrayBuffer(64);
   lockWrite(words);
   const isDone = runThreads(3, { words: words.buffer, counter, rounds: 2_000, readingEvery: 2 });
-  for (let polls = 0; Atomics.load(words, L.WAITERS) < 3; polls++) {
-    assert.ok(polls < 10_000, `${words[L.WAITERS]} wait`);
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
+  await until("the lock has its waiters", () => Atomics.load(words, L.WAITERS) >= 3);
   assert.equal(new Int32Array(counter)[0], 0, "nobody came in");
   unlockWrite(words);
   assert.equal(await isDone, 0);
@@ -182,10 +177,7 @@ Deno.test("the setWaitHeartbeat() heartbeat repeats while another thread holds t
   const words = header(0), counter = new SharedArrayBuffer(64), counts = new Int32Array(counter);
   lockWrite(words);
   const isDone = runThreads(1, { words: words.buffer, counter, rounds: 1, readingEvery: 2 });
-  for (let polls = 0; Atomics.load(counts, SIGNS) < 2; polls++) {
-    assert.ok(polls < 2_000, `${counts[SIGNS]} signs`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
+  await until("the waiting thread reports", () => Atomics.load(counts, SIGNS) >= 2);
   assert.equal(counts[0], 0, "it waits still");
   unlockWrite(words);
   await isDone;

@@ -48,6 +48,10 @@ Deno.test("the server downloads only two small packages of the tests", () => {
   assert.deepEqual(others, [tests.imports["@msgpack/msgpack"], tests.imports["fast-check"]]);
 });
 
+Deno.test("plain deno test selects the unit tests", () => {
+  assert.deepEqual(server.test, { include: ["tests/unit/"] });
+});
+
 Deno.test("only seeded_fast_check.ts imports fast-check", () => {
   assert.equal(sourcesIn(`${ROOT}tests`).match(/^import .* from "fast-check"/gm)?.length, 1);
 });

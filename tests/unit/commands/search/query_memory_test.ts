@@ -121,7 +121,7 @@ Deno.test("large queries wait for each other, except in a transaction", async ()
   const other = new QueryBudget(words, 16 * MIB), clients = [0, 1, 2].map(() => engine.connect());
   other.charge(7 * MIB);
   const replies = clients.map((client) => engine.run(line, client));
-  while (words[BUDGET.nextTicket] < 4) await new Promise((resolve) => setTimeout(resolve, 1));
+  await until("the queries are queued", () => words[BUDGET.nextTicket] >= 4);
   assert.deepEqual(await engine.run("FT.SEARCH i @n==7 NOCONTENT"), [1, "k7"]);
   const inTransaction = await engine.client.pipeline([["MULTI"], line.split(" "), ["EXEC"]]);
   assert.match(String(plain(inTransaction[2])), /^-TRYAGAIN .*search-query-memory/);

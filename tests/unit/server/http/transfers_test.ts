@@ -7,6 +7,7 @@ import { Uploads } from "../../../../src/server/http/uploads.ts";
 import { CountedTurns } from "../../../support/engine/counted_turns.ts";
 import { HttpPath } from "../../../support/engine/http_path.ts";
 import { START_MS } from "../../../support/stopped_clock.ts";
+import { until } from "../../../support/polling.ts";
 
 const counters = () => new WorkerMetrics(createMetricsMemory(1), 0).counters;
 
@@ -177,9 +178,7 @@ Deno.test("no route replies before its writes are in the WAL, or after a WAL fai
     let answer: Response | null = null;
     const init = { method, headers: json, ...body === undefined ? {} : { body } };
     const coming = http.request(path, init).then((each) => answer = each);
-    for (let i = 0; i < 5000 && gate.waits === before; i++) {
-      await new Promise((r) => setTimeout(r, 1));
-    }
+    await until("the request waits", () => gate.waits > before);
     assert.equal(gate.waits, before + 1, `${method} ${path} waits once`);
     await new Promise((resolve) => setTimeout(resolve, 2));
     assert.equal(answer, null, `${method} ${path} was answered too early`);
@@ -192,9 +191,7 @@ Deno.test("no route replies before its writes are in the WAL, or after a WAL fai
     await answer!.body?.cancel();
 
     const told = gate.waits, unknown = http.request(path, init);
-    for (let i = 0; i < 5000 && gate.waits === told; i++) {
-      await new Promise((r) => setTimeout(r, 1));
-    }
+    await until("the request waits", () => gate.waits > told);
     gate.tell(false);
     assert.equal((await unknown).status, 500, `${method} ${path}`);
     gate.isLost = true;
@@ -211,7 +208,7 @@ Deno.test("a list of commands with a blocked one waits for the WAL position of i
   let answer: Response | null = null;
   const commands = [["GET", "a"], ["SET", "a", "1"], ["GET", "a"]];
   const coming = http.post("/v1/command", commands).then((each) => answer = each);
-  for (let i = 0; i < 5000 && gate.waits < 1; i++) await new Promise((r) => setTimeout(r, 1));
+  await until("the request waits", () => gate.waits > 0);
   gate.tell(true);
   http.path.replies("CLIENT UNPAUSE\r\n");
   for (let i = 0; i < 5000 && gate.waits < 2; i++) {
