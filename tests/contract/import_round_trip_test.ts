@@ -16,6 +16,7 @@ import { randomFrom } from "../support/store/store_access.ts";
 import { documentedCommands } from "./documented_commands.ts";
 import { CallGenerator, DATA_GROUPS, KEYS, NOT_GENERATED } from "./generated_calls.ts";
 import { isUnsupported } from "./unsupported.ts";
+import { needsAll, needsUnix } from "../support/needs.ts";
 
 const SEQUENCES = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 400);
 const CALLS_PER_SEQUENCE = 50;
@@ -72,7 +73,7 @@ for (const [reference, preamble] of CASES) {
   Deno.test({
     name:
       `generated calls arrive through RDB, AOF and --follow: ${reference}, preamble ${preamble}`,
-    ...needsReference(reference),
+    ...needsAll(needsReference(reference), needsUnix("SIGINT")),
     async fn() {
       const config = `enable-debug-command yes\nrepl-diskless-sync-delay 0
         auto-aof-rewrite-percentage 0\naof-timestamp-enabled yes\naof-use-rdb-preamble ${preamble}

@@ -143,14 +143,16 @@ export class RunningServer {
     return await this.exit(STOP_TIMEOUT_MS);
   }
 
-  async #sendShutdown(): Promise<void> {
+  /** Returns false if the server refuses it, or cannot be reached. */
+  async #sendShutdown(): Promise<boolean> {
     try {
       using client = await connect(this.port);
       const { password } = this.#process;
       if (password !== undefined) await client.command("AUTH", password);
-      await client.command("SHUTDOWN");
+      // On success, the connection closes without a reply.
+      return await client.command("SHUTDOWN").then(() => false, () => true);
     } catch {
-      // The connection closes without a reply, or the server has exited already.
+      return false;
     }
   }
 
@@ -191,8 +193,10 @@ export class RunningServer {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#exitSeen) return;
     // SHUTDOWN may need credentials or a certificate that only the test has.
-    if (!HAS_SIGNALS && await this.#process.exitWithin(0) === null) return await this.kill();
-    const code = await this.stop();
+    if (!HAS_SIGNALS && await this.#process.exitWithin(0) === null && !await this.#sendShutdown()) {
+      return await this.kill();
+    }
+    const code = await (HAS_SIGNALS ? this.stop() : this.exit(STOP_TIMEOUT_MS));
     if (code !== 0) {
       const { stderr } = this.output();
       // If the test has failed too, the runner prints neither error.
