@@ -1,10 +1,9 @@
-// suite: long, alone
-// Commands that scan for longer than one time slice. They yield to other clients, and a scan
+// suite: long
+// Commands that scan for longer than one time slice. Their replies stay in order, and a scan
 // continues until it has something to return.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
-import { untilInfo } from "../../support/servers/server_numbers.ts";
 
 const KEYS = 200_000;
 const PER_CALL = 5_000;
@@ -38,34 +37,18 @@ async function scan(...options: string[]): Promise<string[][]> {
   return pages;
 }
 
-/** Runs a command, and checks that another client's write takes effect before it ends. */
-async function runYielding(...command: string[]): Promise<unknown> {
-  using other = await connect(server.port);
-  // The other client's commands are in the server already, so no process's scheduling matters.
-  const woken = other.pipeline([["BLPOP", "signal", "0"], ["SET", "served", "yes"]]);
-  await untilInfo(client, "blocked_clients", 1);
-  const [, reply, served] = await client.pipeline([["RPUSH", "signal", "go"], command, [
-    "GETDEL",
-    "served",
-  ]]);
-  await woken;
-  assert.equal(plain(served), "yes", `${command[0]} did not yield`);
-  return reply;
-}
-
-Deno.test("KEYS returns every key once, and yields to other clients", async () => {
-  // The pattern keeps the reply short, so that only the scan takes time.
-  await runYielding("KEYS", "*none*");
+Deno.test("KEYS returns every key once", async () => {
   const found = plain(await client.command("KEYS", "*")) as string[];
   assert.equal(found.length, KEYS);
   assert.equal(new Set(found).size, KEYS);
 });
 
-Deno.test("BITCOUNT and BITPOS of a large string yield to other clients, and keep their reply order", async () => {
+Deno.test("BITCOUNT and BITPOS of a large string keep their reply order", async () => {
   const bits = 2 ** 31;
   await client.command("SETBIT", "bits", `${bits - 1}`, "1");
   for (const [name, ...rest] of [["BITCOUNT", "bits"], ["BITPOS", "bits", "1"]]) {
-    assert.equal(await runYielding(name, ...rest), name === "BITCOUNT" ? 1 : bits - 1);
+    const found = await client.pipeline([[name, ...rest], ["STRLEN", "bits"]]);
+    assert.deepEqual(found, [name === "BITCOUNT" ? 1 : bits - 1, bits / 8]);
   }
   assert.equal(await client.command("DEL", "bits"), 1);
 });

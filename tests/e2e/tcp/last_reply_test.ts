@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
 import { sharedServer } from "../../support/servers/shared_server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 /** More than a client's kernel takes before it is read; and more of requests than the server reads at once. */
 const VALUE_BYTES = 3_000_000;
@@ -38,7 +39,7 @@ for (
 }
 
 Deno.test("a client that is refused may finish sending before it learns why", async () => {
-  await using server = await sharedServer({ workers: 1 });
+  await using server = await startServer({ workers: 1 });
   using first = await connect(server.port);
   await untilInfo(first, "connected_clients", 1); // the launcher's own has gone
   assert.equal(plain(await first.command("CONFIG", "SET", "maxclients", "1")), "+OK");

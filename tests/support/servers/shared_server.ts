@@ -27,7 +27,7 @@ Deno.test.afterAll(async () => {
 /**
  * Returns a server without keys, scripts, statistics or clients. Disposing of it passes it on to
  * the next test with the same options, unless its settings or users have changed. A test of
- * startup, shutdown, passwords, the log or memory needs `startServer()`.
+ * startup, shutdown, passwords, the client limit, the log or memory needs `startServer()`.
  */
 export async function sharedServer(
   options: Pick<ServerOptions, "workers" | "flags"> = {},
