@@ -38,7 +38,14 @@ Deno.test(
         );
         assert.equal((await Deno.stat(path)).mode! & 0o777, 0o700);
         assert.equal((await runPing(["--unix-socket", path])).code, 0);
-        const second = await runMayfly(["serve", "--port", "0", "--unix-socket", path]);
+        const second = await runMayfly([
+          "serve",
+          "--persistence=off",
+          "--port",
+          "0",
+          "--unix-socket",
+          path,
+        ]);
         assert.equal(second.code, 1);
         assert.match(second.stderr, /is in use by another server/);
         client.close();
@@ -62,11 +69,25 @@ Deno.test("server takes over the unix socket of a killed server, and no other fi
       client.close();
     }
     await Deno.writeTextFile(path, "precious");
-    const refused = await runMayfly(["serve", "--port", "0", "--unix-socket", path]);
+    const refused = await runMayfly([
+      "serve",
+      "--persistence=off",
+      "--port",
+      "0",
+      "--unix-socket",
+      path,
+    ]);
     assert.equal(refused.code, 1);
     assert.match(refused.stderr, /not a socket/);
     const nowhere = `${folder}/nosuch/mayfly.sock`;
-    const lost = await runMayfly(["serve", "--port", "0", "--unix-socket", nowhere]);
+    const lost = await runMayfly([
+      "serve",
+      "--persistence=off",
+      "--port",
+      "0",
+      "--unix-socket",
+      nowhere,
+    ]);
     assert.equal(lost.code, 1);
     assert.ok(lost.stderr.includes(`cannot listen on --unix-socket "${nowhere}": `), lost.stderr);
     assert.equal(await Deno.readTextFile(path), "precious");

@@ -308,7 +308,10 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     assert.deepEqual(accepted.sort(), expected.sort());
     for (const client of clients) client.close();
     native.close();
-    await assert.rejects(Deno.connect(listener.addr), Deno.errors.ConnectionRefused);
+    await assert.rejects(
+      Deno.connect({ ...listener.addr, transport: "tcp" }),
+      Deno.errors.ConnectionRefused,
+    );
 
     const address = new SocketAddress(loop.libc);
     address.bytes.set([10, 0, 0x18, 0xec, 0, 0, 0, 0, 0x20, 0x01, 0x0d, 0xb8]);
