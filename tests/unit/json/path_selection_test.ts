@@ -34,8 +34,21 @@ const textOf = (json: Json, isLoose: boolean) =>
       : JSON.stringify(json),
   );
 
+/** json-p3 takes `{}` and `[]` for equal, although values of different types never are. */
+function isComparable(json: Json, source: string): boolean {
+  const text = JSON.stringify(json);
+  return !(/==[@$]/.test(source) && text.includes("{}") && text.includes("[]"));
+}
+
+Deno.test("a filter tells an empty object from an empty array", () => {
+  const pairs = [{ a: {}, b: [] }, { a: [], b: {} }, { a: {}, b: {} }, { a: [], b: [] }];
+  const found = parsePath("$[?@.a==@.b]").select(JsonNode.root(textOf(pairs, false)));
+  assert.deepEqual(found.map((node) => JSON.parse(node.source)), pairs.slice(2));
+});
+
 Deno.test("a path selects what json-p3 selects", () => {
   const property = fc.property(value, path, fc.boolean(), (json, source, isLoose) => {
+    fc.pre(isComparable(json, source));
     const found = parsePath(source).select(JsonNode.root(textOf(json, isLoose)));
     assert.deepEqual(found.map((node) => JSON.parse(node.source)), query(source, json).values());
   });
@@ -44,6 +57,7 @@ Deno.test("a path selects what json-p3 selects", () => {
 
 Deno.test("removing the matches of a path leaves valid JSON with all other values", () => {
   const property = fc.property(value, path, fc.boolean(), (json, source, isLoose) => {
+    fc.pre(isComparable(json, source));
     const text = textOf(json, isLoose), edits = new TextEdits(text);
     for (const node of parsePath(source).select(JsonNode.root(text))) edits.remove(node);
     const removed = new Set(query(source, json).locations().map(String));
