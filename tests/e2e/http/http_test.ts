@@ -195,7 +195,14 @@ Deno.test("shutdown completes requests in flight and closes /ws connections clea
 
 Deno.test("mayfly fails if the HTTP port is in use, and serves no HTTP with off", async () => {
   await using server = await startServer({ workers: 1 });
-  const args = ["serve", "--port", "0", "--http-port", String(server.httpPort)];
+  const args = [
+    "serve",
+    "--persistence=off",
+    "--port",
+    "0",
+    "--http-port",
+    String(server.httpPort),
+  ];
   const { code, stderr } = await runMayfly(args);
   assert.equal(code, 1);
   assert.match(stderr, /cannot listen on 127\.0\.0\.1:\d+: address in use.*--http-port/);
