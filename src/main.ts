@@ -5,23 +5,23 @@
 // The file is long because it is the whole startup sequence, in order.
 
 import { resolve } from "node:path";
-import { readPasswordFile } from "./cli/password_file.ts";
-import { readConfigText, writeConfigText } from "./cli/config_store.ts";
-import { openDiskCache, superviseDiskThread } from "./cli/disk_cache_startup.ts";
-import { PortClaims } from "./cli/port_claims.ts";
-import { proxyLines, readyLine } from "./cli/ready_line.ts";
-import { fitReservation, reservationBytes, storeOptions } from "./cli/startup_reservation.ts";
-import { readUserFile } from "./cli/user_file.ts";
-import { createUsersMemory, SharedUsers } from "./users/shared_users.ts";
+import { readPasswordFile } from "./startup/password_file.ts";
+import { readConfigText, writeConfigText } from "./startup/config_store.ts";
+import { openDiskCache, superviseDiskThread } from "./startup/disk_cache_startup.ts";
+import { PortClaims } from "./startup/port_claims.ts";
+import { proxyLines, readyLine } from "./startup/ready_line.ts";
+import { fitReservation, reservationBytes, storeOptions } from "./startup/startup_reservation.ts";
+import { readUserFile } from "./startup/user_file.ts";
+import { createUsersMemory, SharedUsers } from "./acl/shared_users.ts";
 import {
   configuredRules,
   digestOf,
   usersText,
   withAllChannels,
   withDefaultPassword,
-} from "./users/initial_rules.ts";
-import { freeUnixSocket } from "./cli/unix_socket.ts";
-import { terminalColumns } from "./cli/terminal.ts";
+} from "./acl/initial_rules.ts";
+import { freeUnixSocket } from "./startup/unix_socket.ts";
+import { terminalColumns } from "./startup/terminal.ts";
 import { type Config, parseConfig } from "./config/config.ts";
 import { rewriteConfigFile, rewriteParameters, rewriteUsers } from "./config/config_rewrite.ts";
 import type { FlagName } from "./config/flags.ts";
@@ -54,7 +54,7 @@ import { LogThreads } from "./process/wal_threads.ts";
 import { LogStream } from "./process/log_stream.ts";
 import { captureConsole, Logger, singleLine } from "./process/logger.ts";
 import { maxmemoryCeiling, type Reservation, reservationError } from "./config/reservation.ts";
-import { createMessagesMemory } from "./messages/messages_memory.ts";
+import { createMessagesMemory } from "./pubsub/messages_memory.ts";
 import { createMetricsMemory } from "./telemetry/metrics.ts";
 import { ClientFiles, findClientCapacity, hasFilesForThread } from "./process/open_files.ts";
 import type { ClientCapacity, StartMessage } from "./process/worker_messages.ts";
@@ -75,7 +75,7 @@ import {
   endImport,
   type ImportPlan,
   notImportedWarning,
-} from "./cli/startup_import.ts";
+} from "./startup/startup_import.ts";
 import { counted } from "./config/counted.ts";
 import { STARTUP_COMPACTION_MS, threadHeap } from "./runtime/heap_release.ts";
 
@@ -429,7 +429,10 @@ function spawnThread(
   entry: "worker_thread" | "wal_thread" | "snapshot_thread" | "cluster_thread" | "disk_thread",
   name: string,
 ): Worker {
-  return new Worker(new URL(`./${entry}${EXTENSION}`, import.meta.url), { type: "module", name });
+  return new Worker(new URL(`./threads/${entry}${EXTENSION}`, import.meta.url), {
+    type: "module",
+    name,
+  });
 }
 
 /** Returns the RDB file to import if the data directory has one and no data of its own, or null. */

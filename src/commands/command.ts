@@ -1,6 +1,6 @@
 // A command as the engine sees it: its definition, flattened into fields that are cheap to read.
 import { COUNTED, type KeySpec, RANGE } from "../protocol/key_spec.ts";
-import type { AclCommand } from "../users/acl_command.ts";
+import type { AclCommand } from "../acl/acl_command.ts";
 import {
   type Category,
   CHANGE,

@@ -1,6 +1,6 @@
 // A set of commands, numbered, with look-ups by name and by request.
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import type { AclCommands } from "../users/acl_command.ts";
+import type { AclCommands } from "../acl/acl_command.ts";
 import type { Command } from "./command.ts";
 import { CATEGORIES } from "./command_definition.ts";
 import { CommandLookup } from "./command_lookup.ts";

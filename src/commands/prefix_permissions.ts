@@ -1,6 +1,6 @@
 // Permission checks for keys that a command reaches without naming them: those of a search index,
 // or of a SORT pattern.
-import type { KeyAccess } from "../users/user_permissions.ts";
+import type { KeyAccess } from "../acl/user_permissions.ts";
 import type { CommandContext } from "./context/context.ts";
 
 export const READS: KeyAccess = { reads: true, writes: false };

@@ -3,15 +3,15 @@ import type { Bus } from "../process/bus.ts";
 import type { Config } from "../config/config.ts";
 import type { Parameter } from "../config/parameter_kinds.ts";
 import type { ValueReader } from "../disk_cache/value_reader.ts";
-import type { Messages } from "../messages/messages.ts";
+import type { Messages } from "../pubsub/messages.ts";
 import type { Searches } from "../search/searches.ts";
 import type { Session, Sessions } from "../session.ts";
 import type { LatencyEvents } from "../telemetry/latency_events.ts";
 import type { MonitorFeed } from "../telemetry/monitor_feed.ts";
 import type { ServerFacts } from "../telemetry/server_facts.ts";
 import type { SlowLog } from "../telemetry/slow_log.ts";
-import type { DenialLog } from "../users/denial_log.ts";
-import type { Users } from "../users/users.ts";
+import type { DenialLog } from "../acl/denial_log.ts";
+import type { Users } from "../acl/users.ts";
 
 /** The ACL file. Errors are returned as one-line messages. */
 export interface UserFile {

@@ -14,13 +14,8 @@ import { HLD_TEXT_BYTES_MAX } from "../limits.ts";
 import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK } from "../process/shared_cluster_state.ts";
 import { findArguments } from "../protocol/key_spec.ts";
 import { CONSISTENCY_ONE, CONSISTENCY_QUORUM } from "../session.ts";
-import {
-  denialText,
-  queuedDenialText,
-  reasonWord,
-  scriptDenialText,
-} from "../users/denial_text.ts";
-import type { Denial } from "../users/user_permissions.ts";
+import { denialText, queuedDenialText, reasonWord, scriptDenialText } from "../acl/denial_text.ts";
+import type { Denial } from "../acl/user_permissions.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { ALONE_FROM } from "./command_numbers.ts";
 import { type MemoryReservation, waitForLogSpace } from "./memory_reservation.ts";

@@ -4,7 +4,7 @@ import type { CommandContext } from "../commands/context/context.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
-import type { AclCommand } from "../users/acl_command.ts";
+import type { AclCommand } from "../acl/acl_command.ts";
 
 /** Holds one saved command, and is reused. */
 export class NestedCall {

@@ -11,8 +11,8 @@
 // a view that is readable for 3 bytes past the end, and are not retained.
 //
 // The file is long because all changes share the same few private functions.
-import { noteAccess } from "./policy/access.ts";
-import { countProtected } from "./policy/protected_keys.ts";
+import { noteAccess } from "./eviction/access.ts";
+import { countProtected } from "./eviction/protected_keys.ts";
 import {
   allocateSlot,
   classOfUnits,

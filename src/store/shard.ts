@@ -1,11 +1,11 @@
 // One thread's view of a shard: typed arrays over its memory, and the results of the last lookup.
 import { MAPPED_BYTES_MIN } from "../bytes/mapped_bytes.ts";
-import { type AccessClock, ADDED_PER_REPORT } from "./policy/access_clock.ts";
+import { type AccessClock, ADDED_PER_REPORT } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
-import { windowWords } from "./policy/admission_window.ts";
+import { windowWords } from "./eviction/admission_window.ts";
 import type { Banks } from "./memory/bank.ts";
 import type { ChangeListeners } from "./change_listeners.ts";
-import { sketchBlocksMax, sketchEnd } from "./policy/frequency_sketch.ts";
+import { sketchBlocksMax, sketchEnd } from "./eviction/frequency_sketch.ts";
 import * as L from "./layout.ts";
 
 /** Arena bytes per bucket. With this ratio, the index can hold as many keys as fit in the arena. */

@@ -21,8 +21,8 @@ import {
   noteAccess,
   setCounting,
   stampWithCount,
-} from "./policy/access.ts";
-import { AccessClock } from "./policy/access_clock.ts";
+} from "./eviction/access.ts";
+import { AccessClock } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
 import { beginEvacuation, clearArena, isFragmented } from "./memory/arena.ts";
 import {
@@ -74,8 +74,8 @@ import { blockIdOf, slotValue, type StringValue, stringValue } from "./string/st
 import { type LeasedKey, LeaseTable } from "./tables/lease_table.ts";
 import { entryBytes, lazyFreeStep } from "./memory/value_memory.ts";
 import { clearWords } from "./memory/word_ranges.ts";
-import { EvictionState } from "./policy/eviction_state.ts";
-import { Evictor, NONE_SPARED, type VictimSink } from "./policy/evictor.ts";
+import { EvictionState } from "./eviction/eviction_state.ts";
+import { Evictor, NONE_SPARED, type VictimSink } from "./eviction/evictor.ts";
 import { type AwaitedKey, type WaitEntry, WaitTable } from "./tables/wait_table.ts";
 import {
   isOutsideName,
@@ -95,7 +95,7 @@ import { countListener, hasInterestIn } from "./interests.ts";
 import * as mutation from "./mutation.ts";
 import { RuleState } from "./tables/rule_state.ts";
 import { DiskState } from "./tables/disk_state.ts";
-import { protectionOf } from "./policy/protected_keys.ts";
+import { protectionOf } from "./eviction/protected_keys.ts";
 import { CacheRules } from "../config/cache_rules.ts";
 
 export type { AwaitedKey, ChangeEvent, ChangeListener, LeasedKey, WaitEntry, WaitTable };
@@ -149,7 +149,7 @@ export type { LeaseTable, RuleState };
 /** The disk cache. */
 export * as diskReferences from "./string/disk_reference.ts";
 export type { DiskReference } from "./string/disk_reference.ts";
-export { CandidateSampler, type DiskCandidate, findCandidate } from "./policy/disk_candidates.ts";
+export { CandidateSampler, type DiskCandidate, findCandidate } from "./eviction/disk_candidates.ts";
 export {
   ANY_IN_MEMORY,
   DISK_EVICTION_CAUSES,

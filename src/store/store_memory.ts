@@ -1,14 +1,14 @@
 // A store's shared memory, which the process reserves once and each thread opens.
 import { createClockMemory } from "../clock.ts";
 import { createHashKey } from "../runtime/hash_seed.ts";
-import { AccessClock, createAccessClockMemory } from "./policy/access_clock.ts";
+import { AccessClock, createAccessClockMemory } from "./eviction/access_clock.ts";
 import { Account } from "./memory/account.ts";
 import { type BankMemory, Banks, createBankMemory } from "./memory/bank.ts";
 import { chargeIndex } from "./buckets/bucket_index.ts";
 import { ChangeListeners } from "./change_listeners.ts";
 import * as L from "./layout.ts";
 import { createLeaseMemory, LEASE_TABLE_BYTES } from "./tables/lease_table.ts";
-import { createEvictionMemory } from "./policy/eviction_state.ts";
+import { createEvictionMemory } from "./eviction/eviction_state.ts";
 import { createLongScriptMemory } from "./tables/long_script_table.ts";
 import { createShardMemories, Shard, shardBytes, type ShardMemory } from "./shard.ts";
 import { createSlotCountMemory } from "./slot_counts.ts";

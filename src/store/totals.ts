@@ -5,9 +5,9 @@
 import { DATABASE_COUNT } from "../limits.ts";
 import { loadAcquire } from "../runtime/seqlock.ts";
 import type { Account } from "./memory/account.ts";
-import { sketchBytes } from "./policy/frequency_sketch.ts";
+import { sketchBytes } from "./eviction/frequency_sketch.ts";
 import * as L from "./layout.ts";
-import type { EvictionState } from "./policy/eviction_state.ts";
+import type { EvictionState } from "./eviction/eviction_state.ts";
 import type { Shard } from "./shard.ts";
 import { type SlotMask, sumSlotCounts } from "./slot_counts.ts";
 

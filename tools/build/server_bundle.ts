@@ -41,9 +41,15 @@ export async function currentBundle(root: string): Promise<string> {
   return folder;
 }
 
-/** Returns the sorted paths of the files in `folder`, relative to `root`. */
+/** Returns the sorted paths of the files in `folder` and its subfolders, relative to `root`. */
 export function filesIn(root: string, folder: string): string[] {
-  return Array.from(Deno.readDirSync(root + folder), ({ name }) => `${folder}/${name}`).sort();
+  return [...Deno.readDirSync(root + folder)]
+    // Skip dot files, because editors use such names for swap files and dangling lock links.
+    .filter(({ name }) => !name.startsWith("."))
+    .flatMap(({ name, isDirectory }) =>
+      isDirectory ? filesIn(root, `${folder}/${name}`) : `${folder}/${name}`
+    )
+    .sort();
 }
 
 async function bundle(root: string, output: string): Promise<void> {
@@ -58,8 +64,9 @@ async function bundle(root: string, output: string): Promise<void> {
       "--platform=deno",
       "--code-splitting",
       `--outdir=${output}`,
+      "src/main.ts",
       // The bundler does not follow `new Worker()`.
-      ...filesIn(root, "src").filter((path) => /^src\/(?:main|\w+_thread)\.ts$/.test(path)),
+      ...filesIn(root, "src/threads"),
     ],
     cwd: root,
     env: { NO_COLOR: "1" },
@@ -72,7 +79,10 @@ async function bundle(root: string, output: string): Promise<void> {
   const { withFunctionScope } = await import("./function_scope.ts");
   const { withPlainMembers } = await import("./plain_members.ts");
   for (const path of filesIn(root, output)) {
-    const code = hideDynamicImports(Deno.readTextFileSync(root + path), root + output);
+    const code = hideDynamicImports(
+      Deno.readTextFileSync(root + path),
+      root + path.replace(/[^/]+$/, ""),
+    );
     Deno.writeTextFileSync(root + path, withFunctionScope(withPlainMembers(withLazyRequire(code))));
   }
 }
@@ -83,7 +93,7 @@ async function bundle(root: string, output: string): Promise<void> {
  */
 function hideDynamicImports(code: string, folder: string): string {
   return code.replaceAll(
-    /\bimport\("(\.\/[^"]+)"\)/g,
+    /\bimport\("(\.\.?\/[^"]+)"\)/g,
     (call, target) => existsSync(`${folder}/${target}`) ? `import(String("${target}"))` : call,
   );
 }
@@ -127,6 +137,7 @@ async function warmModuleCache(root: string, folder: string): Promise<void> {
 
 function removeOldBundles(folder: string): void {
   const builtAtMs = (path: string) => Deno.statSync(path).mtime?.getTime() ?? 0;
-  const paths = filesIn("", folder).sort((a, b) => builtAtMs(b) - builtAtMs(a));
+  const paths = Array.from(Deno.readDirSync(folder), ({ name }) => `${folder}/${name}`)
+    .sort((a, b) => builtAtMs(b) - builtAtMs(a));
   for (const path of paths.slice(BUNDLES_KEPT)) Deno.removeSync(path, { recursive: true });
 }

@@ -30,11 +30,25 @@ const REPLICATION_IMPORTS: readonly string[] = [
  * folder with its subfolders, except those that have an entry of their own.
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  cli: [
+  threads: [],
+  startup: [
+    "server",
     "disk_cache",
     "telemetry",
+    "pubsub",
+    "search",
+    "persistence",
+    "store",
+    "wal",
+    "process",
+    "acl",
+    "config",
+    "runtime",
+  ],
+  cli: [
+    "startup",
+    "telemetry",
     "cluster/migration",
-    "messages",
     "search",
     "persistence",
     "store",
@@ -54,22 +68,25 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "server",
     "engine",
     "commands",
-    "messages",
+    "pubsub",
     "process",
     "protocol",
     "config",
     "bytes",
   ],
+  proxy: ["server", "engine", "telemetry", "process", "protocol", "config", "bytes", "runtime"],
+  dashboard: ["commands", "telemetry", "store", "process", "bytes"],
   server: [
+    "dashboard",
     "engine",
     "commands",
-    "messages",
+    "pubsub",
     "telemetry",
     "store",
     "wal",
     "process",
     "protocol",
-    "users",
+    "acl",
     "config",
     "bytes",
     "runtime",
@@ -78,13 +95,13 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "commands",
     "disk_cache",
     "keyspace",
-    "messages",
+    "pubsub",
     "search",
     "telemetry",
     "scripts",
     "store",
     "process",
-    "users",
+    "acl",
     "config",
     "bytes",
   ],
@@ -92,19 +109,19 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "disk_cache",
     "json",
     "keyspace",
-    "messages",
+    "pubsub",
     "search",
     "telemetry",
     "store",
     "rdb",
     "process",
-    "users",
+    "acl",
     "config",
     "bytes",
   ],
   disk_cache: ["store", "telemetry", "config", "bytes", "runtime"],
   keyspace: ["disk_cache", "store", "rdb", "config", "bytes"],
-  messages: ["telemetry", "store", "process", "config", "bytes"],
+  pubsub: ["telemetry", "store", "process", "config", "bytes"],
   search: ["json", "store", "config", "bytes"],
   json: ["bytes"],
   telemetry: ["store", "process", "config", "bytes"],
@@ -112,7 +129,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   store: ["config", "bytes"],
   process: ["config", "bytes"],
   scripts: ["config", "bytes"],
-  users: ["bytes"],
+  acl: ["bytes"],
   protocol: ["bytes"],
   rdb: ["bytes"],
   bytes: ["runtime"],
@@ -126,15 +143,18 @@ const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "
   .map((name) => `src/${name}`);
 
 /**
- * The files for platform differences, scheduling and hash seeds. Every file may import them, even
- * ROOT_LEAVES.
+ * The files for platform differences, scheduling, late imports and hash seeds. Every file may import
+ * them, even ROOT_LEAVES.
  */
 const PORTABILITY_FILES: readonly string[] = [
   "hash_seed.ts",
+  "file_table.ts",
+  "late_import.ts",
   "pacing.ts",
   "platform.ts",
   "seqlock.ts",
   "short_lived.ts",
+  "sleep.ts",
   "stopwatch.ts",
   "id_map.ts",
   "runtime_work.ts",
@@ -163,7 +183,7 @@ const SEAM_USERS: readonly string[] = [
   "disk_cache",
   "telemetry",
   "scripts",
-  "users",
+  "acl",
 ];
 
 /** Wire format files, which import nothing, and the other layers that may import each of them. */
@@ -173,7 +193,7 @@ const WIRE_FORMATS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The entry modules of threads, which may import anything. */
-const THREAD_ENTRY = /^src\/(?:main|\w+_thread)\.ts$/;
+const THREAD_ENTRY = /^src\/(?:main|threads\/\w+_thread)\.ts$/;
 const STORE_INTERFACE = "src/store/store.ts";
 /** Lets the main thread reserve the store's memory without loading the rest of the store. */
 const STORE_MEMORY = "src/store/store_memory.ts";
@@ -188,7 +208,9 @@ const HOST_FILES: readonly string[] = [
   "src/wal/disk/disk.ts",
   "src/wal/disk/disk_space.ts",
 ];
-const HOST_FOLDERS: readonly string[] = ["src/cli/", "src/server/", "src/runtime/"];
+const HOST_FOLDERS: readonly string[] = ["cli", "startup", "server", "proxy", "runtime"].map((
+  name,
+) => `src/${name}/`);
 const HOST_MODULES =
   /^node:(?:fs|net|os|process|child_process|worker_threads|http2?|https|dgram|tls|dns)(?:\/|$)/;
 
@@ -315,14 +337,14 @@ function layerOf(path: string): string {
 }
 
 /**
- * Returns why a file is misplaced, or null. The root is only for thread entries and ROOT_LEAVES.
+ * Returns why a file is misplaced, or null. The root is only for `main.ts` and ROOT_LEAVES.
  */
 function locationOffence(path: string): string | null {
   const folder = layerOf(path);
   if (folder !== "") return folder in MAY_IMPORT ? null : "its folder is not in the layout";
   return THREAD_ENTRY.test(path) || ROOT_LEAVES.includes(path)
     ? null
-    : "the root of src/ holds the entries of threads, limits, clock, session and version alone";
+    : "the root of src/ holds main, limits, clock, session and version alone";
 }
 
 /**

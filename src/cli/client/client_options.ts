@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { readVariable } from "../../process/host.ts";
 import { isServiceLink } from "../../config/service_links.ts";
 import { invisibleTextError, normalizeWord } from "../../config/typed_text.ts";
-import { readPasswordFile } from "../password_file.ts";
+import { readPasswordFile } from "../../startup/password_file.ts";
 import type { Endpoint } from "./connection.ts";
 import { type ClientSocket, openSecure, openTcp, type TlsOptions } from "./socket.ts";
 

@@ -5,7 +5,7 @@ import { readFunctions } from "../../rdb/functions.ts";
 import { endpointWith } from "../client/client_options.ts";
 import { batchWord, CommandBatch } from "./command_batch.ts";
 import type { FunctionLibraries } from "./import_source.ts";
-import { readPasswordFile } from "../password_file.ts";
+import { readPasswordFile } from "../../startup/password_file.ts";
 import { ERROR } from "../client/reply_reader.ts";
 import { SeenKeys } from "./seen_keys.ts";
 import { ErrorReply } from "../client/connection.ts";

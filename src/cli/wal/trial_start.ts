@@ -8,7 +8,7 @@ import { createStoreMemory, Store } from "../../store/store.ts";
 import type { DirectoryDisk } from "../../wal/disk/disk.ts";
 import type { RecoveryResult } from "../../wal/recovery/recovery.ts";
 import { createRingMemory, Ring } from "../../wal/ring.ts";
-import { fitReservation, storeOptions } from "../startup_reservation.ts";
+import { fitReservation, storeOptions } from "../../startup/startup_reservation.ts";
 import { ToolFailure } from "../tool_failure.ts";
 import { EXIT_FAILED } from "./directory.ts";
 

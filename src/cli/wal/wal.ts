@@ -3,7 +3,7 @@ import { Command, CommanderError } from "commander";
 import { type Config, parseConfig } from "../../config/config.ts";
 import type { FlagName } from "../../config/flags.ts";
 import { readEnvironment, readHostFacts } from "../../process/host.ts";
-import { readConfigText } from "../config_store.ts";
+import { readConfigText } from "../../startup/config_store.ts";
 import { walDump } from "./dump.ts";
 import { walLoad } from "./load.ts";
 import { walRepair } from "./repair.ts";

@@ -1,8 +1,8 @@
 // Relays Pub/Sub messages between nodes. Each worker sends its own, and one worker per node
 // delivers those that arrive.
 import { MESSAGES_WAITING_BYTES_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
-import { MessageReader, MessageWriter } from "../../messages/message_frame.ts";
-import { CHANNEL, type Messages, SHARD_CHANNEL } from "../../messages/messages.ts";
+import { MessageReader, MessageWriter } from "../../pubsub/message_frame.ts";
+import { CHANNEL, type Messages, SHARD_CHANNEL } from "../../pubsub/messages.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 
 export class MessageRelay {

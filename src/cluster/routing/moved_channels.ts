@@ -2,7 +2,7 @@
 // subscribe on the new owner.
 import { slotOf } from "../../bytes/slots.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
-import { type Messages, SHARD_CHANNEL } from "../../messages/messages.ts";
+import { type Messages, SHARD_CHANNEL } from "../../pubsub/messages.ts";
 import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";
 import type { Session, Sessions } from "../../session.ts";
 

@@ -1,7 +1,7 @@
 // Flushes client-side caches when slots move to another shard group, because the new owner does not
 // track those clients.
 import { SLOTS } from "../../bytes/slots.ts";
-import type { Tracking } from "../../messages/tracking.ts";
+import type { Tracking } from "../../pubsub/tracking.ts";
 import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";
 
 export class MovedSlotInvalidator {

@@ -4,7 +4,7 @@ import { renewSessions } from "../../commands/connection/user_answers.ts";
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { CLOCK_ANNOUNCE_MS } from "../../limits.ts";
-import type { Messages } from "../../messages/messages.ts";
+import type { Messages } from "../../pubsub/messages.ts";
 import type { SharedClusterState } from "../../process/shared_cluster_state.ts";
 import { NODE_TOPIC, NodeInboxes } from "../../process/node_inboxes.ts";
 import type { Sessions } from "../../session.ts";

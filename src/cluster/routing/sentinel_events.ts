@@ -7,7 +7,7 @@ import {
   viewOf,
 } from "../../commands/cluster/client_view.ts";
 import { masterNamesOf } from "../../commands/cluster/sentinel_commands.ts";
-import type { Messages } from "../../messages/messages.ts";
+import type { Messages } from "../../pubsub/messages.ts";
 import {
   type GroupFacts,
   hostAndPort,

@@ -5,8 +5,8 @@ import {
   SYNTAX,
   TRACKING_FULL,
 } from "../../protocol/error_replies.ts";
-import { beginsWith } from "../../messages/receivers.ts";
-import type { Tracker, TrackingOptions } from "../../messages/tracking.ts";
+import { beginsWith } from "../../pubsub/receivers.ts";
+import type { Tracker, TrackingOptions } from "../../pubsub/tracking.ts";
 import type { Session } from "../../session.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";

@@ -14,7 +14,7 @@ import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
 import { ConsistencyChoice, defaultLevel } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readDatabase, selectDatabase } from "../databases.ts";
-import { DEFAULT_USER } from "../../users/users.ts";
+import { DEFAULT_USER } from "../../acl/users.ts";
 import { isNameTooLong } from "./client_name.ts";
 
 /** PING [message] */

@@ -1,7 +1,7 @@
 // The bus requests that apply ACL changes to a worker's clients and collect its ACL log.
-import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
+import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../pubsub/messages.ts";
 import type { Session } from "../../session.ts";
-import type { UserPermissions } from "../../users/user_permissions.ts";
+import type { UserPermissions } from "../../acl/user_permissions.ts";
 import type { Services } from "../services.ts";
 
 /** Registers this worker's handlers for `users-changed` and `denials`. */

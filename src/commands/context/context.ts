@@ -19,7 +19,7 @@ import { SortedSetAccess } from "../../keyspace/sorted_set_access.ts";
 import { KeyAccess } from "../../keyspace/key_access.ts";
 import { StringAccess } from "../../keyspace/string_access.ts";
 import { TtlPolicy } from "../../keyspace/ttl_policy.ts";
-import type { AclCommand } from "../../users/acl_command.ts";
+import type { AclCommand } from "../../acl/acl_command.ts";
 import type { Invocation } from "../../protocol/key_spec.ts";
 import { type Finish, Wait, WORK } from "./wait.ts";
 

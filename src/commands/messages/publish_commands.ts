@@ -1,6 +1,6 @@
 // PUBLISH, SPUBLISH and the PUBSUB introspection commands.
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
-import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
+import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../pubsub/messages.ts";
 import { MESSAGES_FULL, SYNTAX, wrongSubcommand } from "../../protocol/error_replies.ts";
 import {
   type Command,

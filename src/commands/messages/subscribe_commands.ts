@@ -1,7 +1,7 @@
 // SUBSCRIBE, UNSUBSCRIBE and their pattern and shard variants. Each name gets its own reply, with
 // the client's subscription count. CLIENT REPLY OFF does not suppress these replies, because they
 // are push messages.
-import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
+import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL } from "../../pubsub/messages.ts";
 import { CHANNELS_FULL, channelTooLong } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, nameRange, shardChannels } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";

@@ -3,7 +3,7 @@ import { JsonError } from "../../json/json_node.ts";
 import { INDEX_DENIED } from "../../protocol/error_replies.ts";
 import { type IndexDefinition, SearchError } from "../../search/definition.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
-import type { KeyAccess } from "../../users/user_permissions.ts";
+import type { KeyAccess } from "../../acl/user_permissions.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { EVERY_KEY } from "../prefix_permissions.ts";
 import { fail } from "./argument_reader.ts";

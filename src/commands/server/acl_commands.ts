@@ -4,10 +4,10 @@ import { argumentsFrom, type Command, defineCommand, defineContainer } from "../
 import type { CommandContext } from "../context/context.ts";
 import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { type DenialEntry, mergeEntries } from "../../users/denial_log.ts";
-import { denialMessage } from "../../users/denial_text.ts";
-import type { Selector } from "../../users/selector.ts";
-import { DEFAULT_USER } from "../../users/users.ts";
+import { type DenialEntry, mergeEntries } from "../../acl/denial_log.ts";
+import { denialMessage } from "../../acl/denial_text.ts";
+import type { Selector } from "../../acl/selector.ts";
+import { DEFAULT_USER } from "../../acl/users.ts";
 import { ACL_RULES_BYTES_MAX } from "../../limits.ts";
 import { askWorkers, mayAnswerAlone } from "../context/worker_answers.ts";
 

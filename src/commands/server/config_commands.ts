@@ -13,7 +13,7 @@ import {
 import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/error_replies.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
-import { DEFAULT_USER } from "../../users/users.ts";
+import { DEFAULT_USER } from "../../acl/users.ts";
 import {
   type Command,
   defineCommand,

@@ -7,7 +7,7 @@ import { UNSURE } from "../../engine/single_read.ts";
 import { HTTP_JSON_BYTES_MAX } from "../../limits.ts";
 import type { ReplyValue } from "../../protocol/value_writer.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
-import { DEFAULT_USER } from "../../users/users.ts";
+import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Command, CommandRunner } from "../command_runner.ts";
 import type { BodyBudget, BodyHolder } from "./body_budget.ts";
 import { contentLength } from "./content_length.ts";

@@ -3,7 +3,7 @@
 import type { Config } from "../../config/config.ts";
 import type { Services } from "../../commands/services.ts";
 import type { Settings } from "../../config/settings.ts";
-import { DEFAULT_USER } from "../../users/users.ts";
+import { DEFAULT_USER } from "../../acl/users.ts";
 import {
   hostOf,
   isAllowedOrigin,

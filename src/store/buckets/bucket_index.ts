@@ -5,8 +5,8 @@
 // for every few deletions, so there is no second table and no pause. The entries of a chain are
 // packed, so the first empty slot ends it. Primary buckets grow from the start of the region, and
 // overflow buckets from its end. An address is a hash without the bits that select the shard.
-import { ADDED_PER_REPORT } from "../policy/access_clock.ts";
-import { enterWindow } from "../policy/admission_window.ts";
+import { ADDED_PER_REPORT } from "../eviction/access_clock.ts";
+import { enterWindow } from "../eviction/admission_window.ts";
 import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
 import { clearWords } from "../memory/word_ranges.ts";
 import * as L from "../layout.ts";

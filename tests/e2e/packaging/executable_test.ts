@@ -2,7 +2,6 @@
 // What `deno task compile` embeds, and how it fails.
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
-import { basename } from "node:path";
 import { serverPermissions, V8_FLAGS } from "../../../tools/build/runtime_flags.ts";
 import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
 import { readCompiledContents } from "../../support/servers/compiled_contents.ts";
@@ -30,10 +29,10 @@ Deno.test("deno task compile embeds the bundle and its flags, and nothing else",
     const executable = [...Deno.readDirSync(`${directory}/dist`)].find(({ isFile }) => isFile)!;
     const { files, metadata } = readCompiledContents(`${directory}/dist/${executable.name}`);
 
-    const root = `${directory}/`;
-    const bundle = filesIn(root, await currentBundle(root)).map((path) => basename(path));
-    assert.ok(bundle.includes("worker_thread.js"), bundle.join());
-    assert.deepEqual(files.toSorted(), bundle);
+    const root = `${directory}/`, folder = await currentBundle(root);
+    const bundle = filesIn(root, folder).map((path) => path.slice(folder.length + 1));
+    assert.ok(bundle.includes("threads/worker_thread.js"), bundle.join());
+    assert.deepEqual(files.toSorted(), bundle.toSorted());
     assert.deepEqual(metadata.v8_flags.slice(-V8_FLAGS.length), V8_FLAGS);
     for (const [name, values] of Object.entries(serverPermissions())) {
       assert.deepEqual(metadata.permissions[`allow_${name}`], values === true ? [] : values, name);

@@ -6,7 +6,7 @@ import {
 import type { Services } from "../../../src/commands/services.ts";
 import type { Config } from "../../../src/config/config.ts";
 import { CountedTurns } from "./counted_turns.ts";
-import { usersText } from "../../../src/users/initial_rules.ts";
+import { usersText } from "../../../src/acl/initial_rules.ts";
 import { createUsers, EnginePath } from "./engine_path.ts";
 
 export interface HttpPathOptions {

@@ -21,4 +21,4 @@ Object.assign(COMMANDS.get("lolwut"), {
     throw new Error("fault 4713 in a handler");
   },
 });
-await import("../../../src/worker_thread.ts");
+await import("../../../src/threads/worker_thread.ts");

@@ -5,7 +5,7 @@ import * as D from "../../../src/commands/define_command.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { findArguments } from "../../../src/protocol/key_spec.ts";
 import { RequestBatch } from "../../../src/protocol/request_batch.ts";
-import { isForeignCommand } from "../../../src/users/foreign_commands.ts";
+import { isForeignCommand } from "../../../src/acl/foreign_commands.ts";
 
 function flatten(all: readonly CommandArgument[]): CommandArgument[] {
   return all.flatMap((argument) => [argument, ...flatten(argument.arguments ?? [])]);

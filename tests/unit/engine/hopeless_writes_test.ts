@@ -2,7 +2,7 @@
 // Writes that cannot fit even after all evictable keys are gone. They evict nothing, and scan
 // nothing twice.
 import assert from "node:assert/strict";
-import { candidateCount, needsRecount } from "../../../src/store/policy/protected_keys.ts";
+import { candidateCount, needsRecount } from "../../../src/store/eviction/protected_keys.ts";
 import { ALLKEYS_LRU, VOLATILE_TTL } from "../../../src/config/eviction_policies.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";

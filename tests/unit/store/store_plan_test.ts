@@ -1,6 +1,6 @@
 // Store sizing: shards per worker, address space per maxmemory, and the capacity of compact plans.
 import assert from "node:assert/strict";
-import { messagesReservationBytes } from "../../../src/messages/messages_memory.ts";
+import { messagesReservationBytes } from "../../../src/pubsub/messages_memory.ts";
 import { storeReservationBytes } from "../../../src/store/store_memory.ts";
 import { overdraftBytes, planStore } from "../../../src/store/store_plan.ts";
 import { openStore } from "../../support/store/store_access.ts";

@@ -63,7 +63,7 @@ Deno.test("layoutOffences() allows imports from lower layers", () => {
   const allowed: [string, string][] = [
     ["src/main.ts", "./cli/wal.ts"],
     ["src/main.ts", "./store/arena.ts"],
-    ["src/worker_thread.ts", "./server/tcp/tcp_server.ts"],
+    ["src/threads/worker_thread.ts", "../server/tcp/tcp_server.ts"],
     ["src/cli/wal.ts", "../wal/files/frame.ts"],
     ["src/server/tcp/tcp_server.ts", "../../engine/engine.ts"],
     ["src/server/tcp/tcp_server.ts", "../../protocol/resp_parser.ts"],
@@ -79,7 +79,7 @@ Deno.test("layoutOffences() allows imports from lower layers", () => {
     ["src/commands/strings/strings.ts", "../../store/store.ts"],
     ["src/telemetry/sampler.ts", "../wal/ring.ts"],
     ["src/store/store.ts", "./arena.ts"],
-    ["src/store/policy/lru.ts", "../shard.ts"],
+    ["src/store/eviction/lru.ts", "../shard.ts"],
     ["src/store/arena.ts", "../limits.ts"],
     ["src/wal/ring.ts", "../clock.ts"],
     ["src/bytes/latin1.ts", "node:buffer"],
@@ -93,8 +93,10 @@ Deno.test("layoutOffences() allows imports from lower layers", () => {
 Deno.test("layoutOffences() reports an import from a higher or unrelated layer", () => {
   const refused: [string, string][] = [
     ["src/cli/wal.ts", "../main.ts"],
+    ["src/dashboard/dashboard_feed.ts", "../server/http/routes.ts"],
+    ["src/server/http/routes.ts", "../../proxy/upstream.ts"],
     ["src/cli/wal.ts", "../engine/engine.ts"],
-    ["src/server/tcp/tcp_server.ts", "../../worker_thread.ts"],
+    ["src/server/tcp/tcp_server.ts", "../../threads/worker_thread.ts"],
     ["src/server/tcp/tcp_server.ts", "../../cluster/slots.ts"],
     ["src/cluster/slots.ts", "../server/tcp/tcp_server.ts"],
     ["src/cluster/replication/batch.ts", "../migration/slot_table.ts"],
@@ -152,7 +154,7 @@ Deno.test("layoutOffences() allows only the store's public interface outside the
   ]);
   assert.equal(offences("src/cli/memory.ts", "// A file.", deep).length, 1);
   assert.equal(offences("src/engine/engine.ts", "// A.", deep).length, 1);
-  assert.deepEqual(offences("src/snapshot_thread.ts", "// A.", deep.replace("../", "./")), []);
+  assert.deepEqual(offences("src/threads/snapshot_thread.ts", "// A.", deep), []);
 });
 
 Deno.test("layoutOffences() confines Deno and Node's system modules to the host layers", () => {
@@ -160,9 +162,9 @@ Deno.test("layoutOffences() confines Deno and Node's system modules to the host 
   for (
     const path of [
       "main.ts",
-      "worker_thread.ts",
-      "snapshot_thread.ts",
-      "wal_thread.ts",
+      "threads/worker_thread.ts",
+      "threads/snapshot_thread.ts",
+      "threads/wal_thread.ts",
       "process/host.ts",
     ]
   ) {
@@ -222,8 +224,7 @@ Deno.test("layoutOffences() reports markers of unfinished work with their lines"
 });
 
 Deno.test("layoutOffences() reserves the root of src/ for thread entries and shared leaves", () => {
-  const what =
-    "1: the root of src/ holds the entries of threads, limits, clock, session and version alone";
+  const what = "1: the root of src/ holds main, limits, clock, session and version alone";
   assert.deepEqual(offences("src/thing.ts", "// A file."), [what]);
   assert.deepEqual(offences("src/extra/thing.ts", "// A file."), [
     "1: its folder is not in the layout",

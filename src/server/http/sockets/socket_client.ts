@@ -12,7 +12,7 @@ import {
   HTTP_SOCKET_PENDING_MAX,
 } from "../../../limits.ts";
 import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../protocol/error_replies.ts";
-import { CHANNEL, type NameKind, PATTERN } from "../../../messages/messages.ts";
+import { CHANNEL, type NameKind, PATTERN } from "../../../pubsub/messages.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
 import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
 import { sizeError } from "../argument_size.ts";

@@ -1,0 +1,126 @@
+// Takes each cache miss to the worker that runs the calls for its key, and the answer back.
+//
+// A key's hash selects that worker, so equal requests meet in one `RunningCalls` without any
+// agreement between threads. A client on another worker asks for one piece of the answer at a time,
+// through the inboxes. Its worker therefore buffers nothing, and a slow remote client behaves like
+// a slow local one.
+//
+//   message   kind (u8) · ID (u32) · length of the JSON (u32) · JSON · bytes
+import type { Bus } from "../../process/bus.ts";
+import { TOPIC } from "../../process/topics.ts";
+import type { BodySource, Bytes } from "../body_source.ts";
+import { free } from "../../bytes/buffer_pool.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
+import type { CallRequest } from "./model_call.ts";
+import { type Following, type Joined, RunningCalls } from "./running_calls.ts";
+
+/** The kinds of message to the worker that runs the call. */
+const FOLLOW = 0, READ = 1, CLOSE = 2;
+/** The replies to FOLLOW and READ. */
+const JOINED = 3, PIECE = 4, END = 5, CUT = 6;
+const HEADER_BYTES = 9;
+const NO_BYTES = new Uint8Array(0);
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+interface Message {
+  readonly kind: number;
+  readonly json?: CallRequest | Joined | undefined;
+  readonly bytes?: Bytes;
+}
+
+export class CallRouter {
+  readonly #parts: ProxyParts;
+  readonly #bus: Bus;
+  readonly #workerIndex: number;
+  readonly #workerCount: number;
+  readonly #calls: RunningCalls;
+  /** This worker's clients that await a reply, by ID. */
+  readonly #replyCallbacks = new Map<number, (reply: Message) => void>();
+  /** The readers that this worker holds for other workers' clients, by sender and ID. */
+  readonly #remoteReaders = new Map<number, BodySource>();
+  #lastId = 0;
+
+  constructor(parts: ProxyParts, bus: Bus, workerIndex: number) {
+    this.#parts = parts;
+    this.#bus = bus;
+    this.#workerIndex = workerIndex;
+    this.#workerCount = bus.outbox.others.length + 1;
+    this.#calls = new RunningCalls(parts);
+    bus.reader.listen(TOPIC.proxy, (bytes, start, end, sender) => {
+      const view = new DataView(bytes.buffer, bytes.byteOffset + start);
+      const id = view.getUint32(1, true), jsonEnd = start + HEADER_BYTES + view.getUint32(5, true);
+      const text = decoder.decode(bytes.subarray(start + HEADER_BYTES, jsonEnd));
+      const json = text === "" ? undefined : JSON.parse(text);
+      const message = { kind: bytes[start], json, bytes: bytes.slice(jsonEnd, end) };
+      if (message.kind >= JOINED) this.#replyCallbacks.get(id)?.(message);
+      else this.#serve(sender, id, message).catch(parts.logError);
+    });
+  }
+
+  /** The number of other workers' clients that follow a call on this worker. */
+  get servedCount(): number {
+    return this.#remoteReaders.size;
+  }
+
+  follow(request: CallRequest, body: Bytes): Following {
+    const worker = parseInt(request.key.slice(-6), 16) % this.#workerCount;
+    if (worker === this.#workerIndex) return this.#calls.follow(request, body);
+    const id = this.#lastId = (this.#lastId + 1) >>> 0;
+    let sent: Promise<unknown> = Promise.resolve(), isClosed = false;
+    const ask = (message: Message) =>
+      new Promise<Message>((resolve) => {
+        this.#replyCallbacks.set(id, resolve);
+        sent = this.#send(worker, id, message);
+      });
+    const read = async () => {
+      const { kind, bytes } = await ask({ kind: READ });
+      if (kind === CUT) throw new Error("The answer was cut");
+      return kind === END ? null : bytes!;
+    };
+    const close = () => {
+      if (isClosed) return;
+      isClosed = true;
+      this.#replyCallbacks.delete(id);
+      // CLOSE must not overtake a long FOLLOW.
+      void sent.then(() => this.#send(worker, id, { kind: CLOSE }));
+    };
+    const joined = ask({ kind: FOLLOW, json: request, bytes: body });
+    return { joined: joined.then(({ json }) => json as Joined), body: { read, close } };
+  }
+
+  async #serve(sender: number, id: number, { kind, json, bytes }: Message): Promise<void> {
+    const client = id * this.#workerCount + sender, reader = this.#remoteReaders.get(client);
+    let reply: Message;
+    if (kind === FOLLOW) {
+      const { joined, body } = this.#calls.follow(json as CallRequest, bytes!);
+      this.#remoteReaders.set(client, body);
+      reply = { kind: JOINED, json: await joined };
+    } else if (kind === READ) {
+      reply = await reader!.read().then(
+        (piece) => piece === null ? { kind: END } : { kind: PIECE, bytes: piece },
+        () => ({ kind: CUT }),
+      );
+    } else {
+      this.#remoteReaders.delete(client);
+      return reader?.close();
+    }
+    if (this.#remoteReaders.has(client)) await this.#send(sender, id, reply);
+  }
+
+  async #send(worker: number, id: number, message: Message): Promise<void> {
+    const { kind, bytes = NO_BYTES } = message;
+    const json = message.json ? encoder.encode(JSON.stringify(message.json)) : NO_BYTES;
+    const whole = new Uint8Array(HEADER_BYTES + json.length + bytes.length);
+    const view = new DataView(whole.buffer), charge = this.#parts.budget.open();
+    whole[0] = kind;
+    view.setUint32(1, id, true);
+    view.setUint32(5, json.length, true);
+    whole.set(json, HEADER_BYTES);
+    whole.set(bytes, HEADER_BYTES + json.length);
+    charge.add(whole.length);
+    await this.#bus.outbox.send([worker], TOPIC.proxy, whole, Infinity);
+    charge.release();
+    free(whole);
+  }
+}

@@ -1,0 +1,71 @@
+// A body that is read piece by piece: a request's, the upstream's, or a cached one.
+import { joinBytes } from "../bytes/piecewise_bytes.ts";
+import { type BufferBudget, type Charge, freePiece } from "./buffer_budget.ts";
+import { CACHED_BYTES_MAX } from "./proxy_limits.ts";
+
+export type Bytes = Uint8Array<ArrayBuffer>;
+
+export interface BodySource {
+  /**
+   * Resolves to null at the end, and rejects if the body is cut. The caller owns the piece's
+   * buffer. One call at a time.
+   */
+  read(): Promise<Bytes | null>;
+  /** Frees the source. Call it once in any case, even after the end. */
+  close(): void;
+}
+
+/** The memory that the runtime needs for a chunk in addition to its bytes. */
+const CHUNK_OVERHEAD_BYTES = 256;
+
+/**
+ * Returns a function that fills a buffer with the next bytes of `parts`, and returns their number.
+ */
+export function partsReader(parts: readonly Bytes[]): (into: Bytes) => number {
+  let index = 0, offset = 0;
+  return (into) => {
+    let filled = 0;
+    while (filled < into.length && index < parts.length) {
+      const part = parts[index], count = Math.min(part.length - offset, into.length - filled);
+      into.set(count === part.length ? part : part.subarray(offset, offset + count), filled);
+      filled += count;
+      offset = offset + count === part.length ? 0 : offset + count;
+      if (offset === 0) index++;
+    }
+    return filled;
+  };
+}
+
+/**
+ * Reads a source to its end, and closes it. If the body is too long to cache or the budget is
+ * spent, returns a source for the whole body instead.
+ */
+export async function gather(
+  source: BodySource,
+  budget: BufferBudget,
+  charge: Charge,
+  bytesMax: number = CACHED_BYTES_MAX,
+): Promise<Bytes | BodySource> {
+  const parts: Bytes[] = [];
+  try {
+    for (let bytes = 0; bytes <= bytesMax && !budget.isSpent;) {
+      const piece = await source.read();
+      if (piece === null) {
+        source.close();
+        const whole = joinBytes(parts);
+        parts.forEach(freePiece);
+        return whole;
+      }
+      // A short piece may be a view of a long buffer.
+      parts.push(piece.length < piece.buffer.byteLength ? piece.slice() : piece);
+      bytes += piece.length;
+      charge.add(piece.length + CHUNK_OVERHEAD_BYTES);
+    }
+  } catch (error) {
+    source.close();
+    throw error;
+  }
+  parts.reverse();
+  const read = () => parts.length > 0 ? Promise.resolve(parts.pop()!) : source.read();
+  return { read, close: () => source.close() };
+}

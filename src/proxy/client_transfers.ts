@@ -1,0 +1,150 @@
+// Receives request bodies and sends response bodies, and ends those whose client has stalled.
+import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_MAX } from "../limits.ts";
+import { quickResponse } from "../runtime/response_parts.ts";
+import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
+import { COUNTER } from "../telemetry/metrics.ts";
+import { AnswerCut } from "../server/http/http_handler.ts";
+import { type BodySource, type Bytes, partsReader } from "./body_source.ts";
+import { BLOCK_BYTES, type Charge, freePiece } from "./buffer_budget.ts";
+import { ProxyError } from "./proxy_error.ts";
+import type { ProxyAnswer } from "./proxy_parts.ts";
+
+interface Transfer {
+  /**
+   * The number of sweeps that the transfer has waited for the client, or -1 while it waits for the
+   * server.
+   */
+  idleSweeps: number;
+  end(): void;
+}
+
+const IDLE_SWEEPS_MAX = HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS;
+const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
+
+export class ClientTransfers {
+  readonly #counters: Float64Array;
+  readonly #open = new Set<Transfer>();
+
+  constructor(counters: Float64Array) {
+    this.#counters = counters;
+  }
+
+  get openCount(): number {
+    return this.#open.size;
+  }
+
+  /**
+   * Reads a short body at once. That avoids `request.body`, which doubles the cost of a request.
+   */
+  async receiveWhole(request: Request): Promise<Bytes> {
+    const body = await this.#awaitClient(request.bytes());
+    this.#counters[COUNTER.bytesIn] += body.length;
+    return body;
+  }
+
+  receive(body: ReadableStream<Bytes>): BodySource {
+    const reader = body.getReader();
+    return {
+      read: async () => {
+        const piece = (await this.#awaitClient(reader.read())).value ?? null;
+        this.#counters[COUNTER.bytesIn] += piece?.length ?? 0;
+        return piece;
+      },
+      close: () => void reader.cancel().catch(() => {}),
+    };
+  }
+
+  /** Builds the response. Releases `charge` when the response no longer needs its memory. */
+  respond({ status, headers, body }: ProxyAnswer, charge: Charge): Response {
+    if (STATUSES_WITHOUT_BODY.includes(status)) {
+      if ("read" in body) body.close();
+      charge.release();
+      return new Response(null, { status, headers });
+    }
+    if ("read" in body) return new Response(this.#send(body, charge), { status, headers });
+    const lengthBytes = body.reduce((sum, part) => sum + part.length, 0), fill = partsReader(body);
+    if (lengthBytes <= BLOCK_BYTES) {
+      const buffer = charge.allocate(lengthBytes);
+      fill(buffer);
+      // Both ways of creating the response copy the body.
+      const response = status === 200
+        ? quickResponse(buffer, headers)
+        : new Response(buffer, { status, headers });
+      charge.release();
+      this.#counters[COUNTER.bytesOut] += lengthBytes;
+      return response;
+    }
+    let leftBytes = lengthBytes;
+    // Do not use pooled blocks here, because the runtime does not report when it has sent a piece.
+    const read = () => {
+      const piece = new Uint8Array(Math.min(leftBytes, BLOCK_BYTES));
+      leftBytes -= fill(piece);
+      return Promise.resolve(piece.length === 0 ? null : piece);
+    };
+    headers.push(["content-length", `${lengthBytes}`]);
+    return new Response(this.#send({ read, close() {} }, charge), { status, headers });
+  }
+
+  /**
+   * Returns a response body that takes each piece from `source` when the client is ready for it. If
+   * the source fails, the connection is aborted, because the SDKs take a clean end for success.
+   */
+  #send(
+    source: BodySource,
+    charge: Charge,
+  ): ReadableStream<Bytes> {
+    let controller: ReadableStreamDefaultController<Bytes>;
+    const handed: Bytes[] = [];
+    const close = (): boolean => {
+      const isOpen = this.#open.delete(transfer);
+      if (isOpen) source.close();
+      charge.release();
+      noteRuntimeWork();
+      return isOpen;
+    };
+    const transfer: Transfer = {
+      idleSweeps: 0,
+      end: () => close() && controller.error(new AnswerCut()),
+    };
+    const deliver = (piece: Bytes | null) => {
+      if (piece === null) return void (close() && controller.close());
+      if (!this.#open.has(transfer)) return;
+      transfer.idleSweeps = 0;
+      this.#counters[COUNTER.bytesOut] += piece.length;
+      handed.push(piece);
+      controller.enqueue(piece);
+      noteRuntimeWork();
+    };
+    this.#open.add(transfer);
+    return new ReadableStream<Bytes>({
+      start: (started) => void (controller = started),
+      pull: () => {
+        transfer.idleSweeps = -1;
+        // The runtime reads one piece ahead of the one that it sends.
+        if (handed.length > 1) freePiece(handed.shift()!);
+        return source.read().then(deliver, transfer.end);
+      },
+      cancel: () => void close(),
+    }, { highWaterMark: 0 });
+  }
+
+  /** Call every CONNECTION_SWEEP_MS. */
+  sweep(): void {
+    for (const transfer of this.#open) {
+      if (transfer.idleSweeps >= 0 && ++transfer.idleSweeps > IDLE_SWEEPS_MAX) transfer.end();
+    }
+  }
+
+  endAll(): void {
+    for (const transfer of this.#open) transfer.end();
+  }
+
+  #awaitClient<Value>(pending: Promise<Value>): Promise<Value> {
+    const { promise, resolve, reject } = Promise.withResolvers<Value>();
+    const end = () => reject(new ProxyError("uploadTimeout", "the request body is incomplete"));
+    const transfer: Transfer = { idleSweeps: 0, end };
+    this.#open.add(transfer);
+    pending.then(resolve, end);
+    return awaitInRuntime(promise).finally(() => this.#open.delete(transfer));
+  }
+}

@@ -1,0 +1,371 @@
+// The cluster thread, which replaces the WAL thread: connects to NATS and assembles the node.
+import { createHash } from "node:crypto";
+import type { NatsConnection } from "@nats-io/transport-node";
+import type { SlotRange } from "../bytes/slots.ts";
+import { Clock } from "../clock.ts";
+import { type AnnouncedAddresses, announcedAddresses } from "../cluster/announced_address.ts";
+import { BACKUP_MANIFEST, type BackupManifest } from "../cluster/migration/group_snapshots.ts";
+import { ClusterBus } from "../cluster/nats/cluster_bus.ts";
+import { connectNats, hostsOf } from "../cluster/nats/connection.ts";
+import { DurabilityCheck } from "../cluster/nats/durability_check.ts";
+import { messageOf, NatsErrorLog } from "../cluster/nats/error_log.ts";
+import { GroupStreams } from "../cluster/nats/group_streams.ts";
+import { openJetStream } from "../cluster/nats/jetstream_api.ts";
+import { JetStreamSnapshots } from "../cluster/nats/jetstream_snapshots.ts";
+import { MessageRelay } from "../cluster/nats/message_relay.ts";
+import { rootOf } from "../cluster/nats/subjects.ts";
+import { createTransferRunner } from "../cluster/nats/transfer_connection.ts";
+import { Node } from "../cluster/node.ts";
+import { answerRequest } from "../cluster/node_requests.ts";
+import { BlockedKeyNotifier } from "../cluster/replication/blocked_key_notifier.ts";
+import { ReplicaStore } from "../cluster/replication/replica_store.ts";
+import { sleep } from "../cluster/replication/sleep.ts";
+import { TrackingInvalidator } from "../cluster/replication/tracking_invalidator.ts";
+import type { WalkAnswer, WalkMessage } from "./cluster_snapshot_thread.ts";
+import type { Config } from "../config/config.ts";
+import { clockKindOf } from "../config/eviction_policies.ts";
+import { Settings } from "../config/settings.ts";
+import { NODE_DELIVERY_MS, RESIGN_MS_MAX } from "../limits.ts";
+import { createTrackerCheck, type MessagesMemory } from "../pubsub/messages_memory.ts";
+import { EffectRecorder } from "../persistence/effect_recorder.ts";
+import type { EntryLoader } from "../persistence/entry_loader.ts";
+import { ReplicaLoader } from "../persistence/replica_loader.ts";
+import { StoreParts } from "../persistence/ring_parts.ts";
+import { hostAndPort, SharedClusterState } from "../process/shared_cluster_state.ts";
+import { NODE_TOPIC, NodeInboxes } from "../process/node_inboxes.ts";
+import { captureConsole } from "../process/logger.ts";
+import { reportFailures } from "../process/thread_failure.ts";
+import type {
+  LogThreadStart,
+  MessageFromLog,
+  MessageToSnapshotThread,
+} from "../process/wal_messages.ts";
+import { indexReplicatedChanges } from "../search/replica_indexer.ts";
+import { setCounting, type StoreMemory } from "../store/store.ts";
+import { SharedUsers } from "../acl/shared_users.ts";
+import { DirectoryDisk, logBytesOf } from "../wal/disk/disk.ts";
+import { REQUEST_STOP } from "../wal/wal_state.ts";
+import { recover } from "../wal/recovery/recovery.ts";
+import { Ring } from "../wal/ring.ts";
+import { bindLibc } from "../runtime/libc.ts";
+
+interface WorkerScope {
+  onmessage: ((event: MessageEvent<MessageToSnapshotThread>) => void) | null;
+  postMessage(message: MessageFromLog): void;
+}
+const scope = self as unknown as WorkerScope;
+// The C library is needed to wake the workers' event loops.
+bindLibc();
+const POLL_MS = 20;
+/** `.ts` in the source tree, `.js` in the npm package. */
+const EXTENSION = import.meta.url.slice(import.meta.url.lastIndexOf("."));
+const NO_SERVER_ID = new Uint8Array(16);
+/** As in Redis, a node ID is 40 hexadecimal digits. */
+const NODE_ID_BYTES = 20;
+
+const fail = (error: string, environment: boolean) =>
+  scope.postMessage({ type: "failed", error, environment });
+const serverLog = (level: "info" | "warning" | "error", text: string) =>
+  scope.postMessage({ type: "log", level, text });
+captureConsole((text) => serverLog("warning", text));
+const errors = new NatsErrorLog((text) => serverLog("warning", text));
+reportFailures((error) => fail(error, false), (error) => {
+  // The NATS client removes its listeners from a socket that can still fail. Such an error is not
+  // fatal, because the client reconnects anyway.
+  const isSocketError = error instanceof Error &&
+    ("syscall" in error || error.message.startsWith("received fatal alert"));
+  if (isSocketError) errors.report("use the connection", error);
+  return isSocketError;
+});
+
+let node: Node | null = null;
+
+scope.onmessage = async ({ data }) => {
+  const error = "the server is starting";
+  if (data.type === "start") {
+    const nats = await openNats(data.config);
+    if (nats === null) return;
+    const clusterState = new SharedClusterState(data.clusterMemory!);
+    while (!clusterState.areUsersCanonical) await sleep(POLL_MS);
+    node = startNode(data, clusterState, nats);
+  } else if (data.type === "request") {
+    const response = node === null ? { error } : await answerRequest(node, data.request);
+    scope.postMessage({ type: "response", id: data.id, response });
+  } else {
+    const result = node === null ? error : await node.snapshot();
+    scope.postMessage({ type: "snapshot", id: data.id, error: result });
+  }
+};
+
+interface Nats extends AnnouncedAddresses {
+  readonly connection: NatsConnection;
+  readonly streams: GroupStreams;
+  readonly durability: DurabilityCheck;
+}
+
+/**
+ * Connects to NATS and opens the group's streams. Returns null after reporting a failure to the
+ * main thread.
+ */
+async function openNats(config: Config): Promise<Nats | null> {
+  let step = "cannot read --cluster-credentials";
+  try {
+    if (config.clusterCredentials !== null) Deno.readFileSync(config.clusterCredentials);
+    step = `--cluster: cannot connect to NATS at ${hostsOf(config)}`;
+    const info = (text: string) => serverLog("info", text), readFile = Deno.readFileSync;
+    const connection = await connectNats({ config, errors, readFile, info });
+    void connection.closed().then((error) => {
+      if (error) fail(`the connection to NATS has failed permanently: ${messageOf(error)}`, true);
+    });
+    step = "cannot determine this node's address: set --cluster-announce";
+    const addresses = await announcedAddresses(config, () => localHostTo(connection.getServer()));
+    step = `--cluster: cannot use JetStream at ${hostsOf(config)}`;
+    const transfer = createTransferRunner(connection, { config, errors, readFile, info });
+    const jetStream = await openJetStream(connection, config.clusterDomain, errors, transfer);
+    const streams = new GroupStreams(jetStream, config, serverLog);
+    const copies = () => streams.copies();
+    const durability = new DurabilityCheck({ connection, copies, serverLog }, await streams.open());
+    durability.start();
+    return { durability, connection, streams, ...addresses };
+  } catch (error) {
+    fail(`${step}: ${messageOf(error)}`, true);
+    return null;
+  }
+}
+
+/** Returns the address of the network interface through which this machine reaches the server. */
+async function localHostTo(server: string): Promise<string> {
+  const [hostname, port] = hostAndPort(server);
+  using socket = await Deno.connect({ hostname, port: Number(port) });
+  return socket.localAddr.hostname;
+}
+
+function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats: Nats): Node {
+  const { config } = start, { clusterName: name, clusterGroup: group, dataDir } = config;
+  const { connection, streams, address, http } = nats, { log, recordBytesMax } = streams;
+  const memory = start.storeMemory as StoreMemory, store = new ReplicaStore(memory);
+  const settings = new Settings(start.settingsMemory), ring = new Ring(start.ringMemory);
+  const bus = new ClusterBus(connection, name, group, errors);
+  const inboxes = createInboxes(start, connection), users = new SharedUsers(start.usersMemory!);
+  const notifyUsersChanged = (disconnects: boolean) => {
+    for (let worker = 0; worker < config.workerCount; worker++) {
+      const message = Uint8Array.of(disconnects ? 1 : 0);
+      void inboxes.send(worker, NODE_TOPIC.usersChanged, message, RESIGN_MS_MAX);
+    }
+  };
+  const { clusterReplicaReply: reply } = config;
+  clusterState.redirectsWrites = reply === "auto" ? !streams.isLegacy : reply === "moved";
+  const loader = createLoader(start, store, settings, inboxes);
+  const disk = openScratchDirectory(`${dataDir}/cluster`),
+    walk = createSnapshotWriter(start, disk.path);
+  const snapshots = new JetStreamSnapshots({
+    snapshotStore: streams.snapshots,
+    disk,
+    loader,
+    walk: () => walk(null),
+    loadDirectory: () => {
+      const manifest = loadDirectory(config, loader);
+      if (loader.table !== null) settings.setDatabaseTable(loader.table);
+      return manifest;
+    },
+  });
+  const id = crypto.getRandomValues(new Uint8Array(NODE_ID_BYTES)).toHex();
+  const node = new Node({
+    node: id,
+    id: createHash("sha1").update(`${name} ${group} ${address}`).digest("hex"),
+    address,
+    http,
+    ports: nats.ports,
+    name,
+    group,
+    store,
+    ring,
+    parts: new StoreParts(store),
+    effects: new EffectRecorder(store, ring),
+    loader,
+    settings,
+    clock: new Clock(memory.clock),
+    clusterState,
+    users: { read: () => users.read().text, change: (edit) => void users.change(edit) },
+    onUsersChanged: () => notifyUsersChanged(false),
+    onUsersLoaded: (names) => {
+      if (names.length === 0) return;
+      serverLog(
+        "info",
+        `the shard group's runtime changes override these users: ${names.join(", ")}`,
+      );
+      // The connected clients were authenticated against the configured users, which have now been
+      // overridden.
+      notifyUsersChanged(true);
+    },
+    evictFor: (bytes) => {
+      const message = new Uint8Array(new Float64Array([bytes]).buffer);
+      void inboxes.send(0, NODE_TOPIC.room, message, NODE_DELIVERY_MS);
+    },
+    log,
+    recordBytesMax,
+    snapshots,
+    usage: () => streams.usage(),
+    scan: async (slots) => {
+      const fileName = await walk(slots), file = disk.openToRead(fileName);
+      const remove = () => {
+        file.close();
+        disk.remove(fileName);
+      };
+      return { file, remove };
+    },
+    ask: (to, request) => bus.request(to, request),
+    askToSwitch: (to, request, timeoutMs) => bus.askToSwitch(to, request, timeoutMs),
+    awaitWorkers: (timeoutMs) => clusterState.awaitWorkers(config.workerCount, timeoutMs),
+    durability: () => nats.durability.result,
+    announceSlots: (entries) => bus.announceSlots(entries),
+    beat: (heartbeat) => bus.sendHeartbeat(heartbeat),
+    onPrimary: (isPrimary) => bus.setPrimary(isPrimary),
+    onReady: () => {
+      if (!snapshots.hasSeeded && logBytesOf(dataDir) > 0) {
+        serverLog("warning", `the WAL in ${dataDir} is ignored: the shard group has its own data`);
+      }
+      scope.postMessage({ type: "loaded", serverId: NO_SERVER_ID });
+    },
+    onBroken: (why) => fail(why, false),
+    serverLog,
+  });
+  bus.listen({
+    onHeartbeat: (heartbeat, from) => node.onHeartbeat(heartbeat, from),
+    onSlotTable: (from, entries) => node.onSlotTable(from, entries),
+    onRequest: (request) => node.slots.answer(request),
+    onSwitchRequest: (request) => node.switchOver.answer(request),
+  });
+  new MessageRelay({
+    pubSub: bus,
+    root: rootOf(name),
+    node: id,
+    group,
+    chunkBytesMax: recordBytesMax,
+    inboxes,
+    // Once a replica may have taken over, both nodes would run a forwarded command.
+    isPrimary: () => node.member.role === "primary" && !node.member.isYielding,
+  });
+  void inboxes.reader.run();
+  node.start();
+  stopOnRequest(ring, node, connection);
+  return node;
+}
+
+function stopOnRequest(ring: Ring, node: Node, connection: NatsConnection): void {
+  const timer = setInterval(async () => {
+    const request = ring.pendingRequest(REQUEST_STOP);
+    if (request < 0) return;
+    clearInterval(timer);
+    const isWhole = await node.leave(RESIGN_MS_MAX);
+    ring.complete(REQUEST_STOP, request);
+    await connection.close();
+    scope.postMessage({ type: "stopped", isWhole });
+  }, POLL_MS);
+}
+
+/** Creates the channel to this node's workers. */
+function createInboxes(start: LogThreadStart, connection: NatsConnection): NodeInboxes {
+  const onError = (error: unknown) => {
+    errors.report("send messages to other nodes", error);
+    return sleep(POLL_MS);
+  };
+  return new NodeInboxes(
+    start.nodeInboxes,
+    null,
+    // Backpressure: the connection is flushed before more messages are taken from the workers.
+    () => Promise.race([connection.flush().catch(onError), sleep(NODE_DELIVERY_MS)]),
+  );
+}
+
+/** Creates the loader, and the listeners that pass its changes on to indexes and clients. */
+function createLoader(
+  start: LogThreadStart,
+  store: ReplicaStore,
+  settings: Settings,
+  inboxes: NodeInboxes,
+): ReplicaLoader {
+  const { evictionPolicy, isAdmitting, lfuLogFactor, lfuDecayMinutes, compressMinBytes } = settings;
+  setCounting(lfuLogFactor, lfuDecayMinutes, Date.now());
+  store.accessClock.at(Date.now());
+  const clockKind = clockKindOf(evictionPolicy, isAdmitting);
+  const loader = new ReplicaLoader(store, start.config.keyBytesMax, clockKind, compressMinBytes);
+  loader.longNames.onWarning = (text) => serverLog("warning", text);
+  const invalidator = new TrackingInvalidator({
+    hasTrackingClients: createTrackerCheck(start.messagesMemory as MessagesMemory),
+    send: (keys) => inboxes.send(0, NODE_TOPIC.changedCopies, keys, NODE_DELIVERY_MS),
+  });
+  store.listeners.add(invalidator);
+  // Any worker can serve the blocked clients of all workers.
+  const wake = (message: Uint8Array) =>
+    void inboxes.send(0, NODE_TOPIC.changedKey, message, NODE_DELIVERY_MS);
+  store.listeners.add(
+    new BlockedKeyNotifier(store, {
+      wake: (key, database) => wake(Uint8Array.from([database, ...key])),
+      wakeAll: () => wake(new Uint8Array(0)),
+    }),
+  );
+  indexReplicatedChanges(store, start.searchMemory as WebAssembly.Memory | null);
+  return loader;
+}
+
+/** Loads a standalone server's data or a backup. Returns null if there is none for this group. */
+function loadDirectory(
+  { dataDir, clusterGroup: group }: Config,
+  loader: EntryLoader,
+): Partial<BackupManifest> | null {
+  const disk = new DirectoryDisk(dataDir), path = `${dataDir}/${BACKUP_MANIFEST}`;
+  const isBackup = disk.list().includes(BACKUP_MANIFEST);
+  const manifest: Partial<BackupManifest> = isBackup ? JSON.parse(Deno.readTextFileSync(path)) : {};
+  if (isBackup && manifest.group !== group) {
+    throw new Error(`${dataDir} is a backup of group ${manifest.group}, not of group ${group}`);
+  }
+  if (!isBackup && (group !== 1 || logBytesOf(dataDir) === 0)) return null;
+  const result = recover(disk, loader);
+  if ("error" in result) throw new Error(`${dataDir}: ${result.error}`);
+  serverLog(
+    "info",
+    `the shard group starts with the keys in ${dataDir}, unless another node is first`,
+  );
+  return manifest;
+}
+
+/** Creates the directory for temporary snapshot files, or empties it after a crash. */
+function openScratchDirectory(path: string): DirectoryDisk {
+  Deno.mkdirSync(path, { recursive: true, mode: 0o700 });
+  const disk = new DirectoryDisk(path);
+  for (const name of disk.list()) disk.remove(name);
+  return disk;
+}
+
+/**
+ * Returns a function that asks the snapshot thread to write a file, and resolves to the file's
+ * name. Files are written one at a time.
+ */
+function createSnapshotWriter(
+  start: LogThreadStart,
+  directory: string,
+): (slots: readonly SlotRange[] | null) => Promise<string> {
+  let sequence = 0, thread: Worker | null = null, last: Promise<unknown> = Promise.resolve();
+  const walk = (slots: readonly SlotRange[] | null) =>
+    new Promise<string>((resolve, reject) => {
+      thread ??= new Worker(new URL(`./cluster_snapshot_thread${EXTENSION}`, import.meta.url), {
+        type: "module",
+        name: "keeper",
+      });
+      thread.onmessage = ({ data }: MessageEvent<WalkAnswer>) =>
+        "error" in data ? reject(new Error(data.error)) : resolve(data.file);
+      thread.onerror = (event) => {
+        event.preventDefault();
+        thread = null;
+        reject(new Error(event.message));
+      };
+      const message: WalkMessage = { type: "walk", start, directory, sequence: ++sequence, slots };
+      thread.postMessage(message);
+    });
+  return (slots) => {
+    const file = last.then(() => walk(slots));
+    last = file.catch(() => {});
+    return file;
+  };
+}

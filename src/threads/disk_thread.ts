@@ -1,0 +1,57 @@
+// The disk thread: moves values from memory to the disk cache. It starts once the data is loaded.
+//
+// It blocks between batches and never returns to its event loop, so other threads signal it only
+// through shared memory. Workers read values themselves. Any error other than a disk error ends the
+// process.
+
+import { Clock } from "../clock.ts";
+import { Settings } from "../config/settings.ts";
+import { OpenCacheFile } from "../disk_cache/cache_file.ts";
+import { Demoter, IDLE_MS } from "../disk_cache/demoter.ts";
+import type { DiskThreadStart, MessageFromDisk } from "../disk_cache/disk_messages.ts";
+import { EffectRecorder } from "../persistence/effect_recorder.ts";
+import { failureText } from "../process/thread_failure.ts";
+import { Store } from "../store/store.ts";
+import { Ring } from "../wal/ring.ts";
+
+const POLL_MS = 10;
+
+interface WorkerScope {
+  onmessage: ((event: MessageEvent<DiskThreadStart>) => void) | null;
+  postMessage(message: MessageFromDisk): void;
+}
+
+const scope = self as unknown as WorkerScope;
+
+scope.onmessage = ({ data }) => {
+  try {
+    run(data);
+  } catch (error) {
+    scope.postMessage({ type: "failed", error: failureText(error) });
+  }
+};
+
+function run({ config, file, storeMemory, settingsMemory, ringMemory }: DiskThreadStart): never {
+  const store = new Store(storeMemory), clock = new Clock(storeMemory.clock);
+  const effects = ringMemory === null ? null : new EffectRecorder(store, new Ring(ringMemory));
+  const demoter = new Demoter({
+    store,
+    settings: new Settings(settingsMemory),
+    file: new OpenCacheFile(file, 1),
+    effects,
+    bytesPerDayMax: config.diskCacheBytesPerDayMax,
+    waitMs: config.diskCacheWaitMs,
+    nowMs: () => clock.nowMs(),
+    log: (level, text) => scope.postMessage({ type: "log", level, text }),
+  });
+  const neverSet = new Int32Array(new SharedArrayBuffer(4));
+  for (;;) {
+    const restMs = demoter.step();
+    effects?.close();
+    if (restMs === null) store.disk.sleep(IDLE_MS);
+    for (let leftMs = restMs ?? 0; leftMs > 0; leftMs -= POLL_MS) {
+      Atomics.wait(neverSet, 0, 0, Math.min(leftMs, POLL_MS));
+      if (demoter.isSampleOutdated) break;
+    }
+  }
+}

@@ -1,0 +1,83 @@
+// The snapshot thread: writes snapshots, deletes the WAL segments that they cover, and preallocates
+// segments.
+//
+// It holds a shard's lock for tens of microseconds at a time, and never waits while holding one.
+import { Clock } from "../clock.ts";
+import { Settings } from "../config/settings.ts";
+import { SPARE_FILES } from "../limits.ts";
+import { WalCompactor } from "../persistence/wal_compactor.ts";
+import { reportFailures } from "../process/thread_failure.ts";
+import type {
+  LogThreadStart,
+  MessageFromLog,
+  MessageToSnapshotThread,
+} from "../process/wal_messages.ts";
+import { Store, type StoreMemory } from "../store/store.ts";
+import { DirectoryDisk } from "../wal/disk/disk.ts";
+import { diskSpaceOf } from "../wal/disk/disk_space.ts";
+import { Ring } from "../wal/ring.ts";
+
+const POLL_MS = 100;
+/** After this many checks without a write, the thread polls at IDLE_POLL_MS. */
+const POLLS_UNTIL_IDLE = 50;
+const IDLE_POLL_MS = 500;
+const LOG_WAIT_MS = 30_000;
+/** A snapshot sleeps briefly after each slice of work, to leave CPU for other threads. */
+const WORK_MS = 2;
+const REST_MS = 0.5;
+
+interface WorkerScope {
+  onmessage: ((event: MessageEvent<MessageToSnapshotThread>) => void) | null;
+  postMessage(message: MessageFromLog): void;
+}
+const scope = self as unknown as WorkerScope;
+let compactor: WalCompactor | null = null;
+
+reportFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
+
+scope.onmessage = ({ data }) => {
+  if (data.type === "start") {
+    compactor = start(data);
+    scope.postMessage({ type: "started" });
+  } else {
+    const error = compactor === null ? "the server is starting" : compactor.snapshot();
+    scope.postMessage({ type: "snapshot", id: data.id, error });
+  }
+};
+
+function start({ config, ringMemory, storeMemory, settingsMemory, serverId }: LogThreadStart) {
+  const memory = storeMemory as StoreMemory, settings = new Settings(settingsMemory);
+  const ring = new Ring(ringMemory), disk = new DirectoryDisk(config.dataDir, SPARE_FILES);
+  const compactor = new WalCompactor({
+    disk,
+    space: () => diskSpaceOf(disk.path),
+    ring,
+    store: new Store(memory),
+    serverId: serverId!,
+    table: () => settings.databaseTable(),
+    clock: new Clock(memory.clock),
+    nowMs: () => performance.now(),
+    waitDone: (what, number) => ring.waitDone(what, number, LOG_WAIT_MS),
+    pause: pauses(),
+    log: (level, text) => scope.postMessage({ type: "log", level, text }),
+  });
+  let tail = ring.tail, idlePolls = 0;
+  setTimeout(function poll(): void {
+    compactor.check();
+    idlePolls = ring.tail === tail && !ring.isFailed ? idlePolls + 1 : 0;
+    tail = ring.tail;
+    setTimeout(poll, idlePolls < POLLS_UNTIL_IDLE ? POLL_MS : IDLE_POLL_MS);
+  }, POLL_MS);
+  return compactor;
+}
+
+/** Returns a function that sleeps for `REST_MS` after each `WORK_MS` of work. */
+function pauses(): () => void {
+  const sleeper = new Int32Array(new SharedArrayBuffer(4));
+  let restedAtMs = performance.now();
+  return () => {
+    if (performance.now() - restedAtMs < WORK_MS) return;
+    Atomics.wait(sleeper, 0, 0, REST_MS);
+    restedAtMs = performance.now();
+  };
+}

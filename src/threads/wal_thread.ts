@@ -1,0 +1,164 @@
+// The WAL thread: loads the data directory, evicts down to maxmemory, and then writes the ring to
+// disk.
+//
+// Once running, it blocks between batches and never returns to its event loop, so other threads
+// signal it only through words in the ring. It reports to the main thread by messages. Any error
+// other than a disk error ends the process.
+import { Clock } from "../clock.ts";
+import { Settings } from "../config/settings.ts";
+import { sweepShard } from "../disk_cache/reference_eviction.ts";
+import { EvictionLog } from "../engine/eviction_log.ts";
+import { SPARE_FILES } from "../limits.ts";
+import { EffectRecorder } from "../persistence/effect_recorder.ts";
+import { countEntries, load, type LoadProgress, reportEnd } from "../persistence/loading.ts";
+import { STARTUP_COMPACTION_MS, threadHeap } from "../runtime/heap_release.ts";
+import { StoreParts } from "../persistence/ring_parts.ts";
+import { failureText } from "../process/thread_failure.ts";
+import type { LogThreadStart, MessageFromLog } from "../process/wal_messages.ts";
+import { Evictor, Store, type StoreMemory } from "../store/store.ts";
+import { cleanUp } from "../wal/recovery/clean_up.ts";
+import { DirectoryDisk } from "../wal/disk/disk.ts";
+import { isProgramError } from "../wal/disk/disk_errors.ts";
+import { diskSpaceOf } from "../wal/disk/disk_space.ts";
+import { startupBound } from "../wal/disk/space_policy.ts";
+import { ROLE_WAL_THREAD } from "../wal/wal_state.ts";
+import { LogWriter } from "../wal/writer/log_writer.ts";
+import type { RecoveryResult } from "../wal/recovery/recovery.ts";
+import { ReservingDisk } from "../wal/disk/reserving_disk.ts";
+import { Ring } from "../wal/ring.ts";
+import { WriterLoop } from "../wal/writer/writer_loop.ts";
+import { needsCompactor } from "../persistence/compactor_need.ts";
+
+interface WorkerScope {
+  onmessage: ((event: MessageEvent<LogThreadStart>) => void) | null;
+  postMessage(message: MessageFromLog): void;
+}
+const GARBAGE_BYTES_MAX = 32 * 2 ** 20;
+const scope = self as unknown as WorkerScope;
+
+scope.onmessage = ({ data }) => {
+  try {
+    run(data);
+  } catch (error) {
+    scope.postMessage({ type: "failed", error: failureText(error), environment: false });
+  }
+};
+
+function run(
+  { config, ringMemory, storeMemory, settingsMemory, hasDiskValues }: LogThreadStart,
+): void {
+  const ring = new Ring(ringMemory), memory = storeMemory as StoreMemory, store = new Store(memory);
+  const settings = new Settings(settingsMemory), clock = new Clock(memory.clock);
+  const disk = new ReservingDisk(new DirectoryDisk(config.dataDir, SPARE_FILES));
+  let loaded: RecoveryResult;
+  try {
+    const { keyBytesMax } = config;
+    const onProgress = (progress: LoadProgress) =>
+      scope.postMessage({ type: "loading", ...progress });
+    loaded = load({ disk, walState: ring, store, settings, keyBytesMax, clock, onProgress, log });
+  } catch (error) {
+    // A permission error or an I/O error.
+    return refuse(`--data-dir ${config.dataDir} cannot be read`, error);
+  }
+  if ("error" in loaded) return fail(loaded.error);
+  const { ok } = loaded, serverId = ok.serverId ?? crypto.getRandomValues(new Uint8Array(16));
+  const firstSequence = ok.nextSequence, parts = new StoreParts(store);
+  const writer = new LogWriter({ disk, ring, parts, serverId, firstSequence });
+  // Workers may write the WAL in place once a segment is open. Hold the writer's role, so that they
+  // do not write before the initial evictions are written.
+  ring.waitForRole(ROLE_WAL_THREAD);
+  try {
+    cleanUp(disk, ok);
+    reportEnd(ok, log);
+    writer.open();
+    ring.setNumber("sequence", firstSequence - 1);
+    ring.setNumber("syncedSequence", firstSequence - 1);
+    if (hasDiskValues !== true) evictValuesOnDisk(ring, store, writer);
+    // With a disk cache, values that do not fit move there once the server runs.
+    if (!store.disk.isOn) evictLoaded(settings, clock.nowMs(), ring, store, writer);
+  } catch (error) {
+    // The main thread exits, and the data remains in the WAL.
+    return refuse(`--data-dir ${config.dataDir} cannot be written`, error);
+  }
+  // The snapshot thread starts later, and a small disk can fill before that.
+  const boundBytes = startupBound(diskSpaceOf(disk.path), store.uncompressedBytes());
+  ring.setSpace(ring.number("bytes") + boundBytes);
+  ring.releaseRole();
+  const isNew = firstSequence === 1 && ok.snapshotName === null;
+  ring.setNumber("snapshotOk", 1);
+  scope.postMessage({ type: "loaded", serverId, isNew });
+  // Collect now, because loading reads each record whole, and this thread may never allocate enough
+  // to collect those buffers.
+  if (threadHeap.usedBytes() > GARBAGE_BYTES_MAX) threadHeap.collect();
+  const nowMs = () => performance.now();
+  const loop = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log });
+  const isShort = () => isNew && !loop.hasEnded && !needsCompactor(ring, clock);
+  while (isShort() && nowMs() < STARTUP_COMPACTION_MS) loop.step();
+  if (isShort() && ring.tail === 0) threadHeap.compact();
+  while (isShort()) loop.step();
+  if (!loop.hasEnded) scope.postMessage({ type: "needsSnapshots" });
+  const isWhole = loop.run();
+  disk.releaseAll();
+  scope.postMessage({ type: "stopped", isWhole });
+}
+
+function refuse(what: string, error: unknown): void {
+  if (isProgramError(error)) throw error;
+  fail(`${what}: ${(error as Error).message}`);
+}
+
+function fail(error: string): void {
+  scope.postMessage({ type: "failed", error, environment: true });
+}
+
+function log(level: "info" | "warning" | "error", text: string): void {
+  scope.postMessage({ type: "log", level, text });
+}
+
+/** Evicts the keys whose values were in a disk cache that is gone, and logs their removal. */
+function evictValuesOnDisk(ring: Ring, store: Store, writer: LogWriter): void {
+  const { values } = store.diskTotals();
+  if (values === 0) return;
+  const recorder = new EffectRecorder(store, ring);
+  const evictor = new Evictor(store, new EvictionLog(recorder));
+  for (const shard of store.shards) {
+    for (const isStarved of sweepShard(store, evictor, shard, Infinity, "startup")) {
+      if (isStarved) writer.drain();
+    }
+  }
+  writer.drain();
+  recorder.close();
+  const cause = store.disk.isOn ? "its file was missing, or had another size" : "it is off";
+  log("warning", `evicted: ${values} keys whose values were in the disk cache, because ${cause}`);
+}
+
+/** Evicts keys until the loaded data fits in maxmemory, and logs their removal. */
+function evictLoaded(
+  settings: Settings,
+  nowMs: number,
+  ring: Ring,
+  store: Store,
+  writer: LogWriter,
+): void {
+  const { account } = store, before = countEntries(store);
+  const recorder = new EffectRecorder(store, ring);
+  const evictor = new Evictor(store, new EvictionLog(recorder));
+  // Access frequencies are unknown after loading, so admission is off.
+  evictor.begin(settings.evictionPolicy, nowMs, false);
+  evictor.useRules(settings.cacheRules);
+  for (let isMore = true; isMore && !account.hasRoom(0);) {
+    isMore = false;
+    for (const shard of store.shards) {
+      if (evictor.runBackgroundStep(shard) || evictor.isStarved) isMore = true;
+    }
+    writer.drain();
+  }
+  recorder.close();
+  const evicted = before - countEntries(store);
+  if (evicted > 0) log("info", `evicted: ${evicted} keys that exceeded maxmemory`);
+  if (account.hasRoom(0)) return;
+  log(
+    "warning",
+    "loaded more than maxmemory: writes that need memory are rejected until some is free",
+  );
+}

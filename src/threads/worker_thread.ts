@@ -1,0 +1,562 @@
+// A worker thread's entry point: builds the store, engine and servers on the shared memory, and
+// serves until it is stopped. Uncaught errors go to the main thread, which ends the process.
+//
+// The file is long because it is the one place that wires all of a worker's parts together.
+import { Bus } from "../process/bus.ts";
+import { readUserFile, writeUserFile } from "../startup/user_file.ts";
+import { Clock } from "../clock.ts";
+import { registerClientAnswers } from "../commands/connection/client_commands.ts";
+import { defaultLevel } from "../commands/cluster/consistency_choice.ts";
+import { clientLine } from "../commands/connection/client_line.ts";
+import { registerUserAnswers } from "../commands/connection/user_answers.ts";
+import { COMMANDS } from "../commands/table.ts";
+import { DenialLog } from "../acl/denial_log.ts";
+import { Users } from "../acl/users.ts";
+import { createObservers } from "../engine/observers.ts";
+import { evictionTask } from "../engine/eviction_turns.ts";
+import { ExpirySweeper } from "../engine/expiry_sweeper.ts";
+import type { Services } from "../commands/services.ts";
+import { startSampling } from "../telemetry/sampler.ts";
+import { listParameters } from "../config/parameters.ts";
+import type { CacheFile } from "../disk_cache/cache_file.ts";
+import type { ValueReader } from "../disk_cache/value_reader.ts";
+import { DISK_READS_MAX, IDLE_TICK_MS } from "../limits.ts";
+import { Engine } from "../engine/engine.ts";
+import {
+  cpuSeconds,
+  createBusyTest,
+  processId,
+  residentBytes,
+  systemName,
+} from "../process/host.ts";
+import { isLoopback } from "../config/loopback.ts";
+import { Messages } from "../pubsub/messages.ts";
+import type { MessagesMemory } from "../pubsub/messages_memory.ts";
+import { captureConsole, createWorkerLogger } from "../process/logger.ts";
+import { Ring } from "../wal/ring.ts";
+import { loopLagTask } from "../telemetry/loop_lag.ts";
+import {
+  countDenial,
+  COUNTER,
+  Metrics,
+  type MetricsMemory,
+  WorkerMetrics,
+} from "../telemetry/metrics.ts";
+import { SilentWriter } from "../protocol/silent_writer.ts";
+import { AuthThrottle } from "../server/auth_throttle.ts";
+import { inProcessChunks } from "../server/chunk_pool.ts";
+import { HttpServer } from "../server/http/http_server.ts";
+import { ReplyGate } from "../server/reply_gate.ts";
+import type { NodeLink } from "../cluster/routing/node_link.ts";
+import { createTlsPorts, openPlainPorts, type WorkerServers } from "../server/worker_ports.ts";
+import { LoopTurns, type Turns } from "../server/loop_turns.ts";
+import { clientsAllowed } from "../process/open_files.ts";
+import { TcpServer } from "../server/tcp/tcp_server.ts";
+import { IdMap } from "../runtime/id_map.ts";
+import type { Sessions } from "../session.ts";
+import { Searches } from "../search/searches.ts";
+import { LOG_FULL, SharedClusterState } from "../process/shared_cluster_state.ts";
+import { SharedLease } from "../process/shared_lease.ts";
+import { ProcessState, Settings } from "../config/settings.ts";
+import {
+  PageRelease,
+  setCounting,
+  setWaitHeartbeat,
+  Store,
+  type StoreMemory,
+} from "../store/store.ts";
+import { failureText, reportFailures } from "../process/thread_failure.ts";
+import { Ticker } from "../process/ticker.ts";
+import type {
+  MessageFromWorker,
+  MessageToWorker,
+  StartMessage,
+} from "../process/worker_messages.ts";
+import { type Backend, openBackend } from "../runtime/io/backend.ts";
+import { ClientBalancer } from "../server/tcp/client_balancer.ts";
+import { awaitInRuntime } from "../runtime/runtime_work.ts";
+import { bindLibc, boundLibc } from "../runtime/libc.ts";
+import { configureAllocator, HeapRelease } from "../runtime/heap_release.ts";
+import { MemoryAdvice } from "../runtime/memory_advice.ts";
+import { createLoaderClient } from "../server/loader_client.ts";
+import { transactionBuffers } from "../engine/transactions/transaction.ts";
+import { trimMapped } from "../bytes/mapped_bytes.ts";
+
+const HEARTBEAT_MS = 1000;
+
+interface WorkerScope {
+  onmessage: ((event: MessageEvent<MessageToWorker>) => void) | null;
+  postMessage(message: MessageFromWorker): void;
+}
+const scope = self as unknown as WorkerScope;
+let bus: Bus | null = null;
+let importFile: ((path: string) => Promise<void>) | null = null;
+let stop: (() => Promise<void>) | null = null;
+let starting: Promise<void> | null = null;
+
+reportFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
+
+scope.onmessage = ({ data: message }) => {
+  if (message.type === "start") {
+    starting = start(message).finally(() => starting = null);
+  } else if (starting !== null) {
+    // Wait until the worker has started.
+    void starting.then(() => receive(message));
+  } else receive(message);
+};
+
+function receive(message: Exclude<MessageToWorker, StartMessage>): void {
+  switch (message.type) {
+    case "stop":
+      stop?.().then(() => scope.postMessage({ type: "stopped" }));
+      break;
+    case "import":
+      importFile!(message.path).catch(reportError);
+      return;
+    default:
+      bus?.receive(message);
+  }
+}
+
+async function start(message: StartMessage): Promise<void> {
+  const { config, workerIndex } = message;
+  // Needed even with `--io runtime`, which uses the C library to release memory.
+  bindLibc();
+  configureAllocator();
+  const io = openBackend(config.ioBackend);
+  if (config.ioBackend !== "auto" && config.ioBackend !== io.name) {
+    return refuse(`--io ${config.ioBackend} is not available: ${io.reasons.join("; ")}`);
+  }
+  const parts = openParts(message, io), { store, settings, metrics, clock, turns } = parts;
+  if (workerIndex === 0) {
+    const reasons = io.reasons.length === 0 ? "" : ` (${io.reasons.join("; ")})`;
+    parts.logger.info(`I/O back end: ${io.name}${reasons}`);
+  }
+  captureConsole((text) => parts.logger.warning(text));
+  bus = parts.bus;
+  const log = await openLog(message, parts);
+  const usersError = parts.users.refresh();
+  if (usersError !== null) {
+    const [flag, path] = config.userFile === null
+      ? ["--config", config.configPath]
+      : ["--aclfile", config.userFile];
+    return refuse(`${flag} ${JSON.stringify(path)}: ${usersError}`);
+  }
+  const nodes = await linkNodes(message, parts, log.cluster);
+  const services = createServices(message, parts, log, nodes, await openDiskReader(message, parts));
+  const silent = new SilentWriter(inProcessChunks);
+  const engine = new Engine(store, services, clock, metrics, log.recorder, silent, nodes?.router);
+  const openClient = services.openClient = () => createLoaderClient(engine, reportError);
+  importFile = async (path) => {
+    const { importDump } = await import(
+      "../cli/transfer/dump_import.ts"
+    );
+    const { reportAlive, yieldToClients } = services;
+    const host = {
+      settings,
+      reportAlive,
+      yieldToClients,
+      run: openClient(),
+    };
+    scope.postMessage(await importDump(host, path));
+  };
+  warnOfEvictedQueues(parts);
+  const sweeper = createSweeper(parts, services);
+  const servers = createServers(message, parts, services, log, engine, sweeper);
+  const { tcp, http, proxy } = servers;
+  // Load the proxy now rather than on first use, because other workers send this worker the model
+  // calls for its keys.
+  await proxy?.load();
+  const refused = openPlainPorts(config, workerIndex, servers);
+  if (refused !== null) return refuse(refused);
+  const tls = await createTlsPorts(config, workerIndex, settings, servers, parts.logger);
+  const opened = tls?.open() ?? Promise.resolve();
+  const stopPeriodicTasks = startPeriodicTasks(parts, services, log, nodes, engine, sweeper);
+  stop = async () => {
+    tls?.close();
+    // Keep the bus open, because other workers may still wait for this one's answers.
+    await awaitInRuntime(Promise.all([tcp.stop(), http.stop(), proxy?.stop()]));
+    if (turns instanceof LoopTurns) turns.close();
+    log.recorder?.close();
+    stopPeriodicTasks();
+  };
+  void parts.bus.reader.run();
+  void engine.disk?.followTail();
+  nodes?.serve(engine, log.createGate(engine), reportError);
+  opened.then(
+    () => scope.postMessage({ type: "listening" }),
+    ({ message: why }: Error) => refuse(`cannot listen for TLS: ${why.split("\n")[0]}`),
+  );
+  log.lease?.measure();
+  if (log.ring !== null) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, Date.now());
+  log.helpLoading();
+}
+
+/** Logs the server's first eviction of a key that may be a job queue. */
+function warnOfEvictedQueues({ store, settings, logger }: Parts): void {
+  store.onQueueEvicted = () => {
+    store.onQueueEvicted = null;
+    if (settings.hasEvictedQueue !== 0) return;
+    settings.hasEvictedQueue = 1;
+    // Log later, when the shard is no longer locked.
+    queueMicrotask(() =>
+      logger.warning(
+        "evicted a list, stream or sorted set that has no TTL, because memory is full; if such keys are " +
+          "queues, set --maxmemory-policy to noeviction or a volatile-* policy, or raise --maxmemory",
+      )
+    );
+  };
+}
+
+/** Asks the main thread to exit, and blocks, so that nothing is served from a corrupt store. */
+function abort(error: unknown): never {
+  scope.postMessage({ type: "failed", error: failureText(error), environment: false });
+  for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+}
+
+/** Reports a startup error that the user can fix. */
+function refuse(error: string): void {
+  scope.postMessage({ type: "failed", error, environment: true });
+}
+
+/** This thread's views of the shared memory, with its sessions, scheduler and logger. */
+type Parts = ReturnType<typeof openParts>;
+function openParts(message: StartMessage, io: Backend) {
+  const { workerIndex } = message;
+  const settings = new Settings(message.settingsMemory);
+  const memory = message.storeMemory as StoreMemory, store = new Store(memory);
+  const reportAlive = () => settings.beat(workerIndex);
+  setWaitHeartbeat(reportAlive, createBusyTest());
+  const clock = new Clock(memory.clock), turns: Turns = io.loop ?? new LoopTurns();
+  const metricsMemory = message.metricsMemory as MetricsMemory;
+  const metrics = new WorkerMetrics(metricsMemory, workerIndex);
+  const sessions: Sessions = new IdMap();
+  const bus = new Bus(
+    (question) => scope.postMessage(question),
+    message.inboxMemories,
+    workerIndex,
+    () => turns.wait(),
+  );
+  return {
+    io,
+    settings,
+    store,
+    reportAlive,
+    clock,
+    turns,
+    metrics,
+    allMetrics: new Metrics(metricsMemory),
+    sessions,
+    bus,
+    users: new Users(message.usersMemory, () => COMMANDS),
+    messages: new Messages(
+      message.messagesMemory as MessagesMemory,
+      bus,
+      sessions,
+      settings,
+      metrics,
+    ),
+    logger: createWorkerLogger(
+      `worker ${workerIndex}`,
+      () => settings.logLevel,
+      () => settings.reserveLogLine(),
+      (log) => scope.postMessage(log),
+    ),
+  };
+}
+
+/** This worker's access to the WAL, or to the replication log in a cluster. */
+type Log = Awaited<ReturnType<typeof openLog>>;
+async function openLog(message: StartMessage, { settings, store, io }: Parts) {
+  const { config, workerIndex, ringMemory, clusterMemory } = message;
+  const ring = ringMemory === null ? null : new Ring(ringMemory);
+  const cluster = clusterMemory === null ? null : new SharedClusterState(clusterMemory, ring);
+  const lease = cluster === null ? null : new SharedLease(cluster);
+  const none = { ring: null, onDisk: null, cluster, lease, inPlace: null, recorder: null };
+  if (ring === null) return { ...none, createGate: (_: Engine) => null, helpLoading: () => {} };
+  const parts = await import("../persistence/worker_log.ts");
+  // In a cluster the ring feeds the replication log, and there is no WAL on disk.
+  const onDisk = cluster === null ? ring : null;
+  const own = parts.openWorkerLog(ring, onDisk !== null, store, config, workerIndex);
+  own.recorder.changedKeys = cluster?.uncommittedKeys ?? null;
+  return {
+    ring,
+    onDisk,
+    cluster,
+    lease,
+    ...own,
+    createGate: (engine: Engine) =>
+      new ReplyGate(
+        ring,
+        () => own.recorder.published,
+        own.inPlace,
+        lease,
+        defaultLevel(config),
+        io.loop && (() => io.loop!.wait()),
+        engine.readDependencies,
+      ),
+    helpLoading: () => {
+      if (onDisk !== null) parts.startLoadHelper(onDisk, store, config, settings);
+    },
+  };
+}
+
+/** Opens the link to the cluster's other nodes. Returns null on a standalone server. */
+async function linkNodes(
+  { config, workerIndex, nodeInboxes }: StartMessage,
+  { messages, sessions, turns, users }: Parts,
+  cluster: SharedClusterState | null,
+): Promise<NodeLink | null> {
+  if (cluster === null) return null;
+  // Deleting no users still rewrites the user table in its canonical form, which the cluster thread
+  // needs for its comparisons.
+  users.delete([]);
+  cluster.areUsersCanonical = true;
+  const parts = await import("../cluster/routing/node_link.ts");
+  return new parts.NodeLink({
+    memories: nodeInboxes,
+    workerIndex,
+    cluster,
+    config,
+    messages,
+    sessions,
+    yieldToEventLoop: () => turns.wait(),
+  });
+}
+
+async function openDiskReader(
+  { cacheFile }: StartMessage,
+  { io, store }: Parts,
+): Promise<ValueReader | undefined> {
+  if (cacheFile === undefined) return undefined;
+  const { OpenCacheFile } = await import("../disk_cache/cache_file.ts");
+  const { ValueReader } = await import("../disk_cache/value_reader.ts");
+  const file = new OpenCacheFile(cacheFile as CacheFile, DISK_READS_MAX, io.loop);
+  return new ValueReader(file, store.disk);
+}
+
+/** Creates the services that commands use, and registers this worker's handlers on the bus. */
+function createServices(
+  message: StartMessage,
+  parts: Parts,
+  { onDisk, cluster }: Log,
+  nodes: NodeLink | null,
+  diskReader: ValueReader | undefined,
+): Services {
+  const { config } = message;
+  const { settings, store, clock, turns, metrics, allMetrics, sessions, bus, messages } = parts;
+  const throttle = new AuthThrottle(metrics.counters);
+  const services: Services = {
+    config,
+    diskReader,
+    relay: nodes?.relay ?? null,
+    shardGroups: nodes?.forwarder ?? null,
+    abort,
+    settings,
+    ring: onDisk,
+    cluster,
+    parameters: listParameters(
+      settings,
+      config,
+      message.maxmemoryBytesCeiling,
+      onDisk,
+      (count) => clientsAllowed(message.clientCapacity, count, settings.connectedClients),
+    ),
+    metrics: allMetrics,
+    ...createObservers(settings, sessions, allMetrics, metrics, bus),
+    messages,
+    searches: new Searches({
+      store,
+      memory: message.searchMemory as WebAssembly.Memory | null,
+      nowMs: () => clock.nowMs(),
+      pause: () => turns.wait(),
+      graphVectorsMin: () => settings.searchGraphVectorsMin,
+    }),
+    bus,
+    sessions,
+    workerIndex: message.workerIndex,
+    startedAtMs: message.startedAtMs,
+    runId: message.runId,
+    processId,
+    systemName: systemName(),
+    ioBackend: parts.io.name,
+    residentBytes,
+    reportAlive: parts.reportAlive,
+    log: (level, text) => parts.logger[level](text),
+    users: parts.users,
+    denials: new DenialLog(
+      () => settings.denialsMax,
+      (session) => clientLine(session, clock.nowMs(), message.workerIndex),
+      parts.users.takeDenialId,
+      (reason) => countDenial(metrics.counters, reason),
+    ),
+    userFile: config.userFile === null ? null : {
+      read: () => readUserFile(config.userFile!),
+      write: (text) => writeUserFile(config.userFile!, text),
+    },
+    yieldToClients: () => turns.wait(),
+    wrongPassword: () => throttle.wait(),
+    isLocal: (address) => isLoopback(address.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1")),
+    cpuSeconds,
+  };
+  registerClientAnswers(bus, services);
+  registerUserAnswers(services);
+  return services;
+}
+
+function createSweeper(parts: Parts, services: Services): ExpirySweeper {
+  const { store, settings, metrics, clock, turns } = parts;
+  const { cluster, config, workerIndex, latencyEvents } = services;
+  return new ExpirySweeper({
+    store,
+    settings,
+    counters: metrics.counters,
+    workerIndex,
+    workerCount: config.workerCount,
+    nowMs: cluster === null
+      ? () => clock.nowMs()
+      : () => Math.min(clock.nowMs(), cluster.expiryBoundMs),
+    elapsedMs: () => performance.now(),
+    onTurnEnd: (callback) => void turns.wait().then(callback),
+    onSlice: (ms) => latencyEvents.note("expire-cycle", ms, clock.nowMs()),
+  });
+}
+
+/** Creates the TCP, HTTP and proxy servers, without listening yet. */
+function createServers(
+  { config, clientCapacity, workerIndex }: StartMessage,
+  { settings, metrics, turns, logger, sessions, users, io, bus }: Parts,
+  services: Services,
+  log: Log,
+  engine: Engine,
+  sweeper: ExpirySweeper,
+): WorkerServers {
+  const tcp = new TcpServer({
+    config,
+    settings,
+    engine,
+    sessions,
+    counters: metrics.counters,
+    get hasPassword() {
+      return !users.isOpen;
+    },
+    gate: log.createGate(engine),
+    chore: sweeper,
+    turns,
+    loop: io.loop,
+    balancer: new ClientBalancer(settings, bus, workerIndex),
+    lingeringMax: clientCapacity.lingeringMax,
+    log: (level, text, client) => logger[level](text, client === "" ? {} : { client }),
+    // Close idle HTTP connections. Only they can exhaust the descriptors, because the number of
+    // other clients is limited.
+    onShort: () => [http, proxy].forEach((server) => server?.closeIdleConnections()),
+  });
+  const shared = { engine, turns, fail: reportError };
+  const http = new HttpServer({
+    log: (level, text) => logger[level](text),
+    async load(handlerLog) {
+      const { RequestService } = await import("../server/http/request_service.ts");
+      return new RequestService({
+        ...shared,
+        ...handlerLog,
+        services,
+        counters: metrics.counters,
+        gate: log.createGate(engine),
+        isSentAtOnce: true,
+        notReadyReason: () => notReadyReason(settings, log.onDisk, log.cluster),
+      });
+    },
+  });
+  const proxy = config.proxyPort === null ? null : new HttpServer({
+    log: (level, text) => logger[level](text),
+    async load(handlerLog) {
+      const { ProxyService } = await import("../proxy/proxy_service.ts");
+      return new ProxyService({ ...shared, ...handlerLog, metrics, gate: log.createGate(engine) });
+    },
+  });
+  return { tcp, http, proxy };
+}
+
+/**
+ * Starts the periodic tasks: heartbeat, expiry, background eviction and sampling. Returns a
+ * function that stops them.
+ */
+function startPeriodicTasks(
+  { settings, store, clock, metrics, allMetrics, reportAlive }: Parts,
+  services: Services,
+  { inPlace, lease }: Log,
+  nodes: NodeLink | null,
+  engine: Engine,
+  sweeper: ExpirySweeper,
+): () => void {
+  const { config, workerIndex, searches, latencyEvents } = services;
+  const activity = () => allMetrics.counter("commands") + store.account.usedBytes;
+  const ticker = new Ticker(() => {
+    const soonMs = clock.nowMs() + 2 * IDLE_TICK_MS;
+    const needsTicks = nodes !== null || store.shards.some((shard) => store.isDue(shard, soonMs));
+    return needsTicks ? NaN : activity();
+  });
+  ticker.repeat(
+    loopLagTask(
+      ticker,
+      metrics.counters,
+      (ms) => latencyEvents.note("event-loop", ms, clock.nowMs()),
+    ),
+  );
+  ticker.repeat(() => {
+    reportAlive();
+    inPlace?.closeOldSegment();
+    inProcessChunks.trim();
+    transactionBuffers.trim();
+    trimMapped();
+    if (settings.state === ProcessState.READY) {
+      searches.tend();
+      if (workerIndex === 0) store.account.lowerOverdraftBase();
+    }
+    lease?.measure();
+    engine.followCluster();
+    return HEARTBEAT_MS;
+  });
+  if (nodes !== null) ticker.repeat(() => nodes.tick(clock.nowMs()));
+  ticker.repeat(() => sweeper.slice());
+  ticker.repeat(evictionTask({
+    shards: store.shards,
+    workerIndex,
+    workerCount: config.workerCount,
+    evict: (shard) => engine.makeRoomAhead(shard),
+    activity,
+    onTurn: (ms) => latencyEvents.note("eviction-cycle", ms, clock.nowMs()),
+  }));
+  const libc = boundLibc();
+  if (workerIndex === 0 && libc !== null) {
+    const advice = new MemoryAdvice(libc), release = new PageRelease(store.shards, advice);
+    if (searches.memory !== null) advice.useHugePages(searches.memory.denseBytes, true);
+    ticker.repeat(() => release.run());
+  }
+  const heap = new HeapRelease();
+  ticker.repeat(() =>
+    heap.run(metrics.counters[COUNTER.commands], services.sessions.size, performance.now())
+  );
+  const endSampling = workerIndex === 0
+    ? startSampling(services, store, () => clock.nowMs())
+    : null;
+  return () => {
+    ticker.stop();
+    endSampling?.();
+  };
+}
+
+/** Returns why /readyz fails, or null if the server is ready. */
+function notReadyReason(
+  settings: Settings,
+  ring: Ring | null,
+  cluster: SharedClusterState | null,
+): string | null {
+  if (settings.state === ProcessState.READY) {
+    if (cluster !== null) {
+      return cluster.logState >= LOG_FULL || cluster.facts?.isDown ? cluster.facts!.problem : null;
+    }
+    return ring?.isFailed ? `writes are rejected: ${ring.reason}` : null;
+  }
+  return settings.state === ProcessState.STARTING ? "loading" : "stopping";
+}

@@ -1,0 +1,36 @@
+// The age of the proxy's cached values, on a stopped system clock.
+import assert from "node:assert/strict";
+import {
+  ageS,
+  decodeAnswer,
+  decodeEmbedding,
+  encodeEntry,
+} from "../../../src/proxy/cache_entry.ts";
+
+const STORED = { storedAtMs: Date.UTC(2026, 0), tokens: 1, modelMs: 1 };
+
+function atAge<Result>(ageMs: number, run: () => Result): Result {
+  const { now } = Date;
+  Date.now = () => STORED.storedAtMs + ageMs;
+  try {
+    return run();
+  } finally {
+    Date.now = now;
+  }
+}
+
+Deno.test("an answer or embedding is fresh up to max-age, and not a millisecond longer", () => {
+  const body = new TextEncoder().encode('{"index":}');
+  const answer = encodeEntry({ description: { ...STORED, headers: [] }, body });
+  const embedding = encodeEntry({ description: { ...STORED, indexAt: 9, model: "m" }, body });
+  for (const maxAgeS of [1, 3600]) {
+    const read = () => [decodeAnswer(answer, maxAgeS), decodeEmbedding(embedding, maxAgeS)];
+    assert.deepEqual(atAge(maxAgeS * 1000, read).map((each) => each?.body), [body, body]);
+    assert.deepEqual(atAge(maxAgeS * 1000 + 1, read), [null, null]);
+  }
+});
+
+Deno.test("ageS() rounds down to seconds, and is never negative", () => {
+  const ages = [-5000, 999, 1000, 60_999].map((ageMs) => atAge(ageMs, () => ageS(STORED)));
+  assert.deepEqual(ages, [0, 0, 1, 60]);
+});

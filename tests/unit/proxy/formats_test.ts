@@ -1,0 +1,177 @@
+// The proxy's parsers: JSON spans, stored entries, the check of answers, and its flags.
+import assert from "node:assert/strict";
+import fc from "../../support/seeded_fast_check.ts";
+import { cachePaths, proxyRoutes, proxyTtl } from "../../../src/config/proxy_settings.ts";
+import { runNow } from "../../../src/runtime/pacing.ts";
+import { AnswerCheck } from "../../../src/proxy/answers/answer_check.ts";
+import { decodeAnswer, decodeEmbedding, encodeEntry } from "../../../src/proxy/cache_entry.ts";
+import { inputsOf, splitAnswer } from "../../../src/proxy/embeddings/embedding_json.ts";
+import {
+  elementsOf,
+  membersOf,
+  parseJson,
+  type Span,
+  wholeSpan,
+} from "../../../src/proxy/json_spans.ts";
+import { ProxyError } from "../../../src/proxy/proxy_error.ts";
+import { ReadPacer } from "../../../src/proxy/read_pacer.ts";
+import { Upstream } from "../../../src/proxy/upstream.ts";
+import { MockModel } from "../../support/proxy/mock_model.ts";
+import { answerEvents, CHAT_APIS, embeddingAnswer } from "../../support/proxy/model_answers.ts";
+
+const bytesOf = (text: string) => new TextEncoder().encode(text);
+const ASCII = fc.string({ unit: fc.constantFrom(...'{}[]",:\\ a1') });
+
+Deno.test("spans are the members and elements that JSON.parse finds", () => {
+  const values = fc.dictionary(
+    fc.oneof(ASCII, fc.string({ unit: "binary" })),
+    fc.oneof(fc.jsonValue(), ASCII),
+  );
+  fc.assert(fc.property(values, fc.nat(2), (object, indent) => {
+    const parsed = (bytes: Uint8Array, { start, end }: Span) =>
+      parseJson(bytes.subarray(start, end));
+    const text = ` ${JSON.stringify(object, null, indent)}\n`, bytes = bytesOf(text);
+    const members = membersOf(bytes, wholeSpan(bytes), 100)!;
+    assert.deepEqual(
+      members.map((each) => [each.name, parsed(bytes, each)]),
+      Object.entries(JSON.parse(text)),
+    );
+    const list = bytesOf(JSON.stringify(Object.values(object), null, indent));
+    assert.deepEqual(
+      elementsOf(list, wholeSpan(list), 100)!.map((each) => parsed(list, each)),
+      parseJson(list),
+    );
+  }));
+});
+
+Deno.test("a batch of strings is split only if it is valid apart from its strings", () => {
+  fc.assert(
+    fc.property(
+      fc.array(fc.constantFrom('"a"', '"\\""', ",", " ", "[", "]", "1"), { maxLength: 6 }),
+      (tokens) => {
+        const bytes = bytesOf(`[${tokens.join("")}]`), inputs = inputsOf(bytes, wholeSpan(bytes));
+        if (inputs === null || bytes[inputs[0].start] !== 34) return;
+        assert.equal((parseJson(bytes) as string[]).length, inputs.length);
+      },
+    ),
+    { numRuns: 5000 },
+  );
+});
+
+Deno.test("damaged entries and answers are rejected or read, and never throw", () => {
+  const description = {
+    storedAtMs: 1,
+    tokens: 2,
+    modelMs: 3,
+    indexAt: 1,
+    model: "m",
+    headers: [["a", "b"]],
+  };
+  const samples = [
+    encodeEntry({ description, body: bytesOf("body") }),
+    bytesOf(JSON.stringify(embeddingAnswer({ input: ["a", "b"], dimensions: 1 }))),
+  ];
+  fc.assert(
+    fc.property(
+      fc.constantFrom(...samples),
+      fc.nat(),
+      fc.nat(255),
+      fc.boolean(),
+      (sample, at, byte, cuts) => {
+        const bytes = cuts
+          ? sample.slice(0, at % sample.length)
+          : sample.with(at % sample.length, byte);
+        new Headers(decodeAnswer(bytes, Infinity)?.description.headers);
+        decodeEmbedding(bytes, Infinity);
+        if (runNow(splitAnswer(bytes, 2)) !== null) assert.notEqual(parseJson(bytes), undefined);
+      },
+    ),
+    { numRuns: 5000 },
+  );
+});
+
+Deno.test("an entry of the first format stays readable", () => {
+  const json = '{"storedAtMs":1,"tokens":2,"modelMs":3,"headers":[["content-type","a/b"]]}';
+  const value = bytesOf(`MFP1${String.fromCharCode(json.length)}\0\0\0${json}body`);
+  assert.deepEqual(decodeAnswer(value, Infinity), {
+    description: JSON.parse(json),
+    body: bytesOf("body"),
+  });
+  assert.equal(decodeAnswer(value, 60), null);
+});
+
+Deno.test("a stream is complete only with its last event, however it is divided", () => {
+  for (const api of CHAT_APIS) {
+    const events = answerEvents(api, "id", ["é", "b"]), bytes = bytesOf(events.join(""));
+    for (let length = 0; length <= bytes.length; length++) {
+      const check = new AnswerCheck(api === "chat/completions" ? "completions" : api);
+      check.feed(bytes.subarray(0, length >> 1));
+      check.feed(bytes.subarray(length >> 1, length));
+      assert.equal(check.isStreamComplete(), length >= bytes.length - 2, `${api} ${length}`);
+      if (length === bytes.length) assert.equal(check.tokens, 12);
+    }
+  }
+});
+
+Deno.test("a stream with [DONE] is incomplete if a choice is aborted or unfinished, or an event is broken", () => {
+  const choice = (index: number, reason: string | null) =>
+    `data: ${JSON.stringify({ choices: [{ index, finish_reason: reason }] })}\n\n`;
+  const failures = [
+    choice(1, "abort"),
+    choice(1, "error"),
+    choice(1, null),
+    "data: {\n\n",
+    "error: {}\n\n",
+  ];
+  for (const event of [": comment\n\n", ...failures]) {
+    const check = new AnswerCheck("completions");
+    check.feed(bytesOf(`${event}${choice(0, "length")}data: [DONE]\n\n`));
+    assert.equal(check.isStreamComplete(), !failures.includes(event), event);
+  }
+});
+
+Deno.test("an upstream that stays silent fails with 504, before or after its headers", async () => {
+  await using model = await MockModel.start();
+  const upstream = new Upstream("id", new ReadPacer({ wait: () => Promise.resolve() }), 200),
+    { signal } = new AbortController();
+  for (const hasHead of [false, true]) {
+    model.behave = ({ response }) => hasHead && response.flushHeaders();
+    const reading = upstream.send({ method: "GET", url: model.url, headers: [] }, null, signal)
+      .then(({ body }) => body.read());
+    await assert.rejects(reading, (error) => error instanceof ProxyError && error.status === 504);
+  }
+  assert.equal(upstream.runningCount, 0);
+});
+
+Deno.test("the proxy's flags accept routes, times and paths, and nothing ambiguous", () => {
+  assert.deepEqual(proxyRoutes.parse("http://a:1/ /x/y/=https://b/v1"), [
+    { prefix: "/x/y", url: "https://b/v1" },
+    { prefix: "", url: "http://a:1" },
+  ]);
+  for (
+    const text of [
+      "a:1",
+      "ftp://a",
+      "http://a?k=1",
+      "http://u@a",
+      "x=http://a",
+      "/..=http://a",
+      "http://a /=http://b",
+    ]
+  ) {
+    assert.equal(proxyRoutes.parse(text), undefined, text);
+  }
+  assert.deepEqual(["60", "1.5h", "0", "-1", "9999999d"].map(proxyTtl.parse), [
+    60_000,
+    5_400_000,
+    0,
+    undefined,
+    undefined,
+  ]);
+  assert.deepEqual(["/a /b/*", "a", "/a*", "/"].map(cachePaths.parse), [
+    ["/a", "/b/*"],
+    undefined,
+    undefined,
+    undefined,
+  ]);
+});
