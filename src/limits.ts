@@ -1,7 +1,5 @@
 // The limits and tuning constants that are shared between files or visible to users, each with its
 // reason. Flags are in `config/flags.ts`, and a file's private limits are at its top.
-//
-// The file is long because it is one flat list without logic, so that any folder can import it.
 
 // ---- commands and eviction ----------------------------------------------------------------------
 
@@ -19,20 +17,8 @@ export const LONG_READ_BYTES = 1_048_576;
 export const LONG_READ_TURN_MS = 1;
 /** Attempts at a long read whose value keeps changing. The last attempt runs without yielding. */
 export const LONG_READ_TRIES_MAX = 3;
-/** Writes per lock acquisition, so that the shard's readers wait at most about 10 µs. */
-export const CHANGES_PER_GROUP = 32;
 /** Lock-free read attempts, about 20 µs, before the reader takes the lock. */
 export const READ_TRIES_MAX = 64;
-/**
- * The lock-free attempts to read a group of keys. There are fewer than for one key, because each
- * attempt takes longer.
- */
-export const READ_GROUP_TRIES_MAX = 4;
-/**
- * The attempts at an append that builds its result outside the lock, and starts again if the value
- * has changed meanwhile. The last attempt holds the lock throughout.
- */
-export const CHANGE_TRIES_MAX = 4;
 /** Eviction rounds under the shard's lock for one write. The last ones empty whole pages. */
 export const EVICTION_TRIES_MAX = 8;
 /**
@@ -42,20 +28,13 @@ export const EVICTION_TRIES_MAX = 8;
 export const RECLAIM_TRIES_MAX = 16;
 /** The fraction of `maxmemory` for keys whose values are on disk. The rest is left for values. */
 export const DISK_KEYS_FRACTION_MAX = 1 / 2;
+/** The longest value on disk, as a fraction of the file. A longer one would displace too many. */
+export const DISK_VALUE_FRACTION_MAX = 1 / 4;
 /**
  * The interval between checks for background eviction. While there is more to evict, the interval
  * is EVICTION_TURN_MS.
  */
 export const EVICTION_POLL_MS = 50;
-/** The interval between checks for eviction while no command runs and memory use is constant. */
-export const EVICTION_QUIET_MS = 1000;
-export const EVICTION_TURN_MS = 2;
-/** The time slice of background eviction while there is more to evict, or no command runs. */
-export const EVICTION_TURN_BUSY_MS = 1;
-/** The time slice of background compaction while memory is not short. */
-export const EVICTION_TURN_SPARE_MS = 0.1;
-/** The pause after eviction has failed to free memory, because each attempt takes milliseconds. */
-export const RECLAIM_PAUSE_MS = 100;
 /** Appends up to this size are done under the lock. The copy takes about 50 µs. */
 export const APPEND_LOCKED_BYTES_MAX = 262_144;
 
@@ -76,34 +55,12 @@ export const COMPARE_BYTES_MAX = 262_144;
 
 // ---- connections --------------------------------------------------------------------------------
 
-/** A connection's first read buffer. It is small, so that 10,000 idle connections are cheap. */
-export const READ_BUFFER_BYTES_START = 1016;
-/**
- * A read buffer grows to this size while reads keep filling it. Only a long request grows it
- * further.
- */
-export const READ_BUFFER_BYTES_FULL_MAX = 65_528;
-/**
- * The size to which a read buffer grows for long requests, so that one read holds several: 16
- * embeddings of 16 KB, or five tensors of 64 KB.
- */
-export const READ_BUFFER_BYTES_LONG_MAX = 327_672;
-export const LONG_REQUEST_BYTES_MIN = 8_192;
-/** An empty read buffer up to this size is kept until reads have become small. */
-export const READ_BUFFER_BYTES_KEPT_MAX = 16_376;
 /**
  * A larger read buffer is kept while it is at most READ_BUFFER_BYTES_LARGE_MAX, and all such
  * buffers of the worker total at most READ_BUFFERS_LARGE_BYTES. Otherwise it is freed at once.
  */
 export const READ_BUFFER_BYTES_LARGE_MAX = 1_048_576;
 export const READ_BUFFERS_LARGE_BYTES = 16 * 1024 * 1024;
-/**
- * A worker keeps longer read buffers as spares for a second or two. They may total this much, or
- * what the buffers in use leave of READ_BUFFERS_LARGE_BYTES.
- */
-export const READ_BUFFERS_SPARE_BYTES = 4_194_304;
-/** A read buffer shrinks after this many consecutive reads that use less than a quarter of it. */
-export const READ_BUFFER_SMALL_READS = 64;
 /**
  * A worker buffers a value of up to half its share of `maxmemory`, or up to this size if that is
  * more. The buffer does not count towards `maxmemory`. A longer value is received directly into the
@@ -146,8 +103,6 @@ export const READ_BUFFERS_FAST_COPY = 16;
  * a separate write.
  */
 export const COPIED_RANGE_BYTES_MAX = 131_072;
-/** Ranges of large values are not copied once the client has this many unsent bytes. */
-export const COPIED_REPLY_BYTES_MAX = 1_572_864;
 /**
  * A client's commands wait while it has more unread reply bytes than this. This much keeps its
  * socket busy.
@@ -168,25 +123,11 @@ export const SENT_VALUE_BYTES = 512;
  * is copied for each.
  */
 export const SHARED_MESSAGE_BYTES_MIN = 4096;
-/** The size of the buffers for input that is read while a client's commands wait. */
-export const READ_AHEAD_PIECE_BYTES = 65_536;
-/**
- * The size of the first read-ahead buffer of a blocked client, which rarely sends anything.
- * Thousands may be blocked.
- */
-export const WAITING_PIECE_BYTES = 256;
-/**
- * A waiting client's socket is read until this much is buffered, even under memory pressure, to
- * notice a disconnect.
- */
-export const WATCHED_INPUT_BYTES = 65_536;
 /**
  * The initial buffer for replies queued after a write in flight. It doubles up to
  * REPLY_CHUNK_BYTES.
  */
 export const QUEUED_CHUNK_BYTES_MIN = 1024;
-/** The free chunks of that size that a worker keeps for reuse. */
-export const SMALL_REPLY_CHUNKS_KEPT_MAX = 1024;
 /** Log lines about clients that a worker writes between two sweeps. */
 export const LOG_LINES_PER_SWEEP_MAX = 10;
 /** The interval between sweeps for idle and stalled connections. */
@@ -197,48 +138,11 @@ export const LINGER_MS_MAX = 5_000;
  * The most sockets per worker that linger after a close, so that their last replies can be read.
  */
 export const LINGERING_SOCKETS_MAX = 256;
-/** The size of the buffer into which lingering sockets read the input that they discard. */
-export const LINGER_READ_BYTES = 16_384;
 /** The pause after `accept()` has failed for lack of descriptors. */
 export const ACCEPT_PAUSE_MS = 100;
 
 // ---- expiry -------------------------------------------------------------------------------------
 
-/** The longest and the shortest interval between a worker's checks for expired keys. */
-export const EXPIRY_POLL_MS = 100;
-export const EXPIRY_POLL_MS_MIN = 10;
-/** Keys examined per lock acquisition: about 20 µs. */
-export const EXPIRY_SWEEP_ENTRIES = 64;
-/**
- * The longest slice of active expiry, used after EXPIRY_IDLE_MS without a command. The next command
- * may have to wait this long.
- */
-export const EXPIRY_SLICE_MS_MAX = 2;
-export const EXPIRY_IDLE_MS = 20;
-/**
- * The time slice of active expiry while commands arrive, which is enough for two or three lock
- * acquisitions. A slice preferably runs in a loop iteration without commands, so a new command
- * waits no longer than this. Slices are not driven by a timer, which fires after 2 ms at best. They
- * would then have to take 0.4 to 0.8 ms, which made one GET in ten wait a millisecond.
- */
-export const EXPIRY_SLICE_MS_MIN = 0.05;
-/** The longest slice while commands arrive, which is used when expiry is overdue. */
-export const EXPIRY_SLICE_BUSY_MS_MAX = 0.4;
-/** The delay of the timer that resumes expiry when a worker's commands have just stopped. */
-export const EXPIRY_REST_MS = 2;
-/** The share of a busy worker's time for expiry: a base, plus a step per `active-expire-effort`. */
-export const EXPIRY_PART_BASE = 0.13;
-export const EXPIRY_PART_PER_EFFORT = 0.04;
-/**
- * Expiry's share of time doubles for each EXPIRY_LAG_STEP_MS of lag. It also doubles while memory
- * use exceeds the fraction EXPIRY_MEMORY_SHORT of `maxmemory`. It never exceeds EXPIRY_PART_MAX.
- */
-export const EXPIRY_LAG_STEP_MS = 1000;
-export const EXPIRY_MEMORY_SHORT = 0.9;
-export const EXPIRY_PART_MAX = 0.5;
-/** The expiry forecast's keys per lock acquisition (about 30 µs), and its time slice. */
-export const FORECAST_ENTRIES_PER_HOLD = 128;
-export const FORECAST_TURN_MS = 1;
 /** The expiry forecast divides each shard's buckets into this many ranges. */
 export const FORECAST_PARTS = 8;
 /** The number of keys that the expiry forecast samples from each range, once a second. */
@@ -277,8 +181,6 @@ export const HTTP_JSON_PIECE_CHARS = 65_536;
 export const HTTP_JSON_PIECE_ENTRIES = 1024;
 /** The interval at which each worker checks for a new certificate. */
 export const TLS_POLL_MS = 5000;
-/** The listener with the old certificate stays open until it accepts a client, or for this long. */
-export const TLS_LISTENERS_OVERLAP_MS = 50;
 /**
  * The limit on unread input of a client with a certificate. Reading continues once its commands
  * have run.
@@ -303,23 +205,14 @@ export const HTTP_BODY_BUDGET_BYTES_MIN = 67_108_864;
  * exhausted.
  */
 export const HTTP_BODY_BYTES_FREE = 4096;
-/** Commands of one request that run before the worker yields: a few ms. */
-export const HTTP_COMMANDS_PER_TURN = 8192;
 /** The initial buffer for a chunked body. It doubles as needed. */
 export const HTTP_BODY_BYTES_START = 16_384;
 /** How long an upload or download may make no progress. */
 export const HTTP_STALL_MS_MAX = 30_000;
 /** The stall limit of a download while unread responses exceed the worker's share of memory. */
 export const HTTP_STALL_MS_FULL = 2_000;
-/**
- * Longer responses are streamed, because the runtime holds a whole buffer until the client has read
- * it.
- */
-export const HTTP_WHOLE_BYTES_MAX = 1_048_576;
 /** Pending requests per worker. Further ones are rejected and asked to retry. */
 export const HTTP_REQUESTS_MAX = 10_000;
-/** The reused buffer for a request's arguments. Longer requests allocate their own. */
-export const HTTP_SCRATCH_BYTES_KEPT = 65_536;
 /** The most HTTP reply writers that a worker keeps. Several are needed only while commands wait. */
 export const HTTP_WRITERS_KEPT_MAX = 16;
 /** Messages of one WebSocket client that may queue up behind a waiting command. */
@@ -328,32 +221,12 @@ export const HTTP_SOCKET_PENDING_MAX = 10_000;
 export const HTTP_SOCKET_BYTES_UNAUTHENTICATED = 16_384;
 /** A WebSocket client that answers no ping for this long is disconnected. */
 export const HTTP_SOCKET_IDLE_SECONDS = 30;
-/** The time that a WebSocket client has to read its remaining messages and answer a close. */
-export const HTTP_SOCKET_CLOSE_MS_MAX = 10_000;
-/**
- * The time limit for sending a WebSocket's upgrade response. After it, the client is assumed to
- * have disconnected.
- */
-export const HTTP_SOCKET_OPEN_MS_MAX = 2_000;
 /** The time that a WebSocket client has to authenticate. */
 export const HTTP_SOCKET_AUTH_MS_MAX = 5_000;
-/** The time that an unauthenticated client has to answer a close frame. */
-export const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
-/**
- * Messages are passed to the runtime only while it holds fewer unsent bytes than this, because it
- * keeps unsent data until the client disconnects. A single message may be longer.
- */
-export const HTTP_SOCKET_HANDED_BYTES_MAX = 1_048_576;
-/** The interval for polling a slow client's progress, which the runtime does not report. */
-export const HTTP_SOCKET_POLL_MS = 5;
 /** The interval at which WebSocket subscribers get statistics. */
 export const HTTP_SOCKET_STATS_MS = 1000;
 /** A WebSocket subscriber with this many unread bytes misses an update of the statistics. */
 export const HTTP_SOCKET_STATS_BEHIND_BYTES = 65_536;
-/** The number of slow commands that a dashboard shows. */
-export const DASHBOARD_SLOW_COMMANDS = 25;
-/** The seconds between refreshes of the dashboard's slow commands. Each queries all workers. */
-export const DASHBOARD_SLOW_LOG_TICKS = 5;
 /** History samples per message. Encoding them delays the worker's clients by 3 ms. */
 export const DASHBOARD_SAMPLES_PER_MESSAGE = 100;
 /** The initial and the longest backoff after the HTTP listener has failed. */
@@ -364,6 +237,15 @@ export const HTTP_LISTEN_PAUSE_MS_MAX = 2_000;
  * second. Until then, each can send a last request.
  */
 export const HTTP_RETIRED_SWEEPS_MAX = 10;
+/**
+ * How long no request must have come before a draining proxy closes its idle connections: after
+ * recent requests, and while it is still in use. A load balancer may be about to use one, and would
+ * not repeat a POST that the close has cut.
+ */
+export const HTTP_DRAIN_QUIET_MS_MIN = 250;
+export const HTTP_DRAIN_QUIET_MS_MAX = 2_000;
+/** The limit on that wait, because a later request might not finish within the drain time. */
+export const HTTP_DRAIN_GRACE_MS_MAX = 10_000;
 /** How long requests in flight may take once the server stops. */
 export const HTTP_STOP_MS_MAX = 2_000;
 /**
@@ -390,8 +272,6 @@ export const WAL_RECORD_BYTES_MAX = 3 * 2 ** 30;
  */
 export const RING_BYTES_MIN = 8_388_608;
 export const RING_BYTES_PER_WORKER = 1_048_576;
-/** The size of a worker's inbox. Messages above an eighth of this size are sent in parts. */
-export const INBOX_BYTES = 1_048_576;
 /**
  * The most bytes of published messages that a worker queues for other workers before publishers
  * wait.
@@ -401,10 +281,6 @@ export const MESSAGES_WAITING_BYTES_MAX = 16_777_216;
 export const SENDING_BYTES_KEPT_MAX = 262_144;
 /** The size limit of the table of tracked keys. A key takes about 40 bytes plus its name. */
 export const TRACKED_BYTES_MAX = 268_435_456;
-/** The tracking table's size is checked after this many reads. */
-export const TRACKED_READS_PER_CHECK = 64;
-/** The number of keys that are sampled for eviction when the table is too large. */
-export const TRACKED_KEYS_PER_ROUND = 128;
 /**
  * The memory limit for all subscribed channel names, and separately for all patterns. Above it,
  * SUBSCRIBE is rejected.
@@ -440,8 +316,6 @@ export const SNAPSHOT_RESERVE_BYTES_MAX = 67_108_864;
 export const FREE_SPACE_MARGIN_BYTES_MAX = 67_108_864;
 /** A WAL below this size is never compacted to free disk space. */
 export const SHORT_LOG_BYTES_MIN = 1_048_576;
-/** The interval at which a connection that waits for ring space checks again. */
-export const CREDIT_POLL_MS = 100;
 /**
  * A large value that is replaced or evicted keeps its memory until it has been written to the WAL.
  * Writers wait while such values exceed this fraction of `maxmemory`, clamped to the two bounds
@@ -456,16 +330,8 @@ export const LOG_HELD_BYTES_MAX = 67_108_864;
  * its memory immediately.
  */
 export const WAL_UNWRITTEN_PART = 1 / 8;
-/**
- * The interval at which an active WAL writer polls for records, unless a client waits for a sync.
- */
-export const WAL_POLL_MS = 4;
-/** Empty polls before the WAL writer sleeps until woken. */
-export const WAL_IDLE_ROUNDS = 25;
 /** Under `interval`, writers wait while unsynced records are older than this. */
 export const UNSYNCED_MS_MAX = 1000;
-/** The interval between attempts to use a disk that has failed. */
-export const HEAL_TRY_MS = 500;
 /** Bucket chains that a snapshot copies per lock acquisition: about 50 µs. */
 export const SNAPSHOT_CHAINS_PER_HOLD = 32;
 /** The most fields of a large hash that a snapshot copies per lock acquisition. */
@@ -475,27 +341,16 @@ export const SNAPSHOT_FIELDS_PER_HOLD = 64;
  * A single field may be larger.
  */
 export const SNAPSHOT_BYTES_PER_HOLD = 262_144;
-/**
- * Keys that expired this recently are still included in a snapshot. A running batch judges expiry
- * by its start time, so it may still extend such a key, and the WAL records that as a change to an
- * existing key.
- */
-export const SNAPSHOT_EXPIRED_MS = 60_000;
 /** The payload size of a snapshot frame. A frame with a single long value may be larger. */
 export const SNAPSHOT_FRAME_BYTES = 262_144;
-/**
- * A snapshot is synced after each piece of this size. One sync of the whole file would hold up the
- * WAL's syncs until the ring is full and commands wait.
- */
-export const SNAPSHOT_SYNC_BYTES = 8_388_608;
 /**
  * A snapshot is taken when the WAL has this size and is this many percent larger than the last
  * snapshot.
  */
 export const COMPACT_BYTES_MIN = 104_857_600;
 export const COMPACT_PERCENT = 100;
-/** Effects that are loaded together, so that their cache misses overlap. */
-export const LOAD_GROUP = 64;
+/** With a disk cache, most values leave memory soon, so frequent snapshots only wear the drive. */
+export const COMPACT_PERCENT_WITH_DISK = 300;
 /** The longest line of the WAL's text format, which is nearly the runtime's longest string. */
 export const EFFECT_LINE_BYTES_MAX = 524_288_000;
 /**
@@ -510,14 +365,6 @@ export const TEXT_GROUP_BYTES_MAX = 1_073_741_824;
 export const HISTORY_SAMPLES = 900;
 export const HISTORY_SAMPLE_MS = 1000;
 /**
- * The time slice for computing the per-second estimates, and the pause between slices. The
- * estimates for 16 shards take about 10 ms in total.
- */
-export const SAMPLE_TURN_MS = 0.1;
-export const SAMPLE_REST_MS = 2;
-/** The time slice if no command has run since the last sample. It saves an idle server wake-ups. */
-export const SAMPLE_QUIET_TURN_MS = 2;
-/**
  * A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag.
  */
 export const TICK_MS = 100;
@@ -529,29 +376,9 @@ export const NAMESPACE_SLOTS = 128;
 /** The most namespaces that are reported. */
 export const NAMESPACES_REPORTED_MAX = 50;
 export const NAMESPACE_BYTES_MAX = 64;
-/**
- * The number of keys that are sampled per second to estimate the size of each namespace. The result
- * is exact if the store has no more keys than this.
- */
-export const CENSUS_ENTRIES_PER_SAMPLE = 512;
-/** The keys that are sampled per step, so that no shard is locked for more than about 50 µs. */
-export const CENSUS_ENTRIES_PER_STEP = 32;
-/** The most namespaces whose size estimates are carried over from one second to the next. */
-export const CENSUS_NAMESPACES_MAX = 512;
-/**
- * Shared memory for the estimates: NAMESPACES_REPORTED_MAX names, mostly short, with their numbers.
- */
-export const SHARED_CENSUS_BYTES = 32_760;
 
 // ---- scheduling, I/O and diagnostics ------------------------------------------------------------
 
-/** Any command with at least this many arguments is timed individually. */
-export const ARGUMENTS_TIMED_ALONE = 65;
-/**
- * A command whose cost depends only on its number of keys, such as MGET, is timed individually if
- * it has at least this many arguments.
- */
-export const KEYS_TIMED_ALONE = 9;
 /**
  * Once individually timed commands of a batch have taken this long, the worker yields to other
  * clients and its timers. A pipeline of KEYS could otherwise block it for half a minute.
@@ -560,43 +387,19 @@ export const BATCH_TURN_MS = 10;
 /** How long one client, or background work, may run before a worker's other clients get a turn. */
 export const TURN_MS_MAX = 0.5;
 /**
- * The longest that the native event loop blocks, which bounds the delay of runtime work that it
- * does not know about.
- */
-export const SLICE_MS_MAX = 100;
-/**
  * Operations per submission to io_uring, and events per `epoll_wait()`. More take further system
  * calls.
  */
 export const URING_ENTRIES = 512;
 export const EPOLL_EVENTS_MAX = 256;
-/**
- * The most clients that are served before their replies are sent. It is below
- * REPLY_CHUNKS_KEPT_MAX, so that the pool has a reply buffer for each.
- */
-export const READS_PER_SUBMISSION_MAX = 56;
 /** The most buffers and bytes of one vectored read or write. A 1 MiB value fits with its header. */
 export const VECTORED_IO_BUFFERS_MAX = 64;
 export const VECTORED_IO_BYTES_MAX = 1_114_112;
-/** A send round ends early once its replies reach this size. */
-export const SEND_ROUND_BYTES_MAX = 65_536;
-/**
- * The most socket writes per iteration of the event loop. The runtime defers any operations beyond
- * 128 per iteration, and reads count too.
- */
-export const SENDS_PER_TURN_MAX = 100;
-/**
- * If a batch takes this long, not counting commands that are expected to be slow, the worker times
- * each command of the next batch individually.
- */
-export const SLOW_BATCH_MS = 1;
 /** The arguments per slow log entry and the bytes per argument, as in Redis. */
 export const SLOW_LOG_ARGUMENTS_MAX = 32;
 export const SLOW_LOG_ARGUMENT_BYTES_MAX = 128;
 /** The maximum of `slowlog-max-len`. An entry may take 4 KiB, and each worker keeps its own. */
 export const SLOW_LOG_ENTRIES_MAX = 100_000;
-/** Samples that LATENCY HISTORY keeps per event, as in Redis. */
-export const LATENCY_SAMPLES_MAX = 160;
 /** MONITOR output that a worker queues, in characters. Further lines are dropped and counted. */
 export const MONITOR_CHARACTERS_MAX = 4 * 1_048_576;
 /** A MONITOR line shows arguments until it reaches this length. */
@@ -608,20 +411,6 @@ export const MONITOR_LINE_CHARACTERS_MAX = 262_144;
 export const MONITOR_OUTPUT_BYTES_MAX = 32 * 1_048_576;
 /** The bytes of an argument that MONITOR shows. The rest is given as a count. */
 export const MONITOR_ARGUMENT_BYTES_MAX = 16_384;
-/**
- * Group commit under `always`: a sync waits for this fraction of the expected writes, for at most
- * this long. A large sync costs little more than a small one, and the other clients are served
- * meanwhile. The expected amount is learned from earlier syncs. With 50 clients, 0.75 gave 14 %
- * more throughput than not waiting, and 6 % more than waiting for all.
- */
-export const GATHER_PART = 0.75;
-export const GATHER_MS_MAX = 0.3;
-export const GATHER_LEARN = 0.25;
-/**
- * Under `always`, a worker writes and syncs the WAL itself while syncs average less than this,
- * because a round trip to the WAL thread takes 0.1 ms. Slower syncs overlap with serving clients.
- */
-export const IN_PLACE_SYNC_MS_MAX = 0.5;
 
 // ---- what clients and commands may allocate -----------------------------------------------------
 
@@ -693,11 +482,6 @@ export const SCRIPT_LOG_BYTES_MAX = 16_384;
 /** The total source size of the scripts that a worker keeps compiled. */
 export const SCRIPTS_COMPILED_BYTES_MAX = 16_777_216;
 /**
- * The extra WAL space that EXEC reserves before locking, if its commands may log more than their
- * arguments. Under the locks, a command cannot wait for more space, and fails if there is none.
- */
-export const GROWTH_LOG_BYTES = 1_048_576;
-/**
  * The shortest and longest delay after a wrong password, and how many wrong passwords a worker
  * answers per second.
  */
@@ -717,14 +501,8 @@ export const COMPRESS_BYTES_MIN = 512;
 export const COMPRESS_BYTES_MAX = 65_536;
 /** The minimum fraction that compression must save. */
 export const COMPRESS_GAIN_MIN = 1 / 8;
-/** Values queued for compression after a batch. Further values stay uncompressed. */
-export const COMPRESS_QUEUE_MAX = 16_384;
-/** The total key bytes of the values queued for compression. */
-export const COMPRESS_QUEUE_BYTES_MAX = 4_194_304;
 /** Decompressed bytes that one command, or one group of its keys, may hold at a time. */
 export const PLAIN_BYTES_PER_COMMAND = 134_217_728;
-/** Attempts to read a compressed value that keeps changing, before it is read under the lock. */
-export const PLAIN_ROUNDS_MAX = 8;
 /** The number of databases, as in Redis. A record has four bits for its database number. */
 export const DATABASE_COUNT = 16;
 /**
@@ -745,8 +523,6 @@ export const SCRIPTS_COMPILED_MAX = 1_000;
  * minutes.
  */
 export const LEASE_KEPT_MS = 600_000;
-/** The interval at which a worker removes old leases, while any exist. */
-export const LEASE_CLEANING_MS = 60_000;
 
 // ---- cluster ------------------------------------------------------------------------------------
 
@@ -763,49 +539,12 @@ export const LEASE_MS = 2000;
  * resigned.
  */
 export const CLAIM_MS = 2500;
-/** A primary without changes renews its lease this often. */
-export const RENEW_MS = 500;
 /** Group numbers must fit in the slot table's 16 bits, with some values to spare. */
 export const GROUPS_MAX = 1000;
-/** The interval between attempts to migrate slots. */
-export const SLOT_RETRY_MS = 250;
-/** The timeout of a request to another group's primary, after which it is repeated. */
-export const SLOT_ANSWER_MS = 5000;
-/**
- * The most attempts at one request of a slot migration. The limit is high, because a large batch of
- * copied keys takes long to apply, and no client waits for it.
- */
-export const SLOT_TRIES_MAX = 60;
 /** The longest that commands wait for a slot's handover. The migration then restarts. */
 export const SLOT_HOLD_MS_MAX = 2000;
-/**
- * The target size of one migration step, and the bounds on its number of slots. Steps are large,
- * because each scans the whole store.
- */
-export const STEP_BYTES = 33_554_432;
-export const STEP_SLOTS_MIN = 1024;
-export const STEP_SLOTS_MAX = 4096;
-/** An import whose source has sent nothing for this long is discarded. */
-export const IMPORT_IDLE_MS_MAX = 15_000;
 /** The changes that a migration or backup may buffer while it copies the keys. */
 export const COPY_BACKLOG_BYTES_MAX = 268_435_456;
-/** A backup whose client has read nothing for this long is discarded. */
-export const BACKUP_IDLE_MS_MAX = 60_000;
-/**
- * A node that starts with existing data (a seed) claims the primary role before the others. It
- * first waits this long to hear from nodes with newer data.
- */
-export const SEED_CLAIM_MS = 1000;
-/**
- * How long a primary collects writes for which no reply waits. It adds to the loss window of
- * consistency level ONE.
- */
-export const BATCH_DELAY_MS = 40;
-/**
- * The longest that a primary delays a commit so that the clients answered by the previous commit
- * can send their next writes and join this one.
- */
-export const REGROUP_MS_MAX = 4;
 /**
  * The replication log is compacted at this size, or at the size of the last snapshot if that is
  * larger.
@@ -816,42 +555,10 @@ export const CLUSTER_COMPACT_BYTES_MIN = 16_777_216;
  * long to replay.
  */
 export const CLUSTER_COMPACT_RECORDS_MIN = 50_000;
-/**
- * The longest that trimming the replication log waits for replicas that have not read its records.
- */
-export const TRIM_DELAY_MS_MAX = 5000;
-/**
- * How often a worker announces its current time to the cluster thread. Replicas do not expire keys
- * beyond the announced time.
- */
-export const CLOCK_ANNOUNCE_MS = 100;
-/**
- * A replica delays its claim to the primary role by this much for each replica that is ahead of it.
- */
-export const CLAIM_RANK_MS = 1000;
-/**
- * A live primary that cannot append is replaced after this long. JetStream's own elections take up
- * to 9 s.
- */
-export const STUCK_MS = 15_000;
-/**
- * After this long without a valid record, a node checks that the log still has the records that the
- * node has applied.
- */
-export const SILENT_MS = 2000;
-/** The interval between attempts to reach the replication log. */
-export const LOG_RETRY_MS = 200;
-/**
- * A node switches to another NATS server after this long without a reply. A shorter time would be
- * reached whenever the stream elects a new leader.
- */
-export const LOG_SERVER_MS = 5000;
+/** The delay of `+switch-master` for ioredis: version 5's longest backoff, and 1 s to reconnect. */
+export const SWITCH_EVENT_DELAY_MS = 3000;
 /** How long an append may take before the same bytes are sent again. */
 export const LOG_ANSWER_MS = 800;
-/** The heartbeat interval of the replication log. Its reader restarts after three are missed. */
-export const LOG_BEAT_MS = 500;
-/** The chunks of a snapshot that are uploaded concurrently. */
-export const SNAPSHOT_CHUNKS_IN_FLIGHT = 4;
 /**
  * The longest record of the replication log. Compared with records eight times as large, this gives
  * 3/4 of the throughput at 1/8 of the latency.
@@ -882,14 +589,6 @@ export const DOWN_MS = 10_000;
 export const NODE_TICK_MS = 50;
 /** The interval between attempts to load a group's state. */
 export const RELOAD_MS = 500;
-/**
- * The fixed cost of replaying a record, expressed as the bytes that could be replayed in that time.
- */
-export const RECORD_REPLAY_BYTES = 2048;
-/** The pause after a snapshot of the group could not be stored. */
-export const SNAPSHOT_RETRY_MS = 30_000;
-/** How long a stopping primary waits for its writes to be committed. */
-export const RESIGN_MS_MAX = 10_000;
 /** The heartbeat interval, and the silence after which a node is suspect and then dead. */
 export const HEARTBEAT_MS = 500;
 export const SUSPECT_MS = 1500;

@@ -1,6 +1,6 @@
 // How snapshots and large values delay other commands, and how much memory large values take.
 import { randomBytes } from "node:crypto";
-import { sleep } from "../../src/cluster/replication/sleep.ts";
+import { sleep } from "../../src/runtime/sleep.ts";
 import { type Argument, connect, plain } from "../../tests/support/clients/resp_client.ts";
 import { ShapedLink } from "../../tests/support/faults/shaped_link.ts";
 import { ask, untilReply } from "../../tests/support/servers/node_group.ts";

@@ -1,5 +1,5 @@
 // How long a planned switch-over pauses a client that writes.
-import { sleep } from "../../src/cluster/replication/sleep.ts";
+import { sleep } from "../../src/runtime/sleep.ts";
 import { connect, plain } from "../../tests/support/clients/resp_client.ts";
 import { untilReply, WAIT_MS } from "../../tests/support/servers/node_group.ts";
 import { median } from "../peers/report/statistics.ts";

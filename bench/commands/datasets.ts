@@ -1,6 +1,5 @@
 // The data that the command benchmark runs on, and the scripts for commands whose call cannot be
-// generated from their definition. `growth/script.ts` explains the notation. The file is long
-// because it is one table.
+// generated from their definition. `growth/script.ts` explains the notation.
 import type { KeyType } from "../../tests/support/data/sample_calls.ts";
 
 export interface Dataset {

@@ -1,6 +1,5 @@
 // What the growth benchmark runs: for each dimension a dataset, and scripts by their documented
-// complexity in that dimension. `script.ts` explains the notation. The file is long because it is
-// one table.
+// complexity in that dimension. `script.ts` explains the notation.
 import type { Complexity } from "./measurement.ts";
 
 export interface Scenario {

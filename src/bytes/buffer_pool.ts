@@ -11,6 +11,8 @@ type Bytes = Uint8Array<ArrayBuffer>;
 
 /** Only buffers of equal length are reused, so callers should round their lengths. */
 export class BufferPool {
+  /** Lowers the limit on the free buffers' total size. */
+  bytesMax = Infinity;
   readonly #buffers: Bytes[] = [];
   #bytes = 0;
 
@@ -26,7 +28,7 @@ export class BufferPool {
     if (buffer.length > POOLED_BYTES_MAX) return free(buffer);
     this.#buffers.push(buffer);
     this.#bytes += buffer.length;
-    this.trim(POOLED_BYTES_MAX);
+    this.trim(Math.min(POOLED_BYTES_MAX, this.bytesMax));
   }
 
   /** Frees the buffers that have been unused the longest, until at most `bytesMax` remain. */

@@ -1,6 +1,8 @@
 // Validation of UTF-8 JSON text (RFC 8259). It builds no values, because a document of several
 // megabytes would create a great many objects.
+import { skipBlanks } from "./json_skipping.ts";
 import { hexDigit } from "./hexadecimal.ts";
+import { characterBytes } from "./lossless_utf8.ts";
 
 /** The maximum nesting depth, as in RedisJSON. */
 export const JSON_DEPTH_MAX = 128;
@@ -18,14 +20,14 @@ const ESCAPE_CHARACTERS = new TextEncoder().encode('"\\/bfnrt');
 export function jsonErrorOffset(bytes: Uint8Array): number {
   // The closing bracket of each open container.
   const closing = new Uint8Array(JSON_DEPTH_MAX);
-  let depth = 0, at = afterBlanks(bytes, 0);
+  let depth = 0, at = skipBlanks(bytes, 0);
   for (;;) {
     // Parse a value. On an error, the helper functions return the complement of its offset.
     const byte = bytes[at];
     if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
       if (depth === JSON_DEPTH_MAX) return at;
       const close = byte === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
-      at = afterBlanks(bytes, at + 1);
+      at = skipBlanks(bytes, at + 1);
       if (bytes[at] !== close) {
         closing[depth++] = close;
         if (close === CLOSE_OBJECT) at = afterName(bytes, at);
@@ -39,26 +41,17 @@ export function jsonErrorOffset(bytes: Uint8Array): number {
     if (at < 0) return ~at;
     // The value has ended. Close any containers that end with it.
     for (;;) {
-      at = afterBlanks(bytes, at);
+      at = skipBlanks(bytes, at);
       if (depth === 0) return at === bytes.length ? -1 : at;
       if (bytes[at] !== closing[depth - 1]) break;
       depth--;
       at++;
     }
     if (bytes[at] !== COMMA) return at;
-    at = afterBlanks(bytes, at + 1);
+    at = skipBlanks(bytes, at + 1);
     if (closing[depth - 1] === CLOSE_OBJECT) at = afterName(bytes, at);
     if (at < 0) return ~at;
   }
-}
-
-function afterBlanks(bytes: Uint8Array, at: number): number {
-  while (at < bytes.length) {
-    const byte = bytes[at];
-    if (byte !== 32 && byte !== 10 && byte !== 13 && byte !== 9) break;
-    at++;
-  }
-  return at;
 }
 
 /** Skips a member's name and colon. */
@@ -66,8 +59,8 @@ function afterName(bytes: Uint8Array, at: number): number {
   if (bytes[at] !== QUOTE) return ~at;
   at = afterString(bytes, at + 1);
   if (at < 0) return at;
-  at = afterBlanks(bytes, at);
-  return bytes[at] === COLON ? afterBlanks(bytes, at + 1) : ~at;
+  at = skipBlanks(bytes, at);
+  return bytes[at] === COLON ? skipBlanks(bytes, at + 1) : ~at;
 }
 
 /** Skips a string. `at` is the offset after its opening quote. */
@@ -94,19 +87,6 @@ function afterString(bytes: Uint8Array, at: number): number {
     }
   }
   return ~end;
-}
-
-/** Returns the length of the multi-byte UTF-8 sequence at `at`, or 0 if it is invalid. */
-function characterBytes(bytes: Uint8Array, at: number): number {
-  const lead = bytes[at], second = bytes[at + 1];
-  if (lead < 0xc2 || lead > 0xf4 || !isContinuation(second)) return 0;
-  if (lead < 0xe0) return 2;
-  // Reject overlong encodings, surrogates, and code points above U+10FFFF.
-  if ((lead === 0xe0 && second < 0xa0) || (lead === 0xed && second > 0x9f)) return 0;
-  if (!isContinuation(bytes[at + 2])) return 0;
-  if (lead < 0xf0) return 3;
-  if ((lead === 0xf0 && second < 0x90) || (lead === 0xf4 && second > 0x8f)) return 0;
-  return isContinuation(bytes[at + 3]) ? 4 : 0;
 }
 
 function afterNumber(bytes: Uint8Array, at: number): number {
@@ -139,8 +119,4 @@ function afterLiteral(bytes: Uint8Array, at: number): number {
 
 function isDigit(byte: number): boolean {
   return byte >= ZERO && byte <= NINE;
-}
-
-function isContinuation(byte: number): boolean {
-  return byte >= 0x80 && byte <= 0xbf;
 }

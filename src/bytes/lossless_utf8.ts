@@ -50,7 +50,7 @@ export function encodeLossless(text: string): Uint8Array<ArrayBuffer> {
 }
 
 /** Returns the length of the UTF-8 sequence at `at`, or 0 if it is invalid. */
-function characterBytes(bytes: Uint8Array, at: number): number {
+export function characterBytes(bytes: Uint8Array, at: number): number {
   const first = bytes[at], second = bytes[at + 1];
   if (first < 0x80) return 1;
   if (first < 0xc2 || first > 0xf4 || !isContinuation(second)) return 0;

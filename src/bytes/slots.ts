@@ -70,9 +70,8 @@ export function slotCount(ranges: readonly SlotRange[]): number {
 }
 
 /** Formats ranges as Redis does: `0-5460 5462`. */
-export function rangesText(ranges: readonly SlotRange[], separator = " "): string {
-  return ranges.map(([first, last]) => first === last ? `${first}` : `${first}-${last}`)
-    .join(separator);
+export function rangesText(ranges: readonly SlotRange[]): string {
+  return ranges.map(([first, last]) => first === last ? `${first}` : `${first}-${last}`).join(" ");
 }
 
 /** The inverse of `rangesText()`. It does not validate, so the text must come from a server. */

@@ -2,6 +2,7 @@
 //
 // Concatenating strings takes several times as long, because the result must be flattened and then
 // encoded.
+import { grown } from "./grown_array.ts";
 import { decodeLossless, encodeLossless } from "./lossless_utf8.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "./number_format.ts";
 import { copyShort } from "./short_copy.ts";
@@ -99,10 +100,8 @@ export class TextBuffer {
   }
 
   #resize(capacity: number): void {
-    const bytes = new Uint8Array(capacity);
-    bytes.set(this.bytes.subarray(0, this.length));
-    this.bytes = bytes;
-    this.#view = new DataView(bytes.buffer);
+    this.bytes = grown(this.bytes.subarray(0, this.length), capacity);
+    this.#view = new DataView(this.bytes.buffer);
     this.#capacity = capacity;
   }
 }

@@ -1,10 +1,12 @@
 // Streams a point-in-time copy of a primary's data to `mayfly cluster backup`.
-import { BACKUP_IDLE_MS_MAX } from "../limits.ts";
 import type { BatchSender } from "./batch_sender.ts";
 import type { Catalog } from "./catalog.ts";
 import type { BackupManifest } from "./migration/group_snapshots.ts";
 import type { KeyCopy } from "./migration/key_copy.ts";
 import { NOT_PRIMARY, type SlotManager } from "./migration/slot_manager.ts";
+
+/** A backup whose client has read nothing for this long is discarded. */
+const BACKUP_IDLE_MS_MAX = 60_000;
 
 export interface BackupOptions {
   readonly group: number;

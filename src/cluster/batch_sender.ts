@@ -1,13 +1,27 @@
 // A primary's write path: sends the ring's contents, control records and lease renewals to the
 // replication log, one batch at a time.
 import { type Clock, toWallMs } from "../clock.ts";
-import { BATCH_DELAY_MS, LEASE_MS, NODE_TICK_MS, REGROUP_MS_MAX, RENEW_MS } from "../limits.ts";
+import { LEASE_MS, NODE_TICK_MS } from "../limits.ts";
 import type { SharedClusterState } from "../process/shared_cluster_state.ts";
 import { FRAME_RECORDS } from "../wal/files/frame.ts";
 import type { Ring } from "../wal/ring.ts";
 import { BATCH_PART, encodeEmpty, encodeText, writeBatchHeader } from "./replication/batch.ts";
 import type { Batcher, PendingBatch } from "./replication/batcher.ts";
 import type { GroupMember } from "./replication/group_member.ts";
+import { sleep } from "../runtime/sleep.ts";
+
+/** A primary without changes renews its lease this often. */
+export const RENEW_MS = 500;
+/**
+ * How long a primary collects writes for which no reply waits. It adds to the loss window of
+ * consistency level ONE.
+ */
+const BATCH_DELAY_MS = 40;
+/**
+ * The longest that a primary delays a commit so that the clients answered by the previous commit
+ * can send their next writes and join this one.
+ */
+const REGROUP_MS_MAX = 4;
 
 /** A batch whose payload is text. */
 export interface ControlRecord {
@@ -103,7 +117,7 @@ export class BatchSender {
       this.send();
       // A worker is still writing the ring's first record.
       if (member.canSend && this.#hasUncommittedChanges) {
-        await new Promise((resolve) => setTimeout(resolve));
+        await sleep(0);
       }
     }
   }

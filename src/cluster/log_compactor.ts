@@ -5,14 +5,7 @@
 // only while a snapshot can help. If a snapshot does not fit or keeps failing, writes that add data
 // are rejected, which is called a shortage. Deletions are rejected once they have used their share
 // of the log too. The rest is reserved for leases and FLUSHALL.
-import {
-  CLUSTER_COMPACT_BYTES_MIN,
-  CLUSTER_COMPACT_RECORDS_MIN,
-  DOWN_MS,
-  RECORD_REPLAY_BYTES,
-  SNAPSHOT_RETRY_MS,
-  TRIM_DELAY_MS_MAX,
-} from "../limits.ts";
+import { CLUSTER_COMPACT_BYTES_MIN, CLUSTER_COMPACT_RECORDS_MIN, DOWN_MS } from "../limits.ts";
 import type { BatchSender } from "./batch_sender.ts";
 import type { Catalog } from "./catalog.ts";
 import { StorageFull, type StorageUsage } from "./migration/group_snapshots.ts";
@@ -22,7 +15,18 @@ import type { CommittedRecord } from "./replication/batch.ts";
 import type { GroupMember } from "./replication/group_member.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
 import { containsRecord } from "./replication/log_history.ts";
-import { sleep } from "./replication/sleep.ts";
+import { sleep } from "../runtime/sleep.ts";
+
+/**
+ * The longest that trimming the replication log waits for replicas that have not read its records.
+ */
+const TRIM_DELAY_MS_MAX = 5000;
+/**
+ * The fixed cost of replaying a record, expressed as the bytes that could be replayed in that time.
+ */
+const RECORD_REPLAY_BYTES = 2048;
+/** The pause after a snapshot of the group could not be stored. */
+const SNAPSHOT_RETRY_MS = 30_000;
 
 /** What JetStream stores with each record: subject, headers and checksum. */
 const RECORD_OVERHEAD_BYTES = 160;

@@ -3,9 +3,6 @@
 //
 // The cluster thread must never block for long, or the lease expires, so another thread scans the
 // store for snapshots. A loading node serves nobody and may block.
-//
-// The file is long because every action of the state machine and every timer changes the same role,
-// lease and ring state.
 import { fromWallMs, toWallMs } from "../clock.ts";
 import { HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
 import * as states from "../process/shared_cluster_state.ts";
@@ -28,11 +25,13 @@ import { Heartbeats } from "./replication/heartbeats.ts";
 import { LogDriver } from "./replication/log_driver.ts";
 import type { Renewal, StateActions } from "./replication/member_actions.ts";
 import type { Condition, Heartbeat } from "./replication/membership.ts";
-import { sleep } from "./replication/sleep.ts";
+import { sleep } from "../runtime/sleep.ts";
 import { SwitchOver } from "./switch_over.ts";
 
 /** Effectively no limit: a replica holds what its primary holds and never evicts. */
 const REPLICA_LIMIT_BYTES = 2 ** 42;
+/** A replica above this multiple of `maxmemory` holds keys that its primary has deleted. */
+const BEHIND_RATIO = 17 / 16;
 /** A larger skew than this suggests that the nodes' clocks are not synchronized. */
 const CLOCK_SKEW_WARNING_MS = 1000;
 /** A primary announces its slot table this often, and after each change. */
@@ -230,6 +229,7 @@ export class Node implements StateActions {
     }
     this.#health.committedAtMs = nowMs();
     clusterState.expiryBoundMs = fromWallMs(batch.oldestMs);
+    this.#expireIfBehind();
     // Deferred, so that progress is reported once the member has finished with this batch.
     if (this.#heartbeats.isPolled) queueMicrotask(() => this.#heartbeats.report());
   }
@@ -380,6 +380,22 @@ export class Node implements StateActions {
     if (seed?.catalog !== undefined) this.#catalog.apply(seed.catalog);
     this.#isClean = seed === undefined;
     this.member.loaded(records, coveredBy, nowMs(), seed?.snapshot);
+  }
+
+  /**
+   * Deletes expired keys if the workers do not keep up, because the log is replayed faster than it
+   * was written. They delete none before the node serves clients.
+   */
+  #expireIfBehind(): void {
+    const { store, settings, clusterState: { expiryBoundMs } } = this.#options;
+    // Until a snapshot is consistent, a later record may add to a collection that looks empty.
+    if (this.member.role === "loading") return;
+    if (
+      this.#clients.isServing && store.account.usedBytes <= settings.maxmemoryBytes * BEHIND_RATIO
+    ) return;
+    if (store.shards.some((shard) => store.isDue(shard, expiryBoundMs))) {
+      store.reclaim(expiryBoundMs);
+    }
   }
 
   #applySlots(text: string): void {

@@ -17,13 +17,15 @@ import type { GroupMember } from "./replication/group_member.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
 import { compareProgress } from "./replication/log_history.ts";
 import type { Handover, Heartbeat, Peer } from "./replication/membership.ts";
-import { sleep } from "./replication/sleep.ts";
+import { sleep } from "../runtime/sleep.ts";
 import type { SwitchRequest, SwitchResponse } from "./replication/switch_messages.ts";
 
 /** How long the replica may take to catch up before commands are held. As in Redis. */
 const CATCH_UP_MS_MAX = 5000;
 /** How long commands are held before the attempt is given up. */
 const HOLD_MS_MAX = 2000;
+/** How long a node may take to become a replica, or to report it, after the last switch-over. */
+const SETTLE_MS_MAX = 1000;
 /** How long a primary may take to accept a request, and to finish it. */
 const ACCEPT_MS_MAX = 3000;
 const FINISH_MS_MAX = CATCH_UP_MS_MAX + HOLD_MS_MAX + ACCEPT_MS_MAX;
@@ -66,6 +68,7 @@ export class SwitchOver {
   /** Makes this replica the primary. Resolves to an error reply, or to null once it is. */
   async promote(isForced: boolean): Promise<string | null> {
     const { node, group, member, heartbeats, askToSwitch } = this.#options;
+    await until(() => member.role !== "loading", nowMs() + SETTLE_MS_MAX);
     if (member.role === "primary") return NOT_A_REPLICA;
     if (member.role === "loading" || member.isAhead || heartbeats.condition !== null) {
       return NOT_READY;
@@ -140,15 +143,20 @@ export class SwitchOver {
   async answer({ primary, to }: SwitchRequest): Promise<SwitchResponse | null> {
     const { node, heartbeats, clusterState } = this.#options;
     if (primary !== node) return null;
+    const peers = () =>
+      heartbeats.members.alive(nowMs()).filter((peer) =>
+        peer.node !== node && (to === undefined || peer.node === to)
+      );
+    const isSettled = () => peers().length === 0 || peers().some(({ role }) => role === "replica");
+    if (!isSettled()) await until(isSettled, nowMs() + SETTLE_MS_MAX);
     if (this.#running !== null) {
       return { error: this.#running.to === to ? await this.#running.result : IN_PROGRESS };
     }
     if (!this.#isPrimary) return { error: failed("another node has taken over") };
     if (heartbeats.condition !== null) return { error: NO_PRIMARY };
     if (clusterState.logState >= LOG_FULL) return { error: failed("JetStream is full") };
-    const replicas = heartbeats.members.alive(nowMs()).filter((peer) =>
-      peer.node !== node && (to === undefined || peer.node === to) && peer.role === "replica" &&
-      peer.condition === undefined && peer.isAhead !== true
+    const replicas = peers().filter((peer) =>
+      peer.role === "replica" && peer.condition === undefined && peer.isAhead !== true
     ).sort((a, b) => compareProgress(b.last, a.last));
     const target = replicas.find(({ canSwitch }) => canSwitch === true);
     if (target === undefined) {

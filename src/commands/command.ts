@@ -130,7 +130,7 @@ export class Command implements AclCommand {
     this.appends = this.has("appends");
     this.copiesValue = this.has("copies_value");
     this.hasSmallEffects = this.has("small_effects");
-    this.asksWorkers = this.has("asks_workers");
+    this.asksWorkers = this.has("asks_workers") || this.has("asks_nodes");
 
     this.run = definition.run ?? ((c) => c.reply.error(wrongArity(name)));
     this.load = definition.load;

@@ -73,6 +73,8 @@ export type EngineFlag =
   | "slow_with_count"
   /** The command queries other threads and replies later. EXEC sends the query before it locks. */
   | "asks_workers"
+  /** Like `asks_workers`, but the command waits only in a cluster, so scripts may call it. */
+  | "asks_nodes"
   /** The command needs the Lua interpreter. */
   | "lua"
   /** The command may write, depending on the script that it runs. */

@@ -1,41 +1,46 @@
 // Functions and re-exports for defining commands, so that a handler file needs one import.
 import { Command } from "./command.ts";
-import type { CommandDefinition } from "./command_definition.ts";
+import type { CommandDefinition, CommandGroup } from "./command_definition.ts";
 import type { CommandContext } from "./context/context.ts";
 
 export type { Command };
 export * from "./command_definition.ts";
 export * from "../protocol/key_spec.ts";
 
-export function defineCommand(definition: CommandDefinition): Command {
-  return new Command(definition);
+/** A command in a file's list, or a subcommand in its container's. */
+export interface CommandRow extends Omit<CommandDefinition, "group"> {
+  /** The command's group, if not that of its list or container. */
+  readonly group?: CommandGroup;
+  /** Set for a container such as CLIENT, whose first argument selects one of these. */
+  readonly subcommands?: readonly CommandRow[];
 }
 
-/**
- * Defines a command such as CLIENT, whose first argument selects one of `subcommands`. Adds its
- * HELP.
- */
-export function defineContainer(
-  definition: CommandDefinition,
-  subcommands: readonly Command[],
-): Command {
+/** Defines a list of commands in `group`. Each container also gets a HELP subcommand. */
+export function defineCommands(group: CommandGroup, rows: readonly CommandRow[]): Command[] {
+  return rows.map(({ subcommands, ...row }) => {
+    const definition = { group, ...row };
+    return subcommands ? defineContainer(definition, subcommands) : new Command(definition);
+  });
+}
+
+function defineContainer(definition: CommandDefinition, rows: readonly CommandRow[]): Command {
   const { name, group, since, helpCategories = [] } = definition;
   const inherited = (definition.flags ?? []).filter((flag) =>
     flag === "protected" || flag === "while_paused"
   );
-  const help = defineCommand({
+  const help: CommandRow = {
     name: `${name}|help`,
     arity: 2,
     flags: inherited,
     unlistedFlags: ["loading"],
     categories: helpCategories,
-    group,
     since,
     summary: "Print this help",
     run: (c) => replyHelp(c, name, byName),
-  });
+  };
+  const subcommands = defineCommands(group, [...rows, help]);
   const byName: ReadonlyMap<string, Command> = new Map(
-    [...subcommands, help].map((command) => [command.name.slice(name.length + 1), command]),
+    subcommands.map((command) => [command.name.slice(name.length + 1), command]),
   );
   return new Command(definition, byName);
 }

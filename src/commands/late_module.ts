@@ -1,10 +1,13 @@
 // A module that is imported on first use, so that servers which never need it do not pay for it.
+import { lateImport } from "../runtime/late_import.ts";
 
 export class LateModule<Exports> {
   #exports: Exports | null = null;
-  #loading: Promise<void> | null = null;
+  readonly #import: () => Promise<void>;
 
-  constructor(readonly importModule: () => Promise<Exports>) {}
+  constructor(what: string, importModule: () => Promise<Exports>) {
+    this.#import = lateImport(what, async () => void (this.#exports = await importModule()));
+  }
 
   /** The module's exports. Throws unless `load()` has finished. */
   get exports(): Exports {
@@ -15,8 +18,5 @@ export class LateModule<Exports> {
   /**
    * Starts the import if necessary. Returns null if the module is ready, and otherwise a promise.
    */
-  readonly load = (): Promise<void> | null => {
-    if (this.#exports !== null) return null;
-    return this.#loading ??= this.importModule().then((exports) => void (this.#exports = exports));
-  };
+  readonly load = (): Promise<void> | null => this.#exports === null ? this.#import() : null;
 }

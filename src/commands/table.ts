@@ -151,5 +151,5 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...DEBUG_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...SENTINEL_COMMANDS,
-  defineCatalog(() => COMMANDS),
+  ...defineCatalog(() => COMMANDS),
 ]);

@@ -2,6 +2,7 @@
 
 import { Argument, Command, CommanderError, Help, Option } from "commander";
 import { type Flag, FLAG_NAMES, type FlagName, FLAGS, flagTerm } from "./flags.ts";
+import type { SpelledLine } from "./flag_spelling.ts";
 import { HELP_COLUMNS, layOutHelp, wrapped } from "./help_layout.ts";
 import { type LineTexts, spelledLine } from "./plain_line.ts";
 import { meaningOf } from "./redis_file.ts";
@@ -39,7 +40,7 @@ export function readCommandLine(argv: readonly string[], columns: number | null)
     program.parse([...typed, ...flags], { from: "user" });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    return error.exitCode === 0 ? { print: printed } : { error: errorLine(error, words) };
+    return error.exitCode === 0 ? { print: printed } : { error: errorLine(error, spelled.ok) };
   }
   const texts = new Map<FlagName, string>();
   for (const option of program.options) {
@@ -100,7 +101,7 @@ function optionOf(name: FlagName): Option {
 }
 
 /** Turns commander's error into one line that says what to do. */
-function errorLine(error: CommanderError, words: readonly string[]): string {
+function errorLine(error: CommanderError, { flags, words }: SpelledLine): string {
   const missing = /option '--([a-z-]+) /.exec(error.message);
   if (error.code === "commander.optionMissingArgument" && missing !== null) {
     const name = missing[1] as FlagName;
@@ -121,6 +122,9 @@ function errorLine(error: CommanderError, words: readonly string[]): string {
   }
   const isAboutArguments = error.code === "commander.excessArguments" ||
     (error.code === "commander.invalidArgument" && error.message.includes("command-argument"));
+  if (isAboutArguments && flags.some((flag) => flag.startsWith("--proxy-password="))) {
+    return "an argument is neither a command nor the value of a flag: quote a password with spaces";
+  }
   const step = isAboutArguments ? hintForWords(words) : null;
   if (step !== null) return step;
   const text = error.message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ");
@@ -136,6 +140,7 @@ function hintForWords(words: readonly string[]): string | null {
     const name = flagNamed(word.split("=", 1)[0]);
     if (name !== null) return `flags start with two dashes: --${name}`;
     if (TOOLS.includes(word)) return `${word} comes before its flags: mayfly ${word} --help`;
+    if (word.includes("://")) return "a URL needs a flag before it: separate several with commas";
     if (/[/\\]|\.conf$/.test(word)) return "pass a config file with --config";
   }
   const extra = words.find((word) => word !== "serve");

@@ -20,6 +20,7 @@ import type { FileParameter } from "./redis_file.ts";
 import { withoutServiceLinks } from "./service_links.ts";
 import { formatMemorySize } from "./memory_size.ts";
 import {
+  bufferShareBytes,
   CACHE_BYTES_MIN,
   defaultMaxmemory,
   defaultWorkers,
@@ -42,6 +43,16 @@ export interface HostFacts {
 const CLUSTER_CREDENTIALS_ERROR =
   "has credentials on the command line, where ps shows them to all users: use MAYFLY_CLUSTER or --cluster-credentials";
 
+const PROXY_PASSWORD_WARNING =
+  "--proxy-password is on the command line, where ps shows it to all users: use MAYFLY_PROXY_PASSWORD or --proxy-password-file";
+
+const PROXY_CLOSED =
+  "the proxy has no password, so it rejects remote clients (protected mode): set MAYFLY_PROXY_PASSWORD or --proxy-password-file to admit them";
+const PROXY_OPEN =
+  "the proxy has no password and protected mode is off: any client that can reach its port can use the model server; set MAYFLY_PROXY_PASSWORD or --proxy-password-file";
+
+const PROXY_PASSWORD_FLAGS: readonly FlagName[] = ["proxy-password", "proxy-password-file"];
+
 const ALL_PORTS_OFF = "all ports are off: no client could connect";
 
 type ValueOf<Row> =
@@ -57,6 +68,8 @@ type FlagValues = {
 /** All settings as of startup. Plain data, because it is sent to the workers. */
 export interface Config extends Omit<FlagValues, "memoryLimitBytes" | "workerCount"> {
   readonly workerCount: number;
+  /** The memory that the machine or container leaves for each kind of a worker's buffers. */
+  readonly bufferBytes: number;
   /** The value that a maxmemory of 0 stands for. */
   readonly maxmemoryDefaultBytes: number;
   /** True if maxmemory was not set. */
@@ -93,7 +106,7 @@ type ReadFile = (
 
 /**
  * Merges the settings. Flags override variables, which override the file, which overrides the
- * defaults. An empty variable counts as unset.
+ * defaults. An empty variable counts as unset, unless it is the proxy's only password.
  */
 export function parseConfig(
   line: LineTexts,
@@ -122,7 +135,12 @@ export function parseConfig(
     const fromLine = line.get(name);
     const variable = environmentName(name);
     const fromEnvironment = own[variable] || undefined;
-    const fromFile = file.get(name);
+    let fromFile = file.get(name);
+    // Of a repeated setting, report the first line that is wrong.
+    const isWrong = ({ text }: { text: string }) => "error" in readValue(flag, text);
+    while (fromFile?.before !== undefined && isWrong(fromFile.before) && isWrong(fromFile)) {
+      fromFile = fromFile.before;
+    }
     const text = fromLine ?? fromEnvironment ?? fromFile?.text ?? flag.fallback;
     if (text === null) {
       values[flag.field] = flag.absent;
@@ -146,11 +164,15 @@ export function parseConfig(
     if (flag.isRepeatable === true && fromFile !== undefined && (fromLine ?? fromEnvironment)) {
       warnings.push(`${source} replaces all ${name} lines of ${quoted(path)}`);
     }
-    const doubt = flag.doubt?.(text) ?? null;
+    if (name === "proxy-password" && fromLine !== undefined) warnings.push(PROXY_PASSWORD_WARNING);
+    const doubt = flag.doubt?.(flag.isFree === true ? text : normalizeWord(text)) ?? null;
     if (doubt !== null) notices.push(`${source} ${doubt}`);
   }
   if (explicit.has("requirepass") && explicit.has("requirepass-file")) {
     return { error: "MAYFLY_REQUIREPASS and --requirepass-file are both set: use only one" };
+  }
+  if (PROXY_PASSWORD_FLAGS.every((name) => explicit.has(name))) {
+    return { error: "proxy-password and proxy-password-file are both set: use only one" };
   }
   if (fileUsers.length > 0 && explicit.has("aclfile")) {
     return {
@@ -178,13 +200,22 @@ export function parseConfig(
     );
   }
   const { memoryLimitBytes, ...settings } = values as FlagValues;
+  const listensBeyondLoopback = !settings.hosts.every(isLoopback);
   if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
-    const unused = [...explicit].filter((name) => name.startsWith("proxy-"));
+    // A deployment may provide the password before it has a model server.
+    const unused = [...explicit].filter((name) => /^proxy-(?!password)/.test(name));
     if (settings.proxyRoutes.length === 0 && unused.length > 0) {
       warnings.push(`--${unused[0]} has no effect without --proxy`);
     }
     settings.proxyPort = null;
     settings.isProxyTls = false;
+    settings.proxyPasswordFile = null;
+  } else if (!PROXY_PASSWORD_FLAGS.some((name) => explicit.has(name))) {
+    const empty = PROXY_PASSWORD_FLAGS.map(environmentName).find((name) => own[name] === "");
+    if (empty !== undefined) {
+      return { error: `${empty} is empty: set it, or remove it for a proxy without a password` };
+    }
+    if (listensBeyondLoopback) warnings.push(settings.protectedMode ? PROXY_CLOSED : PROXY_OPEN);
   }
   if (settings.unixSocket !== null && !(facts.platform ?? platform).hasUnixSockets) {
     const unsupported = "--unix-socket is not supported on this platform";
@@ -198,7 +229,6 @@ export function parseConfig(
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
   // A cluster node persists to the replication log instead of a local WAL.
   const isPersistent = settings.isPersistent && settings.cluster === null;
-  const listensBeyondLoopback = !settings.hosts.every(isLoopback);
   return {
     ok: {
       ...settings,
@@ -284,8 +314,8 @@ function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error
   if (hidden !== null) return { error: hidden };
   const value = normalized === "" ? undefined : flag.parse(normalized);
   if (value === undefined) {
-    const received = flag.isSecret === true ? "" : `: received ${quoted(text)}`;
-    return { error: `must be ${flag.accepts}${received}` };
+    const detail = flag.isSecret === true ? flag.mistake?.(normalized) : `received ${quoted(text)}`;
+    return { error: `must be ${flag.accepts}${detail === undefined ? "" : `: ${detail}`}` };
   }
   const refusal = flag.refusal?.(value) ?? null;
   return refusal === null ? { ok: value } : { error: refusal };
@@ -293,7 +323,7 @@ function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error
 
 type Sizes = Pick<
   Config,
-  "workerCount" | "maxmemoryBytes" | "maxmemoryDefaultBytes" | "isMaxmemoryDefault"
+  "workerCount" | "maxmemoryBytes" | "maxmemoryDefaultBytes" | "isMaxmemoryDefault" | "bufferBytes"
 >;
 
 /** Returns the worker count and maxmemory, with defaults that fit the machine. */
@@ -326,5 +356,11 @@ function sizesFor(
         "if it has one, pass --memory-limit",
     );
   }
-  return { workerCount, maxmemoryBytes, maxmemoryDefaultBytes, isMaxmemoryDefault: isDefault };
+  return {
+    workerCount,
+    maxmemoryBytes,
+    maxmemoryDefaultBytes,
+    isMaxmemoryDefault: isDefault,
+    bufferBytes: bufferShareBytes(granted, maxmemoryBytes, workerCount),
+  };
 }

@@ -9,6 +9,8 @@ import { invisibleCharacter, invisibleTextError, quoted } from "./typed_text.ts"
 interface FileSetting {
   readonly text: string;
   readonly line: number;
+  /** A repeated setting without its last line. */
+  readonly before?: FileSetting;
 }
 
 export type FileSettings = ReadonlyMap<FlagName, FileSetting>;
@@ -72,7 +74,8 @@ export function parseConfigFile(
     const { isRepeatable } = FLAGS[name] as Flag<unknown>;
     const before = settings.get(name);
     const isJoined = before !== undefined && isRepeatable === true;
-    settings.set(name, { text: isJoined ? `${before.text} ${value}` : value, line: number });
+    const joined = isJoined ? { text: `${before.text} ${value}`, before } : { text: value };
+    settings.set(name, { ...joined, line: number });
   }
   isRedisFile ||= parameters.some(({ name }) => name === "save" || name === "appendonly");
   if (isRedisFile) {
@@ -134,7 +137,8 @@ export function readLine(
   }
   const meaning = own === null ? meaningOf(typed) : { flag: own };
   if (meaning === null || own !== null && NOT_IN_FILE.includes(own)) {
-    return { error: `unknown setting ${quoted(typed)}` };
+    // A password may follow the name without a space.
+    return { error: `unknown setting ${quoted(typed.replace(/(?<=\w["']).+/, "..."))}` };
   }
   if ("refusal" in meaning) return { error: `${quoted(typed)}: ${meaning.refusal}` };
   if ("parameter" in meaning) {
@@ -159,15 +163,15 @@ export function readLine(
   const start = head.length + found.start, end = head.length + found.end;
   if (start === end) {
     // As in Redis, an empty password or path means none.
-    const { empty = isFree ? "" : undefined } = FLAGS[name] as Flag<unknown>;
+    const { empty = isFree ? "" : undefined, isEmptyRefused } = FLAGS[name] as Flag<unknown>;
     const isQuoted = found.start === 1;
-    return isQuoted && empty !== undefined
+    return isQuoted && empty !== undefined && isEmptyRefused !== true
       ? { name, isRenamed, value: empty, start, end }
       : { error: `${name} has no value` };
   }
   const inQuotes = trimmed.slice(start - 1, end + 1);
   const hasEscapes = isFree && found.start === 1 && QUOTED_VALUE.test(inQuotes) &&
-    (name === "requirepass" || hasOnlyPathEscapes(inQuotes));
+    (FLAGS[name].placeholder === "<password>" || hasOnlyPathEscapes(inQuotes));
   const value = hasEscapes ? unquote(inQuotes) : trimmed.slice(start, end);
   if (value === null) return { error: `${name}: its escapes are not valid UTF-8` };
   return { name, isRenamed, value, start, end };

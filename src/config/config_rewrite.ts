@@ -1,6 +1,6 @@
 // CONFIG REWRITE: edits the text of a config file so that it loads the current settings. Comments,
 // order and line endings stay.
-import { COMPACT_BYTES_MIN, COMPACT_PERCENT } from "../limits.ts";
+import { COMPACT_BYTES_MIN, COMPACT_PERCENT, COMPACT_PERCENT_WITH_DISK } from "../limits.ts";
 import type { Config } from "./config.ts";
 import { LINE_END, readLine } from "./config_file.ts";
 import { type Flag, type FlagName, FLAGS } from "./flags.ts";
@@ -94,7 +94,7 @@ export function rewriteParameters(
         fsync: 0,
         intervalMs: 0,
         compactBytesMin: COMPACT_BYTES_MIN,
-        compactPercent: COMPACT_PERCENT,
+        compactPercent: config.diskCacheBytes > 0 ? COMPACT_PERCENT_WITH_DISK : COMPACT_PERCENT,
       },
   );
   const parts = text.split(LINE_END), lineEnd = parts[1] ?? "\n", added: string[] = [];

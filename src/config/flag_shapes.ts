@@ -10,6 +10,8 @@ export interface Shape<Value> {
   readonly accepts: string;
   /** Returns the value, or undefined if the text is invalid. */
   readonly parse: (text: string) => Value | undefined;
+  /** Names what is wrong with a text that `parse` rejects, for an error that cannot quote it. */
+  readonly mistake?: (text: string) => string;
   /** The parser for CONFIG SET, if the value can change at run time. */
   readonly live?: LiveValue;
   /** Returns why a well-formed value is rejected, or null. */
@@ -24,6 +26,9 @@ export interface Shape<Value> {
    */
   readonly isList?: true;
 }
+
+/** The words that turn off a setting that is not a switch. */
+export const OFF = /^(?:off|no|none|false)$/i;
 
 const HOSTS_MAX = 16;
 const ORIGINS_MAX = 64;
@@ -158,7 +163,7 @@ function originOf(text: string): string | null {
   return origin !== "null" && (href === origin || href === `${origin}/`) ? origin : null;
 }
 
-function partsOf(list: string): string[] {
+export function partsOf(list: string): string[] {
   return list.split(/ ?[,;] ?| /);
 }
 

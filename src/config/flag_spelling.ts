@@ -10,7 +10,7 @@ export interface FlagForm {
   readonly offWord?: string;
 }
 
-interface SpelledLine {
+export interface SpelledLine {
   /** Known flags as `--name=value` or `--name`, and unknown ones as typed but without a value. */
   readonly flags: readonly string[];
   /** The arguments that are neither flags nor their values. */
@@ -56,7 +56,7 @@ export function spellFlags(
       flags.push(`--${negated.name}=${negated.offWord}`);
     } else if (form === undefined) {
       // Omit the value, which may be a password.
-      flags.push(dashes + typed);
+      flags.push(dashes + typed.replace(/:.+/, ":..."));
     } else if (inlineValue !== undefined) {
       flags.push(`--${form.name}=${inlineValue}`);
     } else {

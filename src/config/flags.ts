@@ -1,8 +1,6 @@
 // The table of settings. Each row has a flag's default, valid values, help, and names in `Config`
 // and CONFIG SET. Environment variables, the config file, the shared settings and the manual are
 // derived from it.
-//
-// The file is long because it is one table, with a row per setting in the order of `--help`.
 
 import {
   ADMISSIONS,
@@ -18,6 +16,7 @@ import {
   hostList,
   memorySize,
   natsServers,
+  OFF,
   oneOf,
   originList,
   path,
@@ -29,7 +28,10 @@ import { LIVE_SWITCH, liveChoice } from "./value_kinds.ts";
 import { parseCacheRules } from "./cache_rules.ts";
 import {
   cachePaths,
+  connectTimeout,
   credentialsDoubt,
+  drainTime,
+  headerRefusal,
   ignoredHeaders,
   type ProxyRoute,
   proxyRoutes,
@@ -79,6 +81,8 @@ export interface Flag<Value> extends Shape<Value> {
   readonly alone?: string;
   /** The text to use for an empty quoted value in the config file. */
   readonly empty?: string;
+  /** Set if an empty value must not count as unset, because that would leave a port open. */
+  readonly isEmptyRefused?: true;
   /** The default, as text. Null if there is none. */
   readonly fallback: string | null;
   /** The value if `fallback` is null and the setting is not given. */
@@ -108,8 +112,7 @@ function parseDecayTime(text: string): number | undefined {
 const portOrOff = {
   placeholder: "<port>",
   accepts: "an integer from 0 to 65535, or off",
-  parse: (text: string) =>
-    /^(off|no|none|false)$/i.test(text) ? null : wholeNumber("<port>", 0, 65_535).parse(text),
+  parse: (text: string) => OFF.test(text) ? null : wholeNumber("<port>", 0, 65_535).parse(text),
 } as const;
 
 const announcedAddress = {
@@ -117,6 +120,16 @@ const announcedAddress = {
   accepts: "a host and a port, such as 10.0.0.5:6379",
   parse: (text: string) => /^\S{1,253}:\d{1,5}$/.test(text) ? text : undefined,
 };
+
+const password = {
+  placeholder: "<password>",
+  accepts: `1 to ${PASSWORD_CHARACTERS_MAX} characters on one line`,
+  parse: (text: string) => isPassword(text) ? text : undefined,
+  isFree: true,
+  doubt: (text: string) =>
+    /^(["']).*\1$/.test(text) ? "is in quotes, which count as part of the password" : null,
+  isSecret: true,
+} as const;
 
 export const FLAGS = {
   host: {
@@ -256,6 +269,7 @@ export const FLAGS = {
     fallback: null,
     absent: [] as readonly ProxyRoute[],
     byDefault: "off",
+    empty: "",
     isRepeatable: true,
     isSecret: true,
     help: "cache the answers of this model server; the longest prefix wins; repeatable",
@@ -275,6 +289,48 @@ export const FLAGS = {
     group: "Model proxy",
     fallback: "no",
     help: "serve that port with TLS, using --tls-cert-file and --tls-key-file",
+  },
+  "proxy-password": {
+    ...password,
+    refusal: headerRefusal,
+    isEmptyRefused: true,
+    field: "proxyPassword",
+    group: "Model proxy",
+    fallback: null,
+    absent: "",
+    help: "password that the proxy's clients must send; ps shows it if it is given as a flag",
+  },
+  "proxy-password-file": {
+    ...path("the path of a password file"),
+    isEmptyRefused: true,
+    field: "proxyPasswordFile",
+    group: "Model proxy",
+    fallback: null,
+    absent: null,
+    help: "file with that password; - reads standard input",
+  },
+  "proxy-other-paths": {
+    ...either(["no", "yes"], "yes"),
+    placeholder: "[yes|no]",
+    alone: "yes",
+    field: "proxyPassesOtherPaths",
+    group: "Model proxy",
+    fallback: "yes",
+    help: "forward any request; no allows only inference and the list of models",
+  },
+  "proxy-drain-time": {
+    ...drainTime,
+    field: "proxyDrainMs",
+    group: "Model proxy",
+    fallback: "25s",
+    help: "how long a stopping server waits for running answers; 0 does not wait",
+  },
+  "proxy-connect-timeout": {
+    ...connectTimeout,
+    field: "proxyConnectTimeoutMs",
+    group: "Model proxy",
+    fallback: "10s",
+    help: "how long a model server may take to accept a connection",
   },
   "proxy-ttl": {
     ...proxyTtl,
@@ -401,7 +457,7 @@ export const FLAGS = {
     ...memorySize(256, VALUE_BYTES_BOUND, "from 256 to 512mb"),
     field: "diskCacheValueBytesMin",
     group: "Memory",
-    fallback: "4kb",
+    fallback: "1kb",
     help: "smaller strings are evicted instead of moved to the disk cache",
   },
   "disk-cache-write-limit": {
@@ -648,13 +704,7 @@ export const FLAGS = {
     help: "default consistency level in a cluster",
   },
   requirepass: {
-    placeholder: "<password>",
-    accepts: `1 to ${PASSWORD_CHARACTERS_MAX} characters on one line`,
-    parse: (text: string) => isPassword(text) ? text : undefined,
-    isFree: true,
-    doubt: (text: string) =>
-      /^(["']).*\1$/.test(text) ? "is in quotes, which count as part of the password" : null,
-    isSecret: true,
+    ...password,
     field: "requirepass",
     group: "Security",
     fallback: null,

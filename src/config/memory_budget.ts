@@ -21,6 +21,12 @@ const WORKER_BYTES = 32 * MIB;
 const TRAFFIC_RATIO_SMALL = 1.15;
 const TRAFFIC_BYTES = 92 * MIB;
 const TRAFFIC_RATIO = 0.19;
+/**
+ * A worker's memory for traffic has one share for incomplete requests, one for each pool of free
+ * buffers (reads, replies and transactions), two for garbage, and two for unsent replies.
+ */
+const BUFFER_SHARES = 8;
+const BUFFER_BYTES_MIN = 4 * MIB;
 /** The fraction left to the kernel, which charges socket buffers to the container too. */
 const KERNEL_FRACTION = 1 / 16;
 /** The smallest default maxmemory. */
@@ -49,12 +55,27 @@ export function processBytes(maxmemoryBytes: number, workerCount: number): numbe
  * `grantedBytes`. The result is negative if nothing fits.
  */
 export function defaultMaxmemory(grantedBytes: number, workerCount: number): number {
-  const left = grantedBytes * (1 - KERNEL_FRACTION) - PROCESS_BYTES - workerCount * WORKER_BYTES;
+  const left = usableBytes(grantedBytes, workerCount);
   const fitting = Math.max(
     left / (1 + TRAFFIC_RATIO_SMALL),
     (left - TRAFFIC_BYTES) / (1 + TRAFFIC_RATIO),
   );
   return Math.floor(Math.min(grantedBytes / 2, fitting));
+}
+
+/** Returns the memory that is left for keys and values in transit. */
+function usableBytes(grantedBytes: number, workerCount: number): number {
+  return grantedBytes * (1 - KERNEL_FRACTION) - PROCESS_BYTES - workerCount * WORKER_BYTES;
+}
+
+/** Returns one of a worker's BUFFER_SHARES of the memory that the keys leave. */
+export function bufferShareBytes(
+  grantedBytes: number,
+  maxmemoryBytes: number,
+  workerCount: number,
+): number {
+  const left = usableBytes(grantedBytes, workerCount) - maxmemoryBytes;
+  return Math.max(BUFFER_BYTES_MIN, Math.floor(left / workerCount / BUFFER_SHARES));
 }
 
 /** Returns the number of cores minus one, limited by memory, from 1 to `DEFAULT_WORKERS_MAX`. */

@@ -95,6 +95,8 @@ export const WITHOUT_FLAG = {
   hasEvictedQueue: { names: [], live: liveNumber(0, 1), start: 0 },
   /** Not a setting: 1 once the proxy has logged how to cache sampled answers. */
   hasPassedSampled: { names: [], live: liveNumber(0, 1), start: 0 },
+  /** Not a setting: 1 once the server waits for the proxy's answers in order to stop. */
+  isDraining: { names: [], live: liveNumber(0, 1), start: 0 },
   // The soft limit of `client-output-buffer-limit` for normal clients. 0 disables it.
   clientOutputSoftBytes: { names: [], live: liveNumber(0, LONG_MAX), start: 0 },
   clientOutputSoftS: { names: [], live: liveNumber(0, INT_MAX), start: 0 },

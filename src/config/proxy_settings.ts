@@ -1,5 +1,5 @@
 // The syntax of the model proxy's flags.
-import type { Shape } from "./flag_shapes.ts";
+import { OFF, partsOf, type Shape } from "./flag_shapes.ts";
 import { parseTimeMs } from "./value_kinds.ts";
 
 /** Requests below `prefix` go to `url`. Neither ends in a slash, so the prefix may be empty. */
@@ -8,7 +8,6 @@ export interface ProxyRoute {
   readonly url: string;
 }
 
-const TTL_MS_MAX = parseTimeMs("36500d");
 const PREFIX = /^(?:\/(?!\.\.?(?:\/|$))[\w.~-]+)*$/;
 const CACHE_PATH = /^(?:\/(?:\*|[\w.~:@%+-]+))+$/;
 /** Unless these headers are part of the cache key, one tenant would get another's answers. */
@@ -16,36 +15,71 @@ const CREDENTIALS = /^(?:authorization|cookie|(?:x-(?:goog-)?)?api-key)$/;
 
 export const proxyRoutes: Shape<readonly ProxyRoute[]> = {
   placeholder: "<[/prefix=]url>",
-  accepts: "a URL such as http://127.0.0.1:8000 or /openai=https://api.example.org, " +
-    "without a user, password or query, and with each prefix once",
+  accepts: "a URL such as http://127.0.0.1:8000 or /openai=https://api.example.org, or off",
   parse: (text) => {
-    const routes = text.trim().split(/\s+/).map(routeOf);
-    if (!routes.every((route) => route !== null)) return undefined;
-    const isDistinct = new Set(routes.map(({ prefix }) => prefix)).size === routes.length;
-    return isDistinct ? routes.sort((a, b) => b.prefix.length - a.prefix.length) : undefined;
+    const routes = routesOf(text);
+    return typeof routes === "string" ? undefined : routes;
   },
-  isFree: true,
+  mistake: (text) => routesOf(text) as string,
+  isList: true,
 };
 
-function routeOf(word: string): ProxyRoute | null {
-  const [, path = "", address] = /^(?:(\/[^=]*)=)?(.*)$/.exec(word)!;
-  const url = /^https?:\/\/[^?#]+$/i.test(address) ? URL.parse(address) : null;
-  const prefix = path.replace(/\/+$/, "");
-  if (url === null || url.username !== "" || url.password !== "" || !PREFIX.test(prefix)) {
-    return null;
+/** Returns the routes, longest prefix first, or a mistake. It quotes no URL, which may hold a key. */
+function routesOf(text: string): ProxyRoute[] | string {
+  if (OFF.test(text)) return [];
+  const routes: ProxyRoute[] = [], words = partsOf(text);
+  for (const word of words) {
+    const route = routeOf(word), name = words.length > 1 ? `URL ${routes.length + 1}` : "the URL";
+    if (typeof route === "string") return `${name} ${route}`;
+    if (routes.some(({ prefix }) => prefix === route.prefix)) return `${name} needs its own prefix`;
+    routes.push(route);
   }
+  return routes.sort((a, b) => b.prefix.length - a.prefix.length);
+}
+
+function routeOf(word: string): ProxyRoute | string {
+  const [, path = "", address] = /^(?:([^=:]*)=)?(.*)$/.exec(word)!;
+  const prefix = path.replace(/\/+$/, ""), url = URL.parse(address);
+  if (word === "") return "is empty";
+  if (/\$[\w({]/.test(word)) return "has a variable that was not expanded";
+  if (/["'“”‘’]/.test(word)) return "has a quote";
+  if (!PREFIX.test(prefix)) return "needs a prefix of a slash and letters, digits or ._~-";
+  if (!/^https?:\/\//i.test(address)) return "does not start with http:// or https://";
+  if (/[?#]/.test(address)) return "has a query or fragment";
+  if (url === null) return "has an invalid host or port";
+  if (url.username + url.password !== "") return "has credentials, which clients must send instead";
   return { prefix, url: url.href.replace(/\/+$/, "") };
 }
 
-/** The TTL of cached answers, which is parsed into milliseconds. */
-export const proxyTtl: Shape<number> = {
-  placeholder: "<time>",
-  accepts: "a number of seconds or a time such as 12h, up to 36500d; or 0 for no TTL",
-  parse: (text) => {
-    const ms = parseTimeMs(/^\d+$/.test(text) ? `${text}s` : text);
-    return ms <= TTL_MS_MAX ? ms : undefined;
-  },
-};
+/** A time up to `longest`, which is parsed into milliseconds. `zero` describes 0, if it is valid. */
+function time(example: string, longest: string, zero?: string): Shape<number> {
+  return {
+    placeholder: "<time>",
+    accepts: `a number of seconds or a time such as ${example}, ` +
+      (zero === undefined ? `above 0 and up to ${longest}` : `up to ${longest}; or 0 for ${zero}`),
+    parse: (text) => {
+      const ms = parseTimeMs(
+        /^\d+(?:\.\d\d?)?$/.test(text) ? `${text}s` : text.replace(/ (?=[a-z])/i, ""),
+      );
+      const isZero = zero !== undefined && parseFloat(text) === 0;
+      return ms <= parseTimeMs(longest) && (ms > 0 || isZero) ? ms : undefined;
+    },
+  };
+}
+
+export const proxyTtl = time("12h", "36500d", "no TTL");
+export const drainTime = time("2m", "1d", "no wait");
+export const connectTimeout = time("500ms", "1h");
+
+/** Returns an error if clients could not send the password in a header unchanged, or else null. */
+export function headerRefusal(password: string): string | null {
+  if (/[^ -~]/.test(password)) {
+    return "has a character that an HTTP header cannot carry: use only printable ASCII";
+  }
+  return password.trim() === password
+    ? null
+    : "starts or ends with a space, which an HTTP header would lose: remove it";
+}
 
 export const cachePaths: Shape<readonly string[]> = {
   placeholder: "<path>",
@@ -68,6 +102,6 @@ export function credentialsDoubt(text: string): string | null {
 }
 
 function wordsLike(text: string, pattern: RegExp): string[] | undefined {
-  const words = text.trim().split(/[\s,]+/);
+  const words = partsOf(text);
   return words.every((word) => pattern.test(word)) ? words : undefined;
 }

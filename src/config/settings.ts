@@ -1,6 +1,4 @@
 // Run-time settings and process-wide counters, in one buffer that all threads share.
-//
-// The file is long because every accessor depends on the one layout below.
 
 import type { Session } from "../session.ts";
 import { type Config } from "./config.ts";
@@ -38,7 +36,8 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //               int32 next pause ticket and current turn, float64 end of each kind of pause
 //   rules       the cache rules, as text
 //   workers     a line each: int32 heartbeat, int32 1 while running commands,
-//               int32 connections + 1 (0 until it accepts connections from other workers)
+//               int32 connections + 1 (0 until it accepts connections from other workers),
+//               int32 open proxy requests
 //   the end     int64 values of the Redis settings that have no effect
 //
 // The float64 cells hold integers. Atomics has no float64, so they use plain aligned 8-byte moves,
@@ -67,6 +66,7 @@ const RULES_BYTES_AT = DATABASES_BYTES_AT + LINE_BYTES;
 const HEARTBEATS_BYTES_AT = RULES_BYTES_AT + CACHE_RULES_BYTES_MAX;
 const HEARTBEATS = HEARTBEATS_BYTES_AT / 4;
 const IS_RUNNING = HEARTBEATS + 1, WORKER_CLIENTS = HEARTBEATS + 2, WORKER_WORDS = LINE_BYTES / 4;
+const PROXY_REQUESTS = HEARTBEATS + 3;
 
 function roundUpToLines(bytes: number): number {
   return Math.ceil(bytes / LINE_BYTES) * LINE_BYTES;
@@ -126,8 +126,6 @@ export class Settings {
     });
   }
 
-  /** The array and index of the state word, for threads that wait and must notice a failure. */
-  readonly stateWord: { readonly cells: Int32Array; readonly index: number };
   readonly #int32: Int32Array;
   readonly #float64: Float64Array;
   readonly #int64: BigInt64Array;
@@ -145,7 +143,6 @@ export class Settings {
     this.#table = new Uint8Array(memory, DATABASE_TABLE, DATABASE_COUNT);
     this.#remembered = this.#int64.subarray(-REMEMBERED_START.length);
     this.#rulesText = new SharedText(memory, RULES_BYTES_AT, CACHE_RULES_BYTES_MAX);
-    this.stateWord = { cells: this.#int32, index: STATE };
   }
 
   get state(): ProcessState {
@@ -225,6 +222,14 @@ export class Settings {
   gatheredValueBytesMax(workerCount: number): number {
     const part = Math.floor(this.maxmemoryBytes / workerCount / 2);
     return Math.min(this.valueBytesMax, Math.max(GATHERED_VALUE_BYTES_MIN, part));
+  }
+
+  /**
+   * Returns the size of a worker's incomplete requests from which clients wait. It is half of the
+   * size at which they are rejected.
+   */
+  inputBudgetBytes(workerCount: number): number {
+    return Math.max(GATHERED_VALUE_BYTES_MIN, this.allClientsOutputBytesMax / workerCount) / 2;
   }
 
   /** Returns the memory limit of a worker's scripts. */
@@ -470,6 +475,14 @@ export class Settings {
   workerClients(workerIndex: number): number {
     const stored = Atomics.load(this.#int32, WORKER_CLIENTS + WORKER_WORDS * workerIndex);
     return stored === 0 ? Infinity : stored - 1;
+  }
+
+  /** Returns a worker's open proxy requests, as it last reported them. */
+  proxyRequests(workerIndex: number): number {
+    return Atomics.load(this.#int32, PROXY_REQUESTS + WORKER_WORDS * workerIndex);
+  }
+  setProxyRequests(workerIndex: number, count: number): void {
+    Atomics.store(this.#int32, PROXY_REQUESTS + WORKER_WORDS * workerIndex, count);
   }
 }
 

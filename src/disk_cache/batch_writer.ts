@@ -9,11 +9,13 @@ import {
   type StringValue,
 } from "../store/store.ts";
 import {
+  fileHeader,
   ioBytes,
   itemBytes,
   itemHeader,
   locate,
   type RingFile,
+  SECTOR_BYTES,
   wholeSectors,
 } from "./ring_file.ts";
 
@@ -32,18 +34,43 @@ export class BatchWriter {
   #position = 0;
   /** The number of bytes in the buffer. */
   #filledBytes = 0;
+  /** The ring's writable end as of the last WAL sync, and as of the sync that is under way. */
+  #durableEnd: number;
+  #syncing: { readonly end: number; isDone(): boolean } | null = null;
 
   /**
    * `onWritten` reports progress. It is called after each partial write of a value that is longer
-   * than the buffer.
+   * than the buffer. `syncWal` starts a sync of the WAL, and returns a test for its end.
    */
   constructor(
     readonly file: RingFile,
     readonly state: DiskState,
     readonly onWritten: () => void,
-  ) {}
+    readonly syncWal: () => () => boolean,
+  ) {
+    this.#durableEnd = state.writableEnd;
+  }
 
+  /**
+   * Asks the workers to evict the values that were left behind. Returns whether `bytes` can be
+   * written now. Space is reused only once no key could refer to it after a crash.
+   */
+  makeSpace(bytes: number): boolean {
+    const { state } = this, end = state.head + wholeSectors(bytes), { writableEnd } = state;
+    state.raiseTail(Math.min(state.carried, state.tailFor(end)));
+    if (writableEnd > this.#durableEnd) {
+      this.#syncing ??= { end: writableEnd, isDone: this.syncWal() };
+    }
+    if (this.#syncing?.isDone()) {
+      this.#durableEnd = this.#syncing.end;
+      this.#syncing = null;
+    }
+    return end <= this.#durableEnd;
+  }
+
+  /** Starts a batch. Throws on a disk error. */
   begin(): void {
+    if (this.state.growth[1] < 0) this.#recordGrowth();
     this.#position = this.state.head;
     this.#filledBytes = 0;
   }
@@ -87,11 +114,20 @@ export class BatchWriter {
     this.#position = start;
   }
 
+  /** Inserts the file's new space at the head, which is known only once the keys are loaded. */
+  #recordGrowth(): void {
+    const { capacityBytes, growth, head } = this.state;
+    this.#buffer.set(fileHeader({ capacityBytes, growth: growth.with(1, head) }));
+    this.file.write(this.#buffer.subarray(0, SECTOR_BYTES), 0);
+    this.file.sync();
+    growth[1] = head;
+  }
+
   #flush(): void {
     const { file, state } = this, end = wholeSectors(this.#filledBytes);
     this.#buffer.fill(0, this.#filledBytes, end);
     for (let at = 0; at < end;) {
-      const { offset, count } = locate(this.#position + at, end - at, state.capacityBytes);
+      const { offset, count } = locate(this.#position + at, end - at, state);
       file.write(this.#buffer.subarray(at, at + count), offset);
       state.count("writtenBytes", count);
       at += count;

@@ -6,15 +6,26 @@ import type { EventLoop } from "../runtime/io/event_loop.ts";
 import { FileReads } from "../runtime/io/file_reads.ts";
 import { bindLibc, boundLibc, errno } from "../runtime/libc.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
-import { alignedBytes, type RingFile, SECTOR_BYTES } from "./ring_file.ts";
+import {
+  alignedBytes,
+  fileHeader,
+  parseFileHeader,
+  type RingFile,
+  SECTOR_BYTES,
+} from "./ring_file.ts";
 
 export const CACHE_FILE_NAME = "disk-cache.mfc";
 const ENOSPC = 28, EFBIG = 27;
+/** How often a file can grow. Its header has room for that many steps. */
+const GROWTH_STEPS_MAX = 100;
 
 /** What the threads need in order to open the file. */
 export interface CacheFile {
   readonly path: string;
   readonly capacityBytes: number;
+  readonly growth: readonly number[];
+  /** Why the file has kept its smaller size, or null. */
+  readonly growthError: string | null;
   /** Whether reads and writes bypass the page cache. */
   readonly isDirect: boolean;
   /**
@@ -29,8 +40,8 @@ export interface CacheFile {
 const locks: Deno.FsFile[] = [];
 
 /**
- * Locks the file, and creates it unless it has this size. Reads only its header. Returns null if
- * another server uses it. Throws on a disk error.
+ * Locks the file, and creates or extends it. A larger file is emptied. Reads only its header.
+ * Returns null if another server uses it. Throws on a disk error.
  */
 export function prepareCacheFile(
   directory: string,
@@ -45,44 +56,54 @@ export function prepareCacheFile(
   locks.push(lock);
 
   const capacityBytes = sizeBytes - sizeBytes % SECTOR_BYTES;
-  const header = new Uint8Array(SECTOR_BYTES), found = new Uint8Array(SECTOR_BYTES);
-  new TextEncoder().encodeInto(`mayfly disk cache 1 ${capacityBytes}\n`, header);
+  const header = new Uint8Array(SECTOR_BYTES);
   const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
   try {
-    fs.readSync(fd, found, 0, SECTOR_BYTES, 0);
-    const isNew = fs.fstatSync(fd).size !== SECTOR_BYTES + capacityBytes ||
-      found.some((byte, i) => byte !== header[i]);
-    if (isNew) initializeFile(fd, header, SECTOR_BYTES + capacityBytes, freeBytesNow);
-    return { path, capacityBytes, isDirect: allowsDirectIo(path), isNew };
+    fs.readSync(fd, header, 0, SECTOR_BYTES, 0);
+    const old = parseFileHeader(header);
+    const isNew = old === null || old.capacityBytes > capacityBytes ||
+      fs.fstatSync(fd).size < SECTOR_BYTES + old.capacityBytes;
+    let layout = isNew ? { capacityBytes, growth: [] } : { ...old, growth: [...old.growth] };
+    let growthError: string | null = null;
+    // This also removes space that an earlier start added but never used.
+    fs.ftruncateSync(fd, isNew ? 0 : SECTOR_BYTES + old.capacityBytes);
+    if (isNew) {
+      extendFile(fd, SECTOR_BYTES + capacityBytes, freeBytesNow());
+      fs.writeSync(fd, fileHeader(layout), 0, SECTOR_BYTES, 0);
+    } else if (capacityBytes > old.capacityBytes) {
+      try {
+        if (old.growth.length >= 2 * GROWTH_STEPS_MAX) {
+          throw new Error(`it has grown ${GROWTH_STEPS_MAX} times`);
+        }
+        extendFile(fd, SECTOR_BYTES + capacityBytes, freeBytesNow());
+        layout = { capacityBytes, growth: [old.capacityBytes, -1, ...old.growth] };
+      } catch (error) {
+        growthError = (error as Error).message;
+      }
+    }
+    fs.fsyncSync(fd);
+    return { path, ...layout, growthError, isDirect: allowsDirectIo(path), isNew };
   } finally {
     fs.closeSync(fd);
   }
 }
 
 /**
- * Initializes the file. Preallocates its space if possible, so that the disk cache cannot fill the
+ * Extends the file. Preallocates its space if possible, so that the disk cache cannot fill the
  * WAL's disk later.
  */
-function initializeFile(
-  fd: number,
-  header: Uint8Array,
-  fileBytes: number,
-  freeBytesNow: () => number,
-): void {
-  fs.ftruncateSync(fd, 0);
+function extendFile(fd: number, fileBytes: number, freeBytes: number): void {
+  const { size } = fs.fstatSync(fd);
   // Check first, because a failing fallocate() briefly takes all free space from other programs.
-  const freeBytes = freeBytesNow();
-  if (freeBytes < fileBytes) {
-    throw new Error(`it needs ${fileBytes} bytes, and ${freeBytes} are free`);
+  if (freeBytes < fileBytes - size) {
+    throw new Error(`it needs ${fileBytes - size} bytes, and ${freeBytes} are free`);
   }
   const isRefused = bindLibc() === null && boundLibc()!.fallocate(fd, 0, 0n, BigInt(fileBytes)) < 0;
   if (isRefused && [ENOSPC, EFBIG].includes(errno())) {
-    fs.ftruncateSync(fd, 0);
+    fs.ftruncateSync(fd, size);
     throw new Error(`there is no space for ${fileBytes} bytes`);
   }
   fs.ftruncateSync(fd, fileBytes);
-  fs.writeSync(fd, header, 0, header.length, 0);
-  fs.fsyncSync(fd);
 }
 
 function allowsDirectIo(path: string): boolean {
@@ -143,6 +164,10 @@ export class OpenCacheFile implements RingFile {
       else resolve(count);
     });
     return awaitInRuntime(promise);
+  }
+
+  readSync(into: Uint8Array, offset: number): number {
+    return fs.readSync(this.#idleDescriptors[0], into, 0, into.length, offset);
   }
 
   write(bytes: Uint8Array, offset: number): void {

@@ -23,6 +23,8 @@ import type { EffectLog } from "../wal/effects.ts";
 import { BATCH_BYTES_MAX, BatchWriter, BUFFER_BYTES } from "./batch_writer.ts";
 import { itemBytes, type RingFile, wholeSectors } from "./ring_file.ts";
 import { ValueMover } from "./value_move.ts";
+import { ValueCarrier } from "./value_carrier.ts";
+import { EvictionWarnings } from "./eviction_warnings.ts";
 
 export const IDLE_MS = 100;
 const EVICTION_POLL_MS = 2;
@@ -40,7 +42,7 @@ const OUTDATED_FRACTION = 1 / 8;
 const DEMAND_KEPT_MS = 5000;
 /**
  * If keys whose values are on disk take more than DISK_KEYS_FRACTION_MAX of `maxmemory`, the oldest
- * EVICTED_FRACTION of the ring's contents is evicted, with its keys.
+ * EVICTED_FRACTION of the ring's contents is evicted, except for values in use.
  */
 const EVICTED_FRACTION = 1 / 16;
 /**
@@ -53,6 +55,7 @@ const TICKS_AHEAD = 2048;
  * too slowly to order the keys.
  */
 const COARSE_CLOCK_KEYS_MAX = 8192;
+
 const DAY_MS = 86_400_000;
 /** The largest burst that the write limit allows, as a fraction of the daily limit. */
 const BURST_FRACTION = 1 / 24;
@@ -66,6 +69,8 @@ export interface DemoterOptions {
   readonly bytesPerDayMax: number;
   /** How long a write that lacks memory waits for the next batch before it evicts. */
   readonly waitMs: number;
+  /** Starts a sync of the WAL, and returns a test for its end. */
+  syncWal(): () => boolean;
   nowMs(): number;
   log(level: "info" | "warning" | "error", text: string): void;
 }
@@ -75,6 +80,7 @@ export class Demoter {
   readonly #state: DiskState;
   readonly #sampler: CandidateSampler;
   readonly #mover: ValueMover;
+  readonly #carrier: ValueCarrier;
   #dueCandidates: DiskCandidate[] = [];
   #countsAtLastSample = { entries: 0, evicted: 0 };
   #busyAtMs = 0;
@@ -86,18 +92,26 @@ export class Demoter {
   #allowedBytes: number;
   #allowedAtMs: number;
   #hasLoggedLimit = false;
+  readonly #warnings: EvictionWarnings;
 
   /** Create it only after the store has been loaded, because it appends after the loaded values. */
   constructor(options: DemoterOptions) {
     const { store, file, effects, nowMs } = this.#options = options;
     const state = this.#state = store.disk;
+    this.#warnings = new EvictionWarnings(state, (text) => options.log("warning", text));
     this.#sampler = new CandidateSampler(store.shards, state);
-    const writer = new BatchWriter(file, state, () => this.#letWritersWait(nowMs()));
+    const writer = new BatchWriter(
+      file,
+      state,
+      () => this.#letWritersWait(nowMs()),
+      options.syncWal,
+    );
     this.#mover = new ValueMover(store, writer, effects, nowMs);
     this.#allowedBytes = options.bytesPerDayMax * BURST_FRACTION;
     this.#allowedAtMs = nowMs();
     state.head = wholeSectors(itemBytes(Math.max(...state.loadedEnds)));
-    state.raiseTail(state.tailFor(state.head));
+    state.raiseTail(state.head - state.capacityBytes);
+    this.#carrier = new ValueCarrier(store, writer, effects, nowMs);
   }
 
   /**
@@ -110,12 +124,14 @@ export class Demoter {
     const isFrozen = settings.state > ProcessState.READY || settings.pauseEndsAtMs > nowMs ||
       effects?.rejectionReason() != null;
     if (isFrozen) return this.#letWritersEvict(IDLE_MS);
+    this.#carrier.reconsider();
     if (state.hasRoom(store.account, 2, state.demandBytes)) {
       if (nowMs - this.#busyAtMs > DEMAND_KEPT_MS) state.demandBytes = 0;
       if (state.status === "ok") this.#letWritersWait(nowMs + IDLE_MS);
       return null;
     }
     this.#busyAtMs = nowMs;
+    this.#warnings.check();
     this.#limitKeyMemory();
     if (this.#compact()) return 0;
 
@@ -192,12 +208,17 @@ export class Demoter {
     do bytes += itemBytes(due[--from].lengthBytes); while (
       from > 0 && bytes < wanted && bytes + itemBytes(due[from - 1].lengthBytes) <= BUFFER_BYTES
     );
-    if (!this.#makeSpace(wholeSectors(bytes))) return EVICTION_POLL_MS;
-
-    const { head } = state;
-    let moved: number;
+    const { head } = state,
+      carrier = this.#carrier,
+      isCarrying = carrier.isDue(wholeSectors(bytes));
+    let moved = 0;
     try {
-      moved = this.#mover.move(due.splice(from).reverse());
+      if (!(isCarrying ? carrier.step() : carrier.writer.makeSpace(bytes))) return EVICTION_POLL_MS;
+      if (!isCarrying) {
+        const batch = due.splice(from).reverse();
+        carrier.noteBatch(Math.max(...batch.map(({ lengthBytes }) => itemBytes(lengthBytes))));
+        moved = this.#mover.move(batch);
+      }
     } catch (error) {
       if (store.isMutating || store.hasWriteLocks) throw error;
       state.count("writeErrors");
@@ -206,8 +227,8 @@ export class Demoter {
       return this.#letWritersEvict(0);
     }
     this.#allowedBytes -= state.head - head;
-    if (moved === 0) return 0;
-    this.#setStatus("ok", "");
+    if (state.head > head) this.#setStatus("ok", "");
+    if (moved === 0 && !isCarrying || state.status !== "ok") return 0;
     const { entries } = store.diskTotals();
     if (entries < COARSE_CLOCK_KEYS_MAX) {
       store.accessClock.noteEvicted(moved, Math.max(256, entries));
@@ -220,26 +241,18 @@ export class Demoter {
   }
 
   /**
-   * Asks the workers to evict the oldest values on disk. Returns whether `bytes` can be written
-   * now.
-   */
-  #makeSpace(bytes: number): boolean {
-    const state = this.#state, { head } = state;
-    state.raiseTail(state.tailFor(head + bytes));
-    return head + bytes <= state.writableEnd;
-  }
-
-  /**
    * Asks the workers to evict the oldest keys with values on disk, if such keys take too much
    * memory.
    */
   #limitKeyMemory(): void {
     const { store } = this.#options, state = this.#state, { head, tail } = state;
-    const isSwept = state.writableEnd >= tail + state.capacityBytes;
-    if (
+    const carrier = this.#carrier, isSwept = state.writableEnd >= tail + state.capacityBytes;
+    if (tail < carrier.evictionEnd) {
+      if (state.carried >= carrier.evictionEnd) state.raiseTail(carrier.evictionEnd);
+    } else if (
       isSwept && store.diskTotals().keyBytes > store.account.limitBytes * DISK_KEYS_FRACTION_MAX
     ) {
-      state.raiseTail(Math.ceil(tail + (head - tail) * EVICTED_FRACTION));
+      carrier.evictionEnd = Math.ceil(tail + (head - tail) * EVICTED_FRACTION);
     }
   }
 

@@ -14,7 +14,7 @@ import {
 } from "../store/store.ts";
 
 /** The number of buckets scanned per lock acquisition: up to about 300 keys. */
-const CHAINS_PER_LOCK = 32;
+export const CHAINS_PER_LOCK = 32;
 
 /** A key, and the disk reference that it had when it was looked up. */
 export interface KeyOnDisk {
@@ -27,10 +27,14 @@ export function keyOnDisk(store: Store, shard: Shard, ref: number): KeyOnDisk {
   return { key: store.copyKey(shard, ref), reference: diskReferences.referenceOf(shard, ref) };
 }
 
-/** Returns the key's record if it still has the reference, or 0. Requires the lock. */
-export function findOnDisk(shard: Shard, { key, reference }: KeyOnDisk): number {
+/** Returns the key's record if it still has the reference and the form, or 0. Requires the lock. */
+export function findOnDisk(
+  shard: Shard,
+  { key, reference }: KeyOnDisk,
+  hasForm: (shard: Shard, ref: number) => boolean = record.isOnDisk,
+): number {
   const ref = entries.findKey(shard, key);
-  const isSame = ref !== 0 && record.isOnDisk(shard, ref) &&
+  const isSame = ref !== 0 && hasForm(shard, ref) &&
     diskReferences.isSameReference(diskReferences.referenceOf(shard, ref), reference);
   return isSame ? ref : 0;
 }
@@ -56,7 +60,7 @@ export function evictOnDisk(
 
 /**
  * Evicts the shard's keys whose values are on disk below `position`. Between steps it yields
- * whether the WAL lacks space.
+ * whether the WAL lacks space. Backed values go to `detach`, which returns false in that case.
  */
 export function* sweepShard(
   store: Store,
@@ -64,17 +68,22 @@ export function* sweepShard(
   shard: Shard,
   position: number,
   cause: DiskEvictionCause,
+  detach: (found: KeyOnDisk) => boolean = () => true,
 ): Generator<boolean, void> {
   const due: KeyOnDisk[] = [];
   const visit = (_: Shard, ref: number) => {
-    if (!record.isOnDisk(shard, ref) || diskReferences.positionOf(shard, ref) >= position) return;
+    if (!record.hasDiskReference(shard, ref) || diskReferences.positionOf(shard, ref) >= position) {
+      return;
+    }
     due.push(keyOnDisk(store, shard, ref));
   };
   let cursor = 0;
   do {
     cursor = store.scanShard(shard, cursor, CHAINS_PER_LOCK, visit);
     for (const found of due.splice(0)) {
-      while (!evictOnDisk(store, evictor, found, cause) && evictor.isStarved) yield true;
+      while (!evictOnDisk(store, evictor, found, cause) && (evictor.isStarved || !detach(found))) {
+        yield true;
+      }
     }
     yield false;
   } while (cursor !== 0);

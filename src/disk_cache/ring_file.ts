@@ -7,6 +7,9 @@
 //   0    float64   the ID of the server run
 //   8    float64   the item's position
 //   16   float64   the length of the value
+//
+// When the file grows, the new space is inserted into the ring at its head. All stored values thus
+// keep their positions and offsets, and only the file's header changes.
 
 import type { DiskReference } from "../store/store.ts";
 
@@ -19,6 +22,7 @@ const WASM_PAGE_BYTES = 65_536;
 export interface RingFile {
   /** Resolves to the number of bytes read. Calls may overlap. */
   read(into: Uint8Array, offset: number): Promise<number>;
+  readSync(into: Uint8Array, offset: number): number;
   write(bytes: Uint8Array, offset: number): void;
   sync(): void;
 }
@@ -31,14 +35,58 @@ export function wholeSectors(bytes: number): number {
   return Math.ceil(bytes / SECTOR_BYTES) * SECTOR_BYTES;
 }
 
-/** Returns where `position` is in the file, and how many of `bytes` fit before the ring's end. */
+/** The size of the ring, and its history as in `DiskState.growth`. */
+export interface RingLayout {
+  readonly capacityBytes: number;
+  readonly growth: readonly number[] | Float64Array;
+}
+
+/** Returns where `position` is in the file, and how many of `count` bytes are contiguous there. */
 export function locate(
   position: number,
-  bytes: number,
-  capacityBytes: number,
+  count: number,
+  { capacityBytes, growth }: RingLayout,
 ): { offset: number; count: number } {
-  const inRing = position % capacityBytes;
-  return { offset: SECTOR_BYTES + inRing, count: Math.min(bytes, capacityBytes - inRing) };
+  for (let i = 0;; i += 2) {
+    // The first size counts as growth from nothing.
+    const oldBytes = i < growth.length ? growth[i] : 0,
+      head = i < growth.length ? growth[i + 1] : 0;
+    if (head >= 0) {
+      const ahead = ((position - head) % capacityBytes + capacityBytes) % capacityBytes,
+        addedBytes = capacityBytes - oldBytes;
+      if (ahead < addedBytes) {
+        return {
+          offset: SECTOR_BYTES + oldBytes + ahead,
+          count: Math.min(count, addedBytes - ahead),
+        };
+      }
+      count = Math.min(count, capacityBytes - ahead);
+      position = head + ahead - capacityBytes;
+    }
+    capacityBytes = oldBytes;
+  }
+}
+
+/** Returns the file's first sector. A file that has never grown keeps version 1. */
+export function fileHeader({ capacityBytes, growth }: RingLayout): Uint8Array {
+  const header = new Uint8Array(SECTOR_BYTES),
+    numbers = [growth.length === 0 ? 1 : 2, capacityBytes, ...growth];
+  new TextEncoder().encodeInto(`mayfly disk cache ${numbers.join(" ")}\n`, header);
+  return header;
+}
+
+/** Returns the layout in a file's first sector, or null if that is not a valid header. */
+export function parseFileHeader(header: Uint8Array): RingLayout | null {
+  const match = /^mayfly disk cache [12] (\d+(?: \d+ \d+)*)\n/.exec(
+    new TextDecoder().decode(header),
+  );
+  if (match === null) return null;
+  const numbers = match[1].split(" ").map(Number), [capacityBytes, ...growth] = numbers;
+  const sizes = [capacityBytes, ...growth.filter((_, i) => i % 2 === 0)];
+  const isValid =
+    numbers.every((each) => Number.isSafeInteger(each) && each % SECTOR_BYTES === 0) &&
+    sizes.every((bytes, i) => bytes > (sizes[i + 1] ?? 0));
+  return isValid ? { capacityBytes, growth } : null;
 }
 
 const headerFields = new Float64Array(3), headerBytes = new Uint8Array(headerFields.buffer);

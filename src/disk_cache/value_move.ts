@@ -14,6 +14,7 @@ import {
   findCandidate,
   type PinnedBlock,
   record,
+  releaseBacked,
   type Shard,
   slotValue,
   type Store,
@@ -60,15 +61,18 @@ export class ValueMover {
     readonly nowMs: () => number,
   ) {}
 
-  /** Returns the number of values moved. Throws on a disk error, and has then moved none. */
+  /** Returns the number of values moved. Throws on a disk error, which loses no value. */
   move(candidates: readonly DiskCandidate[]): number {
     const moves: Move[] = [];
     try {
       this.writer.begin();
-      for (const candidate of candidates) this.#copy(candidate, moves);
-      if (moves.length === 0) return 0;
+      const unwritten = candidates.filter((each) => !this.#release(each)),
+        released = candidates.length - unwritten.length;
+      for (const candidate of unwritten) this.#copy(candidate, moves);
+      if (moves.length === 0) return released;
       this.writer.commit();
-      return moves.filter((move) => move.reference !== null && this.#replace(move)).length;
+      return released +
+        moves.filter((move) => move.reference !== null && this.#replace(move)).length;
     } finally {
       for (const { pin, candidate } of moves) {
         if (pin === null) continue;
@@ -77,6 +81,16 @@ export class ValueMover {
       }
       this.effects?.settle();
     }
+  }
+
+  /** Returns whether the candidate was backed, and has left memory without a write. */
+  #release(candidate: DiskCandidate): boolean {
+    const { store } = this, { shard } = candidate;
+    store.lockWrite(shard);
+    const isReleased = findCandidate(store.disk, candidate) !== 0 &&
+      releaseBacked(store.disk, shard, shard.slot);
+    store.unlockWrite(shard);
+    return isReleased;
   }
 
   #copy(candidate: DiskCandidate, moves: Move[]): void {

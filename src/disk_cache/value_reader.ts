@@ -104,7 +104,7 @@ export class ValueReader {
       const job = this.#queue.shift()!;
       if (!this.#jobs.has(job)) continue;
       const position = job.next, wanted = Math.min(CHUNK_BYTES, job.end - position);
-      const { offset, count } = locate(position, wanted, this.state.capacityBytes);
+      const { offset, count } = locate(position, wanted, this.state);
       job.next += count;
       if (job.next < job.end) this.#queue.push(job);
       void this.#readChunk(job, position, offset, count);

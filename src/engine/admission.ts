@@ -1,8 +1,6 @@
 // Decides whether a command may run. Every entry path calls `admit()`, so the checks and their
 // order are the same for all: arity, authentication, permissions, server state, limits, slot, role,
 // memory, and space in the WAL. It takes no write lock and runs nothing.
-//
-// The file is long because the order of all checks should be readable in one place.
 import { defaultLevel } from "../commands/cluster/consistency_choice.ts";
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
@@ -13,7 +11,7 @@ import { ProcessState } from "../config/settings.ts";
 import { HLD_TEXT_BYTES_MAX } from "../limits.ts";
 import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK } from "../process/shared_cluster_state.ts";
 import { findArguments } from "../protocol/key_spec.ts";
-import { CONSISTENCY_ONE, CONSISTENCY_QUORUM } from "../session.ts";
+import { CONSISTENCY_ONE, CONSISTENCY_QUORUM, type Session } from "../session.ts";
 import { denialText, queuedDenialText, reasonWord, scriptDenialText } from "../acl/denial_text.ts";
 import type { Denial } from "../acl/user_permissions.ts";
 import type { EffectLog } from "../wal/effects.ts";
@@ -33,7 +31,6 @@ import { MemoryAdmission } from "./memory_admission.ts";
 import { ClientPause } from "./waits/client_pause.ts";
 import { isBlockingPop } from "./waits/waiting_sessions.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import type { Session } from "../session.ts";
 import type { WorkerMetrics } from "../telemetry/metrics.ts";
 
 const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");

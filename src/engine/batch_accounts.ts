@@ -4,11 +4,10 @@
 // This is on every command's path, so it works per batch. A batch's time is divided among its
 // commands, except for those that may be slow, and calls are counted by runs of the same command.
 // One batch in eight is timed exactly. The others use the wall clock in ms, which still shows
-// stalls. The file is long because all of this shares the state of the running batch.
+// stalls.
 import { toWallMs } from "../clock.ts";
 import { MISS_EVENTS } from "../config/event_classes.ts";
 import { COUNTED_ERROR, COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
-import { SLOW_BATCH_MS } from "../limits.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { BATCH_COMMANDS_MAX, type RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
@@ -19,6 +18,12 @@ import { keepCommands } from "../telemetry/kept_commands.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 import { stopwatchMs } from "../runtime/stopwatch.ts";
+
+/**
+ * If a batch takes this long, not counting commands that are expected to be slow, the worker times
+ * each command of the next batch individually.
+ */
+const SLOW_BATCH_MS = 1;
 
 /**
  * The number of batches after startup that are all timed. Two clock reads cost 0.2 to 0.4 µs, so

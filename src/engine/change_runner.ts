@@ -7,12 +7,7 @@ import type { Command } from "../commands/command.ts";
 import { CHANGE, CHANGE_EACH } from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { set } from "../commands/strings/strings.ts";
-import {
-  CHANGE_TRIES_MAX,
-  CHANGES_PER_GROUP,
-  EVICTION_TRIES_MAX,
-  RECLAIM_TRIES_MAX,
-} from "../limits.ts";
+import { EVICTION_TRIES_MAX, RECLAIM_TRIES_MAX } from "../limits.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import {
   DRAINING_OVERDRAFT,
@@ -30,6 +25,14 @@ import type { DiskTier } from "./disk/disk_tier.ts";
 import { effectBytes } from "./effect_bytes.ts";
 import type { HeldShards } from "./held_shards.ts";
 import { WriteRules } from "./rules/write_rules.ts";
+
+/** Writes per lock acquisition, so that the shard's readers wait at most about 10 µs. */
+const CHANGES_PER_GROUP = 32;
+/**
+ * The attempts at an append that builds its result outside the lock, and starts again if the value
+ * has changed meanwhile. The last attempt holds the lock throughout.
+ */
+const CHANGE_TRIES_MAX = 4;
 
 const { writeGroups, writesGrouped } = COUNTER;
 

@@ -8,6 +8,7 @@ import { failureText } from "../process/thread_failure.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Session } from "../session.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
+import { LoadFailure } from "../runtime/late_import.ts";
 
 /** How the log line starts. Tests look for it. */
 export const HANDLER_EXCEPTION = "exception in command handler";
@@ -77,6 +78,10 @@ export class CommandFailures {
    */
   reportLate(error: unknown, name: string): Finish {
     const c = this.#context;
+    if (error instanceof LoadFailure) {
+      c.services.log("warning", error.message);
+      return (reply) => reply.error(`ERR ${error.message}`);
+    }
     if (c.store.hasWriteLocks) c.store.beginUnloggedChange();
     this.report(error, name);
     c.isLocked = false;

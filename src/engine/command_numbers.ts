@@ -2,8 +2,15 @@
 import type { Command } from "../commands/command.ts";
 import { CHANGE_EACH, READ_EACH } from "../commands/command_definition.ts";
 import { COMMANDS } from "../commands/table.ts";
-import { ARGUMENTS_TIMED_ALONE, KEYS_TIMED_ALONE } from "../limits.ts";
 import type { Family } from "../telemetry/history.ts";
+
+/** Any command with at least this many arguments is timed individually. */
+const ARGUMENTS_TIMED_ALONE = 65;
+/**
+ * A command whose cost depends only on its number of keys, such as MGET, is timed individually if
+ * it has at least this many arguments.
+ */
+const KEYS_TIMED_ALONE = 9;
 
 /** The placeholder command number of a request that MULTI has queued. EXEC counts it later. */
 export const QUEUED = -2;

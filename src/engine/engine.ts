@@ -4,8 +4,6 @@
 // passes it to the runner for its kind, which takes the locks. The caller therefore holds no lock,
 // and must not change the batch during the call. Nothing is awaited under a lock: `run()` returns a
 // `Wait` instead, and the caller continues the batch later.
-//
-// The file is long because the steps of this one loop share its state.
 import { BatchAccounts } from "./batch_accounts.ts";
 import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 import { ChangeRunner } from "./change_runner.ts";

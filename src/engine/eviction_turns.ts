@@ -1,15 +1,16 @@
 // Background eviction, in time slices between a worker's commands. Each shard belongs to one
 // worker.
-import {
-  EVICTION_POLL_MS,
-  EVICTION_QUIET_MS,
-  EVICTION_TURN_BUSY_MS,
-  EVICTION_TURN_MS,
-  EVICTION_TURN_SPARE_MS,
-  TICK_MS,
-} from "../limits.ts";
+import { EVICTION_POLL_MS, TICK_MS } from "../limits.ts";
 import type { Task } from "../process/ticker.ts";
 import type { Shard } from "../store/store.ts";
+
+/** The interval between checks for eviction while no command runs and memory use is constant. */
+export const EVICTION_QUIET_MS = 1000;
+const EVICTION_TURN_MS = 2;
+/** The time slice of background eviction while there is more to evict, or no command runs. */
+const EVICTION_TURN_BUSY_MS = 1;
+/** The time slice of background compaction while memory is not short. */
+const EVICTION_TURN_SPARE_MS = 0.1;
 
 export interface EvictionParts {
   readonly shards: readonly Shard[];

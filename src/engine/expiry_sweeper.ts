@@ -7,25 +7,44 @@
 // idle worker sweeps at full speed. A busy one spends a share of its time, which grows if the sweep
 // lags or memory is short. It prefers idle moments: a slice runs when the poll after a batch finds
 // no new request.
-import {
-  EXPIRY_IDLE_MS,
-  EXPIRY_LAG_STEP_MS,
-  EXPIRY_MEMORY_SHORT,
-  EXPIRY_PART_BASE,
-  EXPIRY_PART_MAX,
-  EXPIRY_PART_PER_EFFORT,
-  EXPIRY_POLL_MS,
-  EXPIRY_POLL_MS_MIN,
-  EXPIRY_REST_MS,
-  EXPIRY_SLICE_BUSY_MS_MAX,
-  EXPIRY_SLICE_MS_MAX,
-  EXPIRY_SLICE_MS_MIN,
-  EXPIRY_SWEEP_ENTRIES,
-  LEASE_CLEANING_MS,
-} from "../limits.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
 import { ProcessState, type Settings } from "../config/settings.ts";
 import type { Shard, Store } from "../store/store.ts";
+
+/** The longest and the shortest interval between a worker's checks for expired keys. */
+export const EXPIRY_POLL_MS = 100;
+export const EXPIRY_POLL_MS_MIN = 10;
+/** Keys examined per lock acquisition: about 20 µs. */
+const EXPIRY_SWEEP_ENTRIES = 64;
+/**
+ * The longest slice of active expiry, used after EXPIRY_IDLE_MS without a command. The next command
+ * may have to wait this long.
+ */
+export const EXPIRY_SLICE_MS_MAX = 2;
+export const EXPIRY_IDLE_MS = 20;
+/**
+ * The time slice of active expiry while commands arrive, which is enough for two or three lock
+ * acquisitions. A slice preferably runs in a loop iteration without commands, so a new command
+ * waits no longer than this. Slices are not driven by a timer, which fires after 2 ms at best. They
+ * would then have to take 0.4 to 0.8 ms, which made one GET in ten wait a millisecond.
+ */
+export const EXPIRY_SLICE_MS_MIN = 0.05;
+/** The longest slice while commands arrive, which is used when expiry is overdue. */
+export const EXPIRY_SLICE_BUSY_MS_MAX = 0.4;
+/** The delay of the timer that resumes expiry when a worker's commands have just stopped. */
+export const EXPIRY_REST_MS = 2;
+/** The share of a busy worker's time for expiry: a base, plus a step per `active-expire-effort`. */
+const EXPIRY_PART_BASE = 0.13;
+const EXPIRY_PART_PER_EFFORT = 0.04;
+/**
+ * Expiry's share of time doubles for each EXPIRY_LAG_STEP_MS of lag. It also doubles while memory
+ * use exceeds the fraction EXPIRY_MEMORY_SHORT of `maxmemory`. It never exceeds EXPIRY_PART_MAX.
+ */
+const EXPIRY_LAG_STEP_MS = 1000;
+const EXPIRY_MEMORY_SHORT = 0.9;
+const EXPIRY_PART_MAX = 0.5;
+/** The interval at which a worker removes old leases, while any exist. */
+const LEASE_CLEANING_MS = 60_000;
 
 /** The reported expiry lag is the maximum over this window. */
 const LATE_WINDOW_MS = 1000;

@@ -80,12 +80,15 @@ export class MemoryAdmission {
   waitForDisk(bytes: number): Promise<void> | null {
     const { store: { disk }, nowMs, diskValues, session } = this.#context, account = this.#account;
     bytes += diskValues.copies.get(session)?.bytes ?? 0;
-    if (disk.hasRoom(account, 2, bytes) || bytes > account.limitBytes) return null;
+    if (bytes > account.limitBytes) return null;
+    disk.claim(bytes);
+    if (disk.hasRoom(account, 2, bytes)) return null;
     if (bytes > disk.demandBytes) disk.demandBytes = bytes;
     disk.wake();
     const { readyUntilMs } = disk;
     if (readyUntilMs === 0 || disk.hasRoom(account, 1, bytes)) return null;
     if (readyUntilMs > nowMs) {
+      disk.claim(0);
       disk.count("writeWaits");
       return disk.progressed(DISK_POLL_MS);
     }

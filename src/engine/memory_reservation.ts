@@ -48,6 +48,8 @@ export class MemoryReservation {
    * Whether the running write reads source keys, which must not be evicted. Set by `cannotFit()`.
    */
   #hasSources = false;
+  /** Whether the running multi-key write has evicted from its own shards. */
+  #hasEvictedHeld = false;
 
   constructor(context: CommandContext, effects: EffectLog | null, metrics: WorkerMetrics) {
     this.#context = context;
@@ -62,13 +64,16 @@ export class MemoryReservation {
 
   /** Sets the time and the policy for eviction. Returns the access stamp for keys. */
   begin(nowMs: number): number {
-    const { store, services: { settings } } = this.#context;
+    const { store, services: { settings, cluster } } = this.#context;
     const { evictionPolicy, isAdmitting } = settings;
     const kind = clockKindOf(evictionPolicy, isAdmitting);
     if (kind === BY_FREQUENCY) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, nowMs);
     // Under CLIENT REPLAY no key may expire. With a time of 0, the evictor sees no key as expired,
     // and counts each removal as an eviction.
     this.evictor.begin(evictionPolicy, settings.isReplaying ? 0 : nowMs, isAdmitting);
+    this.evictor.expiryBoundMs = settings.isReplaying || !settings.isActiveExpire
+      ? 0
+      : Math.min(nowMs, cluster?.expiryBoundMs ?? nowMs);
     this.evictor.useRules(settings.cacheRules);
     if (this.evictionLog !== null) {
       this.evictionLog.nowMs = nowMs;
@@ -152,15 +157,18 @@ export class MemoryReservation {
 
   #evictInShards(command: Command, tries: number): boolean {
     const { evictor } = this, c = this.#context;
-    let hasSucceeded = false, before = -1;
-    for (const hash of keyHashesOf(c, command)) {
-      const shard = c.store.shardOf(hash);
-      if (shard.number === before) continue;
-      before = shard.number;
-      if (evictor.makeRoom(shard, tries)) hasSucceeded = true;
-    }
-    if (c.targetIndex !== 0 && evictor.makeRoom(c.store.shardOf(c.targetHash), tries)) {
-      hasSucceeded = true;
+    const hashes = keyHashesOf(c, command);
+    if (c.targetIndex !== 0) hashes.push(c.targetHash);
+    if (hashes.length === 1) return evictor.makeRoom(c.store.shardOf(hashes[0]), tries);
+    // The victims' slots had other sizes, so the write needs whole pages from `reclaim()`.
+    if (this.#hasEvictedHeld) return false;
+    this.#hasEvictedHeld = true;
+    const bytesPerKey = (this.logBytes - fixedBytes(hashes.length)) / hashes.length;
+    let hasSucceeded = false;
+    for (const [shard, keys] of Map.groupBy(hashes, (hash) => c.store.shardOf(hash))) {
+      if (evictor.makeRoom(shard, 0, keys.length * bytesPerKey * (1 + ESTIMATE_STEP))) {
+        hasSucceeded = true;
+      }
     }
     return hasSucceeded;
   }
@@ -225,6 +233,7 @@ export class MemoryReservation {
 
   /** Releases the rest of the memory reservation. */
   endChange(): void {
+    this.#hasEvictedHeld = false;
     this.#context.store.account.endReserve();
   }
 

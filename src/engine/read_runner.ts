@@ -8,7 +8,7 @@ import type { CommandContext } from "../commands/context/context.ts";
 import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { get } from "../commands/strings/strings.ts";
 import { COMMANDS } from "../commands/table.ts";
-import { PLAIN_ROUNDS_MAX, READ_GROUP_TRIES_MAX, READ_TRIES_MAX } from "../limits.ts";
+import { READ_TRIES_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
@@ -18,6 +18,14 @@ import { GroupLookups } from "./group_lookups.ts";
 import type { HeldShards } from "./held_shards.ts";
 import type { LookAhead } from "./look_ahead.ts";
 import { keysOf } from "./command_keys.ts";
+
+/**
+ * The lock-free attempts to read a group of keys. There are fewer than for one key, because each
+ * attempt takes longer.
+ */
+const READ_GROUP_TRIES_MAX = 4;
+/** Attempts to read a compressed value that keeps changing, before it is read under the lock. */
+const PLAIN_ROUNDS_MAX = 8;
 
 /**
  * Reads of a batch that are validated together. All are repeated if one of their shards changed.

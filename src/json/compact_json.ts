@@ -1,8 +1,9 @@
 // Converts JSON from clients to the stored form, without whitespace, needless escapes or duplicate
 // names. Numbers keep their digits, and members their order.
+import { skipString } from "../bytes/json_skipping.ts";
 import { JSON_DEPTH_MAX, jsonErrorOffset } from "../bytes/json_syntax.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
-import { JsonError, JsonNode, quotedName, skipString } from "./json_node.ts";
+import { JsonError, JsonNode, quotedName } from "./json_node.ts";
 import { JsonOutput } from "./json_output.ts";
 import { MemberIndex } from "./member_index.ts";
 

@@ -1,6 +1,6 @@
 // A value inside a JSON text, found by skipping over bytes. No tree is built, so reading one field
 // of a large document allocates almost nothing. The text must be valid JSON.
-import { containerEnd } from "./container_end.ts";
+import { skipBlanks, skipString, skipValue } from "../bytes/json_skipping.ts";
 
 export type JsonType = "object" | "array" | "string" | "integer" | "number" | "boolean" | "null";
 
@@ -10,11 +10,6 @@ const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 const EXACT_DIGITS = 15;
 /** Up to this length a loop is faster than the decoder. */
 const SHORT_NUMBER_BYTES = 12;
-/**
- * The longest array or object that is skipped byte by byte. The SIMD code for longer ones needs a
- * copy and a call.
- */
-const SHORT_CONTAINER_BYTES = 512;
 const encoder = new TextEncoder(), decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** An error that is reported to the client with its message. */
@@ -216,47 +211,8 @@ function isClosing(byte: number): boolean {
   return byte === CLOSE_ARRAY || byte === CLOSE_OBJECT;
 }
 
-export function skipBlanks(text: Uint8Array, at: number): number {
-  while (at < text.length && text[at] <= 32) at++;
-  return at;
-}
-
 /** The start of the member or element that follows a value, or −1 if the value is the last one. */
 export function afterComma(text: Uint8Array, valueEnd: number): number {
   const at = skipBlanks(text, valueEnd);
   return text[at] === COMMA ? skipBlanks(text, at + 1) : -1;
-}
-
-/** Skips the string whose opening quote is at `at`. Returns the offset after its closing quote. */
-export function skipString(text: Uint8Array, at: number): number {
-  for (const end = text.length; ++at < end;) {
-    const byte = text[at];
-    if (byte === QUOTE) break;
-    if (byte === BACKSLASH) at++;
-  }
-  return at + 1;
-}
-
-function skipValue(text: Uint8Array, at: number): number {
-  const first = text[at], end = text.length;
-  if (first === QUOTE) return skipString(text, at);
-  // Brackets and braces differ only in bit 5.
-  if ((first | 32) !== OPEN_OBJECT) {
-    while (at < end && text[at] > 32 && text[at] !== COMMA && (text[at] | 32) !== CLOSE_OBJECT) {
-      at++;
-    }
-    return at;
-  }
-  for (let depth = 0, shortEnd = at + SHORT_CONTAINER_BYTES; at < end;) {
-    if (at >= shortEnd) return containerEnd(text, at, depth);
-    const byte = text[at];
-    if (byte === QUOTE) {
-      at = skipString(text, at);
-      continue;
-    }
-    at++;
-    if ((byte | 32) === OPEN_OBJECT) depth++;
-    else if ((byte | 32) === CLOSE_OBJECT && --depth === 0) break;
-  }
-  return at;
 }

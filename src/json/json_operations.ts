@@ -1,7 +1,8 @@
 // Computations on JSON values: merge patches, arithmetic, rounding and indentation.
+import { skipBlanks, skipString } from "../bytes/json_skipping.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { rebuild } from "./compact_json.ts";
-import { JsonError, JsonNode, skipBlanks, skipString } from "./json_node.ts";
+import { JsonError, JsonNode } from "./json_node.ts";
 import { JsonOutput, type SizeLimit } from "./json_output.ts";
 import { MemberIndex } from "./member_index.ts";
 

@@ -1,4 +1,5 @@
 // A growing buffer for a JSON text that is being written, with an optional size limit.
+import { grown } from "../bytes/grown_array.ts";
 import { JsonError, type JsonNode } from "./json_node.ts";
 
 /** Up to this length a loop is faster than a view and a native copy. */
@@ -67,8 +68,7 @@ export class JsonOutput {
     const at = this.#length, { bytesMax, error } = this.limit;
     if ((this.#length += count) <= this.#bytes.length) return at;
     if (this.#length > bytesMax) throw new JsonError(error);
-    const old = this.#bytes;
-    (this.#bytes = new Uint8Array(Math.min(bytesMax, this.#length * 2))).set(old);
+    this.#bytes = grown(this.#bytes, Math.min(bytesMax, this.#length * 2));
     return at;
   }
 }

@@ -4,13 +4,7 @@
 // A value is stored and logged uncompressed. It is then compressed with no lock held, and replaces
 // the original if that is unchanged. Only the representation changes, so nothing is logged and no
 // event is raised.
-import {
-  COMPRESS_BYTES_MAX,
-  COMPRESS_BYTES_MIN,
-  COMPRESS_QUEUE_BYTES_MAX,
-  COMPRESS_QUEUE_MAX,
-  WORD_PADDING_BYTES,
-} from "../limits.ts";
+import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
 import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
 import type { Settings } from "../config/settings.ts";
 import {
@@ -25,6 +19,11 @@ import {
 } from "../store/store.ts";
 import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import type { Staging } from "./staging.ts";
+
+/** Values queued for compression after a batch. Further values stay uncompressed. */
+const COMPRESS_QUEUE_MAX = 16_384;
+/** The total key bytes of the values queued for compression. */
+const COMPRESS_QUEUE_BYTES_MAX = 4_194_304;
 
 /**
  * The most attempts to store a decompressed value. Several are needed, because other threads may
@@ -143,7 +142,7 @@ export class Compressor {
 function findPlain(shard: Shard, key: KeyRange): number {
   const ref = entries.findKey(shard, key);
   if (ref === 0 || !record.isText(shard, ref)) return 0;
-  if (record.isEncoded(shard, ref)) return 0;
+  if (record.isEncoded(shard, ref) || record.isBacked(shard, ref)) return 0;
   const valueBytes = record.valueBytesOf(shard, ref);
   return valueBytes < COMPRESS_BYTES_MIN || valueBytes > COMPRESS_BYTES_MAX ? 0 : ref;
 }

@@ -25,6 +25,8 @@ export interface DiskActions {
   evictRequested(): boolean;
   /** Stores the copy as the key's value. Returns false if out of memory. */
   promote(copy: DiskCopy, key: KeyRange): boolean;
+  /** Lets a backed value change, by logging it. Returns false if the WAL has no space. */
+  detach(found: KeyOnDisk): boolean;
   /**
    * Returns whether the key at argument `toIndex` may take the disk reference of the key found last.
    * Unlike the other operations, this requires the locks of both keys.
@@ -64,7 +66,7 @@ export class DiskValues {
 
   /** Requests the value if it is about to be evicted from the disk cache. */
   requestIfDue(shard: Shard, ref: number): void {
-    if (this.store.disk.isDueForEviction(diskReferences.positionOf(shard, ref))) {
+    if (diskReferences.positionOf(shard, ref) < this.store.disk.carried) {
       this.request(shard, ref);
     }
   }

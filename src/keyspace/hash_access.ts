@@ -1,6 +1,4 @@
 // Write access to hashes (`c.hash`). `commit()` logs all changes of one command together.
-//
-// The file is long because all changes share the open hash and the pending WAL effects.
 import { BAD_FORMAT } from "../protocol/error_replies.ts";
 import {
   type ChangeEvent,

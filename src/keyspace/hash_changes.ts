@@ -1,4 +1,5 @@
 // The changes that one command makes to the fields of a hash, for the WAL and for notifications.
+import { grown } from "../bytes/grown_array.ts";
 import { type Hash, LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 import { joinPieces } from "../bytes/piecewise_bytes.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS, SET_FIELDS } from "../wal/effect_kinds.ts";
@@ -54,12 +55,8 @@ export class HashChanges {
   }
 
   #grow(): void {
-    const changes = new Int32Array(this.#changes.length * 2);
-    const expiry = new Float64Array(this.#expiry.length * 2);
-    changes.set(this.#changes);
-    expiry.set(this.#expiry);
-    this.#changes = changes;
-    this.#expiry = expiry;
+    this.#changes = grown(this.#changes);
+    this.#expiry = grown(this.#expiry);
   }
 
   /**

@@ -1,5 +1,6 @@
 // Read access to hashes, with or without a lock. A cursor moves to a field by name, in order or at
 // random.
+import { grown } from "../bytes/grown_array.ts";
 import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import { WRONG_TYPE } from "../protocol/error_replies.ts";
 import { INLINE_NAME_BYTES_MAX, LONG_READ_BYTES, LONG_READ_ELEMENTS } from "../limits.ts";
@@ -218,11 +219,7 @@ export class HashReader {
 
   #addScanned({ location }: Hash): void {
     const at = this.scannedCount * 5;
-    if (at + 5 > this.#scanned.length) {
-      const longer = new Int32Array(this.#scanned.length * 2);
-      longer.set(this.#scanned);
-      this.#scanned = longer;
-    }
+    if (at + 5 > this.#scanned.length) this.#scanned = grown(this.#scanned);
     this.#scanned[at] = location.nameWord;
     this.#scanned[at + 1] = location.nameBytes;
     this.#scanned[at + 2] = location.valueWord;

@@ -2,8 +2,6 @@
 //
 // A read without a lock may see torn data. The engine then discards the reply and runs the handler
 // again.
-//
-// The file is long because every method works on the record that was found last.
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
 import {
   DISK_VALUES_TOO_LARGE,

@@ -3,6 +3,7 @@
 // A member takes 24 bytes here, whatever its length. The references are valid until a source
 // changes or its lock is released. Storing the result leaves the sources in place until the new
 // value is complete. Only a thread's newest result is valid, because short ones share their arrays.
+import { grown } from "../bytes/grown_array.ts";
 import { pooledFloats, pooledWords } from "../bytes/pooled_arrays.ts";
 import { comparePieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { createWordMemory, pooledWordMemory, type WordMemory } from "../bytes/word_memory.ts";
@@ -106,12 +107,8 @@ export class MemberRefs {
   }
 
   #grow(): void {
-    const scores = pooledFloats(this.#scores.length * 2);
-    const refs = pooledWords(scores.length * REF_WORDS);
-    scores.set(this.#scores);
-    refs.set(this.#refs);
-    this.#scores = scores;
-    this.#refs = refs;
+    this.#scores = grown(this.#scores, this.#scores.length * 2, pooledFloats);
+    this.#refs = grown(this.#refs, this.#scores.length * REF_WORDS, pooledWords);
     this.#table = NO_TABLE;
   }
 

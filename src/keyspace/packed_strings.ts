@@ -1,4 +1,5 @@
 // A growable list of byte strings in one buffer outside the store, for intermediate results.
+import { grown } from "../bytes/grown_array.ts";
 import { dataViewOf, pooledBytes, pooledFloats } from "../bytes/pooled_arrays.ts";
 import { copyFromShared } from "../bytes/shared_copy.ts";
 import { WORD_PADDING_BYTES } from "../limits.ts";
@@ -51,9 +52,7 @@ export class PackedStrings {
   /** Allocates space for more strings, for example before a lock is taken. */
   reserve(count: number, lengthBytes: number): void {
     if (this.count + count > this.#ends.length) {
-      const ends = pooledFloats(this.count * 2 + count);
-      ends.set(this.#ends);
-      this.#ends = ends;
+      this.#ends = grown(this.#ends, this.count * 2 + count, pooledFloats);
     }
     const neededBytes = this.lengthBytes + lengthBytes + WORD_PADDING_BYTES;
     if (neededBytes > this.bytes.length) this.#resize(neededBytes * 2);
@@ -69,9 +68,7 @@ export class PackedStrings {
   }
 
   #resize(capacityBytes: number): void {
-    const bytes = pooledBytes(capacityBytes);
-    bytes.set(this.bytes.subarray(0, this.lengthBytes));
-    this.bytes = bytes;
+    this.bytes = grown(this.bytes.subarray(0, this.lengthBytes), capacityBytes, pooledBytes);
     this.#view = null;
   }
 }

@@ -1,4 +1,5 @@
 // A packed list of members and scores outside the store, for intermediate results.
+import { grown } from "../bytes/grown_array.ts";
 import { pooledFloats, pooledWords } from "../bytes/pooled_arrays.ts";
 import { NameReader, type SortedSet, type Store } from "../store/store.ts";
 import { PackedStrings } from "./packed_strings.ts";
@@ -11,9 +12,7 @@ export class ScoredMembers extends PackedStrings {
 
   add(from: Uint8Array, start: number, end: number, score: number): void {
     if (this.count === this.#scores.length) {
-      const scores = pooledFloats(this.count * 2);
-      scores.set(this.#scores);
-      this.#scores = scores;
+      this.#scores = grown(this.#scores, this.count * 2, pooledFloats);
     }
     this.#scores[this.count] = score;
     this.append(from, start, end);

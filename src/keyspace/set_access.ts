@@ -1,7 +1,6 @@
 // Read and write access to sets (`c.members`). `commit()` logs all changes of one command together.
 // Commands that read several sets use `sources()`.
-//
-// The file is long because all changes share the open set and the pending WAL effects.
+import { grown } from "../bytes/grown_array.ts";
 import { LONG_READ_ELEMENTS } from "../limits.ts";
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../bytes/number_format.ts";
 import type { RestoredMembers } from "../rdb/set.ts";
@@ -254,11 +253,7 @@ export class SetAccess {
   }
 
   #recordChange(argIndex: number): void {
-    if (this.#changedCount === this.#changed.length) {
-      const longer = new Int32Array(this.#changed.length * 2);
-      longer.set(this.#changed);
-      this.#changed = longer;
-    }
+    if (this.#changedCount === this.#changed.length) this.#changed = grown(this.#changed);
     this.#changed[this.#changedCount++] = argIndex;
   }
 

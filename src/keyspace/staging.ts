@@ -2,7 +2,7 @@
 // key under the lock.
 //
 // Methods that allocate return false or null if out of memory.
-import { APPEND_LOCKED_BYTES_MAX, RECLAIM_PAUSE_MS, RECLAIM_TRIES_MAX } from "../limits.ts";
+import { APPEND_LOCKED_BYTES_MAX, RECLAIM_TRIES_MAX } from "../limits.ts";
 import { clearPieces, copyPieces, fillPieces } from "../bytes/piecewise_bytes.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import {
@@ -18,6 +18,9 @@ import {
   type Store,
   stringValue,
 } from "../store/store.ts";
+
+/** The pause after eviction has failed to free memory, because each attempt takes milliseconds. */
+const RECLAIM_PAUSE_MS = 100;
 
 /** The argument positions of a command's keys and values; see `Command`. */
 interface ValuePositions {

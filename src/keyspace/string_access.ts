@@ -1,5 +1,4 @@
-// Write access to strings (`c.string`). The file is long because all writes share one reused value
-// buffer and the same retry logic.
+// Write access to strings (`c.string`).
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { createFastCopyBytes } from "../bytes/shared_copy.ts";
 import { APPEND_LOCKED_BYTES_MAX, COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
@@ -22,6 +21,7 @@ import { VALUE_CORRUPT } from "../protocol/error_replies.ts";
 import type { KeyAccess } from "./key_access.ts";
 import type { Staged } from "./staging.ts";
 import { EMPTY_VIEW } from "./key_reader.ts";
+import { keyOnDisk } from "../disk_cache/reference_eviction.ts";
 
 const { overwriteString } = entries;
 
@@ -108,16 +108,9 @@ export class StringAccess {
     expiresAtMs: number,
     softEndsAtMs: number,
   ): boolean {
-    if (!this.#putAllocated(keyIndex, valueIndex, expiresAtMs, TYPE_STRING, softEndsAtMs)) {
-      return false;
-    }
+    if (!this.#putAllocated(keyIndex, valueIndex, expiresAtMs, softEndsAtMs)) return false;
     this.c.notify("set", keyIndex);
     return true;
-  }
-
-  /** Like `put()`, for another type that is stored as a string. The handler raises the event. */
-  putText(keyIndex: number, valueIndex: number, expiresAtMs: number, type: number): boolean {
-    return this.#putAllocated(keyIndex, valueIndex, expiresAtMs, type);
   }
 
   #logString(
@@ -152,7 +145,6 @@ export class StringAccess {
     keyIndex: number,
     valueIndex: number,
     expiresAtMs: number,
-    type: number = TYPE_STRING,
     softEndsAtMs = 0,
   ): boolean {
     const { c } = this;
@@ -160,7 +152,7 @@ export class StringAccess {
     const key = c.key(keyIndex);
     const shard = c.store.shardOf(key.hash);
     if (c.staging.isStaged(c.batch, c.first + valueIndex)) {
-      return this.#putStaged(keyIndex, valueIndex, expiresAtMs, type, softEndsAtMs);
+      return this.#putStaged(keyIndex, valueIndex, expiresAtMs, softEndsAtMs);
     }
     const value = this.#value, batch = c.batch, at = c.first + valueIndex;
     value.bytes = batch.bytes;
@@ -170,7 +162,7 @@ export class StringAccess {
     if (!entries.putString(shard, key, value, expiresAtMs, c.accessClock, softEndsAtMs)) {
       return this.#requestMemory(value.end - value.start);
     }
-    if (type !== TYPE_STRING || softEndsAtMs !== 0) this.#logText(shard, key, type);
+    if (softEndsAtMs !== 0) this.#logText(shard, key, TYPE_STRING);
     else if (c.effects !== null) {
       this.#logString(keyIndex, expiresAtMs, value.view, value.start, value.end);
     }
@@ -195,13 +187,18 @@ export class StringAccess {
 
   /**
    * Returns whether the value that `findForWrite()` found can be modified directly. If it is
-   * compressed or on disk, this requests a retry with the plain value in memory, and returns false.
+   * compressed or has a disk reference, this requests a retry with a plain value, and returns false.
    */
   isPlain(keyIndex: number): boolean {
     const { c } = this;
     const isCorrupt = c.compressor.isCorrupt;
     c.compressor.isCorrupt = false;
-    if (c.ref === 0 || !record.isEncoded(c.shard, c.ref)) return true;
+    if (c.ref === 0) return true;
+    if (record.isBacked(c.shard, c.ref)) {
+      const found = keyOnDisk(c.store, c.shard, c.ref);
+      return c.retry.after(() => c.diskValues.actions!.detach(found));
+    }
+    if (!record.isEncoded(c.shard, c.ref)) return true;
     if (c.isOnDisk) {
       const copy = c.diskCopy(), key = c.store.copyKey(c.shard, c.ref);
       return copy !== null && c.retry.after(() => c.diskValues.actions!.promote(copy, key));
@@ -448,7 +445,7 @@ export class StringAccess {
     if (c.isOnDisk && c.diskValues.actions!.mayShareReference(toIndex)) {
       return this.#putReference(toIndex, expiresAtMs);
     }
-    if (!this.isPlain(fromIndex)) return false;
+    if (!record.isBacked(c.shard, c.ref) && !this.isPlain(fromIndex)) return false;
     const type = c.type, softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
     if (!record.isBlock(c.shard, c.ref)) {
       return this.#putValue(toIndex, this.#foundValue(), expiresAtMs, type, softEndsAtMs);
@@ -532,7 +529,6 @@ export class StringAccess {
     keyIndex: number,
     valueIndex: number,
     expiresAtMs: number,
-    type: number,
     softEndsAtMs: number,
   ): boolean {
     const { c } = this;
@@ -548,7 +544,7 @@ export class StringAccess {
     const allocated = entries.prepareStaged(shard, key, staged.block, expiresAtMs, softEndsAtMs);
     if (allocated === 0) return this.#requestMemory(staged.block.lengthBytes);
     entries.linkPrepared(shard, key, allocated, staged.block, c.accessClock);
-    this.#logText(shard, key, type);
+    this.#logText(shard, key, TYPE_STRING);
     c.compressor.enqueue(key, staged.block.lengthBytes);
     return true;
   }

@@ -4,13 +4,8 @@
 // Effects are collected in the worker's buffer, and `publish()` appends them as one record before
 // the locks are released. Blocks are not copied. They are pinned, and the WAL writer reads them in
 // place. Credit, which is reserved space in the ring, is taken beforehand for many commands at a
-// time. The file is long because it has one method for each kind of effect.
-import {
-  CREDIT_POLL_MS,
-  RECORDER_CREDIT_BYTES,
-  UNSYNCED_MS_MAX,
-  WAL_RECORD_BYTES_MAX,
-} from "../limits.ts";
+// time.
+import { RECORDER_CREDIT_BYTES, UNSYNCED_MS_MAX, WAL_RECORD_BYTES_MAX } from "../limits.ts";
 import { SET_ELEMENTS, VALUE_ON_DISK } from "../wal/effect_kinds.ts";
 import type { EffectDeadlines, EffectKey, EffectLog } from "../wal/effects.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
@@ -22,6 +17,7 @@ import {
 import { FSYNC_INTERVAL } from "../wal/wal_state.ts";
 import { type Ring, unitsOf } from "../wal/ring.ts";
 import {
+  diskReferences,
   INLINE_VALUE_BYTES_MAX,
   mutating,
   record,
@@ -45,6 +41,9 @@ import {
 import type { BlockSink } from "./pinned_element.ts";
 import { createEncoders } from "./value_codecs.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
+
+/** The interval at which a connection that waits for ring space checks again. */
+const CREDIT_POLL_MS = 100;
 
 /**
  * The unpublished record of a script or transaction is compacted at this size, and again whenever
@@ -331,7 +330,9 @@ export class EffectRecorder implements EffectLog {
     this.#writePutHeader(shard, ref, valueBytes);
     if (record.isBlock(shard, ref)) this.#refer(shard, ref, 0, valueBytes);
     else if (record.isLong(shard, ref)) this.#copy(shard, ref, 0, valueBytes);
-    else writer.words(shard.i32, record.valueStartOf(shard, ref) >>> 2, valueBytes);
+    else if (record.isOnDisk(shard, ref)) {
+      writer.words(diskReferences.storedReference(shard, ref), 0, valueBytes);
+    } else writer.words(shard.i32, record.valueStartOf(shard, ref) >>> 2, valueBytes);
   }
 
   putEnd(shardNumber: number, key: EffectKey, from: number, to: number): void {

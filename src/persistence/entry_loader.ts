@@ -4,11 +4,9 @@
 // Effects are absolute, so applying one twice, or onto a newer state, gives the same result. A
 // partial effect on a missing key is skipped and counted, because a later effect deletes or
 // replaces that key. String puts are applied in small batches, so that their cache misses overlap.
-//
-// The file is long because it has a case for each kind of effect.
 import { BY_RECENCY } from "../config/eviction_policies.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
-import { LOAD_GROUP, WORD_PADDING_BYTES } from "../limits.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { RecordTarget } from "../wal/files/frame_records.ts";
 import {
@@ -49,6 +47,9 @@ import {
 import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import { LongNames } from "./long_names.ts";
 import { createDecoders } from "./value_codecs.ts";
+
+/** Effects that are loaded together, so that their cache misses overlap. */
+const LOAD_GROUP = 64;
 
 /** Redis's maximum string length. No command creates a longer value. */
 const VALUE_BYTES_MAX = 512 * 1024 * 1024;

@@ -11,6 +11,7 @@ import { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import type { WalState } from "../wal/wal_state.ts";
 import { recover, type Recovered, type RecoveryResult } from "../wal/recovery/recovery.ts";
 import { EntryLoader } from "./entry_loader.ts";
+import { ExpiringReplay } from "./expiring_replay.ts";
 
 /** The interval between progress reports. */
 const PROGRESS_MS = 200;
@@ -48,12 +49,12 @@ export function load(options: LoadingOptions): RecoveryResult {
   const loader = new EntryLoader(store, options.keyBytesMax, clockKind, compressMinBytes);
   loader.longNames.onWarning = (text) => options.log("warning", text);
   store.accessClock.at(wallMs);
-  // Expiry and eviction must wait until the end, because a later effect may extend a TTL or delete
-  // a key.
+  const replay = new ExpiringReplay(disk, store, loader, settings.maxmemoryBytes, clock.nowMs());
+  // Eviction must wait until the end, because a later effect may delete a key.
   store.account.limitBytes = LOAD_LIMIT_BYTES;
   const parallel = new ParallelLoad(walState.parallelLoadWords);
   let reportedAtMs = startMs;
-  const result = recover(disk, loader, (doneBytes, allBytes) => {
+  const result = recover(disk, replay, (doneBytes, allBytes) => {
     const nowMs = performance.now();
     if (nowMs - reportedAtMs < PROGRESS_MS) return;
     reportedAtMs = nowMs;
@@ -62,10 +63,11 @@ export function load(options: LoadingOptions): RecoveryResult {
   }, { parallel, begin: (sequence) => walState.setNumber("snapshotSequence", sequence) });
   // Release any workers that are still waiting to join.
   parallel.close();
-  store.account.limitBytes = settings.maxmemoryBytes;
   if ("error" in result) return result;
-  let expired = 0;
-  for (const shard of store.shards) expired += store.sweepAll(shard, clock.nowMs());
+  const expired = replay.finish(clock.nowMs());
+  store.account.isAsLoaded = true;
+  // Only now, because workers evict as soon as the limit is exceeded.
+  store.account.limitBytes = settings.maxmemoryBytes;
   if (loader.table !== null) settings.setDatabaseTable(loader.table);
   const { ok } = result, tookMs = performance.now() - startMs, entries = countEntries(store);
   walState.setNumber("loadedEntries", entries);

@@ -2,7 +2,6 @@
 // synced, and the files that it replaces are deleted.
 //
 // Invariant: at every step, a server can start from the files on disk.
-import { SNAPSHOT_EXPIRED_MS } from "../limits.ts";
 import type { Disk } from "../wal/disk/disk_interface.ts";
 import { sequenceOfName } from "../wal/files/segment.ts";
 import type { Store } from "../store/store.ts";
@@ -29,7 +28,6 @@ export interface SnapshotManagerOptions {
   readonly store: Store;
   readonly log: SnapshotLog;
   readonly serverId: Uint8Array;
-  readonly nowMs: () => number;
   readonly table: () => Uint8Array;
   /** Called between two holds of a lock, to let other threads take it. */
   readonly pause: () => void;
@@ -52,18 +50,10 @@ export class SnapshotManager {
    * needed because a failed WAL also completes requests, but without starting the expected segment.
    */
   snapshot(failures: number): string | null {
-    const { disk, log, store, serverId, nowMs, table, pause, onDurable } = this.#options;
+    const { disk, log, store, serverId, table, pause, onDurable } = this.#options;
     if (!log.rotate()) return "the WAL is stalled";
     const sequence = log.segmentFirst;
-    const written = writeSnapshot({
-      disk,
-      store,
-      serverId,
-      sequence,
-      nowMs: nowMs() - SNAPSHOT_EXPIRED_MS,
-      table: table(),
-      pause,
-    });
+    const written = writeSnapshot({ disk, store, serverId, sequence, table: table(), pause });
     // Without this sync, a crash could leave the snapshot with half of a record that the WAL has
     // lost.
     if (!log.sync()) return "the WAL is stalled";

@@ -6,10 +6,10 @@
 // The cursor is SCAN's, so a key that exists throughout is seen at least once, even if the index is
 // resized.
 //
-// The file is long because each form of value is copied in its own way, into the same frame and
-// under the same lock.
+// Expired keys and fields are written for as long as the store holds them, because a later effect
+// may extend their TTL. Replicas, slot migrations and imports apply such effects with any delay.
 import { mappedBytes } from "../bytes/mapped_bytes.ts";
-import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES, SNAPSHOT_SYNC_BYTES } from "../limits.ts";
+import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES } from "../limits.ts";
 import type { Disk, DiskFile } from "../wal/disk/disk_interface.ts";
 import {
   FRAME_HEADER_BYTES,
@@ -35,6 +35,7 @@ import {
 import { piecesOf } from "../bytes/piecewise_bytes.ts";
 import {
   compressed,
+  diskReferences,
   entries,
   INLINE_VALUE_BYTES_MAX,
   type KeyRange,
@@ -45,8 +46,15 @@ import {
   stringValue,
 } from "../store/store.ts";
 import { decompressValue } from "../bytes/value_codec.ts";
+import { LONG_AGO_MS } from "./collection_loader.ts";
 import { writeShared } from "./shared_bytes.ts";
 import { createEncoders, type ValueEncoder } from "./value_codecs.ts";
+
+/**
+ * A snapshot is synced after each piece of this size. One sync of the whole file would hold up the
+ * WAL's syncs until the ring is full and commands wait.
+ */
+export const SNAPSHOT_SYNC_BYTES = 8_388_608;
 
 const encoder = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
@@ -65,8 +73,6 @@ export interface SnapshotOptions {
   readonly serverId: Uint8Array;
   /** The sequence number at which WAL replay starts. */
   readonly sequence: number;
-  /** Keys that have expired by this time are omitted. */
-  readonly nowMs: number;
   /** The map from database numbers to databases, which becomes the snapshot's first effect. */
   readonly table: Uint8Array;
   /** Called between two holds of a lock, to let other threads take it. */
@@ -213,7 +219,7 @@ class SnapshotWriter {
 
   /** Copies a key, pins its value, or defers it. Called under the lock. */
   readonly #visit = (shard: Shard, ref: number): void => {
-    if (record.isExpired(shard, ref, this.#options.nowMs) || !this.#isIncluded(shard, ref)) return;
+    if (record.isExpired(shard, ref, LONG_AGO_MS) || !this.#isIncluded(shard, ref)) return;
     if (this.#options.part?.has(shard, ref) === false) return;
     const type = record.typeOf(shard, ref), encoder = this.#encoders[type];
     if (encoder !== undefined) return this.#visitElements(encoder, shard, ref);
@@ -252,9 +258,12 @@ class SnapshotWriter {
   #copyString(shard: Shard, ref: number): void {
     const writer = this.#writer, keyBytes = record.keyBytesOf(shard, ref);
     const suffix = this.#deadlinesOf(shard, ref);
-    const isBlock = record.isBlock(shard, ref), isOnDisk = record.isOnDisk(shard, ref);
+    const isOnDisk = record.hasDiskReference(shard, ref),
+      isBlock = !isOnDisk && record.isBlock(shard, ref);
     const isCompressed = record.isCompressed(shard, ref);
-    const valueBytes = isCompressed
+    const valueBytes = isOnDisk
+      ? diskReferences.DISK_REFERENCE_BYTES
+      : isCompressed
       ? compressed.plainBytesOf(shard, ref)
       : record.valueBytesOf(shard, ref);
     writer.reserve(EFFECT_OVERHEAD_BYTES + keyBytes + (isBlock || isCompressed ? 0 : valueBytes));
@@ -271,7 +280,8 @@ class SnapshotWriter {
     );
     this.#entries++;
     if (!isBlock && !isCompressed) {
-      if (record.isLong(shard, ref)) {
+      if (isOnDisk) writer.words(diskReferences.storedReference(shard, ref), 0, valueBytes);
+      else if (record.isLong(shard, ref)) {
         writeShared(writer, stringValue(shard, ref), 0, valueBytes);
       } else writer.words(shard.i32, record.valueStartOf(shard, ref) >>> 2, valueBytes);
       return this.#append(suffix);
@@ -307,7 +317,7 @@ class SnapshotWriter {
   /** Writes a small collection as one put, and defers a large one. */
   #visitElements(encoder: ValueEncoder, shard: Shard, ref: number): void {
     if (!encoder.isLarge(shard, ref)) {
-      if (!encoder.put(this.#writer, shard, ref, this.#options.nowMs)) return;
+      if (!encoder.put(this.#writer, shard, ref, LONG_AGO_MS)) return;
       this.#entries++;
       return this.#append(this.#deadlinesOf(shard, ref));
     }
@@ -324,14 +334,14 @@ class SnapshotWriter {
    * be applied in any order, because several threads load a snapshot.
    */
   #scanElements(shard: Shard, key: KeyRange, type: number): void {
-    const { store, nowMs } = this.#options, encoder = this.#encoders[type]!;
+    const { store } = this.#options, encoder = this.#encoders[type]!;
     let cursor = 0;
     do {
       store.lockRead(shard);
       const ref = entries.findKey(shard, key);
       if (this.#stillHasType(shard, ref, type)) {
         const suffix = this.#deadlinesOf(shard, ref);
-        cursor = encoder.merge(this.#writer, shard, ref, nowMs, cursor, this.#blocks);
+        cursor = encoder.merge(this.#writer, shard, ref, LONG_AGO_MS, cursor, this.#blocks);
         this.#append(suffix);
         for (const block of this.#blocks) block.suffix = suffix;
       } else cursor = 0;

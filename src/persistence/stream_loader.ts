@@ -3,8 +3,7 @@
 // The WAL may be replayed onto a newer snapshot, so a row may refer to a consumer that does not
 // exist yet, or no longer exists. Each row ends up as its last effect says, so the final state is
 // consistent.
-import type { StreamId } from "../bytes/stream_id.ts";
-import { StreamId as Id } from "../bytes/stream_id.ts";
+import { StreamId } from "../bytes/stream_id.ts";
 import {
   DEDUP_NAME_BYTES_MAX,
   type KeyRange,
@@ -28,7 +27,7 @@ const [LETTER_C, LETTER_G, LETTER_I, LETTER_P, LETTER_S] = [..."cgips"].map((eac
 export class StreamLoader extends CollectionLoader<Stream> {
   readonly #name = new streamRows.RowParser();
   readonly #value = new streamRows.RowParser();
-  readonly #lastId = new Id();
+  readonly #lastId = new StreamId();
   readonly #longNames: LongNames;
 
   constructor(store: Store, longNames: LongNames) {

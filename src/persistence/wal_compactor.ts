@@ -68,14 +68,13 @@ export class WalCompactor {
 
   constructor(options: WalCompactorOptions) {
     this.#options = options;
-    const { ring, store, clock, space, nowMs, waitDone } = options;
+    const { ring, store, space, nowMs, waitDone } = options;
     const disk = new ReservingDisk(options.disk),
       isDone = (kind: number) => waitDone(kind, ring.request(kind));
     ring.setNumber("snapshotBytes", snapshotBytesOf(disk));
     this.#snapshots = new SnapshotManager({
       ...options,
       disk,
-      nowMs: () => clock.nowMs(),
       log: {
         rotate: () => isDone(REQUEST_ROTATE),
         sync: () => isDone(REQUEST_SYNC),

@@ -55,7 +55,7 @@ interface Question {
 type Answer = { readonly value: unknown } | null;
 
 export const BUS_TIMEOUT_MS = 2000;
-/** The maximum number of pending requests per worker. */
+/** A worker with this many pending requests sends no more to other threads. */
 export const BUS_QUESTIONS_MAX = 64;
 
 /** Handles a request. A returned promise is awaited, and an exception counts as no answer. */
@@ -122,15 +122,15 @@ export class Bus {
     timeoutMs: number = BUS_TIMEOUT_MS,
     isImmediate = false,
   ): Promise<Value[]> {
-    if (this.#waiting.size >= BUS_QUESTIONS_MAX) {
+    const isForMain = isMainQuestion(kind), left = isForMain ? 1 : this.outbox.others.length + 1;
+    const isRemote = isForMain || left > 1;
+    if (isRemote && this.#waiting.size >= BUS_QUESTIONS_MAX) {
       return Promise.reject(
         new Error(`Cannot request ${kind}: ${BUS_QUESTIONS_MAX} requests are pending`),
       );
     }
     const askId = ++this.#lastAskId;
     return new Promise<unknown[]>((resolve, reject) => {
-      const isForMain = isMainQuestion(kind);
-      const left = isForMain ? 1 : this.outbox.others.length + 1;
       this.#waiting.set(askId, {
         kind,
         answers: [],
@@ -140,7 +140,7 @@ export class Bus {
         timeoutMs,
         timer: undefined,
       });
-      if (isForMain || left > 1) this.#startTimer(askId);
+      if (isRemote) this.#startTimer(askId);
       try {
         if (isForMain) this.#post({ type: "bus-ask", askId, kind, payload });
         else this.#askWorkers({ askId, kind, payload }, timeoutMs, isImmediate);
@@ -148,12 +148,6 @@ export class Bus {
         this.#fail(askId, errorText(error));
       }
     }) as Promise<Value[]>;
-  }
-
-  /** Like `ask()`, for this worker alone and a handler that is synchronous. */
-  askSelf<Value>(kind: BusKind, payload: unknown): Value[] {
-    const answerer = this.#answerers.get(kind);
-    return answerer === undefined ? [] : [answerer(payload) as Value];
   }
 
   /** Sets or replaces the handler for requests of `kind`. */

@@ -89,8 +89,8 @@ export function grantedMemoryBytes(constrainedBytes: number, totalBytes: number)
 /** Reads the flags' variables, keyed by their primary names. `serve` may only read `MAYFLY_*`. */
 export function readEnvironment(): Record<string, string | undefined> {
   return Object.fromEntries(FLAG_NAMES.map((flag) => {
-    const names = environmentSpellings(flag), setName = names.find((name) => readVariable(name));
-    return [names[0], setName === undefined ? undefined : readVariable(setName)];
+    const names = environmentSpellings(flag), values = names.map(readVariable);
+    return [names[0], values.find(Boolean) ?? values.find((value) => value === "")];
   }));
 }
 

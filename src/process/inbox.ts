@@ -7,8 +7,10 @@
 // wrapping int32 in units of 8 bytes: compare them as `(a - b) | 0`, and mask them to index.
 //
 //   frame   int32 length << 3 | form << 1 | 1    int32 sender << 8 | topic    bytes, padded to 8
-import { INBOX_BYTES } from "../limits.ts";
 import { awaitInRuntime, sleepUntilWoken, wakeSleeper } from "../runtime/runtime_work.ts";
+
+/** The size of a worker's inbox. Messages above an eighth of this size are sent in parts. */
+const INBOX_BYTES = 1_048_576;
 
 const UNIT_BYTES = 8;
 const CONTROL_BYTES = 256;

@@ -1,5 +1,6 @@
 // Dispatches the messages of a worker's inbox, in short time slices so that clients are served too.
 import { type Inbox, LAST_PART, PART, WITHDRAWN } from "./inbox.ts";
+import { joinBytes } from "../bytes/piecewise_bytes.ts";
 
 /** The length of a time slice. */
 const TURN_MS_MAX = 0.25;
@@ -85,20 +86,9 @@ export class InboxReader {
       else parts.push(part);
     } else if (form === WITHDRAWN) this.#parts.delete(sender);
     else if (form === LAST_PART) {
-      const whole = joined(this.#parts.get(sender)!, this.#frames!.subarray(start, end));
+      const whole = joinBytes([...this.#parts.get(sender)!, this.#frames!.subarray(start, end)]);
       this.#parts.delete(sender);
       this.#listeners[topic]?.(whole, 0, whole.length, sender);
     } else this.#listeners[topic]?.(this.#frames!, start, end, sender);
   }
-}
-
-function joined(parts: readonly Uint8Array[], last: Uint8Array): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, last.length));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  whole.set(last, at);
-  return whole;
 }

@@ -1,11 +1,11 @@
 // Derives the maximum number of clients from the open file limit.
 //
-// The server has no permission to read that limit, so it probes by opening files. Probing for
+// Deno has no permission to read that limit, so this probes by opening files. Probing for
 // 10,000 clients would take 0.1 s and 5 MB. Startup therefore probes only enough to find the usual
 // limits of 256 and 1024, and the rest is probed as clients connect.
 import type { Config } from "../config/config.ts";
 import { DISK_READS_MAX, LINGERING_SOCKETS_MAX } from "../limits.ts";
-import { NULL_DEVICE } from "../runtime/platform.ts";
+import { countSpareFiles } from "../runtime/file_table.ts";
 import type { ClientCapacity } from "./worker_messages.ts";
 
 /** Descriptors reserved for HTTP connections, in addition to `--max-clients`. */
@@ -38,9 +38,7 @@ const STARTUP_PROBE_CLIENTS_MIN = 512;
  */
 const PROBE_STEP_CLIENTS = 512;
 
-const NO_MORE_FILES = ["EMFILE", "ENFILE"];
-
-type FileConfig = Pick<
+export type FileConfig = Pick<
   Config,
   | "workerCount"
   | "isPersistent"
@@ -153,6 +151,17 @@ export class ClientFiles {
 
 type ClientLimit = { clientsMax: number; readonly connectedClients: number };
 
+/** Returns how many of `filesMax` descriptors RESP clients and the model proxy share. */
+export function connectionFiles(
+  config: FileConfig,
+  capacity: ClientCapacity,
+  filesMax: number,
+): number {
+  const left = filesMax - serverFiles(config);
+  return left - Math.min(capacity.httpMax, left * HTTP_FRACTION_MAX) -
+    Math.min(capacity.lingeringMax * config.workerCount, left * LINGERING_FRACTION_MAX);
+}
+
 /** Returns the descriptors that the server needs for itself. */
 function serverFiles(
   { workerCount, isPersistent, diskCacheBytes, hosts, unixSocket, ...ports }: FileConfig,
@@ -171,18 +180,4 @@ function serverFiles(
 /** Whether there are enough free descriptors for another thread. */
 export function hasFilesForThread(): boolean {
   return countSpareFiles(FILES_PER_THREAD) === FILES_PER_THREAD;
-}
-
-/** Opens up to `wanted` files and closes them again. Returns how many it could open. */
-export function countSpareFiles(wanted: number): number {
-  const files: Deno.FsFile[] = [];
-  try {
-    while (files.length < wanted) files.push(Deno.openSync(NULL_DEVICE));
-    return wanted;
-  } catch (error) {
-    // Other errors say nothing about the limit.
-    return NO_MORE_FILES.includes((error as { code?: string }).code ?? "") ? files.length : wanted;
-  } finally {
-    for (const file of files) file.close();
-  }
 }

@@ -88,6 +88,8 @@ export interface GroupOfSlots {
   readonly number: number;
   readonly slots: readonly SlotRange[];
   readonly members: readonly MemberFacts[];
+  /** While no member leads: the previous primary, which may have stepped down or restarted since. */
+  readonly lastPrimary?: MemberFacts | undefined;
 }
 
 export interface GroupFacts {

@@ -11,6 +11,8 @@ const SAME_SIGNAL_MS = 1000;
 export interface StopSignalsOptions {
   /** Shuts down gracefully. */
   stop(signal: string): void;
+  /** Ends the wait for the proxy's answers. Returns false if the server is not waiting for them. */
+  endDrain(): boolean;
   /** Exits immediately. */
   end(exitCode: number): void;
   readonly logger: Logger;
@@ -18,19 +20,18 @@ export interface StopSignalsOptions {
 
 /**
  * Installs the signal handlers. The first signal shuts down gracefully, and another one over a
- * second later exits immediately. SIGHUP is ignored, as in Redis.
+ * second later exits immediately, unless it ends the wait for the proxy's answers. SIGHUP is
+ * ignored, as in Redis.
  */
-export function stopOnSignals({ stop, end, logger }: StopSignalsOptions): void {
-  let firstAtMs: number | null = null;
+export function stopOnSignals({ stop, endDrain, end, logger }: StopSignalsOptions): void {
+  let lastAtMs: number | null = null;
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     Deno.addSignalListener(signal, () => {
       const nowMs = performance.now();
-      if (firstAtMs !== null) {
-        if (nowMs - firstAtMs >= SAME_SIGNAL_MS) end(128 + SIGNAL_NUMBERS[signal]);
-        return;
-      }
-      firstAtMs = nowMs;
-      stop(signal);
+      if (lastAtMs === null) stop(signal);
+      else if (nowMs - lastAtMs < SAME_SIGNAL_MS) return;
+      else if (!endDrain()) end(128 + SIGNAL_NUMBERS[signal]);
+      lastAtMs = nowMs;
     });
   }
   Deno.addSignalListener(

@@ -1,12 +1,14 @@
 // Starts, monitors and stops the workers. It runs on the main thread, takes no lock and never
 // blocks.
 
+import { errorEventText } from "./thread_failure.ts";
 import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 import { counted } from "../config/counted.ts";
 import type { FlagName } from "../config/flags.ts";
 import { ControlPlane } from "./control_plane.ts";
 import { createInboxMemory } from "./inbox.ts";
 import { type Logger, type LogRecord } from "./logger.ts";
+import { ProxyDrain } from "./proxy_drain.ts";
 import { ProcessState, type Settings } from "../config/settings.ts";
 import {
   type ImportedMessage,
@@ -88,7 +90,9 @@ export class Supervisor {
   readonly #stopped = new Set<number>();
   #checks: ReturnType<typeof setInterval> | undefined;
   #stopTimer: ReturnType<typeof setTimeout> | undefined;
+  #drain: ProxyDrain | null = null;
   #allListening: () => void = () => {};
+  #cutCount = 0;
   #ended = false;
   #isLoaded: boolean;
   #isFinishing = false;
@@ -105,7 +109,10 @@ export class Supervisor {
       "rewrite-config",
       (payload) => options.rewriteConfig?.(payload as ReadonlyMap<FlagName, string>),
     );
-    this.#controlPlane.answer("shutdown", () => this.stop("SHUTDOWN"));
+    this.#controlPlane.answer("shutdown", (isNow) => {
+      this.stop("SHUTDOWN");
+      if (isNow) this.endDrain();
+    });
     this.#controlPlane.answer(
       "snapshot",
       () => options.snapshot?.() ?? "the server was started with --persistence off",
@@ -141,13 +148,35 @@ export class Supervisor {
   }
 
   /**
-   * Lets the workers finish their requests for up to 5 s, then exits with 0. Exits immediately if
-   * they are not ready yet. Later calls do nothing.
+   * Waits for the proxy's running answers, lets the workers finish other requests for up to 5 s,
+   * then exits with 0. Exits immediately if they are not ready yet. Later calls do nothing.
    */
   stop(reason: string): void {
-    const { settings, logger } = this.#options;
-    if (this.#ended || settings.state === ProcessState.STOPPING) return;
+    const { settings, logger, start: { config } } = this.#options;
+    if (this.#ended || this.#drain !== null || settings.state === ProcessState.STOPPING) return;
     logger.info(`stopping: ${reason}`);
+    if (config.proxyPort === null || settings.state !== ProcessState.READY) {
+      return this.#stopWorkers();
+    }
+    // The state remains READY, so that the store and the cluster role keep working.
+    settings.isDraining = 1;
+    this.#drain = new ProxyDrain(
+      this.#workerCount,
+      config.proxyDrainMs,
+      logger,
+      () => this.#stopWorkers(),
+    );
+    for (const worker of this.#workers) worker.postMessage({ type: "drain" });
+  }
+
+  /** Ends the wait for the proxy's answers. Returns false if the server is not waiting for them. */
+  endDrain(): boolean {
+    return this.#drain?.end() ?? false;
+  }
+
+  #stopWorkers(): void {
+    const { settings, logger } = this.#options;
+    if (this.#ended) return;
     const wasReady = settings.state === ProcessState.READY;
     settings.state = ProcessState.STOPPING;
     if (!wasReady) {
@@ -189,8 +218,11 @@ export class Supervisor {
           message.environment ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT,
         );
         return;
+      case "draining":
+        return this.#drain!.receive(workerIndex, message);
       case "stopped":
         this.#stopped.add(workerIndex);
+        this.#cutCount += message.cutCount ?? 0;
         if (
           this.#stopped.size === this.#workerCount && settings.state === ProcessState.STOPPING
         ) {
@@ -233,6 +265,7 @@ export class Supervisor {
     this.#isFinishing = true;
     clearTimeout(this.#stopTimer);
     const { logger, beforeEnd } = this.#options;
+    if (this.#cutCount > 0) logger.warning(`cut ${counted(this.#cutCount, "proxy answer")}`);
     if (beforeEnd !== undefined && !(await beforeEnd())) {
       this.fail("stopped before the WAL was synced", EXIT_ENVIRONMENT);
       return;
@@ -298,9 +331,4 @@ export class Supervisor {
     clearTimeout(this.#stopTimer);
     this.#options.end(exitCode);
   }
-}
-
-function errorEventText(event: ErrorEvent): string {
-  const where = event.filename ? ` (${event.filename}:${event.lineno})` : "";
-  return `${event.message.split("\n")[0]}${where}`;
 }

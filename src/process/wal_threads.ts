@@ -1,5 +1,6 @@
 // The main thread's handle on the WAL and snapshot threads: starts them, handles their messages and
 // stops them.
+import { errorEventText } from "./thread_failure.ts";
 import { counted } from "../config/counted.ts";
 import type { Config } from "../config/config.ts";
 import type { LogThreadStart, MessageFromLog, MessageToSnapshotThread } from "./wal_messages.ts";
@@ -165,7 +166,7 @@ export class LogThreads {
     thread.addEventListener("error", (event) => {
       event.preventDefault();
       if (isDropped() || this.#retrySnapshotThread(name)) return;
-      this.#options.onFailed(`${name} died: ${event.message.split("\n")[0]}`, false);
+      this.#options.onFailed(`${name} died: ${errorEventText(event)}`, false);
     });
     return thread;
   }

@@ -54,6 +54,11 @@ export interface StopMessage {
   readonly type: "stop";
 }
 
+/** Asks a worker to close the proxy's port, finish its running answers, and report `draining`. */
+export interface DrainMessage {
+  readonly type: "drain";
+}
+
 /** Asks a worker to import an RDB file. */
 export interface ImportMessage {
   readonly type: "import";
@@ -69,7 +74,7 @@ export interface ImportedMessage {
   readonly error: string | null;
 }
 
-export type MessageToWorker = StartMessage | StopMessage | ImportMessage | BusAnswer;
+export type MessageToWorker = StartMessage | DrainMessage | StopMessage | ImportMessage | BusAnswer;
 
 /** The worker accepts connections on every host. */
 export interface ListeningMessage {
@@ -92,8 +97,18 @@ export interface LogMessage {
   readonly record: LogRecord;
 }
 
+/** The progress of a worker's drain. It is sent at the start and at the end. */
+export interface DrainingMessage {
+  readonly type: "draining";
+  /** The proxy requests that have not been answered in full. */
+  readonly openCount: number;
+  readonly isDone: boolean;
+}
+
 export interface StoppedMessage {
   readonly type: "stopped";
+  /** The proxy answers that were still running. Absent without a proxy. */
+  readonly cutCount?: number | undefined;
 }
 
 export type MessageFromWorker =
@@ -101,5 +116,6 @@ export type MessageFromWorker =
   | ListeningMessage
   | FailedMessage
   | LogMessage
+  | DrainingMessage
   | StoppedMessage
   | BusAsk;

@@ -1,6 +1,4 @@
 // The ReplyWriter that encodes replies as JSON.
-//
-// The file is long because it implements every method of ReplyWriter on one nesting state.
 import { joinPieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";

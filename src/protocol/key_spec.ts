@@ -3,6 +3,7 @@
 // Locking, ACL checks, cluster routing, length limits and COMMAND GETKEYS all call
 // `findArguments()`, so they cannot disagree. The same specifications locate channels, key prefixes
 // and other names. Position 0 is the command's name.
+import { grown } from "../bytes/grown_array.ts";
 import { parseInteger } from "../bytes/number_format.ts";
 import type { RequestBatch } from "./request_batch.ts";
 
@@ -171,11 +172,8 @@ export class ArgumentList {
   }
 
   #grow(needed: number): void {
-    const positions = new Int32Array(needed * 2), specs = new Uint8Array(needed * 2);
-    positions.set(this.positions);
-    specs.set(this.specs);
-    this.positions = positions;
-    this.specs = specs;
+    this.positions = grown(this.positions, needed * 2);
+    this.specs = grown(this.specs, needed * 2);
   }
 }
 

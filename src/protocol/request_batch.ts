@@ -1,4 +1,5 @@
 // The parsed requests of one read, stored as offsets into the read buffer.
+import { grown } from "../bytes/grown_array.ts";
 
 /** A request's syntax, which determines the format of its reply: RESP, inline command or text. */
 export const STYLE_RESP = 0;
@@ -111,10 +112,10 @@ export class RequestBatch {
   reserveArguments(count: number): void {
     if (count <= this.argStart.length) return;
     const size = Math.max(count, this.argStart.length * 2);
-    this.argStart = copyWithSize(this.argStart, size);
-    this.argEnd = copyWithSize(this.argEnd, size);
-    this.argHash = copyWithSize(this.argHash, size);
-    this.argSlot = copyWithSize(this.argSlot, size);
+    this.argStart = grown(this.argStart, size);
+    this.argEnd = grown(this.argEnd, size);
+    this.argHash = grown(this.argHash, size);
+    this.argSlot = grown(this.argSlot, size);
   }
 
   /** Shrinks the argument arrays after a huge request. */
@@ -126,12 +127,6 @@ export class RequestBatch {
     this.argHash = new Int32Array(size);
     this.argSlot = new Int32Array(size);
   }
-}
-
-function copyWithSize(old: Int32Array, size: number): Int32Array<ArrayBuffer> {
-  const next = new Int32Array(size);
-  next.set(old);
-  return next;
 }
 
 /** The parser's limits and options. */

@@ -1,7 +1,6 @@
 // The ReplyWriter for replies that are not sent. They are written normally and then dropped.
-import { ReplyBuffer } from "./reply_buffer.ts";
+import { type ChunkPool, ReplyBuffer } from "./reply_buffer.ts";
 import { RespWriter } from "./resp_writer.ts";
-import type { ChunkPool } from "./reply_buffer.ts";
 import type { DroppingWriter } from "./reply_writer.ts";
 
 export class SilentWriter extends RespWriter implements DroppingWriter {

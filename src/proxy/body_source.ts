@@ -1,7 +1,5 @@
 // A body that is read piece by piece: a request's, the upstream's, or a cached one.
-import { joinBytes } from "../bytes/piecewise_bytes.ts";
-import { type BufferBudget, type Charge, freePiece } from "./buffer_budget.ts";
-import { CACHED_BYTES_MAX } from "./proxy_limits.ts";
+import { BLOCK_BYTES, type Charge, freePiece } from "./buffer_budget.ts";
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -17,6 +15,10 @@ export interface BodySource {
 
 /** The memory that the runtime needs for a chunk in addition to its bytes. */
 const CHUNK_OVERHEAD_BYTES = 256;
+/** A body is slow if it takes longer than PROMPT_MS, plus the time for its bytes at this rate. */
+const PROMPT_MS = 250, PROMPT_BYTES_PER_MS = 16_384;
+/** A timer can fire before the bytes that arrived while the thread was busy have been read. */
+const RECHECK_MS = 25;
 
 /**
  * Returns a function that fills a buffer with the next bytes of `parts`, and returns their number.
@@ -36,24 +38,43 @@ export function partsReader(parts: readonly Bytes[]): (into: Bytes) => number {
   };
 }
 
+export function totalBytes(parts: readonly Bytes[]): number {
+  return parts.reduce((sum, part) => sum + part.length, 0);
+}
+
+/** Returns a source of copies, because the runtime does not report when it has sent a piece. */
+export function sourceOf(parts: readonly Bytes[]): BodySource {
+  const fill = partsReader(parts);
+  let leftBytes = totalBytes(parts);
+  const read = () => {
+    const piece = new Uint8Array(Math.min(leftBytes, BLOCK_BYTES));
+    leftBytes -= fill(piece);
+    return Promise.resolve(piece.length === 0 ? null : piece);
+  };
+  return { read, close() {} };
+}
+
 /**
- * Reads a source to its end, and closes it. If the body is too long to cache or the budget is
- * spent, returns a source for the whole body instead.
+ * Reads a source to its end, and closes it. If the body is longer than `bytesMax` or the charge is
+ * exhausted, returns a source for the whole body instead. With `isBorrowed`, the result is valid
+ * only until the charge is released.
  */
 export async function gather(
   source: BodySource,
-  budget: BufferBudget,
   charge: Charge,
-  bytesMax: number = CACHED_BYTES_MAX,
+  bytesMax: number,
+  isBorrowed = false,
 ): Promise<Bytes | BodySource> {
   const parts: Bytes[] = [];
   try {
-    for (let bytes = 0; bytes <= bytesMax && !budget.isSpent;) {
+    for (let bytes = 0; bytes <= bytesMax && !charge.isExhausted;) {
       const piece = await source.read();
       if (piece === null) {
         source.close();
-        const whole = joinBytes(parts);
+        const whole = isBorrowed ? charge.allocate(bytes) : new Uint8Array(bytes);
+        partsReader(parts)(whole);
         parts.forEach(freePiece);
+        charge.add(-parts.length * CHUNK_OVERHEAD_BYTES - (isBorrowed ? bytes : 0));
         return whole;
       }
       // A short piece may be a view of a long buffer.
@@ -68,4 +89,20 @@ export async function gather(
   parts.reverse();
   const read = () => parts.length > 0 ? Promise.resolve(parts.pop()!) : source.read();
   return { read, close: () => source.close() };
+}
+
+/**
+ * Calls `onSlow` if a body that starts now arrives so slowly that its client should see progress.
+ * Returns a function to call at the body's end.
+ */
+export function whenSlow(receivedBytes: () => number, onSlow: () => void): () => void {
+  const startedAtMs = performance.now();
+  const check = (isRecheck: boolean) => {
+    const leftMs = startedAtMs + PROMPT_MS + receivedBytes() / PROMPT_BYTES_PER_MS -
+      performance.now();
+    if (leftMs <= 0 && isRecheck) return onSlow();
+    timer = setTimeout(check, Math.max(leftMs, RECHECK_MS), leftMs <= 0);
+  };
+  let timer = setTimeout(check, PROMPT_MS, false);
+  return () => clearTimeout(timer);
 }

@@ -3,22 +3,43 @@
 // A cached batch of embeddings is a megabyte in a hundred values. Allocating that for each hit
 // makes V8 run full collections, which doubles its cost. So hits borrow pooled blocks, and other
 // large buffers are freed explicitly.
+//
+// While the budget is spent, large requests take turns. Sharing what is left would starve them all.
+// One batch at a time may exceed the budget, so that those that hold a part can finish.
 import { BufferPool } from "../bytes/buffer_pool.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
+import { BUFFER_WAIT_MS_MAX } from "./proxy_limits.ts";
 
 export const BLOCK_BYTES = 128 * 1024;
 const DETACHED_BYTES_MIN = 4096;
+/** The free blocks that are kept, as a fraction of the budget. */
+const POOLED_FRACTION = 1 / 4;
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
-export class BufferBudget {
-  readonly #counters: Float64Array;
-  readonly #bytesMax: number;
-  readonly #pool = new BufferPool();
+interface Waiter {
+  /** The charge, if it may exceed the budget. */
+  readonly admitted: Charge | null;
+  end(isGranted: boolean): void;
+}
 
-  constructor(counters: Float64Array, bytesMax: number) {
+export class BufferBudget {
+  readonly pool = new BufferPool();
+  readonly #counters: Float64Array;
+  #waiters: Waiter[] = [];
+  #waitTimer: ReturnType<typeof setTimeout> | undefined;
+  #overdrawing: Charge | null = null;
+  /** Whether a wait has timed out. Slow calls or clients then hold the memory. */
+  #isStuck = false;
+
+  /** `onFreed` receives the size of the blocks that a holder has freed. */
+  constructor(
+    counters: Float64Array,
+    readonly bytesMax: number,
+    readonly onFreed: (bytes: number) => void = () => {},
+  ) {
     this.#counters = counters;
-    this.#bytesMax = bytesMax;
+    this.pool.bytesMax = bytesMax * POOLED_FRACTION;
   }
 
   get isSpent(): boolean {
@@ -26,36 +47,124 @@ export class BufferBudget {
   }
 
   get freeBytes(): number {
-    return this.#bytesMax - this.#counters[COUNTER.proxyBytesNow];
+    return this.bytesMax - this.#counters[COUNTER.proxyBytesNow];
   }
 
   open(): Charge {
-    return new Charge(this.#counters, this.#pool);
+    return new Charge(this);
+  }
+
+  /** Counts `bytes` more, or fewer if negative. */
+  add(bytes: number): void {
+    this.#counters[COUNTER.proxyBytesNow] += bytes;
+    if (bytes < 0) this.#serveWaiters();
+  }
+
+  /** Calls `take` when it is the caller's turn. Resolves to false if the queue stalls. */
+  inTurn(admitted: Charge | null, take: () => void): Promise<boolean> | boolean {
+    const grant = () => {
+      take();
+      if (this.isSpent) this.#overdrawing ??= admitted;
+      return true;
+    };
+    if (this.#mayTake(admitted)) return grant();
+    return (admitted !== null || !this.#isStuck) && new Promise((resolve) => {
+      const end = (isGranted: boolean) => resolve(isGranted && grant());
+      if (this.#waiters.push({ admitted, end }) === 1) this.#restartWait();
+    });
+  }
+
+  /** Lets another charge exceed the budget. */
+  endTurn(charge: Charge): void {
+    if (this.#overdrawing !== charge) return;
+    this.#overdrawing = null;
+    this.#serveWaiters();
   }
 
   /** Frees half of the unused blocks. Call it regularly. */
   trim(): void {
-    this.#pool.trim();
+    this.pool.trim();
+  }
+
+  #mayTake(admitted: Charge | null): boolean {
+    return !this.isSpent || admitted !== null && (this.#overdrawing ?? admitted) === admitted;
+  }
+
+  #serveWaiters(): void {
+    const { length } = this.#waiters;
+    this.#isStuck &&= this.isSpent;
+    if (length === 0) return;
+    this.#waiters = this.#waiters.filter(({ admitted, end }) =>
+      !this.#mayTake(admitted) || (end(true), false)
+    );
+    if (this.#waiters.length < length) this.#restartWait();
+  }
+
+  #restartWait(): void {
+    clearTimeout(this.#waitTimer);
+    if (this.#waiters.length === 0) return;
+    this.#waitTimer = setTimeout(() => {
+      this.#isStuck = true;
+      for (const { end } of this.#waiters.splice(0)) end(false);
+    }, BUFFER_WAIT_MS_MAX);
   }
 }
 
 /** The bytes that one holder has charged to the budget. */
 export class Charge {
-  readonly #counters: Float64Array;
-  readonly #pool: BufferPool;
+  readonly #budget: BufferBudget;
   readonly #blocks: Bytes[] = [];
   /** The number of unused bytes at the end of the last block. */
   #spareBytes = 0;
+  /** All charged bytes, and those among them that are only reserved. */
   #bytes = 0;
+  #reservedBytes = 0;
+  /** While the charge is kept: whether it has been released meanwhile. */
+  #isReleaseDue: boolean | null = null;
 
-  constructor(counters: Float64Array, pool: BufferPool) {
-    this.#counters = counters;
-    this.#pool = pool;
+  constructor(budget: BufferBudget) {
+    this.#budget = budget;
+  }
+
+  get hasReserve(): boolean {
+    return this.#reservedBytes > 0;
+  }
+
+  /** The size of the blocks that `allocate()` has taken. */
+  get allocatedBytes(): number {
+    return this.#blocks.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  /** Whether the holder should take no more memory. */
+  get isExhausted(): boolean {
+    return !this.hasReserve && this.#budget.isSpent;
   }
 
   add(bytes: number): void {
-    this.#bytes += bytes;
-    this.#counters[COUNTER.proxyBytesNow] += bytes;
+    const covered = Math.max(0, Math.min(bytes, this.#reservedBytes));
+    this.#reservedBytes -= covered;
+    this.#bytes += bytes - covered;
+    this.#budget.add(bytes - covered);
+  }
+
+  /**
+   * Charges bytes in advance, waiting briefly if the budget is spent. Returns false if they are not
+   * available. `isAdmitted` is for a request that has begun, and cannot simply pass through.
+   */
+  reserve(bytes: number, isAdmitted = false): Promise<boolean> | boolean {
+    const whole = Math.ceil(bytes) + 1;
+    return bytes <= this.#budget.bytesMax && this.#budget.inTurn(isAdmitted ? this : null, () => {
+      this.#reservedBytes += whole;
+      this.#bytes += whole;
+      this.#budget.add(whole);
+    });
+  }
+
+  /** Returns what was reserved but not used. */
+  endReserve(): void {
+    const unusedBytes = this.#reservedBytes;
+    this.#reservedBytes = 0;
+    this.add(-unusedBytes);
   }
 
   /** Returns uninitialized memory, which is valid until `release()`. */
@@ -63,7 +172,7 @@ export class Charge {
     if (lengthBytes === 0) return new Uint8Array(0);
     if (lengthBytes > this.#spareBytes) {
       const blockBytes = Math.ceil(lengthBytes / BLOCK_BYTES) * BLOCK_BYTES;
-      this.#blocks.push(this.#pool.take(blockBytes));
+      this.#blocks.push(this.#budget.pool.take(blockBytes));
       this.#spareBytes = blockBytes;
       this.add(blockBytes);
     }
@@ -72,11 +181,37 @@ export class Charge {
     return block.subarray(start, start + lengthBytes);
   }
 
+  /** Frees the memory that `allocate()` has returned. */
+  freeBlocks(): void {
+    const { allocatedBytes } = this;
+    this.#spareBytes = 0;
+    while (this.#blocks.length > 0) this.#budget.pool.add(this.#blocks.pop()!);
+    this.#budget.onFreed(allocatedBytes);
+    this.add(-allocatedBytes);
+  }
+
+  /** Leaves the allocated memory to the garbage collector, so that it stays valid. */
+  forgetBlocks(): void {
+    this.#blocks.length = this.#spareBytes = 0;
+  }
+
+  /** Defers any `release()` until `work` has ended, because it still uses the memory. */
+  keepFor(work: Promise<unknown>): void {
+    this.#isReleaseDue = false;
+    void work.catch(() => {}).then(() => {
+      const isDue = this.#isReleaseDue;
+      this.#isReleaseDue = null;
+      if (isDue) this.release();
+    });
+  }
+
   /** Releases all of the holder's memory. Idempotent. */
   release(): void {
+    if (this.#isReleaseDue !== null) return void (this.#isReleaseDue = true);
+    this.#reservedBytes = 0;
+    this.freeBlocks();
     this.add(-this.#bytes);
-    this.#spareBytes = 0;
-    while (this.#blocks.length > 0) this.#pool.add(this.#blocks.pop()!);
+    this.#budget.endTurn(this);
   }
 }
 

@@ -19,6 +19,8 @@ interface Description extends Cost {
 
 export interface AnswerDescription extends Description {
   readonly headers: Header[];
+  /** Set if the model server keeps the answer under its ID, which any client may delete. */
+  readonly isKept?: true;
 }
 
 /**
@@ -28,6 +30,10 @@ export interface AnswerDescription extends Description {
 export interface EmbeddingDescription extends Description {
   readonly indexAt: number;
   readonly model: string;
+  /** The vector's length, as `vectorLength()` returns it. Absent from the first entries. */
+  readonly length?: number;
+  /** The answer's other fields as JSON, for a hit. Absent from the first entries. */
+  readonly envelope?: string;
 }
 
 export interface Entry<Of extends Description> {
@@ -44,11 +50,12 @@ const encoder = new TextEncoder();
 
 export function encodeEntry(
   { description, body }: Entry<AnswerDescription | EmbeddingDescription>,
+  allocate = (lengthBytes: number): Uint8Array<ArrayBuffer> => new Uint8Array(lengthBytes),
 ): Uint8Array<ArrayBuffer> {
   const json = encoder.encode(JSON.stringify(description));
-  const value = new Uint8Array(HEADER_BYTES + json.length + body.length);
+  const value = allocate(HEADER_BYTES + json.length + body.length);
   value.set(MAGIC);
-  new DataView(value.buffer).setUint32(MAGIC.length, json.length, true);
+  new DataView(value.buffer, value.byteOffset).setUint32(MAGIC.length, json.length, true);
   value.set(json, HEADER_BYTES);
   value.set(body, HEADER_BYTES + json.length);
   return value;

@@ -3,8 +3,11 @@
 // A missing key is claimed with a lease, which makes equal requests wait. A value that has to be
 // replaced is claimed by its digest. Both lapse when the key is deleted or its database flushed, so
 // an answer that was under way then is not stored.
-import type { Command } from "../server/command_runner.ts";
-import { LEASE_MS, LEASE_RENEWAL_MS, LEASE_WAIT_MS } from "./proxy_limits.ts";
+//
+// A slow call may lose its lease to a retry; see call_watch.ts. It therefore also takes a backup
+// claim: a lease on `<key>:<number>`, for which nobody waits. DELPREFIX and FLUSHALL end that lease
+// too, so while it lasts the answer is not outdated, and the call may take its keys back.
+import { BACKUP_CLAIMS_MAX, LEASE_MS, LEASE_RENEWAL_MS, LEASE_WAIT_MS } from "./proxy_limits.ts";
 import type { Reply, StoreClient } from "./store_client.ts";
 
 /**
@@ -18,14 +21,22 @@ export type Decoder<Found> = (value: Uint8Array<ArrayBuffer>) => Found | null;
 
 /** The options that make SET succeed only while the claim holds. */
 type Condition = readonly ["LEASE" | "IFDEQ", string];
+type Claim = readonly [key: string, condition: Condition];
+type Value = readonly [key: string, value: Uint8Array];
+
+/** The decoder of a request that replaces any value. */
+export const REPLACE_ANY: Decoder<never> = () => null;
 
 const decoder = new TextDecoder();
 
-/** The claims of one model call. End them with `store()` or `release()`. */
+/** The claims of one model call. End them with `release()`. */
 export class Claims {
+  /** Whether another slow call for the same keys was running when the backup claim was taken. */
+  hasRival = false;
   readonly #client: StoreClient;
   readonly #ttlMs: number;
   readonly #held = new Map<string, Condition>();
+  #backup: Claim | null = null;
   #renewal: ReturnType<typeof setInterval> | undefined;
 
   /** With a `ttlMs` of 0, entries are stored without an explicit TTL. */
@@ -34,8 +45,12 @@ export class Claims {
     this.#ttlMs = ttlMs;
   }
 
-  has(key: string): boolean {
-    return this.#held.has(key);
+  get keyCount(): number {
+    return this.#held.size;
+  }
+
+  get hasBackup(): boolean {
+    return this.#backup !== null;
   }
 
   /** Claims each key that has no usable value, without waiting. */
@@ -43,62 +58,108 @@ export class Claims {
     return this.#take(keys, decode, 0);
   }
 
-  /**
-   * Claims the keys even if they have a value or a lease. Calls that are already running for them
-   * can then no longer store their answers.
-   */
-  async seize(keys: readonly string[]): Promise<void> {
-    const results = await this.take(keys, () => null);
+  /** Like `take()`, but ends the leases of other calls. */
+  async seize(keys: readonly string[], decode: Decoder<unknown>): Promise<void> {
+    const results = await this.take(keys, decode);
     const busy = keys.filter((_, i) => results[i] === "busy");
     await this.#client.onPrimary(busy.map((key) => ["DEL", key]));
-    await this.take(busy, () => null);
+    await this.take(busy, decode);
+  }
+
+  /** Ends the leases of other calls, so that the next request for each key gets one. */
+  async breakLeases(keys: readonly string[]): Promise<void> {
+    const replies = await this.#client.onPrimary(keys.map((key) => ["EXISTS", key]));
+    await this.#client.onPrimary(
+      keys.filter((_, i) => replies[i] === 0).map((key) => ["DEL", key]),
+    );
+  }
+
+  /** Like `take()`, but the lease ends at once. */
+  async peek<Found>(key: string, decode: Decoder<Found>): Promise<ClaimResult<Found>> {
+    const [reply] = await this.#client.onPrimary([["GETLEASE", key, "LEASE", "1"]]);
+    if (!Array.isArray(reply)) return "failed";
+    if (reply[2] !== 0) return "claimed";
+    if (!(reply[1] instanceof Uint8Array)) return "busy";
+    const found = decode(reply[1]);
+    return found === null ? "failed" : { found };
   }
 
   /**
    * Claims a key that has no usable value, waiting for another request's lease to end. Returns
-   * `busy` once `signal` aborts.
+   * `busy` once `isOver()`, which is checked every LEASE_WAIT_MS.
    */
   async wait<Found>(
     key: string,
     decode: Decoder<Found>,
-    signal: AbortSignal,
+    isOver: () => boolean,
   ): Promise<ClaimResult<Found>> {
-    while (!signal.aborted) {
+    while (!isOver()) {
       const [result] = await this.#take([key], decode, LEASE_WAIT_MS);
       if (result !== "busy") return result;
     }
     return "busy";
   }
 
+  /** Takes a backup claim for a call of these keys, unless all are in use or its claims have lapsed. */
+  async takeBackup([first]: readonly string[]): Promise<void> {
+    if (this.hasBackup || first === undefined) return;
+    for (let number = 1; number <= BACKUP_CLAIMS_MAX; number++) {
+      const key = `${first}:${number}`;
+      const [reply] = await this.#client.onPrimary([["GETLEASE", key, "LEASE", `${LEASE_MS}`]]);
+      if (!Array.isArray(reply)) return;
+      this.hasRival ||= reply[2] === 0;
+      if (reply[2] === 0) continue;
+      const backup: Claim = [key, ["LEASE", `${reply[2]}`]], [held] = this.#held;
+      if (held !== undefined && !await this.#holds(held)) {
+        await this.#setLeases([backup], 0);
+        return await this.renew();
+      }
+      this.#backup = backup;
+      return this.#startRenewing();
+    }
+  }
+
   /** Asks the store whether the claim on this key still holds. */
   async isValid(key: string): Promise<boolean> {
     const condition = this.#held.get(key);
-    if (condition === undefined) return false;
-    const isLease = condition[0] === "LEASE";
-    const command = isLease ? ["LEASE", key, condition[1], `${LEASE_MS}`] : ["DIGEST", key];
-    const [reply] = await this.#client.onPrimary([command]);
-    return isLease ? reply === 1 : textOf(reply) === condition[1];
+    return condition !== undefined && await this.#holds([key, condition]);
   }
 
-  /** Stores the values whose keys are claimed. Returns how many were stored. */
-  async store(values: readonly (readonly [key: string, value: Uint8Array])[]): Promise<number> {
-    const claimed = values.filter(([key]) => this.has(key));
-    const ttl = this.#ttlMs === 0 ? [] : ["PX", `${this.#ttlMs}`];
-    const replies = await this.#client.onPrimary(
-      claimed.map(([key, value]) => ["SET", key, value, ...this.#held.get(key)!, ...ttl]),
-    );
-    const stored = claimed.filter((_, i) => replies[i] === "OK");
-    for (const [key] of stored) this.#held.delete(key);
-    return stored.length;
+  async isBackupValid(): Promise<boolean> {
+    return this.#backup !== null && await this.#holds(this.#backup);
   }
 
-  /** Ends the claims that are left. Each lease passes to a request that waits for it. */
-  async release(): Promise<void> {
-    const commands = this.#leaseCommands(0);
+  /**
+   * Stores the values whose keys are claimed. With a backup claim it also stores those for which
+   * `decode` finds no usable value. Returns how many were stored.
+   */
+  async store(values: readonly Value[], decode: Decoder<unknown>): Promise<number> {
+    const lapsed: Value[] = [], count = await this.#set(values, lapsed);
+    if (lapsed.length === 0 || !this.hasBackup) return count;
+    await this.seize(lapsed.map(([key]) => key), decode);
+    // In this order, a DELPREFIX ends either the backup claim or the new ones.
+    return count + (await this.isBackupValid() ? await this.#set(lapsed, []) : 0);
+  }
+
+  /** Extends the leases, and forgets those that have lapsed. A timer does that regularly. */
+  renew(): Promise<void> {
+    return this.#setLeases(this.#all(), LEASE_MS);
+  }
+
+  /** Ends the claims except the backup. Each lease passes to a request that waits for it. */
+  releaseKeys(): Promise<void> {
+    const claims = [...this.#held];
     this.#held.clear();
+    return this.#setLeases(claims, 0);
+  }
+
+  release(): Promise<void> {
+    const claims = this.#all();
+    this.#held.clear();
+    this.#backup = null;
     clearInterval(this.#renewal);
     this.#renewal = undefined;
-    await this.#client.onPrimary(commands);
+    return this.#setLeases(claims, 0);
   }
 
   async #take<Found>(
@@ -127,18 +188,51 @@ export class Claims {
     return results;
   }
 
+  /** Returns how many values were stored, and adds those without a valid claim to `lapsed`. */
+  async #set(values: readonly Value[], lapsed: Value[]): Promise<number> {
+    const claimed: Value[] = [], ttl = this.#ttlMs === 0 ? [] : ["PX", `${this.#ttlMs}`];
+    for (const value of values) (this.#held.has(value[0]) ? claimed : lapsed).push(value);
+    const replies = await this.#client.onPrimary(
+      claimed.map(([key, value]) => ["SET", key, value, ...this.#held.get(key)!, ...ttl]),
+    );
+    claimed.forEach((value, i) => {
+      if (replies[i] !== undefined) this.#held.delete(value[0]);
+      if (replies[i] === null) lapsed.push(value);
+    });
+    return replies.filter((reply) => reply === "OK").length;
+  }
+
+  async #holds([key, [kind, proof]]: Claim): Promise<boolean> {
+    const command = kind === "LEASE" ? ["LEASE", key, proof, `${LEASE_MS}`] : ["DIGEST", key];
+    const [reply] = await this.#client.onPrimary([command]);
+    return kind === "LEASE" ? reply === 1 : textOf(reply) === proof;
+  }
+
   #hold(key: string, condition: Condition): "claimed" {
     this.#held.set(key, condition);
-    this.#renewal ??= setInterval(
-      () => void this.#client.onPrimary(this.#leaseCommands(LEASE_MS)),
-      LEASE_RENEWAL_MS,
-    );
+    this.#startRenewing();
     return "claimed";
   }
 
-  #leaseCommands(lastsMs: number): Command[] {
-    return [...this.#held].filter(([, [kind]]) => kind === "LEASE")
-      .map(([key, [, token]]) => ["LEASE", key, token, `${lastsMs}`]);
+  #startRenewing(): void {
+    this.#renewal ??= setInterval(() => void this.renew(), LEASE_RENEWAL_MS);
+  }
+
+  #all(): Claim[] {
+    return this.#backup === null ? [...this.#held] : [...this.#held, this.#backup];
+  }
+
+  /** Sets the duration of the leases among these claims, and forgets those that have lapsed. */
+  async #setLeases(claims: readonly Claim[], lastsMs: number): Promise<void> {
+    const leases = claims.filter(([, [kind]]) => kind === "LEASE");
+    const replies = await this.#client.onPrimary(
+      leases.map(([key, [, token]]) => ["LEASE", key, token, `${lastsMs}`]),
+    );
+    leases.forEach((claim, i) => {
+      if (replies[i] !== 0) return;
+      if (claim === this.#backup) this.#backup = null;
+      else if (this.#held.get(claim[0]) === claim[1]) this.#held.delete(claim[0]);
+    });
   }
 }
 

@@ -4,7 +4,7 @@ import { quickResponse } from "../runtime/response_parts.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
 import { AnswerCut } from "../server/http/http_handler.ts";
-import { type BodySource, type Bytes, partsReader } from "./body_source.ts";
+import { type BodySource, type Bytes, partsReader, sourceOf, totalBytes } from "./body_source.ts";
 import { BLOCK_BYTES, type Charge, freePiece } from "./buffer_budget.ts";
 import { ProxyError } from "./proxy_error.ts";
 import type { ProxyAnswer } from "./proxy_parts.ts";
@@ -62,10 +62,10 @@ export class ClientTransfers {
       return new Response(null, { status, headers });
     }
     if ("read" in body) return new Response(this.#send(body, charge), { status, headers });
-    const lengthBytes = body.reduce((sum, part) => sum + part.length, 0), fill = partsReader(body);
+    const lengthBytes = totalBytes(body);
     if (lengthBytes <= BLOCK_BYTES) {
       const buffer = charge.allocate(lengthBytes);
-      fill(buffer);
+      partsReader(body)(buffer);
       // Both ways of creating the response copy the body.
       const response = status === 200
         ? quickResponse(buffer, headers)
@@ -74,15 +74,8 @@ export class ClientTransfers {
       this.#counters[COUNTER.bytesOut] += lengthBytes;
       return response;
     }
-    let leftBytes = lengthBytes;
-    // Do not use pooled blocks here, because the runtime does not report when it has sent a piece.
-    const read = () => {
-      const piece = new Uint8Array(Math.min(leftBytes, BLOCK_BYTES));
-      leftBytes -= fill(piece);
-      return Promise.resolve(piece.length === 0 ? null : piece);
-    };
     headers.push(["content-length", `${lengthBytes}`]);
-    return new Response(this.#send({ read, close() {} }, charge), { status, headers });
+    return new Response(this.#send(sourceOf(body), charge), { status, headers });
   }
 
   /**

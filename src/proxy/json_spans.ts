@@ -2,6 +2,7 @@
 //
 // Keys are made of the bytes as sent, and a parsed tree can take twenty times the memory of its
 // text. Only the syntax of the level that is split is checked; the upstream rejects the rest.
+import { isBlank, skipBlanks, skipString, skipValue } from "../bytes/json_skipping.ts";
 
 /** The bytes `[start, end)` of one value. */
 export interface Span {
@@ -23,8 +24,8 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function wholeSpan(bytes: Uint8Array): Span {
   let end = bytes.length;
-  while (end > 0 && isSpace(bytes[end - 1])) end--;
-  return { start: skipSpace(bytes, 0), end };
+  while (end > 0 && isBlank(bytes[end - 1])) end--;
+  return { start: skipBlanks(bytes, 0), end };
 }
 
 export function typeOf(bytes: Uint8Array, { start }: Span): "string" | "array" | "other" {
@@ -37,10 +38,10 @@ export function typeOf(bytes: Uint8Array, { start }: Span): "string" | "array" |
 export function membersOf(bytes: Uint8Array, span: Span, countMax: number): Member[] | null {
   return split(bytes, span, OPEN_OBJECT, CLOSE_OBJECT, countMax, (at) => {
     if (bytes[at] !== QUOTE) return null;
-    const nameEnd = skipString(bytes, at), colon = skipSpace(bytes, nameEnd);
+    const nameEnd = skipString(bytes, at), colon = skipBlanks(bytes, nameEnd);
     const name = shortValue(bytes, { start: at, end: nameEnd });
     if (typeof name !== "string" || bytes[colon] !== COLON) return null;
-    const start = skipSpace(bytes, colon + 1);
+    const start = skipBlanks(bytes, colon + 1);
     return { name, start, end: skipValue(bytes, start) };
   });
 }
@@ -95,53 +96,16 @@ function split<Item extends Span>(
 ): Item[] | null {
   if (bytes[start] !== open || bytes[end - 1] !== close) return null;
   const items: Item[] = [];
-  let at = skipSpace(bytes, start + 1);
+  let at = skipBlanks(bytes, start + 1);
   if (at === end - 1) return items;
   while (items.length < countMax) {
     const item = read(at);
     if (item === null || item.end === item.start || item.end >= end) return null;
     items.push(item);
-    at = skipSpace(bytes, item.end);
+    at = skipBlanks(bytes, item.end);
     if (at === end - 1) return items;
     if (bytes[at] !== COMMA) return null;
-    at = skipSpace(bytes, at + 1);
+    at = skipBlanks(bytes, at + 1);
   }
   return null;
-}
-
-/**
- * Returns the offset after the value at `at`. If the text is truncated, the offset is at or past
- * its end.
- */
-function skipValue(bytes: Uint8Array, at: number): number {
-  for (let depth = 0; at < bytes.length;) {
-    const byte = bytes[at];
-    if (byte === QUOTE) {
-      at = skipString(bytes, at);
-      if (depth === 0) break;
-    } else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
-      depth++;
-      at++;
-    } else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) {
-      if (depth === 0) break;
-      at++;
-      if (--depth === 0) break;
-    } else if (depth === 0 && (byte === COMMA || isSpace(byte))) break;
-    else at++;
-  }
-  return at;
-}
-
-function skipString(bytes: Uint8Array, at: number): number {
-  for (at++; at < bytes.length && bytes[at] !== QUOTE; at++) if (bytes[at] === BACKSLASH) at++;
-  return at + 1;
-}
-
-function skipSpace(bytes: Uint8Array, at: number): number {
-  while (at < bytes.length && isSpace(bytes[at])) at++;
-  return at;
-}
-
-function isSpace(byte: number): boolean {
-  return byte === 32 || byte === 10 || byte === 13 || byte === 9;
 }

@@ -1,8 +1,10 @@
 // The proxy's own errors, in the form that the SDKs of both OpenAI and Anthropic parse.
+import { withCacheStatus } from "./proxy_headers.ts";
 
 /** The status and `error.type` of each kind. */
 const KINDS = {
   invalid: [400, "invalid_request_error"],
+  unauthorized: [401, "authentication_error"],
   forbidden: [403, "permission_error"],
   notFound: [404, "not_found_error"],
   uploadTimeout: [408, "timeout_error"],
@@ -10,6 +12,7 @@ const KINDS = {
   unsupported: [501, "invalid_request_error"],
   upstreamFailed: [502, "upstream_error"],
   overloaded: [503, "overloaded_error"],
+  stopping: [503, "overloaded_error"],
   upstreamTimeout: [504, "timeout_error"],
   notCached: [504, "not_cached_error"],
   loop: [508, "loop_error"],
@@ -28,13 +31,26 @@ export class ProxyError extends Error {
     super(message);
   }
 
+  /** Hides an unexpected error, which the caller logs. */
+  static of(error: unknown): ProxyError {
+    return error instanceof ProxyError ? error : new ProxyError("internal", "see the log");
+  }
+
   get status(): number {
     return KINDS[this.kind][0];
+  }
+
+  /** The error's name in Cache-Status, such as `upstream-failed`. */
+  get detail(): string {
+    return this.kind.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   }
 
   get headers(): [string, string][] {
     const headers: [string, string][] = [["content-type", "application/json"]];
     if (NOT_RETRYABLE.includes(this.kind)) headers.push(["x-should-retry", "false"]);
+    if (this.kind === "unauthorized") headers.push(["www-authenticate", "Bearer"]);
+    // Free the descriptor, and let a load balancer choose another server.
+    if (this.status === 503) headers.push(["connection", "close"]);
     return headers;
   }
 
@@ -44,6 +60,7 @@ export class ProxyError extends Error {
   }
 
   toResponse(): Response {
-    return new Response(this.body, { status: this.status, headers: this.headers });
+    const headers = withCacheStatus(this.headers, `detail=${this.detail}`);
+    return new Response(this.body, { status: this.status, headers });
   }
 }

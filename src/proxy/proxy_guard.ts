@@ -1,5 +1,6 @@
-// Decides who may use the proxy. The proxy has no password, so the rules of protected mode apply
-// even if the server has one.
+// Decides who may use the proxy. Without `--proxy-password` the rules of protected mode apply, even
+// if the server has a password of its own.
+import { createHash, timingSafeEqual } from "node:crypto";
 import type { Config } from "../config/config.ts";
 import type { Settings } from "../config/settings.ts";
 import {
@@ -11,24 +12,36 @@ import {
 } from "../server/http/client_checks.ts";
 import type { RemoteClient } from "../server/http/request_context.ts";
 import { ProxyError } from "./proxy_error.ts";
-import { type Header, headerValue } from "./proxy_headers.ts";
+import { type Header, headerValue, withCacheStatus } from "./proxy_headers.ts";
+import type { UpstreamRequest } from "./upstream.ts";
 
 const PREFLIGHT_SECONDS = "600";
-const REMEDY = "the proxy has no password, so start mayfly with --protected-mode no to allow it";
+const REMEDY = "set --proxy-password to allow it, or start mayfly with --protected-mode no";
+const PASSWORD_HEADER = "x-mayfly-password";
+/** Where the SDKs put an API key. Gemini's API also takes it as the query parameter `key`. */
+const KEY_HEADERS: readonly string[] = ["authorization", "x-api-key", "api-key", "x-goog-api-key"];
 
 export class ProxyGuard {
   readonly #config: Config;
   readonly #settings: Pick<Settings, "isProtected">;
+  readonly #throttle: () => Promise<void>;
+  readonly #passwordDigest: Uint8Array | null;
 
-  constructor(config: Config, settings: Pick<Settings, "isProtected">) {
+  constructor(
+    config: Config,
+    settings: Pick<Settings, "isProtected">,
+    throttle: () => Promise<void>,
+  ) {
     this.#config = config;
     this.#settings = settings;
+    this.#throttle = throttle;
+    this.#passwordDigest = config.proxyPassword === "" ? null : digestOf(config.proxyPassword);
   }
 
   /** Throws if the request is refused. */
   check(request: Request, client: RemoteClient): void {
     const config = this.#config;
-    if (this.#settings.isProtected) {
+    if (this.#settings.isProtected && this.#passwordDigest === null) {
       if (config.listensBeyondLoopback && !isLocalClient(client)) {
         throw new ProxyError("forbidden", `the client is on another machine; ${REMEDY}`);
       }
@@ -41,19 +54,62 @@ export class ProxyGuard {
     if (refusal !== null) throw new ProxyError("forbidden", `foreign web page: ${refusal}`);
   }
 
+  /**
+   * Returns the request without the proxy's password, so that it is neither forwarded nor hashed.
+   * Returns null if the request lacks the password.
+   */
+  authenticate(request: UpstreamRequest): UpstreamRequest | null {
+    const expected = this.#passwordDigest;
+    let hasPassword = false;
+    const isPassword = (text: string) => {
+      const isEqual = expected !== null && timingSafeEqual(digestOf(text), expected);
+      hasPassword ||= isEqual;
+      return isEqual;
+    };
+    const headers = request.headers.filter(([name, value]) => {
+      if (name === PASSWORD_HEADER) return isPassword(value), false;
+      return !KEY_HEADERS.includes(name) || !isPassword(value.replace(/^bearer +/i, ""));
+    });
+    if (expected === null) return { ...request, headers };
+    const [path, ...rest] = request.url.split("?"), given = rest.join("?").split("&");
+    const query = given.filter((pair) =>
+      !pair.startsWith("key=") || !isPassword(new URLSearchParams(pair).get("key")!)
+    );
+    const url = query.length === given.length
+      ? request.url
+      : query.length === 0
+      ? path
+      : `${path}?${query.join("&")}`;
+    return hasPassword ? { ...request, url, headers } : null;
+  }
+
+  /** Rejects a request that lacks the password. A wrong one is answered as late as a wrong AUTH. */
+  async refuse({ url, headers }: UpstreamRequest): Promise<never> {
+    const isGuess = /[?&]key=/.test(url) ||
+      headers.some(([name]) => name === PASSWORD_HEADER || KEY_HEADERS.includes(name));
+    if (isGuess) await this.#throttle();
+    throw new ProxyError(
+      "unauthorized",
+      "the proxy's password is missing or wrong: send it as X-Mayfly-Password, or as the API key",
+    );
+  }
+
   /** Answers a browser's preflight request, which `check()` has accepted. Null for any other. */
   preflight(method: string, headers: readonly Header[]): Response | null {
     if (method !== "OPTIONS") return null;
     const wanted = headerValue(headers, "access-control-request-method");
     if (wanted === undefined) return null;
+    const allowed: Header[] = [
+      ["access-control-allow-methods", wanted],
+      [
+        "access-control-allow-headers",
+        headerValue(headers, "access-control-request-headers") ?? "",
+      ],
+      ["access-control-max-age", PREFLIGHT_SECONDS],
+    ];
     return new Response(null, {
       status: 204,
-      headers: {
-        "access-control-allow-methods": wanted,
-        "access-control-allow-headers": headerValue(headers, "access-control-request-headers") ??
-          "",
-        "access-control-max-age": PREFLIGHT_SECONDS,
-      },
+      headers: withCacheStatus(allowed, "detail=preflight"),
     });
   }
 
@@ -67,4 +123,8 @@ export class ProxyGuard {
     response.headers.append("vary", "origin");
     return response;
   }
+}
+
+function digestOf(text: string): Uint8Array {
+  return createHash("sha256").update(text).digest();
 }

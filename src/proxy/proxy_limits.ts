@@ -9,6 +9,10 @@ export const BATCH_ANSWER_BYTES_MAX = 128 * 2 ** 20;
  * through uncached.
  */
 export const BUFFERED_BYTES_MAX = 256 * 2 ** 20;
+/** In a small container a worker gets at most this many buffer shares; see memory_budget.ts. */
+export const BUFFER_SHARES = 2.5;
+/** How long large requests wait for buffers while none are freed. */
+export const BUFFER_WAIT_MS_MAX = 1000;
 /**
  * A response is handed to the runtime in pieces of this size, because the runtime buffers unread
  * bytes.
@@ -25,18 +29,16 @@ export const MODEL_NAME_BYTES_MAX = 128;
 export const UPSTREAM_SILENCE_MS_MAX = 15 * 60_000;
 /** How long an idle upstream connection is kept. vLLM and llama.cpp close theirs after 5 s. */
 export const UPSTREAM_IDLE_MS_MAX = 2000;
-/**
- * How long a call continues without clients, so that a client that has timed out can retry and
- * join.
- */
+/** How long a call continues while nobody waits for it, so that a retry can still use its answer. */
 export const UNATTENDED_MS_MAX = 10_000;
-/**
- * How long a batch of embeddings continues after its client has left. It is not aborted at once,
- * because other batches may be waiting for its vectors.
- */
-export const UNATTENDED_BATCH_MS_MAX = 60_000;
-/** How long running answers may take once the server stops. */
-export const DRAIN_MS_MAX = 3000;
+/** The silence after which a call that a client has left no longer captures equal requests. */
+export const ABANDONED_AFTER_MS = 2000;
+/** How soon a client's departure is noticed at the latest, once it has waited for a second. */
+export const DEPARTURE_POLL_MS = 100;
+/** The backup claims per key, and so the abandoned calls that continue without a client. */
+export const BACKUP_CLAIMS_MAX = 3;
+/** How long a streamed request waits for another node's call before it makes its own. */
+export const STREAM_WAIT_MS_MAX = 1000;
 
 /**
  * How long a command to the store may wait, for example during a failover, before it counts as

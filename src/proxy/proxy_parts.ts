@@ -18,6 +18,8 @@ export interface ProxyParts {
   readonly statistics: ProxyStatistics;
   readonly turns: Turns;
   newClaims(): Claims;
+  /** Logs a warning, unless any worker has logged it before. */
+  warnOnce(text: string): void;
   logError(error: unknown): void;
 }
 
@@ -30,6 +32,10 @@ export interface CacheableRequest {
   /** The body's top-level fields, or null unless it is a JSON object. */
   readonly fields: Fields | null;
   readonly directives: CacheDirectives;
+  /** Whether the client or the operator accepts a replay where a new call would differ. */
+  readonly hasOptedIn: boolean;
+  /** Whether this is an SDK's retry, and its first attempt may have ended unnoticed. */
+  readonly impliesDeparture: boolean;
   /**
    * Accounts for the memory needed to answer the request. Released when the answer has been sent.
    */

@@ -16,6 +16,17 @@ export interface Endpoint {
 export type Fields = ReadonlyMap<string, Span>;
 
 const BUILT_IN_ENDPOINTS = /\/(embeddings|completions|responses|messages|rerank)$/;
+/** The ends of the inference routes that pass through, from OpenAI's API to KServe's. */
+const OTHER_INFERENCE = new RegExp(
+  "/(?:chat|generate(?:_stream)?|embed(?:_all|_sparse)?|infer|invocations|predict|classify|score|" +
+    "pooling|similarity|infill|completion|embedding|reranking|moderations|ocr|(?:de)?tokenize|" +
+    "count_tokens|input_tokens|api/show|audio/(?:speech|transcriptions|translations)|" +
+    "images/(?:generations|edits|variations))$|" +
+    ":(?:(?:generate|streamGenerate|embed)Content|batchEmbedContents|countTokens|predict)$",
+);
+const MODEL_LISTS = /\/models(?:\/.*)?$|\/api\/tags$/;
+/** Paths with such an ending that change state, or that a server may cut before their ending. */
+const DISGUISED = /\/(?:threads|conversations)\/|;|%(?:3[bf]|23|00)/i;
 /**
  * Fields that make the server keep state or take actions, so that a second request is not a mere
  * repetition.
@@ -58,6 +69,13 @@ export function endpointFinder(patterns: readonly string[]): (path: string) => E
     }
     return null;
   };
+}
+
+/** Whether `--proxy-other-paths no` admits a request: inference, or a look at the models. */
+export function isInference(method: string, path: string, endpoint: Endpoint | null): boolean {
+  if (DISGUISED.test(path)) return false;
+  if (method === "POST") return endpoint !== null || OTHER_INFERENCE.test(path);
+  return (method === "GET" || method === "HEAD") && MODEL_LISTS.test(path);
 }
 
 /**

@@ -1,5 +1,6 @@
 // Requests to a model server: finds their URL, and sends them with `fetch`.
 import type { ProxyRoute } from "../config/proxy_settings.ts";
+import { StalledConnects } from "../runtime/io/tcp_states.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { shortLived } from "../runtime/short_lived.ts";
 import type { BodySource, Bytes } from "./body_source.ts";
@@ -11,7 +12,12 @@ import {
   returnedHeaders,
   without,
 } from "./proxy_headers.ts";
-import { UPSTREAM_IDLE_MS_MAX, UPSTREAM_SILENCE_MS_MAX } from "./proxy_limits.ts";
+import {
+  UNATTENDED_MS_MAX,
+  UPSTREAM_IDLE_MS_MAX,
+  UPSTREAM_SILENCE_MS_MAX,
+} from "./proxy_limits.ts";
+import type { ProxyStatistics, UpstreamFailure } from "./proxy_statistics.ts";
 import type { ReadPacer } from "./read_pacer.ts";
 
 export interface UpstreamRequest {
@@ -44,6 +50,10 @@ export interface UpstreamAnswer {
 const UNSAFE_PATH = /(?:[/\\]|%2f|%5c)(?:\.|%2e){1,2}(?:[/\\;]|%2f|%5c|$)|[#\0- ]/i;
 /** The encodings that `fetch` decodes, though it keeps their headers. */
 const DECODED = /^(?:gzip|br)$/i;
+/** The search for stalled connections runs only while a request has waited this long. */
+const CONNECTED_MS = 100;
+const SILENT = ["timeout", "has sent nothing for too long"] as const;
+const UNACCEPTED = "accepted no connection within --proxy-connect-timeout";
 
 /** Returns the upstream's URL for a raw path, without a query. Throws if there is none. */
 export function upstreamUrl(routes: readonly ProxyRoute[], path: string): string {
@@ -68,24 +78,37 @@ export function storingObstacle({ status, headers }: UpstreamAnswer): string | n
     : "encoding";
 }
 
+export interface UpstreamOptions {
+  /** The same in all workers of the process. */
+  readonly id: string;
+  readonly pacer: ReadPacer;
+  readonly statistics: Pick<ProxyStatistics, "upstreamAnswered" | "upstreamFailed">;
+  readonly connectMsMax: number;
+  readonly silenceMsMax?: number;
+}
+
 export class Upstream {
   /** This server's entry in the Via header. */
   readonly via: string;
-  readonly #client = Deno.createHttpClient({ poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
+  /**
+   * With HTTP/2 all requests would share one connection, and so its limit on streams and its
+   * failures.
+   */
+  readonly #client = Deno.createHttpClient({ http2: false, poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
   /**
    * An HTTP client that never reuses connections, for requests with side effects. `fetch` silently
    * repeats a request if a reused connection closes without an answer.
    */
-  readonly #unpooledClient = Deno.createHttpClient({ poolMaxIdlePerHost: 0 });
-  readonly #running = new Set<AbortController>();
-  readonly #pacer: ReadPacer;
-  readonly #silenceMsMax: number;
+  readonly #unpooledClient = Deno.createHttpClient({ http2: false, poolMaxIdlePerHost: 0 });
+  /** The running requests, each with its start until its response headers arrive. */
+  readonly #running = new Map<AbortController, number>();
+  readonly #stalledConnects = new StalledConnects();
+  readonly #options: Required<UpstreamOptions>;
+  #isStopped = false;
 
-  /** `id` is the same in all workers of the process. */
-  constructor(id: string, pacer: ReadPacer, silenceMsMax: number = UPSTREAM_SILENCE_MS_MAX) {
-    this.via = `1.1 mayfly-${id}`;
-    this.#pacer = pacer;
-    this.#silenceMsMax = silenceMsMax;
+  constructor(options: UpstreamOptions) {
+    this.via = `1.1 mayfly-${options.id}`;
+    this.#options = { silenceMsMax: UPSTREAM_SILENCE_MS_MAX, ...options };
   }
 
   /** The number of requests whose answers have not been closed. */
@@ -100,11 +123,13 @@ export class Upstream {
     signal: AbortSignal,
   ): Promise<UpstreamAnswer> {
     const controller = new AbortController(), abort = () => controller.abort();
-    let heardAtMs = performance.now(), isSilent = false;
+    const { pacer, statistics, silenceMsMax, connectMsMax } = this.#options;
+    const startedAtMs = performance.now(), origin = url.split("/", 3).join("/");
+    let heardAtMs = startedAtMs, isSilent = false;
     const watchdog = setInterval(() => {
-      isSilent = performance.now() - heardAtMs >= this.#silenceMsMax;
+      isSilent = performance.now() - heardAtMs >= silenceMsMax;
       if (isSilent) abort();
-    }, this.#silenceMsMax / 30);
+    }, silenceMsMax / 30);
     const close = () => {
       clearInterval(watchdog);
       signal.removeEventListener("abort", abort);
@@ -116,15 +141,27 @@ export class Upstream {
       try {
         return await awaitInRuntime(pending);
       } catch (error) {
+        // A model that hangs shows only in calls that their clients have given up.
+        const isAborted = controller.signal.aborted;
+        isSilent ||= isAborted && performance.now() - heardAtMs >= UNATTENDED_MS_MAX;
         close();
-        throw failure(error, url, isSilent);
+        if (this.#isStopped) throw new ProxyError("stopping", "the server is shutting down");
+        if (error instanceof ProxyError) throw error;
+        const isLate = performance.now() - startedAtMs >= connectMsMax;
+        const [kind, problem] = isSilent ? SILENT : describe(error as Error, isLate);
+        const text = `the upstream ${origin} ${problem}`;
+        if (isSilent || !isAborted) statistics.upstreamFailed(kind, text);
+        throw new ProxyError(
+          isSilent || problem === UNACCEPTED ? "upstreamTimeout" : "upstreamFailed",
+          text,
+        );
       } finally {
         heardAtMs = performance.now();
       }
     };
-    this.#running.add(controller);
+    this.#running.set(controller, startedAtMs);
     signal.addEventListener("abort", abort);
-    if (signal.aborted) abort();
+    if (signal.aborted || this.#isStopped) abort();
     const response = await receive(fetch(url, {
       method,
       headers: [...headers, ["via", this.via]],
@@ -133,6 +170,8 @@ export class Upstream {
       signal: controller.signal,
       client: isUnrepeatable ? this.#unpooledClient : this.#client,
     }));
+    if (this.#running.has(controller)) this.#running.set(controller, Infinity);
+    statistics.upstreamAnswered(response.status, heardAtMs - startedAtMs, origin);
     if (response.status < 200 || response.status > 599) {
       close();
       throw new ProxyError("upstreamFailed", `the upstream sent the status ${response.status}`);
@@ -142,7 +181,7 @@ export class Upstream {
     controller.signal.onabort = shortLived(() => void reader?.cancel().catch(() => {}));
     const readPiece = async () => {
       const piece = await reader?.read();
-      await this.#pacer.admit();
+      await pacer.admit();
       // A cancelled body looks like one that has ended.
       controller.signal.throwIfAborted();
       return piece?.value ?? null;
@@ -159,8 +198,17 @@ export class Upstream {
     };
   }
 
-  abortAll(): void {
-    for (const controller of this.#running) controller.abort();
+  /** Fails the requests whose connection does not open in time. Call it once a second. */
+  sweep(): void {
+    const nowMs = performance.now();
+    if (!this.#running.values().some((startedAtMs) => nowMs - startedAtMs > CONNECTED_MS)) return;
+    this.#stalledConnects.sweep(nowMs, this.#options.connectMsMax - CONNECTED_MS);
+  }
+
+  /** Fails all running and later requests. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const controller of this.#running.keys()) controller.abort();
   }
 }
 
@@ -177,16 +225,13 @@ function streamOf(
   }, { highWaterMark: 0 });
 }
 
-function failure(error: unknown, url: string, isSilent: boolean): ProxyError {
-  if (error instanceof ProxyError) return error;
-  const upstream = `the upstream ${new URL(url).origin}`;
-  if (isSilent) {
-    return new ProxyError("upstreamTimeout", `${upstream} has sent nothing for too long`);
-  }
-  const { message = "", cause } = error as Error;
+/** Returns the kind of a failure of `fetch`, and its description. */
+function describe({ message = "", cause }: Error, isLate: boolean): [UpstreamFailure, string] {
+  const text = cause instanceof Error ? cause.message : message;
+  if (isLate && text.includes("tcp connect error")) return ["connect", UNACCEPTED];
   // The runtime's error message includes the URL, whose query may hold a key. Only the message's
   // last clause omits the URL.
-  const reason = (cause instanceof Error ? cause.message : message).split(/\): |: /).at(-1)!;
+  const reason = text.split(/\): |: /).at(-1)!;
   const detail = /^[\w ().,'-]{1,200}$/.test(reason) ? `: ${reason}` : "";
-  return new ProxyError("upstreamFailed", `${upstream} failed${detail}`);
+  return [text.includes("(Connect)") ? "connect" : "cut", `failed${detail}`];
 }

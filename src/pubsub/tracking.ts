@@ -7,12 +7,8 @@
 //
 // The invalidation for a client's own change does not travel between workers. It is sent with the
 // reply, or the client could read the old value from its cache.
-//
-// The file is long because reads, changes and delivery share the worker's receivers and their
-// queues.
 import { paddedView } from "./padded_view.ts";
 import type { Settings } from "../config/settings.ts";
-import { TRACKED_KEYS_PER_ROUND, TRACKED_READS_PER_CHECK } from "../limits.ts";
 import type { Bus } from "../process/bus.ts";
 import type { Session, Sessions, SessionTracking } from "../session.ts";
 import type { ChangeEvent, ChangeListener } from "../store/store.ts";
@@ -22,6 +18,11 @@ import type { ListedName } from "./name_table.ts";
 import type { Outgoing } from "./outgoing.ts";
 import { beginsWith, type Receiver, Receivers } from "./receivers.ts";
 import { CLIENTS_MAX, TrackedKeys } from "./tracked_keys.ts";
+
+/** The tracking table's size is checked after this many reads. */
+const TRACKED_READS_PER_CHECK = 64;
+/** The number of keys that are sampled for eviction when the table is too large. */
+const TRACKED_KEYS_PER_ROUND = 128;
 
 /**
  * The kinds of message: a key that the listed clients have read has changed, a key with a tracked

@@ -4,6 +4,7 @@
 // array (RFC 8746). Floats get the digits of their exact value, even if they were stored in a
 // narrower type.
 import { JSON_DEPTH_MAX } from "../bytes/json_syntax.ts";
+import { joinBytes } from "../bytes/piecewise_bytes.ts";
 
 const UNSIGNED = 0, NEGATIVE = 1, BYTES = 2, TEXT = 3, ARRAY = 4, MAP = 5, TAG = 6, SIMPLE = 7;
 /**
@@ -76,9 +77,7 @@ class Conversion {
     this.#value(0);
     if (this.#at !== this.cbor.length) reject();
     this.#endPiece();
-    const text = new Uint8Array(this.#pieces.reduce((sum, { length }) => sum + length, 0));
-    this.#pieces.reduce((at, piece) => (text.set(piece, at), at + piece.length), 0);
-    return text;
+    return joinBytes(this.#pieces);
   }
 
   #value(depth: number): void {

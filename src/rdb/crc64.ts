@@ -72,10 +72,3 @@ export class Crc64 {
     return int32At(bytes, at) === this.low && int32At(bytes, at + 4) === this.high;
   }
 }
-
-/** Returns the checksum of `bytes[start..end)`. */
-export function crc64(bytes: Uint8Array, start: number, end: number): bigint {
-  const sum = new Crc64();
-  sum.add(bytes, start, end);
-  return (BigInt(sum.high >>> 0) << 32n) | BigInt(sum.low >>> 0);
-}

@@ -18,8 +18,8 @@ import type { RdbWriter } from "./writer.ts";
 const TYPE_HASH = 4;
 const TYPE_HASH_ZIPLIST = 13;
 const TYPE_HASH_LISTPACK = 16;
-const TYPE_HASH_EXPIRY = 22;
-const TYPE_HASH_TIMES = 24;
+export const TYPE_HASH_EXPIRY = 22;
+export const TYPE_HASH_TIMES = 24;
 const TYPE_HASH_LISTPACK_TIMES = 25;
 
 /** A value that is stored in several pieces. */

@@ -1,4 +1,5 @@
 // A writer for listpacks, in which Redis stores stream entries. `listpack.ts` describes the layout.
+import { grown } from "../bytes/grown_array.ts";
 import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
 import { backLengthBytes } from "./listpack.ts";
 
@@ -113,9 +114,7 @@ export class ListpackWriter {
 
   #reserve(count: number): void {
     if (this.#end + count <= this.#bytes.length) return;
-    const grown = pooledBytes((this.#end + count) * 2);
-    grown.set(this.#bytes.subarray(0, this.#end));
-    this.#bytes = grown;
-    this.#view = dataViewOf(grown);
+    this.#bytes = grown(this.#bytes.subarray(0, this.#end), (this.#end + count) * 2, pooledBytes);
+    this.#view = dataViewOf(this.#bytes);
   }
 }

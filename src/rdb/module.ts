@@ -37,7 +37,7 @@ export class JsonText {
 
 /** A value of an unsupported type. `name` describes it in error messages, such as "a value". */
 export class UnknownType {
-  constructor(readonly type: number, readonly name = "a value") {}
+  constructor(readonly type: number, readonly name: string) {}
 }
 
 /** Reads the parts that a module has saved. After a malformed part, all reads return zero. */

@@ -2,7 +2,8 @@
 //
 //   type (1 byte) | value | RDB version (2 bytes) | CRC-64 (8 bytes)
 import { dataViewOf } from "../bytes/pooled_arrays.ts";
-import { FOOTER_BYTES, isFooterValid, writeFooter } from "./footer.ts";
+import { FOOTER_BYTES, isFooterValid, versionAt, writeFooter } from "./footer.ts";
+import { foreignTypeName } from "./foreign_types.ts";
 import { type FieldCursor, type HashFields, isHashType, readHash, writeHash } from "./hash.ts";
 import { isListType, readList, RestoredElements } from "./list.ts";
 import {
@@ -29,7 +30,6 @@ const RDB_VERSION_FIELD_TIMES = 12;
 /** The maximum size of a string's payload, not counting the string. */
 export const STRING_OVERHEAD_BYTES = 32;
 const TYPE_STRING = 0;
-const TYPE_ARRAY = 28;
 const REUSED_BYTES_MAX = 4096;
 
 /** The result of `readPayload()` if the checksum does not match. */
@@ -132,7 +132,7 @@ export function readPayloadAt(
     type = bytes[reader.at++];
   }
   try {
-    const value = readValue(reader, type);
+    const value = readValue(reader, type, versionAt(bytes, end));
     if (value instanceof UnknownType) return value;
     if (reader.isTooLong) return TOO_LONG;
     return value === null || reader.at !== end ? WRONG_FORMAT : value;
@@ -142,7 +142,11 @@ export function readPayloadAt(
   }
 }
 
-function readValue(reader: RdbReader, type: number): RestoredValue | UnknownType | null {
+function readValue(
+  reader: RdbReader,
+  type: number,
+  version: number,
+): RestoredValue | UnknownType | null {
   return type === TYPE_STRING
     ? reader.string()
     : isHashType(type)
@@ -157,7 +161,7 @@ function readValue(reader: RdbReader, type: number): RestoredValue | UnknownType
     ? readStream(reader, type)
     : type === TYPE_MODULE
     ? readModule(reader)
-    : new UnknownType(type, type === TYPE_ARRAY ? "an array" : undefined);
+    : new UnknownType(type, foreignTypeName(type, version));
 }
 
 /** Verifies the checksum, and returns the offset of the footer. Returns null on a mismatch. */

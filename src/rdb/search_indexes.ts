@@ -43,7 +43,7 @@ export interface ModuleData {
 }
 
 /** Converts the data that modules have stored outside of keys. */
-export function readModuleData(records: readonly Uint8Array[]): ModuleData {
+export function readModuleData(records: readonly Uint8Array[], skipsIndexes = false): ModuleData {
   const found: ModuleData = { commands: [], unreadable: [] };
   for (const record of records) {
     const view = new DataView(record.buffer, record.byteOffset, record.length);
@@ -51,7 +51,7 @@ export function readModuleData(records: readonly Uint8Array[]): ModuleData {
     if (reader === null) continue;
     const { name, version } = reader;
     // Redis 7 saves a record even for a module that has nothing to save.
-    if (reader.holdsOnlyCounts()) continue;
+    if (reader.holdsOnlyCounts() || skipsIndexes && name === SEARCH_TYPE) continue;
     const isKnown = name === SEARCH_TYPE && version >= VERSION_MIN && version <= VERSION_MAX;
     reader.unsigned();
     const commands = isKnown ? reader.list(() => readIndex(reader)).flat() : [];

@@ -1,4 +1,5 @@
 // A writer for the primitives of DUMP payloads: lengths, strings, times and floats.
+import { grown } from "../bytes/grown_array.ts";
 import { pooledBytes } from "../bytes/pooled_arrays.ts";
 import { parseInteger } from "../bytes/number_format.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
@@ -148,8 +149,6 @@ export class RdbWriter {
   }
 
   #grow(needed: number): void {
-    const grown = pooledBytes(needed * 2);
-    grown.set(this.#bytes.subarray(0, this.#filled));
-    this.#bytes = grown;
+    this.#bytes = grown(this.#bytes.subarray(0, this.#filled), needed * 2, pooledBytes);
   }
 }

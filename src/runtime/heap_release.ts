@@ -58,8 +58,11 @@ export class HeapRelease {
   /** Whether a command has run since the allocator was trimmed. */
   #hasWorked = false;
   #isFirstPeriod = true;
+  /** The size of the large requests since the heap was last measured for them. */
+  #requestBytes = 0;
 
-  constructor(heap: ThreadHeap = threadHeap) {
+  /** `garbageBytesMax` is the garbage that large requests may leave in a small container. */
+  constructor(heap: ThreadHeap = threadHeap, readonly garbageBytesMax = Infinity) {
     this.#heap = heap;
     this.#baselineBytes = this.#floorBytes = heap.usedBytes();
   }
@@ -87,6 +90,19 @@ export class HeapRelease {
       this.#periodCommands = commands;
     }
     return TICK_MS;
+  }
+
+  /** Counts a large request that has ended. Their garbage can fill a container between two ticks. */
+  noteRequest(bytes: number): void {
+    const { garbageBytesMax } = this;
+    if (
+      garbageBytesMax >= BUSY_GROWTH_BYTES || (this.#requestBytes += bytes) < garbageBytesMax / 4
+    ) return;
+    this.#requestBytes = 0;
+    if (!this.#hasGrown(garbageBytesMax)) return;
+    this.#heap.collect();
+    this.#hasCollected = true;
+    this.#baselineBytes = this.#heap.usedBytes();
   }
 
   #releaseWhileQuiet(clients: number, nowMs: number): void {

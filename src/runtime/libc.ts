@@ -26,6 +26,7 @@ const SYMBOLS = {
   fallocate: { parameters: [INT, INT, LONG, LONG], result: INT },
   fcntl: { parameters: [INT, INT, INT], result: INT },
   getpeername: { parameters: [INT, BUFFER, BUFFER], result: INT },
+  getrlimit: { parameters: [INT, BUFFER], result: INT },
   getsockname: { parameters: [INT, BUFFER, BUFFER], result: INT },
   getsockopt: { parameters: [INT, INT, INT, BUFFER, BUFFER], result: INT },
   inet_ntop: { parameters: [INT, BUFFER, BUFFER, SIZE], result: "void" },

@@ -1,4 +1,5 @@
 // A growable buffer for building a Lua string. Exceeding the Lua memory limit raises a Lua error.
+import { grown } from "../bytes/grown_array.ts";
 import type { LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 
@@ -37,10 +38,8 @@ export class ByteWriter {
 
   #grow(usedBytes: number): void {
     if (this.length > this.lua.bytesMax) this.lua.failRaw(this.l, "not enough memory");
-    const grown = new Uint8Array(this.length * 2);
-    grown.set(this.bytes.subarray(0, usedBytes));
-    this.bytes = grown;
-    this.view = new DataView(grown.buffer);
+    this.bytes = grown(this.bytes.subarray(0, usedBytes), this.length * 2);
+    this.view = new DataView(this.bytes.buffer);
   }
 
   byte(value: number): void {

@@ -1,8 +1,5 @@
 // The Lua interpreter that compiles and runs scripts. Scripts are sandboxed, limited in memory and
 // time, and get the same results and errors as in Redis. Their commands run through a ScriptHost.
-//
-// The file is long because compiling, running and the time limit all work on one Lua stack with a
-// fixed layout.
 import { pushArray } from "./lua_stack.ts";
 import { releasePages } from "../bytes/mapped_bytes.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";

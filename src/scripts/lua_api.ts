@@ -81,7 +81,6 @@ export interface LuaApi {
   lua_tocfunction(l: LuaState, index: number): number;
   lua_tolstring(l: LuaState, index: number, length: number): number;
   lua_tonumber(l: LuaState, index: number): number;
-  lua_touserdata(l: LuaState, index: number): number;
   lua_type(l: LuaState, index: number): number;
 
   readonly luaopen_base: LuaFunction;

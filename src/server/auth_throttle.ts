@@ -1,6 +1,7 @@
 // Throttling of failed authentication: counts wrong passwords and delays their replies.
 import { PASSWORD_WAIT_MS_MAX, PASSWORD_WAIT_MS_MIN, PASSWORDS_PER_SECOND } from "../limits.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
+import { sleep } from "../runtime/sleep.ts";
 
 const FAILURE_INTERVAL_MS = 1000 / PASSWORDS_PER_SECOND;
 
@@ -30,6 +31,6 @@ export class AuthThrottle {
   /** Counts a wrong password, and resolves when it may be answered. */
   wait(): Promise<void> {
     const ms = this.note();
-    return new Promise((resolve) => setTimeout(resolve, ms));
+    return sleep(ms);
   }
 }

@@ -6,7 +6,6 @@ import {
   QUEUED_CHUNK_BYTES_MIN,
   REPLY_CHUNK_BYTES,
   REPLY_CHUNKS_KEPT_MAX,
-  SMALL_REPLY_CHUNKS_KEPT_MAX,
   WORD_PADDING_BYTES,
 } from "../limits.ts";
 import { isFastCopy } from "../bytes/shared_copy.ts";
@@ -14,9 +13,13 @@ import { type Chunk, createChunk } from "../protocol/reply_buffer.ts";
 import type { QueuePool } from "./tcp/output_queue.ts";
 import { freeBuffer } from "../bytes/mapped_bytes.ts";
 
+/** The free chunks of that size that a worker keeps for reuse. */
+const SMALL_REPLY_CHUNKS_KEPT_MAX = 1024;
+
 export class ReplyChunkPool implements QueuePool {
   readonly #replyChunks: Chunk[] = [];
   readonly #largeChunks: Chunk[] = [];
+  readonly #largeChunksMax: number;
   /** The number of large chunks that have been unused since the last `trim()`. */
   #unusedLargeCount = 0;
   /**
@@ -33,9 +36,10 @@ export class ReplyChunkPool implements QueuePool {
 
   /**
    * `isForValues` is true if replies are mostly copied from the store, so that chunks in
-   * WebAssembly memory pay off.
+   * WebAssembly memory pay off. `bufferBytes` bounds the free large chunks.
    */
-  constructor(isForValues = false) {
+  constructor(isForValues = false, bufferBytes = Infinity) {
+    this.#largeChunksMax = Math.min(LARGE_CHUNKS_KEPT_MAX, bufferBytes / LARGE_CHUNK_BYTES);
     this.#fastReplyChunksLeft = isForValues ? REPLY_CHUNKS_KEPT_MAX : 0;
     this.#fastLargeChunksLeft = isForValues ? LARGE_CHUNKS_FAST_COPY : 0;
   }
@@ -76,7 +80,7 @@ export class ReplyChunkPool implements QueuePool {
       return;
     }
     if (chunk.bytes.length === LARGE_CHUNK_BYTES + WORD_PADDING_BYTES) {
-      if (this.#largeChunks.length < LARGE_CHUNKS_KEPT_MAX) this.#largeChunks.push(chunk);
+      if (this.#largeChunks.length < this.#largeChunksMax) this.#largeChunks.push(chunk);
       else this.#free(chunk);
       return;
     }

@@ -9,7 +9,7 @@ import { COALESCED, KEYS, Wait, WORK } from "../commands/context/wait.ts";
 import { REJECTED, type SingleReader, UNSURE } from "../engine/single_read.ts";
 import type { Engine } from "../engine/engine.ts";
 import { CLOSE, WAIT } from "../engine/run_result.ts";
-import { HTTP_COMMANDS_PER_TURN, HTTP_SCRATCH_BYTES_KEPT, WORD_PADDING_BYTES } from "../limits.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 import {
   BATCH_ARGUMENTS_SOFT_MAX,
   BATCH_COMMANDS_MAX,
@@ -21,6 +21,11 @@ import type { Session } from "../session.ts";
 import { StagedBlock } from "../store/store.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 import { WakeQueue } from "./wake_queue.ts";
+
+/** Commands of one request that run before the worker yields: a few ms. */
+const HTTP_COMMANDS_PER_TURN = 8192;
+/** The reused buffer for a request's arguments. Longer requests allocate their own. */
+const HTTP_SCRATCH_BYTES_KEPT = 65_536;
 
 /**
  * A command argument. A string is encoded as UTF-8. A block holds a value that was received

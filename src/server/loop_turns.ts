@@ -6,6 +6,7 @@
 // sockets only once in 61 iterations. A timer of 0 ms does, but costs a millisecond or two. So we
 // send a byte to a socket of our own, which can only arrive when the loop polls all sockets.
 import { TURN_MS_MAX } from "../limits.ts";
+import { sleep } from "../runtime/sleep.ts";
 
 const BYTE = new Uint8Array(1);
 
@@ -57,7 +58,7 @@ export class LoopTurns implements Turns {
     } catch {
       // Fall back to a timer. The next call opens a new socket.
       this.close();
-      await new Promise((resolve) => setTimeout(resolve, 0));
+      await sleep(0);
     }
     this.#endedAtMs = performance.now();
     this.#running = null;

@@ -1,5 +1,6 @@
 // Opens the disk cache's file at startup, and starts its thread.
 
+import { errorEventText } from "../process/thread_failure.ts";
 import type { Config } from "../config/config.ts";
 import { formatMemorySize } from "../config/memory_size.ts";
 import type { CacheFile } from "../disk_cache/cache_file.ts";
@@ -25,6 +26,7 @@ export async function openDiskCache(
   // Imported here, because `node:fs` takes 2 MB in each thread that loads it.
   const { prepareCacheFile } = await import("../disk_cache/cache_file.ts");
   const { diskSpaceOf } = await import("../wal/disk/disk_space.ts");
+  const { diskCacheWarnings, placeOf } = await import("./disk_cache_warnings.ts");
   const directory = config.diskCacheDir ?? config.dataDir;
   const valueBytesMin = config.diskCacheValueBytesMin;
   try {
@@ -36,14 +38,19 @@ export async function openDiskCache(
           "stop it, or choose another --disk-cache-dir",
       };
     }
-    const { capacityBytes, path, isDirect } = file, { totalBytes } = diskSpaceOf(directory);
+    const { capacityBytes, growth, path, isDirect } = file, { totalBytes } = diskSpaceOf(directory);
     const through = isDirect ? "with direct I/O" : "through the page cache";
     logger.info(`disk cache: ${formatMemorySize(capacityBytes)} in ${path}, ${through}`);
+    for (const text of diskCacheWarnings(config, file, placeOf(config, path))) logger.warning(text);
     const driveBytes = Number.isFinite(totalBytes) ? totalBytes : 0;
-    return { file, options: { capacityBytes, valueBytesMin, driveBytes } };
+    return { file, options: { capacityBytes, growth, valueBytesMin, driveBytes } };
   } catch (error) {
+    // The runtime denies access below /dev, and its message would suggest lifting all restrictions.
+    const reason = error instanceof Deno.errors.NotCapable
+      ? "system directories and tmpfs such as /dev/shm are unsuitable; use a local SSD"
+      : (error as Error).message;
     logger.warning(
-      `the disk cache in ${directory} cannot be used (${(error as Error).message}): ` +
+      `the disk cache in ${directory} cannot be used (${reason}): ` +
         "values are evicted instead of moved to disk, until a restart",
     );
     return { options: { capacityBytes: 0, valueBytesMin, driveBytes: 0 } };
@@ -66,7 +73,7 @@ export function superviseDiskThread(
   };
   thread.onerror = (event) => {
     event.preventDefault();
-    fail(`the disk thread failed: ${event.message}`);
+    fail(`the disk thread failed: ${errorEventText(event)}`);
   };
   return () => thread.postMessage(start);
 }

@@ -1,4 +1,4 @@
-// Reads the password from the --requirepass-file, once at startup.
+// Reads a password from its file, once at startup.
 
 import { isPassword } from "../config/flags.ts";
 import { decodeText, invisibleTextError } from "../config/typed_text.ts";
@@ -8,31 +8,30 @@ import { reasonOf } from "./file_errors.ts";
 const FILE_BYTES_MAX = 4096;
 
 /**
- * Returns the password in the file; `-` is standard input. An error is one line that names the file
- * and the remedy, and never includes the file's contents.
+ * Returns the password in the file; `-` is standard input. An error is one line that names `setting`,
+ * the file and the remedy, and never includes the file's contents.
  */
 export function readPasswordFile(
   path: string,
+  setting = "--requirepass-file",
+  refusal: (password: string) => string | null = () => null,
 ): { readonly ok: string } | { readonly error: string } {
-  const name = path === "-" ? "standard input" : JSON.stringify(path);
+  const name = `${setting} ${path === "-" ? "standard input" : JSON.stringify(path)}`;
   let bytes: Uint8Array;
   try {
     bytes = readBounded(path);
   } catch (error) {
-    return { error: `cannot read --requirepass-file ${name}: ${reasonOf(error)}` };
+    return { error: `cannot read ${name}: ${reasonOf(error)}` };
   }
   const text = decodeText(bytes);
-  if ("error" in text) return { error: `--requirepass-file ${name}: ${text.error}` };
+  if ("error" in text) return { error: `${name}: ${text.error}` };
   // Editors add a line ending, and some add blank lines.
   const password = text.ok.replace(/[\r\n]+$/, "");
   if (!isPassword(password)) {
-    return {
-      error:
-        `--requirepass-file ${name} must contain one line of 1 to 512 characters, the password`,
-    };
+    return { error: `${name} must contain one line of 1 to 512 characters, the password` };
   }
-  const hidden = invisibleTextError(password);
-  return hidden === null ? { ok: password } : { error: `--requirepass-file ${name} ${hidden}` };
+  const problem = invisibleTextError(password) ?? refusal(password);
+  return problem === null ? { ok: password } : { error: `${name} ${problem}` };
 }
 
 function readBounded(path: string): Uint8Array {

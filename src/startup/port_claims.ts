@@ -6,6 +6,7 @@
 // has abstract sockets, and only there can two servers share a port.
 import { platform } from "../runtime/platform.ts";
 import { type Listen, type ProbedPorts, probePorts } from "./port_probe.ts";
+import { sleep } from "../runtime/sleep.ts";
 
 /** How long to wait for another server to release the lock. */
 const LOCK_WAIT_MS_MAX = 30_000;
@@ -52,7 +53,7 @@ export class PortClaims {
       if (performance.now() > endMs) {
         return { error: `timed out waiting for another server that is starting on port ${wanted}` };
       }
-      if (port !== 0) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      if (port !== 0) await sleep(POLL_MS);
     }
   }
 

@@ -9,8 +9,6 @@
 // The caller holds the shard's write lock. Functions that act on the record "found last" use
 // `shard.slot`, so no other lookup in that shard may come in between. Keys are passed as ranges of
 // a view that is readable for 3 bytes past the end, and are not retained.
-//
-// The file is long because all changes share the same few private functions.
 import { noteAccess } from "./eviction/access.ts";
 import { countProtected } from "./eviction/protected_keys.ts";
 import {
@@ -50,8 +48,10 @@ import {
   hasExpiry,
   hintedRecord,
   inlineBytesOf,
+  isBacked,
   isBlock,
   isLong,
+  isOnDisk,
   keyBytesOf,
   keyStartOf,
   longPartOf,
@@ -66,9 +66,12 @@ import {
 import type { Shard } from "./shard.ts";
 import { countInSlot } from "./slot_counts.ts";
 import {
+  countOnDisk,
   DISK_REFERENCE_BYTES,
   type DiskReference,
   markOnDisk,
+  readsOf,
+  referenceOf,
   writeReference,
 } from "./string/disk_reference.ts";
 import { type StringValue, stringValue } from "./string/string_value.ts";
@@ -632,14 +635,15 @@ export function reencodeString(
 export function moveToDisk(shard: Shard, ref: number, reference: DiskReference): number {
   const created = allocateLike(shard, ref, 0, DISK_REFERENCE_BYTES, DISK_REFERENCE_BYTES, true);
   if (created === 0) return 0;
-  writeReference(shard, created, reference);
+  writeReference(shard, created, reference, isBacked(shard, ref) ? readsOf(shard, ref) : 0);
   markOnDisk(shard, created);
   return replaceEncoding(shard, ref, created);
 }
 
 /**
  * Replaces the encoded string found last with its plain value, which must be a staged block if it is
- * longer than LONG_VALUE_BYTES_MAX. Returns the new record, or 0 if out of memory.
+ * longer than LONG_VALUE_BYTES_MAX. A value from disk becomes backed. Returns the new record, or 0
+ * if out of memory.
  */
 export function moveToMemory(shard: Shard, ref: number, value: StringValue): number {
   const { lengthBytes } = value, isInBlock = lengthBytes > L.LONG_VALUE_BYTES_MAX;
@@ -648,7 +652,15 @@ export function moveToMemory(shard: Shard, ref: number, value: StringValue): num
   if (isInParts && part === 0) return 0;
   const flags = isInBlock ? L.FLAG_BLOCK : isInParts ? L.FLAG_PARTS : 0;
   const storedBytes = flags === 0 ? lengthBytes : L.REFERENCE_BYTES;
-  const created = allocateLike(shard, ref, flags, lengthBytes, storedBytes);
+  const created = isOnDisk(shard, ref)
+    ? allocateLike(
+      shard,
+      ref,
+      flags | L.FLAG_ON_DISK,
+      lengthBytes,
+      storedBytes + DISK_REFERENCE_BYTES,
+    )
+    : allocateLike(shard, ref, flags, lengthBytes, storedBytes);
   if (created === 0) {
     if (part !== 0) dropLong(shard, part);
     return 0;
@@ -663,7 +675,25 @@ export function moveToMemory(shard: Shard, ref: number, value: StringValue): num
     if (isInParts) shard.i32[word] = part;
     copyPieces(value, stringValue(shard, created), 0, lengthBytes);
   }
+  if (isBacked(shard, created)) {
+    writeReference(shard, created, referenceOf(shard, ref), readsOf(shard, ref));
+    countOnDisk(shard, created, 1);
+  }
   return replaceEncoding(shard, ref, created);
+}
+
+/** Removes the disk reference of the backed string found last. Returns its record, which may move. */
+export function detachFromDisk(shard: Shard, ref: number): number {
+  countOnDisk(shard, ref, -1);
+  shard.i32[ref * 2] &= ~L.FLAG_ON_DISK;
+  const end = valueStartOf(shard, ref) + inlineBytesOf(shard, ref),
+    units = (end - ref * 8 + 7) >>> 3;
+  if (classOfUnits(units) === classOfUnits(slotUnits(shard, ref))) return ref;
+  const created = allocateSlot(shard, units, true);
+  if (created === 0) return ref;
+  shard.u8.copyWithin(created * 8, ref * 8, end);
+  replaceRecord(shard, shard.slot, ref, created);
+  return created;
 }
 
 /**
@@ -745,7 +775,8 @@ function fitsInPlace(
   const expires = hasExpiry(shard, ref), oldBytes = valueBytesOf(shard, ref);
   if (!expires && expiresAtMs !== 0) return false;
   if (valueBytes > L.PLAIN_VALUE_BYTES_MAX) {
-    return isLong(shard, ref) && longBytes(valueBytes) === longBytes(oldBytes);
+    return isLong(shard, ref) && !isBacked(shard, ref) &&
+      longBytes(valueBytes) === longBytes(oldBytes);
   }
   if ((shard.i32[ref * 2] & L.FLAGS_INDIRECT) !== 0) return false;
   const keyBytes = keyBytesOf(shard, ref);

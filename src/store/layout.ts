@@ -100,6 +100,8 @@ export const DISK_VALUES = EXPIRED_ACTIVELY + 6;
 export const DISK_VALUE_KIB = EXPIRED_ACTIVELY + 7;
 /** The estimated memory of the keys whose values are in the disk cache, in 8-byte units. */
 export const DISK_KEY_UNITS = EXPIRED_ACTIVELY + 8;
+/** The bytes beyond DISK_VALUE_KIB: 0 to 1,023. */
+export const DISK_VALUE_REST = EXPIRED_ACTIVELY + 9;
 /**
  * The ID of the cache rules for which the next two counts are valid, or 0 if no rule protects keys
  * from eviction. See `protected_keys.ts`.
@@ -241,12 +243,14 @@ export const FLAG_PARTS = 1 << 12;
  * compressed bytes or the rest of a reference (`disk_reference.ts`).
  */
 export const FLAG_ENCODED = 1 << 9;
+/** The record has a disk reference. Without FLAG_ENCODED, the value is in memory too. */
 export const FLAG_ON_DISK = 1 << 11;
+export const DISK_REFERENCE_BYTES = 24;
 /**
  * Set on a part that belongs to a long value (`long_value.ts`), not to a collection's structure.
  */
 export const FLAG_VALUE_PART = 1 << 8;
-/** With any of these flags, the record does not hold its value as plain inline bytes. */
+/** With any of these flags, the record holds something other than plain inline bytes. */
 export const FLAGS_INDIRECT = FLAG_BLOCK | FLAG_PARTS | FLAG_ENCODED | FLAG_ON_DISK;
 export const KEY_SHIFT = 16;
 /** The bits of word 0 that help identify a key: its length and database. */
@@ -306,6 +310,8 @@ export const ACCOUNT_LENT = 2;
 export const ACCOUNT_PLANNED = 3;
 /** The most memory that keys can get from the reserved address space. */
 export const ACCOUNT_CAPACITY = 4;
+/** The memory in use after loading, or 0 once eviction has begun. */
+export const ACCOUNT_LOADED = 5;
 /** The memory that only the WAL holds. It does not count as used, and starts a new cache line. */
 export const ACCOUNT_WAL = 16;
 /** The limit on ACCOUNT_WAL, at which writers wait. */

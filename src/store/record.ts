@@ -152,8 +152,18 @@ export function isCompressed(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & (L.FLAG_ENCODED | L.FLAG_ON_DISK)) === L.FLAG_ENCODED;
 }
 
-/** Returns whether the value is in the disk cache. See `disk_reference.ts`. */
+/** Returns whether the value is only in the disk cache. See `disk_reference.ts`. */
 export function isOnDisk(shard: Shard, ref: number): boolean {
+  return (~shard.i32[ref * 2] & (L.FLAG_ENCODED | L.FLAG_ON_DISK)) === 0;
+}
+
+/** Returns whether the value is in memory, and has an equal copy in the disk cache. */
+export function isBacked(shard: Shard, ref: number): boolean {
+  return (shard.i32[ref * 2] & (L.FLAG_ENCODED | L.FLAG_ON_DISK)) === L.FLAG_ON_DISK;
+}
+
+/** Returns whether the value is on disk or backed. */
+export function hasDiskReference(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_ON_DISK) !== 0;
 }
 
@@ -183,7 +193,7 @@ export function isLong(shard: Shard, ref: number): boolean {
 
 /** Returns whether the value is in a block, in parts, compressed or on disk. */
 export function isIndirect(shard: Shard, ref: number): boolean {
-  return (shard.i32[ref * 2] & L.FLAGS_INDIRECT) !== 0;
+  return (shard.i32[ref * 2] & (L.FLAGS_INDIRECT & ~L.FLAG_ON_DISK)) !== 0;
 }
 
 /** Returns the expiry time in Unix ms, or 0 for none. */
@@ -303,7 +313,10 @@ export function longPartOf(shard: Shard, ref: number): number {
 
 /** Returns how many bytes the value takes in its record: one word if it is stored outside. */
 export function inlineBytesOf(shard: Shard, ref: number): number {
-  return isBlock(shard, ref) || isLong(shard, ref) ? L.REFERENCE_BYTES : valueBytesOf(shard, ref);
+  const bytes = isBlock(shard, ref) || isLong(shard, ref)
+    ? L.REFERENCE_BYTES
+    : valueBytesOf(shard, ref);
+  return isBacked(shard, ref) ? bytes + L.DISK_REFERENCE_BYTES : bytes;
 }
 
 /** Returns the size in 8-byte units of a record with an inline value of `valueBytes`. */

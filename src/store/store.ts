@@ -11,8 +11,7 @@
 // - To scan, or to pin a block, it holds the read lock. That excludes other lock holders, but not
 //   lock-free readers.
 //
-// Methods that take a lock themselves say so. No method waits for anything but a lock. The file is
-// long because other folders may import only this one; most methods delegate to another file.
+// Methods that take a lock themselves say so. No method waits for anything but a lock.
 import { DATABASE_COUNT } from "../limits.ts";
 import {
   accessStamp,
@@ -24,7 +23,7 @@ import {
 } from "./eviction/access.ts";
 import { AccessClock } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
-import { beginEvacuation, clearArena, isFragmented } from "./memory/arena.ts";
+import { ANY_FILL, beginEvacuation, clearArena, isFragmented } from "./memory/arena.ts";
 import {
   Block,
   chargeBlock,
@@ -43,7 +42,7 @@ import * as compressed from "./string/compressed.ts";
 import * as entries from "./entries.ts";
 import type { KeyRange, ValueRange } from "./entries.ts";
 import { dueFraction, earliestExpiryMs } from "./buckets/expiry_index.ts";
-import { sweepExpired } from "./buckets/expiry_sweep.ts";
+import { sweepExpired, type SweepFilter } from "./buckets/expiry_sweep.ts";
 import { Hash, KEEP_EXPIRY } from "./hash/hash.ts";
 import * as hashes from "./hash/hinted_field.ts";
 import { INTEGER_SET_MAX, MemberSet } from "./set/member_set.ts";
@@ -145,11 +144,18 @@ export { isBlockLength, isOutsideName, NameReader, NameReservation, outsideName,
 export { mutating };
 export { setDeadlines, setTransient } from "./deadlines.ts";
 export type { Deadlines } from "./record.ts";
-export type { LeaseTable, RuleState };
+export type { LeaseTable, RuleState, SweepFilter };
+export type { FieldTest } from "./hash/field_expiry.ts";
 /** The disk cache. */
 export * as diskReferences from "./string/disk_reference.ts";
 export type { DiskReference } from "./string/disk_reference.ts";
-export { CandidateSampler, type DiskCandidate, findCandidate } from "./eviction/disk_candidates.ts";
+export {
+  CandidateSampler,
+  type DiskCandidate,
+  findByHash,
+  findCandidate,
+  releaseBacked,
+} from "./eviction/disk_candidates.ts";
 export {
   ANY_IN_MEMORY,
   DISK_EVICTION_CAUSES,
@@ -737,6 +743,13 @@ export class Store {
     return isMore;
   }
 
+  /** Frees all deleted values and every page that compaction can free, under one lock acquisition. */
+  compactFully(shard: Shard): void {
+    lock.lockWrite(shard.words);
+    this.#compact(shard, Infinity, ANY_FILL);
+    lock.unlockWrite(shard.words);
+  }
+
   #lazyFreeStep(shard: Shard): void {
     lock.lockWrite(shard.words);
     lazyFreeStep(shard, BACKGROUND_FREES);
@@ -744,9 +757,12 @@ export class Store {
   }
 
   /** Evacuates sparse pages, for about `movesMax` moves. Requires the write lock. */
-  #compact(shard: Shard, movesMax: number): void {
+  #compact(shard: Shard, movesMax: number, fillMax?: number): void {
     for (let left = movesMax; left > 0;) {
-      if (!hasLazyFreeWork(shard) && shard.words[L.EVACUATING] === 0 && !beginEvacuation(shard)) {
+      if (
+        !hasLazyFreeWork(shard) && shard.words[L.EVACUATING] === 0 &&
+        !beginEvacuation(shard, fillMax)
+      ) {
         return;
       }
       left -= 1 + entries.moveRecords(shard, this.#k0, this.#k1, left) / SLOTS_SEEN_PER_MOVE;
@@ -757,11 +773,11 @@ export class Store {
    * Deletes a shard's expired keys, examining about `entriesMax` keys under one lock acquisition.
    * Returns the number deleted, and sets `shard.lateMs` to how overdue the oldest was.
    */
-  sweep(shard: Shard, entriesMax: number, nowMs: number): number {
+  sweep(shard: Shard, entriesMax: number, nowMs: number, filter?: SweepFilter): number {
     shard.lateMs = 0;
     if (!this.isDue(shard, nowMs)) return 0;
     lock.lockWrite(shard.words);
-    const removed = sweepExpired(shard, entriesMax, nowMs);
+    const removed = sweepExpired(shard, entriesMax, nowMs, filter);
     // Bypass `this.unlockWrite()`, which would compact. That is wasted work during mass expiry.
     lock.unlockWrite(shard.words);
     return removed;
@@ -970,7 +986,7 @@ export class Store {
     return {
       entries: sum(L.ENTRIES),
       values: sum(L.DISK_VALUES),
-      valueBytes: sum(L.DISK_VALUE_KIB) * 1024,
+      valueBytes: sum(L.DISK_VALUE_KIB) * 1024 + sum(L.DISK_VALUE_REST),
       keyBytes: sum(L.DISK_KEY_UNITS) * 8,
     };
   }
@@ -995,7 +1011,7 @@ export class Store {
     clearWords(words, L.DB_ENTRIES, L.DB_EXPIRING + DATABASE_COUNT);
     clearWords(words, L.DATABASE_GROUPS, L.DATABASE_GROUPS + L.GROUP_COUNT);
     clearWords(words, L.COMPRESSED, L.COMPRESSED_UNITS + 1);
-    clearWords(words, L.DISK_VALUES, L.DISK_KEY_UNITS + 1);
+    clearWords(words, L.DISK_VALUES, L.DISK_VALUE_REST + 1);
     words[L.PROTECTED_KEYS] = words[L.PROTECTED_EXPIRING] = 0;
   }
 }

@@ -12,6 +12,7 @@ import { longPartOf, valueBytesOf, valueStartOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
 import * as sortedSets from "./sorted_set/sorted_set_parts.ts";
 import * as streams from "./stream/stream_parts.ts";
+import { type FieldTest } from "./hash/field_expiry.ts";
 
 /**
  * One type's operations on the value of record `ref`. The operations on parts are called only if
@@ -43,7 +44,7 @@ export interface ValueType {
    * Deletes expired elements for about 100 µs, and returns how many. `hash` is the key's hash. If
    * more remain, `earliestElementMs()` still returns a time in the past.
    */
-  sweepElements(shard: Shard, ref: number, hash: number, nowMs: number): number;
+  sweepElements(shard: Shard, ref: number, hash: number, nowMs: number, isKept?: FieldTest): number;
   /** Returns whether no element is left, so that the key must be deleted. */
   isEmpty(shard: Shard, ref: number): boolean;
 }

@@ -1,13 +1,13 @@
 // Counts the keys that expire soon, by a full scan or from a sample.
-import {
-  FORECAST_ENTRIES_PER_HOLD,
-  FORECAST_ENTRIES_PER_PART,
-  FORECAST_PARTS,
-  FORECAST_TURN_MS,
-} from "../limits.ts";
+import { FORECAST_ENTRIES_PER_PART, FORECAST_PARTS } from "../limits.ts";
 import type { Shard, Store } from "../store/store.ts";
 import { ForecastCounts, HORIZONS_S } from "./expiry_forecast.ts";
 import { runPaced, type Work } from "../runtime/pacing.ts";
+import { sleep } from "../runtime/sleep.ts";
+
+/** The expiry forecast's keys per lock acquisition (about 30 µs), and its time slice. */
+const FORECAST_ENTRIES_PER_HOLD = 128;
+const FORECAST_TURN_MS = 1;
 
 /**
  * The number of short horizons. They are sampled separately, because they have so few keys that all
@@ -17,7 +17,7 @@ const NEAR_HORIZON_COUNT = 2;
 
 /** Counts all keys that expire within the last horizon, in time slices. */
 export async function countForecast(store: Store, nowMs: number): Promise<ForecastCounts> {
-  const pause = () => new Promise((resolve) => setTimeout(resolve, 0));
+  const pause = () => sleep(0);
   return (await runPaced(countAll(store, nowMs), { sliceMs: FORECAST_TURN_MS, pause }))!;
 }
 

@@ -34,6 +34,18 @@ export const SAMPLE_FIELDS = [
   "staleHitsPerS",
   "leases",
   "waiters",
+  // The proxy's responses, and its upstreams' failures and times.
+  "proxy2xxPerS",
+  "proxy3xxPerS",
+  "proxy4xxPerS",
+  "proxy5xxPerS",
+  "upstreamConnectPerS",
+  "upstreamCutPerS",
+  "upstreamTimeoutPerS",
+  "upstream5xxPerS",
+  "upstream429PerS",
+  "firstByteMsP50",
+  "firstByteMsP99",
   // The WAL. These are 0 without persistence.
   "logFramesPerS",
   "logRecordsPerS",

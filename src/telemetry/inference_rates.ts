@@ -5,6 +5,7 @@ import type { MetricSource } from "./metric_source.ts";
 import { type NamespaceNumbers, namespaceNumbers } from "./namespace_numbers.ts";
 import { sumOf } from "./table/metric_group.ts";
 import { BYPASS_REASONS, type ModelCounter } from "./table/proxy_rows.ts";
+import { FirstByteTimes } from "./upstream_metrics.ts";
 
 export type ModelNumbers = Record<ModelCounter, number> & { readonly name: string };
 
@@ -17,6 +18,7 @@ export function modelNumbers({ services }: MetricSource): ModelNumbers[] {
 
 export class InferenceRates {
   #namespaces = new Map<string, NamespaceNumbers>();
+  #firstByteTimes = new FirstByteTimes();
 
   /**
    * Returns the history fields for the `seconds` since the last call. `rate` converts a named total
@@ -57,6 +59,16 @@ export class InferenceRates {
       staleHitsPerS: ofNamespaces("staleHits"),
       leases: sumOf(all, ({ leases }) => leases),
       waiters: sumOf(all, ({ waiters }) => waiters),
+      ...this.#takeFirstByteTimes(source),
     };
+  }
+
+  #takeFirstByteTimes(source: MetricSource): Record<string, number> {
+    const before = this.#firstByteTimes;
+    // An idle server does not add up the histograms.
+    if (source.counter("upstreamResponses") === before.count) return {};
+    this.#firstByteTimes = source.firstByteTimes;
+    const recent = source.firstByteTimes.since(before);
+    return { firstByteMsP50: recent.percentileMs(0.5), firstByteMsP99: recent.percentileMs(0.99) };
   }
 }

@@ -2,7 +2,9 @@
 // of each second, for the last 160 seconds that had one.
 import { toWallMs } from "../clock.ts";
 import type { Bus } from "../process/bus.ts";
-import { LATENCY_SAMPLES_MAX } from "../limits.ts";
+
+/** Samples that LATENCY HISTORY keeps per event, as in Redis. */
+export const LATENCY_SAMPLES_MAX = 160;
 
 /**
  * The event names. `command` is a command whose time grows with its work, and `fast-command` is a

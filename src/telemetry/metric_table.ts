@@ -10,6 +10,7 @@ import { group, type Metric, type MetricGroup, section } from "./table/metric_gr
 import { quoted } from "./table/metric_names.ts";
 import { PERSISTENCE_GROUPS } from "./table/persistence_rows.ts";
 import { CLUSTER_GROUPS, SERVER_GROUPS } from "./table/server_rows.ts";
+import { UPSTREAM_GROUPS } from "./table/upstream_rows.ts";
 
 type Value = ReturnType<Metric["read"]>;
 
@@ -21,6 +22,7 @@ export const METRIC_GROUPS: readonly MetricGroup[] = [
       read: (source) => source.services.metrics.counterAt(cell),
     })),
   ),
+  ...UPSTREAM_GROUPS,
   ...Object.entries(LABELLED_ROWS).map(([name, rows]) => labelledGroup(name as Labelled, rows)),
   ...SERVER_GROUPS,
   ...KEY_GROUPS,

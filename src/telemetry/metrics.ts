@@ -15,6 +15,7 @@ import {
 import { createLabelledMemory, LabelledCounters } from "./labelled_counters.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
 import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
+import { createUpstreamMemory, WorkerUpstreamMetrics } from "./upstream_metrics.ts";
 
 export type Counter = keyof typeof COUNTER_ROWS;
 export const COUNTERS = Object.keys(COUNTER_ROWS) as readonly Counter[];
@@ -78,6 +79,7 @@ export interface MetricsMemory {
   readonly history: SharedArrayBuffer;
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
+  readonly upstream: SharedArrayBuffer;
   /** For each label, one counter table per worker. */
   readonly labelled: Readonly<Record<string, readonly SharedArrayBuffer[]>>;
   readonly atReset: SharedArrayBuffer;
@@ -94,6 +96,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
     history: createHistoryMemory(),
     forecast: createForecastMemory(),
     ttls: createTtlMemory(),
+    upstream: createUpstreamMemory(workerCount),
     labelled: mapLabelled((rows) =>
       Array.from({ length: workerCount }, () => createLabelledMemory(rows))
     ),
@@ -127,6 +130,7 @@ export class WorkerMetrics {
   readonly counters: Float64Array;
   readonly commands: WorkerCommandMetrics;
   readonly namespaces: WorkerNamespaceMetrics;
+  readonly upstream: WorkerUpstreamMetrics;
   readonly labelled: LabelledTables;
   readonly #histogram: Float64Array;
   readonly #process: Int32Array;
@@ -141,6 +145,7 @@ export class WorkerMetrics {
     this.#histogram = cells.subarray(COUNTER_CELLS);
     this.commands = new WorkerCommandMetrics(memory.commands, workerIndex);
     this.namespaces = new WorkerNamespaceMetrics(memory.namespaces, workerIndex);
+    this.upstream = new WorkerUpstreamMetrics(memory.upstream, workerIndex);
     this.labelled = mapLabelled((rows, name) =>
       new LabelledCounters(memory.labelled[name][workerIndex], rows)
     ) as LabelledTables;
@@ -163,6 +168,7 @@ export class WorkerMetrics {
     this.#histogram.fill(0);
     this.commands.reset();
     this.namespaces.reset();
+    this.upstream.reset();
   }
 
   /**

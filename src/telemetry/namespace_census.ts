@@ -1,7 +1,14 @@
 // Keys and bytes by namespace, estimated from a rotating sample of keys and published in shared
 // memory.
-import { CENSUS_NAMESPACES_MAX, NAMESPACES_REPORTED_MAX, SHARED_CENSUS_BYTES } from "../limits.ts";
+import { NAMESPACES_REPORTED_MAX } from "../limits.ts";
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
+
+/** The most namespaces whose size estimates are carried over from one second to the next. */
+const CENSUS_NAMESPACES_MAX = 512;
+/**
+ * Shared memory for the estimates: NAMESPACES_REPORTED_MAX names, mostly short, with their numbers.
+ */
+export const SHARED_CENSUS_BYTES = 32_760;
 
 export interface NamespaceSize {
   readonly name: string;

@@ -9,15 +9,7 @@ import {
   type Sample,
   SAMPLE_FIELDS,
 } from "./history.ts";
-import {
-  CENSUS_ENTRIES_PER_SAMPLE,
-  CENSUS_ENTRIES_PER_STEP,
-  DATABASE_COUNT,
-  HISTORY_SAMPLE_MS,
-  SAMPLE_QUIET_TURN_MS,
-  SAMPLE_REST_MS,
-  SAMPLE_TURN_MS,
-} from "../limits.ts";
+import { DATABASE_COUNT, HISTORY_SAMPLE_MS } from "../limits.ts";
 import { SYNC_TIME_EXPONENT_MIN } from "../wal/wal_state.ts";
 import { InferenceRates } from "./inference_rates.ts";
 import { MetricSource } from "./metric_source.ts";
@@ -28,6 +20,22 @@ import { isInSlots, type SlotMask, type Store } from "../store/store.ts";
 import { forecastInSteps } from "./forecast_walk.ts";
 import type { ServerFacts } from "./server_facts.ts";
 import { runPaced } from "../runtime/pacing.ts";
+
+/**
+ * The time slice for computing the per-second estimates, and the pause between slices. The
+ * estimates for 16 shards take about 10 ms in total.
+ */
+const SAMPLE_TURN_MS = 0.1;
+const SAMPLE_REST_MS = 2;
+/** The time slice if no command has run since the last sample. It saves an idle server wake-ups. */
+const SAMPLE_QUIET_TURN_MS = 2;
+/**
+ * The number of keys that are sampled per second to estimate the size of each namespace. The result
+ * is exact if the store has no more keys than this.
+ */
+const CENSUS_ENTRIES_PER_SAMPLE = 512;
+/** The keys that are sampled per step, so that no shard is locked for more than about 50 µs. */
+const CENSUS_ENTRIES_PER_STEP = 32;
 
 const ALL_DATABASES = -1;
 const NO_TIMES = new Float64Array(0);

@@ -2,7 +2,6 @@
 import { slotMask, type SlotRange } from "../bytes/slots.ts";
 import { Clock } from "../clock.ts";
 import { Settings } from "../config/settings.ts";
-import { SNAPSHOT_EXPIRED_MS } from "../limits.ts";
 import { type SnapshotPart, writeSnapshot } from "../persistence/snapshot_writer.ts";
 import type { LogThreadStart } from "../process/wal_messages.ts";
 import { failureText } from "../process/thread_failure.ts";
@@ -44,7 +43,9 @@ function slotFilter(slots: readonly SlotRange[]): SnapshotPart {
 }
 
 function writeSnapshotFile({ start, directory, sequence, slots }: WalkMessage): string {
-  const memory = start.storeMemory as StoreMemory, clock = new Clock(memory.clock);
+  const memory = start.storeMemory as StoreMemory;
+  // Attach this thread to the shared clock, by which expiry times are converted to system time.
+  new Clock(memory.clock);
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
   let restedAtMs = performance.now();
   return writeSnapshot({
@@ -52,7 +53,6 @@ function writeSnapshotFile({ start, directory, sequence, slots }: WalkMessage): 
     store: new Store(memory),
     serverId: new Uint8Array(16),
     sequence,
-    nowMs: clock.nowMs() - SNAPSHOT_EXPIRED_MS,
     table: new Settings(start.settingsMemory).databaseTable(),
     pause: () => {
       if (performance.now() - restedAtMs < WORK_MS) return;

@@ -19,13 +19,13 @@ import { Node } from "../cluster/node.ts";
 import { answerRequest } from "../cluster/node_requests.ts";
 import { BlockedKeyNotifier } from "../cluster/replication/blocked_key_notifier.ts";
 import { ReplicaStore } from "../cluster/replication/replica_store.ts";
-import { sleep } from "../cluster/replication/sleep.ts";
+import { sleep } from "../runtime/sleep.ts";
 import { TrackingInvalidator } from "../cluster/replication/tracking_invalidator.ts";
 import type { WalkAnswer, WalkMessage } from "./cluster_snapshot_thread.ts";
 import type { Config } from "../config/config.ts";
 import { clockKindOf } from "../config/eviction_policies.ts";
 import { Settings } from "../config/settings.ts";
-import { NODE_DELIVERY_MS, RESIGN_MS_MAX } from "../limits.ts";
+import { NODE_DELIVERY_MS } from "../limits.ts";
 import { createTrackerCheck, type MessagesMemory } from "../pubsub/messages_memory.ts";
 import { EffectRecorder } from "../persistence/effect_recorder.ts";
 import type { EntryLoader } from "../persistence/entry_loader.ts";
@@ -34,7 +34,7 @@ import { StoreParts } from "../persistence/ring_parts.ts";
 import { hostAndPort, SharedClusterState } from "../process/shared_cluster_state.ts";
 import { NODE_TOPIC, NodeInboxes } from "../process/node_inboxes.ts";
 import { captureConsole } from "../process/logger.ts";
-import { reportFailures } from "../process/thread_failure.ts";
+import { errorEventText, reportFailures } from "../process/thread_failure.ts";
 import type {
   LogThreadStart,
   MessageFromLog,
@@ -48,6 +48,10 @@ import { REQUEST_STOP } from "../wal/wal_state.ts";
 import { recover } from "../wal/recovery/recovery.ts";
 import { Ring } from "../wal/ring.ts";
 import { bindLibc } from "../runtime/libc.ts";
+import { ExpiringReplay } from "../persistence/expiring_replay.ts";
+
+/** How long a stopping primary waits for its writes to be committed. */
+const RESIGN_MS_MAX = 10_000;
 
 interface WorkerScope {
   onmessage: ((event: MessageEvent<MessageToSnapshotThread>) => void) | null;
@@ -164,7 +168,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     loader,
     walk: () => walk(null),
     loadDirectory: () => {
-      const manifest = loadDirectory(config, loader);
+      const manifest = loadDirectory(config, store, loader);
       if (loader.table !== null) settings.setDatabaseTable(loader.table);
       return manifest;
     },
@@ -311,7 +315,8 @@ function createLoader(
 
 /** Loads a standalone server's data or a backup. Returns null if there is none for this group. */
 function loadDirectory(
-  { dataDir, clusterGroup: group }: Config,
+  { dataDir, clusterGroup: group, maxmemoryBytes }: Config,
+  store: ReplicaStore,
   loader: EntryLoader,
 ): Partial<BackupManifest> | null {
   const disk = new DirectoryDisk(dataDir), path = `${dataDir}/${BACKUP_MANIFEST}`;
@@ -321,8 +326,10 @@ function loadDirectory(
     throw new Error(`${dataDir} is a backup of group ${manifest.group}, not of group ${group}`);
   }
   if (!isBackup && (group !== 1 || logBytesOf(dataDir) === 0)) return null;
-  const result = recover(disk, loader);
+  const replay = new ExpiringReplay(disk, store, loader, maxmemoryBytes, Date.now());
+  const result = recover(disk, replay);
   if ("error" in result) throw new Error(`${dataDir}: ${result.error}`);
+  replay.finish(Date.now());
   serverLog(
     "info",
     `the shard group starts with the keys in ${dataDir}, unless another node is first`,
@@ -358,7 +365,7 @@ function createSnapshotWriter(
       thread.onerror = (event) => {
         event.preventDefault();
         thread = null;
-        reject(new Error(event.message));
+        reject(new Error(errorEventText(event)));
       };
       const message: WalkMessage = { type: "walk", start, directory, sequence: ++sequence, slots };
       thread.postMessage(message);

@@ -13,8 +13,12 @@ import { EffectRecorder } from "../persistence/effect_recorder.ts";
 import { failureText } from "../process/thread_failure.ts";
 import { Store } from "../store/store.ts";
 import { Ring } from "../wal/ring.ts";
+import { REQUEST_SYNC } from "../wal/wal_state.ts";
+import { threadHeap } from "../runtime/heap_release.ts";
 
 const POLL_MS = 10;
+/** The least garbage that is collected. V8 would let 50 MB of samples and plans pile up. */
+const GARBAGE_BYTES_MIN = 8 * 2 ** 20;
 
 interface WorkerScope {
   onmessage: ((event: MessageEvent<DiskThreadStart>) => void) | null;
@@ -33,7 +37,8 @@ scope.onmessage = ({ data }) => {
 
 function run({ config, file, storeMemory, settingsMemory, ringMemory }: DiskThreadStart): never {
   const store = new Store(storeMemory), clock = new Clock(storeMemory.clock);
-  const effects = ringMemory === null ? null : new EffectRecorder(store, new Ring(ringMemory));
+  const ring = ringMemory === null ? null : new Ring(ringMemory);
+  const effects = ring === null ? null : new EffectRecorder(store, ring);
   const demoter = new Demoter({
     store,
     settings: new Settings(settingsMemory),
@@ -41,13 +46,22 @@ function run({ config, file, storeMemory, settingsMemory, ringMemory }: DiskThre
     effects,
     bytesPerDayMax: config.diskCacheBytesPerDayMax,
     waitMs: config.diskCacheWaitMs,
+    syncWal() {
+      const ticket = ring?.request(REQUEST_SYNC) ?? 0;
+      return () => ring?.isDone(REQUEST_SYNC, ticket) ?? true;
+    },
     nowMs: () => clock.nowMs(),
     log: (level, text) => scope.postMessage({ type: "log", level, text }),
   });
   const neverSet = new Int32Array(new SharedArrayBuffer(4));
-  for (;;) {
+  for (let keptBytes = threadHeap.usedBytes();;) {
     const restMs = demoter.step();
     effects?.close();
+    const garbageBytes = Math.max(GARBAGE_BYTES_MIN, keptBytes / 2);
+    if (restMs !== null && threadHeap.usedBytes() > keptBytes + garbageBytes) {
+      threadHeap.collect();
+      keptBytes = threadHeap.usedBytes();
+    }
     if (restMs === null) store.disk.sleep(IDLE_MS);
     for (let leftMs = restMs ?? 0; leftMs > 0; leftMs -= POLL_MS) {
       Atomics.wait(neverSet, 0, 0, Math.min(leftMs, POLL_MS));

@@ -13,7 +13,7 @@ import { EffectRecorder } from "../persistence/effect_recorder.ts";
 import { countEntries, load, type LoadProgress, reportEnd } from "../persistence/loading.ts";
 import { STARTUP_COMPACTION_MS, threadHeap } from "../runtime/heap_release.ts";
 import { StoreParts } from "../persistence/ring_parts.ts";
-import { failureText } from "../process/thread_failure.ts";
+import { failureText, isBug } from "../process/thread_failure.ts";
 import type { LogThreadStart, MessageFromLog } from "../process/wal_messages.ts";
 import { Evictor, Store, type StoreMemory } from "../store/store.ts";
 import { cleanUp } from "../wal/recovery/clean_up.ts";
@@ -75,7 +75,9 @@ function run(
     ring.setNumber("syncedSequence", firstSequence - 1);
     if (hasDiskValues !== true) evictValuesOnDisk(ring, store, writer);
     // With a disk cache, values that do not fit move there once the server runs.
-    if (!store.disk.isOn) evictLoaded(settings, clock.nowMs(), ring, store, writer);
+    if (!store.disk.isOn && !store.account.isAsLoaded) {
+      evictLoaded(settings, clock.nowMs(), ring, store, writer);
+    }
   } catch (error) {
     // The main thread exits, and the data remains in the WAL.
     return refuse(`--data-dir ${config.dataDir} cannot be written`, error);
@@ -103,7 +105,7 @@ function run(
 }
 
 function refuse(what: string, error: unknown): void {
-  if (isProgramError(error)) throw error;
+  if (isProgramError(error) || isBug(error)) throw error;
   fail(`${what}: ${(error as Error).message}`);
 }
 
@@ -128,7 +130,7 @@ function evictValuesOnDisk(ring: Ring, store: Store, writer: LogWriter): void {
   }
   writer.drain();
   recorder.close();
-  const cause = store.disk.isOn ? "its file was missing, or had another size" : "it is off";
+  const cause = store.disk.isOn ? "its file was missing, damaged or made smaller" : "it is off";
   log("warning", `evicted: ${values} keys whose values were in the disk cache, because ${cause}`);
 }
 

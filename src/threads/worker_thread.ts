@@ -1,7 +1,5 @@
 // A worker thread's entry point: builds the store, engine and servers on the shared memory, and
 // serves until it is stopped. Uncaught errors go to the main thread, which ends the process.
-//
-// The file is long because it is the one place that wires all of a worker's parts together.
 import { Bus } from "../process/bus.ts";
 import { readUserFile, writeUserFile } from "../startup/user_file.ts";
 import { Clock } from "../clock.ts";
@@ -51,6 +49,8 @@ import type { NodeLink } from "../cluster/routing/node_link.ts";
 import { createTlsPorts, openPlainPorts, type WorkerServers } from "../server/worker_ports.ts";
 import { LoopTurns, type Turns } from "../server/loop_turns.ts";
 import { clientsAllowed } from "../process/open_files.ts";
+import { ProxyFiles } from "../process/proxy_files.ts";
+import { lateImport } from "../runtime/late_import.ts";
 import { TcpServer } from "../server/tcp/tcp_server.ts";
 import { IdMap } from "../runtime/id_map.ts";
 import type { Sessions } from "../session.ts";
@@ -74,15 +74,18 @@ import type {
 } from "../process/worker_messages.ts";
 import { type Backend, openBackend } from "../runtime/io/backend.ts";
 import { ClientBalancer } from "../server/tcp/client_balancer.ts";
+import { closeListenersOnPort } from "../runtime/io/socket_options.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { bindLibc, boundLibc } from "../runtime/libc.ts";
-import { configureAllocator, HeapRelease } from "../runtime/heap_release.ts";
+import { configureAllocator, HeapRelease, threadHeap } from "../runtime/heap_release.ts";
 import { MemoryAdvice } from "../runtime/memory_advice.ts";
 import { createLoaderClient } from "../server/loader_client.ts";
 import { transactionBuffers } from "../engine/transactions/transaction.ts";
 import { trimMapped } from "../bytes/mapped_bytes.ts";
+import { InputBudget } from "../server/input_budget.ts";
 
 const HEARTBEAT_MS = 1000;
+const importHttpApi = lateImport("the HTTP API", () => import("../server/http/request_service.ts"));
 
 interface WorkerScope {
   onmessage: ((event: MessageEvent<MessageToWorker>) => void) | null;
@@ -91,6 +94,7 @@ interface WorkerScope {
 const scope = self as unknown as WorkerScope;
 let bus: Bus | null = null;
 let importFile: ((path: string) => Promise<void>) | null = null;
+let drain: (() => Promise<void>) | null = null;
 let stop: (() => Promise<void>) | null = null;
 let starting: Promise<void> | null = null;
 
@@ -107,8 +111,11 @@ scope.onmessage = ({ data: message }) => {
 
 function receive(message: Exclude<MessageToWorker, StartMessage>): void {
   switch (message.type) {
+    case "drain":
+      void drain?.();
+      break;
     case "stop":
-      stop?.().then(() => scope.postMessage({ type: "stopped" }));
+      void stop?.();
       break;
     case "import":
       importFile!(message.path).catch(reportError);
@@ -172,13 +179,25 @@ async function start(message: StartMessage): Promise<void> {
   const tls = await createTlsPorts(config, workerIndex, settings, servers, parts.logger);
   const opened = tls?.open() ?? Promise.resolve();
   const stopPeriodicTasks = startPeriodicTasks(parts, services, log, nodes, engine, sweeper);
+  drain = async () => {
+    const report = (isDone: boolean) =>
+      scope.postMessage({ type: "draining", openCount: proxy!.openCount, isDone });
+    report(false);
+    // A new certificate would open the port again.
+    tls?.close();
+    if (workerIndex === 0) await closeListenersOnPort(config.proxyPort!);
+    await proxy!.drain();
+    report(true);
+  };
   stop = async () => {
+    const cutCount = proxy?.openCount;
     tls?.close();
     // Keep the bus open, because other workers may still wait for this one's answers.
     await awaitInRuntime(Promise.all([tcp.stop(), http.stop(), proxy?.stop()]));
     if (turns instanceof LoopTurns) turns.close();
     log.recorder?.close();
     stopPeriodicTasks();
+    scope.postMessage({ type: "stopped", cutCount });
   };
   void parts.bus.reader.run();
   void engine.disk?.followTail();
@@ -239,6 +258,7 @@ function openParts(message: StartMessage, io: Backend) {
   );
   return {
     io,
+    heap: new HeapRelease(threadHeap, 2 * message.config.bufferBytes),
     settings,
     store,
     reportAlive,
@@ -425,13 +445,21 @@ function createSweeper(parts: Parts, services: Services): ExpirySweeper {
 /** Creates the TCP, HTTP and proxy servers, without listening yet. */
 function createServers(
   { config, clientCapacity, workerIndex }: StartMessage,
-  { settings, metrics, turns, logger, sessions, users, io, bus }: Parts,
+  { settings, metrics, turns, logger, sessions, users, io, bus, heap }: Parts,
   services: Services,
   log: Log,
   engine: Engine,
   sweeper: ExpirySweeper,
 ): WorkerServers {
+  transactionBuffers.bytesMax = config.bufferBytes;
+  const inputs = new InputBudget(
+    () => Math.min(config.bufferBytes, settings.inputBudgetBytes(config.workerCount)),
+    (bytes) => heap.noteRequest(bytes),
+  );
+  // Only idle HTTP connections can exhaust the descriptors, because other sockets are limited.
+  const onShort = (): void => [http, proxy].forEach((server) => server?.closeIdleConnections());
   const tcp = new TcpServer({
+    inputs,
     config,
     settings,
     engine,
@@ -447,31 +475,46 @@ function createServers(
     balancer: new ClientBalancer(settings, bus, workerIndex),
     lingeringMax: clientCapacity.lingeringMax,
     log: (level, text, client) => logger[level](text, client === "" ? {} : { client }),
-    // Close idle HTTP connections. Only they can exhaust the descriptors, because the number of
-    // other clients is limited.
-    onShort: () => [http, proxy].forEach((server) => server?.closeIdleConnections()),
+    onShort,
   });
   const shared = { engine, turns, fail: reportError };
   const http = new HttpServer({
     log: (level, text) => logger[level](text),
     async load(handlerLog) {
-      const { RequestService } = await import("../server/http/request_service.ts");
+      const { RequestService } = await importHttpApi();
       return new RequestService({
         ...shared,
         ...handlerLog,
         services,
         counters: metrics.counters,
         gate: log.createGate(engine),
+        inputs,
         isSentAtOnce: true,
         notReadyReason: () => notReadyReason(settings, log.onDisk, log.cluster),
       });
     },
   });
-  const proxy = config.proxyPort === null ? null : new HttpServer({
+  const proxyFiles = new ProxyFiles({
+    config,
+    capacity: clientCapacity,
+    settings,
+    workerIndex,
+    openCount: (): number => proxy!.openCount,
+    onShort,
+  });
+  const proxy: HttpServer | null = config.proxyPort === null ? null : new HttpServer({
+    isDraining: () => settings.isDraining !== 0,
     log: (level, text) => logger[level](text),
     async load(handlerLog) {
       const { ProxyService } = await import("../proxy/proxy_service.ts");
-      return new ProxyService({ ...shared, ...handlerLog, metrics, gate: log.createGate(engine) });
+      return new ProxyService({
+        ...shared,
+        ...handlerLog,
+        metrics,
+        gate: log.createGate(engine),
+        hasFiles: (socketCount) => proxyFiles.allows(socketCount),
+        onFreed: (bytes) => heap.noteRequest(bytes),
+      });
     },
   });
   return { tcp, http, proxy };
@@ -482,7 +525,7 @@ function createServers(
  * function that stops them.
  */
 function startPeriodicTasks(
-  { settings, store, clock, metrics, allMetrics, reportAlive }: Parts,
+  { settings, store, clock, metrics, allMetrics, reportAlive, heap }: Parts,
   services: Services,
   { inPlace, lease }: Log,
   nodes: NodeLink | null,
@@ -533,7 +576,6 @@ function startPeriodicTasks(
     if (searches.memory !== null) advice.useHugePages(searches.memory.denseBytes, true);
     ticker.repeat(() => release.run());
   }
-  const heap = new HeapRelease();
   ticker.repeat(() =>
     heap.run(metrics.counters[COUNTER.commands], services.sessions.size, performance.now())
   );
@@ -552,6 +594,7 @@ function notReadyReason(
   ring: Ring | null,
   cluster: SharedClusterState | null,
 ): string | null {
+  if (settings.isDraining !== 0) return "stopping";
   if (settings.state === ProcessState.READY) {
     if (cluster !== null) {
       return cluster.logState >= LOG_FULL || cluster.facts?.isDown ? cluster.facts!.problem : null;

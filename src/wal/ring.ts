@@ -12,9 +12,6 @@
 //
 // The cursors are synced ≤ head ≤ tail. They are int32 values in units of 8 bytes, and wrap around:
 // compare them as `(a - b) | 0`, and mask them to get an index.
-//
-// The file is long because the producer's and the consumer's side of each word are best read
-// together.
 import { SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
 import { CONTROL_BYTES, WAKE, WalState } from "./wal_state.ts";
 import { hasParts, recordBytes, recordFirstWord, recordSecondWord } from "./record.ts";

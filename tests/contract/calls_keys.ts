@@ -1,6 +1,6 @@
 // Generic key calls whose replies must match Redis's.
-import { crc64 } from "../../src/rdb/crc64.ts";
 import type { Call } from "./redis_calls.ts";
+import { crc64 } from "../support/data/checksum.ts";
 
 const MOMENTS = [
   "0",

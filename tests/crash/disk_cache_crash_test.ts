@@ -1,6 +1,6 @@
 // suite: long
-// Seeded crashes, power cuts and corruptions of a disk cache whose ring wraps, some during snapshots
-// and some in the middle of a batch. No value may come back wrong, partial or older than is allowed.
+// Seeded crashes, power cuts and corruptions of a disk cache whose ring wraps and grows, also during
+// snapshots and batches. No value may come back wrong or too old, and only corruption loses one.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
@@ -15,10 +15,12 @@ import { plain } from "../support/clients/reply_parser.ts";
 import { SEED } from "../support/seed.ts";
 import { type Random, randomFrom } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
+import { parseFileHeader } from "../../src/disk_cache/ring_file.ts";
 
 const FLAGS = "--maxmemory 16mb --disk-cache 1mb --disk-cache-min-bytes 256".split(" ");
 const CRASHES = 1000, CRASHES_PER_RUN = 20, COMMANDS_PER_CRASH = 12;
 const KEYS = Array.from({ length: 100 }, (_, i) => `key${i}`);
+const CRASHES_PER_GROWTH = 40, GROWTH_BYTES = 8192;
 const KINDS = ["kill", "power cut", "corruption"] as const;
 
 /** What a crash leaves, and the values that each key may have afterwards. Null stands for none. */
@@ -29,11 +31,24 @@ interface Crash {
   readonly allowed: ReadonlyMap<string, readonly (string | null)[]>;
 }
 
+/** Returns the layout with which a server opens the file, if it adds `addedBytes` to it. */
+function layoutOf(
+  crash: Crash | null,
+  addedBytes = 0,
+): { capacityBytes: number; growth: number[] } {
+  const { capacityBytes, growth } = (crash && parseFileHeader(crash.cache.subarray(0, 4096))) ??
+    { capacityBytes: 2 ** 20, growth: [] };
+  return {
+    capacityBytes: capacityBytes + addedBytes,
+    growth: [...addedBytes > 0 ? [capacityBytes, -1] : [], ...growth],
+  };
+}
+
 function load({ engine, cacheFile }: EnginePath, { wal, cache }: Crash): void {
   engine.store.flush(-1);
   const result = recover(wal, new EntryLoader(engine.store, 1024));
   assert.ok("ok" in result, JSON.stringify(result));
-  cacheFile!.bytes.set(cache);
+  cacheFile!.bytes.set(cache.subarray(0, cacheFile!.bytes.length));
 }
 
 async function readAll(client: EngineClient): Promise<(string | null)[]> {
@@ -42,14 +57,21 @@ async function readAll(client: EngineClient): Promise<(string | null)[]> {
 
 /** One run of the server, from what the last crash has left. */
 class Run {
-  readonly logged = new LoggedPath(FLAGS, 2 ** 22, new SimulatedDisk());
-  readonly client = new EngineClient(this.logged.path.engine, () => this.logged.write());
+  readonly logged: LoggedPath<SimulatedDisk>;
+  readonly client: EngineClient;
   /** Each key's values since the WAL was last synced, the current one last. */
   readonly #history = new Map(KEYS.map((key) => [key, [null as string | null]]));
   #mover!: DiskMover;
   #version = 0;
 
-  constructor(readonly random: Random, readonly number: number) {}
+  constructor(
+    readonly random: Random,
+    readonly number: number,
+    diskLayout: ReturnType<typeof layoutOf>,
+  ) {
+    this.logged = new LoggedPath(FLAGS, 2 ** 22, new SimulatedDisk(), null, { diskLayout });
+    this.client = new EngineClient(this.logged.path.engine, () => this.logged.write());
+  }
 
   async start(crash: Crash | null): Promise<void> {
     const { path } = this.logged;
@@ -71,7 +93,7 @@ class Run {
   snapshot(pause: () => void): void {
     const { disk, path: { engine: { store } } } = this.logged;
     const table = Uint8Array.from({ length: 16 }, (_, i) => i);
-    const options = { disk, store, serverId: SERVER_ID, sequence: 1, nowMs: 1, table, pause };
+    const options = { disk, store, serverId: SERVER_ID, sequence: 1, table, pause };
     const { temporaryName, name } = writeSnapshot(options);
     this.sync();
     disk.rename(temporaryName, name);
@@ -84,7 +106,8 @@ class Run {
   }
 
   #pick(): [string, (string | null)[]] {
-    const key = KEYS[this.random.below(KEYS.length)];
+    // Half of the keys are rarely used, so that their values must be carried forward.
+    const key = KEYS[this.random.below(KEYS.length / (this.random.below(8) === 0 ? 1 : 2))];
     return [key, this.#history.get(key)!];
   }
 
@@ -111,7 +134,10 @@ class Run {
       await client.command("DEL", key);
       values.push(null);
     } else if (choice === 7) await client.command("EXPIRE", key, "100000");
-    else assert.equal(plain(await client.command("GET", key)), old);
+    else {
+      for (let i = 7; i < choice; i++) assert.equal(plain(await client.command("GET", key)), old);
+      await this.logged.path.engine.services.yieldToClients();
+    }
   }
 
   async moveValues(): Promise<void> {
@@ -137,14 +163,14 @@ class Run {
     const keptOfTen = isCut ? random.below(11) : 10;
     const cache = logged.path.cacheFile!.image(() => random.below(10) < keptOfTen);
     for (let left = kind === "corruption" ? 100 : 0; left > 0; left--) {
-      const at = random.below(cache.length - 4096);
+      const at = 4096 + random.below(cache.length - 8192);
       if (left % 10 === 0) cache.copyWithin(at & ~4095, 8192, 12_288);
       else cache[at] ^= 1 << random.below(8);
     }
     const allowed = new Map([...this.#history].map(([key, values]) => [
       key,
-      // The ring may have overwritten a value whose eviction or return to memory was not synced.
-      [...isCut ? values : values.slice(-1), ...kind === "kill" ? [] : [null]],
+
+      [...isCut ? values : values.slice(-1), ...kind === "corruption" ? [null] : []],
     ]));
     return { kind, wal: logged.disk.afterPowerCut(random, keptOfTen), cache, allowed };
   }
@@ -155,48 +181,66 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
-    const random = randomFrom(SEED), checker = new EnginePath(null, FLAGS);
-    const client = new EngineClient(checker.engine), { disk } = checker.engine.store;
-    await client.command("CLIENT", "NO-TOUCH", "ON");
-    let run!: Run, crash: Crash | null = null, inSnapshots = 0, inBatches = 0;
+    const random = randomFrom(SEED),
+      seen = { snapshot: 0, batch: 0, carrying: 0, growth: 0, hits: 0, failed: 0 };
+    let run!: Run, crash: Crash | null = null, checker = new EnginePath(null, FLAGS);
     for (let number = 0; number < CRASHES; number++) {
-      if (number % CRASHES_PER_RUN === 0) await (run = new Run(random, number)).start(crash);
+      if (number % CRASHES_PER_RUN === 0) {
+        run = new Run(
+          random,
+          number,
+          layoutOf(crash, number % CRASHES_PER_GROWTH === 0 ? GROWTH_BYTES : 0),
+        );
+        await run.start(crash);
+      }
+      const kind = KINDS[number % KINDS.length],
+        moment = random.below(6),
+        { cacheFile, engine } = run.logged.path;
+      let taken: Crash | undefined, isCarrying = false;
+      const crashIn = (step: keyof typeof seen) => taken ??= (seen[step]++, run.crash(kind));
+      cacheFile!.before = (operation) => {
+        isCarrying ||= operation === "carry";
+        if (operation !== "sync") return;
+        if (engine.store.disk.growth[1] < 0) crashIn("growth");
+        else if (isCarrying && moment > 1) crashIn("carrying");
+        else if (moment === 1) crashIn("batch");
+      };
       for (let i = 0; i < COMMANDS_PER_CRASH; i++) {
         await run.runCommand();
         if (random.below(12) === 0) await run.moveValues();
         if (random.below(30) === 0) run.sync();
       }
-      const kind = KINDS[number % KINDS.length], moment = random.below(6);
-      let taken: Crash | undefined;
       if (moment === 0) {
         run.snapshot(() => {
           run.set();
           run.moveBatch();
-          if (random.below(2) === 0) taken ??= (inSnapshots++, run.crash(kind));
+          if (random.below(2) === 0) crashIn("snapshot");
         });
-      } else if (moment === 1) {
-        const file = run.logged.path.cacheFile!;
-        file.before = (operation) => {
-          if (operation === "sync") taken ??= (inBatches++, run.crash(kind));
-        };
-        run.moveBatch();
-        file.before = () => {};
       }
       crash = taken ?? run.crash(kind);
 
+      const diskLayout = layoutOf(crash);
+      if (diskLayout.growth.join() !== checker.engine.store.disk.growth.join()) {
+        checker = new EnginePath(null, FLAGS, { diskLayout });
+      }
       load(checker, crash);
-      if (number % 250 === 0) checkInvariants(checker.engine.store);
+      const client = new EngineClient(checker.engine), { store } = checker.engine;
+      if (number % 250 === 0) checkInvariants(store);
+      await client.command("CLIENT", "NO-TOUCH", "ON");
       (await readAll(client)).forEach((value, i) => {
-        const allowed = crash!.allowed.get(KEYS[i])!;
-        const what = `seed ${SEED}, crash ${number} (${kind}): ${KEYS[i]} is ${
-          value?.slice(0, 40)
-        }`;
-        assert.ok(allowed.includes(value), what);
+        const what = `seed ${SEED}, crash ${number} (${kind}): ${KEYS[i]}`;
+        assert.ok(
+          crash!.allowed.get(KEYS[i])!.includes(value),
+          `${what} is ${value?.slice(0, 40)}`,
+        );
       });
+      seen.hits += store.disk.counter("hits");
+      seen.failed += store.disk.counter("read_failed");
+      store.disk.resetCounters();
     }
-    const laps = run.logged.path.engine.store.disk.head / disk.capacityBytes;
-    const hits = disk.counter("hits"), failed = disk.counter("read_failed");
-    console.log({ inSnapshots, inBatches, laps, hits, failed });
-    assert.ok(inSnapshots > 20 && inBatches > 20 && laps > 10 && hits > 30_000 && failed > 100);
+    const { head, capacityBytes } = run.logged.path.engine.store.disk;
+    console.log(seen);
+    assert.ok(Math.min(...Object.values(seen)) > 20 && seen.hits > 30_000 && seen.failed > 100);
+    assert.ok(head > 10 * capacityBytes);
   },
 });

@@ -81,6 +81,11 @@ for (const flags of [[], ["--compress-min-bytes", "512", "--cache-rule", "string
           await compare([["DEL", name], ["PFADD", name, ...value.split(",", 299)]]);
         }
         if (!calls.oneIn(4)) await mover.moveAll();
+        if (calls.oneIn(3)) {
+          // A second read leaves the values backed.
+          for (let i = 0; i < 2; i++) await compare([["MGET", "string0", "string1", "hll0"]]);
+          await tiered.path.engine.services.yieldToClients();
+        }
         await compare(calls.pick(PATHS)(calls.next()));
       }
 

@@ -198,7 +198,6 @@ Deno.test("a snapshot of compressed values loads with and without compression", 
     store,
     serverId: SERVER_ID,
     sequence: 1,
-    nowMs: 1,
     table,
     pause: () => {},
   });

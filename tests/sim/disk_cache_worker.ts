@@ -41,6 +41,7 @@ function move({ engine, cacheFile }: EnginePath, { finished, writers }: DiskTask
     effects: null,
     bytesPerDayMax: 0,
     waitMs: 500,
+    syncWal: () => () => true,
     nowMs: () => clock.nowMs(),
     log: (_, text) => offences.push(text),
   });

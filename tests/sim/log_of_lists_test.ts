@@ -55,7 +55,7 @@ class Lists extends LoggedPath {
    */
   snapshot(between: () => void): void {
     const table = Uint8Array.from({ length: 16 }, (_, i) => i), { store } = this.path.engine;
-    const options = { disk: this.disk, store, serverId: SERVER_ID, sequence: 1, nowMs: 1, table };
+    const options = { disk: this.disk, store, serverId: SERVER_ID, sequence: 1, table };
     const { temporaryName, name } = writeSnapshot({ ...options, pause: between });
     this.disk.rename(temporaryName, name);
   }

@@ -107,7 +107,7 @@ Deno.test("a snapshot of changing streams and the WAL restore their state", () =
     run("XREADGROUP", "GROUP", "g1", "c1", "COUNT", 700, "STREAMS", "s1", ">");
     const sequence = nextSequence(logged);
     const { temporaryName, name } = writeSnapshot({
-      ...{ disk, store, serverId: SERVER_ID, sequence, nowMs: 1, table },
+      ...{ disk, store, serverId: SERVER_ID, sequence, table },
       pause: () => {
         const consumer = `c${random.below(3)}`;
         some(4);

@@ -54,7 +54,7 @@ class LongFields extends LoggedPath {
   get restored(): string {
     const disk = new ByteDisk(), table = Uint8Array.from({ length: 16 }, (_, i) => i);
     const { store } = this.path.engine, pause = () => {};
-    const options = { disk, store, serverId: SERVER_ID, sequence: 1, nowMs: 1, table, pause };
+    const options = { disk, store, serverId: SERVER_ID, sequence: 1, table, pause };
     const { temporaryName, name } = writeSnapshot(options);
     disk.rename(temporaryName, name);
     this.check();

@@ -10,7 +10,7 @@ export const TEXTS: Readonly<Record<string, string>> = {
   "bytes/bulk_kernels": "BULK_KERNELS_CODE",
   "bytes/shared_copy": "SHARED_COPY_CODE",
   "commands/hyperloglog/register_kernel": "REGISTER_KERNEL_CODE",
-  "json/container_end": "CONTAINER_END_CODE",
+  "bytes/container_end": "CONTAINER_END_CODE",
   "scripts/integer_arguments": "INTEGER_ARGUMENTS_CODE",
   "scripts/script_call": "SCRIPT_CALL_CODE",
   "scripts/text_search": "TEXT_SEARCH_CODE",

@@ -1,5 +1,6 @@
 // `deno task compile`: builds a single executable from the bundle.
 
+import { oldDenoError } from "../../src/startup/deno_version.ts";
 import { ROOT, runtimeFlags } from "./runtime_flags.ts";
 import { currentBundle, filesIn } from "./server_bundle.ts";
 
@@ -21,13 +22,20 @@ release on another machine, and say where it is:
 }
 
 async function compile(): Promise<number> {
+  const tooOld = oldDenoError(Deno.version.deno, "compile");
+  if (tooOld !== null) {
+    console.error(`mayfly: ${tooOld}`);
+    return 1;
+  }
   const output = Deno.args[0] ?? DEFAULT_OUTPUT;
   const bundle = await currentBundle(ROOT);
   const { code, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
       // The bundle contains its packages.
       ...["compile", "--no-config", "--no-npm", "--no-check", ...runtimeFlags()],
-      // Deno follows neither `new Worker()` nor the bundle's lazy imports.
+      // The executable would otherwise load bytecode from the shared temporary folder.
+      "--no-code-cache",
+      // Deno follows neither `new Worker()` nor the bundle's lazy imports and line tables.
       ...filesIn(ROOT, bundle).flatMap((path) => ["--include", path]),
       ...["--output", output, `${bundle}/main.js`],
     ],

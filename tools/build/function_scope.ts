@@ -9,18 +9,19 @@
 //   export { b };                 export { b };
 import { type AnyNode, type Identifier, parse, type Program } from "acorn";
 import { full, recursive } from "acorn-walk";
+import type { Edit } from "./code_edits.ts";
 
 /**
- * Returns the rewritten module. `code` must be minified output of the bundler, which has no import
+ * Returns the edits of a module. `code` must be minified output of the bundler, which has no import
  * cycles and never shadows a top-level name. Throws if an export is reassigned, because importers
  * would keep its first value.
  */
-export function withFunctionScope(code: string): string {
+export function functionScope(code: string): Edit[] {
   const program = parse(code, { ecmaVersion: "latest", sourceType: "module" });
-  const imported: string[] = [], exported = new Set<string>();
-  let imports = "", body = "", exports = "", end = 0;
+  const imported: string[] = [], exported = new Set<string>(), edits: Edit[] = [];
+  let imports = "", exports = "", end = 0;
   for (const node of program.body) {
-    const text = code.slice(end, node.end);
+    const start = end, text = code.slice(start, node.end);
     end = node.end;
     if (node.type === "ImportDeclaration") {
       imports += text;
@@ -28,13 +29,18 @@ export function withFunctionScope(code: string): string {
     } else if (node.type === "ExportNamedDeclaration") {
       exports += text;
       for (const { local } of node.specifiers) exported.add((local as Identifier).name);
-    } else body += text;
+    } else continue;
+    edits.push({ start, end, text: "" });
   }
+  if (edits.length === program.body.length) return [];
   const declared = exported.difference(new Set(imported));
   rejectAssignments(program, declared, code);
-  const results = `[${[...declared]}]`, start = awaitsAtTopLevel(program) ? "await(async " : "(";
-  const call = `${start}function(${imported}){${body};return${results}})(${imported})`;
-  return `${imports}const${results}=${call};${exports}${code.slice(end)}`;
+  const results = `[${[...declared]}]`, open = awaitsAtTopLevel(program) ? "await(async " : "(";
+  return [
+    { start: 0, end: 0, text: `${imports}const${results}=${open}function(${imported}){` },
+    ...edits,
+    { start: end, end, text: `;return${results}})(${imported});${exports}` },
+  ];
 }
 
 function rejectAssignments(program: Program, names: ReadonlySet<string>, code: string): void {

@@ -13,6 +13,7 @@
 //   }                                        }
 import { type AnyNode, type ClassBody, parse, type PrivateIdentifier } from "acorn";
 import { ancestor } from "acorn-walk";
+import type { Edit } from "./code_edits.ts";
 
 /** What replaces a private name: a property name, or the variable that holds a symbol. */
 interface NewKey {
@@ -26,9 +27,9 @@ type NewKeys = Map<string, NewKey | null>;
 /** Counts over all modules, because a class may extend one from another module. */
 let keyCount = 0;
 
-/** Returns the rewritten module. `code` must be output of the bundler. */
-export function withPlainMembers(code: string): string {
-  const edits: { start: number; end: number; text: string }[] = [];
+/** Returns the edits of a module. `code` must be output of the bundler. */
+export function plainMembers(code: string): Edit[] {
+  const edits: Edit[] = [];
   const keysByClass = new Map<ClassBody, NewKeys>();
   const replace = ({ start, end }: AnyNode, text: string, charactersBefore = 0) =>
     edits.push({ start: start - charactersBefore, end, text });
@@ -36,7 +37,6 @@ export function withPlainMembers(code: string): string {
     ancestors.filter((node) => node.type === "ClassBody")
       .map((body) => keysByClass.getOrInsertComputed(body, newKeysOf))
       .findLast((keys) => keys.has(name))!.get(name);
-  let result = "", position = 0;
 
   ancestor(parse(code, { ecmaVersion: "latest", sourceType: "module" }), {
     MemberExpression({ property, optional }, _, ancestors) {
@@ -54,18 +54,13 @@ export function withPlainMembers(code: string): string {
       for (const member of body.body) {
         if (member.type === "StaticBlock" || member.key.type !== "PrivateIdentifier") continue;
         const key = newKeyOf(member.key, ancestors);
-        if (key?.isSymbol) result += `var ${key.name}=Symbol();`;
+        if (key?.isSymbol) edits.push({ start: 0, end: 0, text: `var ${key.name}=Symbol();` });
         // The space separates the name from a keyword, as in `get#a`.
         else if (key) replace(member.key, ` ${key.name}`);
       }
     },
   });
-
-  for (const { start, end, text } of edits.sort((a, b) => a.start - b.start)) {
-    result += code.slice(position, start) + text;
-    position = end;
-  }
-  return result + code.slice(position);
+  return edits;
 }
 
 function newKeysOf(body: ClassBody): NewKeys {

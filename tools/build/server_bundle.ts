@@ -63,10 +63,11 @@ async function bundle(root: string, output: string): Promise<void> {
       "--minify",
       "--platform=deno",
       "--code-splitting",
+      "--sourcemap=external",
       `--outdir=${output}`,
       "src/main.ts",
       // The bundler does not follow `new Worker()`.
-      ...filesIn(root, "src/threads"),
+      ...filesIn(root, "src/threads").filter((path) => path.endsWith(".ts")),
     ],
     cwd: root,
     env: { NO_COLOR: "1" },
@@ -76,53 +77,19 @@ async function bundle(root: string, output: string): Promise<void> {
   if (signal.aborted) throw new Error("bundling timed out");
   if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
   // Imported here, so that a start with an existing bundle does not load the parser.
-  const { withFunctionScope } = await import("./function_scope.ts");
-  const { withPlainMembers } = await import("./plain_members.ts");
-  for (const path of filesIn(root, output)) {
-    const code = hideDynamicImports(
-      Deno.readTextFileSync(root + path),
-      root + path.replace(/[^/]+$/, ""),
-    );
-    Deno.writeTextFileSync(root + path, withFunctionScope(withPlainMembers(withLazyRequire(code))));
-  }
+  const { rewriteBundle } = await import("./bundle_rewrites.ts");
+  rewriteBundle(modulesIn(root, output).map((path) => root + path));
 }
 
-/**
- * Rewrites `import("x")` to a computed name, which keeps the import lazy. Deno loads every module
- * named in a literal `import()` at startup, in each thread.
- */
-function hideDynamicImports(code: string, folder: string): string {
-  return code.replaceAll(
-    /\bimport\("(\.\.?\/[^"]+)"\)/g,
-    (call, target) => existsSync(`${folder}/${target}`) ? `import(String("${target}"))` : call,
-  );
-}
-
-/**
- * Makes the bundler's `require()` load `node:module` when it is called. Every thread imports its
- * definition, but only some packages use it.
- */
-function withLazyRequire(code: string): string {
-  return code.replace(
-    /import\{createRequire as (\w+)\} ?from ?"node:module";/,
-    'function $1(url){return name=>process.getBuiltinModule("node:module").createRequire(url)(name)}',
-  );
+function modulesIn(root: string, folder: string): string[] {
+  return filesIn(root, folder).filter((path) => path.endsWith(".js"));
 }
 
 /** Returns a hash of everything that the bundle depends on. */
 function fingerprintOf(root: string): string {
   const hash = createHash("sha256").update(Deno.version.deno);
   const add = (path: string) => hash.update(`${path}\0`).update(Deno.readFileSync(root + path));
-  const addFolder = (folder: string) => {
-    const entries = [...Deno.readDirSync(root + folder)].sort((a, b) => a.name < b.name ? -1 : 1);
-    for (const { name, isDirectory } of entries) {
-      // Skip dot files, because editors use such names for swap files and dangling lock links.
-      if (!name.startsWith(".")) (isDirectory ? addFolder : add)(`${folder}/${name}`);
-    }
-  };
-  addFolder("src");
-  addFolder("tools/build");
-  ["deno.json", "deno.lock"].forEach(add);
+  [...filesIn(root, "src"), ...filesIn(root, "tools/build"), "deno.json", "deno.lock"].forEach(add);
   return hash.digest("hex").slice(0, 16);
 }
 
@@ -131,7 +98,7 @@ function fingerprintOf(root: string): string {
  * the parser's memory.
  */
 async function warmModuleCache(root: string, folder: string): Promise<void> {
-  const args = ["cache", ...filesIn(root, folder)];
+  const args = ["cache", ...modulesIn(root, folder)];
   await new Deno.Command(Deno.execPath(), { args, cwd: root }).output();
 }
 

@@ -4,6 +4,7 @@
 // would become `deno run serve`, which starts the same task again, endlessly.
 
 import { existsSync } from "node:fs";
+import { oldDenoError } from "../../src/startup/deno_version.ts";
 import { ROOT, V8_ARGUMENT } from "./runtime_flags.ts";
 import { currentBundle } from "./server_bundle.ts";
 
@@ -45,5 +46,7 @@ if (import.meta.main) {
   const warn = (reason: string) =>
     console.error(`mayfly: running from source, because no bundle could be built: ${reason}`);
   const isOff = Deno.env.get("MAYFLY_BUNDLE") === "no";
-  console.log(V8_ARGUMENT, isOff ? SOURCE_ENTRY : await serverEntry(ROOT, warn));
+  // An old Deno may not know the flags. The source then reports its version.
+  if (oldDenoError(Deno.version.deno) !== null) console.log(SOURCE_ENTRY);
+  else console.log(V8_ARGUMENT, isOff ? SOURCE_ENTRY : await serverEntry(ROOT, warn));
 }

@@ -28,6 +28,7 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "redis-benchmark": { apt: "redis-tools", brew: "redis" },
   "redis-cli": { apt: "redis-tools", brew: "redis" },
   "redis-server": { apt: "redis-server", brew: "redis" },
+  "redis-server 6.2": { conda: "redis-server=6.2" },
   "redis-server 8.8": { conda: "redis-server=8.8" },
   "valkey-server 9.1": { conda: "valkey-server=9.1" },
   "python3 module redis.cache": { conda: "redis-py" },

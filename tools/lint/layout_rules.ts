@@ -203,7 +203,6 @@ const HOST_FILES: readonly string[] = [
   "src/bytes/digest.ts",
   "src/disk_cache/cache_file.ts",
   "src/process/host.ts",
-  "src/process/open_files.ts",
   "src/process/stop_signals.ts",
   "src/wal/disk/disk.ts",
   "src/wal/disk/disk_space.ts",

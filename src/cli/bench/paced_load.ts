@@ -7,6 +7,7 @@ import type { ClientOptions } from "../client/client_options.ts";
 import { type ClientSocket, encodeRequest } from "../client/socket.ts";
 import { awaitLastReplies, PacedConnection } from "../client/open_loop.ts";
 import { ReplyScanner } from "../client/reply_scanner.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 export interface PacedOptions extends ClientOptions {
   readonly clients: number;
@@ -114,7 +115,7 @@ export async function runPacedLoad(
       nextS += intervalS;
     }
     if (passedS >= seconds) break;
-    await new Promise((resolve) => setTimeout(resolve, TICK_MS));
+    await sleep(TICK_MS);
   }
   isOver = true;
   const unanswered = await awaitLastReplies(connections), reached = connections.size;
@@ -124,7 +125,7 @@ export async function runPacedLoad(
 }
 
 function sleepUntil(atMs: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, Math.max(0, atMs - performance.now())));
+  return sleep(Math.max(0, atMs - performance.now()));
 }
 
 function requestOf({ keys, valueBytes, ttl }: PacedOptions, count: number): Uint8Array {

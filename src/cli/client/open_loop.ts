@@ -2,6 +2,7 @@
 // whether or not earlier replies have arrived.
 import type { LoadConnection } from "./closed_loop.ts";
 import { writeAll } from "./socket.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 /** How long to wait for the replies that are still pending at the end. */
 export const LAST_REPLIES_MS_MAX = 5000;
@@ -54,6 +55,6 @@ export async function awaitLastReplies(connections: Iterable<PacedConnection>): 
   for (const endsAtMs = performance.now() + LAST_REPLIES_MS_MAX;;) {
     const pending = [...connections].reduce((sum, { pendingCount }) => sum + pendingCount, 0);
     if (pending === 0 || performance.now() >= endsAtMs) return pending;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(POLL_MS);
   }
 }

@@ -3,6 +3,7 @@
 import { parseRanges, slotOf, slotsOf } from "../../bytes/slots.ts";
 import { counted } from "../../config/counted.ts";
 import { askOnce, type Endpoint } from "../client/connection.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 const POLL_MS = 250;
 /** The time limit for a drop, which scans the whole keyspace twice. */
@@ -29,7 +30,7 @@ export async function dropStrayKeys(primary: Endpoint): Promise<string> {
   await askOnce(primary, ["CLUSTER", "STRAYKEYS", "DROP"]);
   while (await countStrayKeys(primary) > 0) {
     if (performance.now() > endMs) throw new Error(`${primary.name} still holds stray keys`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(POLL_MS);
   }
   return `${primary.name}: dropped ${counted(count, "stray key")}\n`;
 }

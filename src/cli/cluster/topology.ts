@@ -9,6 +9,7 @@ import {
   ErrorReply,
   type Reply,
 } from "../client/connection.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 export const POLL_MS = 100;
 /** A new group, or one that has lost its primary, elects a primary within this time. */
@@ -28,7 +29,7 @@ export interface GroupLine {
 }
 
 export function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  return sleep(POLL_MS);
 }
 
 /** The errors of a node that is no longer primary, or that is reloading. */
@@ -40,12 +41,9 @@ class NoPrimary extends Error {
   }
 }
 
-/** Repeats `step` while it fails as it would during a change of primary, for at most `msMax`. */
-export async function despiteFailover<Result>(
-  step: () => Promise<Result>,
-  msMax = SETTLE_MS_MAX,
-): Promise<Result> {
-  for (const endMs = performance.now() + msMax;; await pause()) {
+/** Repeats `step` while it fails as it would during a change of primary, up to SETTLE_MS_MAX. */
+export async function despiteFailover<Result>(step: () => Promise<Result>): Promise<Result> {
+  for (const endMs = performance.now() + SETTLE_MS_MAX;; await pause()) {
     try {
       return await step();
     } catch (error) {

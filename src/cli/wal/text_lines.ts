@@ -1,4 +1,5 @@
 // Reads a file or standard input line by line, in bounded memory.
+import { grown } from "../../bytes/grown_array.ts";
 
 const READ_BYTES = 262_144;
 const LF = 10;
@@ -35,11 +36,7 @@ export function* textLines(
       if (length > lineBytesMax) {
         throw new LineError(lineNumber + 1, `it is longer than ${lineBytesMax} bytes`);
       }
-      if (length === buffer.length) {
-        const grown = new Uint8Array(buffer.length * 2);
-        grown.set(buffer);
-        buffer = grown;
-      }
+      if (length === buffer.length) buffer = grown(buffer);
       const count = read(buffer.subarray(length));
       if (count === null) atEnd = true;
       else length += count;

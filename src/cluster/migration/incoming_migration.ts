@@ -4,13 +4,15 @@
 // The slots are marked as importing in the replication log before their first key arrives. Only
 // keys of marked slots are ever deleted here: they are copies of keys that the source still has.
 import { rangesOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
-import { IMPORT_IDLE_MS_MAX } from "../../limits.ts";
 import type {
   MigrationAttempt,
   MigrationRequest,
   MigrationResponse,
 } from "./migration_messages.ts";
 import { noteRecord, type SlotRecord, type SlotTable } from "./slot_table.ts";
+
+/** An import whose source has sent nothing for this long is discarded. */
+const IMPORT_IDLE_MS_MAX = 15_000;
 
 /** Receives the keys of one migration attempt. */
 export interface Importer {

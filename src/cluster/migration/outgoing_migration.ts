@@ -3,13 +3,6 @@
 //
 // All durable state is in the replication log, so a new primary can continue. It restarts the copy
 // of offered slots, and asks the destination whether it took the slots that are marked as given.
-import {
-  SLOT_RETRY_MS,
-  SLOT_TRIES_MAX,
-  STEP_BYTES,
-  STEP_SLOTS_MAX,
-  STEP_SLOTS_MIN,
-} from "../../limits.ts";
 import { rangesOf, slotCount, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
 import {
   SLOT_GIVEN,
@@ -19,6 +12,21 @@ import {
   type SlotTable,
 } from "./slot_table.ts";
 import type { MigrationRequest, MigrationResponse } from "./migration_messages.ts";
+
+/** The interval between attempts to migrate slots. */
+const SLOT_RETRY_MS = 250;
+/**
+ * The most attempts at one request of a slot migration. The limit is high, because a large batch of
+ * copied keys takes long to apply, and no client waits for it.
+ */
+const SLOT_TRIES_MAX = 60;
+/**
+ * The target size of one migration step, and the bounds on its number of slots. Steps are large,
+ * because each scans the whole store.
+ */
+const STEP_BYTES = 33_554_432;
+const STEP_SLOTS_MIN = 1024;
+const STEP_SLOTS_MAX = 4096;
 
 /** A copy in progress: the keys, and then their changes. */
 export interface SlotCopy {

@@ -15,7 +15,7 @@ import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../../wal/record.ts";
 import type { Batcher } from "../replication/batcher.ts";
 import type { ReplicaStore } from "../replication/replica_store.ts";
-import { sleep } from "../replication/sleep.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import { changesKey, COPY_HEADER, CopyDecoder, visitEffects, visitRecords } from "./copy_format.ts";
 import type { Definitions } from "./definitions.ts";
 

@@ -8,7 +8,7 @@ import type { EffectRecorder } from "../../persistence/effect_recorder.ts";
 import type { SlotRoutes } from "../../process/slot_routes.ts";
 import { slotOfRecord } from "../../store/store.ts";
 import type { Ring } from "../../wal/ring.ts";
-import { sleep } from "../replication/sleep.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import { type AdoptionOptions, DefinitionAdoption } from "./definition_adoption.ts";
 import { definitionsOf } from "./definitions.ts";
 import { type Importer, IncomingMigration } from "./incoming_migration.ts";

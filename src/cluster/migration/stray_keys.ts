@@ -7,7 +7,7 @@ import { counted } from "../../config/counted.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD } from "../../limits.ts";
 import type { SlotRoutes } from "../../process/slot_routes.ts";
 import { record, slotOfRecord, type Store } from "../../store/store.ts";
-import { sleep } from "../replication/sleep.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import type { SlotTable } from "./slot_table.ts";
 import { runPaced } from "../../runtime/pacing.ts";
 

@@ -1,6 +1,5 @@
 // The messages between nodes over core NATS: heartbeats, slot tables and migration requests.
 import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
-import { SLOT_ANSWER_MS } from "../../limits.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 import {
   decodeMigrationRequest,
@@ -14,6 +13,9 @@ import type { SwitchRequest, SwitchResponse } from "../replication/switch_messag
 import type { NatsErrorLog } from "./error_log.ts";
 import type { PubSub } from "./message_transport.ts";
 import { groupOfSubject, subjectOf } from "./subjects.ts";
+
+/** The timeout of a request to another group's primary, after which it is repeated. */
+const SLOT_ANSWER_MS = 5000;
 
 export interface BusListener {
   onHeartbeat(heartbeat: Heartbeat, group: number): void;

@@ -2,7 +2,7 @@
 import type { Config } from "../../config/config.ts";
 import { RECORD_BYTES_MAX } from "../../limits.ts";
 import type { StorageUsage } from "../migration/group_snapshots.ts";
-import { sleep } from "../replication/sleep.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import { CODE, hasCode, type JetStream } from "./jetstream_api.ts";
 import { JetStreamLog } from "./jetstream_log.ts";
 import { ManagedStream, REPLICAS, StreamRejected } from "./managed_stream.ts";

@@ -2,6 +2,7 @@
 // is dropped.
 //
 //   chunk   int32 topic · index · number of chunks that follow | bytes
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 
 const HEADER_BYTES = 12;
 
@@ -25,15 +26,11 @@ export interface TransportOptions {
   onMessage(topic: number, bytes: Uint8Array, from: string): void;
 }
 
-interface PartialMessage {
-  readonly chunks: Uint8Array[];
-  lengthBytes: number;
-}
-
 export class MessageTransport {
   readonly #options: TransportOptions;
   /** Incomplete messages by subject, which includes the sender. */
-  readonly #partial = new Map<string, PartialMessage>();
+  /** The chunks that have arrived of each incomplete message, by subject. */
+  readonly #partial = new Map<string, Uint8Array[]>();
 
   constructor(options: TransportOptions) {
     const { pubSub, root, node, addresses } = options;
@@ -68,24 +65,17 @@ export class MessageTransport {
     const left = view.getInt32(8, true), bytes = chunk.subarray(HEADER_BYTES);
     const from = subject.slice(subject.lastIndexOf(".") + 1);
     if (index === 0 && left === 0) return this.#options.onMessage(topic, bytes.slice(), from);
-    const partial = index === 0 ? { chunks: [], lengthBytes: 0 } : this.#partial.get(subject);
-    if (partial?.chunks.length !== index) {
+    const partial = index === 0 ? [] : this.#partial.get(subject);
+    if (partial?.length !== index) {
       this.#partial.delete(subject);
       return;
     }
-    partial.chunks.push(bytes.slice());
-    partial.lengthBytes += bytes.length;
+    partial.push(bytes.slice());
     if (left > 0) {
       this.#partial.set(subject, partial);
       return;
     }
     this.#partial.delete(subject);
-    const whole = new Uint8Array(partial.lengthBytes);
-    let at = 0;
-    for (const each of partial.chunks) {
-      whole.set(each, at);
-      at += each.length;
-    }
-    this.#options.onMessage(topic, whole, from);
+    this.#options.onMessage(topic, joinBytes(partial), from);
   }
 }

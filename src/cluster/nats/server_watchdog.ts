@@ -2,7 +2,12 @@
 //
 // Such a server may keep answering queries about a stream, so only appended or delivered records
 // count as success.
-import { LOG_SERVER_MS } from "../../limits.ts";
+
+/**
+ * A node switches to another NATS server after this long without a reply. A shorter time would be
+ * reached whenever the stream elects a new leader.
+ */
+export const LOG_SERVER_MS = 5000;
 
 export class ServerWatchdog {
   readonly #reconnect: () => void;

@@ -7,7 +7,6 @@
 // A snapshot exists once its manifest is published. The chunks are read back before that, so that
 // the log can safely be trimmed. They travel on a connection of their own.
 import { crc32 } from "node:zlib";
-import { SNAPSHOT_CHUNKS_IN_FLIGHT } from "../../limits.ts";
 import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 import {
@@ -16,7 +15,7 @@ import {
   type SnapshotPosition,
   StorageFull,
 } from "../migration/group_snapshots.ts";
-import { sleep } from "../replication/sleep.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import { messageOf } from "./error_log.ts";
 import {
   CODE,
@@ -27,6 +26,9 @@ import {
   type StreamNames,
 } from "./jetstream_api.ts";
 import { StreamConsumer } from "./stream_consumer.ts";
+
+/** The chunks of a snapshot that are uploaded concurrently. */
+const SNAPSHOT_CHUNKS_IN_FLIGHT = 4;
 
 export interface SnapshotManifest extends SnapshotPosition {
   readonly id: string;

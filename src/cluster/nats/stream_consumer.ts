@@ -3,10 +3,13 @@
 // The client library's consumers hide such interruptions, which a reader of the replication log
 // has to know about.
 import type { Msg, Subscription } from "@nats-io/transport-node";
-import { LOG_ANSWER_MS, LOG_BEAT_MS } from "../../limits.ts";
+import { LOG_ANSWER_MS } from "../../limits.ts";
 import type { LogReader, LogRecord } from "../replication/replication_log.ts";
 import { noteReceived } from "./buffer_garbage.ts";
 import type { JetStream, StreamNames } from "./jetstream_api.ts";
+
+/** The heartbeat interval of the replication log. Its reader restarts after three are missed. */
+const LOG_BEAT_MS = 500;
 
 const encoder = new TextEncoder();
 

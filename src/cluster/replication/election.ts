@@ -3,10 +3,25 @@
 // Safety does not depend on this: only one of several claims commits. The timing keeps successive
 // leases apart, lets the most advanced replica go first, and delays a claim that would lose data
 // which another node still holds.
-import { CLAIM_MS, CLAIM_RANK_MS, SEED_CLAIM_MS, STUCK_MS } from "../../limits.ts";
+import { CLAIM_MS } from "../../limits.ts";
 import type { CommittedRecord } from "./batch.ts";
 import { compareProgress } from "./log_history.ts";
 import type { Membership, Peer } from "./membership.ts";
+
+/**
+ * A node that starts with existing data (a seed) claims the primary role before the others. It
+ * first waits this long to hear from nodes with newer data.
+ */
+const SEED_CLAIM_MS = 1000;
+/**
+ * A replica delays its claim to the primary role by this much for each replica that is ahead of it.
+ */
+export const CLAIM_RANK_MS = 1000;
+/**
+ * A live primary that cannot append is replaced after this long. JetStream's own elections take up
+ * to 9 s.
+ */
+export const STUCK_MS = 15_000;
 
 export interface ElectionView {
   readonly node: string;

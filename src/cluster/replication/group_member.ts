@@ -3,9 +3,7 @@
 // It does no I/O and takes time as an argument, so simulations can run it. Every doubt (startup, an
 // interruption, an unexpected reply, an expired lease, its own claim) is resolved in one way: check
 // that the log still has the last committed record, then read from there to the end.
-//
-// The file is long because all transitions share one state.
-import { CLAIM_MS, LEASE_MS, LOG_RETRY_MS, RELOAD_MS, SILENT_MS } from "../../limits.ts";
+import { CLAIM_MS, LEASE_MS, RELOAD_MS } from "../../limits.ts";
 import {
   type Batch,
   BATCH_RENEWED,
@@ -34,6 +32,14 @@ import {
   obstacleToRenewal,
   obstacleToStart,
 } from "./recovery_rules.ts";
+
+/**
+ * After this long without a valid record, a node checks that the log still has the records that the
+ * node has applied.
+ */
+const SILENT_MS = 2000;
+/** The interval between attempts to reach the replication log. */
+const LOG_RETRY_MS = 200;
 
 export interface MemberOptions {
   readonly node: string;

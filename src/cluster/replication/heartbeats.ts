@@ -62,6 +62,8 @@ export class Heartbeats {
   readonly #status: () => MemberStatus;
   /** The nodes of the other shard groups, by group number. */
   readonly #otherGroups = new Map<number, Membership>();
+  /** The latest known primary of each group. */
+  readonly #primaries = new Map<number, MemberFacts>();
   readonly #progress = new ReplicaProgress();
   /**
    * The replicas are polled after each batch, until the ring is committed up to this cursor. Null if
@@ -224,13 +226,17 @@ export class Heartbeats {
   ): GroupOfSlots[] {
     const { group } = this.#options;
     const numbers = new Set([group, ...this.#otherGroups.keys(), ...slotsByGroup.keys()]);
-    return [...numbers].sort((a, b) => a - b).map((number) => ({
-      number,
-      slots: slotsByGroup.get(number) ?? [],
-      members: number === group
+    return [...numbers].sort((a, b) => a - b).map((number): GroupOfSlots => {
+      const members = number === group
         ? own
-        : factsOf(this.#otherGroups.get(number)?.current ?? [], nowMs),
-    })).filter(({ slots, members }) => slots.length > 0 || members.length > 0);
+        : factsOf(this.#otherGroups.get(number)?.current ?? [], nowMs);
+      const leading = members.find(isLeading);
+      if (leading !== undefined) this.#primaries.set(number, { ...leading, health: "suspect" });
+      const lastPrimary = leading === undefined
+        ? this.#primaries.get(number) ?? members.find(({ role }) => role === "primary")
+        : undefined;
+      return { number, slots: slotsByGroup.get(number) ?? [], members, lastPrimary };
+    }).filter(({ slots, members }) => slots.length > 0 || members.length > 0);
   }
 
   #send(isAsking: boolean): void {

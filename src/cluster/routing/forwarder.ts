@@ -19,17 +19,19 @@ import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts"
 import { errorReply } from "./command_server.ts";
 import type { NodeRequests } from "./node_requests.ts";
 import { MergedReply, type MergeRule } from "./split_commands.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 /**
  * Errors that occur while a slot or primary changes. The command has not run, and may be retried.
  */
 const RETRYABLE_ERROR = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
+/** The reply to a command that the other node has cancelled, also for taking too long. */
+const INTERRUPTED_ERROR = /^-ERR the replication log failed /;
 /** A command for all groups is repeated at most this often while slots keep moving. */
 const ROUNDS_MAX = 20;
 /** The longest wait for a new slot map between rounds. All rounds outlast a lost announcement. */
 const ROUND_PAUSE_MS = 250;
 const MINUS = 45;
-const ERROR_PREFIX_BYTES = 16;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -45,7 +47,7 @@ const NO_ANSWER = errorReply(
   "ERR the proxied command timed out, so its outcome is unknown",
 );
 
-const pause = () => new Promise<void>((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
+const pause = () => sleep(FORWARD_RETRY_MS);
 
 export class Forwarder implements ShardGroups {
   /** Whether `--cluster-forward` is on. Commands for all groups are proxied regardless. */
@@ -220,9 +222,13 @@ export class Forwarder implements ShardGroups {
       { group, level, database, holders, args },
       FORWARD_ANSWER_MS,
     );
-    if (reply === null) return isRead && !isOver() ? null : NO_ANSWER;
-    const isRetryable = RETRYABLE_ERROR.test(decoder.decode(reply.subarray(0, ERROR_PREFIX_BYTES)));
-    return isRetryable && !isOver() ? null : reply;
+    const error = reply?.[0] === MINUS ? decoder.decode(reply) : "";
+    if (isRead && (reply === null || INTERRUPTED_ERROR.test(error))) {
+      if (!isOver()) return null;
+      return errorReply(`ERR Timeout limit was reached: shard group ${group} has not answered`);
+    }
+    if (reply === null) return NO_ANSWER;
+    return RETRYABLE_ERROR.test(error) && !isOver() ? null : reply;
   }
 }
 

@@ -3,7 +3,6 @@ import { splitLengthPrefixed } from "../../bytes/length_prefixed.ts";
 import { renewSessions } from "../../commands/connection/user_answers.ts";
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { CLOCK_ANNOUNCE_MS } from "../../limits.ts";
 import type { Messages } from "../../pubsub/messages.ts";
 import type { SharedClusterState } from "../../process/shared_cluster_state.ts";
 import { NODE_TOPIC, NodeInboxes } from "../../process/node_inboxes.ts";
@@ -17,6 +16,12 @@ import { MovedSlotInvalidator } from "./moved_slot_invalidator.ts";
 import { NodeRequests } from "./node_requests.ts";
 import { SentinelEvents } from "./sentinel_events.ts";
 import { SlotRouter } from "./slot_router.ts";
+
+/**
+ * How often a worker announces its current time to the cluster thread. Replicas do not expire keys
+ * beyond the announced time.
+ */
+const CLOCK_ANNOUNCE_MS = 100;
 
 export interface LinkOptions {
   readonly memories: readonly SharedArrayBuffer[];

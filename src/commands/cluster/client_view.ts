@@ -35,7 +35,11 @@ export function viewOf(facts: GroupFacts, kind: PortKind): GroupFacts {
       const address = member.ports === undefined ? member.address : member.ports[kind];
       return address === undefined ? [] : [{ ...member, address }];
     });
-  const groups = facts.groups.map((group) => ({ ...group, members: reachable(group.members) }));
+  const groups = facts.groups.map((group) => ({
+    ...group,
+    members: reachable(group.members),
+    lastPrimary: group.lastPrimary && reachable([group.lastPrimary]).at(0),
+  }));
   view = { ...facts, groups, members: reachable(facts.members) };
   views[kind].set(facts, view);
   return view;

@@ -1,15 +1,7 @@
 // CLUSTER and its subcommands, READONLY, READWRITE and ASKING.
-//
-// The file is long because it is one table, with a definition for each subcommand.
 import { slotOf } from "../../bytes/slots.ts";
 import type { CommandContext } from "../context/context.ts";
-import {
-  type Command,
-  type CommandDefinition,
-  defineCommand,
-  defineContainer,
-  OWN_SINCE,
-} from "../define_command.ts";
+import { type CommandRow, defineCommands, OWN_SINCE } from "../define_command.ts";
 import { CLUSTER_DISABLED } from "../../protocol/error_replies.ts";
 import { inCluster, outsideTransaction } from "./client_view.ts";
 import { clusterFailover } from "./failover_commands.ts";
@@ -34,17 +26,17 @@ function acknowledge(c: CommandContext): void {
   else c.reply.ok();
 }
 
-function subcommand(definition: Omit<CommandDefinition, "group">): Command {
-  return defineCommand({ ...definition, unlistedFlags: ["loading"], group: "cluster" });
+function subcommand(definition: CommandRow): CommandRow {
+  return { ...definition, unlistedFlags: ["loading"] };
 }
 
 /** Defines a Redis Cluster subcommand that changes roles or slots, which mayfly manages itself. */
-function unsupported(definition: Omit<CommandDefinition, "group" | "summary">): Command {
+function unsupported(definition: Omit<CommandRow, "summary">): CommandRow {
   const run = inCluster((c) => c.reply.error(UNSUPPORTED));
   return subcommand({ ...definition, summary: "Not supported: replies with an error", run });
 }
 
-const CLUSTER_SUBCOMMANDS: readonly Command[] = [
+const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|addslots",
     syntax: "slot:integer...",
@@ -376,46 +368,37 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
   }),
 ];
 
-export const CLUSTER_COMMANDS: readonly Command[] = [
-  defineContainer({
+const ACKNOWLEDGED = {
+  arity: 1,
+  categories: ["connection"],
+  since: "3.0.0",
+  complexity: "O(1)",
+  summary: "Accepted by cluster nodes, whose replicas always serve reads",
+  run: acknowledge,
+} as const;
+
+export const CLUSTER_COMMANDS = defineCommands("cluster", [
+  {
     name: "cluster",
     arity: -2,
-    group: "cluster",
     since: "3.0.0",
     summary: "Inspect the cluster and migrate slots",
-  }, CLUSTER_SUBCOMMANDS),
-  defineCommand({
+    subcommands: CLUSTER_SUBCOMMANDS,
+  },
+  {
+    ...ACKNOWLEDGED,
     name: "readonly",
-    arity: 1,
     flags: ["loading", "stale", "fast"],
-    categories: ["connection"],
-    group: "cluster",
-    since: "3.0.0",
-    complexity: "O(1)",
-    summary: "Accepted by cluster nodes, whose replicas always serve reads",
-    run: acknowledge,
-  }),
-  defineCommand({
+  },
+  {
+    ...ACKNOWLEDGED,
     name: "readwrite",
-    arity: 1,
     flags: ["loading", "stale", "fast"],
-    categories: ["connection"],
-    group: "cluster",
-    since: "3.0.0",
-    complexity: "O(1)",
-    summary: "Accepted by cluster nodes, whose replicas always serve reads",
-    run: acknowledge,
-  }),
-  defineCommand({
+  },
+  {
+    ...ACKNOWLEDGED,
     name: "asking",
-    arity: 1,
     flags: ["fast"],
     unlistedFlags: ["loading"],
-    categories: ["connection"],
-    group: "cluster",
-    since: "3.0.0",
-    complexity: "O(1)",
-    summary: "Accepted by cluster nodes, whose replicas always serve reads",
-    run: acknowledge,
-  }),
-];
+  },
+]);

@@ -9,7 +9,7 @@ import {
 import { CLAIM_MS } from "../../limits.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
-import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { type CommandRow, defineCommands } from "../define_command.ts";
 import { inCluster, type NodeHandler, outsideTransaction } from "./client_view.ts";
 import { sentinelFailover } from "./failover_commands.ts";
 
@@ -37,10 +37,9 @@ function findGroup(c: CommandContext, facts: GroupFacts): GroupOfSlots | undefin
  */
 function masterOf(
   { members: [own] }: GroupFacts,
-  { members }: GroupOfSlots,
+  { members, lastPrimary }: GroupOfSlots,
 ): MemberFacts | undefined {
-  const failed = own.health === "alive" ? members.filter(({ role }) => role === "primary") : [];
-  return members.find(isLeading) ?? failed.sort((a, b) => b.epoch - a.epoch).at(0);
+  return members.find(isLeading) ?? (own.health === "alive" ? lastPrimary : undefined);
 }
 
 function instanceFields({ address, node, health }: MemberFacts, type: string): Fields {
@@ -104,7 +103,8 @@ function writeList(reply: ReplyWriter, list: readonly Fields[]): void {
 
 /** SENTINEL GET-MASTER-ADDR-BY-NAME name */
 function masterAddress(c: CommandContext, facts: GroupFacts): void {
-  const master = findGroup(c, facts)?.members.find(isLeading);
+  // After a nil ioredis keeps searching, and `+switch-master` during a search closes it for good.
+  const group = findGroup(c, facts), master = group && masterOf(facts, group);
   if (master === undefined) return c.reply.nilArray();
   c.reply.array(2);
   for (const text of hostAndPort(master.address)) c.reply.bulkText(text);
@@ -157,53 +157,51 @@ function subcommand(
   since: string,
   summary: string,
   run: NodeHandler,
-): Command {
-  return defineCommand({
+): CommandRow {
+  return {
     name: `sentinel|${name}`,
     ...isNamed ? { syntax: "master-name" } : {},
     arity: isNamed ? 3 : 2,
     flags: ["admin", "noscript", "loading", "stale"],
-    group: "cluster",
     since,
     complexity: "O(N)",
     summary,
     run: inCluster(run),
-  });
+  };
 }
 
-export const SENTINEL_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const SENTINEL_COMMANDS = defineCommands("cluster", [
+  {
     name: "sentinel",
     arity: -2,
-    group: "cluster",
     since: "2.8.4",
     summary: "Discover a shard group's primary and replicas, as from Redis Sentinel",
-  }, [
-    defineCommand({
-      name: "sentinel|failover",
-      syntax: "master-name [COORDINATED]",
-      arity: -3,
-      flags: ["admin", "noscript", "loading", "stale"],
-      group: "cluster",
-      since: "2.8.4",
-      complexity: "O(1)",
-      summary: "Make a primary hand over to its most advanced replica, without losing writes",
-      run: outsideTransaction(named((c, _, { number }) => sentinelFailover(c, number))),
-    }),
-    subcommand(
-      "get-master-addr-by-name",
-      true,
-      "2.8.4",
-      "Return a primary's address",
-      masterAddress,
-    ),
-    subcommand("master", true, "2.8.4", "Return the state of a primary", master),
-    subcommand("masters", false, "2.8.4", "Return the state of all primaries", masters),
-    subcommand("myid", false, "6.2.0", "Return the ID of this node", ({ reply }, { members }) => {
-      reply.bulkText(members[0].node);
-    }),
-    subcommand("replicas", true, "5.0.0", "Return the replicas of a primary", replicas),
-    subcommand("sentinels", true, "2.8.4", "Return the other nodes of a shard group", sentinels),
-    subcommand("slaves", true, "2.8.0", "Return the replicas of a primary", replicas),
-  ]),
-];
+    subcommands: [
+      {
+        name: "sentinel|failover",
+        syntax: "master-name [COORDINATED]",
+        arity: -3,
+        flags: ["admin", "noscript", "loading", "stale"],
+        since: "2.8.4",
+        complexity: "O(1)",
+        summary: "Make a primary hand over to its most advanced replica, without losing writes",
+        run: outsideTransaction(named((c, _, { number }) => sentinelFailover(c, number))),
+      },
+      subcommand(
+        "get-master-addr-by-name",
+        true,
+        "2.8.4",
+        "Return a primary's address",
+        masterAddress,
+      ),
+      subcommand("master", true, "2.8.4", "Return the state of a primary", master),
+      subcommand("masters", false, "2.8.4", "Return the state of all primaries", masters),
+      subcommand("myid", false, "6.2.0", "Return the ID of this node", ({ reply }, { members }) => {
+        reply.bulkText(members[0].node);
+      }),
+      subcommand("replicas", true, "5.0.0", "Return the replicas of a primary", replicas),
+      subcommand("sentinels", true, "2.8.4", "Return the other nodes of a shard group", sentinels),
+      subcommand("slaves", true, "2.8.0", "Return the replicas of a primary", replicas),
+    ],
+  },
+]);

@@ -1,12 +1,11 @@
 // CLIENT and its subcommands. The clients of other workers are queried over the bus.
 import type { TextBuffer } from "../../bytes/text_buffer.ts";
 import { BAD_CLIENT_NAME, NO_SUCH_CLIENT } from "../../protocol/error_replies.ts";
-import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { type CommandRow, defineCommands } from "../define_command.ts";
 import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
 import { TRACKING_COMMANDS } from "./client_tracking.ts";
 import {
   type ClientFilter,
-  findClients,
   readClientFilter,
   requestedIds,
   VALKEY_FILTER_SYNTAX,
@@ -16,7 +15,7 @@ import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client
 import type { CommandContext } from "../context/context.ts";
 import { isNameTooLong } from "./client_name.ts";
 import { beginReport, replyReport } from "../context/report_reply.ts";
-import { askWorkers, mayAnswerAlone } from "../context/worker_answers.ts";
+import { askWorkers } from "../context/worker_answers.ts";
 
 export { registerClientAnswers } from "./client_requests.ts";
 
@@ -94,9 +93,6 @@ function kill(c: CommandContext): void {
     ? [{ criterion: "ADDR", operand: c.argText(2), isNegated: false }]
     : readClientFilter(c, true);
   if (filter === null) return;
-  if (mayAnswerAlone(c) && findClients(c.services.sessions, filter, c.nowMs).length === 0) {
-    return isOldForm ? c.reply.error(NO_SUCH_CLIENT) : c.reply.integer(0);
-  }
   const session = c.session;
   askWorkers<ClientKillAnswer>(c, "client-kill", clientRequest(c, filter), (reply, all) => {
     const count = all.reduce((total, each) => total + each.count, 0);
@@ -117,77 +113,71 @@ function clientRequest(c: CommandContext, filter: ClientFilter): ClientRequest {
   return { filter, callerId: c.session.id, nowMs: c.nowMs };
 }
 
-const CLIENT_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "client|id",
     arity: 2,
     flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "5.0.0",
     complexity: "O(1)",
     summary: "Return the connection's ID",
     run: id,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|getname",
     arity: 2,
     flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "2.6.9",
     complexity: "O(1)",
     summary: "Return the connection's name",
     run: getName,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|setname",
     syntax: "connection-name",
     arity: 3,
     flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "2.6.9",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Set the connection's name",
     run: setName,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|setinfo",
     syntax: "attr(LIB-NAME=libname | LIB-VER=libver)",
     arity: 4,
     flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "7.2.0",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Set the client library's name or version",
     run: setInfo,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|info",
     arity: 2,
     flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "6.2.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Return information about the connection",
     run: info,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|list",
     syntax: "[TYPE=normal_master_replica_pubsub(NORMAL | MASTER | REPLICA | PUBSUB)]@5.0.0 " +
       "[ID=client-id:integer...]@6.2.0 [USER=username] [ADDR=addr] [LADDR=laddr] " +
       `[SKIPME=skipme(YES | NO)] [MAXAGE=maxage:integer] ${VALKEY_FILTER_SYNTAX.join(" ")}`,
     arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
-    group: "connection",
     since: "2.4.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "List the connections that match filters",
     run: list,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|kill",
     syntax: "filter('ip:port'@-2.8.12 | new-format([ID=client-id:integer]@2.8.12 | " +
       "[TYPE=normal_master_slave_pubsub(NORMAL | MASTER@3.2.0 | PRIMARY | SLAVE | REPLICA@5.0.0 | " +
@@ -197,35 +187,33 @@ const CLIENT_SUBCOMMANDS: readonly Command[] = [
       })...)`,
     arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
-    group: "connection",
     since: "2.4.0",
     complexity: "O(N)",
     summary: "Close the connections that match filters",
     run: kill,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|capa",
     syntax: "capability...",
     arity: -3,
     flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "8.0.0",
     complexity: "O(1)",
     summary: "Declare the client's capabilities",
     run: capa,
-  }),
+  },
   ...CLIENT_MODE_COMMANDS,
   ...TRACKING_COMMANDS,
 ];
 
-export const CLIENT_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const CLIENT_COMMANDS = defineCommands("connection", [
+  {
     name: "client",
     arity: -2,
     flags: ["while_paused"],
     helpCategories: ["connection"],
-    group: "connection",
     since: "2.4.0",
     summary: "Connection commands",
-  }, CLIENT_SUBCOMMANDS),
-];
+    subcommands: CLIENT_SUBCOMMANDS,
+  },
+]);

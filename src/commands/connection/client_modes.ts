@@ -4,7 +4,7 @@ import { NO_SUCH_LEVEL, SYNTAX, wrongSubcommand } from "../../protocol/error_rep
 import { fromWallMs } from "../../clock.ts";
 import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
 import { NOT_NOTED } from "../../store/store.ts";
-import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
+import { type CommandRow, OWN_SINCE } from "../define_command.ts";
 import { ConsistencyChoice, defaultLevel, levelNamed } from "../cluster/consistency_choice.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { askWorkers } from "../context/worker_answers.ts";
@@ -39,7 +39,7 @@ function pause(c: CommandContext): void {
   const keepsPauseAll = c.isInTransaction && settings.pauseOfAllEndsAtMs > c.nowMs;
   settings.pause(c.nowMs + timeoutMs, onlyWrites && !keepsPauseAll);
   c.runners.announceSettings();
-  if (c.isInTransaction || bus.outbox.others.length === 0) return c.reply.ok();
+  if (c.isInTransaction) return c.reply.ok();
   // Wait for every worker to answer. Workers answer only between batches, so no write is still
   // running when the client gets its reply.
   const ok = (): Finish => (reply) => reply.ok();
@@ -124,71 +124,65 @@ function replay(c: CommandContext): void {
   c.reply.ok();
 }
 
-export const CLIENT_MODE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
+  {
     name: "client|replay",
     syntax: "enabled(ON | OFF) [unix-time-milliseconds:unix-time]",
     arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "while_paused"],
     unlistedFlags: ["no_multi"],
-    group: "connection",
     since: OWN_SINCE,
     complexity: "O(1)",
     example: "OFF",
     summary:
       "Apply Redis's log as of a past time, with background expiry off; used by mayfly import",
     run: replay,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|reply",
     syntax: "on_off_skip(ON | OFF | SKIP)",
     arity: 3,
     flags: ["noscript", "loading", "stale", "while_paused"],
     unlistedFlags: ["no_multi"],
-    group: "connection",
     since: "3.2.0",
     complexity: "O(1)",
     summary: "Turn replies on or off, or skip the next one",
     run: reply,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|pause",
     syntax: "timeout:integer [mode(WRITE | ALL)]@6.2.0",
     arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Suspend all commands, or only writes, for a time",
     run: pause,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|unpause",
     arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "6.2.0",
     complexity: "O(N)",
     summary: "End a CLIENT PAUSE",
     run: unpause,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|no-evict",
     syntax: "enabled(ON | OFF)",
     arity: 3,
     flags: ["admin", "noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "7.0.0",
     complexity: "O(1)",
     summary: "Exempt the connection from client eviction",
     run: toggle((c, isOn) => c.session.isNoEvict = isOn),
-  }),
-  defineCommand({
+  },
+  {
     name: "client|no-touch",
     syntax: "enabled(ON | OFF)",
     arity: 3,
     flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "7.2.0",
     complexity: "O(1)",
     summary: "Choose whether the connection's reads count as key accesses",
@@ -196,28 +190,26 @@ export const CLIENT_MODE_COMMANDS: readonly Command[] = [
       c.session.isNoTouch = isOn;
       c.readClock = isOn ? NOT_NOTED : c.accessClock; // for the rest of the batch
     }),
-  }),
-  defineCommand({
+  },
+  {
     name: "client|consistency",
     syntax: "[NEXT] level(ONE | QUORUM | ALL | STRONG)",
     arity: -3,
     flags: ["noscript", "loading", "stale", "while_paused"],
     unlistedFlags: ["no_multi"],
-    group: "connection",
     since: OWN_SINCE,
     complexity: "O(1)",
     summary: "Set the consistency level of the connection or its next command",
     run: consistency,
-  }),
-  defineCommand({
+  },
+  {
     name: "client|unblock",
     syntax: "client-id:integer [timeout_error(TIMEOUT | ERROR)]",
     arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
-    group: "connection",
     since: "5.0.0",
     complexity: "O(log N)",
     summary: "Unblock a client with a timeout or an error",
     run: unblock,
-  }),
+  },
 ];

@@ -8,8 +8,9 @@ import {
 import { beginsWith } from "../../pubsub/receivers.ts";
 import type { Tracker, TrackingOptions } from "../../pubsub/tracking.ts";
 import type { Session } from "../../session.ts";
-import { type Command, defineCommand } from "../define_command.ts";
+import type { CommandRow } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
+import { compareBytes } from "../../bytes/piecewise_bytes.ts";
 
 const NO_SUCH_TARGET = "ERR The client ID you want redirect to does not exist";
 const MODE_SWITCH_HINT =
@@ -161,54 +162,45 @@ function flagsOf({ options, isCaching, isBroken }: Tracker): string[] {
   return flags;
 }
 
-function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const length = Math.min(a.length, b.length);
-  for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i] - b[i];
-  return a.length - b.length;
-}
+const TRACKING_SUBCOMMAND = {
+  flags: ["noscript", "loading", "stale", "while_paused"],
+  complexity: "O(1)",
+} as const;
 
-export const TRACKING_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const TRACKING_COMMANDS: readonly CommandRow[] = [
+  {
+    ...TRACKING_SUBCOMMAND,
     name: "client|tracking",
     syntax: "status(ON | OFF) [REDIRECT=client-id:integer] [{PREFIX=prefix}...] [BCAST] " +
       "[OPTIN] [OPTOUT] [NOLOOP]",
     arity: -3,
-    flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "6.0.0",
-    complexity: "O(1)",
     summary: "Enable or disable invalidations for client-side caching",
     run: tracking,
-  }),
-  defineCommand({
+  },
+  {
+    ...TRACKING_SUBCOMMAND,
     name: "client|caching",
     syntax: "mode(YES | NO)",
     arity: 3,
-    flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "6.0.0",
-    complexity: "O(1)",
     summary: "Choose whether the next command's keys are tracked",
     run: caching,
-  }),
-  defineCommand({
+  },
+  {
+    ...TRACKING_SUBCOMMAND,
     name: "client|trackinginfo",
     arity: 2,
-    flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "6.2.0",
-    complexity: "O(1)",
     summary: "Return the connection's tracking state",
     run: trackingInfo,
-  }),
-  defineCommand({
+  },
+  {
+    ...TRACKING_SUBCOMMAND,
     name: "client|getredir",
     arity: 2,
-    flags: ["noscript", "loading", "stale", "while_paused"],
-    group: "connection",
     since: "6.0.0",
-    complexity: "O(1)",
     summary: "Return the client that receives this connection's invalidations",
     run: (c) => c.reply.integer(trackerOf(c.session)?.redirectId ?? -1),
-  }),
+  },
 ];

@@ -2,13 +2,7 @@
 import * as errors from "../../protocol/error_replies.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { REPLY_ON } from "../../session.ts";
-import {
-  argumentsFrom,
-  type Command,
-  defineCommand,
-  type Invocation,
-  isWord,
-} from "../define_command.ts";
+import { argumentsFrom, defineCommands, type Invocation, isWord } from "../define_command.ts";
 import { isClientName } from "./client_line.ts";
 import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
 import { ConsistencyChoice, defaultLevel } from "../cluster/consistency_choice.ts";
@@ -180,103 +174,90 @@ function helloSecrets({ batch, first, argCount }: Invocation): number[] {
   return positions;
 }
 
-export const CONNECTION_COMMANDS: readonly Command[] = [
-  defineCommand({
+const ENDS_SESSION = {
+  flags: [
+    "noscript",
+    "loading",
+    "stale",
+    "fast",
+    "no_auth",
+    "allow_busy",
+    "while_subscribed",
+    "not_queued",
+  ],
+  complexity: "O(1)",
+} as const;
+
+export const CONNECTION_COMMANDS = defineCommands("connection", [
+  {
     name: "ping",
     syntax: "[message]",
     arity: -1,
     flags: ["fast", "while_subscribed", "no_keyspace"],
-    group: "connection",
     since: "1.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Ping the server",
     run: ping,
-  }),
-  defineCommand({
+  },
+  {
     name: "echo",
     syntax: "message",
     arity: 2,
     flags: ["loading", "stale", "fast", "no_keyspace"],
-    group: "connection",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Return the given message",
     run: echo,
-  }),
-  defineCommand({
+  },
+  {
+    ...ENDS_SESSION,
     name: "quit",
     arity: -1,
-    flags: [
-      "noscript",
-      "loading",
-      "stale",
-      "fast",
-      "no_auth",
-      "allow_busy",
-      "while_subscribed",
-      "not_queued",
-    ],
-    group: "connection",
     since: "1.0.0",
     deprecated: ["7.2.0", "closing the connection"],
-    complexity: "O(1)",
     summary: "Close the connection",
     run: quit,
-  }),
-  defineCommand({
+  },
+  {
     name: "select",
     syntax: "index:integer",
     arity: 2,
     flags: ["loading", "stale", "fast"],
-    group: "connection",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Select a database",
     run: select,
-  }),
-  defineCommand({
+  },
+  {
     name: "auth",
     syntax: "[username]@6.0.0 password",
     arity: -2,
     secrets: argumentsFrom(1),
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
-    group: "connection",
     since: "1.0.0",
     complexity: "O(N)",
     summary: "Authenticate to the server",
     run: auth,
-  }),
-  defineCommand({
+  },
+  {
     name: "hello",
     syntax: "[arguments(protover:integer [AUTH=username_password(username password)] " +
       "[SETNAME=clientname])]",
     arity: -1,
     secrets: helloSecrets,
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
-    group: "connection",
     since: "6.0.0",
     complexity: "O(1)",
     summary: "Choose the protocol version, authenticate and name the connection",
     run: hello,
-  }),
-  defineCommand({
+  },
+  {
+    ...ENDS_SESSION,
     name: "reset",
     arity: 1,
-    flags: [
-      "noscript",
-      "loading",
-      "stale",
-      "fast",
-      "no_auth",
-      "allow_busy",
-      "while_subscribed",
-      "not_queued",
-    ],
-    group: "connection",
     since: "6.2.0",
-    complexity: "O(1)",
     summary: "Reset the connection's state",
     run: reset,
-  }),
-];
+  },
+]);

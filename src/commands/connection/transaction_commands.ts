@@ -1,7 +1,7 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH. `engine/transactions/` queues and runs the commands.
 import * as errors from "../../protocol/error_replies.ts";
 import { WATCHED_KEYS_MAX } from "../../limits.ts";
-import { type Command, defineCommand, keyRange } from "../define_command.ts";
+import { defineCommands, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
 /** MULTI */
@@ -41,57 +41,52 @@ function unwatch(c: CommandContext): void {
   c.reply.ok();
 }
 
-export const TRANSACTION_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const TRANSACTION_COMMANDS = defineCommands("transactions", [
+  {
     name: "multi",
     arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued"],
-    group: "transactions",
     since: "1.2.0",
     complexity: "O(1)",
     summary: "Start a transaction",
     run: multi,
-  }),
-  defineCommand({
+  },
+  {
     name: "exec",
     arity: 1,
     flags: ["noscript", "loading", "stale", "skip_slowlog", "slow", "not_queued", "no_forward"],
-    group: "transactions",
     since: "1.2.0",
     complexity: "Depends on commands in the transaction",
     summary: "Run the queued commands atomically",
     run: exec,
-  }),
-  defineCommand({
+  },
+  {
     name: "discard",
     arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued"],
-    group: "transactions",
     since: "2.0.0",
     complexity: "O(N), when N is the number of queued commands",
     summary: "Discard the queued commands",
     run: discard,
-  }),
-  defineCommand({
+  },
+  {
     name: "watch",
     syntax: "key...",
     arity: -2,
     keys: [keyRange(1, -1, "RO")],
     flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued", "no_forward"],
-    group: "transactions",
     since: "2.2.0",
     complexity: "O(1) for every key.",
     summary: "Abort the next transaction if any of these keys changes",
     run: watch,
-  }),
-  defineCommand({
+  },
+  {
     name: "unwatch",
     arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy"],
-    group: "transactions",
     since: "2.2.0",
     complexity: "O(1)",
     summary: "Stop watching all keys",
     run: unwatch,
-  }),
-];
+  },
+]);

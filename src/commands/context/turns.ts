@@ -21,14 +21,10 @@ let isServingQueue = false;
  * that holds no lock. The work must not use the context, which serves other commands meanwhile. It
  * is cancelled if the client disconnects. In a transaction it runs without yielding.
  */
-export function runInTimeSlices(
-  c: CommandContext,
-  work: WaitingWork<Finish>,
-  sliceMs = SLICE_MS,
-): void {
-  if (finishInFirstSlice(c, work, sliceMs)) return;
+export function runInTimeSlices(c: CommandContext, work: WaitingWork<Finish>): void {
+  if (finishInFirstSlice(c, work, SLICE_MS)) return;
   c.park(
-    continueInTimeSlices(c.services, c.session, work, sliceMs)
+    continueInTimeSlices(c.services, c.session, work, SLICE_MS)
       .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
   );
 }

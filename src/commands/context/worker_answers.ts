@@ -22,21 +22,12 @@ export function askWorkers<Answer>(
   request: unknown,
   finish: (reply: ReplyWriter, answers: Answer[]) => void,
 ): void {
-  const { bus } = c.services;
   // EXEC starts such commands ahead of the others, and takes their replies from their waits.
   const isImmediate = !c.session.transaction?.isOpen && IMMEDIATE_REQUESTS.includes(kind);
-  if (isImmediate && bus.outbox.others.length === 0) {
-    return finish(c.reply, bus.askSelf(kind, request));
-  }
   c.park(
-    bus.ask<Answer>(kind, request, BUS_TIMEOUT_MS, isImmediate).then(
+    c.services.bus.ask<Answer>(kind, request, BUS_TIMEOUT_MS, isImmediate).then(
       (answers) => (reply) => finish(reply, answers),
       (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
     ),
   );
-}
-
-/** Whether this is the only worker, and a command that asks workers may reply without waiting. */
-export function mayAnswerAlone({ services, session }: CommandContext): boolean {
-  return services.bus.outbox.others.length === 0 && !session.transaction?.isOpen;
 }

@@ -1,5 +1,5 @@
 // GEOADD, GEOPOS, GEOHASH and GEODIST. A position is the score of a sorted set member.
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { CHANGED, changeScores, NX, XX } from "../sorted_sets/sorted_sets.ts";
@@ -68,8 +68,8 @@ function geodist(c: CommandContext): void {
   replyDistance(reply, distanceBetween(first, positionOf(sortedSet.set.score)) / unit);
 }
 
-export const GEO_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const GEO_COMMANDS = defineCommands("geo", [
+  {
     name: "geoadd",
     syntax: "key [condition(NX | XX)]@6.2.0 [CH/change]@6.2.0 " +
       "longitude_latitude_member(longitude:double latitude:double member)...",
@@ -77,46 +77,42 @@ export const GEO_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom"],
-    group: "geo",
     since: "3.2.0",
     complexity: "O(log(N))",
     summary: "Add or update members of a geospatial index",
     run: geoadd,
-  }),
-  defineCommand({
+  },
+  {
     name: "geopos",
     syntax: "key member...",
     arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
-    group: "geo",
     since: "3.2.0",
     complexity: "O(N)",
     summary: "Return the coordinates of members",
     run: geopos,
-  }),
-  defineCommand({
+  },
+  {
     name: "geohash",
     syntax: "key member...",
     arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
-    group: "geo",
     since: "3.2.0",
     complexity: "O(log(N))",
     summary: "Return the geohashes of members",
     run: geohash,
-  }),
-  defineCommand({
+  },
+  {
     name: "geodist",
     syntax: "key member1 member2 [unit(M | KM | FT | MI)]",
     arity: -4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
-    group: "geo",
     since: "3.2.0",
     complexity: "O(log(N))",
     summary: "Return the distance between two members",
     run: geodist,
-  }),
-];
+  },
+]);

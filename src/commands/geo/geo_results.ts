@@ -1,5 +1,6 @@
 // The candidates of a geo search: filters them by the area, sorts them and writes the reply. It
 // works on copies, so only `add()` needs the lock.
+import { NumberHeap } from "../../bytes/number_heap.ts";
 import { pooledFloats } from "../../bytes/pooled_arrays.ts";
 import type { SortedSet } from "../../store/store.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -9,7 +10,6 @@ import { type Position, positionOf } from "./geohash.ts";
 import { replyDistance, replyPosition } from "./geo_arguments.ts";
 import type { SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
-import { SmallestNumbers } from "./smallest_numbers.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
 /** Testing this many members takes about 0.3 ms. */
@@ -30,8 +30,8 @@ export class GeoResults {
    * copying the others, but cannot be done in time slices.
    */
   readonly #indexes: number[] | null;
-  /** If only the nearest members are wanted: upper bounds on the haversines of their distances. */
-  readonly #nearest: SmallestNumbers | null;
+  /** If only the nearest members are wanted: negated upper bounds on their haversines. */
+  readonly #nearest: NumberHeap | null;
   #order: Int32Array | null = null;
 
   /** `candidateCount` is the number of members in the covering cells. */
@@ -45,16 +45,16 @@ export class GeoResults {
     this.#sign = order === "desc" ? -1 : 1;
     this.#indexes = isQuickToTest || isAny ? null : [];
     this.#nearest = count > 0 && order === "asc" && !isAny && isQuickToTest
-      ? new SmallestNumbers(count)
+      ? new NumberHeap()
       : null;
   }
 
   /** Copies the set's current member, unless it is known not to be a result. */
   add(set: SortedSet): void {
-    const { area } = this, nearest = this.#nearest;
+    const { area, request: { count } } = this, nearest = this.#nearest;
     if (this.#indexes === null && !area.contains(positionOf(set.score))) return;
-    if (nearest !== null && area.haversineMin > nearest.limit) return;
-    nearest?.add(area.haversineMax);
+    if (nearest?.count === count && area.haversineMin > -nearest.keys[0]) return;
+    nearest?.pushLimited(-area.haversineMax, 0, count);
     this.members.addFound(set);
   }
 

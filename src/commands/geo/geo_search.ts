@@ -1,13 +1,6 @@
 // GEOSEARCH, GEOSEARCHSTORE, GEORADIUS and GEORADIUSBYMEMBER. The search area is covered by a few
 // score ranges, and each member in those ranges is tested against it.
-import {
-  CHANGE_ALL,
-  type Command,
-  defineCommand,
-  keyAfter,
-  keyAt,
-  READ,
-} from "../define_command.ts";
+import { CHANGE_ALL, defineCommands, keyAfter, keyAt, READ } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { replyTooLarge } from "../../protocol/error_replies.ts";
@@ -145,8 +138,16 @@ const SEARCH_STORE: SearchForm = { source: 2, center: "options", mayStore: false
 const RADIUS: SearchForm = { source: 1, center: "position", mayStore: true };
 const RADIUS_BY_MEMBER: SearchForm = { source: 1, center: "member", mayStore: true };
 
-export const GEO_SEARCH_COMMANDS: readonly Command[] = [
-  defineCommand({
+const READ_ONLY_SEARCH = {
+  keys: [keyAt(1, "RO access")],
+  kind: READ,
+  flags: ["slow"],
+  complexity: "O(N+log(M))",
+} as const;
+
+export const GEO_SEARCH_COMMANDS = defineCommands("geo", [
+  {
+    ...READ_ONLY_SEARCH,
     name: "geosearch",
     syntax: "key from(FROMMEMBER=member | FROMLONLAT=longitude_latitude(longitude:double " +
       "latitude:double)) by(circle(BYRADIUS=radius:double unit(M | KM | FT | MI)) | " +
@@ -155,16 +156,11 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
       "[order(ASC | DESC)] " +
       "[count(COUNT=count:integer [ANY])] [WITHCOORD] [WITHDIST] [WITHHASH]",
     arity: -7,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["slow"],
-    group: "geo",
     since: "6.2.0",
-    complexity: "O(N+log(M))",
     summary: "Find the members in a circle, box or polygon",
     run: searchCommand(SEARCH),
-  }),
-  defineCommand({
+  },
+  {
     name: "geosearchstore",
     syntax: "destination:key source:key#1 from(FROMMEMBER=member | " +
       "FROMLONLAT=longitude_latitude(longitude:double latitude:double)) " +
@@ -177,13 +173,12 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "OW update"), keyAt(2, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
-    group: "geo",
     since: "6.2.0",
     complexity: "O(N+log(M))",
     summary: "Store the members in a circle, box or polygon",
     run: searchCommand(SEARCH_STORE),
-  }),
-  defineCommand({
+  },
+  {
     name: "georadius",
     syntax: "key longitude:double latitude:double radius:double unit(M | KM | FT | MI) " +
       "[WITHCOORD] [WITHDIST] [WITHHASH] [count(COUNT=count:integer [ANY]@6.2.0)] [order(ASC | " +
@@ -196,15 +191,14 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     ],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
-    group: "geo",
     since: "3.2.0",
     deprecated: ["6.2.0", "GEOSEARCH or GEOSEARCHSTORE"],
     complexity: "O(N+log(M))",
     summary: "Find or store the members within a radius of a point",
     prepare: prepareCommand(RADIUS),
     run: searchCommand(RADIUS),
-  }),
-  defineCommand({
+  },
+  {
     name: "georadiusbymember",
     syntax: "key member radius:double unit(M | KM | FT | MI) [WITHCOORD] [WITHDIST] " +
       "[WITHHASH] [count(COUNT=count:integer [ANY])] [order(ASC | DESC)] [STORE=key#1] " +
@@ -217,43 +211,34 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     ],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
-    group: "geo",
     since: "3.2.0",
     deprecated: ["6.2.0", "GEOSEARCH or GEOSEARCHSTORE"],
     complexity: "O(N+log(M))",
     summary: "Find or store the members within a radius of a member",
     prepare: prepareCommand(RADIUS_BY_MEMBER),
     run: searchCommand(RADIUS_BY_MEMBER),
-  }),
-  defineCommand({
+  },
+  {
+    ...READ_ONLY_SEARCH,
     name: "georadius_ro",
     syntax: "key longitude:double latitude:double radius:double unit(M | KM | FT | MI) " +
       "[WITHCOORD] [WITHDIST] [WITHHASH] [count(COUNT=count:integer [ANY]@6.2.0)] [order(ASC | " +
       "DESC)]",
     arity: -6,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["slow"],
-    group: "geo",
     since: "3.2.10",
     deprecated: ["6.2.0", "GEOSEARCH"],
-    complexity: "O(N+log(M))",
     summary: "Read-only form of GEORADIUS",
     run: searchCommand({ ...RADIUS, mayStore: false }),
-  }),
-  defineCommand({
+  },
+  {
+    ...READ_ONLY_SEARCH,
     name: "georadiusbymember_ro",
     syntax: "key member radius:double unit(M | KM | FT | MI) [WITHCOORD] [WITHDIST] " +
       "[WITHHASH] [count(COUNT=count:integer [ANY])] [order(ASC | DESC)]",
     arity: -5,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["slow"],
-    group: "geo",
     since: "3.2.10",
     deprecated: ["6.2.0", "GEOSEARCH"],
-    complexity: "O(N+log(M))",
     summary: "Read-only form of GEORADIUSBYMEMBER",
     run: searchCommand({ ...RADIUS_BY_MEMBER, mayStore: false }),
-  }),
-];
+  },
+]);

@@ -25,7 +25,7 @@ import {
   writeBigInteger,
   writeInteger,
 } from "../../bytes/number_format.ts";
-import { CHANGE, type Command, defineCommand, keyAt, ONE_FIELD } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, ONE_FIELD } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
 const floatSum = new FloatSum();
@@ -99,8 +99,8 @@ function store(
   return created >= 0;
 }
 
-export const HASH_COUNTER_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const HASH_COUNTER_COMMANDS = defineCommands("hash", [
+  {
     name: "hincrby",
     syntax: "key field increment:integer",
     arity: 4,
@@ -108,13 +108,12 @@ export const HASH_COUNTER_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
     prefetch: ONE_FIELD,
-    group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
     summary: "Increment a field by an integer",
     run: hincrby,
-  }),
-  defineCommand({
+  },
+  {
     name: "hincrbyfloat",
     syntax: "key field increment:double",
     arity: 4,
@@ -122,10 +121,9 @@ export const HASH_COUNTER_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["denyoom", "fast"],
     prefetch: ONE_FIELD,
-    group: "hash",
     since: "2.6.0",
     complexity: "O(1)",
     summary: "Increment a field by a floating-point value",
     run: hincrbyfloat,
-  }),
-];
+  },
+]);

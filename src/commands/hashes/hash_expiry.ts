@@ -1,7 +1,7 @@
 // TTLs of hash fields: the HEXPIRE and HTTL families, HPERSIST, HGETEX, HSETEX and HGETDEL.
 import { fromWallMs } from "../../clock.ts";
 import { FIELD_EXPIRES_AT_MS_MAX } from "../../limits.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { meetsExpiryCondition } from "../keys/keys.ts";
 import { EX, EXAT, PX, PXAT, type TimeForm } from "../moments.ts";
@@ -188,130 +188,88 @@ function hsetex(c: CommandContext): void {
   if (isSet) reply.integer(1);
 }
 
-export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
-  defineCommand({
+const SETS_FIELD_EXPIRY = {
+  arity: -6,
+  keys: [keyAt(1, "RW update")],
+  kind: CHANGE,
+  flags: ["fast", "small_effects"],
+  unlistedFlags: ["denyoom"],
+  family: "expiry",
+  since: "7.4.0",
+  complexity: "O(N)",
+} as const;
+
+const READS_FIELD_EXPIRY = {
+  syntax: "key FIELDS=fields(numfields:integer field...)",
+  arity: -5,
+  keys: [keyAt(1, "RO access")],
+  kind: READ,
+  flags: ["fast"],
+  family: "expiry",
+  since: "7.4.0",
+  complexity: "O(N)",
+} as const;
+
+export const HASH_EXPIRY_COMMANDS = defineCommands("hash", [
+  {
+    ...SETS_FIELD_EXPIRY,
     name: "hexpire",
     syntax: "key seconds:integer [condition(NX | XX | GT | LT)] " +
       "FIELDS=fields(numfields:integer field...)",
-    arity: -6,
-    keys: [keyAt(1, "RW update")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects"],
-    unlistedFlags: ["denyoom"],
-    family: "expiry",
-    group: "hash",
-    since: "7.4.0",
-    complexity: "O(N)",
     summary: "Set the TTL of fields in seconds",
     run: hexpire("hexpire", EX),
-  }),
-  defineCommand({
+  },
+  {
+    ...SETS_FIELD_EXPIRY,
     name: "hpexpire",
     syntax: "key milliseconds:integer [condition(NX | XX | GT | LT)] " +
       "FIELDS=fields(numfields:integer field...)",
-    arity: -6,
-    keys: [keyAt(1, "RW update")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects"],
-    unlistedFlags: ["denyoom"],
-    family: "expiry",
-    group: "hash",
-    since: "7.4.0",
-    complexity: "O(N)",
     summary: "Set the TTL of fields in milliseconds",
     run: hexpire("hpexpire", PX),
-  }),
-  defineCommand({
+  },
+  {
+    ...SETS_FIELD_EXPIRY,
     name: "hexpireat",
     syntax: "key unix-time-seconds:unix-time [condition(NX | XX | GT | LT)] " +
       "FIELDS=fields(numfields:integer field...)",
-    arity: -6,
-    keys: [keyAt(1, "RW update")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects"],
-    unlistedFlags: ["denyoom"],
-    family: "expiry",
-    group: "hash",
-    since: "7.4.0",
-    complexity: "O(N)",
     summary: "Set the expiry of fields as a Unix time in seconds",
     run: hexpire("hexpireat", EXAT),
-  }),
-  defineCommand({
+  },
+  {
+    ...SETS_FIELD_EXPIRY,
     name: "hpexpireat",
     syntax: "key unix-time-milliseconds:unix-time [condition(NX | XX | GT | LT)] " +
       "FIELDS=fields(numfields:integer field...)",
-    arity: -6,
-    keys: [keyAt(1, "RW update")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects"],
-    unlistedFlags: ["denyoom"],
-    family: "expiry",
-    group: "hash",
-    since: "7.4.0",
-    complexity: "O(N)",
     summary: "Set the expiry of fields as a Unix time in milliseconds",
     run: hexpire("hpexpireat", PXAT),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_FIELD_EXPIRY,
     name: "httl",
-    syntax: "key FIELDS=fields(numfields:integer field...)",
-    arity: -5,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    family: "expiry",
-    group: "hash",
-    since: "7.4.0",
-    complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "Return the TTL of fields in seconds",
     run: fieldTtlCommand(1000, true),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_FIELD_EXPIRY,
     name: "hpttl",
-    syntax: "key FIELDS=fields(numfields:integer field...)",
-    arity: -5,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    family: "expiry",
-    group: "hash",
-    since: "7.4.0",
-    complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "Return the TTL of fields in milliseconds",
     run: fieldTtlCommand(1, true),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_FIELD_EXPIRY,
     name: "hexpiretime",
-    syntax: "key FIELDS=fields(numfields:integer field...)",
-    arity: -5,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    family: "expiry",
-    group: "hash",
-    since: "7.4.0",
-    complexity: "O(N)",
     summary: "Return the expiry of fields as a Unix time in seconds",
     run: fieldTtlCommand(1000, false),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_FIELD_EXPIRY,
     name: "hpexpiretime",
-    syntax: "key FIELDS=fields(numfields:integer field...)",
-    arity: -5,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    family: "expiry",
-    group: "hash",
-    since: "7.4.0",
-    complexity: "O(N)",
     summary: "Return the expiry of fields as a Unix time in milliseconds",
     run: fieldTtlCommand(1, false),
-  }),
-  defineCommand({
+  },
+  {
     name: "hpersist",
     syntax: "key FIELDS=fields(numfields:integer field...)",
     arity: -5,
@@ -319,13 +277,12 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["fast", "small_effects"],
     family: "expiry",
-    group: "hash",
     since: "7.4.0",
     complexity: "O(N)",
     summary: "Remove the TTL of fields",
     run: hpersist,
-  }),
-  defineCommand({
+  },
+  {
     name: "hgetdel",
     syntax: "key FIELDS=fields(numfields:integer field...)",
     arity: -5,
@@ -333,13 +290,12 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["fast", "small_effects"],
     family: "delete",
-    group: "hash",
     since: "8.0.0",
     complexity: "O(N)",
     summary: "Return the values of fields and delete them",
     run: hgetdel,
-  }),
-  defineCommand({
+  },
+  {
     name: "hgetex",
     syntax: "key [expiration(EX=seconds:integer | PX=milliseconds:integer | " +
       "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | PERSIST)] " +
@@ -348,13 +304,12 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
-    group: "hash",
     since: "8.0.0",
     complexity: "O(N)",
     summary: "Return the values of fields and change their TTL",
     run: hgetex,
-  }),
-  defineCommand({
+  },
+  {
     name: "hsetex",
     syntax: "key [key-condition(NX | XX)] " +
       "[condition(FNX | FXX)] [expiration(EX=seconds:integer | " +
@@ -365,10 +320,9 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    group: "hash",
     since: "8.0.0",
     complexity: "O(N)",
     summary: "Set fields and their TTL",
     run: hsetex,
-  }),
-];
+  },
+]);

@@ -1,4 +1,5 @@
 // HSCAN and HRANDFIELD.
+import { grown } from "../../bytes/grown_array.ts";
 import {
   NOT_AN_INTEGER,
   OUT_OF_LONG_RANGE,
@@ -7,7 +8,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";
-import { type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   matchesPattern,
@@ -53,7 +54,7 @@ function hscan(c: CommandContext): void {
       const isMatch = options.pattern === null ||
         matchesPattern(options, hash.readName(), hash.names.start, hash.names.end);
       if (!isMatch) continue;
-      if (fields === matchIndexes.length) matchIndexes = doubleCapacity(matchIndexes);
+      if (fields === matchIndexes.length) matchIndexes = grown(matchIndexes);
       matchIndexes[fields++] = i;
     }
   } while (fields === 0 && next !== 0 && scanned < SCANNED_ELEMENTS_MAX);
@@ -67,12 +68,6 @@ function hscan(c: CommandContext): void {
 
 /** Indexes of the scanned fields that match. Reused, because it can grow large. */
 let matchIndexes = new Int32Array(64);
-
-function doubleCapacity(array: Int32Array<ArrayBuffer>): Int32Array<ArrayBuffer> {
-  const larger = new Int32Array(array.length * 2);
-  larger.set(array);
-  return larger;
-}
 
 /** HRANDFIELD key [count [WITHVALUES]] */
 function hrandfield(c: CommandContext): void {
@@ -174,33 +169,31 @@ function replyNils({ reply }: CommandContext, hasValues: boolean): void {
   if (hasValues) reply.nil();
 }
 
-export const HASH_SCAN_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const HASH_SCAN_COMMANDS = defineCommands("hash", [
+  {
     name: "hscan",
     syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOVALUES]@7.4.0",
     arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "hash",
     since: "2.8.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Iterate over a hash",
     run: hscan,
-  }),
-  defineCommand({
+  },
+  {
     name: "hrandfield",
     syntax: "key [options(count:integer [WITHVALUES])]",
     arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "hash",
     since: "6.2.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "Return random fields of a hash",
     run: hrandfield,
-  }),
-];
+  },
+]);

@@ -1,15 +1,7 @@
 // HSET, HGET and the other basic hash commands.
 import { TYPE_HASH } from "../../store/store.ts";
 import { wrongArity } from "../../protocol/error_replies.ts";
-import {
-  ALL_FIELDS,
-  CHANGE,
-  type Command,
-  defineCommand,
-  keyAt,
-  ONE_FIELD,
-  READ,
-} from "../define_command.ts";
+import { ALL_FIELDS, CHANGE, defineCommands, keyAt, ONE_FIELD, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 import { NAMES, VALUES } from "../../keyspace/hash_reader.ts";
@@ -161,8 +153,19 @@ function hstrlen(c: CommandContext): void {
   if (found >= 0) c.reply.integer(found !== 0 && c.hash.findField(2) ? c.hash.valueBytes : 0);
 }
 
-export const HASH_COMMANDS: readonly Command[] = [
-  defineCommand({
+const READS_ALL_FIELDS = {
+  syntax: "key",
+  arity: 2,
+  keys: [keyAt(1, "RO access")],
+  kind: READ,
+  prefetch: ALL_FIELDS,
+  since: "2.0.0",
+  complexity: "O(N)",
+  tips: "nondeterministic_output_order",
+} as const;
+
+export const HASH_COMMANDS = defineCommands("hash", [
+  {
     name: "hset",
     syntax: "key field_value(field value)...",
     arity: -4,
@@ -170,27 +173,25 @@ export const HASH_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
     prefetch: ONE_FIELD,
-    group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
     summary: "Set fields of a hash",
     run: hset,
-  }),
-  defineCommand({
+  },
+  {
     name: "hmset",
     syntax: "key field_value(field value)...",
     arity: -4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    group: "hash",
     since: "2.0.0",
     deprecated: ["4.0.0", "HSET"],
     complexity: "O(N)",
     summary: "Set fields of a hash and reply OK",
     run: hmset,
-  }),
-  defineCommand({
+  },
+  {
     name: "hsetnx",
     syntax: "key field value",
     arity: 4,
@@ -198,13 +199,12 @@ export const HASH_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
     prefetch: ONE_FIELD,
-    group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
     summary: "Set a field if it does not exist",
     run: hsetnx,
-  }),
-  defineCommand({
+  },
+  {
     name: "hget",
     syntax: "key field",
     arity: 3,
@@ -212,13 +212,12 @@ export const HASH_COMMANDS: readonly Command[] = [
     kind: READ,
     flags: ["fast"],
     prefetch: ONE_FIELD,
-    group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
     summary: "Return the value of a field",
     run: hget,
-  }),
-  defineCommand({
+  },
+  {
     name: "hmget",
     syntax: "key field...",
     arity: -3,
@@ -226,56 +225,31 @@ export const HASH_COMMANDS: readonly Command[] = [
     kind: READ,
     flags: ["fast"],
     prefetch: ALL_FIELDS,
-    group: "hash",
     since: "2.0.0",
     complexity: "O(N)",
     summary: "Return the values of several fields",
     run: hmget,
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_ALL_FIELDS,
     name: "hgetall",
     cachedRead: { type: TYPE_HASH, writers: ["hset", "hmset", "hsetex"] },
-    syntax: "key",
-    arity: 2,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    prefetch: ALL_FIELDS,
-    group: "hash",
-    since: "2.0.0",
-    complexity: "O(N)",
-    tips: "nondeterministic_output_order",
     summary: "Return all fields and values of a hash",
     run: readCommand(NAMES | VALUES),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_ALL_FIELDS,
     name: "hkeys",
-    syntax: "key",
-    arity: 2,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    prefetch: ALL_FIELDS,
-    group: "hash",
-    since: "2.0.0",
-    complexity: "O(N)",
-    tips: "nondeterministic_output_order",
     summary: "Return all field names of a hash",
     run: readCommand(NAMES),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_ALL_FIELDS,
     name: "hvals",
-    syntax: "key",
-    arity: 2,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    prefetch: ALL_FIELDS,
-    group: "hash",
-    since: "2.0.0",
-    complexity: "O(N)",
-    tips: "nondeterministic_output_order",
     summary: "Return all values of a hash",
     run: readCommand(VALUES),
-  }),
-  defineCommand({
+  },
+  {
     name: "hdel",
     syntax: "key field...",
     arity: -3,
@@ -284,13 +258,12 @@ export const HASH_COMMANDS: readonly Command[] = [
     flags: ["fast", "small_effects"],
     family: "delete",
     prefetch: ONE_FIELD,
-    group: "hash",
     since: "2.0.0",
     complexity: "O(N)",
     summary: "Delete fields from a hash",
     run: hdel,
-  }),
-  defineCommand({
+  },
+  {
     name: "hexists",
     syntax: "key field",
     arity: 3,
@@ -298,26 +271,24 @@ export const HASH_COMMANDS: readonly Command[] = [
     kind: READ,
     flags: ["fast"],
     prefetch: ONE_FIELD,
-    group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
     summary: "Check whether a field exists",
     run: hexists,
-  }),
-  defineCommand({
+  },
+  {
     name: "hlen",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
-    group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
     summary: "Return the number of fields in a hash",
     run: hlen,
-  }),
-  defineCommand({
+  },
+  {
     name: "hstrlen",
     syntax: "key field",
     arity: 3,
@@ -325,10 +296,9 @@ export const HASH_COMMANDS: readonly Command[] = [
     kind: READ,
     flags: ["fast"],
     prefetch: ONE_FIELD,
-    group: "hash",
     since: "3.2.0",
     complexity: "O(1)",
     summary: "Return the length of a field's value",
     run: hstrlen,
-  }),
-];
+  },
+]);

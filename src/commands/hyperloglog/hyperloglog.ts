@@ -6,8 +6,7 @@ import { record } from "../../store/store.ts";
 import {
   CHANGE,
   CHANGE_ALL,
-  type Command,
-  defineCommand,
+  defineCommands,
   keyAt,
   keyRange,
   READ_ALL,
@@ -165,44 +164,41 @@ function pfmerge(c: CommandContext): void {
   if (store(c, sketch)) c.reply.ok();
 }
 
-export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const HYPERLOGLOG_COMMANDS = defineCommands("hyperloglog", [
+  {
     name: "pfadd",
     syntax: "key [element...]",
     arity: -2,
     keys: [keyAt(1, "RW insert")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
-    group: "hyperloglog",
     since: "2.8.9",
     complexity: "O(1)",
     summary: "Add elements to a HyperLogLog",
     run: pfadd,
-  }),
-  defineCommand({
+  },
+  {
     name: "pfcount",
     syntax: "key...",
     arity: -2,
     keys: [keyRange(1, -1, "RW access")],
     kind: READ_ALL,
     flags: ["slow", "paused_as_write"],
-    group: "hyperloglog",
     since: "2.8.9",
     complexity: "O(N)",
     summary: "Estimate the cardinality of the union of HyperLogLogs",
     run: pfcount,
-  }),
-  defineCommand({
+  },
+  {
     name: "pfmerge",
     syntax: "destkey:key sourcekey:key#1...",
     arity: -2,
     keys: [keyAt(1, "RW access insert"), keyRange(2, -1, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
-    group: "hyperloglog",
     since: "2.8.9",
     complexity: "O(N)",
     summary: "Merge HyperLogLogs into one",
     run: pfmerge,
-  }),
-];
+  },
+]);

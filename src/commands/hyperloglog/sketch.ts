@@ -8,6 +8,7 @@
 //              00nnnnnn            n + 1 registers of value 0
 //              01nnnnnn nnnnnnnn   n + 1 registers of value 0
 //              1vvvvvnn            n + 1 registers of value v + 1
+import { grown } from "../../bytes/grown_array.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { kernelFor } from "./register_kernel.ts";
 
@@ -297,11 +298,7 @@ export class Sketch {
   /** Replaces `removed` bytes at offset `at` with the first `count` bytes of `newRuns`. */
   #splice(at: number, removed: number, count: number): void {
     const length = this.#length + count - removed;
-    if (length > this.#bytes.length) {
-      const longer = pooledBytes(length * 2);
-      longer.set(this.#bytes);
-      this.#bytes = longer;
-    }
+    if (length > this.#bytes.length) this.#bytes = grown(this.#bytes, length * 2, pooledBytes);
     const bytes = this.#bytes, rest = at + removed, growth = count - removed;
     if (growth > 0 && this.#length - rest <= BYTE_LOOP_MAX) {
       for (let i = this.#length - 1; i >= rest; i--) bytes[i + growth] = bytes[i];

@@ -2,23 +2,16 @@
 // use.
 import { TYPE_JSON } from "../../store/store.ts";
 import type { CommandDefinition } from "../command_definition.ts";
-import {
-  CHANGE_ALL,
-  type Command,
-  defineCommand,
-  defineContainer,
-  keyAt,
-  keyRange,
-  READ,
-  READ_EACH,
-} from "../define_command.ts";
+import { CHANGE_ALL, defineCommands, keyAt, keyRange, READ, READ_EACH } from "../define_command.ts";
 import { LateModule } from "../late_module.ts";
 import type * as Handlers from "./json_handlers.ts";
 
-export const JSON_HANDLERS = new LateModule<typeof Handlers>(() => import("./json_handlers.ts"));
+export const JSON_HANDLERS = new LateModule<typeof Handlers>(
+  "the JSON commands",
+  () => import("./json_handlers.ts"),
+);
 
 const COMMON = {
-  group: "json",
   complexity: "O(N) where N is the size of the document.",
   load: JSON_HANDLERS.load,
 } as const;
@@ -64,8 +57,8 @@ function shrinkCommand(name: keyof typeof Handlers.writes): SharedDefinition {
   return { ...writeCommand(name), keys: [keyAt(1, "RW delete")], flags: ["slow"] };
 }
 
-export const JSON_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const JSON_COMMANDS = defineCommands("json", [
+  {
     ...writeCommand("set"),
     name: "json.set",
     syntax: "key path value [condition(NX | XX)] [FPHA=precision(BF16 | FP16 | FP32 | FP64)]",
@@ -73,8 +66,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $ 1",
     summary: "Set the value at a path, keeping the key's TTL",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("mset"),
     name: "json.mset",
     syntax: "{triplet(key path value)}...",
@@ -83,8 +76,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "2.6.0",
     example: "<json> $ 1 <json> $ 2",
     summary: "Set values in several documents atomically",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("merge"),
     name: "json.merge",
     syntax: "key path value",
@@ -92,8 +85,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "2.6.0",
     example: "<json> $ 1",
     summary: "Apply a merge patch (RFC 7396) to the values at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...shrinkCommand("del"),
     name: "json.del",
     syntax: "key [path]",
@@ -101,8 +94,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Delete the values at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...shrinkCommand("del"),
     name: "json.forget",
     syntax: "key [path]",
@@ -110,8 +103,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Delete the values at a path, like JSON.DEL",
-  }),
-  defineCommand({
+  },
+  {
     ...shrinkCommand("clear"),
     name: "json.clear",
     syntax: "key [path]",
@@ -119,8 +112,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     example: "<json> $",
     summary: "Empty the arrays and objects at a path, and set numbers to 0",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("toggle"),
     name: "json.toggle",
     syntax: "key [path]",
@@ -129,8 +122,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     example: "<json> $",
     summary: "Invert the booleans at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("numincrby"),
     name: "json.numincrby",
     syntax: "key path value:double",
@@ -139,8 +132,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $ 1",
     summary: "Add to the numbers at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("nummultby"),
     name: "json.nummultby",
     syntax: "key path value:double",
@@ -149,8 +142,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $ 2",
     summary: "Multiply the numbers at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("numpowby"),
     name: "json.numpowby",
     syntax: "key path value:double",
@@ -159,8 +152,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $ 2",
     summary: "Raise the numbers at a path to a power",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("strappend"),
     name: "json.strappend",
     syntax: "key [path] value",
@@ -169,8 +162,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: '<json> $ "a"',
     summary: "Append to the strings at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("arrappend"),
     name: "json.arrappend",
     syntax: "key path value...",
@@ -179,8 +172,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $ 1",
     summary: "Append values to the arrays at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...writeCommand("arrinsert"),
     name: "json.arrinsert",
     syntax: "key path index:integer value...",
@@ -189,8 +182,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $ 0 1",
     summary: "Insert values into the arrays at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...shrinkCommand("arrpop"),
     name: "json.arrpop",
     syntax: "key [FORMAT=format(STRINGS | EXPAND1 | EXPAND)] [path] [index:integer]",
@@ -199,8 +192,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Remove and return an element of the arrays at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...shrinkCommand("arrtrim"),
     name: "json.arrtrim",
     syntax: "key path start:integer stop:integer",
@@ -209,8 +202,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $ 0 1",
     summary: "Trim the arrays at a path to a range",
-  }),
-  defineCommand({
+  },
+  {
     ...readCommand("get"),
     name: "json.get",
     cachedRead: { type: TYPE_JSON, writers: ["json.set"] },
@@ -220,8 +213,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Return the values at one or more paths as JSON",
-  }),
-  defineCommand({
+  },
+  {
     ...readCommand("type"),
     name: "json.type",
     syntax: "key [path]",
@@ -229,8 +222,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Return the types of the values at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...readCommand("strlen"),
     name: "json.strlen",
     syntax: "key [path]",
@@ -238,8 +231,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Return the lengths of the strings at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...readCommand("arrlen"),
     name: "json.arrlen",
     syntax: "key [path]",
@@ -247,8 +240,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Return the lengths of the arrays at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...readCommand("arrindex"),
     name: "json.arrindex",
     syntax: "key path value [start:integer] [stop:integer]",
@@ -256,8 +249,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $ 1",
     summary: "Return the first index of a value in the arrays at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...readCommand("objlen"),
     name: "json.objlen",
     syntax: "key [path]",
@@ -265,8 +258,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Return the number of members of the objects at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...readCommand("objkeys"),
     name: "json.objkeys",
     syntax: "key [path]",
@@ -274,8 +267,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Return the member names of the objects at a path",
-  }),
-  defineCommand({
+  },
+  {
     ...readCommand("resp"),
     name: "json.resp",
     syntax: "key [path]",
@@ -283,8 +276,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     example: "<json> $",
     summary: "Return the values at a path as RESP",
-  }),
-  defineCommand({
+  },
+  {
     ...COMMON,
     name: "json.mget",
     syntax: "key... path",
@@ -298,24 +291,24 @@ export const JSON_COMMANDS: readonly Command[] = [
     begin: (c, keys) => JSON_HANDLERS.exports.reads.beginMget(c, keys),
     each: (c, index) => JSON_HANDLERS.exports.reads.mgetOne(c, index),
     run: () => {},
-  }),
-  defineContainer({
+  },
+  {
     name: "json.debug",
     arity: -2,
-    group: "json",
     since: "1.0.0",
     complexity: "Depends on subcommand.",
     summary: "A container for JSON debugging commands",
-  }, [
-    defineCommand({
-      ...readCommand("debugMemory"),
-      name: "json.debug|memory",
-      syntax: "key [path]",
-      arity: -3,
-      keys: [keyAt(2, "RO")],
-      since: "1.0.0",
-      example: "<json> $",
-      summary: "Return the size in bytes of the values at a path",
-    }),
-  ]),
-];
+    subcommands: [
+      {
+        ...readCommand("debugMemory"),
+        name: "json.debug|memory",
+        syntax: "key [path]",
+        arity: -3,
+        keys: [keyAt(2, "RO")],
+        since: "1.0.0",
+        example: "<json> $",
+        summary: "Return the size in bytes of the values at a path",
+      },
+    ],
+  },
+]);

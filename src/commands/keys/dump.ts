@@ -9,7 +9,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { UnknownType } from "../../rdb/module.ts";
 import { readPayloadAt, TOO_LONG, WRONG_FORMAT, WRONG_PAYLOAD } from "../../rdb/payload.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { replyPayload } from "../context/long_dump.ts";
 import { accessStampFor } from "./key_access.ts";
@@ -86,22 +86,21 @@ function restore(c: CommandContext): void {
   c.accessClock = accessClock;
 }
 
-export const DUMP_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const DUMP_COMMANDS = defineCommands("generic", [
+  {
     name: "dump",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "generic",
     since: "2.6.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Serialize a value for RESTORE",
     run: dump,
-  }),
-  defineCommand({
+  },
+  {
     name: "restore",
     syntax: "key ttl:integer serialized-value [REPLACE]@3.0.0 [ABSTTL]@5.0.0 " +
       "[IDLETIME=seconds:integer]@5.0.0 [FREQ=frequency:integer]@5.0.0",
@@ -110,11 +109,10 @@ export const DUMP_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["denyoom", "slow"],
     categories: ["keyspace", "dangerous"],
-    group: "generic",
     since: "2.6.0",
     complexity: "O(1)",
     example: "<new> 0 payload",
     summary: "Create a key from a DUMP payload",
     run: restore,
-  }),
-];
+  },
+]);

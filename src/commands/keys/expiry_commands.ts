@@ -1,7 +1,7 @@
 // EXPIRY FORECAST: how many keys will expire soon, and how much memory that will free.
 import type { ForecastCounts } from "../../telemetry/expiry_forecast.ts";
 import { countForecast } from "../../telemetry/forecast_walk.ts";
-import { type Command, defineCommand, defineContainer, OWN_SINCE } from "../define_command.ts";
+import { type CommandRow, defineCommands, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 
 /** The forecast in progress on this worker. Concurrent callers share its result. */
@@ -24,26 +24,25 @@ function forecast(c: CommandContext): void {
   }));
 }
 
-const EXPIRY_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const EXPIRY_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "expiry|forecast",
     arity: 2,
     flags: ["slow", "asks_workers"],
-    group: "server",
     since: OWN_SINCE,
     complexity: "O(N) where N is the number of keys that expire within an hour",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return how many keys and bytes expire within 1 s, 10 s, 1 min, 10 min and 1 h",
     run: forecast,
-  }),
+  },
 ];
 
-export const EXPIRY_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const EXPIRY_COMMANDS = defineCommands("server", [
+  {
     name: "expiry",
     arity: -2,
-    group: "server",
     since: OWN_SINCE,
     summary: "Expiry introspection commands",
-  }, EXPIRY_SUBCOMMANDS),
-];
+    subcommands: EXPIRY_SUBCOMMANDS,
+  },
+]);

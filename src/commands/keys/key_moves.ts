@@ -1,6 +1,6 @@
 // RENAME, RENAMENX, COPY, MOVE and SWAPDB.
 import { NO_SUCH_KEY, SAME_OBJECTS, SYNTAX } from "../../protocol/error_replies.ts";
-import { CHANGE_ALL, type Command, defineCommand, keyAt } from "../define_command.ts";
+import { CHANGE_ALL, defineCommands, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ChangeEvent } from "../../store/store.ts";
 import {
@@ -116,62 +116,58 @@ function swapdb(c: CommandContext): void {
   c.reply.ok();
 }
 
-export const KEY_MOVE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const KEY_MOVE_COMMANDS = defineCommands("generic", [
+  {
     name: "rename",
     syntax: "key newkey:key#1",
     arity: 3,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "OW update")],
     kind: CHANGE_ALL,
     flags: ["copies_value", "slow"],
-    group: "generic",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Rename a key, replacing the destination",
     run: rename(false),
-  }),
-  defineCommand({
+  },
+  {
     name: "renamenx",
     syntax: "key newkey:key#1",
     arity: 3,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "OW insert")],
     kind: CHANGE_ALL,
     flags: ["fast", "copies_value", "slow"],
-    group: "generic",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Rename a key if the destination does not exist",
     run: rename(true),
-  }),
-  defineCommand({
+  },
+  {
     name: "copy",
     syntax: "source:key destination:key#1 [DB=destination-db:integer] [REPLACE]",
     arity: -3,
     keys: [keyAt(1, "RO access"), keyAt(2, "OW update")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "copies_value", "slow"],
-    group: "generic",
     since: "6.2.0",
     complexity: "O(N)",
     summary: "Copy a key",
     prepare: prepareCopy,
     run: copy,
-  }),
-  defineCommand({
+  },
+  {
     name: "move",
     syntax: "key db:integer",
     arity: 3,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE_ALL,
     flags: ["fast", "copies_value", "slow"],
-    group: "generic",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Move a key to another database",
     prepare: prepareMove,
     run: move,
-  }),
-  defineCommand({
+  },
+  {
     name: "swapdb",
     syntax: "index1:integer index2:integer",
     arity: 3,
@@ -182,5 +178,5 @@ export const KEY_MOVE_COMMANDS: readonly Command[] = [
     complexity: "O(N)",
     summary: "Swap two databases atomically",
     run: swapdb,
-  }),
-];
+  },
+]);

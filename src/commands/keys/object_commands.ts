@@ -2,7 +2,7 @@
 import { listedSlots } from "../context/listed_slots.ts";
 import { BY_FREQUENCY, NO_EVICTION } from "../../config/eviction_policies.ts";
 import { NO_LFU, NO_LRU, SYNTAX } from "../../protocol/error_replies.ts";
-import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
+import { type CommandRow, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { clockKind, idleS, useCount } from "./key_access.ts";
 import { kindOf } from "../value_kinds.ts";
@@ -139,132 +139,111 @@ function mallocStats(c: CommandContext): void {
   c.reply.verbatim(`slab allocator of mayfly\n${lines.join("\n")}\n`);
 }
 
-const OBJECT_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const INSPECTS_KEY = {
+  syntax: "key",
+  arity: 3,
+  keys: [keyAt(2, "RO")],
+  kind: READ,
+  complexity: "O(1)",
+  tips: "nondeterministic_output",
+} as const;
+
+const OBJECT_SUBCOMMANDS: readonly CommandRow[] = [
+  {
+    ...INSPECTS_KEY,
     name: "object|encoding",
-    syntax: "key",
-    arity: 3,
-    keys: [keyAt(2, "RO")],
-    kind: READ,
-    group: "generic",
     since: "2.2.3",
-    complexity: "O(1)",
-    tips: "nondeterministic_output",
     summary: "Return the encoding that Redis would report for a value",
     run: encoding,
-  }),
-  defineCommand({
+  },
+  {
+    ...INSPECTS_KEY,
     name: "object|freq",
-    syntax: "key",
-    arity: 3,
-    keys: [keyAt(2, "RO")],
-    kind: READ,
-    group: "generic",
     since: "4.0.0",
-    complexity: "O(1)",
-    tips: "nondeterministic_output",
     summary: "Return a key's access frequency under an LFU policy",
     run: frequency,
-  }),
-  defineCommand({
+  },
+  {
+    ...INSPECTS_KEY,
     name: "object|idletime",
-    syntax: "key",
-    arity: 3,
-    keys: [keyAt(2, "RO")],
-    kind: READ,
-    group: "generic",
     since: "2.2.3",
-    complexity: "O(1)",
-    tips: "nondeterministic_output",
     summary: "Return the seconds since a key was last accessed",
     run: idleTime,
-  }),
-  defineCommand({
+  },
+  {
+    ...INSPECTS_KEY,
     name: "object|refcount",
-    syntax: "key",
-    arity: 3,
-    keys: [keyAt(2, "RO")],
-    kind: READ,
-    group: "generic",
     since: "2.2.3",
-    complexity: "O(1)",
-    tips: "nondeterministic_output",
     summary: "Return a value's reference count, which is always 1",
     run: refcount,
-  }),
+  },
 ];
 
-const MEMORY_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const SERVER_MEMORY = {
+  arity: 2,
+  flags: ["slow"],
+  since: "4.0.0",
+} as const;
+
+const MEMORY_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "memory|usage",
     syntax: "key [SAMPLES=count:integer]",
     arity: -3,
     keys: [keyAt(2, "RO")],
     flags: ["readonly", "slow"],
-    group: "server",
     since: "4.0.0",
     complexity: "O(N)",
     summary: "Return the memory used by a key and its value",
     run: usage,
-  }),
-  defineCommand({
+  },
+  {
+    ...SERVER_MEMORY,
     name: "memory|doctor",
-    arity: 2,
-    flags: ["slow"],
-    group: "server",
-    since: "4.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return a readable report of memory problems",
     run: doctor,
-  }),
-  defineCommand({
+  },
+  {
+    ...SERVER_MEMORY,
     name: "memory|stats",
-    arity: 2,
-    flags: ["slow"],
-    group: "server",
-    since: "4.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return a breakdown of memory use",
     run: stats,
-  }),
-  defineCommand({
+  },
+  {
+    ...SERVER_MEMORY,
     name: "memory|purge",
-    arity: 2,
-    flags: ["slow"],
-    group: "server",
-    since: "4.0.0",
     tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Compact fragmented memory",
     run: purge,
-  }),
-  defineCommand({
+  },
+  {
+    ...SERVER_MEMORY,
     name: "memory|malloc-stats",
-    arity: 2,
-    flags: ["slow"],
-    group: "server",
-    since: "4.0.0",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return allocator statistics",
     run: mallocStats,
-  }),
+  },
 ];
 
-export const OBJECT_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const OBJECT_COMMANDS = defineCommands("generic", [
+  {
     name: "object",
     arity: -2,
     helpCategories: ["keyspace"],
-    group: "generic",
     since: "2.2.3",
     summary: "Key introspection commands",
-  }, OBJECT_SUBCOMMANDS),
-  defineContainer({
+    subcommands: OBJECT_SUBCOMMANDS,
+  },
+  {
     name: "memory",
     arity: -2,
     group: "server",
     since: "4.0.0",
     summary: "Memory commands",
-  }, MEMORY_SUBCOMMANDS),
-];
+    subcommands: MEMORY_SUBCOMMANDS,
+  },
+]);

@@ -1,7 +1,7 @@
 // SCAN, KEYS and RANDOMKEY.
 import { keysTooLarge, NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { type Command, defineCommand } from "../define_command.ts";
+import { defineCommands } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { pooledCopy } from "../../bytes/pooled_arrays.ts";
@@ -153,41 +153,38 @@ export function readCursor(c: CommandContext, index: number): number {
   return digits === undefined || BigInt(digits) > CURSOR_MAX ? NaN : Number(digits);
 }
 
-export const SCAN_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const SCAN_COMMANDS = defineCommands("generic", [
+  {
     name: "scan",
     syntax: "cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [TYPE=type]@6.0.0",
     arity: -2,
     flags: ["readonly", "slow"],
-    group: "generic",
     since: "2.8.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:special response_policy:special",
     summary: "Iterate over the keys",
     run: scan,
-  }),
-  defineCommand({
+  },
+  {
     name: "keys",
     syntax: "pattern:pattern",
     arity: 2,
     flags: ["readonly", "slow"],
     categories: ["keyspace", "dangerous"],
-    group: "generic",
     since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:all_shards nondeterministic_output_order",
     summary: "Return all keys that match a pattern",
     run: keys,
-  }),
-  defineCommand({
+  },
+  {
     name: "randomkey",
     arity: 1,
     flags: ["readonly"],
-    group: "generic",
     since: "1.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:special nondeterministic_output",
     summary: "Return a random key",
     run: randomKey,
-  }),
-];
+  },
+]);

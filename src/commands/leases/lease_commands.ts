@@ -9,7 +9,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type LeasedKey, record, TYPE_STRING } from "../../store/store.ts";
-import { CHANGE, type Command, defineCommand, keyAt, OWN_SINCE, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, OWN_SINCE, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { replyTtl } from "../keys/time_to_live.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
@@ -199,32 +199,30 @@ function lease(c: CommandContext): void {
   c.reply.integer(1);
 }
 
-export const LEASE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const LEASE_COMMANDS = defineCommands("string", [
+  {
     name: "getlease",
     syntax: "key [LEASE=lease:integer] [WAIT=wait:integer] [TIED]",
     arity: -2,
     keys: [keyAt(1, "RW access update")],
     kind: READ,
     flags: ["fast", "no_forward", "acts_as_write"],
-    group: "string",
     since: OWN_SINCE,
     complexity: "O(1)",
     summary: "Return the value of a key, or a lease to compute it, optionally blocking",
     run: getlease,
     hasReply,
-  }),
-  defineCommand({
+  },
+  {
     name: "lease",
     syntax: "key token:integer milliseconds:integer",
     arity: 4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast"],
-    group: "string",
     since: OWN_SINCE,
     complexity: "O(1)",
     summary: "Renew or release a lease from GETLEASE",
     run: lease,
-  }),
-];
+  },
+]);

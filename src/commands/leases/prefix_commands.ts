@@ -2,7 +2,7 @@
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import { slotCount, SLOTS } from "../../bytes/slots.ts";
 import { deleteInServedSlots, groupReply } from "../cluster/slot_deletion.ts";
-import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
+import { defineCommands, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { EMPTY_PREFIX } from "../../protocol/error_replies.ts";
 import { record, type Shard } from "../../store/store.ts";
@@ -56,7 +56,7 @@ function endLeases(
   runners.waits.wakeAll();
 }
 
-export const PREFIX_COMMANDS: readonly Command[] = [defineCommand({
+export const PREFIX_COMMANDS = defineCommands("generic", [{
   name: "delprefix",
   syntax: "prefix...",
   arity: -2,
@@ -64,10 +64,9 @@ export const PREFIX_COMMANDS: readonly Command[] = [defineCommand({
   flags: ["write", "slow", "all_groups"],
   unlistedFlags: ["no_multi"],
   categories: ["keyspace", "dangerous"],
-  group: "generic",
   since: OWN_SINCE,
   complexity: "O(N) where N is the number of keys in the database",
   example: "<prefix> <prefix>",
   summary: "Delete all keys with the given prefixes, without blocking other clients",
   run: delprefix,
-})];
+}]);

@@ -1,12 +1,5 @@
 // Blocking list commands: BLPOP, BRPOP, BLMOVE, BRPOPLPUSH and BLMPOP.
-import {
-  CHANGE_ALL,
-  type Command,
-  countedKeys,
-  defineCommand,
-  keyAt,
-  keyRange,
-} from "../define_command.ts";
+import { CHANGE_ALL, countedKeys, defineCommands, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   keysAfterCount,
@@ -39,7 +32,7 @@ function popCommand(isHead: boolean) {
 
 /** BLMPOP timeout numkeys key [key ...] LEFT | RIGHT [COUNT count] */
 function blmpop(c: CommandContext): void {
-  const pop = readPop(c, 2), timeoutMs = pop === null ? -1 : readTimeout(c, 1);
+  const pop = readPop(c, 2, "LEFT", "RIGHT"), timeoutMs = pop === null ? -1 : readTimeout(c, 1);
   if (pop === null || timeoutMs < 0 || popFirstList(c, 3, pop) !== NOTHING) return;
   waitForKeys(c, {
     timeoutMs,
@@ -69,47 +62,42 @@ function move(c: CommandContext, name: string, fromHead: boolean, toHead: boolea
   waitForKeys(c, { timeoutMs, type: TYPE_LIST, command: name, keys }, () => c.reply.nil());
 }
 
-export const BLOCKING_LIST_COMMANDS: readonly Command[] = [
-  defineCommand({
+const BLOCKING_POP = {
+  syntax: "key... timeout:double",
+  arity: -3,
+  keys: [keyRange(1, -2, "RW access delete")],
+  kind: CHANGE_ALL,
+  flags: ["blocking"],
+  since: "2.0.0",
+  complexity: "O(N)",
+} as const;
+
+export const BLOCKING_LIST_COMMANDS = defineCommands("list", [
+  {
+    ...BLOCKING_POP,
     name: "blpop",
-    syntax: "key... timeout:double",
-    arity: -3,
-    keys: [keyRange(1, -2, "RW access delete")],
-    kind: CHANGE_ALL,
-    flags: ["blocking"],
-    group: "list",
-    since: "2.0.0",
-    complexity: "O(N)",
     summary: "Blocking form of LPOP, over several lists",
     run: popCommand(true),
-  }),
-  defineCommand({
+  },
+  {
+    ...BLOCKING_POP,
     name: "brpop",
-    syntax: "key... timeout:double",
-    arity: -3,
-    keys: [keyRange(1, -2, "RW access delete")],
-    kind: CHANGE_ALL,
-    flags: ["blocking"],
-    group: "list",
-    since: "2.0.0",
-    complexity: "O(N)",
     summary: "Blocking form of RPOP, over several lists",
     run: popCommand(false),
-  }),
-  defineCommand({
+  },
+  {
     name: "blmpop",
     syntax: "timeout:double numkeys:integer key... where(LEFT | RIGHT) [COUNT=count:integer]",
     arity: -5,
     keys: [countedKeys(2, "RW access delete")],
     kind: CHANGE_ALL,
     flags: ["blocking"],
-    group: "list",
     since: "7.0.0",
     complexity: "O(N+M)",
     summary: "Blocking form of LMPOP",
     run: blmpop,
-  }),
-  defineCommand({
+  },
+  {
     name: "blmove",
     syntax: "source:key destination:key#1 wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT) " +
       "timeout:double",
@@ -117,24 +105,22 @@ export const BLOCKING_LIST_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "blocking"],
-    group: "list",
     since: "6.2.0",
     complexity: "O(1)",
     summary: "Blocking form of LMOVE",
     run: blmove,
-  }),
-  defineCommand({
+  },
+  {
     name: "brpoplpush",
     syntax: "source:key destination:key#1 timeout:double",
     arity: 4,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "blocking"],
-    group: "list",
     since: "2.2.0",
     deprecated: ["6.2.0", "BLMOVE"],
     complexity: "O(1)",
     summary: "Blocking form of RPOPLPUSH",
     run: brpoplpush,
-  }),
-];
+  },
+]);

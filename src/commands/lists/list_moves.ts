@@ -1,5 +1,5 @@
 // List commands with several keys: RPOPLPUSH, LMOVE and LMPOP.
-import { CHANGE_ALL, type Command, countedKeys, defineCommand, keyAt } from "../define_command.ts";
+import { CHANGE_ALL, countedKeys, defineCommands, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { COUNT_TOO_SMALL, NUMKEYS_NOT_POSITIVE, SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -51,21 +51,27 @@ function lmove(c: CommandContext): void {
 }
 
 export interface Pop {
-  /** The argument index of LEFT or RIGHT. */
+  /** The argument index of the word that names the end. */
   readonly where: number;
-  readonly isHead: boolean;
+  /** Whether that word is `end`, and not `otherEnd`. */
+  readonly isEnd: boolean;
   readonly count: number;
 }
 
 /**
- * Parses `numkeys key [key ...] LEFT | RIGHT [COUNT count]` from argument `index` on. Returns null
- * after replying with an error.
+ * Parses `numkeys key [key ...] end | otherEnd [COUNT count]` from argument `index` on, for lists
+ * and sorted sets. Returns null after replying with an error.
  */
-export function readPop(c: CommandContext, index: number): Pop | null {
+export function readPop(
+  c: CommandContext,
+  index: number,
+  end: string,
+  otherEnd: string,
+): Pop | null {
   const keys = argPosition(c, index), where = index + keys + 1, { reply } = c;
   let error = keys > 0 ? "" : NUMKEYS_NOT_POSITIVE, count = 1;
-  const isHead = error === "" && where < c.argCount && c.argIs(where, "LEFT");
-  if (error === "" && (where >= c.argCount || !isHead && !c.argIs(where, "RIGHT"))) error = SYNTAX;
+  const isEnd = error === "" && where < c.argCount && c.argIs(where, end);
+  if (error === "" && (where >= c.argCount || !isEnd && !c.argIs(where, otherEnd))) error = SYNTAX;
   for (let i = where + 1; i < c.argCount && error === ""; i += 2) {
     if (i > where + 1 || !c.argIs(i, "COUNT") || i + 1 === c.argCount) error = SYNTAX;
     else {
@@ -73,14 +79,14 @@ export function readPop(c: CommandContext, index: number): Pop | null {
       if (!(count > 0)) error = COUNT_TOO_SMALL;
     }
   }
-  if (error === "") return { where, isHead, count };
+  if (error === "") return { where, isEnd, count };
   reply.error(error);
   return null;
 }
 
 /**
  * Pops from the first existing list among the arguments `[first, pop.where)`, and replies with its
- * key and the elements.
+ * key and the elements. `pop.isEnd` means LEFT.
  */
 export function popFirstList(c: CommandContext, first: number, pop: Pop): number {
   for (let key = first; key < pop.where; key++) {
@@ -89,7 +95,7 @@ export function popFirstList(c: CommandContext, first: number, pop: Pop): number
     if (found === 0) continue;
     c.reply.array(2);
     c.reply.bulk(c.bytes, c.argStart(key), c.argEnd(key));
-    popElements(c, key, pop.count, pop.isHead, true);
+    popElements(c, key, pop.count, pop.isEnd, true);
     return MOVED;
   }
   return NOTHING;
@@ -97,49 +103,46 @@ export function popFirstList(c: CommandContext, first: number, pop: Pop): number
 
 /** LMPOP numkeys key [key ...] LEFT | RIGHT [COUNT count] */
 function lmpop(c: CommandContext): void {
-  const pop = readPop(c, 1);
+  const pop = readPop(c, 1, "LEFT", "RIGHT");
   if (pop !== null && popFirstList(c, 2, pop) === NOTHING) c.reply.nilArray();
 }
 
-export const LIST_MOVE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const LIST_MOVE_COMMANDS = defineCommands("list", [
+  {
     name: "rpoplpush",
     syntax: "source:key destination:key#1",
     arity: 3,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["denyoom"],
-    group: "list",
     since: "1.2.0",
     deprecated: ["6.2.0", "LMOVE"],
     complexity: "O(1)",
     summary: "Move the last element of a list to the head of another",
     run: rpoplpush,
-  }),
-  defineCommand({
+  },
+  {
     name: "lmove",
     syntax: "source:key destination:key#1 wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT)",
     arity: 5,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["denyoom"],
-    group: "list",
     since: "6.2.0",
     complexity: "O(1)",
     summary: "Pop an element from a list and push it to another",
     run: lmove,
-  }),
-  defineCommand({
+  },
+  {
     name: "lmpop",
     syntax: "numkeys:integer key... where(LEFT | RIGHT) [COUNT=count:integer]",
     arity: -4,
     keys: [countedKeys(1, "RW access delete")],
     kind: CHANGE_ALL,
     flags: ["slow"],
-    group: "list",
     since: "7.0.0",
     complexity: "O(N+M)",
     summary: "Pop elements from the first non-empty list",
     run: lmpop,
-  }),
-];
+  },
+]);

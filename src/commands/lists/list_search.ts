@@ -1,5 +1,5 @@
 // List commands that search for an element by value: LINSERT, LPOS and LREM.
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   LPOS_COUNT,
@@ -138,44 +138,41 @@ function collectMatchRanges(
   return positions.length;
 }
 
-export const LIST_SEARCH_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const LIST_SEARCH_COMMANDS = defineCommands("list", [
+  {
     name: "linsert",
     syntax: "key where(BEFORE | AFTER) pivot element",
     arity: 5,
     keys: [keyAt(1, "RW insert")],
     kind: CHANGE,
     flags: ["denyoom", "slow"],
-    group: "list",
     since: "2.2.0",
     complexity: "O(N)",
     summary: "Insert an element before or after another",
     run: linsert,
-  }),
-  defineCommand({
+  },
+  {
     name: "lpos",
     syntax: "key element [RANK=rank:integer] [COUNT=num-matches:integer] [MAXLEN=len:integer]",
     arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "list",
     since: "6.0.6",
     complexity: "O(N)",
     summary: "Return the indexes of matching elements",
     run: lpos,
-  }),
-  defineCommand({
+  },
+  {
     name: "lrem",
     syntax: "key count:integer element",
     arity: 4,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],
-    group: "list",
     since: "1.0.0",
     complexity: "O(N+M)",
     summary: "Remove matching elements from a list",
     run: lrem,
-  }),
-];
+  },
+]);

@@ -1,6 +1,6 @@
 // Basic list commands: push, pop, and access by index.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
 import {
@@ -151,147 +151,123 @@ function ltrim(c: CommandContext): void {
   reply.ok();
 }
 
-export const LIST_COMMANDS: readonly Command[] = [
-  defineCommand({
+const PUSH = {
+  syntax: "key element...",
+  arity: -3,
+  keys: [keyAt(1, "RW insert")],
+  kind: CHANGE,
+  flags: ["denyoom", "fast", "small_effects"],
+  complexity: "O(1)",
+} as const;
+
+const POP = {
+  syntax: "key [count:integer]@6.2.0",
+  arity: -2,
+  keys: [keyAt(1, "RW access delete")],
+  kind: CHANGE,
+  flags: ["fast", "small_effects", "slow_with_count"],
+  since: "1.0.0",
+  complexity: "O(N)",
+} as const;
+
+export const LIST_COMMANDS = defineCommands("list", [
+  {
+    ...PUSH,
     name: "lpush",
-    syntax: "key element...",
-    arity: -3,
-    keys: [keyAt(1, "RW insert")],
-    kind: CHANGE,
-    flags: ["denyoom", "fast", "small_effects"],
-    group: "list",
     since: "1.0.0",
-    complexity: "O(1)",
     summary: "Prepend elements to a list",
     run: pushCommand(true, true),
-  }),
-  defineCommand({
+  },
+  {
+    ...PUSH,
     name: "rpush",
-    syntax: "key element...",
-    arity: -3,
-    keys: [keyAt(1, "RW insert")],
-    kind: CHANGE,
-    flags: ["denyoom", "fast", "small_effects"],
-    group: "list",
     since: "1.0.0",
-    complexity: "O(1)",
     summary: "Append elements to a list",
     run: pushCommand(false, true),
-  }),
-  defineCommand({
+  },
+  {
+    ...PUSH,
     name: "lpushx",
-    syntax: "key element...",
-    arity: -3,
-    keys: [keyAt(1, "RW insert")],
-    kind: CHANGE,
-    flags: ["denyoom", "fast", "small_effects"],
-    group: "list",
     since: "2.2.0",
-    complexity: "O(1)",
     summary: "Prepend elements to an existing list",
     run: pushCommand(true, false),
-  }),
-  defineCommand({
+  },
+  {
+    ...PUSH,
     name: "rpushx",
-    syntax: "key element...",
-    arity: -3,
-    keys: [keyAt(1, "RW insert")],
-    kind: CHANGE,
-    flags: ["denyoom", "fast", "small_effects"],
-    group: "list",
     since: "2.2.0",
-    complexity: "O(1)",
     summary: "Append elements to an existing list",
     run: pushCommand(false, false),
-  }),
-  defineCommand({
+  },
+  {
+    ...POP,
     name: "lpop",
-    syntax: "key [count:integer]@6.2.0",
-    arity: -2,
-    keys: [keyAt(1, "RW access delete")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects", "slow_with_count"],
-    group: "list",
-    since: "1.0.0",
-    complexity: "O(N)",
     summary: "Pop the first elements of a list",
     run: popCommand(true),
-  }),
-  defineCommand({
+  },
+  {
+    ...POP,
     name: "rpop",
-    syntax: "key [count:integer]@6.2.0",
-    arity: -2,
-    keys: [keyAt(1, "RW access delete")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects", "slow_with_count"],
-    group: "list",
-    since: "1.0.0",
-    complexity: "O(N)",
     summary: "Pop the last elements of a list",
     run: popCommand(false),
-  }),
-  defineCommand({
+  },
+  {
     name: "llen",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
-    group: "list",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Return the length of a list",
     run: llen,
-  }),
-  defineCommand({
+  },
+  {
     name: "lindex",
     syntax: "key index:integer",
     arity: 3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
-    group: "list",
     since: "1.0.0",
     complexity: "O(N)",
     summary: "Return the element at an index",
     run: lindex,
-  }),
-  defineCommand({
+  },
+  {
     name: "lset",
     syntax: "key index:integer element",
     arity: 4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "small_effects"],
-    group: "list",
     since: "1.0.0",
     complexity: "O(N)",
     summary: "Replace the element at an index",
     run: lset,
-  }),
-  defineCommand({
+  },
+  {
     name: "lrange",
     syntax: "key start:integer stop:integer",
     arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "list",
     since: "1.0.0",
     complexity: "O(S+N)",
     summary: "Return a range of elements",
     run: lrange,
-  }),
-  defineCommand({
+  },
+  {
     name: "ltrim",
     syntax: "key start:integer stop:integer",
     arity: 4,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],
-    group: "list",
     since: "1.0.0",
     complexity: "O(N)",
     summary: "Trim a list to a range",
     run: ltrim,
-  }),
-];
+  },
+]);

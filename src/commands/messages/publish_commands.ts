@@ -2,13 +2,7 @@
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../pubsub/messages.ts";
 import { MESSAGES_FULL, SYNTAX, wrongSubcommand } from "../../protocol/error_replies.ts";
-import {
-  type Command,
-  defineCommand,
-  defineContainer,
-  nameRange,
-  shardChannels,
-} from "../define_command.ts";
+import { type CommandRow, defineCommands, nameRange, shardChannels } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NameList } from "../../keyspace/name_list.ts";
 import { replyNames } from "../keys/scan.ts";
@@ -80,100 +74,93 @@ function subscriberCounts(kind: ChannelKind): (c: CommandContext) => void {
   };
 }
 
-const PUBSUB_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "pubsub|channels",
     syntax: "[pattern:pattern]",
     arity: -2,
     flags: ["pubsub", "loading", "stale"],
-    group: "pubsub",
     since: "2.8.0",
     complexity:
       "O(N) where N is the number of active channels, and assuming constant time pattern matching (relatively short channels and patterns)",
     summary: "List the channels that have subscribers",
     run: channels(CHANNEL),
-  }),
-  defineCommand({
+  },
+  {
     name: "pubsub|numsub",
     syntax: "[channel...]",
     arity: -2,
     flags: ["pubsub", "loading", "stale"],
-    group: "pubsub",
     since: "2.8.0",
     complexity: "O(N) for the NUMSUB subcommand, where N is the number of requested channels",
     summary: "Return the number of subscribers of channels",
     run: subscriberCounts(CHANNEL),
-  }),
-  defineCommand({
+  },
+  {
     name: "pubsub|numpat",
     arity: 2,
     flags: ["pubsub", "loading", "stale"],
-    group: "pubsub",
     since: "2.8.0",
     complexity: "O(1)",
     summary: "Return the number of subscribed patterns",
     run: (c) => c.reply.integer(c.services.messages.nameCount(PATTERN)),
-  }),
-  defineCommand({
+  },
+  {
     name: "pubsub|shardchannels",
     syntax: "[pattern:pattern]",
     arity: -2,
     flags: ["pubsub", "loading", "stale"],
-    group: "pubsub",
     since: "7.0.0",
     complexity:
       "O(N) where N is the number of active shard channels, and assuming constant time pattern matching (relatively short shard channels).",
     summary: "List the shard channels that have subscribers",
     run: channels(SHARD_CHANNEL),
-  }),
-  defineCommand({
+  },
+  {
     name: "pubsub|shardnumsub",
     syntax: "[shardchannel...]",
     arity: -2,
     flags: ["pubsub", "loading", "stale"],
-    group: "pubsub",
     since: "7.0.0",
     complexity:
       "O(N) for the SHARDNUMSUB subcommand, where N is the number of requested shard channels",
     summary: "Return the number of subscribers of shard channels",
     run: subscriberCounts(SHARD_CHANNEL),
-  }),
+  },
 ];
 
-export const PUBLISH_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const PUBLISH_COMMANDS = defineCommands("pubsub", [
+  {
     name: "publish",
     syntax: "channel message",
     arity: 3,
     channels: nameRange(1),
     flags: ["pubsub", "loading", "stale", "fast", "paused_as_write"],
-    group: "pubsub",
     since: "2.0.0",
     complexity:
       "O(N+M) where N is the number of clients subscribed to the receiving channel and M is the total number of subscribed patterns (by any client).",
     summary: "Publish a message to a channel",
     run: publish(CHANNEL),
-  }),
-  defineCommand({
+  },
+  {
     name: "spublish",
     syntax: "shardchannel message",
     arity: 3,
     keys: [shardChannels(1, 1)],
     channels: nameRange(1),
     flags: ["pubsub", "loading", "stale", "fast", "paused_as_write"],
-    group: "pubsub",
     since: "7.0.0",
     complexity: "O(N) where N is the number of clients subscribed to the receiving shard channel.",
     example: "<channel> hello",
     summary: "Publish a message to a shard channel",
     run: publish(SHARD_CHANNEL),
-  }),
-  defineContainer({
+  },
+  {
     name: "pubsub",
     arity: -2,
-    group: "pubsub",
     since: "2.8.0",
     complexity: "Depends on subcommand.",
     summary: "Pub/Sub introspection commands",
-  }, PUBSUB_SUBCOMMANDS),
-];
+    subcommands: PUBSUB_SUBCOMMANDS,
+  },
+]);

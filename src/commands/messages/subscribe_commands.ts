@@ -3,7 +3,7 @@
 // are push messages.
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL } from "../../pubsub/messages.ts";
 import { CHANNELS_FULL, channelTooLong } from "../../protocol/error_replies.ts";
-import { type Command, defineCommand, nameRange, shardChannels } from "../define_command.ts";
+import { defineCommands, nameRange, shardChannels } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { REPLY_OFF } from "../../session.ts";
@@ -65,57 +65,53 @@ function pushWriter(c: CommandContext): ReplyWriter {
     : c.reply;
 }
 
-export const SUBSCRIBE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const SUBSCRIBE_COMMANDS = defineCommands("pubsub", [
+  {
     name: "subscribe",
     syntax: "channel...",
     arity: -2,
     channels: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
     listedOnlyFlags: ["denyoom"],
-    group: "pubsub",
     since: "2.0.0",
     complexity: "O(N) where N is the number of channels to subscribe to.",
     summary: "Subscribe to channels",
     run: subscribe(CHANNEL),
-  }),
-  defineCommand({
+  },
+  {
     name: "unsubscribe",
     syntax: "[channel...]",
     arity: -1,
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
-    group: "pubsub",
     since: "2.0.0",
     complexity: "O(N) where N is the number of clients already subscribed to a channel.",
     summary: "Unsubscribe from channels",
     run: unsubscribe(CHANNEL),
-  }),
-  defineCommand({
+  },
+  {
     name: "psubscribe",
     syntax: "pattern(pattern:pattern)...",
     arity: -2,
     channelPatterns: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
     listedOnlyFlags: ["denyoom"],
-    group: "pubsub",
     since: "2.0.0",
     complexity: "O(N) where N is the number of patterns the client is already subscribed to.",
     summary: "Subscribe to channel patterns",
     run: subscribe(PATTERN),
-  }),
-  defineCommand({
+  },
+  {
     name: "punsubscribe",
     syntax: "[pattern:pattern...]",
     arity: -1,
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
-    group: "pubsub",
     since: "2.0.0",
     complexity:
       "O(N+M) where N is the number of patterns the client is already subscribed and M is the number of total patterns subscribed in the system (by any client).",
     summary: "Unsubscribe from channel patterns",
     run: unsubscribe(PATTERN),
-  }),
-  defineCommand({
+  },
+  {
     name: "ssubscribe",
     syntax: "shardchannel...",
     arity: -2,
@@ -123,24 +119,22 @@ export const SUBSCRIBE_COMMANDS: readonly Command[] = [
     channels: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed", "no_forward"],
     listedOnlyFlags: ["denyoom"],
-    group: "pubsub",
     since: "7.0.0",
     complexity: "O(N) where N is the number of shard channels to subscribe to.",
     example: "<channel> <channel>",
     summary: "Subscribe to shard channels",
     run: subscribe(SHARD_CHANNEL),
-  }),
-  defineCommand({
+  },
+  {
     name: "sunsubscribe",
     syntax: "[shardchannel...]",
     arity: -1,
     keys: [shardChannels(1, -1)],
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed", "no_forward", "any_slot"],
-    group: "pubsub",
     since: "7.0.0",
     complexity: "O(N) where N is the number of clients already subscribed to a shard channel.",
     example: "<channel> <channel>",
     summary: "Unsubscribe from shard channels",
     run: unsubscribe(SHARD_CHANNEL),
-  }),
-];
+  },
+]);

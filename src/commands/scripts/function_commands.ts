@@ -3,7 +3,7 @@ import * as errors from "../../protocol/error_replies.ts";
 import { toWallMs } from "../../clock.ts";
 import { functionsPayload, readFunctions, WRONG_PAYLOAD } from "../../rdb/functions.ts";
 import { RUNNING_FUNCTION } from "../../store/store.ts";
-import { type Command, countedKeys, defineCommand, defineContainer } from "../define_command.ts";
+import { type CommandRow, countedKeys, defineCommands } from "../define_command.ts";
 import type { CommandContext, FunctionLibrary, LibraryPolicy } from "../context/context.ts";
 import { globMatches } from "../../bytes/glob.ts";
 import { killScripts } from "./script_commands.ts";
@@ -137,134 +137,124 @@ function restore(c: CommandContext): void {
   if (c.runners.scripts.addLibraries(c, codes, policy) !== null) c.reply.ok();
 }
 
-const FUNCTION_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "function|delete",
     syntax: "library-name",
     arity: 3,
     flags: ["write", "noscript", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Delete a library and its functions",
     run: remove,
-  }),
-  defineCommand({
+  },
+  {
     name: "function|dump",
     arity: 2,
     flags: ["noscript", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions",
     summary: "Serialize all libraries for FUNCTION RESTORE",
     run: dump,
-  }),
-  defineCommand({
+  },
+  {
     name: "function|flush",
     syntax: "[async(ASYNC | SYNC)]",
     arity: -2,
     flags: ["write", "noscript", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions deleted",
     tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Delete all libraries",
     run: flush,
-  }),
-  defineCommand({
+  },
+  {
     name: "function|kill",
     arity: 2,
     flags: ["noscript", "allow_busy", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:one_succeeded",
     summary: "Stop a running function that has not written",
     run: (c) => killScripts(c, RUNNING_FUNCTION),
-  }),
-  defineCommand({
+  },
+  {
     name: "function|list",
     syntax: "[LIBRARYNAME=library-name-pattern] [WITHCODE]",
     arity: -2,
     flags: ["noscript", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions",
     tips: "nondeterministic_output_order",
     summary: "List the libraries and their functions",
     run: list,
-  }),
-  defineCommand({
+  },
+  {
     name: "function|load",
     syntax: "[REPLACE] function-code",
     arity: -3,
     flags: ["write", "denyoom", "noscript", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "O(1) (considering compilation time is redundant)",
     tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Load a library of functions",
     run: load,
-  }),
-  defineCommand({
+  },
+  {
     name: "function|restore",
     syntax: "serialized-value [policy(FLUSH | APPEND | REPLACE)]",
     arity: -3,
     flags: ["write", "denyoom", "noscript", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions on the payload",
     tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Restore libraries from FUNCTION DUMP",
     run: restore,
-  }),
-  defineCommand({
+  },
+  {
     name: "function|stats",
     arity: 2,
     flags: ["noscript", "allow_busy", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return the running function and library counts",
     run: stats,
-  }),
+  },
 ];
 
-export const FUNCTION_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const FUNCTION_COMMANDS = defineCommands("scripting", [
+  {
     name: "fcall",
     syntax: "function numkeys:integer [key...] [arg...]",
     arity: -3,
     keys: [countedKeys(2, "RW access update")],
     flags: ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua", "may_write"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "Depends on the function that is executed.",
     summary: "Call a function",
     run: (c) => c.runners.scripts.callFunction(c, false),
-  }),
-  defineCommand({
+  },
+  {
     name: "fcall_ro",
     syntax: "function numkeys:integer [key...] [arg...]",
     arity: -3,
     keys: [countedKeys(2, "RO access")],
     flags: ["readonly", "noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua"],
-    group: "scripting",
     since: "7.0.0",
     complexity: "Depends on the function that is executed.",
     summary: "Call a read-only function",
     run: (c) => c.runners.scripts.callFunction(c, true),
-  }),
-  defineContainer({
+  },
+  {
     name: "function",
     arity: -2,
     helpCategories: ["scripting"],
-    group: "scripting",
     since: "7.0.0",
     summary: "Function commands",
-  }, FUNCTION_SUBCOMMANDS),
-];
+    subcommands: FUNCTION_SUBCOMMANDS,
+  },
+]);
 
 const encoder = new TextEncoder();

@@ -1,6 +1,6 @@
 // The SCRIPT subcommands, which manage the shared script cache and kill long-running scripts.
 import * as errors from "../../protocol/error_replies.ts";
-import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { type CommandRow, defineCommands } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { RUNNING_SCRIPT } from "../../store/store.ts";
 
@@ -49,73 +49,68 @@ export function killScripts(c: CommandContext, wanted: number): void {
   c.reply.ok();
 }
 
-const SCRIPT_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "script|exists",
     syntax: "sha1...",
     arity: -3,
     flags: ["noscript", "slow", "lua"],
-    group: "scripting",
     since: "2.6.0",
     complexity: "O(N)",
     tips: "request_policy:all_shards response_policy:agg_logical_and",
     summary: "Check whether scripts are cached",
     run: exists,
-  }),
-  defineCommand({
+  },
+  {
     name: "script|flush",
     syntax: "[async(ASYNC | SYNC)]@6.2.0",
     arity: -2,
     flags: ["noscript", "slow", "lua"],
-    group: "scripting",
     since: "2.6.0",
     complexity: "O(N)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Clear the script cache",
     run: flush,
-  }),
-  defineCommand({
+  },
+  {
     name: "script|kill",
     arity: 2,
     flags: ["noscript", "allow_busy", "slow", "lua"],
-    group: "scripting",
     since: "2.6.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:one_succeeded",
     summary: "Stop a running script that has not written",
     run: (c) => killScripts(c, RUNNING_SCRIPT),
-  }),
-  defineCommand({
+  },
+  {
     name: "script|show",
     syntax: "sha1",
     arity: 3,
     flags: ["noscript", "stale"],
-    group: "scripting",
     since: "8.0.0",
     complexity: "O(1)",
     example: "e0e1f9fabfc9d4800c877a703b823ac0578ff8db",
     summary: "Return the source of a cached script",
     run: show,
-  }),
-  defineCommand({
+  },
+  {
     name: "script|load",
     syntax: "script",
     arity: 3,
     flags: ["noscript", "stale", "slow", "lua"],
-    group: "scripting",
     since: "2.6.0",
     complexity: "O(N) with N being the length in bytes of the script body.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Cache a script and return its SHA-1",
     run: (c) => c.runners.scripts.load(c),
-  }),
+  },
 ];
 
-export const SCRIPT_COMMANDS: readonly Command[] = [defineContainer({
+export const SCRIPT_COMMANDS = defineCommands("scripting", [{
   name: "script",
   arity: -2,
   helpCategories: ["scripting"],
-  group: "scripting",
   since: "2.6.0",
   summary: "Script cache commands",
-}, SCRIPT_SUBCOMMANDS)];
+  subcommands: SCRIPT_SUBCOMMANDS,
+}]);

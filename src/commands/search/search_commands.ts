@@ -1,12 +1,13 @@
 // The definitions of the search commands. Their handlers are loaded on first use.
 import { type CommandDefinition, type CommandFlag, OWN_SINCE } from "../command_definition.ts";
 import type { CommandContext } from "../context/context.ts";
-import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { defineCommands } from "../define_command.ts";
 import { LateModule } from "../late_module.ts";
 import type * as Handlers from "./search_handlers.ts";
 
-export const SEARCH_HANDLERS = new LateModule<typeof Handlers>(() =>
-  import("./search_handlers.ts")
+export const SEARCH_HANDLERS = new LateModule<typeof Handlers>(
+  "the search commands",
+  () => import("./search_handlers.ts"),
 );
 
 /** Returns null if all code that the search commands need is ready. */
@@ -21,9 +22,8 @@ const INTERNAL: readonly CommandFlag[] = ["admin", "noscript", "slow", "no_forwa
 function handledBy(
   name: keyof typeof Handlers.handlers,
   flags: readonly CommandFlag[],
-): Pick<CommandDefinition, "group" | "flags" | "load" | "run"> {
+): Pick<CommandDefinition, "flags" | "load" | "run"> {
   return {
-    group: "search",
     flags,
     load: loadSearch,
     run(c) {
@@ -33,8 +33,8 @@ function handledBy(
   };
 }
 
-export const SEARCH_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const SEARCH_COMMANDS = defineCommands("search", [
+  {
     ...handledBy("change", [...CHANGES, "denyoom"]),
     name: "ft.create",
     syntax: "index [options...] SCHEMA=schema...",
@@ -43,8 +43,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     complexity: "O(N) where N is the number of keys in the database.",
     example: "index SCHEMA title TAG",
     summary: "Create a search index over hashes or JSON documents",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("change", [...CHANGES, "denyoom"]),
     name: "ft.alter",
     syntax: "index [SKIPINITIALSCAN] SCHEMA ADD=fields...",
@@ -53,8 +53,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     complexity: "O(N) where N is the number of keys in the database.",
     example: "index SCHEMA ADD title TAG",
     summary: "Add fields to a search index",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("change", CHANGES),
     name: "ft.dropindex",
     syntax: "index [DD]",
@@ -62,8 +62,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     complexity: "O(1), or O(N) with DD where N is the number of documents.",
     summary: "Delete a search index, and with DD its documents",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("change", CHANGES),
     name: "ft.aliasadd",
     syntax: "alias index",
@@ -71,8 +71,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Add an alias to a search index",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("change", CHANGES),
     name: "ft.aliasupdate",
     syntax: "alias index",
@@ -80,8 +80,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Add an alias to a search index, or move it there",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("change", CHANGES),
     name: "ft.aliasdel",
     syntax: "alias",
@@ -89,8 +89,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Delete an alias of a search index",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("query", READS),
     name: "ft.aliaslist",
     syntax: "index",
@@ -98,8 +98,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "8.10.0",
     complexity: "O(N) where N is the number of aliases.",
     summary: "List the aliases of a search index",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("query", READS),
     name: "ft.info",
     syntax: "index",
@@ -107,16 +107,16 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Return the definition and statistics of a search index",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("list", READS),
     name: "ft._list",
     arity: 1,
     since: "2.0.0",
     complexity: "O(N) where N is the number of indexes.",
     summary: "List the search indexes of the database",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("query", READS),
     name: "ft.search",
     syntax: "index query [options...]",
@@ -124,8 +124,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N) where N is the number of documents that the most selective filter matches.",
     summary: "Search by text, tags, numbers, location or vector similarity",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("query", READS),
     name: "ft.aggregate",
     syntax: "index query [steps...]",
@@ -133,8 +133,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "1.1.0",
     complexity: "O(N) where N is the number of documents that the most selective filter matches.",
     summary: "Search, and then group, sort and transform the results",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("query", READS),
     name: "ft.hybrid",
     syntax: "index SEARCH=query VSIM=field vector [options...]",
@@ -142,8 +142,8 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "8.4.0",
     complexity: "O(N) where N is the number of documents that the most selective filter matches.",
     summary: "Fuse the rankings of a text search and a vector search",
-  }),
-  defineCommand({
+  },
+  {
     ...handledBy("query", READS),
     name: "ft.tagvals",
     syntax: "index field",
@@ -151,103 +151,105 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N) where N is the number of distinct tags.",
     summary: "List the distinct values of a tag field",
-  }),
-  defineContainer({
+  },
+  {
     name: "ft.cursor",
     arity: -2,
-    group: "search",
     since: "1.1.0",
     complexity: "Depends on subcommand.",
     summary: "A container for aggregation cursor commands",
-  }, [
-    defineCommand({
-      ...handledBy("readCursor", READS),
-      name: "ft.cursor|read",
-      syntax: "index cursor:integer [COUNT=count:integer]",
-      arity: -4,
-      since: "1.1.0",
-      complexity: "O(N) where N is the number of rows returned.",
-      summary: "Return the next rows of an aggregation",
-    }),
-    defineCommand({
-      ...handledBy("deleteCursor", READS),
-      name: "ft.cursor|del",
-      syntax: "index cursor:integer",
-      arity: 4,
-      since: "1.1.0",
-      complexity: "O(N) where N is the number of rows left.",
-      summary: "Delete an aggregation cursor",
-    }),
-  ]),
-  defineContainer({
+    subcommands: [
+      {
+        ...handledBy("readCursor", [...READS, "asks_nodes"]),
+        name: "ft.cursor|read",
+        syntax: "index cursor:integer [COUNT=count:integer]",
+        arity: -4,
+        since: "1.1.0",
+        complexity: "O(N) where N is the number of rows returned.",
+        summary: "Return the next rows of an aggregation",
+      },
+      {
+        ...handledBy("deleteCursor", READS),
+        name: "ft.cursor|del",
+        syntax: "index cursor:integer",
+        arity: 4,
+        since: "1.1.0",
+        complexity: "O(N) where N is the number of rows left.",
+        summary: "Delete an aggregation cursor",
+      },
+    ],
+  },
+  {
     name: "ft._shard",
     arity: -2,
-    group: "search",
     since: OWN_SINCE,
     complexity: "Depends on subcommand.",
     summary: "A container for the internal search commands of a cluster",
-  }, [
-    defineCommand({
-      ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
-      name: "ft._shard|query",
-      syntax: "fingerprint command index [argument...]",
-      arity: -5,
-      since: OWN_SINCE,
-      complexity: "O(N) where N is the number of documents that the most selective filter matches.",
-      summary: "Internal: run a query on one shard group",
-    }),
-    defineCommand({
-      ...handledBy("shardList", ["readonly", ...INTERNAL]),
-      name: "ft._shard|list",
-      syntax: "fingerprint command argument...",
-      arity: -5,
-      since: OWN_SINCE,
-      complexity: "O(N) where N is the number of documents that the most selective filter matches.",
-      summary: "Internal: list a query's documents",
-    }),
-    defineCommand({
-      ...handledBy("shardLoad", ["readonly", ...INTERNAL]),
-      name: "ft._shard|load",
-      syntax: "documents fingerprint command argument...",
-      arity: -6,
-      since: OWN_SINCE,
-      complexity: "O(N) where N is the number of documents.",
-      summary: "Internal: load listed documents",
-    }),
-    defineCommand({
-      ...handledBy("shardDefinitions", ["readonly", ...INTERNAL]),
-      name: "ft._shard|definitions",
-      arity: 2,
-      since: OWN_SINCE,
-      complexity: "O(N) where N is the number of indexes.",
-      summary: "Internal: return a shard group's index definitions",
-    }),
-    defineCommand({
-      ...handledBy("shardChange", ["write", ...INTERNAL]),
-      name: "ft._shard|change",
-      syntax: "command argument...",
-      arity: -4,
-      since: OWN_SINCE,
-      complexity: "O(N) where N is the number of keys in the database.",
-      summary: "Internal: change an index on one shard group",
-    }),
-    defineCommand({
-      ...handledBy("shardEmpty", ["write", ...INTERNAL]),
-      name: "ft._shard|empty",
-      syntax: "index",
-      arity: 3,
-      since: OWN_SINCE,
-      complexity: "O(N) where N is the number of documents in the index.",
-      summary: "Internal: delete a shard group's documents",
-    }),
-    defineCommand({
-      ...handledBy("shardAdopt", ["write", ...INTERNAL]),
-      name: "ft._shard|adopt",
-      syntax: "definitions",
-      arity: 3,
-      since: OWN_SINCE,
-      complexity: "O(N) where N is the number of keys in the database.",
-      summary: "Internal: replace a shard group's index definitions",
-    }),
-  ]),
-];
+    subcommands: [
+      {
+        ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
+        name: "ft._shard|query",
+        syntax: "fingerprint command index [argument...]",
+        arity: -5,
+        since: OWN_SINCE,
+        complexity:
+          "O(N) where N is the number of documents that the most selective filter matches.",
+        summary: "Internal: run a query on one shard group",
+      },
+      {
+        ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
+        name: "ft._shard|list",
+        syntax: "fingerprint command argument...",
+        arity: -5,
+        since: OWN_SINCE,
+        complexity:
+          "O(N) where N is the number of documents that the most selective filter matches.",
+        summary: "Internal: list a query's documents",
+      },
+      {
+        ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
+        name: "ft._shard|load",
+        syntax: "documents fingerprint command argument...",
+        arity: -6,
+        since: OWN_SINCE,
+        complexity: "O(N) where N is the number of documents.",
+        summary: "Internal: load listed documents",
+      },
+      {
+        ...handledBy("shardDefinitions", ["readonly", ...INTERNAL]),
+        name: "ft._shard|definitions",
+        arity: 2,
+        since: OWN_SINCE,
+        complexity: "O(N) where N is the number of indexes.",
+        summary: "Internal: return a shard group's index definitions",
+      },
+      {
+        ...handledBy("shardChange", ["write", ...INTERNAL]),
+        name: "ft._shard|change",
+        syntax: "command argument...",
+        arity: -4,
+        since: OWN_SINCE,
+        complexity: "O(N) where N is the number of keys in the database.",
+        summary: "Internal: change an index on one shard group",
+      },
+      {
+        ...handledBy("shardEmpty", ["write", ...INTERNAL]),
+        name: "ft._shard|empty",
+        syntax: "index",
+        arity: 3,
+        since: OWN_SINCE,
+        complexity: "O(N) where N is the number of documents in the index.",
+        summary: "Internal: delete a shard group's documents",
+      },
+      {
+        ...handledBy("shardAdopt", ["write", ...INTERNAL]),
+        name: "ft._shard|adopt",
+        syntax: "definitions",
+        arity: 3,
+        since: OWN_SINCE,
+        complexity: "O(N) where N is the number of keys in the database.",
+        summary: "Internal: replace a shard group's index definitions",
+      },
+    ],
+  },
+]);

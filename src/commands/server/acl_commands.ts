@@ -1,6 +1,6 @@
 // ACL and its subcommands.
 import { shortAscii } from "../../bytes/latin1.ts";
-import { argumentsFrom, type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { argumentsFrom, type CommandRow, defineCommands } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -9,7 +9,7 @@ import { denialMessage } from "../../acl/denial_text.ts";
 import type { Selector } from "../../acl/selector.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ACL_RULES_BYTES_MAX } from "../../limits.ts";
-import { askWorkers, mayAnswerAlone } from "../context/worker_answers.ts";
+import { askWorkers } from "../context/worker_answers.ts";
 
 const DEFAULT_ENTRY_COUNT = 10;
 const PASSWORD_BITS = 256;
@@ -45,26 +45,18 @@ function decodeArguments(c: CommandContext, from: number): string[] | null {
 
 /**
  * Replies once every worker has applied the change of users. Then closes the connection if its own
- * user was deleted. `name` is given if only that user has changed.
+ * user was deleted.
  */
 export function replyAfterUsersChange(
   c: CommandContext,
   reply: (reply: ReplyWriter) => void,
-  name?: string,
 ): void {
   const { services, session } = c;
   services.cluster?.noteCatalogChange();
-  if (name !== undefined && mayAnswerAlone(c) && !hasClient(c, name)) return reply(c.reply);
   askWorkers<boolean>(c, "users-changed", session.id, (writer, answers) => {
     reply(writer);
     if (answers.includes(true)) session.isClosing = true;
   });
-}
-
-/** Whether any client of this worker is logged in as the user. */
-function hasClient({ services }: CommandContext, name: string): boolean {
-  for (const { user } of services.sessions.values()) if (user === name) return true;
-  return false;
 }
 
 /** Whether acl-pubsub-default gives new users all channels. */
@@ -83,7 +75,7 @@ function setUser(c: CommandContext): void {
   if (texts === null) return;
   const problem = c.services.users.set(texts[0], texts.slice(1), hasChannels(c));
   if (problem !== null) c.reply.error(problem);
-  else replyAfterUsersChange(c, (reply) => reply.ok(), texts[0]);
+  else replyAfterUsersChange(c, (reply) => reply.ok());
 }
 
 /** ACL DELUSER username [username ...] */
@@ -95,8 +87,7 @@ function deleteUsers(c: CommandContext): void {
   }
   const count = c.services.users.delete(names);
   if (typeof count === "string") return c.reply.error(count);
-  const onlyName = names.length === 1 ? names[0] : undefined;
-  replyAfterUsersChange(c, (reply) => reply.integer(count), onlyName);
+  replyAfterUsersChange(c, (reply) => reply.integer(count));
 }
 
 /** ACL GETUSER username */
@@ -224,150 +215,138 @@ function save(c: CommandContext): void {
   else c.reply.error(`ERR There was an error trying to save the ACLs: ${problem}`);
 }
 
-const ACL_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const ACL_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "acl|cat",
     syntax: "[categoryname]",
     arity: -2,
     flags: ["noscript", "loading", "stale"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(1) since the categories and commands are a fixed set.",
     summary: "List the ACL categories, or the commands in one",
     run: categories,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|deluser",
     syntax: "username...",
     arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(1) amortized time considering the typical user.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Delete users and close their connections",
     run: deleteUsers,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|dryrun",
     syntax: "username command [arg...]",
     arity: -4,
     // The tested command may contain secrets too.
     secrets: argumentsFrom(4),
     flags: ["admin", "noscript", "loading", "stale"],
-    group: "server",
     since: "7.0.0",
     complexity: "O(1).",
     summary: "Check whether a user may run a command",
     run: dryRun,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|genpass",
     syntax: "[bits:integer]",
     arity: -2,
     flags: ["noscript", "loading", "stale"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(1)",
     summary: "Generate a random password",
     run: generatePassword,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|getuser",
     syntax: "username",
     arity: 3,
     flags: ["admin", "noscript", "loading", "stale"],
-    group: "server",
     since: "6.0.0",
     complexity:
       "O(N). Where N is the number of password, command and pattern rules that the user has.",
     summary: "Return the rules of a user",
     run: getUser,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|list",
     arity: 2,
     flags: ["admin", "noscript", "loading", "stale"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Return all users in the format of an ACL file",
     run: ({ reply, services }) => replyTexts(reply, services.users.all.map(({ line }) => line)),
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|load",
     arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Reload the ACL file",
     run: load,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|log",
     syntax: "[operation(count:integer | RESET)]",
     arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(N) with N being the number of entries shown.",
     summary: "Return or clear the log of denied commands and logins",
     run: log,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|save",
     arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "slow"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Write the users to the ACL file",
     run: save,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|setuser",
     syntax: "username [rule...]",
     arity: -3,
     secrets: argumentsFrom(2),
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of rules provided.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Create or modify a user",
     run: setUser,
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|users",
     arity: 2,
     flags: ["admin", "noscript", "loading", "stale"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Return the names of all users",
     run: ({ reply, services }) => replyTexts(reply, services.users.all.map(({ name }) => name)),
-  }),
-  defineCommand({
+  },
+  {
     name: "acl|whoami",
     arity: 2,
     flags: ["noscript", "loading", "stale"],
-    group: "server",
     since: "6.0.0",
     complexity: "O(1)",
     summary: "Return the connection's user",
     run: (c) => c.reply.bulkText(c.session.user),
-  }),
+  },
 ];
 
-export const ACL_COMMANDS: readonly Command[] = [defineContainer({
+export const ACL_COMMANDS = defineCommands("server", [{
   name: "acl",
   arity: -2,
-  group: "server",
   since: "6.0.0",
   complexity: "Depends on subcommand.",
   summary: "Access control commands",
-}, ACL_SUBCOMMANDS)];
+  subcommands: ACL_SUBCOMMANDS,
+}]);
 
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -3,8 +3,8 @@ import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   type Command,
-  defineCommand,
-  defineContainer,
+  type CommandRow,
+  defineCommands,
   findArguments,
   flagsOf,
   listedSubcommands,
@@ -124,100 +124,92 @@ function namedCommands(c: CommandContext, table: CommandTable): (Command | null)
   return commands;
 }
 
+const DESCRIBES_COMMANDS = {
+  flags: ["loading", "stale", "slow"],
+  categories: ["connection"],
+} as const;
+
 /**
  * Defines COMMAND. `table` is a function because the table is built later, and includes COMMAND.
  */
-export function defineCatalog(table: () => CommandTable): Command {
-  const subcommands = [
-    defineCommand({
+export function defineCatalog(table: () => CommandTable): Command[] {
+  const subcommands: CommandRow[] = [
+    {
+      ...DESCRIBES_COMMANDS,
       name: "command|count",
       arity: 2,
-      flags: ["loading", "stale", "slow"],
-      categories: ["connection"],
-      group: "server",
       since: "2.8.13",
       complexity: "O(1)",
       summary: "Return the number of commands",
       run: (c) => c.reply.integer(table().topLevel.length),
-    }),
-    defineCommand({
+    },
+    {
+      ...DESCRIBES_COMMANDS,
       name: "command|getkeys",
       syntax: "command [arg...]",
       arity: -3,
-      flags: ["loading", "stale", "slow"],
-      categories: ["connection"],
-      group: "server",
       since: "2.8.13",
       complexity: "O(N)",
       example: "GET key",
       summary: "Return the keys of a command call",
       run: (c) => getKeys(c, table(), false),
-    }),
-    defineCommand({
+    },
+    {
+      ...DESCRIBES_COMMANDS,
       name: "command|getkeysandflags",
       syntax: "command [arg...]",
       arity: -3,
-      flags: ["loading", "stale", "slow"],
-      categories: ["connection"],
-      group: "server",
       since: "7.0.0",
       complexity: "O(N)",
       example: "GET key",
       summary: "Return the keys of a command call with their access flags",
       run: (c) => getKeys(c, table(), true),
-    }),
-    defineCommand({
+    },
+    {
+      ...DESCRIBES_COMMANDS,
       name: "command|list",
       syntax: "[FILTERBY=filterby(MODULE=module-name | ACLCAT=category | PATTERN=pattern:pattern)]",
       arity: -2,
-      flags: ["loading", "stale", "slow"],
-      categories: ["connection"],
-      group: "server",
       since: "7.0.0",
       complexity: "O(N)",
       tips: "nondeterministic_output_order",
       summary: "Return the names of all commands",
       run: (c) => list(c, table()),
-    }),
-    defineCommand({
+    },
+    {
+      ...DESCRIBES_COMMANDS,
       name: "command|info",
       syntax: "[command-name...]",
       arity: -2,
-      flags: ["loading", "stale", "slow"],
-      categories: ["connection"],
-      group: "server",
       since: "2.8.13",
       complexity: "O(N)",
       tips: "nondeterministic_output_order",
       summary: "Return details about commands",
       run: (c) => info(c, table()),
-    }),
-    defineCommand({
+    },
+    {
+      ...DESCRIBES_COMMANDS,
       name: "command|docs",
       syntax: "[command-name...]",
       arity: -2,
-      flags: ["loading", "stale", "slow"],
-      categories: ["connection"],
-      group: "server",
       since: "7.0.0",
       complexity: "O(N)",
       tips: "nondeterministic_output_order",
       summary: "Return the documentation of commands",
       run: (c) => docs(c, table()),
-    }),
+    },
   ];
 
-  return defineContainer({
+  return defineCommands("server", [{
+    ...DESCRIBES_COMMANDS,
     name: "command",
     arity: -1,
-    flags: ["loading", "stale", "slow"],
-    categories: ["connection"],
     helpCategories: ["connection"],
-    group: "server",
     since: "2.8.13",
     complexity: "O(N)",
     tips: "nondeterministic_output_order",
     summary: "Return details about all commands",
     run: (c) => replyAll(c, table()),
-  }, subcommands);
+    subcommands,
+  }]);
 }

@@ -14,13 +14,7 @@ import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/
 import { ProcessState } from "../../config/settings.ts";
 import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
-import {
-  type Command,
-  defineCommand,
-  defineContainer,
-  type Invocation,
-  isWord,
-} from "../define_command.ts";
+import { type CommandRow, defineCommands, type Invocation, isWord } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { replyAfterUsersChange } from "./acl_commands.ts";
@@ -112,6 +106,7 @@ function set(c: CommandContext): void {
   // The store gets its copy of the limit only now, because evictions could not be rolled back. A
   // replica must hold all of its primary's data, so it applies the limit when it is promoted.
   if (setsMaxmemory && (cluster === null || cluster.role === NODE_PRIMARY)) {
+    if (settings.maxmemoryBytes < c.store.account.limitBytes) c.store.account.isAsLoaded = false;
     c.store.account.limitBytes = settings.maxmemoryBytes;
   }
   if (setsEvents) c.services.messages.countInterest();
@@ -209,61 +204,57 @@ function secretValues({ batch, first, argCount }: Invocation): number[] {
   return positions;
 }
 
-const CONFIG_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "config|resetstat",
     arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "2.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Reset the statistics of INFO",
     run: resetStatistics,
-  }),
-  defineCommand({
+  },
+  {
     name: "config|rewrite",
     arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "2.8.0",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Write the current settings to the config file",
     run: rewrite,
-  }),
-  defineCommand({
+  },
+  {
     name: "config|get",
     syntax: "parameter(parameter)...",
     arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow"],
-    group: "server",
     since: "2.0.0",
     complexity: "O(N)",
     summary: "Return the parameters that match patterns",
     run: get,
-  }),
-  defineCommand({
+  },
+  {
     name: "config|set",
     syntax: "parameter_value(parameter value)...",
     arity: -4,
     secrets: secretValues,
     flags: ["admin", "noscript", "loading", "stale", "slow"],
-    group: "server",
     since: "2.0.0",
     complexity: "O(N)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Change parameters at run time",
     run: set,
-  }),
+  },
 ];
 
-export const CONFIG_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const CONFIG_COMMANDS = defineCommands("server", [
+  {
     name: "config",
     arity: -2,
-    group: "server",
     since: "2.0.0",
     summary: "Configuration commands",
-  }, CONFIG_SUBCOMMANDS),
-];
+    subcommands: CONFIG_SUBCOMMANDS,
+  },
+]);

@@ -1,6 +1,6 @@
 // DEBUG and its subcommands, for testing servers and clients.
 import type { CommandContext } from "../context/context.ts";
-import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { type CommandRow, defineCommands } from "../define_command.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { idleS } from "../keys/key_access.ts";
 import { kindOf } from "../value_kinds.ts";
@@ -40,61 +40,57 @@ function debugObject(c: CommandContext): void {
   });
 }
 
-const DEBUG_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const DEBUG_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "debug|protocol",
     arity: 3,
     flags: ["protected"],
     unlistedFlags: ["loading"],
-    group: "server",
     since: "6.0.0",
     example: "string",
     summary: "Return a sample of a RESP type",
     run: debugProtocol,
-  }),
-  defineCommand({
+  },
+  {
     name: "debug|sleep",
     arity: 3,
     flags: ["protected", "slow"],
     unlistedFlags: ["loading", "no_multi"],
-    group: "server",
     since: "1.0.0",
     example: "0",
     summary: `Stall this worker for up to ${SLEEP_S_MAX} seconds`,
     run: sleep,
-  }),
-  defineCommand({
+  },
+  {
     name: "debug|set-active-expire",
     arity: 3,
     flags: ["protected"],
     unlistedFlags: ["loading"],
     family: "expiry",
-    group: "server",
     since: "1.0.0",
     example: "1",
     summary: "Enable or disable background expiry",
     run: setActiveExpire,
-  }),
-  defineCommand({
+  },
+  {
     name: "debug|object",
     arity: 3,
     flags: ["protected"],
     unlistedFlags: ["loading"],
-    group: "server",
     since: "1.0.0",
     example: "key",
     summary: "Return low-level information about a key",
     run: debugObject,
-  }),
+  },
 ];
 
-export const DEBUG_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const DEBUG_COMMANDS = defineCommands("server", [
+  {
     name: "debug",
     arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "protected"],
-    group: "server",
     since: "1.0.0",
     summary: "Commands for testing",
-  }, DEBUG_SUBCOMMANDS),
-];
+    subcommands: DEBUG_SUBCOMMANDS,
+  },
+]);

@@ -1,6 +1,6 @@
 // LATENCY and its subcommands: command latency histograms and latency spikes.
 import { toWallMs } from "../../clock.ts";
-import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { type CommandRow, defineCommands } from "../define_command.ts";
 import { firstBucketFromPowerOfTwo, type Latency } from "../../telemetry/histogram.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -138,85 +138,75 @@ function queryWorkers(
   });
 }
 
-const LATENCY_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const LATENCY_SUBCOMMAND = {
+  flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+  since: "2.8.13",
+  complexity: "O(1)",
+} as const;
+
+const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
+  {
+    ...LATENCY_SUBCOMMAND,
     name: "latency|doctor",
     arity: 2,
-    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
-    since: "2.8.13",
-    complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return a readable report of latency events",
     run: doctor,
-  }),
-  defineCommand({
+  },
+  {
+    ...LATENCY_SUBCOMMAND,
     name: "latency|graph",
     syntax: "event",
     arity: 3,
-    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
-    since: "2.8.13",
-    complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return an ASCII graph of a latency event",
     run: graph,
-  }),
-  defineCommand({
+  },
+  {
     name: "latency|histogram",
     syntax: "[command...]",
     arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "7.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the latency distribution of commands",
     run: histogram,
-  }),
-  defineCommand({
+  },
+  {
+    ...LATENCY_SUBCOMMAND,
     name: "latency|history",
     syntax: "event",
     arity: 3,
-    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
-    since: "2.8.13",
-    complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the samples of a latency event",
     run: history,
-  }),
-  defineCommand({
+  },
+  {
+    ...LATENCY_SUBCOMMAND,
     name: "latency|latest",
     arity: 2,
-    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
-    since: "2.8.13",
-    complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the latest and the worst sample of each latency event",
     run: latest,
-  }),
-  defineCommand({
+  },
+  {
+    ...LATENCY_SUBCOMMAND,
     name: "latency|reset",
     syntax: "[event...]",
     arity: -2,
-    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
-    since: "2.8.13",
-    complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:agg_sum",
     summary: "Delete the samples of latency events",
     run: reset,
-  }),
+  },
 ];
 
-export const LATENCY_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const LATENCY_COMMANDS = defineCommands("server", [
+  {
     name: "latency",
     arity: -2,
-    group: "server",
     since: "2.8.13",
     summary: "Latency monitoring commands",
-  }, LATENCY_SUBCOMMANDS),
-];
+    subcommands: LATENCY_SUBCOMMANDS,
+  },
+]);

@@ -1,7 +1,7 @@
 // LOLWUT, which replies with ASCII art and the server's version.
 import { VERSION } from "../../version.ts";
 import type { CommandContext } from "../context/context.ts";
-import { type Command, defineCommand } from "../define_command.ts";
+import { defineCommands } from "../define_command.ts";
 
 /**
  * LOLWUT [VERSION version]: draws a mayfly's wings with a cellular automaton seeded by the time.
@@ -35,16 +35,15 @@ function wings(seed: number): string {
   return `${lines.join("\n")}\n`;
 }
 
-export const LOLWUT_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const LOLWUT_COMMANDS = defineCommands("server", [
+  {
     name: "lolwut",
     syntax: "[VERSION=version:integer]",
     arity: -1,
     flags: ["readonly", "fast"],
     unlistedFlags: ["loading"],
-    group: "server",
     since: "5.0.0",
     summary: "Return ASCII art and the version",
     run: lolwut,
-  }),
-];
+  },
+]);

@@ -1,6 +1,6 @@
 // MODULE, on a server that loads no modules.
 import * as errors from "../../protocol/error_replies.ts";
-import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { type CommandRow, defineCommands } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { MODULES } from "../../version.ts";
 
@@ -18,64 +18,58 @@ function listModules({ reply }: CommandContext): void {
 
 const rejectModuleCommand = (c: CommandContext) => c.reply.error(errors.NO_MODULES);
 
-const MODULE_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const CHANGES_MODULES = {
+  flags: ["admin", "noscript", "no_async_loading"],
+  unlistedFlags: ["loading"],
+  complexity: "O(1)",
+  run: rejectModuleCommand,
+} as const;
+
+const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "module|list",
     arity: 2,
     flags: ["admin", "noscript"],
     unlistedFlags: ["loading"],
-    group: "server",
     since: "4.0.0",
     complexity: "O(N) where N is the number of loaded modules.",
     tips: "nondeterministic_output_order",
     summary: "List the built-in modules",
     run: listModules,
-  }),
-  defineCommand({
+  },
+  {
+    ...CHANGES_MODULES,
     name: "module|load",
     syntax: "path [arg...]",
     arity: -3,
-    flags: ["admin", "noscript", "no_async_loading"],
-    unlistedFlags: ["loading"],
-    group: "server",
     since: "4.0.0",
-    complexity: "O(1)",
     summary: "Not supported: modules cannot be loaded",
-    run: rejectModuleCommand,
-  }),
-  defineCommand({
+  },
+  {
+    ...CHANGES_MODULES,
     name: "module|loadex",
     syntax: "path [{CONFIG=configs(name value)}...] [ARGS=args(arg)...]",
     arity: -3,
-    flags: ["admin", "noscript", "no_async_loading"],
-    unlistedFlags: ["loading"],
-    group: "server",
     since: "7.0.0",
-    complexity: "O(1)",
     summary: "Not supported: modules cannot be loaded",
-    run: rejectModuleCommand,
-  }),
-  defineCommand({
+  },
+  {
+    ...CHANGES_MODULES,
     name: "module|unload",
     syntax: "name",
     arity: 3,
-    flags: ["admin", "noscript", "no_async_loading"],
-    unlistedFlags: ["loading"],
-    group: "server",
     since: "4.0.0",
-    complexity: "O(1)",
     summary: "Not supported: modules cannot be unloaded",
-    run: rejectModuleCommand,
-  }),
+  },
 ];
 
-export const MODULE_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const MODULE_COMMANDS = defineCommands("server", [
+  {
     name: "module",
     arity: -2,
-    group: "server",
     since: "4.0.0",
     complexity: "Depends on subcommand.",
     summary: "Module commands",
-  }, MODULE_SUBCOMMANDS),
-];
+    subcommands: MODULE_SUBCOMMANDS,
+  },
+]);

@@ -1,6 +1,6 @@
 // MONITOR, which streams every command that the server runs to the client.
 import { MONITOR_IN_MULTI } from "../../protocol/error_replies.ts";
-import { type Command, defineCommand } from "../define_command.ts";
+import { defineCommands } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
 /** MONITOR */
@@ -10,14 +10,13 @@ function monitor(c: CommandContext): void {
   c.reply.ok();
 }
 
-export const MONITOR_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const MONITOR_COMMANDS = defineCommands("server", [
+  {
     name: "monitor",
     arity: 1,
     flags: ["admin", "noscript", "loading", "stale"],
-    group: "server",
     since: "1.0.0",
     summary: "Stream every command that the server runs",
     run: monitor,
-  }),
-];
+  },
+]);

@@ -1,6 +1,6 @@
 // Snapshot and WAL commands. The main thread passes snapshot requests to the snapshot thread.
 import { SYNTAX } from "../../protocol/error_replies.ts";
-import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
+import { defineCommands, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 
 /** The timeout of the bus request. It is long, because a large snapshot may take minutes. */
@@ -78,59 +78,54 @@ function isSnapshotRunning(c: CommandContext): boolean {
   return (c.services.ring?.number("snapshotRunningSinceMs") ?? 0) !== 0;
 }
 
-export const PERSISTENCE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const PERSISTENCE_COMMANDS = defineCommands("server", [
+  {
     name: "save",
     arity: 1,
     flags: ["admin", "noscript", "no_async_loading", "no_multi", "slow"],
-    group: "server",
     since: "1.0.0",
     complexity: "O(N) where N is the total number of keys in all databases",
     summary: "Write a snapshot and wait for it",
     run: save,
-  }),
-  defineCommand({
+  },
+  {
     name: "bgsave",
     syntax: "[SCHEDULE]@3.2.2",
     arity: -1,
     flags: ["admin", "noscript", "no_async_loading", "slow"],
-    group: "server",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Write a snapshot in the background",
     run: bgsave,
-  }),
-  defineCommand({
+  },
+  {
     name: "bgrewriteaof",
     arity: 1,
     flags: ["admin", "noscript", "no_async_loading", "slow"],
-    group: "server",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Compact the WAL in the background",
     run: bgrewriteaof,
-  }),
-  defineCommand({
+  },
+  {
     name: "lastsave",
     arity: 1,
     flags: ["stale", "fast", "slow"],
     listedOnlyFlags: ["loading"],
     categories: ["admin", "dangerous"],
-    group: "server",
     since: "1.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Return the Unix time of the last snapshot",
     run: lastsave,
-  }),
-  defineCommand({
+  },
+  {
     name: "compact",
     arity: 1,
     flags: ["admin", "noscript", "no_multi", "slow"],
-    group: "server",
     since: OWN_SINCE,
     complexity: "O(N) where N is the total number of keys in all databases",
     summary: "Write a snapshot, delete the WAL that it covers, and wait for both",
     run: save,
-  }),
-];
+  },
+]);

@@ -11,6 +11,7 @@ import type { Session } from "../../session.ts";
 import { isInSlots, record, type Shard, type Store } from "../../store/store.ts";
 import { listedSlots } from "../context/listed_slots.ts";
 import type { InternalClient, Services } from "../services.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 const CHAINS_PER_STEP = 32;
 const UNSENT_BYTES_MAX = 1 << 20;
@@ -89,7 +90,7 @@ export class RdbTransfer {
         return false;
       });
       while (session.bufferedBytes().output > UNSENT_BYTES_MAX && !session.isClosing) {
-        await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
+        await sleep(DRAIN_POLL_MS);
       }
     }
   }

@@ -7,7 +7,7 @@ import {
 } from "../../process/shared_cluster_state.ts";
 import { clientView } from "../cluster/client_view.ts";
 import type { CommandContext } from "../context/context.ts";
-import { type Command, defineCommand } from "../define_command.ts";
+import { defineCommands } from "../define_command.ts";
 
 /** ROLE */
 function role(c: CommandContext): void {
@@ -47,16 +47,15 @@ function groupRole({ reply }: CommandContext, { members }: GroupFacts): void {
   reply.integer(own!.sequence);
 }
 
-export const ROLE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const ROLE_COMMANDS = defineCommands("server", [
+  {
     name: "role",
     arity: 1,
     flags: ["noscript", "loading", "stale", "fast"],
     categories: ["admin", "dangerous"],
-    group: "server",
     since: "2.8.12",
     complexity: "O(1)",
     summary: "Return the server's replication role",
     run: role,
-  }),
-];
+  },
+]);

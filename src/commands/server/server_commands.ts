@@ -2,7 +2,7 @@
 import { listedSlots } from "../context/listed_slots.ts";
 import { toWallMs } from "../../clock.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
-import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
+import { defineCommands, OWN_SINCE } from "../define_command.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { flushDatabase } from "../databases.ts";
@@ -69,7 +69,7 @@ function shutdown(c: CommandContext): void {
         return (reply: ReplyWriter) =>
           reply.error(`ERR Errors trying to SHUTDOWN. Check logs: ${problem}`);
       }
-      return c.services.bus.ask("shutdown", null).then(
+      return c.services.bus.ask("shutdown", now).then(
         (): Finish => () => {
           session.isClosing = true;
         },
@@ -84,91 +84,81 @@ function stats(c: CommandContext): void {
   c.reply.bulkText(statsJson(currentMetrics(c)));
 }
 
-export const SERVER_COMMANDS: readonly Command[] = [
-  defineCommand({
+const FLUSH = {
+  syntax: "[async(ASYNC@4.0.0 | SYNC@6.2.0)]",
+  arity: -1,
+  flags: ["write", "slow", "small_effects"],
+  categories: ["keyspace", "dangerous"],
+  family: "delete",
+  since: "1.0.0",
+  complexity: "O(N)",
+  tips: "request_policy:all_shards response_policy:all_succeeded",
+} as const;
+
+export const SERVER_COMMANDS = defineCommands("server", [
+  {
     name: "dbsize",
     arity: 1,
     flags: ["readonly", "fast"],
     categories: ["keyspace"],
-    group: "server",
     since: "1.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:agg_sum",
     summary: "Return the number of keys in the database",
     run: dbsize,
-  }),
-  defineCommand({
+  },
+  {
+    ...FLUSH,
     name: "flushdb",
-    syntax: "[async(ASYNC@4.0.0 | SYNC@6.2.0)]",
-    arity: -1,
-    flags: ["write", "slow", "small_effects"],
-    categories: ["keyspace", "dangerous"],
-    family: "delete",
-    group: "server",
-    since: "1.0.0",
-    complexity: "O(N)",
-    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Delete all keys in the database",
     run: flush(false),
-  }),
-  defineCommand({
+  },
+  {
+    ...FLUSH,
     name: "flushall",
-    syntax: "[async(ASYNC@4.0.0 | SYNC@6.2.0)]",
-    arity: -1,
-    flags: ["write", "slow", "small_effects"],
-    categories: ["keyspace", "dangerous"],
-    family: "delete",
-    group: "server",
-    since: "1.0.0",
-    complexity: "O(N)",
-    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Delete all keys in all databases",
     run: flush(true),
-  }),
-  defineCommand({
+  },
+  {
     name: "info",
     syntax: "[section...]",
     arity: -1,
     flags: ["loading", "stale", "slow"],
     categories: ["dangerous"],
-    group: "server",
     since: "1.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return server information and statistics",
     run: replyInfo,
-  }),
-  defineCommand({
+  },
+  {
     name: "time",
     arity: 1,
     flags: ["loading", "stale", "fast", "no_keyspace"],
-    group: "server",
     since: "2.6.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Return the server's time",
     run: time,
-  }),
-  defineCommand({
+  },
+  {
     name: "shutdown",
     syntax: "[nosave_save(NOSAVE | SAVE)] [NOW]@7.0.0 [FORCE]@7.0.0 [ABORT]@7.0.0",
     arity: -1,
     flags: ["admin", "noscript", "loading", "stale", "no_multi", "allow_busy", "slow"],
-    group: "server",
     since: "1.0.0",
     complexity: "O(N)",
     summary: "Shut down the server",
     run: shutdown,
-  }),
-  defineCommand({
+  },
+  {
     name: "stats",
     arity: 1,
     flags: ["loading", "stale", "slow"],
-    group: "server",
     since: OWN_SINCE,
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Return hits, misses and latencies as one line of JSON",
     run: stats,
-  }),
-];
+  },
+]);

@@ -1,5 +1,5 @@
 // SLOWLOG and its subcommands, which merge the slow logs of all workers.
-import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { type CommandRow, defineCommands } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { wrongSubcommand } from "../../protocol/error_replies.ts";
@@ -71,49 +71,46 @@ function queryWorkers(
   });
 }
 
-const SLOW_LOG_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "slowlog|get",
     syntax: "[count:integer]",
     arity: -2,
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "2.2.12",
     complexity: "O(N)",
     tips: "request_policy:all_nodes nondeterministic_output",
     summary: "Return the newest slow log entries",
     run: get,
-  }),
-  defineCommand({
+  },
+  {
     name: "slowlog|len",
     arity: 2,
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "2.2.12",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:agg_sum nondeterministic_output",
     summary: "Return the number of slow log entries",
     run: len,
-  }),
-  defineCommand({
+  },
+  {
     name: "slowlog|reset",
     arity: 2,
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
-    group: "server",
     since: "2.2.12",
     complexity: "O(N)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Clear the slow log",
     run: reset,
-  }),
+  },
 ];
 
-export const SLOW_LOG_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const SLOW_LOG_COMMANDS = defineCommands("server", [
+  {
     name: "slowlog",
     arity: -2,
-    group: "server",
     since: "2.2.12",
     summary: "Slow log commands",
-  }, SLOW_LOG_SUBCOMMANDS),
-];
+    subcommands: SLOW_LOG_SUBCOMMANDS,
+  },
+]);

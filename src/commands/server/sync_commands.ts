@@ -2,8 +2,9 @@
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext } from "../context/context.ts";
-import { type Command, defineCommand } from "../define_command.ts";
+import { defineCommands } from "../define_command.ts";
 import { EVERY_KEY, mayUsePrefixes, READS } from "../prefix_permissions.ts";
+import { lateImport } from "../../runtime/late_import.ts";
 
 const NO_REPLICAS = "ERR Redis replication is not supported; SYNC only serves redis-cli --rdb";
 const NEEDS_ALL_KEYS = "NOPERM SYNC needs read access to all keys";
@@ -40,6 +41,8 @@ function replconf(c: CommandContext): void {
   c.reply.ok();
 }
 
+const importTransfer = lateImport("SYNC", () => import("./rdb_transfer.ts"));
+
 /** SYNC. Sends an RDB file, and closes the connection. */
 function sync(c: CommandContext): void {
   const { session, services, store } = c, role = declaredRoles.get(session);
@@ -49,7 +52,7 @@ function sync(c: CommandContext): void {
     return c.reply.error(NO_REPLICAS);
   }
   const transfer = lastTransfer.then(async () => {
-    const { RdbTransfer } = await import("./rdb_transfer.ts");
+    const { RdbTransfer } = await importTransfer();
     await new RdbTransfer(store, services, session).send(role !== "functions");
     return () => {};
   }).finally(() => session.isClosing = true);
@@ -57,24 +60,22 @@ function sync(c: CommandContext): void {
   c.park(transfer);
 }
 
-export const SYNC_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const SYNC_COMMANDS = defineCommands("server", [
+  {
     name: "replconf",
     arity: -1,
     flags: ["admin", "noscript", "loading", "stale", "allow_busy"],
-    group: "server",
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Choose what SYNC sends",
     run: replconf,
-  }),
-  defineCommand({
+  },
+  {
     name: "sync",
     arity: 1,
     flags: ["admin", "noscript", "no_async_loading", "no_multi"],
-    group: "server",
     since: "1.0.0",
     summary: "Send all data as an RDB file, for redis-cli --rdb",
     run: sync,
-  }),
-];
+  },
+]);

@@ -5,7 +5,7 @@ import type { Ring } from "../../wal/ring.ts";
 import { waitForReplicas } from "../cluster/replica_wait.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { SYNC, Wait } from "../context/wait.ts";
-import { type Command, defineCommand } from "../define_command.ts";
+import { defineCommands } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 /** The interval between checks for a WAL failure. */
@@ -78,32 +78,30 @@ async function endWhenSynced(wait: Wait, ring: Ring, waitsForFsync: boolean): Pr
   wait.end(replySynced(isIntact()));
 }
 
-export const WAIT_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const WAIT_COMMANDS = defineCommands("generic", [
+  {
     name: "wait",
     syntax: "numreplicas:integer timeout:integer",
     arity: 3,
     flags: ["blocking"],
     categories: ["connection"],
-    group: "generic",
     since: "3.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:agg_min",
     summary: "Wait until replicas have the connection's writes",
     run: wait,
-  }),
-  defineCommand({
+  },
+  {
     name: "waitaof",
     syntax: "numlocal:integer numreplicas:integer timeout:integer",
     arity: 4,
     flags: ["blocking"],
     categories: ["connection"],
-    group: "generic",
     since: "7.2.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:agg_min",
     example: "0 0 1",
     summary: "Wait until the connection's writes are synced to disk",
     run: waitaof,
-  }),
-];
+  },
+]);

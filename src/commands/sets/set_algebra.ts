@@ -11,9 +11,8 @@ import {
 import type { ChangeEvent, MemberSet } from "../../store/store.ts";
 import {
   CHANGE_ALL,
-  type Command,
   countedKeys,
-  defineCommand,
+  defineCommands,
   keyAt,
   keyRange,
   READ_ALL,
@@ -154,99 +153,78 @@ function sintercard(c: CommandContext): void {
   if (forEachCommonMember(c, sources, () => ++count !== limit)) c.reply.integer(count);
 }
 
-export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
-  defineCommand({
+const COMBINES_SETS = {
+  syntax: "key...",
+  arity: -2,
+  keys: [keyRange(1, -1, "RO access")],
+  kind: READ_ALL,
+  flags: ["slow"],
+  since: "1.0.0",
+  tips: "nondeterministic_output_order",
+} as const;
+
+const STORES_COMBINATION = {
+  syntax: "destination:key key#1...",
+  arity: -3,
+  keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
+  kind: CHANGE_ALL,
+  flags: ["denyoom", "slow"],
+  since: "1.0.0",
+} as const;
+
+export const SET_ALGEBRA_COMMANDS = defineCommands("set", [
+  {
+    ...COMBINES_SETS,
     name: "sinter",
-    syntax: "key...",
-    arity: -2,
-    keys: [keyRange(1, -1, "RO access")],
-    kind: READ_ALL,
-    flags: ["slow"],
-    group: "set",
-    since: "1.0.0",
     complexity: "O(N*M)",
-    tips: "nondeterministic_output_order",
     summary: "Return the intersection of sets",
     run: replyResult(intersection),
-  }),
-  defineCommand({
+  },
+  {
     name: "sintercard",
     syntax: "numkeys:integer key... [LIMIT=limit:integer]",
     arity: -3,
     keys: [countedKeys(1, "RO access")],
     kind: READ_ALL,
     flags: ["slow"],
-    group: "set",
     since: "7.0.0",
     complexity: "O(N*M)",
     summary: "Return the size of the intersection of sets",
     run: sintercard,
-  }),
-  defineCommand({
+  },
+  {
+    ...STORES_COMBINATION,
     name: "sinterstore",
-    syntax: "destination:key key#1...",
-    arity: -3,
-    keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow"],
-    group: "set",
-    since: "1.0.0",
     complexity: "O(N*M)",
     summary: "Store the intersection of sets",
     run: storeResult(intersection, "sinterstore"),
-  }),
-  defineCommand({
+  },
+  {
+    ...COMBINES_SETS,
     name: "sunion",
-    syntax: "key...",
-    arity: -2,
-    keys: [keyRange(1, -1, "RO access")],
-    kind: READ_ALL,
-    flags: ["slow"],
-    group: "set",
-    since: "1.0.0",
     complexity: "O(N)",
-    tips: "nondeterministic_output_order",
     summary: "Return the union of sets",
     run: replyResult(union),
-  }),
-  defineCommand({
+  },
+  {
+    ...STORES_COMBINATION,
     name: "sunionstore",
-    syntax: "destination:key key#1...",
-    arity: -3,
-    keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow"],
-    group: "set",
-    since: "1.0.0",
     complexity: "O(N)",
     summary: "Store the union of sets",
     run: storeResult(union, "sunionstore"),
-  }),
-  defineCommand({
+  },
+  {
+    ...COMBINES_SETS,
     name: "sdiff",
-    syntax: "key...",
-    arity: -2,
-    keys: [keyRange(1, -1, "RO access")],
-    kind: READ_ALL,
-    flags: ["slow"],
-    group: "set",
-    since: "1.0.0",
     complexity: "O(N)",
-    tips: "nondeterministic_output_order",
     summary: "Return the difference of sets",
     run: replyResult(difference),
-  }),
-  defineCommand({
+  },
+  {
+    ...STORES_COMBINATION,
     name: "sdiffstore",
-    syntax: "destination:key key#1...",
-    arity: -3,
-    keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow"],
-    group: "set",
-    since: "1.0.0",
     complexity: "O(N)",
     summary: "Store the difference of sets",
     run: storeResult(difference, "sdiffstore"),
-  }),
-];
+  },
+]);

@@ -8,7 +8,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { NameList } from "../../keyspace/name_list.ts";
 import {
@@ -138,47 +138,44 @@ function sscan(c: CommandContext): void {
   members.replyList(matches);
 }
 
-export const SET_SAMPLING_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const SET_SAMPLING_COMMANDS = defineCommands("set", [
+  {
     name: "spop",
     syntax: "key [count:integer]@3.2.0",
     arity: -2,
     keys: [keyAt(1, "RW access delete")],
     kind: CHANGE,
     flags: ["fast", "slow"],
-    group: "set",
     since: "1.0.0",
     complexity: "O(1), and O(N) for a count of N",
     tips: "nondeterministic_output",
     summary: "Pop random members from a set",
     run: spop,
-  }),
-  defineCommand({
+  },
+  {
     name: "srandmember",
     syntax: "key [count:integer]@2.6.0",
     arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "set",
     since: "1.0.0",
     complexity: "O(1), and O(N) for a count of N",
     tips: "nondeterministic_output",
     summary: "Return random members of a set",
     run: srandmember,
-  }),
-  defineCommand({
+  },
+  {
     name: "sscan",
     syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer]",
     arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "set",
     since: "2.8.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Iterate over a set",
     run: sscan,
-  }),
-];
+  },
+]);

@@ -1,7 +1,7 @@
 // Commands on a single set, and SMOVE.
 import { WRONG_TYPE } from "../../protocol/error_replies.ts";
 import { TYPE_SET } from "../../store/store.ts";
-import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, CHANGE_ALL, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isSameKey } from "../keys/key_moves.ts";
 import { hasLogSpaceForMove, hasLogSpaceForNames } from "../../keyspace/long_names.ts";
@@ -91,96 +91,89 @@ function replyPieces(c: CommandContext, from: number, end: number): boolean {
   return true;
 }
 
-export const SET_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const SET_COMMANDS = defineCommands("set", [
+  {
     name: "sadd",
     syntax: "key member...",
     arity: -3,
     keys: [keyAt(1, "RW insert")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    group: "set",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Add members to a set",
     run: sadd,
-  }),
-  defineCommand({
+  },
+  {
     name: "srem",
     syntax: "key member...",
     arity: -3,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
-    group: "set",
     since: "1.0.0",
     complexity: "O(N)",
     summary: "Remove members from a set",
     run: srem,
-  }),
-  defineCommand({
+  },
+  {
     name: "smove",
     syntax: "source:key destination:key#1 member",
     arity: 4,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["fast", "small_effects"],
-    group: "set",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Move a member from one set to another",
     run: smove,
-  }),
-  defineCommand({
+  },
+  {
     name: "sismember",
     syntax: "key member",
     arity: 3,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
-    group: "set",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Check whether a member is in a set",
     run: sismember,
-  }),
-  defineCommand({
+  },
+  {
     name: "smismember",
     syntax: "key member...",
     arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
-    group: "set",
     since: "6.2.0",
     complexity: "O(N)",
     summary: "Check which of several members are in a set",
     run: smismember,
-  }),
-  defineCommand({
+  },
+  {
     name: "scard",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
-    group: "set",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Return the number of members in a set",
     run: scard,
-  }),
-  defineCommand({
+  },
+  {
     name: "smembers",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
-    group: "set",
     since: "1.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output_order",
     summary: "Return all members of a set",
     run: smembers,
-  }),
-];
+  },
+]);

@@ -1,11 +1,5 @@
 // Blocking sorted set commands: BZPOPMIN, BZPOPMAX and BZMPOP.
-import {
-  CHANGE_ALL,
-  type Command,
-  countedKeys,
-  defineCommand,
-  keyRange,
-} from "../define_command.ts";
+import { CHANGE_ALL, countedKeys, defineCommands, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   keysAfterCount,
@@ -15,7 +9,8 @@ import {
 } from "../context/key_waits.ts";
 import { TYPE_SORTED_SET } from "../../store/store.ts";
 import { reuseScoredMembers, takeScoredMembers } from "../../keyspace/scored_members.ts";
-import { popFirstSet, popMembers, readMemberPop } from "./sorted_set_pops.ts";
+import { popFirstSet, popMembers } from "./sorted_set_pops.ts";
+import { readPop } from "../lists/list_moves.ts";
 
 /** BZPOPMIN key [key ...] timeout, BZPOPMAX */
 function popCommand(isMax: boolean) {
@@ -41,7 +36,7 @@ function popCommand(isMax: boolean) {
 
 /** BZMPOP timeout numkeys key [key ...] MIN | MAX [COUNT count] */
 function bzmpop(c: CommandContext): void {
-  const pop = readMemberPop(c, 2), timeoutMs = pop === null ? -1 : readTimeout(c, 1);
+  const pop = readPop(c, 2, "MAX", "MIN"), timeoutMs = pop === null ? -1 : readTimeout(c, 1);
   if (pop === null || timeoutMs < 0 || popFirstSet(c, 3, pop)) return;
   waitForKeys(c, {
     timeoutMs,
@@ -51,44 +46,39 @@ function bzmpop(c: CommandContext): void {
   });
 }
 
-export const BLOCKING_SORTED_SET_COMMANDS: readonly Command[] = [
-  defineCommand({
+const BLOCKING_POP = {
+  syntax: "key... timeout:double",
+  arity: -3,
+  keys: [keyRange(1, -2, "RW access delete")],
+  kind: CHANGE_ALL,
+  flags: ["blocking", "fast"],
+  since: "5.0.0",
+  complexity: "O(log(N))",
+} as const;
+
+export const BLOCKING_SORTED_SET_COMMANDS = defineCommands("sorted-set", [
+  {
+    ...BLOCKING_POP,
     name: "bzpopmin",
-    syntax: "key... timeout:double",
-    arity: -3,
-    keys: [keyRange(1, -2, "RW access delete")],
-    kind: CHANGE_ALL,
-    flags: ["blocking", "fast"],
-    group: "sorted-set",
-    since: "5.0.0",
-    complexity: "O(log(N))",
     summary: "Blocking form of ZPOPMIN",
     run: popCommand(false),
-  }),
-  defineCommand({
+  },
+  {
+    ...BLOCKING_POP,
     name: "bzpopmax",
-    syntax: "key... timeout:double",
-    arity: -3,
-    keys: [keyRange(1, -2, "RW access delete")],
-    kind: CHANGE_ALL,
-    flags: ["blocking", "fast"],
-    group: "sorted-set",
-    since: "5.0.0",
-    complexity: "O(log(N))",
     summary: "Blocking form of ZPOPMAX",
     run: popCommand(true),
-  }),
-  defineCommand({
+  },
+  {
     name: "bzmpop",
     syntax: "timeout:double numkeys:integer key... where(MIN | MAX) [COUNT=count:integer]",
     arity: -5,
     keys: [countedKeys(2, "RW access delete")],
     kind: CHANGE_ALL,
     flags: ["blocking"],
-    group: "sorted-set",
     since: "7.0.0",
     complexity: "O(K+M*log(N))",
     summary: "Blocking form of ZMPOP",
     run: bzmpop,
-  }),
-];
+  },
+]);

@@ -3,14 +3,7 @@
 // All keys are read under their locks, because a set must not change while it is scanned. An
 // intersection scans the smallest set and looks up each member in the others.
 import { parseDouble } from "../../bytes/double_text.ts";
-import {
-  CHANGE_ALL,
-  type Command,
-  countedKeys,
-  defineCommand,
-  keyAt,
-  READ_ALL,
-} from "../define_command.ts";
+import { CHANGE_ALL, countedKeys, defineCommands, keyAt, READ_ALL } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { Store } from "../../store/store.ts";
 import {
@@ -228,100 +221,86 @@ function zintercard(c: CommandContext): void {
   c.reply.integer(count);
 }
 
-export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
-  defineCommand({
+const COMBINES_SETS = {
+  arity: -3,
+  keys: [countedKeys(1, "RO access")],
+  kind: READ_ALL,
+  flags: ["slow"],
+} as const;
+
+const STORES_COMBINATION = {
+  arity: -4,
+  keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
+  kind: CHANGE_ALL,
+  flags: ["denyoom", "slow"],
+} as const;
+
+export const SORTED_SET_ALGEBRA_COMMANDS = defineCommands("sorted-set", [
+  {
+    ...COMBINES_SETS,
     name: "zunion",
     syntax: "numkeys:integer key... [WEIGHTS=weight:integer...] [AGGREGATE=aggregate(SUM | " +
       "MIN | MAX | COUNT@8.8.0)] [WITHSCORES]",
-    arity: -3,
-    keys: [countedKeys(1, "RO access")],
-    kind: READ_ALL,
-    flags: ["slow"],
-    group: "sorted-set",
     since: "6.2.0",
     complexity: "O(N+M*log(M))",
     summary: "Return the union of sorted sets",
     run: replyCommand("union"),
-  }),
-  defineCommand({
+  },
+  {
+    ...COMBINES_SETS,
     name: "zinter",
     syntax: "numkeys:integer key... [WEIGHTS=weight:integer...] [AGGREGATE=aggregate(SUM | " +
       "MIN | MAX | COUNT@8.8.0)] [WITHSCORES]",
-    arity: -3,
-    keys: [countedKeys(1, "RO access")],
-    kind: READ_ALL,
-    flags: ["slow"],
-    group: "sorted-set",
     since: "6.2.0",
     complexity: "O(N*K+M*log(M))",
     summary: "Return the intersection of sorted sets",
     run: replyCommand("inter"),
-  }),
-  defineCommand({
+  },
+  {
+    ...COMBINES_SETS,
     name: "zdiff",
     syntax: "numkeys:integer key... [WITHSCORES]",
-    arity: -3,
-    keys: [countedKeys(1, "RO access")],
-    kind: READ_ALL,
-    flags: ["slow"],
-    group: "sorted-set",
     since: "6.2.0",
     complexity: "O(L + (N-K)log(N))",
     summary: "Return the difference of sorted sets",
     run: replyCommand("diff"),
-  }),
-  defineCommand({
+  },
+  {
+    ...COMBINES_SETS,
     name: "zintercard",
     syntax: "numkeys:integer key... [LIMIT=limit:integer]",
-    arity: -3,
-    keys: [countedKeys(1, "RO access")],
-    kind: READ_ALL,
-    flags: ["slow"],
-    group: "sorted-set",
     since: "7.0.0",
     complexity: "O(N*K)",
     summary: "Return the size of the intersection of sorted sets",
     run: zintercard,
-  }),
-  defineCommand({
+  },
+  {
+    ...STORES_COMBINATION,
     name: "zunionstore",
     syntax: "destination:key numkeys:integer key#1... [WEIGHTS=weight:integer...] " +
       "[AGGREGATE=aggregate(SUM | MIN | MAX | COUNT@8.8.0)]",
-    arity: -4,
-    keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow"],
-    group: "sorted-set",
     since: "2.0.0",
     complexity: "O(N+M*log(M))",
     summary: "Store the union of sorted sets",
     run: storeCommand("union", "zunionstore"),
-  }),
-  defineCommand({
+  },
+  {
+    ...STORES_COMBINATION,
     name: "zinterstore",
     syntax: "destination:key numkeys:integer key#1... [WEIGHTS=weight:integer...] " +
       "[AGGREGATE=aggregate(SUM | MIN | MAX | COUNT@8.8.0)]",
-    arity: -4,
-    keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow"],
-    group: "sorted-set",
     since: "2.0.0",
     complexity: "O(N*K+M*log(M))",
     summary: "Store the intersection of sorted sets",
     run: storeCommand("inter", "zinterstore"),
-  }),
-  defineCommand({
+  },
+  {
+    ...STORES_COMBINATION,
     name: "zdiffstore",
     syntax: "destination:key numkeys:integer key#1...",
-    arity: -4,
-    keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow"],
-    group: "sorted-set",
     since: "6.2.0",
     complexity: "O(L + (N-K)log(N))",
     summary: "Store the difference of sorted sets",
     run: storeCommand("diff", "zdiffstore"),
-  }),
-];
+  },
+]);

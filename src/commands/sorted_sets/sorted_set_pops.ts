@@ -1,21 +1,8 @@
 // ZPOPMIN, ZPOPMAX, ZMPOP, ZRANDMEMBER and ZSCAN.
 import { DOUBLE_BYTES_MAX, writeDouble } from "../../bytes/double_format.ts";
-import {
-  CHANGE,
-  CHANGE_ALL,
-  type Command,
-  countedKeys,
-  defineCommand,
-  keyAt,
-  READ,
-} from "../define_command.ts";
+import { CHANGE, CHANGE_ALL, countedKeys, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import {
-  COUNT_TOO_SMALL,
-  NUMKEYS_NOT_POSITIVE,
-  OUT_OF_RANGE_POSITIVE,
-  SYNTAX,
-} from "../../protocol/error_replies.ts";
+import { OUT_OF_RANGE_POSITIVE, SYNTAX } from "../../protocol/error_replies.ts";
 import { readCount } from "../hashes/hash_scan.ts";
 import {
   matchesPattern,
@@ -32,6 +19,7 @@ import {
 } from "../../keyspace/scored_members.ts";
 import { NameReader } from "../../store/store.ts";
 import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
+import { type Pop, readPop } from "../lists/list_moves.ts";
 
 const names = new NameReader();
 const digits = new Uint8Array(DOUBLE_BYTES_MAX);
@@ -86,51 +74,23 @@ function replyPopped(
   }
 }
 
-export interface MemberPop {
-  /** The argument index of MIN or MAX. */
-  readonly where: number;
-  readonly isMax: boolean;
-  readonly count: number;
-}
-
-/**
- * Parses `numkeys key [key ...] MIN | MAX [COUNT count]` from argument `index` on. Returns null
- * after replying with an error.
- */
-export function readMemberPop(c: CommandContext, index: number): MemberPop | null {
-  const keys = argPosition(c, index), where = index + keys + 1, { reply } = c;
-  let error = keys > 0 ? "" : NUMKEYS_NOT_POSITIVE, count = 1;
-  const isMax = error === "" && where < c.argCount && c.argIs(where, "MAX");
-  if (error === "" && (where >= c.argCount || !isMax && !c.argIs(where, "MIN"))) error = SYNTAX;
-  for (let i = where + 1; i < c.argCount && error === ""; i += 2) {
-    if (i > where + 1 || !c.argIs(i, "COUNT") || i + 1 === c.argCount) error = SYNTAX;
-    else {
-      count = argPosition(c, i + 1);
-      if (!(count > 0)) error = COUNT_TOO_SMALL;
-    }
-  }
-  if (error === "") return { where, isMax, count };
-  reply.error(error);
-  return null;
-}
-
 /**
  * Pops from the first existing sorted set among the arguments `[first, pop.where)`, and replies
  * with its key and the members. Returns false, without replying, if none of the keys exists.
  */
-export function popFirstSet(c: CommandContext, first: number, pop: MemberPop): boolean {
-  const { sortedSet, reply } = c;
+export function popFirstSet(c: CommandContext, first: number, pop: Pop): boolean {
+  const { sortedSet, reply } = c, isMax = pop.isEnd;
   for (let key = first; key < pop.where; key++) {
     const found = sortedSet.findForWrite(key);
     if (found < 0) return true;
     if (found === 0) continue;
     const members = takeScoredMembers();
-    if (!popMembers(c, key, pop.count, pop.isMax, members)) return true;
+    if (!popMembers(c, key, pop.count, isMax, members)) return true;
     reply.array(2);
     reply.bulk(c.bytes, c.argStart(key), c.argEnd(key));
     reply.array(members.count);
     for (let i = 0; i < members.count; i++) {
-      const at = pop.isMax ? members.count - 1 - i : i;
+      const at = isMax ? members.count - 1 - i : i;
       reply.array(2);
       reply.bulk(members.bytes, members.startOf(at), members.endOf(at));
       reply.double(members.scoreOf(at));
@@ -143,7 +103,7 @@ export function popFirstSet(c: CommandContext, first: number, pop: MemberPop): b
 
 /** ZMPOP numkeys key [key ...] MIN | MAX [COUNT count] */
 function zmpop(c: CommandContext): void {
-  const pop = readMemberPop(c, 1);
+  const pop = readPop(c, 1, "MAX", "MIN");
   if (pop !== null && !popFirstSet(c, 2, pop)) c.reply.nilArray();
 }
 
@@ -229,72 +189,65 @@ function zscan(c: CommandContext): void {
   reuseScoredMembers(members);
 }
 
-export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
-  defineCommand({
+const POP = {
+  syntax: "key [count:integer]",
+  arity: -2,
+  keys: [keyAt(1, "RW access delete")],
+  kind: CHANGE,
+  flags: ["fast", "slow_with_count"],
+  since: "5.0.0",
+  complexity: "O(log(N)*M)",
+} as const;
+
+export const SORTED_SET_POP_COMMANDS = defineCommands("sorted-set", [
+  {
+    ...POP,
     name: "zpopmin",
-    syntax: "key [count:integer]",
-    arity: -2,
-    keys: [keyAt(1, "RW access delete")],
-    kind: CHANGE,
-    flags: ["fast", "slow_with_count"],
-    group: "sorted-set",
-    since: "5.0.0",
-    complexity: "O(log(N)*M)",
     summary: "Pop the members with the lowest scores",
     run: popCommand(false),
-  }),
-  defineCommand({
+  },
+  {
+    ...POP,
     name: "zpopmax",
-    syntax: "key [count:integer]",
-    arity: -2,
-    keys: [keyAt(1, "RW access delete")],
-    kind: CHANGE,
-    flags: ["fast", "slow_with_count"],
-    group: "sorted-set",
-    since: "5.0.0",
-    complexity: "O(log(N)*M)",
     summary: "Pop the members with the highest scores",
     run: popCommand(true),
-  }),
-  defineCommand({
+  },
+  {
     name: "zmpop",
     syntax: "numkeys:integer key... where(MIN | MAX) [COUNT=count:integer]",
     arity: -4,
     keys: [countedKeys(1, "RW access delete")],
     kind: CHANGE_ALL,
     flags: ["slow"],
-    group: "sorted-set",
     since: "7.0.0",
     complexity: "O(K+M*log(N))",
     summary: "Pop members from the first non-empty sorted set",
     run: zmpop,
-  }),
-  defineCommand({
+  },
+  {
     name: "zrandmember",
     syntax: "key [options(count:integer [WITHSCORES])]",
     arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "sorted-set",
     since: "6.2.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "Return random members of a sorted set",
     run: zrandmember,
-  }),
-  defineCommand({
+  },
+  {
     name: "zscan",
     syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOSCORES]",
     arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "sorted-set",
     since: "2.8.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Iterate over a sorted set",
     run: zscan,
-  }),
-];
+  },
+]);

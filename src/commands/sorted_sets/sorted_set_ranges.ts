@@ -1,6 +1,6 @@
 // Commands on ranges of a sorted set, by rank, score or lexical order.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
-import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, CHANGE_ALL, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
 import {
@@ -181,94 +181,85 @@ function removeCommand(
   };
 }
 
-export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
-  defineCommand({
+const READS_RANGE = {
+  arity: -4,
+  keys: [keyAt(1, "RO access")],
+  kind: READ,
+  complexity: "O(log(N)+M)",
+} as const;
+
+const REMOVES_RANGE = {
+  arity: 4,
+  keys: [keyAt(1, "RW delete")],
+  kind: CHANGE,
+  flags: ["slow"],
+  complexity: "O(log(N)+M)",
+} as const;
+
+export const SORTED_SET_RANGE_COMMANDS = defineCommands("sorted-set", [
+  {
+    ...READS_RANGE,
     name: "zrange",
     syntax: "key start stop [sortby(BYSCORE | BYLEX)]@6.2.0 [REV]@6.2.0 " +
       "[LIMIT=offset_count(offset:integer count:integer)]@6.2.0 [WITHSCORES]",
-    arity: -4,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    group: "sorted-set",
     since: "1.2.0",
-    complexity: "O(log(N)+M)",
     summary: "Return a range of members by rank, score or lexical order",
     run: rangeCommand(null, null),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_RANGE,
     name: "zrevrange",
     syntax: "key start:integer stop:integer [WITHSCORES]",
-    arity: -4,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    group: "sorted-set",
     since: "1.2.0",
     deprecated: ["6.2.0", "ZRANGE with REV"],
-    complexity: "O(log(N)+M)",
     summary: "Return a range of members by rank, descending",
     run: rangeCommand("rank", true),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_RANGE,
     name: "zrangebyscore",
     syntax: "key min:double max:double [WITHSCORES]@2.0.0 [LIMIT=offset_count(offset:integer " +
       "count:integer)]",
-    arity: -4,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
     flags: ["slow"],
-    group: "sorted-set",
     since: "1.0.5",
     deprecated: ["6.2.0", "ZRANGE with BYSCORE"],
-    complexity: "O(log(N)+M)",
     summary: "Return the members in a score range",
     run: rangeCommand("score", false),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_RANGE,
     name: "zrevrangebyscore",
     syntax: "key max:double min:double [WITHSCORES] [LIMIT=offset_count(offset:integer " +
       "count:integer)]",
-    arity: -4,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
     flags: ["slow"],
-    group: "sorted-set",
     since: "2.2.0",
     deprecated: ["6.2.0", "ZRANGE with BYSCORE and REV"],
-    complexity: "O(log(N)+M)",
     summary: "Return the members in a score range, descending",
     run: rangeCommand("score", true),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_RANGE,
     name: "zrangebylex",
     syntax: "key min max [LIMIT=offset_count(offset:integer count:integer)]",
-    arity: -4,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
     flags: ["slow"],
-    group: "sorted-set",
     since: "2.8.9",
     deprecated: ["6.2.0", "ZRANGE with BYLEX"],
-    complexity: "O(log(N)+M)",
     example: "<zset> - +",
     summary: "Return the members in a lexical range",
     run: rangeCommand("lex", false),
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_RANGE,
     name: "zrevrangebylex",
     syntax: "key max min [LIMIT=offset_count(offset:integer count:integer)]",
-    arity: -4,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
     flags: ["slow"],
-    group: "sorted-set",
     since: "2.8.9",
     deprecated: ["6.2.0", "ZRANGE with BYLEX and REV"],
-    complexity: "O(log(N)+M)",
     example: "<zset> + -",
     summary: "Return the members in a lexical range, descending",
     run: rangeCommand("lex", true),
-  }),
-  defineCommand({
+  },
+  {
     name: "zrangestore",
     syntax: "dst:key src:key#1 min max [sortby(BYSCORE | BYLEX)] [REV] " +
       "[LIMIT=offset_count(offset:integer count:integer)]",
@@ -276,77 +267,59 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "OW update"), keyAt(2, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
-    group: "sorted-set",
     since: "6.2.0",
     complexity: "O(log(N)+M)",
     summary: "Store a range of members in another key",
     run: zrangestore,
-  }),
-  defineCommand({
+  },
+  {
     name: "zcount",
     syntax: "key min:double max:double",
     arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
-    group: "sorted-set",
     since: "2.0.0",
     complexity: "O(log(N))",
     summary: "Count the members in a score range",
     run: countCommand("score"),
-  }),
-  defineCommand({
+  },
+  {
     name: "zlexcount",
     syntax: "key min max",
     arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
-    group: "sorted-set",
     since: "2.8.9",
     complexity: "O(log(N))",
     example: "<zset> - +",
     summary: "Count the members in a lexical range",
     run: countCommand("lex"),
-  }),
-  defineCommand({
+  },
+  {
+    ...REMOVES_RANGE,
     name: "zremrangebyrank",
     syntax: "key start:integer stop:integer",
-    arity: 4,
-    keys: [keyAt(1, "RW delete")],
-    kind: CHANGE,
-    flags: ["slow"],
-    group: "sorted-set",
     since: "2.0.0",
-    complexity: "O(log(N)+M)",
     summary: "Remove the members in a rank range",
     run: removeCommand("rank", "zremrangebyrank"),
-  }),
-  defineCommand({
+  },
+  {
+    ...REMOVES_RANGE,
     name: "zremrangebyscore",
     syntax: "key min:double max:double",
-    arity: 4,
-    keys: [keyAt(1, "RW delete")],
-    kind: CHANGE,
-    flags: ["slow"],
-    group: "sorted-set",
     since: "1.2.0",
-    complexity: "O(log(N)+M)",
     summary: "Remove the members in a score range",
     run: removeCommand("score", "zremrangebyscore"),
-  }),
-  defineCommand({
+  },
+  {
+    ...REMOVES_RANGE,
     name: "zremrangebylex",
     syntax: "key min max",
-    arity: 4,
-    keys: [keyAt(1, "RW delete")],
-    kind: CHANGE,
-    flags: ["slow"],
-    group: "sorted-set",
     since: "2.8.9",
-    complexity: "O(log(N)+M)",
     example: "<zset> - +",
     summary: "Remove the members in a lexical range",
     run: removeCommand("lex", "zremrangebylex"),
-  }),
-];
+  },
+]);

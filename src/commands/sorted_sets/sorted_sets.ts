@@ -1,6 +1,6 @@
 // Commands that add, remove and look up individual members of a sorted set.
 import { parseDouble } from "../../bytes/double_text.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   INCR_SINGLE_PAIR,
@@ -182,8 +182,14 @@ function replyRank(c: CommandContext, isReverse: boolean): void {
   if (hasScore) reply.double(set.score);
 }
 
-export const SORTED_SET_COMMANDS: readonly Command[] = [
-  defineCommand({
+const READS_MEMBER = {
+  keys: [keyAt(1, "RO access")],
+  kind: READ,
+  flags: ["fast"],
+} as const;
+
+export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
+  {
     name: "zadd",
     syntax: "key [condition(NX | XX)]@3.0.2 [comparison(GT | LT)]@6.2.0 [CH/change]@3.0.2 " +
       "[INCR/increment]@3.0.2 score_member(score:double member)...",
@@ -191,101 +197,85 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
-    group: "sorted-set",
     since: "1.2.0",
     complexity: "O(log(N))",
     summary: "Add members to a sorted set or update their scores",
     run: zadd,
-  }),
-  defineCommand({
+  },
+  {
     name: "zincrby",
     syntax: "key increment:integer member",
     arity: 4,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
-    group: "sorted-set",
     since: "1.2.0",
     complexity: "O(log(N))",
     summary: "Increment a member's score",
     run: zincrby,
-  }),
-  defineCommand({
+  },
+  {
     name: "zrem",
     syntax: "key member...",
     arity: -3,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast"],
-    group: "sorted-set",
     since: "1.2.0",
     complexity: "O(M*log(N))",
     summary: "Remove members from a sorted set",
     run: zrem,
-  }),
-  defineCommand({
+  },
+  {
     name: "zcard",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
-    group: "sorted-set",
     since: "1.2.0",
     complexity: "O(1)",
     summary: "Return the number of members in a sorted set",
     run: zcard,
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_MEMBER,
     name: "zscore",
     syntax: "key member",
     arity: 3,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    group: "sorted-set",
     since: "1.2.0",
     complexity: "O(1)",
     summary: "Return a member's score",
     run: zscore,
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_MEMBER,
     name: "zmscore",
     syntax: "key member...",
     arity: -3,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    group: "sorted-set",
     since: "6.2.0",
     complexity: "O(N)",
     summary: "Return the scores of several members",
     run: zmscore,
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_MEMBER,
     name: "zrank",
     syntax: "key member [WITHSCORE]@7.2.0",
     arity: -3,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    group: "sorted-set",
     since: "2.0.0",
     complexity: "O(log(N))",
     summary: "Return a member's rank in ascending order",
     run: zrank,
-  }),
-  defineCommand({
+  },
+  {
+    ...READS_MEMBER,
     name: "zrevrank",
     syntax: "key member [WITHSCORE]@7.2.0",
     arity: -3,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    group: "sorted-set",
     since: "2.0.0",
     complexity: "O(log(N))",
     summary: "Return a member's rank in descending order",
     run: zrevrank,
-  }),
-];
+  },
+]);

@@ -24,23 +24,6 @@ export function* sortedIndexes(
   return sort.order;
 }
 
-/** Sets `order[start..end)` to those indexes, sorted by insertion. */
-export function sortRun(
-  keys: Float64Array,
-  breakTie: Comparison,
-  order: Int32Array,
-  start: number,
-  end: number,
-): void {
-  for (let index = start; index < end; index++) {
-    let at = index;
-    for (; at > start && isAfter(keys, breakTie, order[at - 1], index); at--) {
-      order[at] = order[at - 1];
-    }
-    order[at] = index;
-  }
-}
-
 function isAfter(keys: Float64Array, breakTie: Comparison, a: number, b: number): boolean {
   return keys[a] === keys[b] ? breakTie(a, b) > 0 : keys[a] > keys[b];
 }
@@ -82,8 +65,13 @@ class MergeSort {
   }
 
   #insertUpTo(end: number): void {
-    for (let start = this.#inserted; start < end; start += RUN_ITEMS) {
-      sortRun(this.keys, this.breakTie, this.order, start, Math.min(end, start + RUN_ITEMS));
+    const { order, keys, breakTie } = this;
+    for (let index = this.#inserted; index < end; index++) {
+      let at = index;
+      for (; at % RUN_ITEMS > 0 && isAfter(keys, breakTie, order[at - 1], index); at--) {
+        order[at] = order[at - 1];
+      }
+      order[at] = index;
     }
     this.#inserted = end;
   }

@@ -129,7 +129,7 @@ export class SortJob {
 }
 
 /** Sets the weights `[start, end)`, multiplied by `sign`. Returns false at an invalid number. */
-export function readWeights(
+function readWeights(
   texts: ValueTexts,
   isAlphabetic: boolean,
   sign: number,

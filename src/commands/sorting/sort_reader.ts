@@ -19,7 +19,7 @@ import {
 import { SORTED_BYTES_MAX, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { CommandContext } from "../context/context.ts";
 import { sortTooLarge, WRONG_TYPE } from "../../protocol/error_replies.ts";
-import { limitRange, type SortRequest } from "./sort_request.ts";
+import type { SortRequest } from "./sort_request.ts";
 import { ValueTexts } from "./value_texts.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
@@ -183,7 +183,7 @@ export class SortReader {
   /** Reads a slice of a list or sorted set. If no sorting is needed, copies only LIMIT's range. */
   #readOrdered(count: number, elementsMax: number, value: List | SortedSet): Outcome {
     const elements = this.#elements, { isSorted, isDescending } = this.#request;
-    const [from, to] = isSorted ? [0, count] : limitRange(this.#request, count), wanted = to - from;
+    const [from, to] = isSorted ? [0, count] : this.#limitRange(count), wanted = to - from;
     const isBackwards = !isSorted && isDescending, next = from + elements.count;
     const end = Math.min(wanted, elements.count + elementsMax);
     // `read()` starts again once the key is watched, so a partial copy would be wasted.
@@ -231,12 +231,18 @@ export class SortReader {
     }
   }
 
+  /** Returns the range `[from, to)` that LIMIT selects from `count` elements. */
+  #limitRange(count: number): [number, number] {
+    const { offset, limit } = this.#request, from = Math.min(count, Math.max(0, offset));
+    return [from, limit < 0 ? count : Math.min(count, from + limit)];
+  }
+
   /**
    * Returns the finished copy. The value has `count` elements, and the copy starts at index
    * `first`.
    */
   #finishCopy(count: number, first: number, forcesSort = false): SortSource {
-    const [from, to] = limitRange(this.#request, count), { isSorted, isAlphabetic } = this.#request;
+    const [from, to] = this.#limitRange(count), { isSorted, isAlphabetic } = this.#request;
     return {
       elements: this.#elements,
       from: from - first,

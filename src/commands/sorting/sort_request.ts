@@ -73,12 +73,6 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
   return request;
 }
 
-/** Returns the range `[from, to)` that LIMIT selects from `count` elements. */
-export function limitRange({ offset, limit }: SortRequest, count: number): [number, number] {
-  const from = Math.min(count, Math.max(0, offset));
-  return [from, limit < 0 ? count : Math.min(count, from + limit)];
-}
-
 /**
  * Checks that the user may read every key, and that the pattern's keys are in the sorted key's slot
  * if there are several shard groups. Returns false after replying with an error.

@@ -3,8 +3,7 @@
 import { TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from "../../store/store.ts";
 import {
   CHANGE_ALL,
-  type Command,
-  defineCommand,
+  defineCommands,
   derivedKeys,
   keyAfter,
   keyAt,
@@ -16,9 +15,7 @@ import { replyTooLarge, SORT_KEY_MODIFIED, WRONG_TYPE } from "../../protocol/err
 import { isSameKey } from "../keys/key_moves.ts";
 import { withReadLock } from "../context/locked_read.ts";
 import { createJobSaver, takeSavedJob } from "./kept_jobs.ts";
-import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { sortSmall } from "./small_sort.ts";
-import { lengthBytesOf, type Sorted, SortJob } from "./sort_job.ts";
+import { lengthBytesOf, SortJob } from "./sort_job.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
 import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
@@ -30,15 +27,12 @@ const SORTABLE = [TYPE_LIST, TYPE_SET, TYPE_SORTED_SET];
 const RESTARTS_MAX = 3;
 
 /**
- * Looks up the key at argument 1, and returns the result or an error reply if that is quick.
- * Returns null if it takes a `SortJob`.
+ * Looks up the key at argument 1. Returns false after replying with an error if its type is wrong.
  */
-function sortAtOnce(c: CommandContext, request: SortRequest): Sorted | string | null {
-  if (c.find(1) === 0) return null;
-  if (!SORTABLE.includes(c.type)) return WRONG_TYPE;
-  // Only a job watches its key until the result is stored.
-  const { storeIndex } = request;
-  return storeIndex > 0 && isSameKey(c, 1, storeIndex) ? null : sortSmall(c, request);
+function isSortable(c: CommandContext): boolean {
+  if (c.find(1) === 0 || SORTABLE.includes(c.type)) return true;
+  c.reply.error(WRONG_TYPE);
+  return false;
 }
 
 /** Sorts, and returns the reply. No lock is held, except those of a transaction. */
@@ -50,21 +44,18 @@ function* sortAndReply(c: CommandContext, request: SortRequest): WaitingWork<Fin
     job.reader.release();
   }
   return (reply) => {
-    runners.countLookups(job.lookup.hits, job.lookup.misses);
-    replySorted(reply, job.result, settings.clientOutputBytesMax);
+    const { result, lookup } = job, bytesMax = settings.clientOutputBytesMax;
+    runners.countLookups(lookup.hits, lookup.misses);
+    if (typeof result === "string") return reply.error(result);
+    if (lengthBytesOf(result) > bytesMax) return reply.error(replyTooLarge(bytesMax));
+    const { count, texts, indexAt } = result;
+    reply.array(count);
+    for (let i = 0; i < count; i++) {
+      const index = indexAt(i);
+      if (texts.isAbsent(index)) reply.nil();
+      else reply.bulk(texts.bytes, texts.startOf(index), texts.endOf(index));
+    }
   };
-}
-
-function replySorted(reply: ReplyWriter, result: Sorted | string, bytesMax: number): void {
-  if (typeof result === "string") return reply.error(result);
-  if (lengthBytesOf(result) > bytesMax) return reply.error(replyTooLarge(bytesMax));
-  const { count, texts, indexAt } = result;
-  reply.array(count);
-  for (let i = 0; i < count; i++) {
-    const index = indexAt(i);
-    if (texts.isAbsent(index)) reply.nil();
-    else reply.bulk(texts.bytes, texts.startOf(index), texts.endOf(index));
-  }
 }
 
 /**
@@ -74,17 +65,12 @@ function replySorted(reply: ReplyWriter, result: Sorted | string, bytesMax: numb
 function sortReadOnly(c: CommandContext): void {
   const request = readSortRequest(c, false);
   if (request === null) return;
-  if (!c.isLocked) {
-    c.needsLock = true;
-    return;
+  if (!c.isLocked) c.needsLock = true;
+  else if (isSortable(c)) {
+    c.afterUnlock = shortLived(() => runInTimeSlices(c, sortAndReply(c, request)));
   }
-  const result = sortAtOnce(c, request);
-  if (result !== null) replySorted(c.reply, result, c.services.settings.clientOutputBytesMax);
-  else c.afterUnlock = shortLived(() => runInTimeSlices(c, sortAndReply(c, request)));
 }
 
-/** The result that the running SORT will store, if it needed no job. */
-let smallResult: { readonly sorted: Sorted; readonly storeIndex: number } | null = null;
 /** The job whose result the running SORT will store. */
 let currentJob: SortJob | null = null;
 /** How often the running SORT has read its key again, because the key had changed. */
@@ -103,13 +89,7 @@ function prepareSort(c: CommandContext): boolean {
   const request = readSortRequest(c, true);
   if (request === null) return false;
   const { storeIndex } = request, savedJob = storeIndex === 0 ? null : takeSavedJob(c);
-  const sorted = savedJob === null ? withReadLock(c, () => sortAtOnce(c, request)) : null;
-  if (typeof sorted === "string" || sorted !== null && storeIndex === 0) {
-    replySorted(c.reply, sorted, c.services.settings.clientOutputBytesMax);
-    return false;
-  }
-  smallResult = sorted === null ? null : { sorted, storeIndex };
-  if (smallResult !== null) return true;
+  if (savedJob === null && !withReadLock(c, () => isSortable(c))) return false;
   if (storeIndex === 0) {
     runInTimeSlices(c, sortAndReply(c, request));
     return false;
@@ -131,15 +111,10 @@ function prepareSort(c: CommandContext): boolean {
 
 /** Stores what `prepareSort()` has sorted. */
 function storeSorted(c: CommandContext): void {
-  if (smallResult !== null) return storeList(c, smallResult.storeIndex, smallResult.sorted);
   const { storeIndex } = currentJob!.request;
   if (isSameKey(c, 1, storeIndex) && !currentJob!.reader.isCurrent() && !sortAgain(c)) return;
   const sorted = currentJob!.result;
-  if (typeof sorted === "string") c.reply.error(sorted);
-  else storeList(c, storeIndex, sorted);
-}
-
-function storeList(c: CommandContext, storeIndex: number, sorted: Sorted): void {
+  if (typeof sorted === "string") return c.reply.error(sorted);
   const { count, texts } = sorted, { list } = c;
   if (count > 0) {
     const expiresAtMs = c.defaultExpiry(storeIndex);
@@ -179,8 +154,8 @@ function sortAgain(c: CommandContext): boolean {
   return true;
 }
 
-export const SORT_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const SORT_COMMANDS = defineCommands("generic", [
+  {
     name: "sort",
     syntax: "key [BY=pattern:pattern#1] [LIMIT=offset_count(offset:integer count:integer)] " +
       "[{GET=pattern:pattern#1}...] [order(ASC | DESC)] [ALPHA/sorting] " +
@@ -193,15 +168,14 @@ export const SORT_COMMANDS: readonly Command[] = [
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow", "undeclared_keys"],
     categories: ["set", "sortedset", "list", "dangerous"],
-    group: "generic",
     since: "1.0.0",
     complexity: "O(N+M*log(M))",
     example: "<list> STORE <list>",
     summary: "Sort a list, set or sorted set, and optionally store the result",
     prepare: prepareSort,
     run: storeSorted,
-  }),
-  defineCommand({
+  },
+  {
     name: "sort_ro",
     syntax: "key [BY=pattern:pattern#1] [LIMIT=offset_count(offset:integer count:integer)] " +
       "[{GET=pattern:pattern#1}...] [order(ASC | DESC)] [ALPHA/sorting]",
@@ -210,11 +184,10 @@ export const SORT_COMMANDS: readonly Command[] = [
     kind: READ,
     flags: ["slow", "undeclared_keys"],
     categories: ["set", "sortedset", "list", "dangerous"],
-    group: "generic",
     since: "7.0.0",
     complexity: "O(N+M*log(M))",
     example: "<list>",
     summary: "Read-only form of SORT",
     run: sortReadOnly,
-  }),
-];
+  },
+]);

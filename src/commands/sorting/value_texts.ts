@@ -1,4 +1,5 @@
 // Copies of the elements and values of a SORT. A value may be missing.
+import { grown } from "../../bytes/grown_array.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { PackedStrings } from "../../keyspace/packed_strings.ts";
@@ -17,9 +18,7 @@ export class ValueTexts extends PackedStrings {
 
   addAbsent(): void {
     if (this.count >= this.#absent.length) {
-      const absent = pooledBytes((this.count + 1) * 2);
-      absent.set(this.#absent);
-      this.#absent = absent;
+      this.#absent = grown(this.#absent, (this.count + 1) * 2, pooledBytes);
     }
     this.#absent[this.count] = 1;
     this.append(this.bytes, 0, 0);

@@ -8,7 +8,7 @@ import {
   NO_CONSUMER,
   type Pending,
 } from "../../store/store.ts";
-import { CHANGE, type Command, defineCommand, keyAt, nameRange } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, nameRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -286,8 +286,8 @@ function xnack(c: CommandContext): void {
   reply.integer(released);
 }
 
-export const CLAIM_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const CLAIM_COMMANDS = defineCommands("stream", [
+  {
     name: "xautoclaim",
     syntax: "key group consumer min-idle-time start [COUNT=count:integer] [JUSTID]",
     arity: -6,
@@ -295,14 +295,13 @@ export const CLAIM_COMMANDS: readonly Command[] = [
     names: [consumerName(nameRange(3))],
     kind: CHANGE,
     flags: ["fast", "slow"],
-    group: "stream",
     since: "6.2.0",
     complexity: "O(1) if COUNT is small",
     tips: "nondeterministic_output",
     summary: "Transfer idle pending entries to a consumer",
     run: xautoclaim,
-  }),
-  defineCommand({
+  },
+  {
     name: "xclaim",
     syntax: "key group consumer min-idle-time id... [IDLE=ms:integer] " +
       "[TIME=unix-time-milliseconds:unix-time] [RETRYCOUNT=count:integer] [FORCE] [JUSTID] " +
@@ -312,14 +311,13 @@ export const CLAIM_COMMANDS: readonly Command[] = [
     names: [consumerName(nameRange(3))],
     kind: CHANGE,
     flags: ["fast"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(log N)",
     tips: "nondeterministic_output",
     summary: "Transfer the given pending entries to a consumer",
     run: xclaim,
-  }),
-  defineCommand({
+  },
+  {
     name: "xnack",
     syntax: "key group mode(SILENT | FAIL | FATAL) IDS=ids(numids:integer id...) " +
       "[RETRYCOUNT=count:integer] [FORCE]",
@@ -327,11 +325,10 @@ export const CLAIM_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast"],
-    group: "stream",
     since: "8.8.0",
     complexity: "O(log N) for each entry",
     example: "<stream> 1 FAIL IDS 1 1-1 FORCE",
     summary: "Release pending entries so that any consumer can claim them immediately",
     run: xnack,
-  }),
-];
+  },
+]);

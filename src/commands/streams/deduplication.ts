@@ -17,7 +17,7 @@ import {
   streamRows,
 } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { copyArgument, readId } from "./stream_arguments.ts";
 
@@ -231,33 +231,31 @@ function xidmprecord(c: CommandContext): void {
   reply.ok();
 }
 
-export const DEDUPLICATION_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const DEDUPLICATION_COMMANDS = defineCommands("stream", [
+  {
     name: "xcfgset",
     syntax: "key [IDMP-DURATION=idmp-duration:integer] [IDMP-MAXSIZE=idmp-maxsize:integer]",
     arity: -2,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast"],
-    group: "stream",
     since: "8.6.0",
     complexity: "O(N) for N remembered messages",
     example: "<stream> IDMP-MAXSIZE 5",
     summary: "Set how long a stream remembers the messages of idempotent producers",
     run: xcfgset,
-  }),
-  defineCommand({
+  },
+  {
     name: "xidmprecord",
     syntax: "key pid iid stream-id",
     arity: 5,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
-    group: "stream",
     since: "8.6.2",
     complexity: "O(log N)",
     example: "<stream> producer message 1-1",
     summary: "Record an existing entry as a producer's message; used in Redis's append-only file",
     run: xidmprecord,
-  }),
-];
+  },
+]);

@@ -5,7 +5,7 @@ import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { Group, Stream } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { readIds, type ReferencePolicy, referencePolicy } from "./stream_arguments.ts";
 
@@ -128,45 +128,42 @@ function deleteCommand(acknowledges: boolean): (c: CommandContext) => void {
 
 const DELETION_SYNTAX = "[condition(KEEPREF | DELREF | ACKED)] IDS=ids(numids:integer id...)";
 
-export const ENTRY_DELETION_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const ENTRY_DELETION_COMMANDS = defineCommands("stream", [
+  {
     name: "xdel",
     syntax: "key id...",
     arity: -3,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(log N) for each entry",
     summary: "Delete entries from a stream",
     run: xdel,
-  }),
-  defineCommand({
+  },
+  {
     name: "xdelex",
     syntax: `key ${DELETION_SYNTAX}`,
     arity: -5,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast"],
-    group: "stream",
     since: "8.2.0",
     complexity: "O(log N) for each entry and group",
     example: "<stream> IDS 1 1-1",
     summary: "Delete entries from a stream, with a policy for consumer group references",
     run: deleteCommand(false),
-  }),
-  defineCommand({
+  },
+  {
     name: "xackdel",
     syntax: `key group ${DELETION_SYNTAX}`,
     arity: -6,
     keys: [keyAt(1, "RW update delete")],
     kind: CHANGE,
     flags: ["fast"],
-    group: "stream",
     since: "8.2.0",
     complexity: "O(log N) for each entry and group",
     summary: "Acknowledge pending entries and delete them from the stream",
     run: deleteCommand(true),
-  }),
-];
+  },
+]);

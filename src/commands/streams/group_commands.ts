@@ -1,14 +1,7 @@
 // XGROUP: management of consumer groups and their consumers.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Group, streamRows, UNKNOWN_READ } from "../../store/store.ts";
-import {
-  CHANGE,
-  type Command,
-  defineCommand,
-  defineContainer,
-  keyAt,
-  nameRange,
-} from "../define_command.ts";
+import { CHANGE, type CommandRow, defineCommands, keyAt, nameRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { wrongSubcommand } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -152,8 +145,8 @@ function deleteConsumer(c: CommandContext): void {
   reply.integer(pending);
 }
 
-const GROUP_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
+  {
     name: "xgroup|create",
     syntax: "key groupname id(id | '$'/new_id) [MKSTREAM] [ENTRIESREAD=entries_read:integer]",
     arity: -5,
@@ -161,14 +154,13 @@ const GROUP_SUBCOMMANDS: readonly Command[] = [
     names: [groupName(nameRange(3))],
     kind: CHANGE,
     flags: ["denyoom"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
     example: "<stream> other $",
     summary: "Create a consumer group",
     run: create,
-  }),
-  defineCommand({
+  },
+  {
     name: "xgroup|createconsumer",
     syntax: "key groupname consumername",
     arity: 5,
@@ -176,60 +168,56 @@ const GROUP_SUBCOMMANDS: readonly Command[] = [
     names: [consumerName(nameRange(4))],
     kind: CHANGE,
     flags: ["denyoom"],
-    group: "stream",
     since: "6.2.0",
     complexity: "O(1)",
     summary: "Create a consumer in a group",
     run: createConsumer,
-  }),
-  defineCommand({
+  },
+  {
     name: "xgroup|delconsumer",
     syntax: "key groupname consumername",
     arity: 5,
     keys: [keyAt(2, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
     summary: "Delete a consumer and its pending entries",
     run: deleteConsumer,
-  }),
-  defineCommand({
+  },
+  {
     name: "xgroup|destroy",
     syntax: "key groupname",
     arity: 4,
     keys: [keyAt(2, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(N)",
     summary: "Delete a consumer group",
     run: destroy,
-  }),
-  defineCommand({
+  },
+  {
     name: "xgroup|setid",
     syntax: "key groupname id(id | '$'/new_id) [ENTRIESREAD=entries_read:integer]",
     arity: -5,
     keys: [keyAt(2, "RW update")],
     kind: CHANGE,
-    group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
     summary: "Set a group's last delivered ID",
     run: setId,
-  }),
+  },
 ];
 
-export const GROUP_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const GROUP_COMMANDS = defineCommands("stream", [
+  {
     name: "xgroup",
     arity: -2,
     helpCategories: ["stream"],
-    group: "stream",
     since: "5.0.0",
     complexity: "Depends on subcommand.",
     summary: "Consumer group commands",
-  }, GROUP_SUBCOMMANDS),
-];
+    subcommands: GROUP_SUBCOMMANDS,
+  },
+]);

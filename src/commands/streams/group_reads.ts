@@ -9,13 +9,7 @@ import {
   type Pending,
   TYPE_STREAM,
 } from "../../store/store.ts";
-import {
-  CHANGE_ALL,
-  type Command,
-  defineCommand,
-  nameAfter,
-  streamKeys,
-} from "../define_command.ts";
+import { CHANGE_ALL, defineCommands, nameAfter, streamKeys } from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
 import { waitForKeys, waitKeyCount } from "../context/key_waits.ts";
 import { toWallMs } from "../../clock.ts";
@@ -329,8 +323,8 @@ function hasEntries(c: CommandContext): boolean {
   return idleMs >= 0 && idleEntries(c, group, idleMs, 1).length > 0;
 }
 
-export const GROUP_READ_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const GROUP_READ_COMMANDS = defineCommands("stream", [
+  {
     name: "xreadgroup",
     syntax: "GROUP=group_consumer(group consumer) [COUNT=count:integer] " +
       "[BLOCK=milliseconds:integer] [CLAIM=min-idle-time:integer] [NOACK] STREAMS=streams(key... id...)",
@@ -339,7 +333,6 @@ export const GROUP_READ_COMMANDS: readonly Command[] = [
     names: [consumerName(nameAfter("GROUP", 1, { ...READ_OPTIONS, STREAMS: Infinity }))],
     kind: CHANGE_ALL,
     flags: ["blocking", "slow"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned; with CLAIM, also for N pending entries",
     example: "GROUP 1 1 BLOCK 1000 STREAMS <stream> <stream> > >",
@@ -347,5 +340,5 @@ export const GROUP_READ_COMMANDS: readonly Command[] = [
     run: xreadgroup,
     hasReply: hasEntries,
     hasReplyArguments: [GROUP_ARGUMENT, IDLE_ARGUMENT],
-  }),
-];
+  },
+]);

@@ -3,7 +3,7 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { replyId } from "../../keyspace/stream_entry.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Group, NO_CONSUMER, type Pending } from "../../store/store.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { replyDeliveries } from "./consumers.ts";
@@ -136,21 +136,20 @@ export function consumerNames(
   };
 }
 
-export const PENDING_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const PENDING_COMMANDS = defineCommands("stream", [
+  {
     name: "xack",
     syntax: "key group id...",
     arity: -4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
     summary: "Acknowledge pending entries",
     run: xack,
-  }),
-  defineCommand({
+  },
+  {
     name: "xpending",
     syntax: "key group [filters([IDLE=min-idle-time:integer]@6.2.0 start end count:integer " +
       "[consumer])]",
@@ -158,11 +157,10 @@ export const PENDING_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned, or scanned with IDLE",
     tips: "nondeterministic_output",
     summary: "Return a group's pending entries",
     run: xpending,
-  }),
-];
+  },
+]);

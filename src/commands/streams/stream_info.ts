@@ -8,7 +8,7 @@ import {
   NO_CONSUMER,
   UNKNOWN_READ,
 } from "../../store/store.ts";
-import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
+import { type CommandRow, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, wrongSubcommand } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -218,55 +218,50 @@ function consumersInfo(c: CommandContext): void {
   }
 }
 
-const INFO_SUBCOMMANDS: readonly Command[] = [
-  defineCommand({
+const INSPECTS_STREAM = {
+  keys: [keyAt(2, "RO access")],
+  kind: READ,
+  since: "5.0.0",
+  complexity: "O(1)",
+} as const;
+
+const INFO_SUBCOMMANDS: readonly CommandRow[] = [
+  {
+    ...INSPECTS_STREAM,
     name: "xinfo|consumers",
     syntax: "key groupname",
     arity: 4,
-    keys: [keyAt(2, "RO access")],
-    kind: READ,
-    group: "stream",
-    since: "5.0.0",
-    complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "List the consumers of a group",
     run: consumersInfo,
-  }),
-  defineCommand({
+  },
+  {
+    ...INSPECTS_STREAM,
     name: "xinfo|groups",
     syntax: "key",
     arity: 3,
-    keys: [keyAt(2, "RO access")],
-    kind: READ,
-    group: "stream",
-    since: "5.0.0",
-    complexity: "O(1)",
     summary: "List the consumer groups of a stream",
     run: groupsInfo,
-  }),
-  defineCommand({
+  },
+  {
+    ...INSPECTS_STREAM,
     name: "xinfo|stream",
     syntax: "key [FULL=full([COUNT=count:integer])]",
     arity: -3,
-    keys: [keyAt(2, "RO access")],
-    kind: READ,
     flags: ["slow"],
-    group: "stream",
-    since: "5.0.0",
-    complexity: "O(1)",
     summary: "Return information about a stream",
     run: info,
-  }),
+  },
 ];
 
-export const INFO_COMMANDS: readonly Command[] = [
-  defineContainer({
+export const INFO_COMMANDS = defineCommands("stream", [
+  {
     name: "xinfo",
     arity: -2,
     helpCategories: ["stream"],
-    group: "stream",
     since: "5.0.0",
     complexity: "Depends on subcommand.",
     summary: "Stream introspection commands",
-  }, INFO_SUBCOMMANDS),
-];
+    subcommands: INFO_SUBCOMMANDS,
+  },
+]);

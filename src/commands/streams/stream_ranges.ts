@@ -2,7 +2,7 @@
 import { StreamId } from "../../bytes/stream_id.ts";
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import type { Stream } from "../../store/store.ts";
-import { type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
@@ -77,31 +77,29 @@ function rangeCommand(isBackwards: boolean) {
   };
 }
 
-export const STREAM_RANGE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const STREAM_RANGE_COMMANDS = defineCommands("stream", [
+  {
     name: "xrange",
     syntax: "key start end [COUNT=count:integer]",
     arity: -4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned",
     summary: "Return the entries in an ID range",
     run: rangeCommand(false),
-  }),
-  defineCommand({
+  },
+  {
     name: "xrevrange",
     syntax: "key end start [COUNT=count:integer]",
     arity: -4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned",
     summary: "Return the entries in an ID range, newest first",
     run: rangeCommand(true),
-  }),
-];
+  },
+]);

@@ -1,7 +1,7 @@
 // XREAD: reads the entries after given IDs from several streams, and optionally blocks.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { TYPE_STREAM } from "../../store/store.ts";
-import { type Command, defineCommand, READ_ALL, streamKeys } from "../define_command.ts";
+import { defineCommands, READ_ALL, streamKeys } from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
 import { waitForKeys, waitKeyCount } from "../context/key_waits.ts";
 import {
@@ -115,20 +115,19 @@ function hasEntries(c: CommandContext): boolean {
   return readId(c, argCount - 1, seen) && countAfter(c, seen, first, 1) > 0;
 }
 
-export const STREAM_READ_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const STREAM_READ_COMMANDS = defineCommands("stream", [
+  {
     name: "xread",
     syntax: "[COUNT=count:integer] [BLOCK=milliseconds:integer] STREAMS=streams(key... id...)",
     arity: -4,
     keys: [streamKeys(1, READ_OPTIONS, "RO access")],
     kind: READ_ALL,
     flags: ["blocking", "slow"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned",
     example: "BLOCK 1000 STREAMS <stream> <stream> 0 0",
     summary: "Read new entries from streams, optionally blocking",
     run: xread,
     hasReply: hasEntries,
-  }),
-];
+  },
+]);

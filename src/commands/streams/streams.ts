@@ -2,7 +2,7 @@
 import { ANY_SEQ, StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
 import { PLAIN_VALUE_BYTES_MAX } from "../../store/store.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -167,8 +167,8 @@ function xsetid(c: CommandContext): void {
   reply.ok();
 }
 
-export const STREAM_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const STREAM_COMMANDS = defineCommands("stream", [
+  {
     name: "xadd",
     syntax: "key [NOMKSTREAM]@6.2.0 [condition(KEEPREF | DELREF | ACKED)] " +
       "[idmp(IDMPAUTO=pid | IDMP=idmp(pid iid))]@8.6.0 " +
@@ -179,27 +179,25 @@ export const STREAM_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(1), and O(N) for N entries that are trimmed",
     tips: "nondeterministic_output",
     summary: "Append an entry to a stream",
     run: xadd,
-  }),
-  defineCommand({
+  },
+  {
     name: "xlen",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
     summary: "Return the number of entries in a stream",
     run: xlen,
-  }),
-  defineCommand({
+  },
+  {
     name: "xsetid",
     syntax: "key last-id [ENTRIESADDED=entries_added:integer]@7.0.0 " +
       "[MAXDELETEDID=max_deleted_entry_id]@7.0.0",
@@ -207,14 +205,13 @@ export const STREAM_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
     example: "<stream> 2",
     summary: "Set the last ID of a stream",
     run: xsetid,
-  }),
-  defineCommand({
+  },
+  {
     name: "xtrim",
     syntax: "key trim(strategy(MAXLEN | MINID@6.2.0) [operator('='/equal | " +
       "'~'/approximately)] threshold [LIMIT=count:integer]@6.2.0 " +
@@ -223,11 +220,10 @@ export const STREAM_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],
-    group: "stream",
     since: "5.0.0",
     complexity: "O(N) for N entries that are removed",
     tips: "nondeterministic_output",
     summary: "Remove the oldest entries of a stream",
     run: xtrim,
-  }),
-];
+  },
+]);

@@ -16,15 +16,7 @@ import {
   setByte,
 } from "../../bytes/piecewise_bytes.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../../store/store.ts";
-import {
-  CHANGE,
-  type Command,
-  defineCommand,
-  type Invocation,
-  isWord,
-  keyAt,
-  READ,
-} from "../define_command.ts";
+import { CHANGE, defineCommands, type Invocation, isWord, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
 type Overflow = "WRAP" | "SAT" | "FAIL";
@@ -227,8 +219,8 @@ function bitfieldKeyFlags({ batch, first, argCount }: Invocation): string {
   return "RO access";
 }
 
-export const BITFIELD_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const BITFIELD_COMMANDS = defineCommands("bitmap", [
+  {
     name: "bitfield",
     syntax: "key [operation(GET=encoding_offset(encoding offset:integer) | " +
       "write([OVERFLOW=wrap_sat_fail(WRAP | SAT | FAIL)] " +
@@ -238,23 +230,21 @@ export const BITFIELD_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW access update variable_flags", bitfieldKeyFlags)],
     kind: CHANGE,
     flags: ["denyoom"],
-    group: "bitmap",
     since: "3.2.0",
     complexity: "O(1)",
     summary: "Read, set and increment integers of any bit width in a string",
     run: bitfield,
-  }),
-  defineCommand({
+  },
+  {
     name: "bitfield_ro",
     syntax: "key [{GET=encoding_offset(encoding offset:integer)}...]",
     arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
-    group: "bitmap",
     since: "6.0.0",
     complexity: "O(1)",
     summary: "Read integers of any bit width in a string",
     run: bitfieldRo,
-  }),
-];
+  },
+]);

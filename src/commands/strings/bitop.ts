@@ -17,7 +17,7 @@ import {
   type Shard,
   type StringValue,
 } from "../../store/store.ts";
-import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
+import { CHANGE_ALL, defineCommands, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
 import { latin1 } from "../../bytes/latin1.ts";
@@ -299,19 +299,18 @@ function areUnchanged(now: readonly Source[], then: readonly Source[]): boolean 
   });
 }
 
-export const BITOP_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const BITOP_COMMANDS = defineCommands("bitmap", [
+  {
     name: "bitop",
     syntax: "operation(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey:key key#1...",
     arity: -4,
     keys: [keyAt(2, "OW update"), keyRange(3, -1, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
-    group: "bitmap",
     since: "2.6.0",
     complexity: "O(N)",
     example: "AND <string> <string> <string>",
     summary: "Combine strings bitwise and store the result",
     run: bitop,
-  }),
-];
+  },
+]);

@@ -1,7 +1,7 @@
 // SETBIT, GETBIT, BITCOUNT and BITPOS. Bit 0 is the most significant bit of the first byte.
 import { BIT_ARGUMENT, BIT_OFFSET, BIT_VALUE, SYNTAX } from "../../protocol/error_replies.ts";
 import { countOnes, findBit } from "./bit_search.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { byteAt, type PiecewiseBytes, setByte } from "../../bytes/piecewise_bytes.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -154,47 +154,44 @@ function bitpos(c: CommandContext): void {
   });
 }
 
-export const BIT_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const BIT_COMMANDS = defineCommands("bitmap", [
+  {
     name: "setbit",
     syntax: "key offset:integer value:integer",
     arity: 4,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom"],
-    group: "bitmap",
     since: "2.2.0",
     complexity: "O(1)",
     summary: "Set a bit and return its old value",
     run: setbit,
-  }),
-  defineCommand({
+  },
+  {
     name: "getbit",
     syntax: "key offset:integer",
     arity: 3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
-    group: "bitmap",
     since: "2.2.0",
     complexity: "O(1)",
     summary: "Return a bit",
     run: getbit,
-  }),
-  defineCommand({
+  },
+  {
     name: "bitcount",
     syntax: "key [range(start:integer [end-unit(end:integer [unit(BYTE | BIT)]@7.0.0)])]",
     arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "bitmap",
     since: "2.6.0",
     complexity: "O(N)",
     summary: "Count the set bits in a string or a range",
     run: bitcount,
-  }),
-  defineCommand({
+  },
+  {
     name: "bitpos",
     syntax: "key bit:integer [index(start:integer [end_index(end:integer [index_unit(BYTE | " +
       "BIT)]@7.0.0)])]",
@@ -202,10 +199,9 @@ export const BIT_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
-    group: "bitmap",
     since: "2.8.7",
     complexity: "O(N)",
     summary: "Find the first set or clear bit",
     run: bitpos,
-  }),
-];
+  },
+]);

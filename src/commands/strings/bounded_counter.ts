@@ -21,10 +21,11 @@ import {
   parseBigInteger,
   writeBigInteger,
 } from "../../bytes/number_format.ts";
-import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { TimeForm } from "../moments.ts";
 import { readExpiry, timeForm } from "./set_options.ts";
+import { valueBigInteger } from "./counters.ts";
 
 const BOUNDS_CROSSED = "ERR LBOUND can't be greater than UBOUND";
 const ENX_WITHOUT_EXPIRY = "ERR ENX flag requires an expiration flag";
@@ -197,12 +198,6 @@ function bigArgument(c: CommandContext, index: number, name: string): bigint | n
   return parsed;
 }
 
-function valueBigInteger(c: CommandContext): bigint | null {
-  if (c.valueBytes > INTEGER_BYTES_MAX) return null;
-  const value = c.valueCopy();
-  return parseBigInteger(value, 0, value.length);
-}
-
 function replyIntegers(c: CommandContext, value: number, applied: number): void {
   c.reply.array(2);
   c.reply.integer(value);
@@ -317,8 +312,8 @@ function fail(c: CommandContext, text: string): false {
   return false;
 }
 
-export const BOUNDED_COUNTER_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const BOUNDED_COUNTER_COMMANDS = defineCommands("string", [
+  {
     name: "increx",
     syntax: "key [increment(BYFLOAT=float:double | BYINT=integer:integer)] " +
       "[SATURATE] [LBOUND=lowerbound] [UBOUND=upperbound] [expiration(EX=seconds:integer | " +
@@ -328,10 +323,9 @@ export const BOUNDED_COUNTER_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    group: "string",
     since: "8.8.0",
     complexity: "O(1)",
     summary: "Increment a number within bounds and set its TTL",
     run: increx,
-  }),
-];
+  },
+]);

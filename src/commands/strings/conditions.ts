@@ -4,7 +4,7 @@ import { Xxh3, xxh3Hex } from "../../bytes/xxh3.ts";
 import { comparisonTooLong, wrongArity } from "../../protocol/error_replies.ts";
 import { COMPARE_BYTES_MAX } from "../../limits.ts";
 import { TYPE_STRING } from "../../store/store.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { endLease } from "../leases/lease_end.ts";
 import { scanString } from "./string_scan.ts";
@@ -105,8 +105,8 @@ function digest(c: CommandContext): void {
   });
 }
 
-export const CONDITION_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const CONDITION_COMMANDS = defineCommands("string", [
+  {
     name: "delex",
     syntax: "key [condition(IFEQ=ifeq-value | IFNE=ifne-value | IFDEQ=ifdeq-digest | " +
       "IFDNE=ifdne-digest)]",
@@ -120,14 +120,13 @@ export const CONDITION_COMMANDS: readonly Command[] = [
     ],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
-    group: "string",
     since: "8.4.0",
     complexity: "O(1)",
     summary: "Delete a key, optionally depending on its value or digest",
     comparesValue: (c) => hasValueCondition(c, 2),
     run: delex,
-  }),
-  defineCommand({
+  },
+  {
     name: "delifeq",
     syntax: "key value",
     arity: 3,
@@ -135,24 +134,22 @@ export const CONDITION_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["fast", "small_effects"],
     family: "delete",
-    group: "string",
     since: "9.0.0",
     complexity: "O(1)",
     summary: "Delete a key if it has the given value",
     comparesValue: () => true,
     run: delifeq,
-  }),
-  defineCommand({
+  },
+  {
     name: "digest",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast", "slow"],
-    group: "string",
     since: "8.4.0",
     complexity: "O(N) for a value of N bytes",
     summary: "Return the XXH3 hash of a string",
     run: digest,
-  }),
-];
+  },
+]);

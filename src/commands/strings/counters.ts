@@ -7,7 +7,7 @@ import {
   parseBigInteger,
   writeBigInteger,
 } from "../../bytes/number_format.ts";
-import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
 /** INCR key, DECR key */
@@ -60,63 +60,51 @@ function addBig(c: CommandContext, delta: bigint): void {
   }
 }
 
-function valueBigInteger(c: CommandContext): bigint | null {
+export function valueBigInteger(c: CommandContext): bigint | null {
   if (c.valueBytes > INTEGER_BYTES_MAX) return null;
   const value = c.valueCopy();
   return parseBigInteger(value, 0, value.length);
 }
 
-export const COUNTER_COMMANDS: readonly Command[] = [
-  defineCommand({
+const CHANGES_COUNTER = {
+  keys: [keyAt(1, "RW access update")],
+  kind: CHANGE,
+  flags: ["denyoom", "fast", "small_effects"],
+  since: "1.0.0",
+  complexity: "O(1)",
+} as const;
+
+export const COUNTER_COMMANDS = defineCommands("string", [
+  {
+    ...CHANGES_COUNTER,
     name: "incr",
     syntax: "key",
     arity: 2,
-    keys: [keyAt(1, "RW access update")],
-    kind: CHANGE,
-    flags: ["denyoom", "fast", "small_effects"],
-    group: "string",
-    since: "1.0.0",
-    complexity: "O(1)",
     summary: "Increment an integer by one",
     run: addOne(1),
-  }),
-  defineCommand({
+  },
+  {
+    ...CHANGES_COUNTER,
     name: "decr",
     syntax: "key",
     arity: 2,
-    keys: [keyAt(1, "RW access update")],
-    kind: CHANGE,
-    flags: ["denyoom", "fast", "small_effects"],
-    group: "string",
-    since: "1.0.0",
-    complexity: "O(1)",
     summary: "Decrement an integer by one",
     run: addOne(-1),
-  }),
-  defineCommand({
+  },
+  {
+    ...CHANGES_COUNTER,
     name: "incrby",
     syntax: "key increment:integer",
     arity: 3,
-    keys: [keyAt(1, "RW access update")],
-    kind: CHANGE,
-    flags: ["denyoom", "fast", "small_effects"],
-    group: "string",
-    since: "1.0.0",
-    complexity: "O(1)",
     summary: "Increment an integer",
     run: addArgument(1),
-  }),
-  defineCommand({
+  },
+  {
+    ...CHANGES_COUNTER,
     name: "decrby",
     syntax: "key decrement:integer",
     arity: 3,
-    keys: [keyAt(1, "RW access update")],
-    kind: CHANGE,
-    flags: ["denyoom", "fast", "small_effects"],
-    group: "string",
-    since: "1.0.0",
-    complexity: "O(1)",
     summary: "Decrement an integer",
     run: addArgument(-1),
-  }),
-];
+  },
+]);

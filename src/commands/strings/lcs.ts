@@ -8,7 +8,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { FlatBytes, joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { type PinnedBlock, TYPE_STRING } from "../../store/store.ts";
-import { type Command, defineCommand, keyRange, READ_EACH } from "../define_command.ts";
+import { defineCommands, keyRange, READ_EACH } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "./string_ranges.ts";
 
@@ -172,20 +172,19 @@ function joinMatches(a: Uint8Array, matches: readonly Match[], length: number): 
   return common;
 }
 
-export const LCS_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const LCS_COMMANDS = defineCommands("string", [
+  {
     name: "lcs",
     syntax: "key1:key key2:key [LEN] [IDX] [MINMATCHLEN=len:integer] [WITHMATCHLEN]",
     arity: -3,
     keys: [keyRange(1, 2, "RO access")],
     kind: READ_EACH,
     flags: ["slow"],
-    group: "string",
     since: "7.0.0",
     complexity: "O(N*M)",
     summary: "Find the longest common subsequence of two strings",
     begin,
     each: takeValue,
     run: lcs,
-  }),
-];
+  },
+]);

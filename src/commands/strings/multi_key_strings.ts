@@ -3,9 +3,8 @@ import { SYNTAX } from "../../protocol/error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
 import {
   CHANGE_ALL,
-  type Command,
   countedKeys,
-  defineCommand,
+  defineCommands,
   keyRange,
   OWN_SINCE,
   READ_EACH,
@@ -101,8 +100,8 @@ function mgetxOne(c: CommandContext, index: number): void {
   c.reply.integer(-2);
 }
 
-export const MULTI_KEY_STRING_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const MULTI_KEY_STRING_COMMANDS = defineCommands("string", [
+  {
     name: "msetex",
     syntax: "numkeys:integer data(key value)... [condition(NX | XX)] " +
       "[expiration(EX=seconds:integer | PX=milliseconds:integer | " +
@@ -112,14 +111,13 @@ export const MULTI_KEY_STRING_COMMANDS: readonly Command[] = [
     valueArgument: -1,
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow", "small_effects"],
-    group: "string",
     since: "8.4.0",
     complexity: "O(N)",
     tips: "request_policy:multi_shard response_policy:all_succeeded",
     summary: "Set several keys and their TTL atomically, with an optional condition",
     run: msetex,
-  }),
-  defineCommand({
+  },
+  {
     name: "mgetx",
     syntax: "key...",
     arity: -2,
@@ -127,12 +125,11 @@ export const MULTI_KEY_STRING_COMMANDS: readonly Command[] = [
     kind: READ_EACH,
     flags: ["fast", "slow"],
     repliesPerKey: 2,
-    group: "string",
     since: OWN_SINCE,
     complexity: "O(N)",
     summary: "Return the values and TTLs of several keys",
     begin: beginMgetx,
     each: mgetxOne,
     run: () => {},
-  }),
-];
+  },
+]);

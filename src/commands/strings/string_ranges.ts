@@ -16,7 +16,7 @@ import {
   parseLongDoubleBytes,
 } from "../../bytes/long_double.ts";
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
-import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
+import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
 const floatSum = new FloatSum(), sumDigits = new Uint8Array(FLOAT_SUM_BYTES_MAX);
@@ -92,56 +92,52 @@ function storeFloat(c: CommandContext, digits: Uint8Array, expiresAtMs: number):
   c.reply.bulk(digits, 0, digits.length);
 }
 
-export const STRING_RANGE_COMMANDS: readonly Command[] = [
-  defineCommand({
+export const STRING_RANGE_COMMANDS = defineCommands("string", [
+  {
     name: "getrange",
     syntax: "key start:integer end:integer",
     arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
-    group: "string",
     since: "2.4.0",
     complexity: "O(N)",
     summary: "Return a substring",
     run: getrange,
-  }),
-  defineCommand({
+  },
+  {
     name: "substr",
     syntax: "key start:integer end:integer",
     arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
-    group: "string",
     since: "1.0.0",
     deprecated: ["2.0.0", "GETRANGE"],
     complexity: "O(N)",
     summary: "Return a substring, like GETRANGE",
     run: getrange,
-  }),
-  defineCommand({
+  },
+  {
     name: "setrange",
     syntax: "key offset:integer value",
     arity: 4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom"],
-    group: "string",
     since: "2.2.0",
     complexity: "O(1)",
     summary: "Overwrite part of a string, padding it with zero bytes if necessary",
     run: setrange,
-  }),
-  defineCommand({
+  },
+  {
     name: "incrbyfloat",
     syntax: "key increment:double",
     arity: 3,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
-    group: "string",
     since: "2.6.0",
     complexity: "O(1)",
     summary: "Increment a number by a floating-point value",
     run: incrbyfloat,
-  }),
-];
+  },
+]);

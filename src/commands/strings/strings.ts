@@ -1,14 +1,11 @@
 // GET, SET and the other commands that read or write whole strings.
-//
-// The file is long because half of it is the definitions, which stay next to their handlers.
 import { EX, PX, type TimeForm } from "../moments.ts";
 import { STRING_TOO_LONG, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
 import {
   CHANGE,
   CHANGE_ALL,
-  type Command,
-  defineCommand,
+  defineCommands,
   type Invocation,
   isWord,
   keyAt,
@@ -253,8 +250,25 @@ function setKeyFlags({ batch, first, argCount }: Invocation): string {
 
 const CACHED_READ = { type: TYPE_STRING, writers: ["set", "setex", "psetex"] };
 
-export const STRING_COMMANDS: readonly Command[] = [
-  defineCommand({
+const SETS_STRING = {
+  keys: [keyAt(1, "OW update")],
+  kind: CHANGE,
+  flags: ["denyoom", "small_effects"],
+  complexity: "O(1)",
+} as const;
+
+const SETS_MANY = {
+  syntax: "key_value(key value)...",
+  arity: -3,
+  valueArgument: -1,
+  kind: CHANGE_ALL,
+  flags: ["denyoom", "slow", "small_effects"],
+  since: "1.0.1",
+  complexity: "O(N)",
+} as const;
+
+export const STRING_COMMANDS = defineCommands("string", [
+  {
     name: "get",
     cachedRead: CACHED_READ,
     syntax: "key",
@@ -262,13 +276,12 @@ export const STRING_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
-    group: "string",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Return the value of a key",
     run: get,
-  }),
-  defineCommand({
+  },
+  {
     name: "mget",
     syntax: "key...",
     arity: -2,
@@ -276,7 +289,6 @@ export const STRING_COMMANDS: readonly Command[] = [
     kind: READ_EACH,
     flags: ["fast", "slow"],
     mergeReplies: "concatenate",
-    group: "string",
     since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:multi_shard",
@@ -284,8 +296,8 @@ export const STRING_COMMANDS: readonly Command[] = [
     begin: beginMget,
     each: mgetOne,
     run: () => {},
-  }),
-  defineCommand({
+  },
+  {
     name: "set",
     syntax: "key value [condition(NX | XX | IFEQ=ifeq-value@8.4.0 | IFNE=ifne-value@8.4.0 | " +
       "IFDEQ=ifdeq-digest@8.4.0 | IFDNE=ifdne-digest@8.4.0)]@2.6.12 [GET]@6.2.0 " +
@@ -297,28 +309,23 @@ export const STRING_COMMANDS: readonly Command[] = [
     valueArgument: 2,
     kind: CHANGE,
     flags: ["denyoom", "small_effects"],
-    group: "string",
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Set the value of a key, with an optional condition and TTL",
     comparesValue: (c) => hasValueCondition(c, 3),
     run: set,
-  }),
-  defineCommand({
+  },
+  {
+    ...SETS_STRING,
     name: "put",
     syntax: "key value",
     arity: 3,
-    keys: [keyAt(1, "OW update")],
     valueArgument: 2,
-    kind: CHANGE,
-    flags: ["denyoom", "small_effects"],
-    group: "string",
     since: OWN_SINCE,
-    complexity: "O(1)",
     summary: "Set the value of a key, which in the text protocol is the rest of the line",
     run: put,
-  }),
-  defineCommand({
+  },
+  {
     name: "setnx",
     syntax: "key value",
     arity: 3,
@@ -326,44 +333,35 @@ export const STRING_COMMANDS: readonly Command[] = [
     valueArgument: 2,
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    group: "string",
     since: "1.0.0",
     deprecated: ["2.6.12", "SET with NX"],
     complexity: "O(1)",
     summary: "Set a key if it does not exist",
     run: setnx,
-  }),
-  defineCommand({
+  },
+  {
+    ...SETS_STRING,
     name: "setex",
     syntax: "key seconds:integer value",
     arity: 4,
-    keys: [keyAt(1, "OW update")],
     valueArgument: 3,
-    kind: CHANGE,
-    flags: ["denyoom", "small_effects"],
-    group: "string",
     since: "2.0.0",
     deprecated: ["2.6.12", "SET with EX"],
-    complexity: "O(1)",
     summary: "Set a key with a TTL in seconds",
     run: setWithTtl("setex", EX),
-  }),
-  defineCommand({
+  },
+  {
+    ...SETS_STRING,
     name: "psetex",
     syntax: "key milliseconds:integer value",
     arity: 4,
-    keys: [keyAt(1, "OW update")],
     valueArgument: 3,
-    kind: CHANGE,
-    flags: ["denyoom", "small_effects"],
-    group: "string",
     since: "2.6.0",
     deprecated: ["2.6.12", "SET with PX"],
-    complexity: "O(1)",
     summary: "Set a key with a TTL in milliseconds",
     run: setWithTtl("psetex", PX),
-  }),
-  defineCommand({
+  },
+  {
     name: "getset",
     syntax: "key value",
     arity: 3,
@@ -371,14 +369,13 @@ export const STRING_COMMANDS: readonly Command[] = [
     valueArgument: 2,
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    group: "string",
     since: "1.0.0",
     deprecated: ["6.2.0", "SET with GET"],
     complexity: "O(1)",
     summary: "Set a key and return its old value",
     run: getset,
-  }),
-  defineCommand({
+  },
+  {
     name: "getdel",
     syntax: "key",
     arity: 2,
@@ -386,43 +383,28 @@ export const STRING_COMMANDS: readonly Command[] = [
     kind: CHANGE,
     flags: ["fast", "small_effects", "reports_misses"],
     family: "delete",
-    group: "string",
     since: "6.2.0",
     complexity: "O(1)",
     summary: "Return the value of a key and delete it",
     run: getdel,
-  }),
-  defineCommand({
+  },
+  {
+    ...SETS_MANY,
     name: "mset",
-    syntax: "key_value(key value)...",
-    arity: -3,
     keys: [keyRange(1, -1, "OW update", 2)],
-    valueArgument: -1,
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow", "small_effects"],
     mergeReplies: "ok",
-    group: "string",
-    since: "1.0.1",
-    complexity: "O(N)",
     tips: "request_policy:multi_shard response_policy:all_succeeded",
     summary: "Set several keys atomically",
     run: mset,
-  }),
-  defineCommand({
+  },
+  {
+    ...SETS_MANY,
     name: "msetnx",
-    syntax: "key_value(key value)...",
-    arity: -3,
     keys: [keyRange(1, -1, "OW insert", 2)],
-    valueArgument: -1,
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow", "small_effects"],
-    group: "string",
-    since: "1.0.1",
-    complexity: "O(N)",
     summary: "Set several keys if none of them exists",
     run: msetnx,
-  }),
-  defineCommand({
+  },
+  {
     name: "getex",
     cachedRead: CACHED_READ,
     syntax: "key [expiration(EX=seconds:integer | PX=milliseconds:integer | " +
@@ -431,13 +413,12 @@ export const STRING_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["fast", "small_effects", "reports_misses"],
-    group: "string",
     since: "6.2.0",
     complexity: "O(1)",
     summary: "Return the value of a key and change its TTL",
     run: getex,
-  }),
-  defineCommand({
+  },
+  {
     name: "append",
     syntax: "key value",
     arity: 3,
@@ -445,23 +426,21 @@ export const STRING_COMMANDS: readonly Command[] = [
     valueArgument: 2,
     kind: CHANGE,
     flags: ["denyoom", "fast", "appends"],
-    group: "string",
     since: "2.0.0",
     complexity: "O(1)",
     summary: "Append to a string",
     run: append,
-  }),
-  defineCommand({
+  },
+  {
     name: "strlen",
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
-    group: "string",
     since: "2.2.0",
     complexity: "O(1)",
     summary: "Return the length of a string",
     run: strlen,
-  }),
-];
+  },
+]);

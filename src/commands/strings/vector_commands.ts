@@ -7,7 +7,7 @@ import {
   VECTOR_DIMENSIONS,
   VECTOR_IDS,
 } from "../../protocol/error_replies.ts";
-import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
+import { defineCommands, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { movedAwayError, slotOfPrefix } from "../cluster/slot_owner.ts";
@@ -69,16 +69,15 @@ function* readVectors(
   };
 }
 
-export const VECTOR_COMMANDS: readonly Command[] = [defineCommand({
+export const VECTOR_COMMANDS = defineCommands("string", [{
   name: "vecget",
   syntax: "FP32=dimensions:integer PREFIX=prefix IDS=ids",
   arity: 7,
   keys: [keyPrefixes(4, 4, "RO access")],
   flags: ["slow"],
-  group: "string",
   since: OWN_SINCE,
   complexity: "O(N)",
   example: "FP32 1 PREFIX <prefix> IDS 12345678",
   summary: "Return the vectors of many numbered keys as one string",
   run: vecget,
-})];
+}]);

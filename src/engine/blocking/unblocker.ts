@@ -5,9 +5,6 @@
 // Nothing is awaited under a lock. If WAL space or another shard's lock is unavailable, no client
 // is claimed, and the key is served right afterwards with all shards held. The same happens to
 // a long chain of BLMOVEs.
-//
-// The file is long because recording a changed key, serving its clients and postponing them share
-// the same queues and locks.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext, WaitRequest, Waits } from "../../commands/context/context.ts";
 import { Wait, WORK } from "../../commands/context/wait.ts";

@@ -32,6 +32,7 @@ import type { MemoryReservation } from "../memory_reservation.ts";
 import { CopyLoader } from "./copy_loader.ts";
 import { Promotion } from "./promotion.ts";
 import { keysNeedingValues } from "./value_needs.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 /**
  * The most times that one command waits for the same key. A key may be rewritten and move to disk
@@ -84,10 +85,13 @@ export class DiskTier implements DiskActions {
     return this.#promotion.promote(copy, key);
   }
 
+  detach(found: KeyOnDisk): boolean {
+    return this.#promotion.detach(found);
+  }
+
   mayShareReference(toIndex: number): boolean {
     const c = this.#context, { start, end } = c.key(toIndex);
-    // Below the tail, the sweep may have passed the destination already, and would miss the key.
-    return diskReferences.positionOf(c.shard, c.ref) >= c.store.disk.tail &&
+    return diskReferences.positionOf(c.shard, c.ref) >= c.store.disk.planned &&
       c.services.settings.cacheRules.find(c.batch.bytes, start, end)?.evicts !== false;
   }
 
@@ -106,7 +110,8 @@ export class DiskTier implements DiskActions {
    * they hold the shared budget. That repeats at most READ_AHEAD_BYTES per time slice.
    */
   end(session: Session, wait: Wait | null, hasProgressed: boolean): void {
-    const { diskValues } = this.#context;
+    const { diskValues, store } = this.#context;
+    store.disk.claim(0);
     diskValues.requests.length = diskValues.upcoming.length = 0;
     const isKept = wait !== null && wait.isRetry &&
       (wait === this.#lastWait || !hasProgressed && !wait.kind.isBlocked);
@@ -259,12 +264,19 @@ export class DiskTier implements DiskActions {
       const cause = tail > disk.tailFor(disk.head + disk.valueBytesMax)
         ? "memory_full"
         : "disk_full";
-      const steps = sweepShard(store, this.#reservation.evictor, shard, tail, cause);
+      const steps = sweepShard(
+        store,
+        this.#reservation.evictor,
+        shard,
+        tail,
+        cause,
+        (found) => this.#promotion.tryDetach(found),
+      );
       for (let isDone = false; !isDone;) {
         let pause: Promise<unknown> | undefined;
         this.#betweenBatches(() => {
           if (settings.pauseEndsAtMs > this.#context.nowMs || effects?.rejectionReason() != null) {
-            pause = new Promise((resolve) => setTimeout(resolve, PAUSED_SWEEP_POLL_MS));
+            pause = sleep(PAUSED_SWEEP_POLL_MS);
           }
           const endsAtMs = performance.now() + SWEEP_SLICE_MS;
           while (pause === undefined && !isDone && performance.now() < endsAtMs) {

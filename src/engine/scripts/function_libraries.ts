@@ -3,7 +3,6 @@ import * as errors from "../../protocol/error_replies.ts";
 import type { CommandContext, LibraryPolicy } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import type { MemoryReservation } from "../memory_reservation.ts";
 import type { FunctionCatalog, LoadedLibrary } from "./function_catalog.ts";
 
 /** The WAL size of a library's effect, without its name and code. */
@@ -21,12 +20,10 @@ type Change = readonly [string, Uint8Array];
 export class FunctionLibraries {
   readonly #catalog: FunctionCatalog;
   readonly #effects: EffectLog | null;
-  readonly #reservation: MemoryReservation;
 
-  constructor(catalog: FunctionCatalog, effects: EffectLog | null, reservation: MemoryReservation) {
+  constructor(catalog: FunctionCatalog, effects: EffectLog | null) {
     this.#catalog = catalog;
     this.#effects = effects;
-    this.#reservation = reservation;
   }
 
   /** Adds libraries, all or none. */

@@ -3,9 +3,6 @@
 // A script holds every shard, unless its text shows that all its keys come from KEYS. Memory is
 // checked before its first write. From then on it runs to its end: it may overdraw `maxmemory`, and
 // only the hard time limit stops it.
-//
-// The file is long because the commands that start a script and the calls that it makes share the
-// state of its run.
 import { JSON_HANDLERS } from "../../commands/json/json_commands.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import type { Command } from "../../commands/command.ts";
@@ -42,6 +39,9 @@ import { FunctionCatalog, type LoadedLibrary } from "./function_catalog.ts";
 import { FunctionLibraries } from "./function_libraries.ts";
 import { type CachedScript, ScriptCache } from "./script_cache.ts";
 import { stopwatchMs } from "../../runtime/stopwatch.ts";
+import { lateImport } from "../../runtime/late_import.ts";
+
+const importInterpreter = lateImport("Lua", () => import("../../scripts/interpreter.ts"));
 
 const UNDECLARED_KEY = "ERR Script attempted to access a key that is not among its KEYS";
 const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
@@ -119,17 +119,13 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#shards = new HeldShards(context.store);
     this.#cache = new ScriptCache(context.store.scripts, keyRangeOf);
     this.#catalog = new FunctionCatalog(context.store.functions, keyRangeOf);
-    this.#libraries = new FunctionLibraries(this.#catalog, effects, reservation);
+    this.#libraries = new FunctionLibraries(this.#catalog, effects);
   }
 
   /** Loads the interpreter. Returns null if it is ready. */
   prepare(): Promise<void> | null {
     if (this.#createInterpreter !== null) return null;
-    const parts = Promise.all([
-      loadLuaModule(),
-      import("../../scripts/interpreter.ts"),
-      JSON_HANDLERS.load(),
-    ]);
+    const parts = Promise.all([loadLuaModule(), importInterpreter(), JSON_HANDLERS.load()]);
     return parts.then(([module, { Interpreter }]) => {
       this.#createInterpreter = () => new Interpreter(module, this);
     });

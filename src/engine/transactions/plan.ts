@@ -125,9 +125,9 @@ export class TransactionPlan {
     if (transaction.hasLargeArguments && !this.#stageAll(c, transaction)) return false;
     // Evicting with the shards held would stall other clients. Values that were read from disk
     // count as used memory, so evicting ahead would then remove the transaction's own keys.
-    const bytes = transaction.effectBytes;
+    const bytes = Math.min(transaction.storedBytes, transaction.effectBytes);
     if (bytes > LONG_BYTES_MIN && !c.diskValues.copies.has(c.session)) {
-      this.#reservation.evictor.ensureFree(this.#store.shards.length, bytes);
+      this.#reservation.evictor.ensureFreeForValue(bytes);
     }
     return true;
   }

@@ -6,7 +6,6 @@
 // beforehand.
 import * as errors from "../../protocol/error_replies.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import { GROWTH_LOG_BYTES } from "../../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 import type { DroppingWriter } from "../../protocol/reply_writer.ts";
 import type { BatchAccounts } from "../batch_accounts.ts";
@@ -23,6 +22,12 @@ import { NestedCall } from "../nested_call.ts";
 import type { Transaction } from "./transaction.ts";
 import { TransactionPlan } from "./plan.ts";
 import { TransactionQueue } from "./queue.ts";
+
+/**
+ * The extra WAL space that EXEC reserves before locking, if its commands may log more than their
+ * arguments. Under the locks, a command cannot wait for more space, and fails if there is none.
+ */
+const GROWTH_LOG_BYTES = 1_048_576;
 
 export class TransactionRunner implements Transactions {
   /** MULTI, WATCH and queueing. */

@@ -15,11 +15,10 @@ interface Cursor {
 const CAPACITY_BYTES_MIN = 4096;
 
 export class AnswerBuffer {
-  /** Called when the number of readers has changed. */
-  onReadersChanged: () => void = () => {};
   hasOverflowed = false;
   readonly #budget: BufferBudget;
   readonly #charge: Charge;
+  readonly #onReaderLeft: () => void;
   readonly #cursors = new Set<Cursor>();
   #bytes = new Uint8Array(0);
   /**
@@ -32,7 +31,8 @@ export class AnswerBuffer {
   #state: "open" | "ended" | "cut" = "open";
   #change: PromiseWithResolvers<void> | null = null;
 
-  constructor(budget: BufferBudget) {
+  constructor(budget: BufferBudget, onReaderLeft: () => void) {
+    this.#onReaderLeft = onReaderLeft;
     this.#budget = budget;
     this.#charge = budget.open();
   }
@@ -101,7 +101,6 @@ export class AnswerBuffer {
   addReader(): BodySource {
     const cursor: Cursor = { offset: 0 };
     this.#cursors.add(cursor);
-    this.onReadersChanged();
     return { read: () => this.#read(cursor), close: () => this.#remove(cursor) };
   }
 
@@ -125,7 +124,7 @@ export class AnswerBuffer {
     if (!this.#cursors.delete(cursor)) return;
     if (this.#cursors.size === 0 && this.#state !== "open") this.#free();
     this.#notify();
-    this.onReadersChanged();
+    this.#onReaderLeft();
   }
 
   #free(): void {

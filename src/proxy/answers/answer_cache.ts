@@ -28,8 +28,10 @@ export class AnswerCache {
   /** Returns the answer, or the reason why the request has to pass through. */
   async answer(request: CacheableRequest): Promise<ProxyAnswer | BypassReason | "miss"> {
     const { budget: { isSpent }, client, keys, statistics } = this.#parts;
-    const { upstream, body, model, api, directives } = request;
+    const { upstream, body, model, api, directives, impliesDeparture } = request;
     const key = keys.ofAnswer(model, upstream, body);
+    const field = (name: string) => shortValue(body, request.fields?.get(name));
+    const needsOwnState = api === "responses" && !request.hasOptedIn && field("store") !== false;
     if (isSpent) {
       // Short hits are still served, because they hold no buffer while the client reads.
       const lengthBytes = await client.read(["STRLEN", key], request.charge);
@@ -39,6 +41,7 @@ export class AnswerCache {
       const value = directives.refreshes ? null : await client.read(["GET", key], request.charge);
       if (value !== null && !(value instanceof Uint8Array)) break;
       const entry = decodeAnswer(value, directives.maxAgeS);
+      if (entry?.description.isKept && needsOwnState) return "stateful";
       if (entry !== null) {
         const { description } = entry, headers = withCacheStatus(description.headers, "hit");
         headers.push(["age", `${ageS(description)}`]);
@@ -48,12 +51,23 @@ export class AnswerCache {
       }
       if (directives.onlyIfCached) return "miss";
       if (isSpent) return "memory";
-      const n = shortValue(body, request.fields?.get("n"));
-      const choices = Math.max(1, typeof n === "number" ? n : 1);
-      const following = this.#router.follow({ key, model, api, choices, upstream }, body);
+      const n = field("n"), choices = Math.max(1, typeof n === "number" ? n : 1);
+      const isStreamed = field("stream") === true;
+      const call = {
+        key,
+        model,
+        api,
+        choices,
+        isStreamed,
+        needsOwnState,
+        impliesDeparture,
+        upstream,
+      };
+      const following = this.#router.follow(call, body);
       const { result, isCollapsed } = await untilJoined(following, request.signal());
       if (typeof result === "string") {
         following.body.close();
+        if (result === "stateful") return result;
         if (result === "failed") break;
         continue;
       }

@@ -1,7 +1,8 @@
 // Decides whether an answer with status 200 is complete, and finds its token count.
 //
-// Servers report failures inside such answers, and vLLM ends an aborted stream with `[DONE]`. The
-// answer is only inspected here; clients get its original bytes.
+// Servers report failures inside such answers, and vLLM ends an aborted stream with `[DONE]`. An
+// answer therefore counts only if it ends in a way that is known to be good. It is only inspected
+// here; clients get its original bytes.
 import { createParser, type EventSourceParser } from "eventsource-parser";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import {
@@ -20,7 +21,23 @@ import type { Api } from "../request_kind.ts";
 type JsonObject = Record<string, unknown>;
 
 const JSON_TYPE = /^application\/json/i;
-const FAILED_FINISH: readonly unknown[] = ["abort", "error"];
+/** The reasons with which a complete answer ends, in lower case. */
+const GOOD_REASONS: Partial<Record<Api, readonly string[]>> = {
+  completions: [
+    ...["stop", "length", "tool_calls", "function_call", "content_filter"], // OpenAI
+    ...["eos", "eos_token", "stop_sequence", "model_length"], // Together, TGI and Mistral
+    ...["end_turn", "max_tokens", "tool_use"], // gateways to Anthropic
+  ],
+  messages: [
+    ...["end_turn", "max_tokens", "stop_sequence", "tool_use"],
+    ...["refusal", "model_context_window_exceeded"],
+  ],
+};
+/** Reasons that plainly report a failure, and so need no explanation in the log. */
+const FAILED_REASONS: readonly string[] = ["abort", "error"];
+const REASON_LENGTH_MAX = 64;
+/** The fields in which rerankers return their list. */
+const RANKING_FIELDS: readonly string[] = ["results", "data", "rankings", "output"];
 const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed", "response.incomplete"];
 
 export class AnswerCheck {
@@ -28,18 +45,22 @@ export class AnswerCheck {
   hasFailed = false;
   /** Whether the final event, after which clients stop reading, has arrived. */
   hasLastEvent = false;
+  /** Whether the model server says that it keeps the response. Null until a response is read. */
+  isKept: boolean | null = null;
+  /** The answer's finish reason as JSON, if it is not known. */
+  unknownReason: string | null = null;
   readonly #api: Api;
   readonly #choicesMin: number;
   readonly #decoder = new TextDecoder();
   readonly #parser: EventSourceParser;
-  /** Whether each choice has finished, by its index. */
+  /** Whether each choice has finished, by its index. A message is a single choice. */
   readonly #choices = new Map<unknown, boolean>();
   readonly #usage: JsonObject = {};
 
   /** `choicesMin` is the request's `n`. */
   constructor(api: Api, choicesMin = 1) {
     this.#api = api;
-    this.#choicesMin = choicesMin;
+    this.#choicesMin = api === "completions" ? choicesMin : api === "messages" ? 1 : 0;
     this.#parser = createParser({
       onEvent: ({ event, data }) => this.#readEvent(event, data),
       // For example the `error:` field of llama.cpp.
@@ -84,14 +105,15 @@ export class AnswerCheck {
       return api === "custom" || api === "rerank" && typeOf(body, span) === "array";
     }
     this.#read(answer);
-    if (this.#api === "responses" && answer.status !== "completed") return false;
+    if (api === "responses") this.isKept = answer.store === true;
+    if (api === "responses" && answer.status !== "completed") return false;
+    if (api === "rerank" && !RANKING_FIELDS.some((name) => answer[name])) return false;
     return !this.hasFailed && this.#haveChoicesFinished();
   }
 
   #haveChoicesFinished(): boolean {
     const finished = [...this.#choices.values()];
-    return this.#api !== "completions" ||
-      finished.length >= this.#choicesMin && !finished.includes(false);
+    return finished.length >= this.#choicesMin && !finished.includes(false);
   }
 
   #readEvent(name: string | undefined, data: string): void {
@@ -106,6 +128,9 @@ export class AnswerCheck {
     this.#read(event);
     const type = event.type ?? name;
     if (this.#api === "messages") this.hasLastEvent ||= type === "message_stop";
+    if (this.#api === "responses" && isObject(event.response)) {
+      this.isKept ||= event.response.store === true;
+    }
     if (this.#api === "responses" && type === "response.completed") {
       this.hasLastEvent = true;
       this.hasFailed ||= !isObject(event.response) || event.response.status !== "completed";
@@ -120,12 +145,24 @@ export class AnswerCheck {
     for (const holder of [part, part.message, part.response]) {
       if (isObject(holder) && isObject(holder.usage)) Object.assign(this.#usage, holder.usage);
     }
-    if (!Array.isArray(part.choices)) return;
-    part.choices.filter(isObject).forEach(({ index, finish_reason: reason }, position) => {
-      const id = index ?? position;
-      this.hasFailed ||= FAILED_FINISH.includes(reason);
-      this.#choices.set(id, this.#choices.get(id) === true || Boolean(reason));
-    });
+    if (this.#api === "messages") {
+      this.#readReason(0, (isObject(part.delta) ? part.delta : part).stop_reason);
+    } else if (Array.isArray(part.choices)) {
+      part.choices.filter(isObject).forEach(({ index, finish_reason: reason }, position) =>
+        this.#readReason(index ?? position, reason)
+      );
+    }
+  }
+
+  #readReason(choice: unknown, reason: unknown): void {
+    const name = typeof reason === "string" ? reason.toLowerCase() : "";
+    const good = GOOD_REASONS[this.#api];
+    this.hasFailed ||= FAILED_REASONS.includes(name);
+    if (good === undefined) return;
+    this.#choices.set(choice, this.#choices.get(choice) === true || Boolean(reason));
+    if (!reason || this.hasFailed || good.includes(name)) return;
+    this.hasFailed = true;
+    this.unknownReason = JSON.stringify(reason).slice(0, REASON_LENGTH_MAX);
   }
 }
 

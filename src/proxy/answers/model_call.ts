@@ -4,11 +4,18 @@
 // writes the answer into a buffer that each client reads by itself. The entry is stored, or the
 // claim released, before any client sees the end or a failure. The client's next request therefore
 // hits, or makes a new call.
-import type { BodySource, Bytes } from "../body_source.ts";
+import { type BodySource, type Bytes, whenSlow } from "../body_source.ts";
 import { free } from "../../bytes/buffer_pool.ts";
 import { freePiece } from "../buffer_budget.ts";
-import { type Cost, decodeAnswer, encodeEntry } from "../cache_entry.ts";
-import type { Claims } from "../claims.ts";
+import {
+  type AnswerDescription,
+  type Cost,
+  decodeAnswer,
+  encodeEntry,
+  type Entry,
+} from "../cache_entry.ts";
+import { CallWatch } from "../call_watch.ts";
+import { type Claims, type Decoder, REPLACE_ANY } from "../claims.ts";
 import { ProxyError } from "../proxy_error.ts";
 import {
   cacheDirectives,
@@ -17,10 +24,10 @@ import {
   sharedHeaders,
   storedHeaders,
 } from "../proxy_headers.ts";
-import { UNATTENDED_MS_MAX } from "../proxy_limits.ts";
+import { STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import type { Api } from "../request_kind.ts";
-import { storingObstacle, type UpstreamRequest } from "../upstream.ts";
+import { storingObstacle, type UpstreamAnswer, type UpstreamRequest } from "../upstream.ts";
 import { AnswerBuffer } from "./answer_buffer.ts";
 import { AnswerCheck } from "./answer_check.ts";
 
@@ -30,6 +37,10 @@ export interface CallRequest {
   readonly model: string;
   readonly api: Api;
   readonly choices: number;
+  readonly isStreamed: boolean;
+  /** Whether the model server may keep the answer, and the client has not agreed to share one. */
+  readonly needsOwnState: boolean;
+  readonly impliesDeparture: boolean;
   readonly upstream: UpstreamRequest;
 }
 
@@ -48,6 +59,8 @@ export interface CallHead {
  */
 export type CallResult = CallHead | "stored" | "failed";
 
+type Answer = Entry<AnswerDescription>;
+
 const EVENT_STREAM = /^text\/event-stream/i;
 const OTHER_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl|json-seq|stream\+json)|eventstream/i;
 /** How long the last event is held back for an upstream that does not end its response after it. */
@@ -56,43 +69,60 @@ const LAST_EVENT_HOLD_MS = 250;
 const CALL_BYTES = 32_768;
 
 export class ModelCall {
+  readonly request: CallRequest;
   readonly result: Promise<CallResult>;
+  /** Whether the answer says that the model server keeps it. Null if no answer says either. */
+  readonly isKept: Promise<boolean | null>;
   readonly #parts: ProxyParts;
-  readonly #request: CallRequest;
   readonly #claims: Claims;
+  readonly #decode: Decoder<Answer>;
   readonly #buffer: AnswerBuffer;
   readonly #check: AnswerCheck;
   readonly #abort = new AbortController();
   readonly #result = Promise.withResolvers<CallResult>();
+  readonly #isKept = Promise.withResolvers<boolean | null>();
   readonly #onRetired: () => void;
+  #watch: CallWatch<Answer>;
   #state: "claiming" | "calling" | "retired" = "claiming";
   #hasHead = false;
   #readersEver = 0;
-  #unattendedTimer: ReturnType<typeof setTimeout> | undefined;
+  /** The answer of another call that has finished first. */
+  #substitute: Answer | null = null;
 
   /** `onRetired` is called when the call stops taking readers. Add the first reader at once. */
   constructor(parts: ProxyParts, request: CallRequest, body: Bytes, onRetired: () => void) {
+    const { refreshes, maxAgeS } = cacheDirectives(request.upstream.headers);
     this.#parts = parts;
-    this.#request = request;
+    this.request = request;
     this.#onRetired = onRetired;
     this.#claims = parts.newClaims();
+    this.#decode = refreshes ? REPLACE_ANY : (value) => decodeAnswer(value, maxAgeS);
     this.#check = new AnswerCheck(request.api, request.choices);
-    this.#buffer = new AnswerBuffer(parts.budget);
-    this.#buffer.onReadersChanged = () => this.#watchReaders();
+    this.#buffer = new AnswerBuffer(parts.budget, () => this.noteDeparture());
+    this.#watch = this.#startWatch(false);
+    if (request.impliesDeparture) this.#watch.noteDeparture();
     this.result = this.#result.promise;
+    this.isKept = this.#isKept.promise;
     this.#run(body).catch(parts.logError);
   }
 
   /**
-   * Whether the call's claim still holds. It lapses, for example, after DELPREFIX, and the answer
-   * is then outdated.
+   * Whether an equal request should join the call. It should not if the call is abandoned, or if
+   * its answer is outdated, for example after DELPREFIX.
    */
   async isCurrent(): Promise<boolean> {
-    return this.#state !== "calling" || await this.#claims.isValid(this.#request.key);
+    if (this.#state !== "calling") return true;
+    const claims = this.#claims, watch = this.#watch;
+    await watch.awaitDepartures();
+    const isClaimed = await claims.isValid(this.request.key);
+    // Do not wait for a client to leave an answer that has stalled. Many time out only on headers.
+    if (isClaimed && watch.isSilent && this.#hasHead) this.noteDeparture();
+    if (watch.doubt !== null) return await watch.doubt.then(() => this.isCurrent());
+    return isClaimed || !watch.isSilent && await claims.isBackupValid();
   }
 
   get isRetired(): boolean {
-    return this.#state === "retired";
+    return this.#state === "retired" || this.#abort.signal.aborted;
   }
 
   addReader(): BodySource {
@@ -100,79 +130,104 @@ export class ModelCall {
     return this.#buffer.addReader();
   }
 
+  noteDeparture(): void {
+    if (!this.isRetired) this.#watch.noteDeparture();
+    // A call that has retired accepts no new clients, so abort it without a delay.
+    else if (this.#buffer.readerCount === 0) this.#abort.abort();
+  }
+
   async #run(body: Bytes): Promise<void> {
     const charge = this.#parts.budget.open();
     charge.add(CALL_BYTES + body.length);
     try {
       const refusal = await this.#claim();
-      if (refusal === null && !this.isRetired) return await this.#call(body);
+      await this.#watch.stop();
+      if (refusal === null && !this.#abort.signal.aborted) return await this.#call(body);
       await this.#retire();
       this.#result.resolve(refusal ?? "failed");
       this.#buffer.finish("ended");
     } catch (error) {
       await this.#retire();
       if (!(error instanceof ProxyError)) this.#parts.logError(error);
-      this.#fail(error instanceof ProxyError ? error : new ProxyError("internal", "see the log"));
+      if (this.#substitute !== null) return this.#replay(this.#substitute);
+      this.#fail(ProxyError.of(error));
     } finally {
       charge.release();
-      this.#buffer.onReadersChanged = () => {};
-      clearTimeout(this.#unattendedTimer);
+      this.#isKept.resolve(this.#check.isKept);
     }
   }
 
   /**
-   * Claims the key, waiting while another node of a cluster calls the model. Returns null once the
-   * key is claimed.
+   * Claims the key, waiting while another node of a cluster calls the model. Returns null if the
+   * model is to be called.
    */
   async #claim(): Promise<"stored" | "failed" | null> {
-    const { key, upstream } = this.#request, claims = this.#claims;
-    const { refreshes, maxAgeS } = cacheDirectives(upstream.headers);
-    if (refreshes) {
-      await claims.seize([key]);
-      return claims.has(key) ? null : "failed";
+    const { key, isStreamed } = this.request, claims = this.#claims;
+    if (this.#decode === REPLACE_ANY) {
+      await claims.seize([key], REPLACE_ANY);
+      if (claims.keyCount === 0) return "failed";
+    } else {
+      // The client of a stream expects progress, which it would not see from another node's call.
+      const endsAtMs = isStreamed ? performance.now() + STREAM_WAIT_MS_MAX : Infinity;
+      const isOver = () => this.#abort.signal.aborted || performance.now() >= endsAtMs;
+      const result = await claims.wait(key, this.#decode, isOver);
+      if (result === "claimed") return null;
+      if (result !== "busy") return result === "failed" ? result : "stored";
     }
-    const decode = (value: Bytes) => decodeAnswer(value, maxAgeS);
-    const result = await claims.wait(key, decode, this.#abort.signal);
-    return result === "claimed" ? null : typeof result === "object" ? "stored" : "failed";
+    await claims.takeBackup([key]);
+    return null;
   }
 
   async #call(body: Bytes): Promise<void> {
-    const { upstream, statistics } = this.#parts, { model, api } = this.#request;
+    const { upstream, statistics } = this.#parts, { model, api } = this.request;
     const startedAtMs = performance.now();
     this.#state = "calling";
+    this.#watch = this.#startWatch(true);
     statistics.add(model, "calls");
-    const answer = await upstream.send(this.#request.upstream, body, this.#abort.signal);
+    const answer = await upstream.send(this.request.upstream, body, this.#abort.signal);
+    this.#watch.noteProgress();
     const headers = sharedHeaders(answer.headers),
       type = headerValue(headers, "content-type") ?? "";
     const hasEvents = EVENT_STREAM.test(type) && api !== "custom" && api !== "rerank";
     const isLive = EVENT_STREAM.test(type) || OTHER_STREAM.test(type);
     let obstacle = isLive && !hasEvents ? "stream" : storingObstacle(answer);
-    const sendHead = (storing: string, lengthBytes: number | null) =>
+    const sendHead = (detail: string | null, lengthBytes: number | null = null) => {
+      const storing = detail !== null
+        ? `; detail=${detail}`
+        : lengthBytes === null
+        ? ""
+        : "; stored";
       this.#sendHead({ status: answer.status, headers, storing, lengthBytes });
+    };
+    const check = this.#check, buffer = this.#buffer;
+    // A prompt answer is held back, so that its headers can say whether it was stored.
+    const endHold = whenSlow(() => buffer.lengthBytes, () => {
+      if (this.#hasHead) return;
+      sendHead(obstacle);
+      buffer.publish();
+    });
     try {
       if (answer.status !== 200) await this.#retire();
-      if (isLive) sendHead(obstacle === null ? "" : `; detail=${obstacle}`, null);
-      await this.#receive(answer.body, hasEvents, () => sendHead("; detail=size", null));
+      if (isLive) sendHead(obstacle);
+      await this.#receive(answer.body, hasEvents, () => sendHead("size"));
     } finally {
+      endHold();
       answer.body.close();
     }
-    const check = this.#check, buffer = this.#buffer;
+    await this.#watch.stop();
     // Read this before `isStreamComplete()` flushes the last event, which may be truncated.
     const wasMidway = hasEvents && !this.isRetired && check.isMidway;
-    if (buffer.hasOverflowed) obstacle ??= "size";
-    else if (obstacle === null) {
-      const isComplete = hasEvents
-        ? check.isStreamComplete()
-        : check.isBodyComplete(buffer.bytes, type);
-      if (!isComplete) obstacle = "incomplete";
-    }
+    const flaw = this.#findFlaw(answer, hasEvents, type);
+    obstacle ??= flaw;
     const cost = { tokens: check.tokens, modelMs: Math.round(performance.now() - startedAtMs) };
     if (obstacle === null && !await this.#store(headers, cost)) obstacle = "store";
     await this.#retire();
     statistics.add(model, "callMs", cost.modelMs);
     if (obstacle !== null) statistics.add(model, "notStored");
-    if (answer.status === 200) statistics.saved(model, cost, this.#readersEver - 1);
-    sendHead(obstacle === null ? "; stored" : `; detail=${obstacle}`, buffer.lengthBytes);
+    if (answer.status === 200 && flaw !== "stateful") {
+      statistics.saved(model, cost, this.#readersEver - 1);
+    }
+    sendHead(obstacle, buffer.lengthBytes);
     const isBroken = answer.isCloseDelimited && wasMidway && obstacle === "incomplete";
     buffer.finish(isBroken ? "cut" : "ended");
   }
@@ -186,12 +241,14 @@ export class ModelCall {
     let hold: ReturnType<typeof setTimeout> | undefined;
     try {
       for (let piece; (piece = await body.read()) !== null;) {
+        this.#watch.noteProgress();
         if (!buffer.hasOverflowed && !buffer.hasRoomFor(piece.length)) {
           buffer.overflow();
           await this.#retire();
           onOverflow();
         }
         if (hasEvents && !this.isRetired) check.feed(piece);
+        if (check.isKept !== null) this.#isKept.resolve(check.isKept);
         if (check.hasFailed) await this.#retire();
         buffer.append(piece);
         // `feed()` has created views of the piece.
@@ -205,17 +262,44 @@ export class ModelCall {
             buffer.publish();
           }, LAST_EVENT_HOLD_MS);
         } else if (this.#hasHead) buffer.publish();
-        if (buffer.hasOverflowed) await buffer.drain();
+        if (buffer.hasOverflowed) {
+          // A reader that waits for this would hold up the buffer.
+          this.#isKept.resolve(check.isKept);
+          await buffer.drain();
+        }
       }
     } finally {
       clearTimeout(hold);
     }
   }
 
+  /** Returns why the content of a received answer must not be stored, or null. */
+  #findFlaw({ status }: UpstreamAnswer, hasEvents: boolean, type: string): string | null {
+    const check = this.#check, buffer = this.#buffer;
+    if (buffer.hasOverflowed) return "size";
+    if (status !== 200) return "status";
+    const isComplete = hasEvents
+      ? check.isStreamComplete()
+      : check.isBodyComplete(buffer.bytes, type);
+    if (check.unknownReason !== null) {
+      this.#parts.warnOnce(
+        `the proxy does not store answers that end with the reason ${check.unknownReason}, ` +
+          "because they are not known to be complete",
+      );
+    }
+    if (!isComplete) return "incomplete";
+    return check.isKept && this.request.needsOwnState ? "stateful" : null;
+  }
+
   async #store(headers: readonly Header[], cost: Cost): Promise<boolean> {
-    const description = { storedAtMs: Date.now(), ...cost, headers: storedHeaders(headers) };
+    const description: AnswerDescription = {
+      storedAtMs: Date.now(),
+      ...cost,
+      headers: storedHeaders(headers),
+      ...this.#check.isKept && { isKept: true },
+    };
     const value = encodeEntry({ description, body: this.#buffer.bytes });
-    const count = await this.#claims.store([[this.#request.key, value]]);
+    const count = await this.#claims.store([[this.request.key, value]], this.#decode);
     free(value);
     return count === 1;
   }
@@ -225,33 +309,58 @@ export class ModelCall {
     this.#result.resolve(head);
   }
 
+  /** Gives the clients another call's answer. Those without headers look it up themselves. */
+  #replay({ body }: Answer): void {
+    this.#buffer.retract();
+    if (this.#hasHead) this.#buffer.append(body);
+    this.#buffer.finish("ended");
+    this.#result.resolve("stored");
+  }
+
   /**
    * Aborts the responses whose headers have been sent. The other clients get the error as their
    * answer.
    */
   #fail(error: ProxyError): void {
-    this.#parts.statistics.add(this.#request.model, "notStored");
+    this.#parts.statistics.add(this.request.model, "notStored");
     if (this.#hasHead) return this.#buffer.finish("cut");
     const body = new TextEncoder().encode(error.body), { status, headers } = error;
     this.#buffer.retract();
     this.#buffer.append(body);
     this.#buffer.finish("ended");
-    this.#sendHead({ status, headers, storing: "", lengthBytes: body.length });
+    this.#sendHead({
+      status,
+      headers,
+      storing: `; detail=${error.detail}`,
+      lengthBytes: body.length,
+    });
   }
 
-  #retire(): Promise<void> {
+  async #retire(): Promise<void> {
     if (this.#state !== "retired") this.#onRetired();
     this.#state = "retired";
-    return this.#claims.release();
+    if (this.#buffer.readerCount === 0) this.#abort.abort();
+    await this.#watch.stop();
+    await this.#claims.release();
   }
 
-  #watchReaders(): void {
-    clearTimeout(this.#unattendedTimer);
-    if (this.#buffer.readerCount > 0) return;
-    // A call that has retired accepts no new clients, so abort it without a delay.
-    this.#unattendedTimer = setTimeout(() => {
-      this.#retire().catch(this.#parts.logError);
-      this.#abort.abort();
-    }, this.isRetired ? 0 : UNATTENDED_MS_MAX);
+  #startWatch(isCalling: boolean): CallWatch<Answer> {
+    const { key, needsOwnState } = this.request, buffer = this.#buffer;
+    const abort = () => this.#abort.abort();
+    return new CallWatch({
+      claims: this.#claims,
+      isCalling,
+      decode: this.#decode,
+      keys: () => [key],
+      hasClients: () => buffer.readerCount > 0,
+      onFound: (_, answer) => {
+        const hasStarted = this.#hasHead && buffer.lengthBytes > 0 && buffer.readerCount > 0;
+        if (hasStarted || needsOwnState && answer.description.isKept) return;
+        this.#substitute = answer;
+        abort();
+      },
+      abort,
+      logError: this.#parts.logError,
+    });
   }
 }

@@ -3,37 +3,32 @@
 // The batch looks its inputs up, claims the missing ones, and sends those in one request. Only then
 // does it wait for the inputs that other batches have claimed, so no two batches wait for each
 // other. If one of those batches fails, this batch sends all inputs that it still lacks, and does
-// not wait again.
+// not wait again. If the vectors turn out to be of different models, it sends all inputs.
 import { runPaced } from "../../runtime/pacing.ts";
-import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
-import { tokenCount } from "../answers/answer_check.ts";
-import { type Bytes, gather } from "../body_source.ts";
-import {
-  ageS,
-  decodeEmbedding,
-  type EmbeddingDescription,
-  encodeEntry,
-  type Entry,
-} from "../cache_entry.ts";
-import type { Claims } from "../claims.ts";
-import type { Span } from "../json_spans.ts";
-import { type Header, sharedHeaders, withCacheStatus } from "../proxy_headers.ts";
-import { BATCH_ANSWER_BYTES_MAX, UNATTENDED_BATCH_MS_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
-import { storingObstacle } from "../upstream.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
+import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
+import { type BodySource, type Bytes, gather, whenSlow } from "../body_source.ts";
+import { ageS, decodeEmbedding, encodeEntry } from "../cache_entry.ts";
+import { CallWatch } from "../call_watch.ts";
+import { type Claims, type Decoder, REPLACE_ANY } from "../claims.ts";
+import type { Span } from "../json_spans.ts";
+import { type Header, headerValue, sharedHeaders, withCacheStatus } from "../proxy_headers.ts";
+import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
+import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import { storingObstacle, type UpstreamAnswer } from "../upstream.ts";
+import { type Embedding, entriesOf, findMismatch } from "./embedding_entries.ts";
 import {
+  cachedEnvelope,
   type Envelope,
   estimateItemBytes,
   inputsOf,
   joinAnswer,
   splitAnswer,
-  unbilledEnvelope,
   withInputs,
   withUsageOf,
 } from "./embedding_json.ts";
+import { PaddedAnswer } from "./padded_answer.ts";
 
-type Embedding = Entry<EmbeddingDescription>;
 /** What ends a batch early: the upstream's own answer, or a reason to pass the request through. */
 type Exit = ProxyAnswer | BypassReason;
 
@@ -44,6 +39,8 @@ const INPUT_OVERHEAD_BYTES = 1024;
 /** Allows for vectors of unequal size, and for the overhead of buffering an answer. */
 const ANSWER_MARGIN = 1.1;
 const SLICE_MS = 1;
+/** Cached vectors that take more of the budget are not held during a call, but read again. */
+const HELD_FRACTION_MAX = 1 / 16;
 
 export class EmbeddingBatch {
   readonly #parts: ProxyParts;
@@ -56,9 +53,23 @@ export class EmbeddingBatch {
   /** The first input with each key. Equal inputs have the same key. */
   readonly #inputs = new Map<string, Span>();
   readonly #found = new Map<string, Embedding>();
+  /** The keys among those whose vectors this batch has computed. */
+  readonly #computed = new Set<string>();
+  /** Whether all vectors are from the upstream's last answer. */
+  #isOneAnswer = false;
+  /** The memory of the cached vectors that have been freed, and whose bodies are invalid. */
+  #droppedBytes = 0;
+  readonly #padded = new PaddedAnswer();
+  /** Decodes a stored value that an attempt to claim its key has returned. */
+  #decode: Decoder<Embedding> = shortLived((value: Bytes) => {
+    this.#request.charge.add(value.length);
+    return decodeEmbedding(value, this.#request.directives.maxAgeS);
+  });
   /** The envelope of the upstream's last answer. */
   #envelope: Envelope | null = null;
   #headers: Header[] = [["content-type", "application/json"]];
+  /** The parameters of Cache-Status. */
+  #forward = "";
   #storing = "";
 
   constructor(parts: ProxyParts, request: CacheableRequest, input: Span) {
@@ -72,6 +83,7 @@ export class EmbeddingBatch {
     const { body, model, upstream, directives, charge } = this.#request;
     const inputs = inputsOf(body, this.#input);
     if (inputs === null) return "body";
+    if (!await charge.reserve(0)) return "memory";
     charge.add(inputs.length * INPUT_OVERHEAD_BYTES);
     const keyOf = this.#parts.keys.ofInputs(model, upstream, body, this.#input);
     await this.#inSteps(inputs, (some) => {
@@ -83,17 +95,59 @@ export class EmbeddingBatch {
     });
     const refusal = directives.refreshes ? null : await this.#lookUp();
     if (refusal !== null) return refusal;
-    const cachedCount = this.#found.size;
-    if (cachedCount === this.#inputs.size) return this.#assemble("hit");
+    if (directives.refreshes || this.#isMixed()) this.#discardVectors();
+    if (this.#found.size === this.#inputs.size) return this.#assemble("hit");
     if (directives.onlyIfCached) return "miss";
-    const forward = directives.refreshes ? "request" : cachedCount > 0 ? "partial" : "miss";
+    const work = this.#complete();
+    charge.keepFor(work);
+    return await this.#padded.race(work);
+  }
+
+  async #lookUp(): Promise<BypassReason | null> {
+    const { budget } = this.#parts, { charge, directives: { maxAgeS } } = this.#request;
+    let refusal: BypassReason | null = null, isReserved = charge.hasReserve;
+    const all = this.#missing();
+    let leftCount = all.length;
+    await this.#inSteps(all, async (keys) => {
+      if (refusal === null && !isReserved) {
+        isReserved = this.#found.size > 0;
+        const bytes = isReserved ? Math.min(this.#answerBytes(leftCount), budget.bytesMax) : 0;
+        if (!await charge.reserve(bytes, true)) refusal = "memory";
+      }
+      // After a call it is too late to pass the request through.
+      if (this.#envelope === null && charge.allocatedBytes > budget.bytesMax) refusal ??= "memory";
+      if (refusal !== null) return;
+      const values = await this.#parts.client.read(["MGET", ...keys], charge);
+      if (!Array.isArray(values)) return void (refusal = "store");
+      values.forEach((value, i) => {
+        const embedding = decodeEmbedding(value as Bytes | null, maxAgeS);
+        if (embedding !== null) this.#found.set(keys[i], embedding);
+      });
+      leftCount -= keys.length;
+    });
+    charge.endReserve();
+    return refusal;
+  }
+
+  /** Answers a request that is not a hit. */
+  async #complete(): Promise<Exit> {
+    const { model, directives: { refreshes } } = this.#request, isPartial = this.#found.size > 0;
+    this.#forward = `fwd=${refreshes ? "request" : isPartial ? "partial" : "miss"}`;
     try {
-      const exit = await this.#compute();
+      const dropped = this.#dropCached();
+      this.#parts.budget.endTurn(this.#request.charge);
+      let exit = await this.#compute() ?? await this.#readAgain(dropped);
+      if (exit === null && !this.#isOneAnswer && this.#isMixed()) {
+        this.#discardVectors();
+        exit = await this.#compute();
+      }
       if (typeof exit === "string") return exit;
       const isCollapsed = exit === null && this.#envelope === null;
-      const outcome = isCollapsed ? "collapsed" : cachedCount > 0 ? "partial" : "misses";
-      this.#parts.statistics.add(model, outcome);
-      const status = `fwd=${forward}${isCollapsed ? "; collapsed" : this.#storing}`;
+      this.#parts.statistics.add(
+        model,
+        isCollapsed ? "collapsed" : isPartial ? "partial" : "misses",
+      );
+      const status = this.#forward + (isCollapsed ? "; collapsed" : this.#storing);
       if (exit === null) return this.#assemble(status);
       return { ...exit, headers: withCacheStatus(exit.headers, status) };
     } finally {
@@ -101,42 +155,46 @@ export class EmbeddingBatch {
     }
   }
 
-  async #lookUp(): Promise<BypassReason | null> {
-    const { charge, directives: { maxAgeS } } = this.#request;
-    let refusal: BypassReason | null = null;
-    await this.#inSteps([...this.#inputs.keys()], async (keys) => {
-      if (this.#parts.budget.isSpent) refusal ??= "memory";
-      if (refusal !== null) return;
-      const values = await this.#parts.client.read(["MGET", ...keys], charge);
-      if (!Array.isArray(values)) return void (refusal = "store");
-      values.forEach((value, i) =>
-        this.#addCached(keys[i], decodeEmbedding(value as Bytes | null, maxAgeS))
-      );
-    });
-    return refusal;
+  /** Frees the cached vectors if they are large. Returns their keys, which still count as found. */
+  #dropCached(): string[] {
+    const { charge } = this.#request, { allocatedBytes } = charge;
+    if (allocatedBytes <= this.#parts.budget.bytesMax * HELD_FRACTION_MAX) return [];
+    this.#droppedBytes = allocatedBytes;
+    charge.freeBlocks();
+    return [...this.#found.keys()];
+  }
+
+  /** Reads dropped vectors, and computes those that have been removed meanwhile. */
+  async #readAgain(dropped: readonly string[]): Promise<Exit | null> {
+    this.#droppedBytes = 0;
+    for (const key of dropped) if (!this.#computed.has(key)) this.#found.delete(key);
+    if (await this.#lookUp() !== null) return await this.#send(this.#missing(), true);
+    return this.#found.size === this.#inputs.size ? null : await this.#compute();
   }
 
   /** Gets the missing inputs from the upstream and from other batches. */
   async #compute(): Promise<Exit | null> {
-    const claims = this.#claims, signal = this.#request.signal();
-    if (this.#request.directives.refreshes) {
-      await this.#inSteps(this.#missing(), (keys) => claims.seize(keys));
+    const claims = this.#claims;
+    if (this.#decode === REPLACE_ANY) {
+      await this.#inSteps(this.#missing(), (keys) => claims.seize(keys, REPLACE_ANY));
+      await claims.takeBackup(this.#keys);
       return await this.#send(this.#missing());
     }
     const awaited = await this.#claimMissing();
     const exit = await this.#send(this.#missing().filter((key) => !awaited.has(key)));
-    if (exit !== null) return exit;
+    if (exit !== null || this.#found.size === this.#inputs.size) return exit;
     await claims.release();
-    for (const key of awaited) {
-      if (this.#found.has(key)) continue;
-      const result = await claims.wait(key, this.#decode, signal);
-      if (typeof result === "string") break;
-      this.#addCached(key, result.found);
-      if (this.#parts.turns.isDue) await this.#parts.turns.wait();
-    }
-    signal.throwIfAborted();
+    await this.#watched(null, async (_, signal) => {
+      for (const key of this.#missing()) {
+        const result = await claims.wait(key, this.#decode, () => signal.aborted);
+        if (typeof result === "string") break;
+        this.#found.set(key, result.found);
+        if (this.#parts.turns.isDue) await this.#parts.turns.wait();
+      }
+    });
     // Release the lease, so that the next waiting batch learns of the failure too.
     await claims.release();
+    this.#request.signal().throwIfAborted();
     await this.#claimMissing();
     return await this.#send(this.#missing());
   }
@@ -147,33 +205,35 @@ export class EmbeddingBatch {
     await this.#inSteps(this.#missing(), async (keys) => {
       (await this.#claims.take(keys, this.#decode)).forEach((result, i) => {
         if (result === "busy") busy.add(keys[i]);
-        else if (typeof result === "object") this.#addCached(keys[i], result.found);
+        else if (typeof result === "object") this.#found.set(keys[i], result.found);
       });
     });
     return busy;
   }
 
-  /** Estimates whether the answer for `count` inputs can be buffered. */
-  #canBuffer(count: number): boolean {
+  /** Estimates the memory for the vectors of `count` inputs. */
+  #answerBytes(count: number): number {
     const { body, fields } = this.#request, [known] = this.#found.values();
-    const itemBytes = known?.body.length ?? estimateItemBytes(body, fields!);
-    const bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, this.#parts.budget.freeBytes - body.length);
-    return count * itemBytes * ANSWER_MARGIN <= bytesMax;
+    return count * (known?.body.length ?? estimateItemBytes(body, fields!)) * ANSWER_MARGIN;
   }
 
-  /** Sends the inputs of these keys, and stores their vectors. */
-  async #send(missing: readonly string[]): Promise<Exit | null> {
+  /** Sends the inputs of these keys, or the whole request, and stores their vectors. */
+  async #send(missing: readonly string[], sendsAll = false): Promise<Exit | null> {
     if (missing.length === 0) return null;
+    const { statistics, turns, budget } = this.#parts, { body, model, charge } = this.#request;
+    const bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, budget.bytesMax);
     // An answer that cannot be buffered is of use only if it answers the client's own request.
-    const keys = this.#canBuffer(missing.length) ? missing : this.#keys;
-    const { statistics, turns } = this.#parts, { body, model, charge } = this.#request;
+    const isOriginal = sendsAll || missing.length === this.#keys.length ||
+      this.#answerBytes(missing.length) > bytesMax;
+    const keys = isOriginal ? this.#keys : missing;
     const inputs = keys.map((key) => this.#inputs.get(key)!), startedAtMs = performance.now();
-    const isOriginal = keys.length === this.#keys.length;
     const sent = isOriginal ? body : withInputs(body, this.#input, inputs);
     if (!isOriginal) charge.add(sent.length);
     statistics.add(model, "calls");
     statistics.add(model, "sentInputs", keys.length);
-    const { answer, content } = await this.#fetch(sent), headers = sharedHeaders(answer.headers);
+    const fetched = await this.#fetch(sent, missing, keys.length, bytesMax);
+    if (fetched === null) return null;
+    const { answer, content } = fetched, headers = sharedHeaders(answer.headers);
     const modelMs = performance.now() - startedAtMs, obstacle = storingObstacle(answer);
     const isWhole = content instanceof Uint8Array;
     statistics.add(model, "callMs", Math.round(modelMs));
@@ -188,21 +248,15 @@ export class EmbeddingBatch {
         return { status: answer.status, headers, body: isWhole ? [content] : content };
       }
       if (!isWhole) content.close();
-      return "answer";
+      return this.#padded.hasStarted ? await this.#send(missing, true) : "answer";
     }
-    const { envelope, items } = split, tokens = tokenCount(envelope.usage);
-    const allBytes = inputs.reduce((sum, { start, end }) => sum + end - start, 0);
-    items.forEach(({ body, indexAt }, i) => {
-      // The upstream reports only the total, so each input gets a share by its length.
-      const share = (total: number) =>
-        Math.round(total * (inputs[i].end - inputs[i].start) / allBytes * 100) / 100;
-      const cost = { tokens: share(tokens), modelMs: share(modelMs) };
-      const name = typeof envelope.model === "string" ? envelope.model : model;
-      const description = { storedAtMs: Date.now(), ...cost, indexAt, model: name };
-      this.#found.set(keys[i], { description, body });
+    entriesOf(split, inputs, model, modelMs).forEach((entry, i) => {
+      this.#found.set(keys[i], entry);
+      this.#computed.add(keys[i]);
     });
-    this.#envelope = withUsageOf(this.#envelope, envelope);
+    this.#envelope = withUsageOf(this.#envelope, split.envelope);
     this.#headers = headers;
+    this.#isOneAnswer = keys.length >= this.#inputs.size;
     const failure = obstacle ?? (await this.#store(missing) ? null : "store");
     if (failure !== null) statistics.add(model, "notStored");
     this.#storing = failure === null ? "; stored" : `; detail=${failure}`;
@@ -210,65 +264,145 @@ export class EmbeddingBatch {
   }
 
   /**
-   * Sends a body to the upstream and reads the answer. The call continues after its client has
-   * left, because other batches may wait for it.
+   * Sends a body to the upstream and reads the answer. Returns null if other batches have stored
+   * the vectors of all `keys` first.
    */
-  async #fetch(body: Bytes) {
-    const { upstream, budget } = this.#parts, request = this.#request, signal = request.signal();
-    const unattended = new AbortController();
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const onLeft = () => timer = setTimeout(() => unattended.abort(), UNATTENDED_BATCH_MS_MAX);
-    if (signal.aborted) onLeft();
-    signal.addEventListener("abort", onLeft);
+  async #fetch(body: Bytes, keys: readonly string[], sentCount: number, bytesMax: number) {
     try {
-      const answer = await upstream.send(request.upstream, body, unattended.signal);
-      const content = await gather(answer.body, budget, request.charge, BATCH_ANSWER_BYTES_MAX);
-      return { answer, content };
+      return await this.#watched(keys, async (watch, signal) => {
+        const answer = await this.#parts.upstream.send(this.#request.upstream, body, signal);
+        watch.noteProgress();
+        return { answer, content: await this.#receive(answer, watch, sentCount, bytesMax) };
+      });
+    } catch (error) {
+      if (keys.every((key) => this.#found.has(key))) return null;
+      throw error;
     } finally {
-      signal.removeEventListener("abort", onLeft);
-      clearTimeout(timer);
+      if (this.#droppedBytes === 0) this.#request.charge.endReserve();
+    }
+  }
+
+  /** Returns the answer's body, or a source for it if it cannot be buffered. */
+  async #receive(
+    answer: UpstreamAnswer,
+    watch: CallWatch<Embedding>,
+    sentCount: number,
+    bytesMax: number,
+  ): Promise<Bytes | BodySource> {
+    const { body, headers } = answer, { charge } = this.#request;
+    const lengthBytes = Number(headerValue(headers, "content-length") ?? NaN);
+    const type = headerValue(headers, "content-type") ?? "json";
+    const mayPad = answer.status === 200 && /json|^text/i.test(type) &&
+      storingObstacle(answer) !== "encoding";
+    const answerBytes = lengthBytes * ANSWER_MARGIN || this.#answerBytes(sentCount);
+    // One turn covers the dropped vectors too, or batches would hold memory while they wait for more.
+    const neededBytes = Math.min(answerBytes + this.#droppedBytes, bytesMax);
+    if (lengthBytes > bytesMax || !await charge.reserve(neededBytes, true)) return body;
+    let receivedBytes = 0;
+    const read = async () => {
+      const piece = await body.read();
+      receivedBytes += piece?.length ?? 0;
+      watch.noteProgress();
+      this.#padded.noteProgress();
+      return piece;
+    };
+    const endHold = whenSlow(() => receivedBytes, () => {
+      if (mayPad) this.#padded.start(withCacheStatus(sharedHeaders(headers), this.#forward));
+    });
+    return await gather({ read, close: body.close }, charge, bytesMax, true).finally(endHold);
+  }
+
+  /**
+   * Runs a call for `keys`, or with null a wait for other batches. It continues for a while after
+   * the client has left; see call_watch.ts.
+   */
+  async #watched<Result>(
+    keys: readonly string[] | null,
+    run: (watch: CallWatch<Embedding>, signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    const client = this.#request.signal(), controller = new AbortController();
+    const missing = () => keys?.filter((key) => !this.#found.has(key)) ?? this.#missing();
+    client.throwIfAborted();
+    const watch = new CallWatch({
+      claims: this.#claims,
+      isCalling: keys !== null,
+      decode: this.#decode,
+      keys: missing,
+      hasClients: () => !client.aborted,
+      onFound: (key, embedding) => {
+        this.#found.set(key, embedding);
+        if (keys!.findLast((each) => !this.#found.has(each)) === undefined) controller.abort();
+      },
+      abort: () => controller.abort(),
+      logError: this.#parts.logError,
+    });
+    const onLeft = () => watch.noteDeparture();
+    if (keys === null && this.#request.impliesDeparture) onLeft();
+    client.addEventListener("abort", onLeft);
+    try {
+      return await run(watch, controller.signal);
+    } finally {
+      client.removeEventListener("abort", onLeft);
+      await watch.stop();
     }
   }
 
   async #store(all: readonly string[]): Promise<boolean> {
     let count = 0;
     await this.#inSteps(all, async (keys) => {
-      const values = keys.map((key) => [key, encodeEntry(this.#found.get(key)!)] as const);
-      count += await this.#claims.store(values);
+      const charge = this.#parts.budget.open(),
+        allocate = (bytes: number) => charge.allocate(bytes);
+      const values = keys.map((key) =>
+        [key, encodeEntry(this.#found.get(key)!, allocate)] as const
+      );
+      const stored = await this.#claims.store(values, this.#decode);
+      // A command that has timed out may still read its value.
+      if (stored < keys.length) charge.forgetBlocks();
+      charge.release();
+      count += stored;
     });
     return count === all.length;
   }
 
+  /** Whether the vectors are of different models or lengths. Warns if they are. */
+  #isMixed(): boolean {
+    const mismatch = findMismatch(this.#found.values()), [key] = this.#keys;
+    if (mismatch === null) return false;
+    this.#parts.warnOnce(
+      `the proxy found embeddings ${mismatch} under one name, and computes such batches again; ` +
+        `remove the old vectors with DELPREFIX ${key.slice(0, key.lastIndexOf(":") + 1)}`,
+    );
+    return true;
+  }
+
+  /** Makes the batch compute all of its inputs, and replace their entries. */
+  #discardVectors(): void {
+    this.#found.clear();
+    this.#decode = REPLACE_ANY;
+  }
+
   #assemble(status: string): ProxyAnswer {
+    const { statistics } = this.#parts, { model } = this.#request;
     const found = this.#keys.map((key) => this.#found.get(key)!);
     const headers = withCacheStatus(this.#headers, status);
+    for (const [key, { description }] of this.#found) {
+      if (this.#computed.has(key)) continue;
+      statistics.add(model, "cachedInputs");
+      statistics.saved(model, description);
+    }
     if (status === "hit") {
       const oldestS = found.reduce((s, { description }) => Math.max(s, ageS(description)), 0);
       headers.push(["age", `${oldestS}`]);
-      this.#parts.statistics.add(this.#request.model, "hits");
+      statistics.add(model, "hits");
     }
     const items = found.map(({ description, body }) => ({ body, indexAt: description.indexAt }));
-    const envelope = this.#envelope ?? unbilledEnvelope(found[0].description.model);
+    const { description } = found.find((each) => "envelope" in each.description) ?? found[0];
+    const envelope = this.#envelope ?? cachedEnvelope(description.model, description.envelope);
     return { status: 200, headers, body: joinAnswer(envelope, items) };
   }
 
   #missing(): string[] {
     return [...this.#inputs.keys()].filter((key) => !this.#found.has(key));
-  }
-
-  /** Decodes a stored value that an attempt to claim its key has returned. */
-  readonly #decode = shortLived((value: Bytes): Embedding | null => {
-    this.#request.charge.add(value.length);
-    return decodeEmbedding(value, this.#request.directives.maxAgeS);
-  });
-
-  /** Takes a vector that this batch does not have to compute. */
-  #addCached(key: string, embedding: Embedding | null): void {
-    if (embedding === null) return;
-    const { model } = this.#request;
-    this.#found.set(key, embedding);
-    this.#parts.statistics.add(model, "cachedInputs");
-    this.#parts.statistics.saved(model, embedding.description);
   }
 
   async #inSteps<Each>(all: readonly Each[], step: (some: Each[]) => unknown): Promise<void> {

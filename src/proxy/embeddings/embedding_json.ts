@@ -15,6 +15,11 @@ export interface Item {
   readonly indexAt: number;
 }
 
+export interface SplitAnswer {
+  readonly envelope: Envelope;
+  readonly items: (Item & { readonly length: number })[];
+}
+
 /** An answer's top-level fields. `data` is only a placeholder, which preserves the field order. */
 export type Envelope = Record<string, unknown>;
 
@@ -28,6 +33,8 @@ for (const byte of encoder.encode("0123456789, \t\r\n")) IN_TOKEN_LIST[byte] = 1
 /** The length of OpenAI's longest vectors, which is assumed if a request names none. */
 const ASSUMED_DIMENSIONS = 3072;
 const BASE64_FLOAT_BYTES = 16 / 3, TEXT_FLOAT_BYTES = 24, ITEM_OVERHEAD_BYTES = 100;
+/** Each entry repeats the envelope. A longer field describes the inputs of one batch. */
+const KEPT_FIELD_LENGTH_MAX = 512;
 
 /** Estimates the size of one item of the answer from the request's fields. */
 export function estimateItemBytes(body: Bytes, fields: ReadonlyMap<string, Span>): number {
@@ -62,34 +69,57 @@ export function withInputs(body: Bytes, input: Span, inputs: readonly Span[]): B
 
 /**
  * Returns an answer's items in the order of the inputs, or null unless it has exactly one vector
- * for each of `count` inputs. Yields after each item.
+ * for each of `count` inputs. The items overwrite `answer`, which stays intact if the result is
+ * null. Yields after each item.
  */
 export function* splitAnswer(
   answer: Bytes,
   count: number,
-): Generator<void, { envelope: Envelope; items: Item[] } | null> {
+): Generator<void, SplitAnswer | null> {
   const data = fieldsOf(answer)?.get("data"), spans = data && elementsOf(answer, data, count);
   if (!spans || spans.length !== count) return null;
   const envelope = parseJson(
     joinBytes([answer.subarray(0, data.start), EMPTY_LIST, answer.subarray(data.end)]),
   );
   if (!isObject(envelope) || (envelope.error ?? null) !== null) return null;
-  const items = new Array<Item>(count);
+  const found = new Array<{ span: Span; hole: Span | undefined; length: number }>(count);
   for (const [position, span] of spans.entries()) {
     const item = parseJson(answer.subarray(span.start, span.end)), fields = fieldsOf(answer, span);
     if (!isObject(item) || fields === null || !isVector(item.embedding)) return null;
     // Gemini omits an index of 0.
     const index = item.index ?? position;
     if (typeof index !== "number" || !Number.isInteger(index) || index < 0) return null;
-    if (index >= count || items[index] !== undefined) return null;
-    const hole = fields.get("index");
-    const parts = hole === undefined
-      ? [OPEN_INDEX, COMMA, answer.subarray(span.start + 1, span.end)]
-      : [answer.subarray(span.start, hole.start), answer.subarray(hole.end, span.end)];
-    items[index] = { body: joinBytes(parts), indexAt: parts[0].length };
+    if (index >= count || found[index] !== undefined) return null;
+    found[index] = { span, hole: fields.get("index"), length: vectorLength(item.embedding) };
     yield;
   }
+  const items = found.map(({ span: { start, end }, hole, length }) => {
+    if (hole === undefined) {
+      const body = joinBytes([OPEN_INDEX, COMMA, answer.subarray(start + 1, end)]);
+      return { body, indexAt: OPEN_INDEX.length, length };
+    }
+    const indexAt = hole.start - start;
+    answer.copyWithin(hole.end - indexAt, start, hole.start);
+    return { body: answer.subarray(hole.end - indexAt, end), indexAt, length };
+  });
   return { envelope, items };
+}
+
+/**
+ * Returns a vector's number of elements, or of characters in base64. A model that returns one vector
+ * per token has their length.
+ */
+function vectorLength(vector: unknown): number {
+  if (!Array.isArray(vector)) return typeof vector === "string" ? vector.length : 0;
+  return Array.isArray(vector[0]) ? vector[0].length : vector.length;
+}
+
+/** Returns the `vectorLength()` of an item, by parsing it. */
+export function measureItem({ body, indexAt }: Item): number {
+  const item = parseJson(
+    joinBytes([body.subarray(0, indexAt), digitsOf(0), body.subarray(indexAt)]),
+  );
+  return isObject(item) ? vectorLength(item.embedding) : 0;
 }
 
 /**
@@ -101,9 +131,26 @@ function isVector(value: unknown): boolean {
   return typeof value === "string" && value !== "";
 }
 
-/** Returns the envelope for a request whose inputs were all cached. Nothing was billed. */
-export function unbilledEnvelope(model: string): Envelope {
-  return { object: "list", data: [], model, usage: { prompt_tokens: 0, total_tokens: 0 } };
+/** Returns the JSON that entries keep of an envelope: every field, with nothing billed. */
+export function keptEnvelope(envelope: Envelope): string {
+  const fields = Object.entries(envelope).map(([name, value]) => {
+    const json = JSON.stringify(
+      value,
+      (_, each) => name === "usage" && typeof each === "number" ? 0 : each,
+    );
+    const isLong = json.length > KEPT_FIELD_LENGTH_MAX;
+    return `${JSON.stringify(name)}:${isLong ? json[0] + json.at(-1) : json}`;
+  });
+  return `{${fields.join(",")}}`;
+}
+
+/** Returns the envelope for a request whose inputs were all cached, from one entry's description. */
+export function cachedEnvelope(model: string, kept: unknown): Envelope {
+  const envelope = typeof kept === "string" ? parseJson(kept) : null;
+  if (isObject(envelope)) return { ...envelope, data: [] };
+  // Mistral's SDKs require `id`.
+  const usage = { prompt_tokens: 0, completion_tokens: 0, total_tokens: 0 };
+  return { id: "cached", object: "list", data: [], model, usage };
 }
 
 /** Returns `later`, with the token usage of both envelopes added up. */

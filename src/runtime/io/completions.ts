@@ -1,6 +1,11 @@
 // The socket operations that one poll has finished. Their callbacks run after the poll, so they may
 // start operations and close sockets freely.
-import { READS_PER_SUBMISSION_MAX } from "../../limits.ts";
+
+/**
+ * The most clients that are served before their replies are sent. It is below
+ * REPLY_CHUNKS_KEPT_MAX, so that the pool has a reply buffer for each.
+ */
+const READS_PER_SUBMISSION_MAX = 56;
 
 export interface CompletedSocket {
   completeWrite(): void;

@@ -10,7 +10,7 @@
 //             runtime's epoll instance becomes readable, a timer is due, or `runtime_work.ts`
 //             reports something.
 import { setImmediate } from "node:timers";
-import { SLICE_MS_MAX, TURN_MS_MAX } from "../../limits.ts";
+import { TURN_MS_MAX } from "../../limits.ts";
 import { type Libc, signalEventFd } from "../libc.ts";
 import { RESOLVED } from "../microtask_call.ts";
 import { redirectWakeUps, runtimeWork } from "../runtime_work.ts";
@@ -20,6 +20,12 @@ import { NativeSocket, type SocketLoop } from "./native_socket.ts";
 import { type Poller, READINESS } from "./poller.ts";
 import type { RuntimeLink } from "./runtime_link.ts";
 import { TimerDeadlines } from "./timer_deadlines.ts";
+
+/**
+ * The longest that the native event loop blocks, which bounds the delay of runtime work that it
+ * does not know about.
+ */
+const SLICE_MS_MAX = 100;
 
 const RUNTIME = 0, ENTERING = 1, DRAINING = 2, BLOCKING = 3;
 

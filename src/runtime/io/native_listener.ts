@@ -8,6 +8,7 @@ import type { Socket } from "../socket.ts";
 import type { EventLoop } from "./event_loop.ts";
 import { SocketAddress } from "./socket_address.ts";
 import { setTcpOptions } from "./socket_options.ts";
+import { sleep } from "../sleep.ts";
 
 /** The most clients that are accepted before the established connections are served again. */
 const ACCEPTS_PER_ROUND = 32;
@@ -100,7 +101,7 @@ export class NativeListener {
       if (error === EAGAIN) return this.#hasOlderClients = false;
       if (!RESOURCE_ERRORS.includes(error)) continue;
       host.onResourceError(systemError("accept", error));
-      return new Promise((resolve) => setTimeout(resolve, ACCEPT_PAUSE_MS));
+      return sleep(ACCEPT_PAUSE_MS);
     }
     return true;
   }

@@ -1,15 +1,13 @@
-// Sets the TCP options of sockets through the C library.
+// Sets the TCP options of sockets, and closes the runtime's listeners, through the C library.
 import { SECONDS_MAX } from "../keepalive.ts";
 import { boundLibc, type Libc } from "../libc.ts";
-import { SocketAddress } from "./socket_address.ts";
+import { sleep } from "../sleep.ts";
+import { socketsOnPort } from "./tcp_states.ts";
 
 const SOL_SOCKET = 1, SO_KEEPALIVE = 9, IPPROTO_TCP = 6, TCP_NODELAY = 1, TCP_KEEPIDLE = 4;
-const F_GETFD = 1;
-/**
- * A search for a new descriptor ends after this many unused ones. It got the lowest unused number,
- * but other threads may have closed lower ones since.
- */
-const UNUSED_FDS_MAX = 1024;
+const SO_ACCEPTCONN = 30, POLLIN = 1, SHUT_RD = 0;
+/** How long a listener's thread may take to accept the connections that are queued. */
+const ACCEPT_MS_MAX = 100;
 
 const value = new Int32Array(new ArrayBuffer(4));
 
@@ -34,10 +32,29 @@ export function setTcpOptions(libc: Libc, fd: number, keepaliveS: number): void 
 export function setNoDelayOnPort(port: number): void {
   const libc = boundLibc();
   if (libc === null) return;
-  const address = new SocketAddress(libc);
-  for (let fd = 0, unused = 0; unused < UNUSED_FDS_MAX; fd++) {
-    if (libc.fcntl(fd, F_GETFD, 0) < 0) unused++;
-    else if (address.localOf(fd)?.port === port) setOption(libc, fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  for (const fd of socketsOnPort(libc, port)) setOption(libc, fd, IPPROTO_TCP, TCP_NODELAY, 1);
+}
+
+/**
+ * Closes the listeners of all threads on a port, if the C library is bound. Their servers fail, but
+ * keep their connections.
+ *
+ * The runtime can only close a listener together with its idle connections. That also resets the
+ * connections that are queued or have just been accepted, whose requests are on their way.
+ */
+export async function closeListenersOnPort(port: number): Promise<void> {
+  const libc = boundLibc(), length = Int32Array.of(4);
+  if (libc === null) return;
+  const isListening = (fd: number) =>
+    libc.getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, value, length) === 0 && value[0] === 1;
+  for (let waitedMs = 0, isQueued = true; isQueued; waitedMs++) {
+    isQueued = false;
+    for (const fd of socketsOnPort(libc, port).filter(isListening)) {
+      if (waitedMs < ACCEPT_MS_MAX && libc.poll(Int32Array.of(fd, POLLIN), 1, 0) > 0) {
+        isQueued = true;
+      } else libc.shutdown(fd, SHUT_RD);
+    }
+    if (isQueued) await sleep(1);
   }
 }
 

@@ -33,7 +33,12 @@ const LAST_EPOCH_AT = 4;
  * The words of the queries' memory budget (`query_budget.ts`). They are accessed atomically, and
  * have a cache line of their own.
  */
-export const BUDGET = { poolUnits: 16, nextTicket: 17, servedTicket: 18 } as const;
+export const BUDGET = {
+  poolUnits: 16,
+  nextTicket: 17,
+  servedTicket: 18,
+  transferUnits: 19,
+} as const;
 
 const SLOTS_AT = 64;
 export const SLOT_WORDS = 512;

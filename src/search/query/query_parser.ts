@@ -1,4 +1,4 @@
-// Parses the query language of RediSearch. The file is long because it is one recursive grammar.
+// Parses the query language of RediSearch.
 //
 //   query    filter [ =>[KNN k @field $vector [attribute value ...]] [attributes] ]
 //   filter   * · words · @text:filter · @tag:{a | b} · @number:[from to] · @number>=5 ·

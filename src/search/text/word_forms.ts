@@ -5,6 +5,7 @@ import { isStemmed } from "../definition.ts";
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { IndexHost, SearchIndex } from "../search_index.ts";
 import { SOUND, STEM } from "./term_dictionary.ts";
+import { lateImport } from "../../runtime/late_import.ts";
 
 export const LANGUAGES: ReadonlySet<string> = new Set(
   ("arabic armenian chinese danish dutch english finnish french german greek hindi hungarian " +
@@ -20,14 +21,14 @@ const stemmers = new Map<string, (word: string) => string>([
   ["english", stemEnglish],
   ["chinese", stemEnglish],
 ]);
-let loading: Promise<void> | null = null;
+const loadStemmers = lateImport("the stemmers", async () => {
+  const { STEMMERS } = await import("./snowball_stemmers.ts");
+  for (const name in STEMMERS) stemmers.set(name, STEMMERS[name]);
+});
 
 /** Loads the language's stemmer. Returns null if it is already loaded, or unknown. */
 export function loadLanguage(language = "english"): Promise<void> | null {
-  if (stemmers.has(language) || !LANGUAGES.has(language)) return null;
-  return loading ??= import("./snowball_stemmers.ts").then(({ STEMMERS }) => {
-    for (const name in STEMMERS) stemmers.set(name, STEMMERS[name]);
-  });
+  return stemmers.has(language) || !LANGUAGES.has(language) ? null : loadStemmers();
 }
 
 export function stemOf(word: string, language = "english"): string {

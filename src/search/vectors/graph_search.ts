@@ -7,7 +7,7 @@
 // the k-th best (Al-Jazzazi et al., 2025).
 import { itemsOf } from "../memory/shared_list.ts";
 import { GraphLinks } from "./graph_links.ts";
-import { NumberHeap } from "./number_heap.ts";
+import { NumberHeap } from "../../bytes/number_heap.ts";
 import { VectorKernel } from "./vector_kernel.ts";
 import { BIAS, DOCUMENT, GENERATION_BITS, NORM, TAG } from "./vector_node.ts";
 import type { VectorStore } from "./vector_store.ts";

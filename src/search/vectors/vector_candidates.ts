@@ -13,7 +13,7 @@ import {
   GraphSearch,
   UPPER_BEAM,
 } from "./graph_search.ts";
-import { NumberHeap } from "./number_heap.ts";
+import { NumberHeap } from "../../bytes/number_heap.ts";
 import { BATCH_MAX } from "./vector_kernel.ts";
 import * as N from "./vector_node.ts";
 import type { VectorProbe } from "./vector_probe.ts";

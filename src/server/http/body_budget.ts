@@ -2,6 +2,23 @@
 // them.
 import { HTTP_BODY_BYTES_FREE } from "../../limits.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
+import { contentLength } from "./content_length.ts";
+import { UNBUDGETED_BYTES_MAX } from "../input_budget.ts";
+
+/** The assumed length of a body that declares none. */
+const UNKNOWN_LENGTH_BYTES = 2 ** 20;
+/** A JSON body exists as bytes, as text and parsed. */
+const JSON_COPIES = 3;
+
+/** Estimates the memory that a request's body will take. Returns 0 for a short one. */
+export function bodyMemoryBytes(request: Request): number {
+  const { method } = request;
+  if (method !== "PUT" && method !== "POST") return 0;
+  const lengthBytes = contentLength(request);
+  if (lengthBytes >= 0 && lengthBytes <= UNBUDGETED_BYTES_MAX) return 0;
+  return (lengthBytes < 0 ? UNKNOWN_LENGTH_BYTES : lengthBytes) *
+    (method === "POST" ? JSON_COPIES : 1);
+}
 
 export interface BodyHolder {
   heldBytes: number;

@@ -14,7 +14,7 @@ import { argumentOf, EntriesBody, type Entry, KeysBody } from "./json/json_schem
 import { firstIssue } from "./json/json_validation.ts";
 import { queryDecode, queryParameter } from "./percent_decoding.ts";
 import { commandProblem, problem } from "./problem.ts";
-import type { RequestContext } from "./request_context.ts";
+import { andThen, type Answer, type RequestContext } from "./request_context.ts";
 import { FRESH } from "./value_response.ts";
 
 const DELETED_FRAME: JsonFrame = { result: '{"deleted":', error: "", end: "}" };
@@ -97,17 +97,18 @@ function sizeRefusal(c: RequestContext, commands: readonly Command[]): Response 
   return error === null ? null : problem("body-too-large", error);
 }
 
-async function reply(
+function reply(
   c: RequestContext,
   commands: readonly Command[],
   frame: JsonFrame,
   isList = false,
-): Promise<Response> {
-  const writer = c.tools.writers.takeJson(frame);
-  if (isList) writer.raw("[");
-  const waiting = c.tools.runner.run(c.session, commands, writer);
-  if (waiting !== null) await waiting;
-  return jsonReply(c, writer, isList);
+): Answer {
+  const { downloads, writers, runner } = c.tools;
+  return downloads.budget.admit(c.heldBytes, () => {
+    const writer = writers.takeJson(frame);
+    if (isList) writer.raw("[");
+    return andThen(runner.run(c.session, commands, writer), () => jsonReply(c, writer, isList));
+  });
 }
 
 /**

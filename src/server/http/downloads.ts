@@ -6,6 +6,7 @@ import { COUNTER } from "../../telemetry/metrics.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import type { ValueSource } from "../../protocol/reply_buffer.ts";
 import type { Turns } from "../loop_turns.ts";
+import { ReplyBudget } from "./reply_budget.ts";
 
 /** A consumer that stops early must call `return()`. */
 export type Pieces = AsyncGenerator<Uint8Array<ArrayBuffer>, void, void>;
@@ -25,7 +26,11 @@ export class Downloads {
   readonly #counters: Float64Array;
   readonly #turns: Turns;
 
-  constructor(counters: Float64Array, turns: Turns) {
+  constructor(
+    counters: Float64Array,
+    turns: Turns,
+    readonly budget: ReplyBudget = new ReplyBudget(Infinity),
+  ) {
     this.#counters = counters;
     this.#turns = turns;
   }
@@ -40,6 +45,7 @@ export class Downloads {
     heldBytes = 0,
   ): ReadableStream<Uint8Array<ArrayBuffer>> {
     const open = this.#open, counters = this.#counters, turns = this.#turns;
+    const endHold = heldBytes > 0 ? this.budget.hold(heldBytes) : null;
     let isOver = false;
     counters[COUNTER.outputBytesNow] += heldBytes;
     const finish = () => {
@@ -48,6 +54,7 @@ export class Downloads {
       open.delete(download);
       counters[COUNTER.outputBytesNow] -= heldBytes;
       release();
+      endHold?.();
     };
     let end: (error: Error) => void = () => {};
     const download: Download = { takenAtMs: performance.now(), end: (error) => end(error) };

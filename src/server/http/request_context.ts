@@ -16,6 +16,7 @@ import { strictText, withoutBom } from "./json/body_text.ts";
 import type { ReplyWriters } from "./reply_writers.ts";
 import { RequestSession } from "./request_session.ts";
 import type { BodyFailure, Uploads } from "./uploads.ts";
+import { type InputBudget, UNBUDGETED_BYTES_MAX } from "../input_budget.ts";
 
 /** What all requests and WebSocket clients of one worker share. */
 export interface HttpTools {
@@ -26,6 +27,7 @@ export interface HttpTools {
   readonly uploads: Uploads;
   readonly downloads: Downloads;
   readonly bodies: BodyBudget;
+  readonly inputs: InputBudget;
   readonly lookupSession: RequestSession;
   readonly counters: Float64Array;
   /** Why the server should get no requests now, or null. */
@@ -117,6 +119,8 @@ export class RequestContext implements BodyHolder {
     if (declared > bytesMax) return "body-too-large";
     if (!bodies.hold(this, declared)) return "unavailable";
     const body = await uploads.read(this.request, bytesMax);
+    // The length may have been overestimated, and the command may block for a long time.
+    if (body.length <= UNBUDGETED_BYTES_MAX) this.tools.inputs.release(this);
     if (declared > 0 || typeof body === "string") return body;
     return bodies.hold(this, body.buffer.byteLength) ? body : "unavailable";
   }

@@ -24,7 +24,7 @@ import { COUNTER } from "../../telemetry/metrics.ts";
 import { inProcessChunks } from "../chunk_pool.ts";
 import { type AnswerGate, CommandRunner, OutcomeUnknown } from "../command_runner.ts";
 import type { Turns } from "../loop_turns.ts";
-import { BodyBudget } from "./body_budget.ts";
+import { BodyBudget, bodyMemoryBytes } from "./body_budget.ts";
 import { Downloads } from "./downloads.ts";
 import type { HandlerLog, HttpHandler } from "./http_handler.ts";
 import { withOwnerLocation } from "./owner_redirects.ts";
@@ -42,6 +42,9 @@ import { RequestSession } from "./request_session.ts";
 import { dispatch, isOpenRoute, isRoute, routePath } from "./router.ts";
 import type { SocketClients } from "./sockets/socket_clients.ts";
 import { Uploads } from "./uploads.ts";
+import type { InputBudget } from "../input_budget.ts";
+import { ReplyBudget } from "./reply_budget.ts";
+import { lateImport, LoadFailure } from "../../runtime/late_import.ts";
 
 export interface RequestServiceOptions extends HandlerLog {
   readonly services: Services;
@@ -50,6 +53,7 @@ export interface RequestServiceOptions extends HandlerLog {
   /** Holds responses back until the WAL has their changes. Null without persistence. */
   readonly gate: AnswerGate | null;
   readonly turns: Turns;
+  readonly inputs: InputBudget;
   /**
    * Whether each piece of a body is sent before the next is requested, as the runtime's server
    * does.
@@ -61,6 +65,7 @@ export interface RequestServiceOptions extends HandlerLog {
   fail(error: unknown): void;
 }
 
+const importSockets = lateImport("WebSocket support", () => import("./sockets/socket_clients.ts"));
 const SPAN_METHOD = /^(?:GET|HEAD|PUT|POST|DELETE|OPTIONS)$/;
 
 export class RequestService implements HttpHandler {
@@ -93,11 +98,16 @@ export class RequestService implements HttpHandler {
       runner: new CommandRunner({ engine, replyBytesMax, gate, fail }),
       writers: new ReplyWriters(inProcessChunks),
       uploads: new Uploads({ counters, turns, bufferBytesMax, valueBytesMax }),
-      downloads: new Downloads(counters, turns),
+      downloads: new Downloads(
+        counters,
+        turns,
+        new ReplyBudget(options.inputs.bytesMax(), options.inputs.onReleased),
+      ),
       bodies: new BodyBudget(
         counters,
         () => Math.max(bufferBytesMax(), HTTP_BODY_BUDGET_BYTES_MIN),
       ),
+      inputs: options.inputs,
       lookupSession: new RequestSession(engine),
       notReadyReason: options.notReadyReason,
       upgrade: (context) => this.#upgrade(context),
@@ -114,11 +124,27 @@ export class RequestService implements HttpHandler {
     if (!(context instanceof RequestContext)) return this.#finish(request, null, context);
     let answer: Answer;
     try {
-      answer = dispatch(context, path);
+      const bytes = bodyMemoryBytes(request);
+      // HTTP/2, which has no Host header, must not wait: an unread body would use up the flow
+      // control window that all requests of its connection share.
+      answer = bytes > 0 && headerOf(request, "host") !== null
+        ? this.#dispatchLarge(context, path, bytes)
+        : dispatch(context, path);
     } catch (error) {
       answer = Promise.reject(error);
     }
     return this.#finish(request, context, answer);
+  }
+
+  /** Dispatches a request once the worker has `bytes` for its body. */
+  async #dispatchLarge(context: RequestContext, path: string, bytes: number): Promise<Response> {
+    const { inputs } = this.#options;
+    try {
+      await inputs.hold(context, bytes);
+      return await dispatch(context, path);
+    } finally {
+      inputs.release(context);
+    }
   }
 
   /** Returns the request's context, or its refusal. */
@@ -182,12 +208,13 @@ export class RequestService implements HttpHandler {
         : problem("unavailable", "the server ended the blocked request");
     }
     if (error instanceof OutcomeUnknown) return problem("outcome-unknown", error.message);
+    if (error instanceof LoadFailure) return problem("unavailable", error.message);
     this.#options.logError(error);
     return problem("internal", "see the server log");
   }
 
   async #upgrade({ request, userName, client, session }: RequestContext): Promise<Response> {
-    const { SocketClients } = await import("./sockets/socket_clients.ts");
+    const { SocketClients } = await importSockets();
     this.#sockets ??= new SocketClients(this.#tools, this.#options.log);
     if (userName === null) await this.#guard.throttle(request);
     return this.#sockets.upgrade(request, userName, client.remoteAddr, session.databaseNumber);

@@ -20,6 +20,7 @@ import { andThen, type Answer, type RequestContext } from "./request_context.ts"
 import { SOCKET_PATH } from "./request_guard.ts";
 import * as server from "./server_routes.ts";
 import * as simple from "./simple_routes.ts";
+import { lateImport } from "../../runtime/late_import.ts";
 
 export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
@@ -38,19 +39,12 @@ export interface Route {
   readonly describe?: (docs: typeof Docs) => Omit<RouteConfig, "method" | "path">;
 }
 
-/** Calls `load` once, or again after a failure. */
-function lazy<Value>(load: () => Promise<Value>): () => Promise<Value> {
-  let loading: Promise<Value> | null = null;
-  return () =>
-    loading ??= load().catch((error) => {
-      loading = null;
-      throw error;
-    });
-}
-
-const bulk = lazy(() => import("./bulk_routes.ts"));
-const dashboard = lazy(() => import("./dashboard/dashboard_assets.ts"));
-const documents = lazy(async () => (await import("./openapi_document.ts")).createDocuments(ROUTES));
+const bulk = lateImport("the JSON routes", () => import("./bulk_routes.ts"));
+const dashboard = lateImport("the dashboard", () => import("./dashboard_route.ts"));
+const documents = lateImport(
+  "the API documents",
+  async () => (await import("./openapi_document.ts")).createDocuments(ROUTES),
+);
 
 function withBody(
   name: "mset" | "deleteKeys" | "command",
@@ -65,14 +59,17 @@ function withBody(
  * and validated.
  */
 function mget(c: RequestContext): Answer {
-  return applyQuery(c, READ_OPTIONS) ?? withJsonText(c, (text) => {
-    const { runner, writers } = c.tools, writer = writers.takeJson(VALUES_FRAME);
-    const commandOf = () => ["MGET", ...JSON.parse(text).keys];
-    const waiting = runner.runPlain(c.session, text, writer, putPlainKeys, commandOf);
-    if (waiting !== undefined) return andThen(waiting, () => jsonReply(c, writer, false));
-    writers.releaseJson(writer);
-    return bulk().then((routes) => routes.mget(c, text));
-  });
+  return applyQuery(c, READ_OPTIONS) ??
+    withJsonText(c, (text) => c.tools.downloads.budget.admit(text.length, () => runMget(c, text)));
+}
+
+function runMget(c: RequestContext, text: string): Answer {
+  const { runner, writers } = c.tools, writer = writers.takeJson(VALUES_FRAME);
+  const commandOf = () => ["MGET", ...JSON.parse(text).keys];
+  const waiting = runner.runPlain(c.session, text, writer, putPlainKeys, commandOf);
+  if (waiting !== undefined) return andThen(waiting, () => jsonReply(c, writer, false));
+  writers.releaseJson(writer);
+  return bulk().then((routes) => routes.mget(c, text));
 }
 
 const dashboardFile: Route["handle"] = async (c) =>

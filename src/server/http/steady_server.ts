@@ -26,6 +26,7 @@ interface Retired {
 export class SteadyServer {
   readonly #serve: (service: ServerState) => Server;
   readonly #log: (text: string) => void;
+  readonly #isDraining: () => boolean;
   /** The listening server, which may be retired, or null during the pause before a restart. */
   #current: { readonly server: Server; readonly service: ServerState } | null = null;
   readonly #retired = new Set<Retired>();
@@ -34,9 +35,14 @@ export class SteadyServer {
   #isStopping = false;
 
   /** `serve` starts listening or throws. The first failure is thrown to the caller. */
-  constructor(serve: (service: ServerState) => Server, log: (text: string) => void) {
+  constructor(
+    serve: (service: ServerState) => Server,
+    log: (text: string) => void,
+    isDraining = () => false,
+  ) {
     this.#serve = serve;
     this.#log = log;
+    this.#isDraining = isDraining;
     this.#listen();
   }
 
@@ -67,6 +73,8 @@ export class SteadyServer {
       if (++retired.sweeps < HTTP_RETIRED_SWEEPS_MAX) continue;
       this.#retired.delete(retired);
       retired.server.shutdown().catch(() => {});
+      // `finished` waits for the running answers, which may take minutes.
+      if (retired.server === this.#current?.server) this.#listenLater("file descriptors are short");
     }
   }
 
@@ -80,10 +88,10 @@ export class SteadyServer {
     const beganAtMs = performance.now();
     this.#current = { server, service };
     const ended = (why: string) => {
+      if (this.#current?.server !== server) return;
       if (performance.now() - beganAtMs > HTTP_LISTEN_PAUSE_MS_MAX) {
         this.#pauseMs = HTTP_LISTEN_PAUSE_MS_MIN;
       }
-      this.#current = null;
       if (!service.isRetired) this.#retire(server, service);
       this.#listenLater(why);
     };
@@ -91,7 +99,8 @@ export class SteadyServer {
   }
 
   #listenLater(why: string): void {
-    if (this.#isStopping) return;
+    this.#current = null;
+    if (this.#isStopping || this.#isDraining()) return;
     const pauseMs = this.#pauseMs;
     this.#pauseMs = Math.min(HTTP_LISTEN_PAUSE_MS_MAX, pauseMs * 2);
     this.#log(`HTTP listener closed: ${why}; retrying in ${pauseMs} ms`);

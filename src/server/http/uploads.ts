@@ -1,4 +1,5 @@
 // Receives request bodies within memory limits, and ends uploads that stall.
+import { grown } from "../../bytes/grown_array.ts";
 import {
   HTTP_BODY_BYTES_START,
   OUT_OF_LINE_BYTES_MIN,
@@ -94,9 +95,7 @@ export class Uploads {
       if (filled + chunk.length > bytes.length) {
         const size = Math.min(bytesMax, Math.max(filled + chunk.length, bytes.length * 2));
         if (!this.#reserveInput(size - bytes.length)) return "unavailable";
-        const larger = new Uint8Array(size);
-        larger.set(bytes.subarray(0, filled));
-        bytes = larger;
+        bytes = grown(bytes.subarray(0, filled), size);
       }
       bytes.set(chunk, filled);
       filled += chunk.length;

@@ -10,39 +10,41 @@
 // If a client has many unread replies, its next commands are delayed, which bounds its memory.
 // Reading never waits for writing, or a client that sends everything before it reads would
 // deadlock. Engine errors are not caught here, because a broken invariant must end the process.
-//
-// The file is long because reading, running and writing share the client's state and wait for each
-// other.
-import { KEYS, type Wait, WORK } from "../../commands/context/wait.ts";
+import { KEYS, RESOURCE, type Wait, WORK } from "../../commands/context/wait.ts";
 import { DONE, FULL, WAIT } from "../../engine/run_result.ts";
 import {
-  COPIED_REPLY_BYTES_MAX,
-  OUT_OF_LINE_BYTES_MIN,
   READ_BUFFER_BYTES_LARGE_MAX,
-  READ_BUFFERS_LARGE_BYTES,
-  REPLIES_GATHERED_BYTES,
   REQUEST_OVERHEAD_BYTES_MAX,
   SHARED_MESSAGE_BYTES_MIN,
-  VECTORED_IO_BYTES_MAX,
-  WAITING_PIECE_BYTES,
-  WATCHED_INPUT_BYTES,
 } from "../../limits.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { RemainingKeys } from "../../engine/remaining_keys.ts";
-import { fillPieces, gatherPieces } from "../../bytes/piecewise_bytes.ts";
 import { isLongReply } from "../../engine/blocking/equal_replies.ts";
 import { BATCH_COMMANDS_MAX, type RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
 import { parseRequests } from "../../protocol/request_parser.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { InputHandler, Socket } from "../../runtime/socket.ts";
-import { LONG_VALUE_BYTES_MAX, type StagedBlock } from "../../store/store.ts";
 import { ClientSession, type SessionStart } from "../client_session.ts";
 import type { ConnectionHost } from "./connection_host.ts";
 import type { Backlog, BudgetClient } from "./output_budget.ts";
+import { OutputLimiter } from "./output_limiter.ts";
 import { type OutputListener, OutputQueue } from "./output_queue.ts";
 import { ReadAhead } from "./read_ahead.ts";
 import { ReadBuffer } from "./read_buffer.ts";
+import { Upload, uploadBytesMin } from "./upload.ts";
 import { READ_MAY_WAIT, type SessionTraffic } from "../../session.ts";
+import { UNBUDGETED_BYTES_MAX } from "../input_budget.ts";
+
+/**
+ * The size of the first read-ahead buffer of a blocked client, which rarely sends anything.
+ * Thousands may be blocked.
+ */
+const WAITING_PIECE_BYTES = 256;
+/**
+ * A waiting client's socket is read until this much is buffered, even under memory pressure, to
+ * notice a disconnect.
+ */
+const WATCHED_INPUT_BYTES = 65_536;
 
 /**
  * The most reply chunks that are collected before a flush. Without a limit, the requests of one
@@ -63,6 +65,7 @@ export class Connection extends ClientSession
   readonly #socket: Socket;
   readonly #input: ReadBuffer;
   readonly #output: OutputQueue;
+  readonly #limiter: OutputLimiter;
   /** Input that arrived while commands were waiting, or null. */
   #ahead: ReadAhead | null = null;
   /** The rest of a partly sent reply, produced once the client has read some of it. */
@@ -88,22 +91,15 @@ export class Connection extends ClientSession
   #isHandled = false;
   /** The promise that a request, or the rest of its reply, waits for. */
   #parked: Promise<void> | null = null;
-  #staged: StagedBlock | null = null;
-  #stagedAt = -1;
-  /** The number of bytes of a large value that have been received into `#staged`. */
-  #receivedBytes = 0;
-  /** The offset of the large value that is being received, within its request. */
-  #openAt = 0;
+  #upload: Upload | null = null;
   #isClosed = false;
   /** The client has shut down its sending side. */
   #hasReadToEnd = false;
   #receivedTotal = 0;
-  #sentTotal = 0;
   #reads = 0;
   #countedInput = 0;
-  #countedOutput = 0;
-  /** The length of the queued replies that other clients may share. */
-  #sharedReplyBytes = 0;
+  /** The size of the open transaction when the input budget was last asked, or -1 without a share. */
+  #budgetedQueueBytes = -1;
   /** Whether part of a request has arrived since the last sweep. */
   #isReceiving = false;
   /**
@@ -111,8 +107,6 @@ export class Connection extends ClientSession
    * make V8 change the object's layout then, and discard all code that it has optimized for it.
    */
   #busyAtMs = -Infinity;
-  /** When the unread replies exceeded the soft limit, or 0 if they are below it. */
-  #overSoftSinceMs = 0;
 
   constructor(host: ConnectionHost, socket: Socket, start: SessionStart) {
     super(start.isAuthenticated, start.address, start.localAddress, start.createdAtMs);
@@ -121,6 +115,7 @@ export class Connection extends ClientSession
     this.#socket = socket;
     this.#input = new ReadBuffer(host.readBuffers);
     this.#output = new OutputQueue(socket, this, { pool, gate, round, turns: round && turns });
+    this.#limiter = new OutputLimiter(host, this.#output);
     this.id = start.id;
   }
 
@@ -162,7 +157,7 @@ export class Connection extends ClientSession
         if (needsInput || this.#isClosed || this.isClosing) break;
       }
       this.#parked = null;
-      if (this.#isReceivingValue && !(await this.#receive(this.#staged!))) break;
+      if (this.#isReceivingValue && !(await this.#receive(this.#upload!))) break;
       this.#prepareRead();
     }
     this.#finish();
@@ -208,7 +203,7 @@ export class Connection extends ClientSession
 
   /** A large value is being received straight into the store. */
   get #isReceivingValue(): boolean {
-    return this.#staged !== null && this.#stagedAt < 0;
+    return this.#upload !== null && this.#upload.stagedAt < 0;
   }
 
   #read(into: Uint8Array, handler?: InputHandler): Promise<number> {
@@ -221,38 +216,38 @@ export class Connection extends ClientSession
   #process(): Promise<void> | null {
     const { batch, engine, resp, text, out, limits } = this.#host, input = this.#input;
     limits.bulkBytesMax = this.#host.valueBytesMax();
-    limits.outOfLineBytesMin = this.#outOfLineBytesMin();
+    limits.outOfLineBytesMin = uploadBytesMin(this, this.#host.readBuffers);
     limits.inlineReply = engine.services.settings.inlineReply as 0 | 1 | 2;
     this.#host.gate?.begin();
     while (this.#remainingKeys !== null) {
-      if (this.#isOutputFull()) return this.#untilRead();
+      if (this.#limiter.isFull()) return this.#untilRead();
       const reading = this.#continueReply(this.#remainingKeys);
       if (reading !== null) return reading.done;
     }
     let from = 0;
     this.#neededBytes = 0;
-    let waitFor: Promise<void> | null = null;
+    let waitFor: Promise<void> | null = null, isBulkOpen = false;
     while (from < input.filled && !this.isClosing) {
-      if (this.#isOutputFull()) {
+      if (this.#limiter.isFull()) {
         waitFor = this.#untilRead();
         break;
       }
       if ((waitFor = this.outputWait) !== null) break;
       batch.reset(input.bytes, input.view);
-      batch.stagedAt = this.#stagedAt < 0 ? -1 : this.#stagedAt;
-      batch.stagedValue = this.#staged;
+      batch.stagedAt = this.#upload?.stagedAt ?? -1;
+      batch.stagedValue = this.#upload?.block ?? null;
       limits.authenticated = this.isAuthenticated;
       const end = parseRequests(batch, from, input.filled, limits, this.#commandsMax);
       this.#commandsMax = Math.min(this.#commandsMax * 4, BATCH_COMMANDS_MAX);
       const isStagedUsed = batch.stagedArg >= 0;
       if (batch.commandCount > 0) {
-        this.#boundReplies();
+        this.#limiter.boundReplies();
         if (end < input.filled && !isShortPartialRequest(batch, input.filled)) {
           this.readDeadlineMs = -1;
         }
         const result = engine.run(this, batch, 0, resp, text), { next, outcome } = result;
         // Keep the staged value until its own command has run.
-        if (isStagedUsed && batch.commandArg[next] > batch.stagedArg) this.#dropStaged();
+        if (isStagedUsed && batch.commandArg[next] > batch.stagedArg) this.#dropUpload();
         if (outcome !== DONE) {
           // If `next` is 0, no command has run, and the same input is parsed again later.
           if (next > 0) from = batch.commandEnd[next - 1];
@@ -265,7 +260,7 @@ export class Connection extends ClientSession
             this.#remainingKeys = result.remainingKeys;
             result.remainingKeys = null;
             this.#flush();
-            waitFor = this.#isOutputFull() ? this.#untilRead() : this.#untilSent();
+            waitFor = this.#limiter.isFull() ? this.#untilRead() : this.#untilSent();
           }
           break;
         }
@@ -280,16 +275,21 @@ export class Connection extends ClientSession
       if (batch.neededBytes > 0 || !progressed) {
         this.#neededBytes = batch.neededBytes;
         this.#isReceiving = true;
-        if (batch.openBulkArgument >= 0 && this.#staged === null) from = this.#openBulk(batch, end);
+        isBulkOpen = batch.openBulkArgument >= 0 && this.#upload === null;
         break;
       }
     }
+    if (this.#budgetedQueueBytes >= 0 && from > 0) this.#releaseFinishedInput();
+    if (this.#neededBytes > UNBUDGETED_BYTES_MAX || this.transaction !== null) {
+      waitFor ??= this.#holdInput();
+    }
+    if (isBulkOpen && waitFor === null) this.#openBulk(batch, from);
     if (from === input.filled) {
       this.readDeadlineMs = 0;
       this.#commandsMax = BATCH_COMMANDS_MAX;
     }
     input.consume(from);
-    if (this.#stagedAt > 0) this.#stagedAt -= from;
+    if (this.#upload !== null && this.#upload.stagedAt > 0) this.#upload.stagedAt -= from;
     this.#host.batch.shrink();
     this.#flush();
     if (this.#host.chore.isWaiting) this.#host.chore.runBetween();
@@ -352,24 +352,11 @@ export class Connection extends ClientSession
     if (this.#isClosed) return false;
     this.#ahead?.stop();
     writeReply();
-    if (kind === KEYS && isLongReply(this.#host.out)) this.#shareReply();
+    if (kind === KEYS && isLongReply(this.#host.out)) this.#limiter.shareReply();
     this.#flush();
     if (kind.atInputEnd !== "retry" || !this.#ahead?.filled) return false;
     this.#neededBytes = this.#input.filled + 1;
     return true;
-  }
-
-  /** Replaces the reply with a shared copy, because one write may unblock thousands of clients. */
-  #shareReply(): void {
-    const { out, budget } = this.#host, source = budget.shareReply(out);
-    this.#sharedReplyBytes += source.lengthBytes;
-    out.pushSource({
-      ...source,
-      release: () => {
-        this.#sharedReplyBytes -= source.lengthBytes;
-        source.release();
-      },
-    });
   }
 
   #protocolError(batch: RequestBatch): void {
@@ -385,77 +372,68 @@ export class Connection extends ClientSession
 
   // ---- large values -----------------------------------------------------------------------------
 
-  /**
-   * Starts receiving a large value directly into the store, if its command allows that. Moves the
-   * bytes received so far, and leaves the request's header in the buffer. Returns the number of
-   * input bytes that can be discarded.
-   */
-  #openBulk(batch: RequestBatch, requestStart: number): number {
-    const block = this.#host.engine.stageOpenBulk(this, batch);
-    if (block === null) {
-      if (batch.neededBytes > this.#requestBytesMax()) this.#tooLarge(batch.neededBytes);
-      return requestStart;
-    }
-    const input = this.#input, start = batch.openBulkStart;
-    this.#staged = block;
-    this.#receivedBytes = input.filled - start;
-    fillPieces(block, 0, input.bytes.subarray(start, input.filled));
-    input.filled = start;
-    this.#openAt = start - requestStart;
-    return requestStart;
+  /** The memory of the open transaction, including values that it has received into the store. */
+  get #queueBytes(): number {
+    const { transaction } = this;
+    return transaction === null ? 0 : Math.max(transaction.queuedBytes, transaction.storedBytes);
+  }
+
+  /** Asks the budget for the incomplete request and transaction. Returns the wait for it, or null. */
+  #holdInput(): Promise<void> | null {
+    const bytes = this.#neededBytes + this.#queueBytes;
+    if (bytes <= UNBUDGETED_BYTES_MAX || !this.isAuthenticated || this.isClosing) return null;
+    this.#budgetedQueueBytes = this.#queueBytes;
+    return this.#host.inputs.hold(this, bytes);
+  }
+
+  /** After commands have run, returns the client's share unless they only extended its transaction. */
+  #releaseFinishedInput(): void {
+    if (this.#queueBytes > this.#budgetedQueueBytes) return;
+    this.#budgetedQueueBytes = -1;
+    this.#host.inputs.release(this);
+  }
+
+  get isThrottled(): boolean {
+    return this.#wait?.kind === RESOURCE;
+  }
+
+  /** Starts receiving a large value directly into the store, if its command allows that. */
+  #openBulk(batch: RequestBatch, requestAt: number): void {
+    const block = this.#host.engine.stageOpenBulk(this, batch), valueAt = batch.openBulkStart;
+    if (block !== null) this.#upload = new Upload(block, this.#input, requestAt, valueAt);
+    else if (batch.neededBytes > this.#requestBytesMax()) this.#tooLarge(batch.neededBytes);
   }
 
   /**
    * Reads the rest of a large value. Returns false if the client has disconnected. SO_RCVLOWAT would
    * save wake-ups, but delays the acknowledgments that a client with a small send buffer waits for.
    */
-  async #receive(block: StagedBlock): Promise<boolean> {
-    const { turns, round } = this.#host;
-    while (this.#receivedBytes < block.lengthBytes) {
+  async #receive(upload: Upload): Promise<boolean> {
+    const { turns, round } = this.#host, socket = this.#socket;
+    while (upload.receivedBytes < upload.block.lengthBytes) {
       let count: number;
       try {
-        count = await this.#readInto(block);
+        count = socket.readv === undefined || this.#ahead !== null
+          ? await this.#read(upload.nextPiece())
+          : await socket.readv(upload.nextPieces());
       } catch {
         return false;
       }
       if (count === 0 || this.#isClosed) return false;
       this.#countRead(count);
-      this.#receivedBytes += count;
+      upload.receivedBytes += count;
       this.#isReceiving = true;
       if (round === null || !turns.isDue) continue;
       await turns.wait();
       if (this.#isClosed) return false;
     }
-    this.#stagedAt = this.#openAt;
-    this.#neededBytes = this.#openAt + 2;
+    this.#neededBytes = upload.complete();
     return true;
   }
 
-  #readInto(block: StagedBlock): Promise<number> {
-    const from = this.#receivedBytes, socket = this.#socket;
-    if (socket.readv === undefined || this.#ahead !== null) {
-      return this.#read(block.piece(from, VECTORED_IO_BYTES_MAX));
-    }
-    const pieces: Uint8Array[] = [];
-    gatherPieces(block, from, Math.min(block.lengthBytes, from + VECTORED_IO_BYTES_MAX), pieces);
-    return socket.readv(pieces);
-  }
-
-  #dropStaged(): void {
-    this.#staged?.discard();
-    this.#staged = null;
-    this.#stagedAt = -1;
-  }
-
-  /**
-   * Returns the minimum length of a value that is received directly into the store. Medium values
-   * are normally buffered, because they would be copied again into their final form anyway. They
-   * are not buffered in a transaction, or while the worker's read buffers are already large.
-   */
-  #outOfLineBytesMin(): number {
-    return this.transaction?.isOpen || this.#host.readBuffers.largeBytes > READ_BUFFERS_LARGE_BYTES
-      ? OUT_OF_LINE_BYTES_MIN
-      : LONG_VALUE_BYTES_MAX + 1;
+  #dropUpload(): void {
+    this.#upload?.block.discard();
+    this.#upload = null;
   }
 
   #requestBytesMax(): number {
@@ -464,38 +442,13 @@ export class Connection extends ClientSession
 
   // ---- writing ----------------------------------------------------------------------------------
 
-  /**
-   * Sets two limits on the size of the next replies. Above `copiedBytesMax` large values are no
-   * longer copied, and above `fullBytes` further commands wait.
-   */
-  #boundReplies(): void {
-    const { out, unread } = this.#host, { bytes } = this.#output;
-    out.fullBytes = Math.max(0, Math.min(unread.unreadBytesMax - bytes, REPLIES_GATHERED_BYTES));
-    out.copiedBytesMax = Math.min(COPIED_REPLY_BYTES_MAX, unread.unreadBytesMax / 2) - bytes;
-  }
-
-  /** Whether further commands must wait until the client has read some replies. */
-  #isOutputFull(): boolean {
-    const { unread, counters } = this.#host, bytes = this.#output.bytes + this.#sharedReplyBytes;
-    if (this.#output.valueBytes > unread.unreadValueBytesMax) return true;
-    return bytes > unread.grantedBytes &&
-      (bytes >= unread.unreadBytesMax || counters[COUNTER.outputBytesNow] > unread.allBytesMax);
-  }
-
   get outputWait(): Promise<void> | null {
     return this.#host.budget.wait;
   }
 
   measureBacklog(): Backlog {
     if (this.#isClosed) return { bytes: 0, sentBytes: 0, isWriting: false };
-    this.#countOutput();
-    const { bytes, valueBytes, isWriting } = this.#output;
-    // Count shared messages and replies, but not values that are sent from the store. Such values
-    // have a separate limit.
-    const messageBytes = this.subscriptions !== null || this.isMonitor
-      ? valueBytes
-      : this.#sharedReplyBytes;
-    return { bytes: bytes + messageBytes, sentBytes: this.#sentTotal, isWriting };
+    return this.#limiter.measureBacklog(this.subscriptions !== null || this.isMonitor);
   }
 
   dropAsSlow(why: string): void {
@@ -571,7 +524,7 @@ export class Connection extends ClientSession
   /** Continues a partly sent reply. Returns its wait if values must be read from disk first. */
   #continueReply(left: RemainingKeys): Wait | null {
     const { engine, text, resp, out } = this.#host;
-    this.#boundReplies();
+    this.#limiter.boundReplies();
     const wait = engine.resume(this, left, left.isText ? text : resp);
     if (left.count === 0) {
       this.#remainingKeys = null;
@@ -610,8 +563,7 @@ export class Connection extends ClientSession
 
   onDrained(): void {
     // Update the total now, because a stale total could get another client dropped.
-    this.#host.counters[COUNTER.outputBytesNow] -= this.#countedOutput;
-    this.#countedOutput = 0;
+    this.#limiter.uncount();
     if (this.isClosing) this.#end();
   }
 
@@ -630,20 +582,11 @@ export class Connection extends ClientSession
       (this.#ahead?.bytes ?? 0);
     counters[COUNTER.inputBytesNow] += input - this.#countedInput;
     this.#countedInput = input;
-    this.#countOutput();
+    this.#limiter.count();
     const requestsMax = this.#allRequestsBytesMax();
     if (counters[COUNTER.inputBytesNow] > requestsMax && input > requestsMax / 64) {
       this.#drop(`unfinished requests of all clients reached ${requestsMax} bytes`);
     }
-  }
-
-  #countOutput(): void {
-    const { counters } = this.#host, output = this.#output;
-    counters[COUNTER.outputBytesNow] += output.bytes - this.#countedOutput;
-    this.#countedOutput = output.bytes;
-    counters[COUNTER.bytesOut] += output.sentBytes;
-    this.#sentTotal += output.sentBytes;
-    output.sentBytes = 0;
   }
 
   // ---- the end ----------------------------------------------------------------------------------
@@ -654,19 +597,22 @@ export class Connection extends ClientSession
   sweep(nowMs: number, idleTimeoutMs: number, writeTimeoutMs: number): void {
     const output = this.#output, { counters } = this.#host;
     this.#countBuffers();
-    if (this.#isClosed || this.#dropOverSoft(nowMs)) return;
+    if (this.#isClosed) return;
+    const isNormal = this.subscriptions === null;
+    const overSoft = this.#limiter.checkSoftLimit(nowMs, isNormal, this.#onRead !== null);
+    if (overSoft !== null) return this.dropAsSlow(overSoft);
     // Resume reading ahead, in case it has stopped at a memory limit that is no longer reached.
     this.#ahead?.resume();
-    if (output.isWriting || this.#isReceiving) this.#busyAtMs = nowMs;
+    if (output.isWriting || this.#isReceiving || this.#host.inputs.isWaiting(this)) {
+      this.#busyAtMs = nowMs;
+    }
     this.#isReceiving = false;
     if (this.#isLargeValuePending && nowMs - this.#busyAtMs >= writeTimeoutMs) {
       counters[COUNTER.connectionsDroppedIdle]++;
       this.#drop(`the upload of a large value stalled for ${writeTimeoutMs / 1000} s`);
     } else if (output.isWriting) {
-      if (output.stalledSinceMs === null) output.stalledSinceMs = nowMs;
-      else if (nowMs - output.stalledSinceMs >= writeTimeoutMs) {
-        this.dropAsSlow(`no reply was read for ${writeTimeoutMs / 1000} s`);
-      } else this.#dropOverShare();
+      const why = this.#limiter.checkStall(nowMs, writeTimeoutMs);
+      if (why !== null) this.dropAsSlow(why);
     } else if (
       idleTimeoutMs > 0 && !this.isListening && this.#wait === null &&
       nowMs - Math.max(this.lastCommandAtMs, this.#busyAtMs) >= idleTimeoutMs
@@ -679,46 +625,6 @@ export class Connection extends ClientSession
   /** Whether a large value is partly received, and so holds memory until the rest arrives. */
   get #isLargeValuePending(): boolean {
     return this.#isReceivingValue || this.#neededBytes > REQUEST_OVERHEAD_BYTES_MAX;
-  }
-
-  /**
-   * Drops the client if it has exceeded the soft output limit for too long. Returns whether it did.
-   */
-  #dropOverSoft(nowMs: number): boolean {
-    const { settings } = this.#host.engine.services, isNormal = this.subscriptions === null;
-    const bytesMax = isNormal ? settings.clientOutputSoftBytes : settings.subscriberOutputSoftBytes;
-    const secondsMax = isNormal ? settings.clientOutputSoftS : settings.subscriberOutputSoftS;
-    const { unsentBytes: bytes, stalledSinceMs } = this.#output;
-    // A client that has stopped reading always counts as over the limit. Its replies stay below the
-    // limit only because its commands are being delayed.
-    const isOver = bytes >= bytesMax || (this.#onRead !== null && stalledSinceMs !== null);
-    if (bytesMax === 0 || !isOver) {
-      this.#overSoftSinceMs = 0;
-      return false;
-    }
-    if (this.#overSoftSinceMs === 0) this.#overSoftSinceMs = nowMs;
-    if (nowMs - this.#overSoftSinceMs <= secondsMax * 1000) return false;
-    this.dropAsSlow(`replies of ${bytes} bytes were not read for more than ${secondsMax} s`);
-    return true;
-  }
-
-  /**
-   * Disconnects a stalled client if the worker's output limit is exceeded and the client holds more
-   * than an equal share of that limit.
-   */
-  #dropOverShare(): void {
-    const { counters } = this.#host, bytesMax = this.#host.unread.allBytesMax;
-    const { disk, account } = this.#host.engine.store;
-    if (disk.isOn && this.#output.valueBytes > 0 && !account.hasRoomForClients) {
-      counters[COUNTER.clientsEvicted]++;
-      return this.dropAsSlow("its unread values keep others from being read from the disk cache");
-    }
-    if (counters[COUNTER.outputBytesNow] <= bytesMax) return;
-    if (this.#output.bytes * counters[COUNTER.connectionsNow] <= bytesMax) return;
-    counters[COUNTER.clientsEvicted]++;
-    this.dropAsSlow(
-      `replies of all clients reached ${bytesMax} bytes, ${this.#output.bytes} from this client`,
-    );
   }
 
   /** Answers the requests received so far, then closes. */
@@ -746,7 +652,7 @@ export class Connection extends ClientSession
   }
 
   push(bytes: Uint8Array, waitingBytesMax: number): void {
-    const { gate, counters, budget, unread } = this.#host, output = this.#output;
+    const { gate, counters, budget } = this.#host, output = this.#output;
     if (this.#isClosed) return;
     let waitingBytes = 0;
     if (this.#remainingKeys === null) {
@@ -760,11 +666,8 @@ export class Connection extends ClientSession
       for (const each of this.#pushed) waitingBytes += each.length;
     }
     waitingBytes += this.measureBacklog().bytes;
-    const isOverShare = budget.isOverrun &&
-      output.bytes * counters[COUNTER.connectionsNow] > unread.budgetBytes;
-    if (!this.#isClosed && (waitingBytes > waitingBytesMax || isOverShare)) {
-      this.dropAsSlow(`messages of ${waitingBytes} bytes were not read`);
-    }
+    const why = this.#limiter.checkMessages(waitingBytes, waitingBytesMax);
+    if (why !== null && !this.#isClosed) this.dropAsSlow(why);
   }
 
   bufferedBytes(): { input: number; output: number } {
@@ -777,7 +680,7 @@ export class Connection extends ClientSession
   get traffic(): SessionTraffic {
     return {
       receivedBytes: this.#receivedTotal,
-      sentBytes: this.#sentTotal + this.#output.sentBytes,
+      sentBytes: this.#limiter.sentBytes,
       reads: this.#reads,
       readBufferBytes: this.#input.capacity,
     };
@@ -827,7 +730,7 @@ export class Connection extends ClientSession
     // Callers must have no read in flight, because the released buffer may go to another client.
     this.#input.release();
     if (this.#output.isIdle) this.#end();
-    if (this.#staged !== null) this.#dropStaged();
+    this.#dropUpload();
   }
 
   /**
@@ -852,12 +755,12 @@ export class Connection extends ClientSession
     this.#output.close();
     this.#remainingKeys = null;
     this.onRoom();
+    if (this.#budgetedQueueBytes >= 0) this.#host.inputs.release(this);
     const { counters } = this.#host;
     counters[COUNTER.inputBytesNow] -= this.#countedInput;
-    counters[COUNTER.outputBytesNow] -= this.#countedOutput;
+    this.#limiter.uncount();
     counters[COUNTER.bytesOut] += this.#output.sentBytes;
     this.#countedInput = 0;
-    this.#countedOutput = 0;
     this.#host.onClosed(this);
   }
 }

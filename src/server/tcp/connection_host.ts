@@ -13,6 +13,7 @@ import type { ReplyGate } from "../reply_gate.ts";
 import type { SendRound } from "./send_round.ts";
 import type { UnreadLimits } from "./unread_limits.ts";
 import type { KeyPrefetch } from "./key_prefetch.ts";
+import type { InputBudget } from "../input_budget.ts";
 
 /** Work that can run in steps between batches. */
 export interface Chore {
@@ -47,6 +48,7 @@ export interface ConnectionHost {
    */
   readonly limits: { -readonly [Name in keyof ParseLimits]: ParseLimits[Name] };
   readonly unread: UnreadLimits;
+  readonly inputs: InputBudget;
   readonly budget: OutputBudget;
   valueBytesMax(): number;
   /** Returns the size limit for a value in a connection's read buffer. */

@@ -4,9 +4,12 @@
 // and discards unsent replies to requests that have run. So the sending side is shut down first,
 // further input is discarded, and the socket is closed when the client closes its side or times
 // out. RFC 9112, section 9.6, asks the same of HTTP servers.
-import { LINGER_MS_MAX, LINGER_READ_BYTES, LINGERING_SOCKETS_MAX } from "../../limits.ts";
+import { LINGER_MS_MAX, LINGERING_SOCKETS_MAX } from "../../limits.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import type { Turns } from "../loop_turns.ts";
+
+/** The size of the buffer into which lingering sockets read the input that they discard. */
+const LINGER_READ_BYTES = 16_384;
 
 export class LingeringClose {
   readonly #turns: Turns;

@@ -3,9 +3,6 @@
 // A pending write owns its buffer, because the kernel reads it whenever the client makes progress.
 // A chunk therefore returns to the pool only when its write completes. After a partial write, the
 // rest is copied to a chunk of the right size.
-//
-// The file is long because queueing and writing pass the ownership of the same buffers back and
-// forth.
 import {
   LARGE_PIECE_BYTES,
   QUEUED_CHUNK_BYTES_MIN,

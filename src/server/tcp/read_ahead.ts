@@ -1,7 +1,9 @@
 // Reads and buffers a client's input while its commands are waiting.
 //
 // Without it, a client that sends all requests before it reads any reply would deadlock.
-import { READ_AHEAD_PIECE_BYTES } from "../../limits.ts";
+
+/** The size of the buffers for input that is read while a client's commands wait. */
+export const READ_AHEAD_PIECE_BYTES = 65_536;
 
 interface ByteSource {
   /** Resolves to the number of bytes read, or 0 at the end of input. */

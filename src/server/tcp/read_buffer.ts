@@ -2,18 +2,34 @@
 import { freeMapped, MAPPED_BYTES_MIN, mappedBytes } from "../../bytes/mapped_bytes.ts";
 import { createFastCopyBytes, isFastCopy } from "../../bytes/shared_copy.ts";
 import {
-  LONG_REQUEST_BYTES_MIN,
-  READ_BUFFER_BYTES_FULL_MAX,
-  READ_BUFFER_BYTES_KEPT_MAX,
   READ_BUFFER_BYTES_LARGE_MAX,
-  READ_BUFFER_BYTES_LONG_MAX,
-  READ_BUFFER_BYTES_START,
-  READ_BUFFER_SMALL_READS,
   READ_BUFFERS_FAST_COPY,
   READ_BUFFERS_LARGE_BYTES,
-  READ_BUFFERS_SPARE_BYTES,
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
+
+/** A connection's first read buffer. It is small, so that 10,000 idle connections are cheap. */
+export const READ_BUFFER_BYTES_START = 1016;
+/**
+ * A read buffer grows to this size while reads keep filling it. Only a long request grows it
+ * further.
+ */
+export const READ_BUFFER_BYTES_FULL_MAX = 65_528;
+/**
+ * The size to which a read buffer grows for long requests, so that one read holds several: 16
+ * embeddings of 16 KB, or five tensors of 64 KB.
+ */
+export const READ_BUFFER_BYTES_LONG_MAX = 327_672;
+const LONG_REQUEST_BYTES_MIN = 8_192;
+/** An empty read buffer up to this size is kept until reads have become small. */
+export const READ_BUFFER_BYTES_KEPT_MAX = 16_376;
+/**
+ * A worker keeps longer read buffers as spares for a second or two. They may total this much, or
+ * what the buffers in use leave of READ_BUFFERS_LARGE_BYTES.
+ */
+const READ_BUFFERS_SPARE_BYTES = 4_194_304;
+/** A read buffer shrinks after this many consecutive reads that use less than a quarter of it. */
+export const READ_BUFFER_SMALL_READS = 64;
 
 /** The most free initial buffers: enough for the connections that close in one event loop round. */
 const INITIAL_BUFFERS_KEPT_MAX = 128;
@@ -24,6 +40,8 @@ const NO_BYTES = new Uint8Array(WORD_PADDING_BYTES);
 /** A worker's spare read buffers, and the total size of the large ones in use. */
 export class ReadBufferPool {
   largeBytes = 0;
+  /** The total above which large buffers are freed as soon as they are empty. */
+  readonly largeBytesMax: number;
   /** Free buffers of the initial size. Allocating them is a tenth of a short connection's cost. */
   readonly #initial: Uint8Array<ArrayBuffer>[] = [];
   /**
@@ -36,6 +54,10 @@ export class ReadBufferPool {
   /** Free buffers of READ_BUFFER_BYTES_LONG_MAX that allow fast copies into the store. */
   readonly #fastCopy: Uint8Array<ArrayBuffer>[] = [];
   #fastCopyCount = 0;
+
+  constructor(bufferBytes = Infinity) {
+    this.largeBytesMax = Math.min(READ_BUFFERS_LARGE_BYTES, bufferBytes);
+  }
 
   takeInitial(): Uint8Array<ArrayBuffer> {
     return this.#initial.pop() ?? new Uint8Array(READ_BUFFER_BYTES_START + WORD_PADDING_BYTES);
@@ -73,7 +95,7 @@ export class ReadBufferPool {
   /** Keeps a mapped buffer as a spare, or frees it. */
   give(bytes: Uint8Array<ArrayBuffer>): void {
     const spareBytes = this.#spares.reduce((sum, { length }) => sum + length, bytes.length);
-    const roomBytes = READ_BUFFERS_LARGE_BYTES - this.largeBytes;
+    const roomBytes = this.largeBytesMax - this.largeBytes;
     if (spareBytes > Math.max(roomBytes, READ_BUFFERS_SPARE_BYTES)) freeMapped(bytes.buffer);
     else this.#spares.push(bytes);
   }
@@ -152,7 +174,7 @@ export class ReadBuffer {
       // buffers is limited.
       const isKept = capacity <= READ_BUFFER_BYTES_KEPT_MAX ||
         (capacity <= READ_BUFFER_BYTES_LARGE_MAX &&
-          this.#pool.largeBytes <= READ_BUFFERS_LARGE_BYTES);
+          this.#pool.largeBytes <= this.#pool.largeBytesMax);
       if (!isKept) this.#allocate(READ_BUFFER_BYTES_KEPT_MAX);
       else if (this.#smallReads > READ_BUFFER_SMALL_READS && capacity > READ_BUFFER_BYTES_START) {
         this.#allocate(

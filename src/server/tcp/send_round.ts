@@ -11,7 +11,14 @@
 // several iterations of the event loop. The runtime defers operations beyond about 128 and polls
 // them repeatedly, which took a third of the time of such writes.
 import { setImmediate } from "node:timers";
-import { SEND_ROUND_BYTES_MAX, SENDS_PER_TURN_MAX } from "../../limits.ts";
+
+/** A send round ends early once its replies reach this size. */
+export const SEND_ROUND_BYTES_MAX = 65_536;
+/**
+ * The most socket writes per iteration of the event loop. The runtime defers any operations beyond
+ * 128 per iteration, and reads count too.
+ */
+export const SENDS_PER_TURN_MAX = 100;
 
 /**
  * Finished senders are removed once there are this many, because each removal moves all the others.

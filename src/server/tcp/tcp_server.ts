@@ -48,6 +48,8 @@ import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import type { AcceptedClient, ClientBalancer } from "./client_balancer.ts";
 import type { Chore, ConnectionHost } from "./connection_host.ts";
 import { KeyPrefetch } from "./key_prefetch.ts";
+import { sleep } from "../../runtime/sleep.ts";
+import type { InputBudget } from "../input_budget.ts";
 
 const INLINE_REPLIES = {
   auto: INLINE_REPLY_AUTO,
@@ -96,6 +98,7 @@ interface TcpServerOptions {
   readonly counters: Float64Array;
   readonly hasPassword: boolean;
   readonly gate: ReplyGate | null;
+  readonly inputs: InputBudget;
   readonly chore: Chore;
   readonly turns: Turns;
   /** The native event loop, or null if the runtime serves all sockets. */
@@ -125,7 +128,7 @@ export class TcpServer {
   constructor(options: TcpServerOptions) {
     this.#options = options;
     const { settings, config } = options;
-    const pool = new ReplyChunkPool(true);
+    const pool = new ReplyChunkPool(true, config.bufferBytes);
     const out = new ReplyBuffer(pool),
       unread = new UnreadLimits(settings, config.workerCount, config.diskCacheBytes > 0);
     const shared: Omit<ConnectionHost, "round"> = {
@@ -135,7 +138,7 @@ export class TcpServer {
       resp: new RespWriter(out),
       text: new TextWriter(out, TEXT_DIALECTS[config.textDialect]),
       pool,
-      readBuffers: new ReadBufferPool(),
+      readBuffers: new ReadBufferPool(config.bufferBytes),
       prefetch: new KeyPrefetch(options.engine.store),
       counters: options.counters,
       gate: options.gate,
@@ -151,6 +154,7 @@ export class TcpServer {
         authenticated: true,
       },
       unread,
+      inputs: options.inputs,
       budget: new OutputBudget(this.#connections, unread, options.counters),
       valueBytesMax: () => settings.valueBytesMax,
       gatheredValueBytesMax: () => settings.gatheredValueBytesMax(config.workerCount),
@@ -224,7 +228,7 @@ export class TcpServer {
         if (CLIENT_ERRORS.has((error as { code?: string }).code ?? "")) continue;
         // The system is out of descriptors or memory, so an immediate retry would fail too.
         this.#reportShortage(error as Error);
-        await new Promise((resolve) => setTimeout(resolve, ACCEPT_PAUSE_MS));
+        await sleep(ACCEPT_PAUSE_MS);
         continue;
       }
       noteRuntimeWork();

@@ -1,6 +1,8 @@
 // A TLS listener whose certificate can be replaced without refusing any client: the new listener
 // opens before the old one closes.
-import { TLS_LISTENERS_OVERLAP_MS } from "../../limits.ts";
+
+/** The listener with the old certificate stays open until it accepts a client, or for this long. */
+const TLS_LISTENERS_OVERLAP_MS = 50;
 
 /** The runtime accepts an already pending connection within this many microtasks. */
 const ACCEPT_MICROTASKS_MAX = 16;

@@ -5,6 +5,7 @@ import { platform } from "../../runtime/platform.ts";
 import { type Acceptor, RenewedListener } from "./renewed_listener.ts";
 import type { TlsFiles, TlsPem } from "./tls_files.ts";
 import { listenTls } from "./tls_listener.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 /** The runtime releases a closed listener's port a few turns of the event loop later. */
 const REBIND_PAUSE_MS = 2;
@@ -114,7 +115,7 @@ export class TlsPorts {
         const isTaken = error instanceof Deno.errors.AddrInUse ||
           (error as { code?: string }).code === "EADDRINUSE";
         if (!isTaken || !this.#isVacant || tries === REBIND_TRIES_MAX) throw error;
-        await new Promise((resolve) => setTimeout(resolve, REBIND_PAUSE_MS));
+        await sleep(REBIND_PAUSE_MS);
       }
     }
   }

@@ -5,6 +5,7 @@
 // for every few deletions, so there is no second table and no pause. The entries of a chain are
 // packed, so the first empty slot ends it. Primary buckets grow from the start of the region, and
 // overflow buckets from its end. An address is a hash without the bits that select the shard.
+import { grown } from "../../bytes/grown_array.ts";
 import { ADDED_PER_REPORT } from "../eviction/access_clock.ts";
 import { enterWindow } from "../eviction/admission_window.ts";
 import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
@@ -289,7 +290,9 @@ function drainChain(shard: Shard, bucket: number): number {
   let count = 0, length = 0;
   for (let base = first; base !== 0; length++) {
     const next = nextBucketWord(shard, base);
-    if (count + L.BUCKET_SLOTS > movedHash.length) growScratch();
+    if (count + L.BUCKET_SLOTS > movedHash.length) {
+      movedHash = grown(movedHash), movedRef = grown(movedRef), movedClock = grown(movedClock);
+    }
     for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
       if (buckets[slot + L.BUCKET_REFS] === 0) break;
       movedHash[count] = buckets[slot];
@@ -316,13 +319,6 @@ function reinsertDrained(shard: Shard, count: number): void {
     if (slot === base + L.BUCKET_SLOTS) slot = addOverflow(shard, base);
     writeSlot(shard, slot, movedHash[i], movedRef[i], movedClock[i]);
   }
-}
-
-function growScratch(): void {
-  const hash = new Int32Array(movedHash.length * 2), ref = new Int32Array(movedHash.length * 2);
-  const clock = new Uint16Array(movedHash.length * 2);
-  hash.set(movedHash), ref.set(movedRef), clock.set(movedClock);
-  movedHash = hash, movedRef = ref, movedClock = clock;
 }
 
 /** Appends an overflow bucket to the one at `base`, and returns its first slot. */

@@ -7,10 +7,19 @@ import { notifyRecordChange } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import { lowerBound, takeDueBucket } from "./expiry_index.ts";
 import * as L from "../layout.ts";
-import { expiresAtMsOf, isExpired } from "../record.ts";
+import { expiresAtMsOf, isExpired, typeOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { type ValueType, valueTypeOf } from "../value_types.ts";
 import { noteChange } from "../tables/watch_table.ts";
+import type { FieldTest } from "../hash/field_expiry.ts";
+import { grown } from "../../bytes/grown_array.ts";
+
+/** Selects the expired keys and hash fields that must stay while a WAL is replayed. */
+export interface SweepFilter {
+  keepsKey(hash: number): boolean;
+  /** Returns the test for the expired fields of the key with this hash. */
+  keptFields(hash: number): FieldTest;
+}
 
 // Per-thread scratch space for the entries of due buckets. It grows to the largest batch.
 let dueHash = new Int32Array(128);
@@ -21,7 +30,12 @@ let dueRef = new Int32Array(128);
  * Returns how many keys and fields it deleted, and sets `shard.lateMs` to how overdue the oldest
  * was.
  */
-export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): number {
+export function sweepExpired(
+  shard: Shard,
+  entriesMax: number,
+  nowMs: number,
+  filter?: SweepFilter,
+): number {
   let count = 0;
   while (count < entriesMax) {
     const bucket = takeDueBucket(shard, nowMs);
@@ -32,17 +46,18 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
   // The records are read in a loop of their own, so that their cache misses overlap.
   for (let i = 0; i < count; i++) {
     const hash = dueHash[i], ref = dueRef[i], expiresAtMs = expiresAtMsOf(shard, ref);
-    const isKeyExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
+    const isKeyExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs && !filter?.keepsKey(hash);
     if (!isKeyExpired) {
       if (expiresAtMs !== 0) restoreBound(shard, hash, expiresAtMs);
       const type = valueTypeOf(shard, ref), elementMs = type.earliestElementMs(shard, ref);
       if (elementMs === 0) continue;
-      if (elementMs > nowMs) {
+      // Other types are due only if replay has emptied them, and it may fill them again.
+      if (elementMs > nowMs || filter !== undefined && typeOf(shard, ref) !== L.TYPE_HASH) {
         restoreBound(shard, hash, elementMs);
         continue;
       }
       if (elementMs < earliestMs) earliestMs = elementMs;
-      elements += sweepElements(shard, type, ref, hash, nowMs);
+      elements += sweepElements(shard, type, ref, hash, nowMs, filter?.keptFields(hash));
       if (!type.isEmpty(shard, ref)) continue;
     }
     if (isKeyExpired && expiresAtMs < earliestMs) earliestMs = expiresAtMs;
@@ -72,8 +87,9 @@ function sweepElements(
   ref: number,
   hash: number,
   nowMs: number,
+  isKept: FieldTest | undefined,
 ): number {
-  const removed = type.sweepElements(shard, ref, hash, nowMs);
+  const removed = type.sweepElements(shard, ref, hash, nowMs, isKept);
   const earliestMs = type.earliestElementMs(shard, ref);
   if (earliestMs !== 0) restoreBound(shard, hash, earliestMs);
   if (removed > 0 && shard.words[L.INTERESTS] !== 0) {
@@ -95,7 +111,10 @@ function restoreBound(shard: Shard, hash: number, expiresAtMs: number): void {
 function collectChain(shard: Shard, bucket: number, count: number): number {
   const buckets = shard.buckets;
   for (let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS; base !== 0;) {
-    if (count + L.BUCKET_SLOTS > dueHash.length) growScratch();
+    if (count + L.BUCKET_SLOTS > dueHash.length) {
+      dueHash = grown(dueHash);
+      dueRef = grown(dueRef);
+    }
     for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
       const ref = buckets[slot + L.BUCKET_REFS];
       if (ref === 0) return count;
@@ -105,10 +124,4 @@ function collectChain(shard: Shard, bucket: number, count: number): number {
     base = nextBucketWord(shard, base);
   }
   return count;
-}
-
-function growScratch(): void {
-  const hash = new Int32Array(dueHash.length * 2), ref = new Int32Array(dueHash.length * 2);
-  hash.set(dueHash), ref.set(dueRef);
-  dueHash = hash, dueRef = ref;
 }

@@ -6,9 +6,9 @@
 // keys are candidates, sampling thus reads four record headers per key that moves, and
 // proportionally more otherwise. In return, writes do not have to maintain a list of candidates.
 
-import { clockOf, slotOfHash, visitChain } from "../buckets/bucket_index.ts";
+import { bucketNumber, clockOf, slotOfHash, visitChain } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
-import { isOnDisk, typeOf, valueBytesOf } from "../record.ts";
+import { isBacked, isOnDisk, typeOf, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { lockRead, unlockRead } from "../shard_lock.ts";
 import { stringLength } from "../string/string_copy.ts";
@@ -20,6 +20,8 @@ import {
 } from "../tables/disk_state.ts";
 import { staleness } from "./access.ts";
 import type { ExemptionTest } from "./sieve_hand.ts";
+import { moveToDisk } from "../entries.ts";
+import { positionOf, referenceOf } from "../string/disk_reference.ts";
 
 /**
  * A sample ends at SAMPLE_CANDIDATES_MAX candidates, or at SAMPLE_CANDIDATES_MIN once SAMPLE_KEYS
@@ -35,6 +37,14 @@ const CHAINS_PER_LOCK = 64;
  * are evicted.
  */
 const CANDIDATES_FRACTION_MIN = 1 / 4;
+
+/**
+ * Keys on disk are not evicted for other keys while they take less than this fraction of memory,
+ * because each frees little and loses much. The smaller one applies if the other keys are in demand.
+ */
+const DISK_KEYS_FRACTION = 1 / 8, DISK_KEYS_FRACTION_MIN = 1 / 32;
+/** Evicted keys are in demand if this fraction of a sample has been stored again. */
+const RETURNED_FRACTION_MIN = 1 / 8;
 
 export interface DiskCandidate {
   readonly shard: Shard;
@@ -58,9 +68,43 @@ export interface CandidateSample {
 
 /** Whether the record is a string in memory of a size that the disk cache takes. */
 export function isCandidate(disk: DiskState, shard: Shard, ref: number): boolean {
-  const bytes = valueBytesOf(shard, ref);
-  return bytes >= disk.valueBytesMin && bytes <= disk.valueBytesMax &&
-    typeOf(shard, ref) === L.TYPE_STRING;
+  return !isOnDisk(shard, ref) && obstacleOf(disk, shard, ref) === null;
+}
+
+/** Returns why the disk cache does not take a value, or null if it does. */
+function obstacleOf(disk: DiskState, shard: Shard, ref: number): DiskEvictionCause | null {
+  if (typeOf(shard, ref) !== L.TYPE_STRING) return "not_string";
+  const bytes = stringLength(shard, ref);
+  return bytes < disk.valueBytesMin ? "too_small" : bytes > disk.valueBytesMax ? "too_large" : null;
+}
+
+/** Returns a record with this hash that passes `test`, or 0. Sets `shard.slot`. Requires the lock. */
+export function findByHash(
+  shard: Shard,
+  hash: number,
+  test: (ref: number, slot: number) => boolean,
+): number {
+  let found = 0;
+  visitChain(shard, bucketNumber(shard, hash >>> shard.addressShift), (slot) => {
+    const ref = shard.buckets[slot + L.BUCKET_REFS];
+    if (found !== 0 || shard.buckets[slot] !== hash || !test(ref, slot)) return;
+    found = ref;
+    shard.slot = slot;
+  });
+  return found;
+}
+
+/**
+ * Frees the memory of the value at `slot` if it is backed by a copy that will last. Returns whether
+ * it did. Nothing needs to be written or logged. Requires the write lock.
+ */
+export function releaseBacked(disk: DiskState, shard: Shard, slot: number): boolean {
+  const ref = shard.buckets[slot + L.BUCKET_REFS];
+  if (!isBacked(shard, ref) || positionOf(shard, ref) < disk.planned) return false;
+  shard.slot = slot;
+  if (moveToDisk(shard, ref, referenceOf(shard, ref)) === 0) return false;
+  disk.count("demotions");
+  return true;
 }
 
 /**
@@ -68,39 +112,40 @@ export function isCandidate(disk: DiskState, shard: Shard, ref: number): boolean
  * changed since it was sampled. Requires the lock.
  */
 export function findCandidate(disk: DiskState, candidate: DiskCandidate): number {
-  const { shard, hash, clock, lengthBytes } = candidate, slot = slotOfHash(shard, hash);
-  if (slot === 0 || shard.clocks[clockOf(slot)] !== clock) return 0;
-  const ref = shard.buckets[slot + L.BUCKET_REFS];
-  if (!isCandidate(disk, shard, ref) || stringLength(shard, ref) !== lengthBytes) return 0;
-  shard.slot = slot;
-  return ref;
+  const { shard, hash, clock, lengthBytes } = candidate;
+  return findByHash(
+    shard,
+    hash,
+    (ref, slot) =>
+      shard.clocks[clockOf(slot)] === clock && isCandidate(disk, shard, ref) &&
+      stringLength(shard, ref) === lengthBytes,
+  );
 }
 
 /**
- * Returns a test for the keys that the evictor should skip: those that `covers` exempts, those
- * whose value is on disk, and those that `disk.victims` currently excludes.
+ * Returns a test for the keys that the evictor should skip: those that `covers` exempts, and those
+ * that `disk.victims` currently excludes. Keys on disk compete with other keys that cannot move.
  */
 export function exemptionWithDisk(disk: DiskState, covers: ExemptionTest | null): ExemptionTest {
   return (shard, ref) => {
     const { victims } = disk;
     const isPassed = isCandidate(disk, shard, ref)
       ? victims === NO_CANDIDATES
-      : victims === ONLY_CANDIDATES || isOnDisk(shard, ref);
+      : victims === ONLY_CANDIDATES || isOnDisk(shard, ref) && !hasManyKeysOnDisk(disk, shard);
     return isPassed || covers !== null && covers(shard, ref);
   };
 }
 
-/**
- * Returns the cause under which the disk cache counts this key's eviction. Returns null if its
- * value is neither on disk nor a candidate.
- */
-export function evictionCause(
-  disk: DiskState,
-  shard: Shard,
-  ref: number,
-): DiskEvictionCause | null {
+function hasManyKeysOnDisk(disk: DiskState, { words }: Shard): boolean {
+  const fraction = disk.doVictimsReturn ? DISK_KEYS_FRACTION_MIN : DISK_KEYS_FRACTION;
+  return words[L.DISK_KEY_UNITS] > words[L.PAGES_USED] * L.PAGE_UNITS * fraction;
+}
+
+/** Returns the cause under which the disk cache counts this key's eviction. */
+export function evictionCause(disk: DiskState, shard: Shard, ref: number): DiskEvictionCause {
   if (isOnDisk(shard, ref)) return "memory_full";
-  if (!isCandidate(disk, shard, ref)) return null;
+  const obstacle = obstacleOf(disk, shard, ref);
+  if (obstacle !== null) return obstacle;
   const { status } = disk;
   return status === "ok" ? "disk_behind" : status === "failed" ? "disk_failed" : "write_limit";
 }
@@ -108,6 +153,8 @@ export function evictionCause(
 export class CandidateSampler {
   #shardNumber = 0;
   #bucket = 0;
+  /** The number of evictions when `disk.victimSample` was last emptied. */
+  #evictedAtReset = 0;
 
   constructor(readonly shards: readonly Shard[], readonly disk: DiskState) {}
 
@@ -145,7 +192,28 @@ export class CandidateSampler {
     const due = candidates.sort((a, b) => a.staleness - b.staleness)
       .slice(-Math.ceil(candidates.length * DUE_FRACTION))
       .filter((each) => each.staleness >= stalenessMin);
+    if (isCrowded) this.#checkVictims(sum(L.ENTRIES) - sum(L.DISK_VALUES));
     return { due, isCrowded };
+  }
+
+  /** Looks up the sampled victims. A sample lasts until half of the keys in memory are evicted. */
+  #checkVictims(keysInMemory: number): void {
+    const { shards, disk } = this, victims = disk.victimSample.filter((hash) => hash !== 0);
+    const returned = victims.filter((hash) => {
+      const shard = shards[hash & (shards.length - 1)];
+      lockRead(shard.words);
+      const slot = slotOfHash(shard, hash);
+      unlockRead(shard.words);
+      return slot !== 0;
+    });
+    const doReturn = returned.length > victims.length * RETURNED_FRACTION_MIN;
+    const evicted = disk.counter("too_small") + disk.counter("not_string");
+    // CONFIG RESETSTAT lowers the count.
+    const isOver = Math.abs(evicted - this.#evictedAtReset) > keysInMemory / 2;
+    if (doReturn || isOver) disk.doVictimsReturn = doReturn;
+    if (!isOver) return;
+    this.#evictedAtReset = evicted;
+    disk.victimSample.fill(0);
   }
 
   /** Advances the hand by up to `count` buckets under one lock. Returns how many, at least 1. */

@@ -39,8 +39,6 @@ interface Shortfall {
 }
 
 export class EvictableMemory {
-  /** The number of scans that have covered the whole store. */
-  fullScans = 0;
   readonly #shards: readonly Shard[];
   #shortfall: Shortfall | null = null;
 
@@ -79,7 +77,6 @@ export class EvictableMemory {
       validUntilMs = nowMs + (nowMs - startMs) * CACHE_LIFETIME_FACTOR;
     const { usedBytes } = account;
     this.#shortfall = { basis, candidates, usedBytes, validUntilMs, kept: kept.join(), ...sum };
-    this.fullScans++;
     return false;
   }
 

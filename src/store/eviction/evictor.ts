@@ -9,8 +9,7 @@
 // Victims come from `victim_choice.ts`, or from `victim_pool.ts` if there are few keys. Removals
 // are logged through a `VictimSink`, and eviction stops while the WAL has no space for them.
 // Evicting small keys only frees slots, so pages are then compacted, or as a last resort emptied.
-//
-// The file is long because all three entry points share one removal path and its state.
+// Expiry and compaction lose no key, so both come before further evictions.
 import {
   ALLKEYS_LRU,
   ALLKEYS_SIEVE,
@@ -25,6 +24,7 @@ import { DISK_KEYS_FRACTION_MAX } from "../../limits.ts";
 import { windowSizeMin } from "./admission_window.ts";
 import { accessStamp, clockEncoding, kindOfEncoding } from "./access.ts";
 import {
+  ANY_FILL,
   beginEvacuation,
   CLASS_UNITS,
   emptiestPages,
@@ -70,8 +70,9 @@ import {
 import { mutating } from "../mutation.ts";
 import { CacheRules } from "../../config/cache_rules.ts";
 import type { DiskEvictionCause, DiskState } from "../tables/disk_state.ts";
-import { evictionCause, exemptionWithDisk } from "./disk_candidates.ts";
+import { evictionCause, exemptionWithDisk, releaseBacked } from "./disk_candidates.ts";
 import type { RuleState } from "../tables/rule_state.ts";
+import { sweepExpired } from "../buckets/expiry_sweep.ts";
 
 /** Keys evicted when a write finds no memory, so that the next writes find some. */
 const VICTIMS_PER_WRITE = 16;
@@ -115,6 +116,11 @@ const FREED_PER_LOCK_UNITS = 2 * L.PAGE_UNITS;
 /** Extra pages freed for a large value, because other threads allocate concurrently. */
 const RECLAIM_SPARE_PAGES = 4;
 
+/** While the disk keeps up, writes exceed `maxmemory` by up to this fraction instead of evicting. */
+const DISK_OVERDRAFT_FRACTION = 1 / 4;
+
+/** Keys examined per step of expiry, and the most steps before a batch of victims. */
+const SWEEP_ENTRIES = 64, SWEEPS_MAX = 16;
 /** Parts of deleted values that are freed in one step under memory pressure. */
 const PARTS_PER_LOCK = 512;
 
@@ -162,6 +168,7 @@ interface EvictableStore {
   readonly eviction: readonly EvictionState[];
   lockWrite(shard: Shard): void;
   unlockWrite(shard: Shard): void;
+  isDue(shard: Shard, nowMs: number): boolean;
   tryHold(shard: Shard): boolean;
   release(shard: Shard): void;
   compactInBackground(shard: Shard, nowMs: number): void;
@@ -176,6 +183,8 @@ export class Evictor {
   isStarved = false;
   /** Hashes of the current command's keys, which are evicted only as a last resort. */
   spared: readonly number[] = NONE_SPARED;
+  /** Keys that expire by this time are deleted before any victim is chosen. */
+  expiryBoundMs = 0;
   /** The inputs of victim selection. See `begin()`. */
   readonly #choice: Choice = {
     policy: NO_EVICTION,
@@ -259,6 +268,11 @@ export class Evictor {
     return pending.length > 0;
   }
 
+  /** Whether the disk thread frees memory, by moving values instead of evicting them. */
+  get #isDiskReady(): boolean {
+    return this.#store.disk.readyUntilMs > this.#choice.nowMs;
+  }
+
   get isOn(): boolean {
     return this.#choice.policy !== NO_EVICTION;
   }
@@ -267,14 +281,15 @@ export class Evictor {
    * Frees memory in a write-locked shard after a failed allocation. The effort grows with `tries`,
    * the number of earlier calls for this write. Returns false if nothing was freed in this shard.
    * The caller should then try `reclaim()`.
+   * A write of many keys passes the `bytes` that it stores in this shard.
    */
-  makeRoom(shard: Shard, tries: number): boolean {
-    return mutating(() => this.#makeRoom(shard, tries));
+  makeRoom(shard: Shard, tries: number, bytes = 0): boolean {
+    return mutating(() => this.#makeRoom(shard, tries, bytes / 8));
   }
 
-  #makeRoom(shard: Shard, tries: number): boolean {
+  #makeRoom(shard: Shard, tries: number, units: number): boolean {
     if (lazyFreeStep(shard, PARTS_PER_LOCK) > 0) return true;
-    if (this.#choice.policy === NO_EVICTION) return false;
+    if (this.#choice.policy === NO_EVICTION || this.#isDiskReady) return false;
     if (hasFewCandidates(this.#store.shards, this.#choice.policy)) return false;
     if (
       this.#prefersOldestShard(shard) && this.#ages.isYoung(shard, this.#store.accessClock.tick)
@@ -282,7 +297,17 @@ export class Evictor {
       return false;
     }
     const victims = tries === 0 ? this.#batchSize(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
-    let removed = this.evict(shard, victims, FREED_PER_LOCK_UNITS);
+    const usedMin = usedUnits(shard.words) - units;
+    let removed = 0;
+    do {
+      const count = this.evict(
+        shard,
+        victims,
+        units > 0 ? usedUnits(shard.words) - usedMin : L.PAGE_UNITS,
+      );
+      if (count === 0) break;
+      removed += count;
+    } while (usedUnits(shard.words) > usedMin);
     if (this.isStarved) return false;
     if (tries >= TRIES_BEFORE_EMPTYING_PAGE) removed += this.#emptyPage(shard);
     else if (tries > 0) removed += this.#compact(shard, MOVES_PER_WRITE);
@@ -345,6 +370,15 @@ export class Evictor {
       if (account.ignoredClientUnits > 0 && account.hasRoom(units)) {
         if (!isReserved || account.reserve(units)) return true;
       }
+      // The write needs more than it has waited for. The next writes wait until the excess has moved.
+      if (
+        this.#isDiskReady &&
+        account.missingBytes(units) <= account.limitBytes * DISK_OVERDRAFT_FRACTION
+      ) {
+        if (isReserved) account.forceReserve(units);
+        disk.wake();
+        return true;
+      }
       // Clients hold so much memory that the write would not fit an empty cache.
       if (isReserved && account.missingBytes(units) > account.usedBytes) return false;
       if (this.#reclaim(pages, isReserved, isInTransaction)) return true;
@@ -384,10 +418,27 @@ export class Evictor {
   #reclaim(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
     const hasFew = hasFewCandidates(this.#store.shards, this.#choice.policy);
     return mutating(() =>
+      this.#reclaimFreeSlots(pages, isReserved, isInTransaction) ||
       (hasFew && this.#reclaimAcrossShards(pages, isReserved, isInTransaction)) ||
       (this.#prefersOldestShard(this.#store.shards[0]) && this.#reclaimOldest(pages, isReserved)) ||
       this.#reclaimInRounds(pages, isReserved, isInTransaction)
     );
+  }
+
+  /** Returns whether `pages` pages were missing, and compaction alone has freed them. */
+  #reclaimFreeSlots(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
+    const { account, shards } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
+    if (account.hasRoom(units)) return false;
+    const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
+    for (const shard of shards) {
+      while (shard.words[L.FREE_SLOT_UNITS] >= L.PAGE_UNITS) {
+        const before = shard.words[L.PAGES_USED];
+        if (
+          !this.#freePages(shard, hasRoom, isInTransaction) || shard.words[L.PAGES_USED] >= before
+        ) break;
+      }
+    }
+    return hasRoom();
   }
 
   get #isPlainLru(): boolean {
@@ -452,6 +503,7 @@ export class Evictor {
     for (const shard of shards) {
       this.#withLock(shard, isInTransaction, () => {
         this.#applyPolicy(shard);
+        if (this.#expire(shard, 0) > 0) isFreed = true;
         pool.add(shard);
         return true;
       });
@@ -516,14 +568,16 @@ export class Evictor {
 
   #reclaimInRounds(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
     const { shards, account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
+    const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
     const rounds = ROUNDS_MIN + pages * 2;
     let removed = 0, freedUnits = 0;
     for (let round = 0; round < rounds; round++) {
       const before = removed;
       let candidates = 0;
-      // Evict no more than was requested. Compaction then turns the free slots into pages.
-      let left = (pages + RECLAIM_SPARE_PAGES) * L.PAGE_UNITS;
-      for (let i = 0; i < shards.length; i++) {
+      // Evict no more than is missing. If the account lacks nothing, the write's bank is full.
+      const missingPages = Math.ceil(account.missingBytes(units) / L.PAGE_BYTES);
+      let left = (missingPages > 0 ? Math.min(missingPages, pages) : pages) * L.PAGE_UNITS;
+      for (let i = 0; i < shards.length && left > 0; i++) {
         const shard = shards[this.#nextShard++ & this.#store.shardMask];
         candidates += candidateCount(shard, this.#choice.policy);
         if (!isInTransaction) this.#store.lockWrite(shard);
@@ -533,23 +587,21 @@ export class Evictor {
           1,
           candidateCount(shard, this.#choice.policy) >>> SHARE_PER_LOCK_SHIFT,
         );
-        if (left > 0) removed += this.evict(shard, Math.min(share, VICTIMS_PER_LOCK), left);
+        removed += this.evict(shard, Math.min(share, VICTIMS_PER_LOCK), left);
         freedUnits += used - usedUnits(shard.words);
         left -= used - usedUnits(shard.words);
-        if (round > 0) removed += this.#compact(shard, MOVES_PER_LOCK);
-        // Emptying a page ignores the policy's order. A small shard therefore does it only after it
-        // has evicted the requested amount in that order.
-        const hasEvictedInOrder = share >= VICTIMS_PER_LOCK || freedUnits >= pages * L.PAGE_UNITS;
-        if (round > 1 && hasEvictedInOrder && !account.hasRoom(units)) {
+        // Emptying a page ignores the policy's order, so it waits until that order has failed.
+        if (
+          freedUnits >= (2 * pages + RECLAIM_SPARE_PAGES) * L.PAGE_UNITS && !account.hasRoom(units)
+        ) {
           removed += this.#emptyPage(shard);
         }
         if (!isInTransaction) {
           this.#sink?.publish();
           this.#store.unlockWrite(shard);
         }
-        if (round > 0 || left <= 0) {
-          if (isReserved ? account.reserve(units) : account.hasRoom(units)) return true;
-        }
+        if (this.#freePages(shard, hasRoom, isInTransaction)) removed++;
+        if ((missingPages > 0 || round > 0 || left <= 0) && hasRoom()) return true;
         if (!this.isStarved) continue;
         if (isInTransaction) return removed > 0;
         this.#sink!.awaitRoom();
@@ -589,13 +641,13 @@ export class Evictor {
     rejuvenateClocks(shard, state, this.#store.accessClock.tick);
     this.#store.compactInBackground(shard, this.#choice.nowMs);
     if (this.#choice.policy === NO_EVICTION) return false;
-    // While the disk cache is ready, its thread frees memory by moving values to disk instead.
-    if (this.#store.disk.readyUntilMs > this.#choice.nowMs) return false;
+    if (this.#isDiskReady) return false;
     const words = shard.words, { account } = this.#store;
     const isLowOnMemory = () =>
       !account.hasRoom(0) || !account.hasRoom(L.PAGE_ACCOUNT_UNITS) &&
         words[L.FREE_SLOT_UNITS] < (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> HIGH_WATER_SHIFT;
-    if (account.hasRoom(L.PAGE_ACCOUNT_UNITS)) return false;
+    if (account.hasRoom(L.PAGE_ACCOUNT_UNITS) || account.isAsLoaded) return false;
+    account.isAsLoaded = false;
     if (hasFewCandidates(this.#store.shards, this.#choice.policy)) {
       // Each key is a large part of the cache, so none is evicted before it has to be.
       const fits = () => account.hasRoom(0);
@@ -614,9 +666,14 @@ export class Evictor {
       if (isSpared) return holds > 0;
       this.#store.lockWrite(shard);
       const count = this.#batchSize(shard, VICTIMS_PER_LOCK);
-      let removed = this.evict(shard, count, FREED_PER_LOCK_UNITS);
-      // The limit is exceeded, so free slots are not enough: pages must be released.
-      if (!account.hasRoom(0)) removed += this.#compact(shard, MOVES_PER_LOCK);
+      // While the limit is exceeded, free slots are not enough: pages must be released.
+      const isOver = !account.hasRoom(0);
+      const removed = isOver && this.#compact(shard, MOVES_PER_LOCK) ||
+        this.evict(
+          shard,
+          count,
+          isOver ? FREED_PER_LOCK_UNITS : Math.min(FREED_PER_LOCK_UNITS, low + 1),
+        );
       this.#sink?.publish();
       this.#store.unlockWrite(shard);
       if (removed === 0) return false;
@@ -655,17 +712,20 @@ export class Evictor {
     const state = this.#store.eviction[shard.number], usedMin = usedUnits(shard.words) - unitsMax;
     // Finish lazy freeing before evicting more.
     if (lazyFreeStep(shard, PARTS_PER_LOCK) > 0 && usedUnits(shard.words) <= usedMin) return 1;
+    const expired = this.#expire(shard, usedMin);
+    const hasMore = expired > 0 && this.#store.isDue(shard, this.expiryBoundMs);
+    if (hasMore || expired >= count || usedUnits(shard.words) <= usedMin) return expired;
     this.#applyPolicy(shard);
     const kind = clockKindOf(this.#choice.policy, this.#choice.isAdmitting);
     this.#choice.tick = this.#store.accessClock.tick;
     this.#choice.stamp = accessStamp(kind, this.#choice.tick, false);
     if (this.#isPlainLru) {
-      return this.#evictStalest(shard, state.words, count, usedMin);
+      return expired + this.#evictStalest(shard, state.words, count, usedMin);
     }
-    let removed = 0;
+    let removed = expired;
     for (let tries = 0; tries < count; tries++) {
       if (shard.words[L.ENTRIES] === 0 || usedUnits(shard.words) <= usedMin) break;
-      let slot = chooseVictim(shard, state.words, this.#choice);
+      let slot = chooseVictim(shard, state.words, this.#choice, this.spared);
       if (slot === 0) break;
       if (this.#choice.isAdmitting) {
         slot = contest(shard, state, slot, this.#choice);
@@ -676,8 +736,22 @@ export class Evictor {
     return removed;
   }
 
+  /**
+   * Deletes a bounded number of expired keys and fields, until the shard uses `usedMin` units.
+   * Returns how many.
+   */
+  #expire(shard: Shard, usedMin: number): number {
+    let expired = 0;
+    for (let steps = 0; steps < SWEEPS_MAX && usedUnits(shard.words) > usedMin; steps++) {
+      if (!this.#store.isDue(shard, this.expiryBoundMs)) break;
+      expired += sweepExpired(shard, SWEEP_ENTRIES, this.expiryBoundMs);
+    }
+    return expired;
+  }
+
   /** Brings a locked shard's clocks and sketch up to date before victims are chosen. */
   #applyPolicy(shard: Shard): void {
+    this.#store.account.isAsLoaded = false;
     this.#convertClocks(shard);
     if (needsRecount(shard)) recountProtected(shard);
     if (this.#choice.isAdmitting !== isAdmitting(shard)) {
@@ -742,7 +816,7 @@ export class Evictor {
     if (this.spared.length > 0 && this.spared.includes(shard.buckets[slot])) return false;
     const ref = shard.buckets[slot + L.BUCKET_REFS], { isExempt, nowMs } = this.#choice;
     if (isExempt !== null && !isExpired(shard, ref, nowMs) && isExempt(shard, ref)) return false;
-    return this.#evictSlot(shard, slot, null);
+    return releaseBacked(this.#store.disk, shard, slot) || this.#evictSlot(shard, slot, null);
   }
 
   /**
@@ -770,7 +844,7 @@ export class Evictor {
     else {
       this.#store.eviction[shard.number].noteEvicted();
       if (disk.isOn) cause ??= evictionCause(disk, shard, ref);
-      if (cause !== null) disk.count(cause);
+      if (cause !== null) disk.countEviction(cause, shard.buckets[slot]);
       const type = typeOf(shard, ref);
       const mayBeQueue = type === L.TYPE_LIST || type === L.TYPE_STREAM ||
         type === L.TYPE_SORTED_SET;
@@ -791,11 +865,9 @@ export class Evictor {
    */
   #compact(shard: Shard, movesMax: number): number {
     const isInProgress = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
-    // Unevictable keys can keep all pages nearly full, no matter how many other keys are evicted.
-    // If there are such keys, compact a page even if it is not sparse.
-    const isAnyPage = this.#hasUnevictableKeys &&
-      shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
-    if (!isInProgress && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
+    // Victims are spread over all pages. Waiting for a sparse page would take far more evictions.
+    const isAnyPage = shard.words[L.FREE_SLOT_UNITS] >= L.PAGE_UNITS;
+    if (!isInProgress && !beginEvacuation(shard, isAnyPage ? ANY_FILL : undefined)) return 0;
     this.#store.moveRecords(shard, movesMax);
     return 1;
   }

@@ -75,16 +75,24 @@ export interface Choice {
   isExempt: ExemptionTest | null;
 }
 
-/** Returns the victim's slot, or 0 if a bounded search finds none. */
-export function chooseVictim(shard: Shard, state: Int32Array, choice: Choice): number {
+/** Returns the victim's slot, or 0 if a bounded search finds none. `spared` are hashes. */
+export function chooseVictim(
+  shard: Shard,
+  state: Int32Array,
+  choice: Choice,
+  spared: readonly number[] = [],
+): number {
   const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = choice;
   const onlyExpiring = isVolatile(policy);
   if (onlyExpiring && earliestExpiryMs(shard) === 0) return 0;
   if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
-    // Fall back to sampling if that key is exempt, or the expiry index found only hash fields.
-    if (soonest !== 0 && !isExempt?.(shard, buckets[soonest + L.BUCKET_REFS])) return soonest;
+    // Fall back to sampling if that key must stay, or the expiry index found only hash fields.
+    if (
+      soonest !== 0 && !spared.includes(buckets[soonest]) &&
+      !isExempt?.(shard, buckets[soonest + L.BUCKET_REFS])
+    ) return soonest;
   }
   const isSegmented = clockKindOf(policy, choice.isAdmitting) === BY_SEGMENT;
   const isRandom = policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM;
@@ -141,7 +149,9 @@ export function chooseVictim(shard: Shard, state: Int32Array, choice: Choice): n
           protectedCount++;
           if (score > stalestScore) stalest = base + position, stalestScore = score;
         }
-        if (score > bestScore) best = base + position, bestScore = score;
+        if (score > bestScore && !spared.includes(buckets[base + position])) {
+          best = base + position, bestScore = score;
+        }
       }
     }
   }

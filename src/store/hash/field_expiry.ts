@@ -14,6 +14,9 @@ import * as S from "./segment.ts";
 /** Segments of a large hash per sweep: about 100 µs if all their fields have expired. */
 const SEGMENTS_PER_SWEEP = 64;
 
+/** A test of a field's name. For a name outside its segment, only the length is valid. */
+export type FieldTest = (view: DataView, start: number, end: number) => boolean;
+
 const location = new S.FieldLocation();
 /**
  * The memory that the last `reapSegment()` freed: words of entries and slots, and 8-byte units of
@@ -28,6 +31,7 @@ export function reapSegment(
   base: number,
   capacity: number,
   nowMs: number,
+  isKept?: FieldTest,
 ): number {
   const { i32 } = shard;
   const reportsNames = shard.words[LISTENERS] !== 0 && shard.listeners.wantsSubkeys();
@@ -35,8 +39,10 @@ export function reapSegment(
   reapedWords = reapedUnits = 0;
   for (let index = 0; index < S.countOf(i32, base);) {
     S.readEntry(i32, base, capacity, index, location);
-    const { expiresAtMs } = location;
-    if (expiresAtMs !== 0 && expiresAtMs <= nowMs) {
+    const { expiresAtMs, nameBytes } = location, start = location.nameWord * 4;
+    if (
+      expiresAtMs !== 0 && expiresAtMs <= nowMs && !isKept?.(shard.view, start, start + nameBytes)
+    ) {
       reapedWords += location.entryWords + 1;
       if (reportsNames) shard.listeners.subkeys.push(copyName(shard));
       reapedUnits += dropField(shard, location);
@@ -71,6 +77,7 @@ export function reapLarge(
   header: number,
   nowMs: number,
   segmentsMax: number,
+  isKept?: FieldTest,
 ): number {
   const i32 = shard.i32, segments = i32[header + D.SEGMENTS];
   // A call that covers all segments starts a new pass.
@@ -81,7 +88,7 @@ export function reapLarge(
       const base = partBase(shard, part), next = nextPart(shard, part);
       let earliestMs = S.earliestOf(i32, base);
       if (earliestMs !== 0 && earliestMs <= nowMs) {
-        const count = reapSegment(shard, base, partWords(shard, part), nowMs);
+        const count = reapSegment(shard, base, partWords(shard, part), nowMs, isKept);
         i32[header + D.FIELDS] -= count;
         i32[header + D.WORDS] -= reapedWords;
         i32[header + D.OUTSIDE] -= reapedUnits;
@@ -111,15 +118,23 @@ export function earliestFieldMs(shard: Shard, ref: number): number {
 
 /**
  * Deletes a bounded number of expired fields for active expiry, and returns how many. If more
- * remain, `earliestFieldMs()` still returns a time in the past.
+ * remain, `earliestFieldMs()` still returns a time in the past. With `isKept`, it examines all
+ * fields and deletes those that fail the test.
  */
-export function sweepFields(shard: Shard, ref: number, ownerHash: number, nowMs: number): number {
+export function sweepFields(
+  shard: Shard,
+  ref: number,
+  ownerHash: number,
+  nowMs: number,
+  isKept?: FieldTest,
+): number {
   const header = valueStartOf(shard, ref) >>> 2;
   if (!hasParts(shard, ref)) {
-    return reapSegment(shard, header, valueBytesOf(shard, ref) >>> 2, nowMs);
+    return reapSegment(shard, header, valueBytesOf(shard, ref) >>> 2, nowMs, isKept);
   }
-  const removed = reapLarge(shard, header, nowMs, SEGMENTS_PER_SWEEP);
-  for (let steps = 0; steps < SEGMENTS_PER_SWEEP && isSparse(shard, header); steps++) {
+  const segmentsMax = isKept === undefined ? SEGMENTS_PER_SWEEP : Infinity;
+  const removed = reapLarge(shard, header, nowMs, segmentsMax, isKept);
+  for (let steps = 0; steps < segmentsMax && isSparse(shard, header); steps++) {
     merge(shard, header, ownerHash);
   }
   return removed;

@@ -1,8 +1,7 @@
 // Writes to a hash, field by field. The caller logs them and notifies listeners.
 //
 // A thread reuses one `Hash` object for all hashes. Every change requires the shard's write lock,
-// and either completes or, if memory runs out, changes nothing. The file is long because it holds
-// all decisions on what to do when a field does not fit: compact, grow, split, or change the form.
+// and either completes or, if memory runs out, changes nothing.
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { linkBlock, type StagedBlock } from "../memory/block.ts";
 import { slotOfRef } from "../buckets/bucket_index.ts";

@@ -3,8 +3,6 @@
 // It may run without a lock. Torn offsets and lengths are then clamped to the view, and the caller
 // validates the seqlock. Iterating over a large hash requires the lock. A position is valid until
 // the next lookup or change.
-//
-// The file is long because every way of positioning the cursor sets the same state.
 import { pinForWal, type PinnedBlock } from "../memory/block.ts";
 import { cursorAfter } from "../buckets/bucket_index.ts";
 import { hashKey } from "../key_hash.ts";

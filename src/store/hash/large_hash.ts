@@ -1,6 +1,7 @@
 // Segment management for large hashes: finding space for a field, splitting and merging.
 //
 // The caller holds the shard's write lock. The record is either linked or still being built.
+import { grown } from "../../bytes/grown_array.ts";
 import { storedNameHash } from "../memory/outside_name.ts";
 import type { Shard } from "../shard.ts";
 import { ChainBuilder } from "./chain_builder.ts";
@@ -81,8 +82,8 @@ export function partWithSpace(
     return part;
   }
   if (first !== 0) {
-    const grown = growPart(shard, header, ownerHash, number, first, words, -1, expires);
-    if (grown !== 0) return grown;
+    const larger = growPart(shard, header, ownerHash, number, first, words, -1, expires);
+    if (larger !== 0) return larger;
     if (parts >= CHAIN_PARTS_MAX) return 0;
   }
   return prependPart(
@@ -206,11 +207,7 @@ function partitionFields(shard: Shard, first: number, added: number, k0: number,
   for (let part = first; part !== 0; part = nextPart(shard, part)) {
     const base = partBase(shard, part), capacity = partWords(shard, part);
     const count = S.countOf(i32, base);
-    if (at + count > isMoving.length) {
-      const longer = new Uint8Array((at + count) * 2);
-      longer.set(isMoving);
-      isMoving = longer;
-    }
+    if (at + count > isMoving.length) isMoving = grown(isMoving, (at + count) * 2);
     for (let index = 0; index < count; index++) {
       S.readEntry(i32, base, capacity, index, location);
       const hash = storedNameHash(i32, location.nameWord, location.nameBytes, k0, k1);

@@ -23,7 +23,7 @@
 //
 // A field with an 8-byte name and value takes 20 bytes, as in Redis's listpack before its
 // allocation overhead. Lock-free readers may see torn words, so counts, lengths and offsets are
-// clamped to the view. The file is long because it defines the whole format.
+// clamped to the view.
 
 import { moveWords } from "../../bytes/shared_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";

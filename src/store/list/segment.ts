@@ -17,8 +17,6 @@
 // usually consecutive. If not, the segment is NUMBERED, and each offset is followed by a float64
 // number. Lock-free readers may see torn bytes, so `open()` checks the counts against the segment's
 // size, and offsets stay within the arena's slack.
-//
-// The file is long because every operation depends on the one layout above.
 
 /** Two views of the same memory. */
 export interface SegmentMemory {

@@ -19,6 +19,7 @@ import {
   ACCOUNT_IDLE,
   ACCOUNT_LENT,
   ACCOUNT_LIMIT,
+  ACCOUNT_LOADED,
   ACCOUNT_PLANNED,
   ACCOUNT_RING,
   ACCOUNT_UNIT_BYTES,
@@ -129,6 +130,13 @@ export class Account {
     return true;
   }
 
+  /** Like `reserve()`, but ignores the limit. */
+  forceReserve(units: number): void {
+    if (units <= this.#reservedUnits) return;
+    this.force(units - this.#reservedUnits);
+    this.#reservedUnits = units;
+  }
+
   /** Releases the rest of the reservation. */
   endReserve(): void {
     if (this.#reservedUnits > 0) this.give(this.#reservedUnits);
@@ -176,6 +184,20 @@ export class Account {
       set(ACCOUNT_PLANNED, keptBytes);
     }
     set(ACCOUNT_LIMIT, bytes);
+  }
+
+  /**
+   * Whether the store holds no more than it loaded, and that is about within the limit. After a
+   * restart, keys fall into other shards and pages, which is no reason to evict any of them.
+   */
+  get isAsLoaded(): boolean {
+    return this.#words[ACCOUNT_USED] <= this.#words[ACCOUNT_LOADED] && !this.isOverdrawn;
+  }
+
+  set isAsLoaded(isAsLoaded: boolean) {
+    // Do not store an unchanged word, which would invalidate the cache line on every other core.
+    const units = isAsLoaded ? this.#words[ACCOUNT_USED] : 0;
+    if (units !== this.#words[ACCOUNT_LOADED]) Atomics.store(this.#words, ACCOUNT_LOADED, units);
   }
 
   // ---- overdraft --------------------------------------------------------------------------------

@@ -26,6 +26,8 @@ const SMALL_SHARD_PAGES = 512;
 const NEARBY_SIZE_FACTOR = 1.25;
 /** Compaction starts when free slots exceed this fraction of the slab pages. */
 const FRAGMENTED_FRACTION = 1 / 8;
+/** The `fillMax` with which any page that has a free slot may be evacuated. */
+export const ANY_FILL = 1;
 /** Pages examined when choosing one to evacuate. Each costs a cache miss. */
 const PAGES_SEARCHED_MAX = 64;
 const PAGES_RANKED_MAX = 1024;

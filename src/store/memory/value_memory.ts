@@ -7,11 +7,11 @@ import { dropBlock } from "./page.ts";
 import {
   blockPageOf,
   deadlineBytesOf,
+  hasDiskReference,
   hasExpiry,
   inlineBytesOf,
   isBlock,
-  isIndirect,
-  isOnDisk,
+  isCompressed,
   keyBytesOf,
   mayHaveParts,
   recordUnits,
@@ -26,11 +26,10 @@ import { VALUE_TYPES, valueTypeOf } from "../value_types.ts";
  * lock.
  */
 export function dropOutside(shard: Shard, ref: number): void {
+  if (hasDiskReference(shard, ref)) countOnDisk(shard, ref, -1);
   if (mayHaveParts(shard, ref)) dropParts(shard, ref);
-  else if (!isIndirect(shard, ref)) return;
   else if (isBlock(shard, ref)) dropBlock(shard, blockPageOf(shard, ref));
-  else if (isOnDisk(shard, ref)) countOnDisk(shard, ref, -1);
-  else countCompressed(shard, ref, -1);
+  else if (isCompressed(shard, ref)) countCompressed(shard, ref, -1);
 }
 
 function dropParts(shard: Shard, ref: number): void {

@@ -9,8 +9,6 @@
 // Every loop here is bounded even then, but iterating with `next()` may take very long, so the
 // caller must bound it or take the lock. Changes require the write lock. If memory runs out, they
 // return false and the tree keeps the same leaves.
-//
-// The file is long because seeking, inserting and removing all maintain one path from the root.
 import { freeSlot, slotUnits } from "../memory/arena.ts";
 import { allocatePart } from "../memory/part.ts";
 import { freePartLazily } from "../memory/lazy_free.ts";

@@ -3,8 +3,6 @@
 // A set of up to 512 integers is a sorted array. Any other member converts it permanently into a
 // hash whose fields have no values. A thread reuses one `MemberSet` object for all sets. The
 // locking rules of `hash_reader.ts` and `hash.ts` apply.
-//
-// The file is long because each operation handles both representations of a set.
 import { createWordMemory, type WordMemory } from "../../bytes/word_memory.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";

@@ -15,8 +15,6 @@
 //
 // An 8-byte member with a score below 32,768 takes 12 bytes, as in Redis's listpack. Lock-free
 // readers may see torn words, so counts, lengths and offsets are clamped to the view.
-//
-// The file is long because every operation depends on the one layout above.
 import { moveWords } from "../../bytes/shared_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";

@@ -13,8 +13,6 @@
 // numbers from one counter, which starts at 1 and never reuses any. Names are thus stored once, and
 // a count of pending entries is the difference of two ranks in the tree. The locking rules of
 // `stream.ts` apply.
-//
-// The file is long because groups, consumers and pending entries must change together.
 import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Shard } from "../shard.ts";
@@ -30,6 +28,7 @@ import { IdleIndex } from "./idle_index.ts";
 import { readId, RowKey, writeId } from "./row_key.ts";
 import { consumerRow, groupRow, pendingRow, type StreamRow } from "./row_text.ts";
 import { ROW_BYTES_MAX, RowTree } from "./row_tree.ts";
+import { compareBytes } from "../../bytes/piecewise_bytes.ts";
 
 const GROUPS = 1;
 const CONSUMERS = 2;
@@ -177,7 +176,7 @@ export class StreamGroups {
     for (; exists && key.space === space && key.msHigh === group; exists = rows.next()) {
       found.push(read());
     }
-    return found.length < 2 ? found : found.sort((a, b) => compareNames(a.name, b.name));
+    return found.length < 2 ? found : found.sort((a, b) => compareBytes(a.name, b.name));
   }
 
   get count(): number {
@@ -445,12 +444,6 @@ function hashName(bytes: Uint8Array, start: number, end: number): number {
 function bytesEqual(u8: Uint8Array, at: number, bytes: Uint8Array, start: number, end: number) {
   for (; start < end; start++, at++) if (u8[at] !== bytes[start]) return false;
   return true;
-}
-
-function compareNames(a: Uint8Array, b: Uint8Array): number {
-  const bytes = Math.min(a.length, b.length);
-  for (let i = 0; i < bytes; i++) if (a[i] !== b[i]) return a[i] - b[i];
-  return a.length - b.length;
 }
 
 function compareIdle(a: Pending, b: Pending): number {

@@ -9,13 +9,19 @@
 //
 // The record has FLAG_ENCODED too, so code that is unaware of the disk fails to decompress the
 // reference and never sends these bytes. The WAL and snapshots store the same 24 bytes.
+//
+// A value that has returned to memory unchanged is backed: its reference follows it in the record,
+// and the WAL and snapshots still hold only the reference.
+//
+// Positions are multiples of 8. In memory, the remainder counts the value's recent reads.
 
 import { VALUE_BYTES_BOUND } from "../../config/flags.ts";
 import * as L from "../layout.ts";
-import { keyBytesOf, valueStartOf } from "../record.ts";
+import { inlineBytesOf, isBacked, keyBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 
-export const DISK_REFERENCE_BYTES = 24;
+export const { DISK_REFERENCE_BYTES } = L;
+const READS_MAX = 7;
 /**
  * The memory of a key whose value is on disk, without its name, in 8-byte units. It covers the
  * header, the reference, the expiry time and the index entry.
@@ -29,23 +35,59 @@ export interface DiskReference {
   readonly runId: number;
 }
 
+/** Returns the arena offset of a record's reference. It is within the view even if torn. */
+function startOf(shard: Shard, ref: number): number {
+  const inlineBytes = Math.min(inlineBytesOf(shard, ref), L.INLINE_VALUE_BYTES_MAX);
+  return valueStartOf(shard, ref) + Math.max(0, inlineBytes - DISK_REFERENCE_BYTES);
+}
+
 /** Reads the disk reference from a record. Without the lock the result may be torn. */
 export function referenceOf(shard: Shard, ref: number): DiskReference {
-  const { view } = shard, at = valueStartOf(shard, ref);
+  const { view } = shard, at = startOf(shard, ref);
   return {
     lengthBytes: view.getInt32(at, true),
     checksum: view.getInt32(at + 4, true),
-    position: view.getFloat64(at + 8, true),
+    position: positionOf(shard, ref),
     runId: view.getFloat64(at + 16, true),
   };
 }
 
 export function positionOf(shard: Shard, ref: number): number {
-  return shard.view.getFloat64(valueStartOf(shard, ref) + 8, true);
+  return Math.floor(shard.view.getFloat64(startOf(shard, ref) + 8, true) / 8) * 8;
 }
 
-export function writeReference(shard: Shard, ref: number, reference: DiskReference): void {
-  const { view } = shard, at = valueStartOf(shard, ref);
+export function readsOf(shard: Shard, ref: number): number {
+  return shard.view.getFloat64(startOf(shard, ref) + 8, true) % 8;
+}
+
+export function setReads(shard: Shard, ref: number, reads: number): void {
+  shard.view.setFloat64(
+    startOf(shard, ref) + 8,
+    positionOf(shard, ref) + Math.min(reads, READS_MAX),
+    true,
+  );
+}
+
+export function writeReference(
+  shard: Shard,
+  ref: number,
+  reference: DiskReference,
+  reads: number,
+): void {
+  encode(shard.view, startOf(shard, ref), reference);
+  setReads(shard, ref, reads);
+}
+
+const storedWords = new Int32Array(DISK_REFERENCE_BYTES / 4),
+  storedView = new DataView(storedWords.buffer);
+
+/** Returns a record's reference as files store it, in a buffer that the next call overwrites. */
+export function storedReference(shard: Shard, ref: number): Int32Array {
+  encode(storedView, 0, referenceOf(shard, ref));
+  return storedWords;
+}
+
+function encode(view: DataView, at: number, reference: DiskReference): void {
   view.setInt32(at, reference.lengthBytes, true);
   view.setInt32(at + 4, reference.checksum, true);
   view.setFloat64(at + 8, reference.position, true);
@@ -76,8 +118,11 @@ export function markOnDisk(shard: Shard, ref: number): void {
 
 /** Adds (1) or removes (−1) a reference in the shard's counts. */
 export function countOnDisk(shard: Shard, ref: number, count: 1 | -1): void {
-  const { words, i32 } = shard;
+  const { words, view } = shard;
+  const bytes = words[L.DISK_VALUE_REST] + count * view.getInt32(startOf(shard, ref), true);
+  words[L.DISK_VALUE_KIB] += bytes >> 10;
+  words[L.DISK_VALUE_REST] = bytes & 1023;
+  if (isBacked(shard, ref)) return;
   words[L.DISK_VALUES] += count;
-  words[L.DISK_VALUE_KIB] += count * Math.ceil(i32[valueStartOf(shard, ref) >>> 2] / 1024);
   words[L.DISK_KEY_UNITS] += count * (KEY_OVERHEAD_UNITS + (keyBytesOf(shard, ref) >>> 3));
 }

@@ -1,21 +1,22 @@
 // The disk cache's state in shared memory: its ring, the signals between threads, and its counters.
 //
-// Positions grow without wrapping, and a position's offset in the file is its remainder by the
-// capacity. Invariant: `head <= writableEnd`, so nothing is overwritten while a key refers to it.
+// Positions grow without wrapping, and two that differ by the capacity share an offset in the file.
+// Invariant: `head <= writableEnd`, so nothing is overwritten while a key refers to it.
 //
-//      swept        tail                     head        writableEnd = swept + capacity
-//   ─────┼────────────┼────────────────────────┼────────────┼─────
-//        │  evicting  │    values of keys      │    free    │
+//   swept       tail        carried      planned            head   writableEnd = swept + capacity
+//   ──┼──────────┼─────────────┼────────────┼────────────────┼────────┼──
+//     │ evicting │ left behind │  carrying  │ values of keys │  free  │
 
 import { ACCOUNT_UNIT_BYTES } from "../layout.ts";
 import type { Account } from "../memory/account.ts";
+import { DISK_VALUE_FRACTION_MAX } from "../../limits.ts";
 
 export const DISK_STATUSES = ["off", "ok", "failed", "write-limit"] as const;
 export type DiskStatus = typeof DISK_STATUSES[number];
 
 /**
  * Why a key was evicted although the disk cache is on. The first three causes apply to keys whose
- * value was still in memory.
+ * value was still in memory, and the last three to values that the disk cache does not take.
  */
 export const DISK_EVICTION_CAUSES = [
   "disk_behind",
@@ -26,6 +27,9 @@ export const DISK_EVICTION_CAUSES = [
   "read_failed",
   "not_loaded",
   "startup",
+  "too_small",
+  "too_large",
+  "not_string",
 ] as const;
 export type DiskEvictionCause = typeof DISK_EVICTION_CAUSES[number];
 
@@ -36,6 +40,7 @@ const COUNTERS = [
   "promotions",
   "storedBytes",
   "writtenBytes",
+  "carriedBytes",
   "readBytes",
   "readNs",
 
@@ -53,17 +58,19 @@ export interface DiskOptions {
   readonly valueBytesMin: number;
   /** The size of the file system, or 0 if it is unknown. */
   readonly driveBytes: number;
+  /** How the file has grown, if it has. See `DiskState.growth`. */
+  readonly growth?: readonly number[];
 }
 
-const REGION_COUNT = 16;
-/** The longest value, as a fraction of the ring. A longer one would displace too many others. */
-const VALUE_FRACTION_MAX = 1 / 4;
+const REGION_COUNT = 32;
+
 /**
  * The size of the reserve, which is the free memory below which writes wait for the disk. It is a
  * fraction of `maxmemory` within bounds, and is enough for a group of short writes.
  */
 const RESERVE_FRACTION = 1 / 32, RESERVE_BYTES_MIN = 2 ** 20, RESERVE_FRACTION_MAX = 1 / 8;
 const LOG_INTERVAL_MS = 60_000;
+const VICTIM_SAMPLE_BITS = 8;
 const LATENCY_BUCKETS = 1024;
 const RECENT_READ_SLOTS = 65_536;
 
@@ -76,7 +83,8 @@ const CAPACITY_AT = 0,
   TAIL_AT = 4,
   READY_UNTIL_AT = 5,
   DEMAND_AT = 6;
-const WRITTEN_EVER_AT = 7, READ_LOG_TIME_AT = 8, SLOW_LOG_TIME_AT = 9, NUMBER_COUNT = 16;
+const WRITTEN_EVER_AT = 7, READ_LOG_TIME_AT = 8, SLOW_LOG_TIME_AT = 9;
+const CARRIED_AT = 10, PLANNED_AT = 11, GROWTH_LENGTH_AT = 12, NUMBER_COUNT = 16;
 // Indexes into `#signals`.
 const STATUS_AT = 0,
   VICTIMS_AT = 1,
@@ -84,16 +92,23 @@ const STATUS_AT = 0,
   PROGRESS_AT = 3,
   TAIL_MOVES_AT = 4,
   TRANSIT_AT = 5,
+  CLAIMED_AT = 6,
+  VICTIMS_RETURN_AT = 7,
   SIGNAL_COUNT = 16;
 
 export function createDiskMemory(shardCount: number, options?: DiskOptions): SharedArrayBuffer {
-  const sharedBytes = (NUMBER_COUNT + shardCount * 2 + COUNTERS.length + LATENCY_BUCKETS) * 8;
+  const growth = options?.growth ?? [];
+  const sharedBytes =
+    (NUMBER_COUNT + growth.length + shardCount * 2 + COUNTERS.length + LATENCY_BUCKETS) * 8;
   const memory = new SharedArrayBuffer(
-    sharedBytes + SIGNAL_COUNT * 4 + (options === undefined ? 0 : RECENT_READ_SLOTS * 8),
+    sharedBytes + (SIGNAL_COUNT + 2 ** VICTIM_SAMPLE_BITS) * 4 +
+      (options === undefined ? 0 : RECENT_READ_SLOTS * 8),
   );
   if (options === undefined) return memory;
   new Float64Array(memory).set([options.capacityBytes, options.valueBytesMin, options.driveBytes]);
+  new Float64Array(memory)[GROWTH_LENGTH_AT] = growth.length;
   const state = new DiskState(memory, shardCount);
+  state.growth.set(growth);
   state.status = state.isOn ? "ok" : "failed";
   // The disk thread may start after the first writes.
   if (state.isOn) state.readyUntilMs = Infinity;
@@ -116,6 +131,13 @@ export class DiskState {
    * that shard's lock.
    */
   readonly loadedEnds: Float64Array;
+  /**
+   * Two numbers for each time that the file has grown, the latest first: its capacity before, and
+   * the head at that time. The latest head is −1 until the new space is first written.
+   */
+  readonly growth: Float64Array;
+  /** The hashes of some evicted keys that could not move to disk. A free slot is 0. */
+  readonly victimSample: Int32Array;
   /** The histogram of read latency. */
   readonly latency: BigInt64Array;
   readonly #numbers: Float64Array;
@@ -126,22 +148,31 @@ export class DiskState {
    * position, and the total KiB that had been read from disk by then.
    */
   readonly #recentReads: Int32Array;
+  /** This thread's part of the claimed memory. */
+  #claimedUnits = 0;
 
   constructor(memory: SharedArrayBuffer, shardCount: number) {
     let end = 0;
     const next = (bytes: number) => (end += bytes) - bytes;
     this.#numbers = new Float64Array(memory, next(NUMBER_COUNT * 8), NUMBER_COUNT);
+    const growthLength = this.#numbers[GROWTH_LENGTH_AT];
+    this.growth = new Float64Array(memory, next(growthLength * 8), growthLength);
     this.swept = new Float64Array(memory, next(shardCount * 8), shardCount);
     this.loadedEnds = new Float64Array(memory, next(shardCount * 8), shardCount);
     this.#counters = new BigInt64Array(memory, next(COUNTERS.length * 8), COUNTERS.length);
     this.latency = new BigInt64Array(memory, next(LATENCY_BUCKETS * 8), LATENCY_BUCKETS);
     this.#signals = new Int32Array(memory, next(SIGNAL_COUNT * 4), SIGNAL_COUNT);
+    this.victimSample = new Int32Array(
+      memory,
+      next(2 ** VICTIM_SAMPLE_BITS * 4),
+      2 ** VICTIM_SAMPLE_BITS,
+    );
     this.#recentReads = new Int32Array(memory, end);
     this.capacityBytes = this.#numbers[CAPACITY_AT];
     this.isOn = this.capacityBytes > 0;
     this.regionBytes = this.capacityBytes / REGION_COUNT;
     this.valueBytesMin = this.#numbers[VALUE_BYTES_MIN_AT];
-    this.valueBytesMax = this.capacityBytes * VALUE_FRACTION_MAX;
+    this.valueBytesMax = this.capacityBytes * DISK_VALUE_FRACTION_MAX;
     this.driveBytes = this.#numbers[DRIVE_BYTES_AT] || this.capacityBytes;
   }
 
@@ -159,6 +190,21 @@ export class DiskState {
     this.#signals[VICTIMS_AT] = victims;
   }
 
+  /** Whether clients store the keys of `victimSample` again, so that more memory would give hits. */
+  get doVictimsReturn(): boolean {
+    return this.#signals[VICTIMS_RETURN_AT] !== 0;
+  }
+  set doVictimsReturn(doReturn: boolean) {
+    this.#signals[VICTIMS_RETURN_AT] = Number(doReturn);
+  }
+
+  countEviction(cause: DiskEvictionCause, hash: number): void {
+    this.count(cause);
+    if (cause === "too_small" || cause === "not_string") {
+      this.victimSample[hash >>> (32 - VICTIM_SAMPLE_BITS)] ||= hash;
+    }
+  }
+
   // ---- the ring ---------------------------------------------------------------------------------
 
   get head(): number {
@@ -172,16 +218,33 @@ export class DiskState {
     return this.#numbers[TAIL_AT];
   }
 
+  /** Values below this position have been left behind, and are evicted next. */
+  get carried(): number {
+    return Math.max(this.tail, this.#numbers[CARRIED_AT]);
+  }
+  set carried(position: number) {
+    this.#numbers[CARRIED_AT] = position;
+  }
+
+  /** No key may start to depend on a value below this position, or it would not be carried forward. */
+  get planned(): number {
+    return Math.max(this.tail, this.#numbers[PLANNED_AT]);
+  }
+  set planned(position: number) {
+    this.#numbers[PLANNED_AT] = position;
+  }
+
   get writableEnd(): number {
     return Math.min(...this.swept) + this.capacityBytes;
   }
 
   /**
-   * Returns the position below which values must be evicted, so that a whole region stays free
+   * Returns the position below which values must be evicted, so that half a region stays free
    * ahead of `head`.
    */
   tailFor(head: number): number {
-    return Math.max(0, Math.ceil(head / this.regionBytes) + 1 - REGION_COUNT) * this.regionBytes;
+    return Math.max(0, Math.ceil(head / this.regionBytes + 1 / 2) - REGION_COUNT) *
+      this.regionBytes;
   }
 
   /** Asks the workers to evict the keys whose values are below `position`. */
@@ -195,11 +258,6 @@ export class DiskState {
   async tailAbove(position: number): Promise<void> {
     const moves = Atomics.load(this.#signals, TAIL_MOVES_AT);
     if (this.tail <= position) await Atomics.waitAsync(this.#signals, TAIL_MOVES_AT, moves).value;
-  }
-
-  /** Whether the value at `position` is being evicted, or is in the region that is emptied next. */
-  isDueForEviction(position: number): boolean {
-    return position < Math.max(this.tail, this.tailFor(this.head + this.regionBytes));
   }
 
   // ---- writers and the disk thread --------------------------------------------------------------
@@ -252,7 +310,17 @@ export class DiskState {
    */
   hasRoom(account: Account, reserves: number, bytes: number): boolean {
     const wantedBytes = this.reserveBytes(account) * reserves + bytes;
-    return account.hasRoom(Math.ceil(wantedBytes / ACCOUNT_UNIT_BYTES));
+    const othersUnits = Atomics.load(this.#signals, CLAIMED_AT) - this.#claimedUnits;
+    return account.hasRoom(Math.ceil(wantedBytes / ACCOUNT_UNIT_BYTES) + othersUnits);
+  }
+
+  /** Sets the free memory that this thread is about to use, so that no other one counts on it. */
+  claim(bytes: number): void {
+    const units = Math.floor(bytes / ACCOUNT_UNIT_BYTES);
+    if (units !== this.#claimedUnits) {
+      Atomics.add(this.#signals, CLAIMED_AT, units - this.#claimedUnits);
+    }
+    this.#claimedUnits = units;
   }
 
   /** Blocks the disk thread until `wake()` or the timeout. */

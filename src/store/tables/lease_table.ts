@@ -8,8 +8,6 @@
 //
 //   partition   end · free list · lease count · one list per bucket
 //   lease       32 words, see below; only the start of a long key is stored
-//
-// The file is long because every operation depends on this one memory layout.
 import { LEASE_KEPT_MS } from "../../limits.ts";
 import { monotonicMs } from "../../clock.ts";
 import type { ChangeEvent, ChangeListener } from "../change_listeners.ts";

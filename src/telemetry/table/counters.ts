@@ -102,6 +102,11 @@ export const COUNTER_ROWS = {
   messagesDelivered: { help: "Messages delivered, counted per subscriber.",
     info: "messages_delivered", prometheus: "mayfly_messages_delivered_total", history: "deliveredPerS" },
   messagesLeftOut: { help: "Keyspace notifications that were dropped.", info: "keyspace_events_left_out" },
+
+  // `upstream_rows.ts` publishes these while the model proxy is on.
+  proxy2xx: {}, proxy3xx: {}, proxy4xx: {}, proxy5xx: {},
+  upstreamConnect: {}, upstreamCut: {}, upstreamTimeout: {}, upstream5xx: {}, upstream429: {},
+  upstreamResponses: {}, upstreamFirstByteMs: {},
 } as const satisfies Record<string, MetricNames>;
 
 /** Counters that are kept separately for each value of a label that is only known at run time. */

@@ -59,6 +59,8 @@ export const DISK_GROUPS: readonly MetricGroup[] = [
       info: "disk_cache_stored_bytes", prometheus: "mayfly_disk_cache_stored_bytes_total" },
     { help: "Bytes written to the disk cache's file, including headers and padding.", read: count("writtenBytes"),
       info: "disk_cache_written_bytes", prometheus: "mayfly_disk_cache_written_bytes_total" },
+    { help: "Bytes rewritten to keep values when the ring wraps.", read: count("carriedBytes"),
+      info: "disk_cache_carried_bytes", prometheus: "mayfly_disk_cache_carried_bytes_total" },
     { help: "Bytes written to the disk cache per day, averaged since the start.", read: bytesPerDay,
       info: withHuman("disk_cache_written_per_day"), dashboard: "disk.writtenBytesPerDay" },
     { help: "Bytes written to the disk cache per day, divided by the size of its file system.",
@@ -69,7 +71,7 @@ export const DISK_GROUPS: readonly MetricGroup[] = [
     { help: "Failed writes to the disk cache.", read: count("writeErrors"),
       info: "disk_cache_write_errors", prometheus: "mayfly_disk_cache_write_errors_total" },
     ...DISK_EVICTION_CAUSES.map((cause, i) => ({
-      ...i === 0 ? { help: "Evicted keys whose value was on disk or could have moved there, by cause." } : {}, read: count(cause),
+      ...i === 0 ? { help: "Keys evicted although the disk cache is on, by cause." } : {}, read: count(cause),
       info: `disk_cache_evicted_${cause}`, prometheus: "mayfly_disk_cache_evicted_keys_total", labels: { cause },
       dashboard: `disk.evicted_${cause}`,
     })),

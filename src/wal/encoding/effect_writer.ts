@@ -1,7 +1,6 @@
 // The encoder for effects. It writes MessagePack directly into a buffer, without an object per
 // effect.
-//
-// The file is long because it has a method for each kind of effect and element.
+import { grown } from "../../bytes/grown_array.ts";
 import { copyFromShared } from "../../bytes/shared_copy.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { toWallMs } from "../../clock.ts";
@@ -65,9 +64,7 @@ export class EffectWriter {
 
   /** Returns a larger buffer with the same contents. */
   protected grow(capacityBytes: number): Uint8Array<ArrayBuffer> {
-    const grown = new Uint8Array(capacityBytes);
-    grown.set(this.bytes.subarray(0, this.length));
-    return grown;
+    return grown(this.bytes.subarray(0, this.length), capacityBytes);
   }
 
   /**

@@ -3,6 +3,7 @@
 // All files are written and synced under temporary names, which startup ignores. They are then
 // renamed, the snapshot last. An interrupted run therefore never leaves a directory on which a
 // server would start with partial data.
+import { grown } from "../../bytes/grown_array.ts";
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX, SNAPSHOT_FRAME_BYTES } from "../../limits.ts";
 import type { Disk, DiskFile } from "../disk/disk_interface.ts";
 import {
@@ -67,9 +68,8 @@ class FramedFile {
     const bytes = (RECORD_HEADER_BYTES + effects.length + 7) & ~7;
     if (this.#length > 0 && this.#length + bytes > bytesMax) this.flush();
     if (this.#length + bytes > this.#payload.length) {
-      const grown = new Uint8Array(Math.max(this.#length + bytes, this.#payload.length * 2));
-      grown.set(this.#payload.subarray(0, this.#length));
-      this.#payload = grown;
+      const capacity = Math.max(this.#length + bytes, this.#payload.length * 2);
+      this.#payload = grown(this.#payload.subarray(0, this.#length), capacity);
     }
     const view = new DataView(this.#payload.buffer), at = this.#length;
     view.setInt32(at, recordFirstWord(effects.length, false), true);

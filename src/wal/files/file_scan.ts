@@ -4,7 +4,7 @@
 // its first error, so it also reads files that recovery would reject or ignore.
 import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_CLOSED, FRAME_HEADER_BYTES, FRAME_RECORDS, FRAME_SNAPSHOT_END } from "./frame.ts";
-import { FrameReader } from "./frame_reader.ts";
+import { FrameReader, isEmptyFrom } from "./frame_reader.ts";
 import { EffectReader } from "../encoding/effect_reader.ts";
 import { recordBytes } from "../record.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader } from "./segment.ts";
@@ -36,8 +36,6 @@ export interface FileScan {
    */
   readonly isNewer: boolean;
 }
-
-const PIECE_BYTES = 1024 * 1024;
 
 /** Scans the file from its start. `progress` is called with the size of each frame. */
 export function scanFile(
@@ -105,7 +103,7 @@ class Scan {
     if (offset >= sizeBytes) {
       if (!this.#header.isSnapshot) return this.#result(offset, "open", sizeBytes);
       this.#problem = "the end marker is missing";
-    } else if (!this.#header.isSnapshot && this.#isEmptyFrom(offset, sizeBytes)) {
+    } else if (!this.#header.isSnapshot && isEmptyFrom(this.#file, offset, sizeBytes)) {
       return this.#result(offset, "filled", sizeBytes);
     } else this.#problem = "a frame is incomplete or corrupt";
     return this.#result(offset, "broken", sizeBytes);
@@ -161,17 +159,6 @@ class Scan {
     for (let i = 0; i < starts.length; i++) this.#visit(bytes, starts[i], ends[i]);
     this.#records += starts.length;
     this.#effects += effects;
-    return true;
-  }
-
-  #isEmptyFrom(offset: number, sizeBytes: number): boolean {
-    const piece = new Uint8Array(PIECE_BYTES);
-    for (let at = offset; at < sizeBytes;) {
-      const count = this.#file.read(piece, at);
-      if (count <= 0) return true;
-      for (let i = 0; i < count; i++) if (piece[i] !== 0) return false;
-      at += count;
-    }
     return true;
   }
 

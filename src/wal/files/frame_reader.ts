@@ -130,3 +130,15 @@ export class FrameReader {
     return this.#windowBytes >= count;
   }
 }
+
+/** Whether only zeros follow, as in the unwritten part of a prefilled segment. */
+export function isEmptyFrom(file: DiskFile, offset: number, sizeBytes: number): boolean {
+  const piece = new Uint8Array(Math.min(1024 * 1024, sizeBytes - offset));
+  for (let at = offset; at < sizeBytes;) {
+    const count = file.read(piece, at);
+    if (count <= 0) return true;
+    for (let i = 0; i < count; i++) if (piece[i] !== 0) return false;
+    at += count;
+  }
+  return true;
+}

@@ -5,6 +5,8 @@ import { recordBytes } from "../record.ts";
 
 /** A consumer of records. Its methods return an error message, or null on success. */
 export interface RecordTarget {
+  /** Set by a target that needs only the WAL. */
+  readonly skipsSnapshot?: boolean;
   /**
    * Applies the effects in `bytes[start..end)`. `sequence` is the record's number, or 0 in a
    * snapshot.

@@ -3,14 +3,14 @@
 //
 // An invalid frame is corruption if a later valid frame says that its records had been synced.
 // Startup then fails. Otherwise it is a torn write from a crash, and the WAL is truncated there.
-import type { Disk, DiskFile } from "../disk/disk_interface.ts";
+import type { Disk } from "../disk/disk_interface.ts";
 import {
   FRAME_CLOSED,
   FRAME_HEADER_BYTES,
   FRAME_RECORDS,
   FRAME_SNAPSHOT_END,
 } from "../files/frame.ts";
-import { FrameReader } from "../files/frame_reader.ts";
+import { FrameReader, isEmptyFrom } from "../files/frame_reader.ts";
 import { applyRecords, type RecordTarget } from "../files/frame_records.ts";
 import type { ParallelLoad } from "./parallel_load.ts";
 import { SnapshotShare } from "./snapshot_share.ts";
@@ -119,8 +119,10 @@ class Recovery {
       (sum, each) => sum + each.sizeBytes,
       0,
     );
-    // If the parallel load fails, the sequential one hits the same error and reports its offset.
-    if (snapshot !== null && !this.#readSnapshotInParallel(snapshot)) this.#readSnapshot(snapshot);
+    if (snapshot !== null && this.#target.skipsSnapshot !== true) {
+      // If the parallel load fails, the sequential one hits the same error and reports its offset.
+      if (!this.#readSnapshotInParallel(snapshot)) this.#readSnapshot(snapshot);
+    }
     const snapshotRecords = this.#records;
     let next = sequence, cut: Recovered["ok"]["cut"] = null, isClosed = segments.length === 0;
     for (let i = 0; i < segments.length; i++) {
@@ -287,7 +289,7 @@ class Recovery {
       if (!isLast) {
         // This segment was synced before the next one was started, so it cannot be torn. The caller
         // checks that the next one continues the sequence.
-        if (end < frames.sizeBytes && !this.#isEmptyFrom(file, end, frames.sizeBytes)) {
+        if (end < frames.sizeBytes && !isEmptyFrom(file, end, frames.sizeBytes)) {
           throw this.#corruption(name, end, "a frame is corrupt, and later segments follow");
         }
         return { next, cut: null, isClosed: false };
@@ -300,7 +302,7 @@ class Recovery {
           `a frame is corrupt, but later ones show that ${synced} was synced`,
         );
       }
-      const isTorn = end < frames.sizeBytes && !this.#isEmptyFrom(file, end, frames.sizeBytes);
+      const isTorn = end < frames.sizeBytes && !isEmptyFrom(file, end, frames.sizeBytes);
       const cut = isTorn ? { name, offset: end, bytes: frames.sizeBytes - end } : null;
       return { next, cut, isClosed: false };
     } finally {
@@ -319,18 +321,6 @@ class Recovery {
     this.#records += frames.header.records;
     this.#doneBytes += FRAME_HEADER_BYTES + frames.payloadEnd - frames.payloadStart;
     this.#progress(this.#doneBytes, this.#allBytes);
-  }
-
-  /** Whether only zeros follow, as in the unwritten part of a prefilled segment. */
-  #isEmptyFrom(file: DiskFile, offset: number, sizeBytes: number): boolean {
-    const piece = new Uint8Array(Math.min(1024 * 1024, sizeBytes - offset));
-    for (let at = offset; at < sizeBytes;) {
-      const count = file.read(piece, at);
-      if (count <= 0) return true;
-      for (let i = 0; i < count; i++) if (piece[i] !== 0) return false;
-      at += count;
-    }
-    return true;
   }
 
   #corruption(name: string, offset: number, what: string): RecoveryError {

@@ -5,13 +5,18 @@
 // fast disk. So a worker that finds the writer role free takes it, and writes everything published
 // so far. Anything beyond an ordinary frame is left to the WAL thread: large values, segment
 // rotation, and disk failures.
-import { IN_PLACE_SYNC_MS_MAX } from "../../limits.ts";
 import { isDiskFull, isOutOfDescriptors, isProgramError } from "../disk/disk_errors.ts";
 import type { Disk } from "../disk/disk_interface.ts";
 import { FrameAppender } from "./frame_appender.ts";
 import { FSYNC_ALWAYS, ROLE_FREE, ROLE_WAL_THREAD } from "../wal_state.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
 import { segmentName } from "../files/segment.ts";
+
+/**
+ * Under `always`, a worker writes and syncs the WAL itself while syncs average less than this,
+ * because a round trip to the WAL thread takes 0.1 ms. Slower syncs overlap with serving clients.
+ */
+export const IN_PLACE_SYNC_MS_MAX = 0.5;
 
 export class InPlaceWriter extends FrameAppender {
   readonly #disk: Disk;

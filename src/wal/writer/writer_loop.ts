@@ -2,14 +2,6 @@
 // fsync policy, serves requests from other threads, and recovers from disk failures. Disk, clock
 // and waiting are injected for tests.
 import type { Clock } from "../../clock.ts";
-import {
-  GATHER_LEARN,
-  GATHER_MS_MAX,
-  GATHER_PART,
-  HEAL_TRY_MS,
-  WAL_IDLE_ROUNDS,
-  WAL_POLL_MS,
-} from "../../limits.ts";
 import { isProgramError } from "../disk/disk_errors.ts";
 import {
   FSYNC_ALWAYS,
@@ -23,6 +15,24 @@ import {
 } from "../wal_state.ts";
 import type { LogWriter } from "./log_writer.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
+
+/**
+ * The interval at which an active WAL writer polls for records, unless a client waits for a sync.
+ */
+const WAL_POLL_MS = 4;
+/** Empty polls before the WAL writer sleeps until woken. */
+const WAL_IDLE_ROUNDS = 25;
+/** The interval between attempts to use a disk that has failed. */
+const HEAL_TRY_MS = 500;
+/**
+ * Group commit under `always`: a sync waits for this fraction of the expected writes, for at most
+ * this long. A large sync costs little more than a small one, and the other clients are served
+ * meanwhile. The expected amount is learned from earlier syncs. With 50 clients, 0.75 gave 14 %
+ * more throughput than not waiting, and 6 % more than waiting for all.
+ */
+const GATHER_PART = 0.75;
+const GATHER_MS_MAX = 0.3;
+const GATHER_LEARN = 0.25;
 
 /**
  * The interval at which the ring is emptied while the disk is failing, so that no command waits for

@@ -74,6 +74,10 @@ Deno.test("the tools cover a whole cluster", needs("nats-server", "redis-server"
     await flush();
     await tool(first, "import", `redis://127.0.0.1:${redis.nodes[1].port}`);
     assert.equal(await total(nodes), KEYS);
+    assert.match(
+      await tool(first, "import", `redis://127.0.0.1:${redis.nodes[1].port}`, "--verify"),
+      /1000 keys equal/,
+    );
     const [source, target] = redis.nodes;
     await ask(
       source,

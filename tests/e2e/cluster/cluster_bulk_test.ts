@@ -1,6 +1,6 @@
 // A real node whose link to NATS stalls under bulk data: other commands are answered meanwhile.
 import assert from "node:assert/strict";
-import { sleep } from "../../../src/cluster/replication/sleep.ts";
+import { sleep } from "../../../src/runtime/sleep.ts";
 import { LEASE_MS } from "../../../src/limits.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { ShapedLink } from "../../support/faults/shaped_link.ts";

@@ -160,7 +160,10 @@ Deno.test("a node's redirections and warnings", {
   await test.step("+switch-master has both names, and the subscriber's kind of port", async () => {
     using secure = await openTls(replica.tls);
     using usual = await connect(replica.node.port, { timeoutMs: WAIT_MS });
-    for (const client of [secure, usual]) await client.command("SUBSCRIBE", "+switch-master");
+    for (const client of [secure, usual]) {
+      await client.command("CLIENT", "SETINFO", "LIB-NAME", "jedis");
+      await client.command("SUBSCRIBE", "+switch-master");
+    }
     await group.stop(primary.node);
     for (const name of ["main", "main-1"]) {
       const message = (

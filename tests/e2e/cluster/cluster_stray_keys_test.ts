@@ -70,10 +70,10 @@ Deno.test("stray keys are reported, can be exported, and stop add-group until dr
   }
 
   const folder = await Deno.makeTempDir(), file = `${folder}/keys.rdb`;
-  assert.match(
-    (await tool("export", file, "--node-only")).stdout,
-    /0 keys\n {2}20 skipped on .*--stray-keys/,
-  );
+  const partial = await tool("export", file, "--node-only");
+  assert.match(partial.stdout, /0 keys\n {2}20 skipped: on .*--stray-keys.*: "/);
+  assert.equal(partial.code, 1);
+  assert.equal((await tool("export", file, "--node-only", "--skip", "stray-keys")).code, 0);
   assert.equal((await tool("export", file, "--stray-keys")).stdout, `${file}: 20 keys\n`);
   await using target = await startServer();
   assert.equal((await runHere("import", file, "--port", String(target.port))).code, 0);

@@ -90,6 +90,8 @@ Deno.test({
     await untilText(page.locator("#tile-disk-used"), /\d MiB\s*of 256/);
     await untilText(page.locator("#tile-disk-hits"), /[1-9].*%/);
     await untilText(page.locator("#tile-disk-wear"), /per day/);
+    await client.pipeline(KEYS.map((key) => ["HSET", `hash:${key}`, "field", valueOf(key)]));
+    await untilText(page.locator("#tile-disk-evictions"), /not string [1-9]/);
     assert.deepEqual(errors, []);
   },
 });

@@ -1,11 +1,20 @@
 // suite: long
 // A real server whose disk cache file is in use, broken, missing or impossible to create.
 import assert from "node:assert/strict";
+import { gunzipSync } from "node:zlib";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { infoNumber, readInfo } from "../../support/servers/server_numbers.ts";
-import { countMisses, fill, FLAGS, KEYS, PATIENT, startDurable } from "./disk_cache_load.ts";
+import {
+  countMisses,
+  fill,
+  FLAGS,
+  KEYS,
+  PATIENT,
+  startDurable,
+  valueOf,
+} from "./disk_cache_load.ts";
 
 const MIB = 2 ** 20;
 
@@ -44,7 +53,7 @@ Deno.test("a server survives the loss of its disk cache file, and does not share
   });
 
   await t.step(
-    "a file of another size, or none, loses only the values on disk, for good",
+    "a truncated file, or none, loses only the values on disk, for good",
     async () => {
       for (const flags of [[], ["--disk-cache", "0"]]) {
         await using restarted = await startDurable(data, ...flags);
@@ -88,4 +97,40 @@ Deno.test("a file that is too large for its disk is refused before any space is 
   const flags = ["--disk-cache", "64tb", "--disk-cache-dir", data.path];
   await using server = await startServer({ workers: 1, flags });
   assert.match(server.output().stderr, /cannot be used \(it needs \d+ bytes, and \d+ are free\)/);
+});
+
+Deno.test("a file of 1533e30 keeps its values, also when it grows or cannot grow", async () => {
+  using data = new DataDirectory();
+  const fixture = new URL("../../fixtures/disk-cache-1533e30/", import.meta.url);
+  for (const { name } of Deno.readDirSync(fixture)) {
+    Deno.writeFileSync(
+      `${data.path}/${name.slice(0, -".gz".length)}`,
+      gunzipSync(Deno.readFileSync(new URL(name, fixture))),
+    );
+  }
+  // The size of 32 MiB is never written, so the file can still return to 16.
+  for (
+    const [size, rounds] of [["4mb", 0], ["32mb", 0], ["16mb", 4], ["64tb", 0], ["20mb", 4], [
+      "20mb",
+      0,
+    ]] as const
+  ) {
+    await using server = await startDurable(
+      data,
+      "--disk-cache",
+      size,
+      "--maxmemory",
+      rounds > 0 ? "4mb" : "16mb",
+    );
+    using client = await connect(server.port, PATIENT);
+    assert.equal(KEYS.length - await countMisses(client), 355, size);
+    assert.equal(server.output().stderr.includes("cannot grow"), size === "64tb");
+    for (let round = 0; round < rounds; round++) {
+      await client.pipeline(
+        KEYS.slice(0, 150).map((key) => ["SET", `new${key}`, valueOf(key, 30_000)]),
+      );
+    }
+    if (rounds > 0) assert.ok(await infoNumber(client, "disk_cache_carried_bytes") > 0);
+    await server.kill();
+  }
 });

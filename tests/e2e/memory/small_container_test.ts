@@ -1,20 +1,16 @@
 // suite: long, alone
-// A full and busy server with a maxmemory of 128 MB fits a container of 256 MiB.
+// A full and busy server fits a container of 256 MiB.
 import assert from "node:assert/strict";
 import { needsLinux } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { anonymousPeakMib, statusMib } from "../../support/servers/process_memory.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
 
 const CONTAINER_MIB = 256;
 const KEYS = 400_000;
 const BATCH = 1000;
 const LARGE_VALUES = 10;
-
-/** What the system cannot take back from a process. */
-function anonymousMib(pid: number): number {
-  const status = Deno.readTextFileSync(`/proc/${pid}/status`);
-  return Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)![1]) / 1024;
-}
 
 Deno.test({
   name: "a full server of 128 MB with a WAL fits into 256 MiB, even after large values over HTTP",
@@ -41,10 +37,73 @@ async function fitsSmallContainer(): Promise<void> {
       assert.ok(got.length === large.length && got.every((byte) => byte === 7), `model:${i}`);
     }
     assert.equal(plain(await client.command("SAVE")), "+OK");
-    const mib = anonymousMib(server.pid);
+    const mib = statusMib(server, "RssAnon");
     assert.ok(mib < CONTAINER_MIB, `${mib.toFixed(0)} MiB of anonymous memory`);
     client.close();
   } finally {
     await Deno.remove(dataDir, { recursive: true });
   }
 }
+
+Deno.test(
+  "at its defaults in 256 MiB, a server answers the large requests of 48 clients",
+  needsLinux("/proc"),
+  async () => {
+    using directory = new DataDirectory();
+    const flags = ["--memory-limit", `${CONTAINER_MIB}mb`, ...directory.flags("interval")];
+    await using server = await startServer({ workers: 1, flags });
+    const vector = new Uint8Array(6144), block = new Uint8Array(4_000_000);
+    const json = JSON.stringify(["SET", "json", "v".repeat(2_000_000)]);
+    await Promise.all(Array.from({ length: 48 }, async (_, id) => {
+      using client = await connect(server.port, { timeoutMs: 60_000 });
+      const pairs = Array.from({ length: 500 }, (_, i) => [`${id}:${i}`, vector]);
+      const replies = await client.pipeline([["MULTI"], ...pairs.map((pair) => ["SET", ...pair]), [
+        "EXEC",
+      ]]);
+      assert.deepEqual(plain(replies.at(-1)!), pairs.map(() => "+OK"));
+      assert.equal(plain(await client.command("MSET", ...pairs.flat())), "+OK");
+      assert.equal(plain(await client.command("SET", `block:${id}`, block)), "+OK");
+      for (
+        const [method, path, body] of [["PUT", `keys/put:${id}`, block], [
+          "POST",
+          "command",
+          json,
+        ]] as const
+      ) {
+        const headers = method === "POST" ? { "content-type": "application/json" } : {};
+        const response = await fetch(`http://127.0.0.1:${server.httpPort}/v1/${path}`, {
+          method,
+          body,
+          headers,
+        });
+        assert.ok(response.ok, await response.text());
+      }
+    }));
+    assert.ok(anonymousPeakMib(server) < CONTAINER_MIB, `${anonymousPeakMib(server)} MiB`);
+  },
+);
+
+Deno.test(
+  "at its defaults in 256 MiB, a server answers the HTTP batch reads of 48 clients",
+  needsLinux("/proc"),
+  async () => {
+    await using server = await startServer({
+      workers: 1,
+      flags: ["--memory-limit", `${CONTAINER_MIB}mb`],
+    });
+    using client = await connect(server.port);
+    const keys = Array.from({ length: 1000 }, (_, i) => `key:${i}`), value = "v".repeat(6144);
+    await client.pipeline(keys.map((key) => ["SET", key, value]));
+    for (const [path, body] of [["mget", { keys }], ["command", ["MGET", ...keys]]]) {
+      await Promise.all(Array.from({ length: 48 }, async () => {
+        const response = await fetch(`http://127.0.0.1:${server.httpPort}/v1/${path}`, {
+          method: "POST",
+          body: JSON.stringify(body),
+          headers: { "content-type": "application/json" },
+        });
+        assert.deepEqual(Object.values(await response.json()), [keys.map(() => value)]);
+      }));
+    }
+    assert.ok(anonymousPeakMib(server) < CONTAINER_MIB, `${anonymousPeakMib(server)} MiB`);
+  },
+);

@@ -16,9 +16,9 @@ const MIB = 2 ** 20, MAXMEMORY_MIB = 128;
 const PHASES = { on: [1_000, 8_000_000, 17_000, 0], off: [8_000_000, 0] };
 const BATCH_BYTES = MIB;
 /** The limit on the peak of anonymous memory above the empty server's, in units of `maxmemory`. */
-const TIMES_MAX = 1.35;
-/** The optimizing compiler's temporary memory depends on scheduling, and not on the values. */
-const WITHOUT_OPTIMIZER = { DENO_V8_FLAGS: "--no-turbofan" };
+const TIMES_MAX = 1.3;
+/** The optimizing compilers' 10 to 20 MiB depend on scheduling, and not on the values. */
+const WITHOUT_OPTIMIZER = { DENO_V8_FLAGS: "--no-turbofan,--no-maglev" };
 
 for (const log of ["on", "off"] as const) {
   Deno.test({

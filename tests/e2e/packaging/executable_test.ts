@@ -31,12 +31,13 @@ Deno.test("deno task compile embeds the bundle and its flags, and nothing else",
 
     const root = `${directory}/`, folder = await currentBundle(root);
     const bundle = filesIn(root, folder).map((path) => path.slice(folder.length + 1));
-    assert.ok(bundle.includes("threads/worker_thread.js"), bundle.join());
+    assert.ok(bundle.includes("threads/worker_thread.js.lines"), bundle.join());
     assert.deepEqual(files.toSorted(), bundle.toSorted());
     assert.deepEqual(metadata.v8_flags.slice(-V8_FLAGS.length), V8_FLAGS);
     for (const [name, values] of Object.entries(serverPermissions())) {
       assert.deepEqual(metadata.permissions[`allow_${name}`], values === true ? [] : values, name);
     }
+    assert.equal(metadata.code_cache_key, null);
     assert.equal(metadata.permissions.allow_run, null);
     assert.deepEqual(metadata.unstable_config.features, ["net", "no-legacy-abort"]);
   } finally {

@@ -2,7 +2,6 @@
 // The npm package: packed, installed into an empty folder, and run there as users do.
 
 import assert from "node:assert/strict";
-import { basename } from "node:path";
 import { VERSION } from "../../../src/version.ts";
 import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
@@ -42,8 +41,9 @@ Deno.test({
       await run("npm", ["pack", "--silent", "--pack-destination", folder], ROOT);
       const file = `mayfly-${VERSION}.tgz`;
       await run("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", file], folder);
-      for (const path of filesIn(ROOT, await currentBundle(ROOT))) {
-        const installed = `${folder}/node_modules/mayfly/dist/npm/${basename(path)}`;
+      const bundle = await currentBundle(ROOT);
+      for (const path of filesIn(ROOT, bundle)) {
+        const installed = `${folder}/node_modules/mayfly/dist/npm${path.slice(bundle.length)}`;
         assert.ok(Deno.readTextFileSync(installed) === Deno.readTextFileSync(ROOT + path), path);
       }
 

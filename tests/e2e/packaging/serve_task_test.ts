@@ -6,6 +6,9 @@ import { serverEntry } from "../../../tools/build/server_entry.ts";
 import { assertSmokeCheck } from "./smoke_run.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
+/** Code for each rewrite of the bundle to match. */
+const REWRITTEN = 'import("./lazy.cjs"); console.log(class { #a() {} });';
+
 /** A project with the real configuration in a folder whose name has a space and non-ASCII letters. */
 async function withProject(paths: string[], use: (root: string) => Promise<void>): Promise<void> {
   const root = `${await Deno.makeTempDir({ prefix: "mayfly größe " })}/`;
@@ -28,11 +31,12 @@ Deno.test("deno task serve serves from a bundle, with Lua, the dashboard and sna
 Deno.test("serverEntry() rebuilds after a change, and falls back to the source with the reason", () =>
   withProject([], async (root) => {
     const warnings: string[] = [];
-    const entryOf = (code: string) => {
-      Deno.writeTextFileSync(`${root}src/main.ts`, code);
+    const entryOf = (code: string, rest = REWRITTEN) => {
+      Deno.writeTextFileSync(`${root}src/main.ts`, code + rest);
       return serverEntry(root, (reason) => warnings.push(reason));
     };
-    Deno.mkdirSync(`${root}src`);
+    Deno.mkdirSync(`${root}src/threads`, { recursive: true });
+    Deno.writeTextFileSync(`${root}src/lazy.cjs`, 'exports.os = require("node:os");');
     const first = await entryOf("console.log(1234);"), second = await entryOf("console.log(5678);");
     assert.match(Deno.readTextFileSync(root + first), /1234/);
     assert.match(Deno.readTextFileSync(root + second), /5678/);
@@ -40,6 +44,11 @@ Deno.test("serverEntry() rebuilds after a change, and falls back to the source w
     assert.equal(Deno.readTextFileSync(root + await entryOf("console.log(5678);")), "reused");
     assert.deepEqual(warnings, []);
 
+    assert.equal(await entryOf("console.log(1234);", ""), "src/main.ts");
+    assert.match(
+      warnings.pop()!,
+      /lazyImports\(\), lazyRequire\(\), plainMembers\(\) matched nothing/,
+    );
     assert.equal(await entryOf('import "./missing.ts";'), "src/main.ts");
     assert.equal([...Deno.readDirSync(`${root}dist/serve`)].length, 2);
     Deno.removeSync(`${root}dist`, { recursive: true });

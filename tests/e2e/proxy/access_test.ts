@@ -115,7 +115,7 @@ Deno.test("the proxy checks and routes requests", async (t) => {
       assert.equal(model.calls.length, 0);
     },
   });
-  assert.doesNotMatch(server.output().stderr, /secret|WARNING/);
+  assert.doesNotMatch(server.output().stderr, /secret|WARNING(?!.*: the upstream)/);
 });
 
 Deno.test("the proxy's port and its upstreams can use TLS", needs("openssl"), async () => {
@@ -153,6 +153,6 @@ Deno.test("the proxy's port and its upstreams can use TLS", needs("openssl"), as
 Deno.test("an upstream with a password is refused, and the error does not repeat it", async () => {
   const { code, stderr } = await runMayfly(["serve", "--proxy", "http://user:hunter2@127.0.0.1:1"]);
   assert.equal(code, 2);
-  assert.match(stderr, /--proxy must be a URL .* without a user/);
+  assert.match(stderr, /--proxy must be a URL .* has credentials/);
   assert.doesNotMatch(stderr, /hunter2/);
 });

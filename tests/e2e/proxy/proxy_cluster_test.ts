@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
-import { MockModel } from "../../support/proxy/mock_model.ts";
+import { checkHungCalls } from "../../support/proxy/hung_calls.ts";
+import { EVENT_HEADERS, MockModel } from "../../support/proxy/mock_model.ts";
 import { embeddingAnswer } from "../../support/proxy/model_answers.ts";
 import {
   CHAT,
@@ -65,6 +66,19 @@ Deno.test(
     };
 
     await t.step("in one group", () => checkEachNode("one"));
+
+    await t.step("a call that hangs captures no retry on another node", async () => {
+      model.reset();
+      await checkHungCalls(model, proxies[0], proxies[1]);
+    });
+
+    await t.step("a stream does not wait in silence for another node's call", async () => {
+      model.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).write(":\n\n");
+      const request = chat("progress", { stream: true }), opened = [];
+      for (const each of proxies) opened.push(await each.open(CHAT, request));
+      for (const { response } of model.calls.slice(-2)) response.end();
+      for (const each of opened) assert.equal(await each.text(), ":\n\n");
+    });
 
     await t.step("in two groups", async () => {
       const other = await group.add(...flags, "--cluster-group", "2");

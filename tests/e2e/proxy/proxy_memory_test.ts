@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { EVENT_HEADERS, sendJson } from "../../support/proxy/mock_model.ts";
-import { answerEvents, wholeAnswer } from "../../support/proxy/model_answers.ts";
+import { answerEvents, embeddingAnswer, wholeAnswer } from "../../support/proxy/model_answers.ts";
 import { CHAT, chat, EMBEDDINGS, received, startProxy } from "../../support/proxy/proxy_client.ts";
-import { resetPeak, statusMib } from "../../support/servers/process_memory.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { anonymousPeakMib, resetPeak, statusMib } from "../../support/servers/process_memory.ts";
 
 const MIB = 2 ** 20, MAXMEMORY_MIB = 64, WORKERS = 2;
 /** The formula without B and O, which these loads do not use. */
@@ -119,5 +120,64 @@ Deno.test("short hits are served while slow readers fill the proxy's buffers", a
     assert.equal(cache, "fwd=bypass; detail=memory", prompt);
   }
   for (const { body } of stalled) await body!.cancel();
+  await proxy.untilIdle();
+});
+
+Deno.test("bulk embedding fits a small container, and is cached", needsLinux("/proc"), async () => {
+  using data = new DataDirectory();
+  const flags = [...data.flags("interval"), "--memory-limit", "256mb", "--maxmemory", "0"];
+  await using setup = await startProxy({ workers: 1, flags });
+  const { model, proxy, server } = setup, embedding = "A".repeat(8192);
+  const answer = JSON.stringify({ data: times(1000, (index) => ({ index, embedding })) });
+  model.behave = ({ response }) => response.end(answer);
+  const embed = async (batch: number) => {
+    const input = times(1000, (i) => `${batch} ${i}`);
+    const { cache, text } = await proxy.post(EMBEDDINGS, { input, encoding_format: "base64" });
+    assert.equal(text.trim().length, answer.length);
+    return cache;
+  };
+  for (let round = 0; round < 4; round++) {
+    await Promise.all(times(16, (i) => embed(round * 16 + i)));
+  }
+  await proxy.untilIdle();
+  assert.deepEqual([await embed(-1), await embed(-1)], ["fwd=miss; stored", "hit"]);
+  const peakMib = anonymousPeakMib(server);
+  console.log(`${peakMib.toFixed(0)} MiB`);
+  assert.ok(peakMib < 256 * 15 / 16, `${peakMib} MiB`);
+});
+
+Deno.test("concurrent batches beyond a small container's buffers send only new inputs", async () => {
+  await using setup = await startProxy({
+    workers: 1,
+    flags: ["--memory-limit", "256mb", "--maxmemory", "128mb"],
+  });
+  const { model, proxy } = setup, fields = { dimensions: 1536, encoding_format: "base64" };
+  const embedAll = (version: number) =>
+    Promise.all(times(8, async (batch) => {
+      const input = times(600, (i) =>
+        `${batch} ${i} ${i % 10 === 0 ? version : 0} ${"x".repeat(500)}`);
+      const { text } = await proxy.post(EMBEDDINGS, { input, ...fields });
+      return () =>
+        assert.deepEqual(JSON.parse(text).data, embeddingAnswer({ input, ...fields }).data);
+    }));
+  const sentCounts = () => model.calls.map(({ json }) => json.input.length).sort();
+  // The answers are ready at once, so that this process is free to read the proxy's.
+  model.behave = async (call) => {
+    const text = JSON.stringify(embeddingAnswer(call.json));
+    await until("all batches call the model", () => model.calls.length >= 8);
+    call.response.end(text);
+  };
+  await embedAll(0);
+  assert.equal(await proxy.command("DBSIZE"), 4800);
+  model.calls = [];
+  for (const check of await embedAll(1)) check();
+  assert.deepEqual(sentCounts(), times(8, () => 60));
+
+  // Each half of this batch fits the buffers, but not both.
+  model.reset();
+  const input = times(1800, (i) => `large ${i}`);
+  await proxy.post(EMBEDDINGS, { input: input.slice(900), ...fields });
+  const { cache } = await proxy.post(EMBEDDINGS, { input, ...fields });
+  assert.deepEqual([model.calls.length, cache.split(";")[0]], [2, "fwd=partial"]);
   await proxy.untilIdle();
 });

@@ -20,9 +20,11 @@ Deno.test("a call outlasts its lease, and ends when its clients have left or sta
   model.behave = (call) => sendJson(call, wholeAnswer("chat/completions", "id", ["x".repeat(3e7)]));
   const stalled = await proxy.open(CHAT, chat("stalled"));
   await leftCall.closed;
+  await setup.server.untilLogged(/WARNING.*the upstream .* has sent nothing for too long/);
   await sleep(1000);
   const leases = () => proxy.metric("mayfly_namespace_leases");
-  assert.equal(await until("the other leases end", leases, (count) => count <= 1), 1);
+  // The slow call holds the lease on its key, and its backup claim.
+  assert.equal(await until("the other leases end", leases, (count) => count <= 2), 2);
   await model.answer(slowCall);
   assert.equal((await slow).cache, "fwd=miss; stored");
   await proxy.untilIdle();

@@ -2,8 +2,7 @@
 // exactly those.
 //
 // Its keys are private, so their values follow from its commands alone. Of the unanswered commands,
-// the server may have applied any prefix, each command atomically. The file is long because each
-// command's model is next to its generator.
+// the server may have applied any prefix, each command atomically.
 
 import assert from "node:assert/strict";
 import { connect, plain, type PlainReply, type RespClient } from "./resp_client.ts";

@@ -1,6 +1,7 @@
 // A minimal TCP client for tests. It reads only on request, so it can also play a slow or broken
 // client. It must not use the server's own code.
 
+import { Buffer } from "node:buffer";
 import { ByteQueue } from "./byte_queue.ts";
 import { type Reply, ReplyParser } from "./reply_parser.ts";
 
@@ -17,16 +18,31 @@ export interface ConnectOptions {
 /** Generous, because a reply may wait for a slow disk. */
 const TIMEOUT_MS = 30_000;
 const READ_BYTES = 64 << 10;
+const JOINED_CHARS_MAX = 100_000;
 const encoder = new TextEncoder();
 
 /** A command as a RESP array of bulk strings; text becomes UTF-8. */
 export function encodeCommand(args: readonly Argument[]): Uint8Array {
-  const parts: Uint8Array[] = [encoder.encode(`*${args.length}\r\n`)];
-  for (const arg of args) {
-    const bytes = typeof arg === "string" ? encoder.encode(arg) : arg;
-    parts.push(encoder.encode(`$${bytes.length}\r\n`), bytes, encoder.encode("\r\n"));
+  return encodeCommands([args]);
+}
+
+/** Encodes adjacent texts in one call, because each call of the encoder takes microseconds. */
+function encodeCommands(commands: readonly (readonly Argument[])[]): Uint8Array {
+  const parts: Uint8Array[] = [];
+  let text = "";
+  for (const args of commands) {
+    text += `*${args.length}\r\n`;
+    for (const arg of args) {
+      if (typeof arg === "string" && text.length + arg.length < JOINED_CHARS_MAX) {
+        text += `$${Buffer.byteLength(arg)}\r\n${arg}\r\n`;
+        continue;
+      }
+      const bytes = typeof arg === "string" ? encoder.encode(arg) : arg;
+      parts.push(encoder.encode(`${text}$${bytes.length}\r\n`), bytes);
+      text = "\r\n";
+    }
   }
-  return joined(parts);
+  return joined([...parts, encoder.encode(text)]);
 }
 
 /** Connects to a port on loopback. Throws the error of `Deno.connect` if nothing listens. */
@@ -76,7 +92,7 @@ export class RespClient {
 
   /** Sends all commands, reading meanwhile, and returns their replies in order. */
   async pipeline(commands: readonly (readonly Argument[])[]): Promise<Reply[]> {
-    const sent = this.send(joined(commands.map(encodeCommand)));
+    const sent = this.send(encodeCommands(commands));
     const failed = sent.then(() => undefined, (error) => error);
     const replies: Reply[] = [];
     try {

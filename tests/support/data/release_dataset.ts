@@ -1,8 +1,7 @@
 // The data in tests/fixtures/release-*: the commands that wrote it, and the replies that prove it
 // intact. The stored directories never change, so neither may the commands of an existing case.
 //
-// Each case is stored three times, in a database and under a key prefix for each placement. The
-// file is long because it is one table.
+// Each case is stored three times, in a database and under a key prefix for each placement.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

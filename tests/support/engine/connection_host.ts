@@ -17,6 +17,7 @@ import { CountedTurns } from "./counted_turns.ts";
 import { EnginePath } from "./engine_path.ts";
 import { LIMITS } from "./parsing_connection.ts";
 import { KeyPrefetch } from "../../../src/server/tcp/key_prefetch.ts";
+import { InputBudget } from "../../../src/server/input_budget.ts";
 
 export function createConnectionHost(turns = new CountedTurns()): ConnectionHost {
   const { engine } = new EnginePath();
@@ -39,6 +40,7 @@ export function createConnectionHost(turns = new CountedTurns()): ConnectionHost
     lingering: new LingeringClose(turns),
     limits: { ...LIMITS, outOfLineBytesMin: 65_536 },
     unread,
+    inputs: new InputBudget(() => Infinity),
     budget: new OutputBudget([], unread, engine.metrics.counters),
     valueBytesMax: () => 2 ** 26,
     gatheredValueBytesMax: () => 2 ** 26,

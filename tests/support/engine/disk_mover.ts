@@ -18,6 +18,10 @@ export class DiskMover {
       effects: path.createRecorder(),
       bytesPerDayMax: 0,
       waitMs: 0,
+      syncWal() {
+        path.sync();
+        return () => true;
+      },
       nowMs: () => clock.nowMs(),
       log: (_, text) => this.logged.push(text),
       ...options,
@@ -41,10 +45,15 @@ export class DiskMover {
   }
 
   /** Moves every value that the disk cache takes. */
-  async moveAll(): Promise<void> {
+  moveAll(): Promise<void> {
+    return this.repeat(() => this.moveBatch());
+  }
+
+  /** Calls `step` and sweeps the ring, until neither makes progress. */
+  async repeat(step: () => boolean): Promise<void> {
     const { store: { disk }, disk: tier } = this.#path.path.engine;
     for (;;) {
-      while (this.moveBatch());
+      while (step());
       if (Math.min(...disk.swept) >= disk.tail) return;
       await tier!.sweep();
     }

@@ -13,7 +13,6 @@ import {
   ARGUMENTS_MAX,
   INLINE_BYTES_MAX,
   OUT_OF_LINE_BYTES_MIN,
-  READ_BUFFER_BYTES_FULL_MAX,
   WORD_PADDING_BYTES,
 } from "../../../src/limits.ts";
 import type { EffectLog } from "../../../src/wal/effects.ts";
@@ -50,6 +49,8 @@ import { createStoreMemory, Store, type StoreMemory } from "../../../src/store/s
 import { NodeLink } from "../../../src/cluster/routing/node_link.ts";
 import { createNodeInboxes } from "../../../src/process/node_inboxes.ts";
 import { StoppedClock } from "../stopped_clock.ts";
+import { READ_BUFFER_BYTES_FULL_MAX } from "../../../src/server/tcp/read_buffer.ts";
+import type { DiskOptions } from "../../../src/store/tables/disk_state.ts";
 
 // Tests run commands synchronously, so they cannot wait for this.
 await keepingMessages(Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load()]));
@@ -81,6 +82,8 @@ export interface PathOptions {
   /** Makes this a worker of a cluster node. */
   readonly cluster?: SharedClusterState | null;
   readonly hasIndexMemory?: boolean;
+  /** The layout of a disk cache's file that has grown. */
+  readonly diskLayout?: Pick<DiskOptions, "capacityBytes" | "growth">;
   /** The default is a new stopped clock. Workers that share a store must agree on the time. */
   readonly clock?: StoppedClock | "system";
 }
@@ -115,7 +118,8 @@ export class EnginePath {
   constructor(
     effects: EffectLog | ((store: Store) => EffectLog) | null = null,
     flags: readonly string[] = [],
-    { shared = null, cluster = null, hasIndexMemory = false, clock: time }: PathOptions = {},
+    { shared = null, cluster = null, hasIndexMemory = false, diskLayout, clock: time }:
+      PathOptions = {},
   ) {
     const stopped = this.#clock = time === "system" ? null : time ?? new StoppedClock();
     const readMs = stopped === null ? Date.now : () => stopped.nowMs;
@@ -134,6 +138,7 @@ export class EnginePath {
         capacityBytes: config.diskCacheBytes,
         valueBytesMin: config.diskCacheValueBytesMin,
         driveBytes: 0,
+        ...diskLayout,
       },
     });
     const store = new Store(memory), clock = new Clock(memory.clock, readMs);

@@ -8,6 +8,7 @@ import type { Config } from "../../../src/config/config.ts";
 import { CountedTurns } from "./counted_turns.ts";
 import { usersText } from "../../../src/acl/initial_rules.ts";
 import { createUsers, EnginePath } from "./engine_path.ts";
+import { InputBudget } from "../../../src/server/input_budget.ts";
 
 export interface HttpPathOptions {
   /** The worker to serve. The default is a new one, with `password` and `users`. */
@@ -41,6 +42,7 @@ export class HttpPath {
       port: 50_000,
     };
     this.service = new RequestService({
+      inputs: new InputBudget(() => Infinity),
       services: this.services,
       engine,
       counters: engine.metrics.counters,
@@ -51,6 +53,7 @@ export class HttpPath {
       log: (text) => {
         throw new Error(`logged: ${text}`);
       },
+      warn: () => {},
       logError: (error) => {
         throw error;
       },

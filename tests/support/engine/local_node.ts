@@ -204,7 +204,6 @@ export class LocalNode {
           store,
           serverId: new Uint8Array(16),
           sequence: index * 1000 + ++files,
-          nowMs: 0,
           table: settings.databaseTable(),
           pause: () => {},
           ...mask && { part: { has: (shard, ref) => mask[slotOfRecord(shard, ref)] !== 0 } },

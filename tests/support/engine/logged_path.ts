@@ -7,7 +7,7 @@ import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
 import { StoreParts } from "../../../src/persistence/ring_parts.ts";
 import type { Disk } from "../../../src/wal/disk/disk_interface.ts";
 import { ByteDisk } from "../faults/byte_disk.ts";
-import { EnginePath } from "./engine_path.ts";
+import { EnginePath, type PathOptions } from "./engine_path.ts";
 import { SERVER_ID } from "./log_maker.ts";
 import { StoreAccess } from "../store/store_access.ts";
 import { stateOf } from "../store/store_state.ts";
@@ -26,10 +26,12 @@ export class LoggedPath<WalDisk extends Disk = ByteDisk> {
     ringBytes: number,
     readonly disk = new ByteDisk() as Disk as WalDisk,
     cluster: SharedClusterState | null = null,
+    options: PathOptions = {},
   ) {
     const ring = this.#ring = new Ring(createRingMemory(ringBytes));
     ring.fsync = FSYNC_NEVER;
     this.path = new EnginePath((store) => this.#recorder = new EffectRecorder(store, ring), flags, {
+      ...options,
       cluster,
     });
     const parts = new StoreParts(this.path.engine.store), firstSequence = 1;

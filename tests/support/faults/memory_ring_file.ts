@@ -1,10 +1,10 @@
 // The disk cache's file in shared memory, with I/O errors, stalls and power cuts on request.
-import { type RingFile, SECTOR_BYTES } from "../../../src/disk_cache/ring_file.ts";
+import { parseFileHeader, type RingFile, SECTOR_BYTES } from "../../../src/disk_cache/ring_file.ts";
 
 export class MemoryRingFile implements RingFile {
   reads = 0;
   /** Called before each operation. It may throw, and a read waits for the promise that it returns. */
-  before: (operation: "read" | "write" | "sync") => Promise<void> | void = () => {};
+  before: (operation: "read" | "carry" | "write" | "sync") => Promise<void> | void = () => {};
   /** What the sectors that were written since the last sync held before, by offset. */
   readonly #unsynced = new Map<number, Uint8Array>();
 
@@ -22,8 +22,15 @@ export class MemoryRingFile implements RingFile {
     return into.length;
   }
 
+  readSync(into: Uint8Array, offset: number): number {
+    this.#checkRange(into, offset);
+    this.before("carry");
+    into.set(this.bytes.subarray(offset, offset + into.length));
+    return into.length;
+  }
+
   write(bytes: Uint8Array, offset: number): void {
-    this.#checkRange(bytes, offset);
+    if (offset > 0 || parseFileHeader(bytes) === null) this.#checkRange(bytes, offset);
     this.before("write");
     for (let at = offset; at < offset + bytes.length; at += SECTOR_BYTES) {
       if (!this.#unsynced.has(at)) this.#unsynced.set(at, this.bytes.slice(at, at + SECTOR_BYTES));

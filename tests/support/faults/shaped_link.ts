@@ -1,7 +1,7 @@
 // A local TCP proxy that behaves like a slow network, and can stall single connections.
 import { Buffer } from "node:buffer";
 import { writeAll } from "../../../src/cli/client/socket.ts";
-import { sleep } from "../../../src/cluster/replication/sleep.ts";
+import { sleep } from "../../../src/runtime/sleep.ts";
 
 const HOST = "127.0.0.1";
 const READ_BYTES = 65_536;

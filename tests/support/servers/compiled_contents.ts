@@ -8,6 +8,7 @@ type Entry = { Dir: { n: string; e: Entry[] } } | { File: { n: string } } | { Sy
 export interface CompiledContents {
   readonly metadata: {
     readonly permissions: Readonly<Record<string, unknown>>;
+    readonly code_cache_key: number | null;
     readonly v8_flags: readonly string[];
     readonly unstable_config: { readonly features: readonly string[] };
   };

@@ -10,24 +10,32 @@ const START_TIMEOUT_MS = 60_000;
 const REFERENCES = {
   redis: { program: "redis-server", version: "8.8", banner: "Redis server v=" },
   valkey: { program: "valkey-server", version: "9.1", banner: "Valkey server v=" },
+  /** The oldest source that `mayfly import` supports. */
+  oldest: { program: "redis-server", version: "6.2", banner: "Redis server v=" },
 } as const;
 export type Reference = keyof typeof REFERENCES;
 
-const located = new Map<Reference, string | null>();
+let installed: Map<string, string> | undefined;
+
+/** Returns the path of each version on PATH, by its banner and version. */
+export function installedServers(): ReadonlyMap<string, string> {
+  return installed ??= new Map(
+    (Deno.env.get("PATH") ?? "").split(delimiter)
+      .flatMap((folder) =>
+        ["redis-server", "valkey-server"].map((name) => findProgram(name, folder))
+      )
+      .filter((path) => path !== null).map((path) => {
+        const { stdout } = new Deno.Command(path, { args: ["--version"] }).outputSync();
+        return [new TextDecoder().decode(stdout).split(" sha=")[0], path];
+      }),
+  );
+}
 
 /** Searches all of PATH, because a distribution's older server often comes first. */
 export function locate(reference: Reference): string | null {
-  if (!located.has(reference)) {
-    const { program, version, banner } = REFERENCES[reference];
-    const folders = (Deno.env.get("PATH") ?? "").split(delimiter);
-    const found = folders.map((folder) => findProgram(program, folder)).find((path) => {
-      if (path === null) return false;
-      const { stdout } = new Deno.Command(path, { args: ["--version"] }).outputSync();
-      return new TextDecoder().decode(stdout).startsWith(`${banner}${version}.`);
-    });
-    located.set(reference, found ?? null);
-  }
-  return located.get(reference)!;
+  const { version, banner } = REFERENCES[reference];
+  return [...installedServers()].find(([name]) => name.startsWith(`${banner}${version}.`))?.[1] ??
+    null;
 }
 
 /** Requires Redis 8.8, or Valkey 9.1, anywhere on PATH. */
@@ -53,9 +61,11 @@ export interface RunningRedis {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Starts the first `redis-server` on PATH, of any version. */
-export function startRedis(options: RedisOptions = {}): Promise<RunningRedis> {
-  return start("redis-server", options);
+/** Starts `program`, or the first `redis-server` on PATH, of any version. */
+export function startRedis(
+  options: RedisOptions & { readonly program?: string } = {},
+): Promise<RunningRedis> {
+  return start(options.program ?? "redis-server", options);
 }
 
 /** Starts Redis 8.8 or Valkey 9.1. The test must declare `needsReference()`. */

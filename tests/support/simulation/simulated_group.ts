@@ -19,11 +19,12 @@ import type { Renewal, StateActions } from "../../../src/cluster/replication/mem
 import { beginsHistory, compareProgress } from "../../../src/cluster/replication/log_history.ts";
 import { LogDriver } from "../../../src/cluster/replication/log_driver.ts";
 import { Membership } from "../../../src/cluster/replication/membership.ts";
-import { HEARTBEAT_MS, LEASE_MS, RENEW_MS } from "../../../src/limits.ts";
+import { HEARTBEAT_MS, LEASE_MS } from "../../../src/limits.ts";
 import { FRAME_RECORDS } from "../../../src/wal/files/frame.ts";
 import { SimulatedGroupLog, type SimulatedLogLink } from "./simulated_group_log.ts";
 import { SimulatedTime } from "./simulated_time.ts";
 import type { Random } from "../store/store_access.ts";
+import { RENEW_MS } from "../../../src/cluster/batch_sender.ts";
 
 const GROUP = 1;
 const TICK_MS = 100;

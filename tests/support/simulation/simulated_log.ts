@@ -1,8 +1,7 @@
 // A single-threaded simulation of the store, the ring and the WAL threads on a simulated disk.
 //
 // It runs random writes, hash changes, deletions, expiries, transactions and flushes. A model keeps
-// the state after each WAL record, so that the result of any crash can be checked. The file is long
-// because each command's model is next to its generator.
+// the state after each WAL record, so that the result of any crash can be checked.
 
 import assert from "node:assert/strict";
 import { cleanUp } from "../../../src/wal/recovery/clean_up.ts";

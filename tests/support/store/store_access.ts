@@ -7,6 +7,7 @@ import { decompressValue } from "../../../src/bytes/value_codec.ts";
 import {
   compressed,
   createStoreMemory,
+  diskReferences,
   entries,
   type KeyRange,
   LONG_VALUE_BYTES_MAX,
@@ -93,8 +94,11 @@ export class StoreAccess {
       store.unlockRead(shard);
       return null;
     }
-    if (record.isEncoded(shard, ref)) {
-      const stored = compressed.storedCopy(shard, ref), isOnDisk = record.isOnDisk(shard, ref);
+    const isOnDisk = record.hasDiskReference(shard, ref);
+    if (isOnDisk || record.isEncoded(shard, ref)) {
+      const stored = isOnDisk
+        ? new Uint8Array(diskReferences.storedReference(shard, ref).slice().buffer)
+        : compressed.storedCopy(shard, ref);
       store.unlockRead(shard);
       // A reference stands for its value.
       return isOnDisk ? stored : decompressValue(stored);

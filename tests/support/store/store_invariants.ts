@@ -1,8 +1,7 @@
 // The invariants of an idle store's shared memory, checked word by word.
 //
 // It decodes the layout itself, and compares its own counts with the store's counters. It shares
-// only the size classes and the hash function with the code that it checks. The file is long
-// because pages, slots, blocks and index are checked against each other.
+// only the size classes and the hash function with the code that it checks.
 import { DATABASE_COUNT } from "../../../src/limits.ts";
 import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import { DISK_REFERENCE_BYTES } from "../../../src/store/string/disk_reference.ts";
@@ -192,7 +191,7 @@ class ShardCheck {
   /** Linked blocks, and whether a record refers to them. */
   readonly #blocks = new Map<number, boolean>();
   #onDisk = 0;
-  #onDiskKib = 0;
+  #onDiskBytes = 0;
   #compressed = 0;
   #compressedUnits = 0;
   readonly #view: DataView;
@@ -274,7 +273,11 @@ class ShardCheck {
     this.#same("free slot units", this.#words[L.FREE_SLOT_UNITS], freeUnits);
     this.#same("pinned", this.#words[L.PINNED], pins);
     this.#same("on disk", this.#words[L.DISK_VALUES], this.#onDisk);
-    this.#same("KiB on disk", this.#words[L.DISK_VALUE_KIB], this.#onDiskKib);
+    this.#same(
+      "bytes on disk",
+      this.#words[L.DISK_VALUE_KIB] * 1024 + this.#words[L.DISK_VALUE_REST],
+      this.#onDiskBytes,
+    );
     this.#same("compressed", this.#words[L.COMPRESSED], this.#compressed);
     this.#same("saved units", this.#words[L.COMPRESSED_UNITS], this.#compressedUnits);
     this.census.slabPages += this.#slabs.length;
@@ -320,7 +323,10 @@ class ShardCheck {
     }
     const isString = type === L.TYPE_STRING || type === L.TYPE_JSON;
     const deadlineBytes = deadlineBytesOf(word);
-    const flags = word & 0xff00 & ~(L.FLAG_EXPIRY | L.FLAG_SOFT_TTL | L.FLAGS_CACHE_RULE);
+    const isBacked = type === L.TYPE_STRING &&
+      (word & (L.FLAG_ENCODED | L.FLAG_ON_DISK)) === L.FLAG_ON_DISK;
+    const flags = word & 0xff00 &
+      ~((isBacked ? L.FLAG_ON_DISK : 0) | L.FLAG_EXPIRY | L.FLAG_SOFT_TTL | L.FLAGS_CACHE_RULE);
     const isCompressed = isString && flags === L.FLAG_ENCODED;
     const isOnDisk = type === L.TYPE_STRING && flags === (L.FLAG_ENCODED | L.FLAG_ON_DISK);
     const isBlock = isString && flags === L.FLAG_BLOCK;
@@ -335,7 +341,8 @@ class ShardCheck {
     }
     const padded = Math.ceil(keyBytes / 4) * 4;
     const headerBytes = L.RECORD_HEADER_BYTES + ((word & L.FLAG_EXPIRY) !== 0 ? L.EXPIRY_BYTES : 0);
-    const bytes = headerBytes + padded + deadlineBytes + (isReferring ? 4 : valueBytes);
+    const bytes = headerBytes + padded + deadlineBytes + (isReferring ? 4 : valueBytes) +
+      (isBacked ? DISK_REFERENCE_BYTES : 0);
     const wanted = classOfUnits(Math.ceil(bytes / 8));
     // Where a shard has few pages, a record may have a slot that is a quarter longer.
     const isNearby = sizeClass > wanted &&
@@ -350,8 +357,8 @@ class ShardCheck {
     if (isOnDisk) {
       this.#same(`${where}: bytes of a reference`, valueBytes, DISK_REFERENCE_BYTES);
       this.#onDisk++;
-      this.#onDiskKib += Math.ceil(firstWord / 1024);
-    }
+      this.#onDiskBytes += firstWord;
+    } else if (isBacked) this.#onDiskBytes += valueBytes;
     if (isCompressed) {
       this.#compressed++;
       this.#compressedUnits += (firstWord - valueBytes) >> 3;

@@ -4,8 +4,8 @@ import { ROOT } from "../../support/servers/serve_task.ts";
 
 Deno.test("only the cluster thread imports NATS packages", async () => {
   for (
-    const [entry, isImporting] of [["main", false], ["worker_thread", false], [
-      "cluster_thread",
+    const [entry, isImporting] of [["main", false], ["threads/worker_thread", false], [
+      "threads/cluster_thread",
       true,
     ]]
   ) {

@@ -106,6 +106,23 @@ async function laggingReplica(): Promise<void> {
   await works(nodes);
 }
 
+async function lateHeartbeat(): Promise<void> {
+  await using cluster = new LocalCluster();
+  const nodes = await start(cluster), [primary, replica] = nodes;
+  let last: Heartbeat | undefined;
+  cluster.carry = (heartbeat) => heartbeat.role === "replica" ? last = heartbeat : heartbeat;
+  await until("a heartbeat", () => last);
+  cluster.carry = (heartbeat) => heartbeat.role === "replica" ? null : heartbeat;
+  primary.node.onHeartbeat({ ...last!, role: "loading" });
+  const request = { primary: `${cluster.nodes.indexOf(primary)}`, to: last!.node };
+  const answer = primary.node.switchOver.answer(request);
+  cluster.carry = (heartbeat) => heartbeat;
+  primary.node.onHeartbeat(last!);
+  assert.deepEqual(await answer, { error: null });
+  await until("the replica takes over", () => isPrimary(replica));
+  await works(nodes);
+}
+
 async function lostOffer(): Promise<void> {
   await using cluster = new LocalCluster();
   const nodes = await start(cluster), [primary, replica] = nodes;
@@ -158,6 +175,7 @@ Deno.test("a switch-over loses no write", OPTIONS, (test) =>
     "a replica that lags is rejected without holding commands": laggingReplica,
     "of two requests at once, the first wins": twoAtOnce,
     "both nodes hold the same data after each of many": backAndForth,
+    "a request that overtakes the replica's heartbeat waits for it": lateHeartbeat,
     "an older peer causes an error": olderPeer,
     "the primary resumes if the replica does not claim": lostOffer,
     "commands stay held while the log cannot decide": lostLog,

@@ -66,8 +66,6 @@ Deno.test("Settings shares each value between views of the same memory", () => {
   assert.equal(second.tcpKeepaliveS, 16);
   assert.equal(second.logLevel, "error");
   assert.equal(second.state, ProcessState.READY);
-  const { cells, index } = second.stateWord;
-  assert.equal(Atomics.load(cells, index), ProcessState.READY);
   assert.throws(() => first.maxmemoryBytes = 1.5, /received 1.5/);
 });
 

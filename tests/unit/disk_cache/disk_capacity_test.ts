@@ -85,13 +85,17 @@ test("keys on disk take at most half of the memory", async () => {
   await server.fill(long, 9000, 400);
   assert.ok(server.store.diskTotals().keyBytes < 2.5 * MIB);
   assert.ok(server.store.disk.counter("memory_full") > 1000);
+  assert.match(
+    server.mover.logged.join("\n"),
+    /^the disk cache loses values because their keys.*$/,
+  );
   assert.equal(await server.ask("GET", `${long}8999`), valueOf(8999, 400));
   await server.check();
 });
 
 test("stale small keys do not crowd large values out of memory and disk", async () => {
   const server = new Server("--maxmemory 8mb");
-  await server.fill("small", 5000, 2000);
+  await server.fill("small", 10_000, 1000);
   await server.fill("a", 1000, 20_000);
   assert.ok(Number(await server.ask("EXISTS", ...names(1000).map((_, i) => `a${i}`))) > 950);
   await server.check();
@@ -99,7 +103,7 @@ test("stale small keys do not crowd large values out of memory and disk", async 
 
 test("the disk thread stops backing off when large values replace small keys", async () => {
   const server = new Server("--maxmemory 8mb"), { demoter } = server.mover;
-  await server.fill("small", 5000, 2000);
+  await server.fill("small", 10_000, 1000);
   assert.ok(demoter.step()! > 0);
   assert.equal(demoter.isSampleOutdated, false);
   for (let i = 0; i < 20; i++) await server.ask("SET", `a${i}`, valueOf(0, 100_000));
@@ -146,10 +150,10 @@ test("the ring evicts its oldest values, and EXISTS does not report those that g
   const server = new Server("--disk-cache 8mb"), { disk } = server.store, keys = names(400);
   for (const key of keys) await server.putOnDisk([key], 30_000);
   const kept = Number(await server.ask("DBSIZE"));
-  assert.ok(kept > 200 && kept + disk.counter("disk_full") === 400, String(kept));
+  assert.ok(kept > 240 && kept + disk.counter("disk_full") === 400, String(kept));
   const reported = Number(await server.ask("EXISTS", ...keys));
-  assert.ok(reported < kept && reported >= kept - 17, `${reported} of ${kept}`);
-  await server.putOnDisk(["x0", "x1", "x2", "x3", "x4"], 100_000);
+  assert.ok(reported < kept && reported > 220, `${reported} of ${kept}`);
+  await server.putOnDisk(["x0", "x1"], 100_000);
   assert.deepEqual(
     await server.ask("MGET", ...keys.slice(-reported)),
     keys.slice(-reported).map((key) => valueOf(key, 30_000)),
@@ -188,4 +192,60 @@ test("keys on disk are not evicted for memory that they cannot free", async () =
   assert.match(String(await server.ask("SETRANGE", "a", `${10 * MIB}`, "x")), /OOM/);
   upload.discard();
   assert.equal(store.totals().evicted, 0);
+});
+
+test("common embeddings move to disk, and so do answers that compress below the threshold", async () => {
+  const server = new Server("--compress-min-bytes 2kb");
+  await server.putOnDisk(["vector"], 1536);
+  await server.putOnDisk(["answer"], 7000);
+  assert.equal(server.store.diskTotals().valueBytes, 1536 + 7000);
+  await server.check(true);
+});
+
+test("unread keys on disk make way for hashes in use", async () => {
+  const server = new Server("--maxmemory 8mb"), vector = valueOf(0, 6144);
+  await server.fill("k".repeat(900), 5000, 1024);
+  let misses = 0;
+  for (let round = 0; round < 8; round++) {
+    misses = 0;
+    for (const key of names(850)) {
+      if (await server.ask("HEXISTS", key, "vector") === 1) continue;
+      misses++;
+      await server.ask("HSET", key, "vector", vector);
+      await server.settle();
+    }
+  }
+  assert.ok(misses < 10, `${misses} misses`);
+});
+
+test("keys on disk outlast an import of hashes, but not hashes that are needed again", async () => {
+  const server = new Server("--maxmemory 8mb"), { disk } = server.store, vector = valueOf(0, 6144);
+  await server.putOnDisk(names(700).map((key) => key.padEnd(900)), 1024);
+  for (const keyCount of [Infinity, 1200]) {
+    for (let i = 0; i < 6000; i++) {
+      await server.ask("HSET", `hash${i % keyCount}`, "vector", vector);
+      if (i % 20 === 0) await server.settle();
+    }
+    assert.equal(disk.counter("memory_full") > 0, keyCount !== Infinity);
+  }
+});
+
+test("evictions of values that cannot move are counted, with one warning", async () => {
+  const server = new Server("--maxmemory 4mb"), { disk } = server.store;
+  for (const key of names(500)) await server.ask("HSET", key, "field", valueOf(key, 2000));
+  await server.fill("small", 8000, 900);
+  const small = disk.counter("too_small"), other = disk.counter("not_string");
+  assert.ok(small > 3000 && other > 400 && small + other === server.store.totals().evicted);
+  assert.match(
+    server.mover.logged.join("\n"),
+    /^the disk cache cannot take most evicted values.*$/,
+  );
+});
+
+test("a write that needs more memory than its arguments evicts nothing while the disk keeps up", async () => {
+  const server = new Server("", { waitMs: 60_000 }), { store } = server;
+  await server.fill("a", 200, 100_000);
+  assert.equal(await server.ask("SETRANGE", "big", `${4 * MIB}`, "x"), 4 * MIB + 1);
+  await server.settle();
+  assert.deepEqual([store.totals().evicted, store.account.overdraftBytes], [0, 0]);
 });

@@ -43,14 +43,34 @@ export class Server extends ReplayedPath {
   async fill(prefix: string, count: number, length?: number): Promise<void> {
     for (let i = 0; i < count; i++) {
       assert.equal(await this.ask("SET", `${prefix}${i}`, valueOf(i, length)), "+OK");
-      while (this.mover.step() === 0);
-      await this.path.engine.disk!.sweep();
+      await this.settle();
     }
+  }
+
+  /** Runs the disk thread and the sweep until they have nothing to do. */
+  async settle(): Promise<void> {
+    await this.mover.repeat(() => this.mover.step() === 0);
+  }
+
+  /** Reads each key twice, which brings its value back into memory. */
+  async promote(...keys: string[]): Promise<void> {
+    for (const key of keys) for (let i = 0; i < 2; i++) await this.ask("GET", key);
+    await this.path.engine.services.yieldToClients();
+  }
+
+  /** Returns how many keys have the value from `putOnDisk()`. All others must be missing. */
+  async countIntact(keys: readonly string[], length?: number): Promise<number> {
+    const values = await this.ask("MGET", ...keys) as (string | null)[];
+    values.forEach((value, i) =>
+      assert.ok(value === null || value === valueOf(keys[i], length), keys[i])
+    );
+    return values.filter((value) => value !== null).length;
   }
 
   /** Nothing has leaked, and the WAL restores the same keys. */
   async check(checksStore = false): Promise<void> {
     await this.path.engine.services.yieldToClients();
+    this.write();
     assert.equal(this.replayed(1), this.state);
     assert.equal(this.store.totals().clientValueBytes, 0);
     assert.equal(this.store.totals().pinnedBlocks, 0);

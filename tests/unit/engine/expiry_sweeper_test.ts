@@ -1,7 +1,6 @@
 // suite: long
 // Active expiry with fake clocks: what a slice deletes, and how long it rests afterwards.
 import assert from "node:assert/strict";
-import { ExpirySweeper } from "../../../src/engine/expiry_sweeper.ts";
 import {
   EXPIRY_IDLE_MS,
   EXPIRY_POLL_MS,
@@ -10,7 +9,8 @@ import {
   EXPIRY_SLICE_BUSY_MS_MAX,
   EXPIRY_SLICE_MS_MAX,
   EXPIRY_SLICE_MS_MIN,
-} from "../../../src/limits.ts";
+  ExpirySweeper,
+} from "../../../src/engine/expiry_sweeper.ts";
 import { COUNTER, COUNTERS } from "../../../src/telemetry/metrics.ts";
 import { ProcessState } from "../../../src/config/settings.ts";
 import { openStore } from "../../support/store/store_access.ts";

@@ -38,7 +38,6 @@ function open(onDurable = () => {}) {
     store: access.store,
     log,
     serverId: SERVER_ID,
-    nowMs: () => Date.UTC(2026, 0),
     table: () => Uint8Array.from({ length: DATABASE_COUNT }, (_, i) => i),
     pause: changeAll,
     onDurable,

@@ -1,7 +1,6 @@
 // A large snapshot is synced piece by piece, so that no single sync holds up the WAL.
 import assert from "node:assert/strict";
-import { SNAPSHOT_SYNC_BYTES } from "../../../src/limits.ts";
-import { writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
+import { SNAPSHOT_SYNC_BYTES, writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
 import { SERVER_ID } from "../../support/engine/log_maker.ts";
 import { SimulatedDisk } from "../../support/faults/simulated_disk.ts";
 import { openStore } from "../../support/store/store_access.ts";
@@ -23,7 +22,6 @@ Deno.test("writeSnapshot() syncs after each SNAPSHOT_SYNC_BYTES, unless the file
       store,
       serverId: SERVER_ID,
       sequence: 1,
-      nowMs: 0,
       table,
       pause,
       isScratch,

@@ -77,7 +77,7 @@ Deno.test("Bus.ask() omits workers that are silent, throw, or have no handler", 
 });
 
 Deno.test("Bus.ask() rejects requests beyond its limit, and accepts more once answers arrive", async () => {
-  using fixture = open(1);
+  using fixture = open(2);
   const bus = fixture.buses[0]!;
   let release = () => {};
   const held = new Promise<void>((resolve) => release = resolve);
@@ -87,6 +87,14 @@ Deno.test("Bus.ask() rejects requests beyond its limit, and accepts more once an
   release();
   assert.equal((await Promise.all(asked)).flat().length, BUS_QUESTIONS_MAX);
   assert.deepEqual(await bus.ask("client-list", null), ["late"]);
+});
+
+Deno.test("Bus.ask() does not limit requests that involve no other thread", async () => {
+  using fixture = open(1);
+  const bus = fixture.buses[0]!, length = 10 * BUS_QUESTIONS_MAX;
+  bus.answer("slow-log", () => 1);
+  const answers = await Promise.all(Array.from({ length }, () => bus.ask("slow-log", null)));
+  assert.equal(answers.flat().length, length);
 });
 
 Deno.test("Bus.ask() sends requests for the main thread only there, and reports their errors", async () => {

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import {
   ClientFiles,
   clientsAllowed,
-  countSpareFiles,
   findClientCapacity,
 } from "../../../src/process/open_files.ts";
+import { countSpareFiles } from "../../../src/runtime/file_table.ts";
 import { needsLinux } from "../../support/needs.ts";
 
 const CONFIG = {

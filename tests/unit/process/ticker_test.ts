@@ -1,13 +1,7 @@
 // The shared timer of a worker's periodic tasks, and how eviction uses it while nothing happens.
 import assert from "node:assert/strict";
-import { evictionTask } from "../../../src/engine/eviction_turns.ts";
-import {
-  EVICTION_POLL_MS,
-  EVICTION_QUIET_MS,
-  IDLE_TICK_MS,
-  TICK_MS,
-  TICKS_UNTIL_IDLE,
-} from "../../../src/limits.ts";
+import { EVICTION_QUIET_MS, evictionTask } from "../../../src/engine/eviction_turns.ts";
+import { EVICTION_POLL_MS, IDLE_TICK_MS, TICK_MS, TICKS_UNTIL_IDLE } from "../../../src/limits.ts";
 import { Ticker } from "../../../src/process/ticker.ts";
 import { openStore } from "../../support/store/store_access.ts";
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { BLOCK_BYTES, BufferBudget } from "../../../src/proxy/buffer_budget.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
+import { until } from "../../support/polling.ts";
 
 const MIB = 2 ** 20, BUDGET_BYTES = 256 * MIB;
 const newBudget = () => new BufferBudget(new Float64Array(COUNTER.proxyBytesNow + 1), BUDGET_BYTES);
@@ -31,4 +32,40 @@ Deno.test("up to 16 MiB of released blocks are reused, and each trim frees half"
     for (let i = 0; i < trims; i++) budget.trim();
     assert.equal(allocate().intersection(first).size, reused);
   }
+});
+
+Deno.test("reservations take turns, and nobody waits again after a timeout", async () => {
+  const budget = newBudget(),
+    [first, second, third, fourth] = [0, 1, 2, 3].map(() => budget.open());
+  assert.equal(first.reserve(BUDGET_BYTES + 1), false);
+  assert.equal(first.reserve(BUDGET_BYTES), true);
+  assert.deepEqual([first.isExhausted, second.isExhausted], [false, true]);
+  const turns = [second.reserve(BUDGET_BYTES), third.reserve(1)];
+  first.release();
+  assert.deepEqual(await Promise.all(turns), [true, false]);
+  assert.equal(fourth.reserve(1), false);
+  second.add(MIB);
+  second.endReserve();
+  assert.equal(budget.freeBytes, BUDGET_BYTES - MIB);
+  assert.equal(fourth.reserve(1), true);
+});
+
+Deno.test("one admitted charge at a time exceeds the budget", async () => {
+  const budget = newBudget(), [holder, first, second] = [0, 1, 2].map(() => budget.open());
+  holder.add(BUDGET_BYTES);
+  assert.deepEqual([first.reserve(MIB, true), first.reserve(MIB, true)], [true, true]);
+  const turn = second.reserve(MIB, true);
+  assert.ok(turn instanceof Promise);
+  first.release();
+  assert.equal(await turn, true);
+});
+
+Deno.test("a charge that is kept for some work is released after it", async () => {
+  const budget = newBudget(), charge = budget.open(), work = Promise.withResolvers<void>();
+  charge.allocate(MIB);
+  charge.keepFor(work.promise);
+  charge.release();
+  assert.equal(budget.freeBytes, BUDGET_BYTES - MIB);
+  work.reject();
+  await until("the release", () => budget.freeBytes === BUDGET_BYTES);
 });

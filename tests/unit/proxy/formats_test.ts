@@ -83,7 +83,9 @@ Deno.test("damaged entries and answers are rejected or read, and never throw", (
           : sample.with(at % sample.length, byte);
         new Headers(decodeAnswer(bytes, Infinity)?.description.headers);
         decodeEmbedding(bytes, Infinity);
-        if (runNow(splitAnswer(bytes, 2)) !== null) assert.notEqual(parseJson(bytes), undefined);
+        if (runNow(splitAnswer(bytes.slice(), 2)) !== null) {
+          assert.notEqual(parseJson(bytes), undefined);
+        }
       },
     ),
     { numRuns: 5000 },
@@ -132,15 +134,21 @@ Deno.test("a stream with [DONE] is incomplete if a choice is aborted or unfinish
 
 Deno.test("an upstream that stays silent fails with 504, before or after its headers", async () => {
   await using model = await MockModel.start();
-  const upstream = new Upstream("id", new ReadPacer({ wait: () => Promise.resolve() }), 200),
-    { signal } = new AbortController();
+  const failures: string[] = [], { signal } = new AbortController();
+  const upstream = new Upstream({
+    id: "id",
+    pacer: new ReadPacer({ wait: () => Promise.resolve() }),
+    statistics: { upstreamAnswered() {}, upstreamFailed: (kind) => failures.push(kind) },
+    connectMsMax: 10_000,
+    silenceMsMax: 200,
+  });
   for (const hasHead of [false, true]) {
     model.behave = ({ response }) => hasHead && response.flushHeaders();
     const reading = upstream.send({ method: "GET", url: model.url, headers: [] }, null, signal)
       .then(({ body }) => body.read());
     await assert.rejects(reading, (error) => error instanceof ProxyError && error.status === 504);
   }
-  assert.equal(upstream.runningCount, 0);
+  assert.deepEqual([upstream.runningCount, failures], [0, ["timeout", "timeout"]]);
 });
 
 Deno.test("the proxy's flags accept routes, times and paths, and nothing ambiguous", () => {

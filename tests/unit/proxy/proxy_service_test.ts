@@ -20,7 +20,9 @@ function createProxy(...flags: string[]): (peer: string) => Promise<Response> {
     gate: null,
     turns: new CountedTurns(),
     log: fail,
+    warn: fail,
     logError: fail,
+    hasFiles: () => true,
     fail,
   });
   return (hostname) =>
@@ -35,6 +37,8 @@ Deno.test("ProxyService refuses other machines in protected mode", async () => {
     assert.match((await response.json()).error.message, /another machine.*--protected-mode no/);
   }
   for (const peer of ["127.0.0.1", "::1"]) assert.equal((await ask(peer)).status, 204, peer);
+  const askWithPassword = createProxy("--host", "0.0.0.0", "--proxy-password", "secret");
+  assert.equal((await askWithPassword("192.0.2.1")).status, 204);
   const askUnprotected = createProxy("--host", "0.0.0.0", "--protected-mode", "no");
   assert.equal((await askUnprotected("192.0.2.1")).status, 204);
 });

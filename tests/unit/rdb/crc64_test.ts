@@ -1,6 +1,7 @@
 // The RDB checksum: its published check value, and independence of how the input is split.
 import assert from "node:assert/strict";
-import { Crc64, crc64 } from "../../../src/rdb/crc64.ts";
+import { Crc64 } from "../../../src/rdb/crc64.ts";
+import { crc64 } from "../../support/data/checksum.ts";
 
 Deno.test("crc64() returns the check value, and Crc64 is the same for pieces of any length", () => {
   const digits = new TextEncoder().encode("123456789");

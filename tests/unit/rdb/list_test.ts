@@ -1,8 +1,8 @@
 // List payloads: every encoding that servers write is read, and malformed ones are rejected.
 import assert from "node:assert/strict";
-import { crc64 } from "../../../src/rdb/crc64.ts";
 import { RestoredElements } from "../../../src/rdb/list.ts";
 import { RDB_VERSION, readPayload, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
+import { crc64 } from "../../support/data/checksum.ts";
 
 const bytesOf = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const decoder = new TextDecoder();

@@ -2,10 +2,10 @@
 // ones are rejected.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";
-import { crc64 } from "../../../src/rdb/crc64.ts";
 import { RDB_VERSION, readPayload, withFooter, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
 import { beginSortedSet, RestoredScores, writeScored } from "../../../src/rdb/sorted_set.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
+import { crc64 } from "../../support/data/checksum.ts";
 
 const UNPACKED_BYTES_MAX = 100_000;
 type Scored = [member: string, score: number];

@@ -94,11 +94,14 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "seqlock.ts",
     "short_lived.ts",
     "id_map.ts",
+    "sleep.ts",
     "stopwatch.ts",
     "runtime_work.ts",
     "memory_advice.ts",
     "heap_release.ts",
     "received_bytes.ts",
+    "file_table.ts",
+    "late_import.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);

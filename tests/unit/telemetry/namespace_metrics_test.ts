@@ -1,15 +1,12 @@
 // Lookups, keys and bytes by namespace: exact for few namespaces, and bounded in size for many.
 
 import assert from "node:assert/strict";
-import {
-  NAMESPACE_BYTES_MAX,
-  NAMESPACES_REPORTED_MAX,
-  SHARED_CENSUS_BYTES,
-} from "../../../src/limits.ts";
+import { NAMESPACE_BYTES_MAX, NAMESPACES_REPORTED_MAX } from "../../../src/limits.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
 import {
   createCensusMemory,
   NamespaceEstimate,
+  SHARED_CENSUS_BYTES,
   SharedCensus,
 } from "../../../src/telemetry/namespace_census.ts";
 import { namespaceBytes } from "../../../src/telemetry/namespace_metrics.ts";

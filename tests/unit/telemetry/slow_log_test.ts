@@ -1,7 +1,11 @@
 // The slow log, latency events, and their graph and advice, without a server.
 
 import assert from "node:assert/strict";
-import { LatencyEvents, mergeEvents } from "../../../src/telemetry/latency_events.ts";
+import {
+  LATENCY_SAMPLES_MAX,
+  LatencyEvents,
+  mergeEvents,
+} from "../../../src/telemetry/latency_events.ts";
 import { ageText, latencyAdvice, latencyGraph } from "../../../src/telemetry/latency_report.ts";
 import {
   mergeSlowLogs,
@@ -9,7 +13,6 @@ import {
   type SlowGroup,
   SlowLog,
 } from "../../../src/telemetry/slow_log.ts";
-import { LATENCY_SAMPLES_MAX } from "../../../src/limits.ts";
 import { RequestBatch } from "../../../src/protocol/request_batch.ts";
 import { keepCommands } from "../../../src/telemetry/kept_commands.ts";
 

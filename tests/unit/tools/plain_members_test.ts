@@ -1,6 +1,9 @@
 // The rewriting of class members in bundled modules.
 import assert from "node:assert/strict";
-import { withPlainMembers } from "../../../tools/build/plain_members.ts";
+import { applyEdits } from "../../../tools/build/code_edits.ts";
+import { plainMembers } from "../../../tools/build/plain_members.ts";
+
+const withPlainMembers = (code: string): string => applyEdits(code, plainMembers(code));
 
 const urlOf = (code: string) => `data:text/javascript,${encodeURIComponent(code)}`;
 
@@ -11,7 +14,7 @@ async function assertExports(code: string, expected: unknown): Promise<void> {
   }
 }
 
-Deno.test("withPlainMembers() removes only declarations that the constructor makes needless", () => {
+Deno.test("plainMembers() removes only declarations that the constructor makes needless", () => {
   const code = withPlainMembers(
     "class A{a;#a;b;#c;d=1;static e;f;g;" +
       "constructor(x){let y=this.a=this.#c=x;if(this.g=this.d=this.e=y,x)this.b=1;x.f=this[f]=2}}",
@@ -19,7 +22,7 @@ Deno.test("withPlainMembers() removes only declarations that the constructor mak
   assert.match(code, /class A\{#a;b;d=1;static e;f;constructor/);
 });
 
-Deno.test("withPlainMembers() keeps every use of a private name working", async () => {
+Deno.test("plainMembers() keeps every use of a private name working", async () => {
   await assertExports(
     `class A{#a;#b=2;constructor(){this.#a=1}get#c(){return this.#a}set#c(v){[this.#a]=[v]}
       static#d(){return 4}*#e(){yield this.#b}async#f(){}static has(o){return#a in o&&#f in o}
@@ -29,7 +32,7 @@ Deno.test("withPlainMembers() keeps every use of a private name working", async 
   );
 });
 
-Deno.test("withPlainMembers() keeps equal private names of different classes apart", async () => {
+Deno.test("plainMembers() keeps equal private names of different classes apart", async () => {
   const base = withPlainMembers(
     "export class A{#a;constructor(){this.#a=1}#b(){return this.#a}one(){return this.#b()}}",
   );
@@ -42,7 +45,7 @@ Deno.test("withPlainMembers() keeps equal private names of different classes apa
   );
 });
 
-Deno.test("withPlainMembers() keeps private fields out of JSON and messages", async () => {
+Deno.test("plainMembers() keeps private fields out of JSON and messages", async () => {
   await assertExports(
     `var a=new class{#a;b;constructor(){this.#a=()=>{},this.b=1}#c(){}};
     export default[JSON.stringify(a),Object.keys(a),structuredClone(a)]`,

@@ -7,7 +7,7 @@ import type { Command } from "../../command_runner.ts";
 import { parseExact } from "./exact_json.ts";
 import { argumentOf, CommandArgument, CommandWords } from "./json_schemas.ts";
 import { issueText } from "./json_validation.ts";
-import { listPieces } from "./list_pieces.ts";
+import { listPieces } from "./json_outline.ts";
 
 type Word = string | Uint8Array;
 

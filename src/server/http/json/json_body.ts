@@ -1,13 +1,20 @@
 // Converts the output of a JsonWriter to a response body or a string, and quotes values that are
 // stored in blocks.
-import { COMPARE_BYTES_MAX, HTTP_WHOLE_BYTES_MAX, LARGE_PIECE_BYTES } from "../../../limits.ts";
-import { joinPieces } from "../../../bytes/piecewise_bytes.ts";
+import { COMPARE_BYTES_MAX, LARGE_PIECE_BYTES } from "../../../limits.ts";
+import { joinBytes, joinPieces } from "../../../bytes/piecewise_bytes.ts";
 import { quotedBytes } from "../../../bytes/json_text.ts";
 import type { JsonWriter } from "../../../protocol/json_writer.ts";
 import type { ReplyBuffer, Segment, ValueSource } from "../../../protocol/reply_buffer.ts";
 import { utf8 } from "../../../protocol/reply_copy.ts";
 import { asciiText, utf8Text } from "../../../runtime/byte_text.ts";
 import { type Downloads, type Pieces, sourceBytes } from "../downloads.ts";
+import { sleep } from "../../../runtime/sleep.ts";
+
+/**
+ * Longer responses are streamed, because the runtime holds a whole buffer until the client has read
+ * it.
+ */
+const HTTP_WHOLE_BYTES_MAX = 1_048_576;
 
 /** The number of bytes of a value that are quoted before other clients get a turn. */
 const BYTES_PER_TURN = 1_048_576;
@@ -86,12 +93,7 @@ function joined(segments: readonly Segment[], out: ReplyBuffer): Uint8Array<Arra
       ? utf8(quotedBytes(sourceBytes(source), false))
       : chunk.bytes.subarray(0, endBytes)
   );
-  const bytes = new Uint8Array(parts.reduce((total, { length }) => total + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
+  const bytes = joinBytes(parts);
   for (const { chunk } of segments) if (chunk !== null) out.pool.release(chunk);
   return bytes;
 }
@@ -146,7 +148,7 @@ async function isUtf8(source: ValueSource): Promise<boolean> {
     }
     if (at < turnAt) continue;
     turnAt += BYTES_PER_TURN;
-    await new Promise((resolve) => setTimeout(resolve, 0));
+    await sleep(0);
   }
   return true;
 }

@@ -4,7 +4,7 @@ import { HTTP_JSON_BYTES_MAX } from "../../../limits.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
 import { bodyProblem, problem } from "../problem.ts";
 import { andThen, type Answer, type RequestContext } from "../request_context.ts";
-import { parsedBytes } from "./json_size.ts";
+import { parsedBytes } from "./json_outline.ts";
 
 const JSON_TYPE = /^application\/(?:[a-z0-9.+-]+\+)?json(?:;|$)/i;
 

@@ -1,14 +1,9 @@
 // One WebSocket client. Each message is a JSON request, and requests are answered in order.
-//
-// The file is long because requests, replies and pushed messages share one order and one budget.
 import type { z } from "@hono/zod-openapi";
 import {
   HTTP_JSON_BYTES_MAX,
   HTTP_SOCKET_AUTH_MS_MAX,
   HTTP_SOCKET_BYTES_UNAUTHENTICATED,
-  HTTP_SOCKET_CLOSE_MS_MAX,
-  HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED,
-  HTTP_SOCKET_OPEN_MS_MAX,
   HTTP_SOCKET_PENDING_MAX,
 } from "../../../limits.ts";
 import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../protocol/error_replies.ts";
@@ -24,9 +19,19 @@ import { commandDenial } from "../equivalent_command.ts";
 import type { HttpTools } from "../request_context.ts";
 import { takeJsonText } from "../json/json_body.ts";
 import { argumentOf, type Bytes, ChannelNames, SocketRequest } from "../json/json_schemas.ts";
-import { parsedBytes } from "../json/json_size.ts";
+import { parsedBytes } from "../json/json_outline.ts";
 import { firstIssue, issueText } from "../json/json_validation.ts";
 import { SocketOutput } from "./socket_output.ts";
+
+/** The time that a WebSocket client has to read its remaining messages and answer a close. */
+export const HTTP_SOCKET_CLOSE_MS_MAX = 10_000;
+/**
+ * The time limit for sending a WebSocket's upgrade response. After it, the client is assumed to
+ * have disconnected.
+ */
+const HTTP_SOCKET_OPEN_MS_MAX = 2_000;
+/** The time that an unauthenticated client has to answer a close frame. */
+const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
 
 /** Close codes of RFC 6455. */
 export const CLOSE_NORMAL = 1000;
@@ -236,6 +241,10 @@ export class SocketClient {
       this.#listener.onSubscribed(request.unsubscribe, false, 0);
       this.#sendInOrder(`{"unsubscribed":"${request.unsubscribe}"}`);
     }
+  }
+
+  mayRun(command: string): boolean {
+    return commandDenial(this.session, command) === null;
   }
 
   /** Why the client may not receive the dashboard feed now, or null. */

@@ -6,8 +6,8 @@ import {
   HTTP_SOCKET_STATS_MS,
 } from "../../../limits.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
-import { DashboardFeed } from "../dashboard/dashboard_feed.ts";
-import { DashboardSubscribers } from "../dashboard/dashboard_subscribers.ts";
+import { DashboardFeed } from "../../../dashboard/dashboard_feed.ts";
+import { DashboardSubscribers } from "../../../dashboard/dashboard_subscribers.ts";
 import { READ_NO_WAIT } from "../../../session.ts";
 import { HttpSession } from "../http_session.ts";
 import type { HttpTools } from "../request_context.ts";

@@ -3,9 +3,16 @@
 // The runtime buffers all output until the client reads it or disappears, and waits forever for the
 // answer to a close. So output is passed to the runtime in small amounts, and the resource of a
 // client that does not answer is closed directly.
-import { HTTP_SOCKET_HANDED_BYTES_MAX, HTTP_SOCKET_POLL_MS } from "../../../limits.ts";
 import { forceClose } from "../../../runtime/web_socket.ts";
 import { noteRuntimeWork } from "../../../runtime/runtime_work.ts";
+
+/**
+ * Messages are passed to the runtime only while it holds fewer unsent bytes than this, because it
+ * keeps unsent data until the client disconnects. A single message may be longer.
+ */
+export const HTTP_SOCKET_HANDED_BYTES_MAX = 1_048_576;
+/** The interval for polling a slow client's progress, which the runtime does not report. */
+const HTTP_SOCKET_POLL_MS = 5;
 
 export class SocketOutput {
   readonly #socket: WebSocket;

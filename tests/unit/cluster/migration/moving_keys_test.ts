@@ -2,7 +2,7 @@
 // What clients see while slots move: each key once, no stale watch or lease, no dropped definition.
 import assert from "node:assert/strict";
 import { slotOf, type SlotRange } from "../../../../src/bytes/slots.ts";
-import { sleep } from "../../../../src/cluster/replication/sleep.ts";
+import { sleep } from "../../../../src/runtime/sleep.ts";
 import { LocalCluster, type LocalNode } from "../../../support/engine/local_node.ts";
 import { until } from "../../../support/polling.ts";
 

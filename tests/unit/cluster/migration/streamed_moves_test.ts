@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { slotOf, type SlotRange, SLOTS } from "../../../../src/bytes/slots.ts";
 import type { MigrationRequest } from "../../../../src/cluster/migration/migration_messages.ts";
 import { SLOT_OWNED } from "../../../../src/cluster/migration/slot_table.ts";
-import { sleep } from "../../../../src/cluster/replication/sleep.ts";
+import { sleep } from "../../../../src/runtime/sleep.ts";
 import { LocalClient } from "../../../support/engine/local_client.ts";
 import { LocalCluster, type LocalNode } from "../../../support/engine/local_node.ts";
 import { plain } from "../../../support/clients/resp_client.ts";

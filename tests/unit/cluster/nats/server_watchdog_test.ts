@@ -1,7 +1,6 @@
 // When a node switches to another NATS server.
 import assert from "node:assert/strict";
-import { ServerWatchdog } from "../../../../src/cluster/nats/server_watchdog.ts";
-import { LOG_SERVER_MS } from "../../../../src/limits.ts";
+import { LOG_SERVER_MS, ServerWatchdog } from "../../../../src/cluster/nats/server_watchdog.ts";
 
 Deno.test("a silent server is abandoned, and one that occasionally delivers a record is kept", () => {
   let left = 0;

@@ -1,8 +1,13 @@
 // The time at which a replica may claim to be primary, given the heartbeats of its peers.
 import assert from "node:assert/strict";
-import { claimAtMs, type ElectionView } from "../../../../src/cluster/replication/election.ts";
+import {
+  CLAIM_RANK_MS,
+  claimAtMs,
+  type ElectionView,
+  STUCK_MS,
+} from "../../../../src/cluster/replication/election.ts";
 import { type Heartbeat, Membership } from "../../../../src/cluster/replication/membership.ts";
-import { CLAIM_MS, CLAIM_RANK_MS, STUCK_MS, SUSPECT_MS } from "../../../../src/limits.ts";
+import { CLAIM_MS, SUSPECT_MS } from "../../../../src/limits.ts";
 
 const recordAt = (number: number) => ({ sequence: number, epoch: { number: 1, id: 1n }, number });
 

@@ -18,7 +18,7 @@ Deno.test({
   async fn() {
     const seed = SEED;
     console.log(`seed ${seed}`);
-    const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
+    const flags = ["--maxmemory", "3mb", "--maxmemory-policy", "allkeys-lru"];
     await using cluster = new LocalCluster();
     const first = cluster.add(1, ...flags), second = cluster.add(1, ...flags);
     await until("one leads", () => first.node.member.role === "primary" && second.isReady);

@@ -1,84 +1,29 @@
 // suite: long
 // Commands for all shard groups, with slots that move and clients that leave at chosen points.
 import assert from "node:assert/strict";
-import { SLOTS } from "../../../../src/bytes/slots.ts";
 import { finishQuery } from "../../../../src/commands/search/query_turns.ts";
 import { WAIT } from "../../../../src/engine/run_result.ts";
 import { HALF_CLOSED_WAIT_MS } from "../../../../src/limits.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
 import { unknownSubcommand } from "../../../../src/protocol/error_replies.ts";
-import { plain } from "../../../support/clients/reply_parser.ts";
 import { EngineClient } from "../../../support/engine/engine_client.ts";
-import { EnginePath } from "../../../support/engine/engine_path.ts";
-import {
-  connectNode,
-  createBoard,
-  isOfFirst,
-  LocalPubSub,
-} from "../../../support/engine/node_pair.ts";
+import { LocalGroup } from "../../../support/engine/local_group.ts";
+import { LocalPubSub } from "../../../support/engine/node_pair.ts";
 import { SkippingClock } from "../../../support/faults/skipping_clock.ts";
 
 /** A key of each group. */
 const FIRST_KEY = "k{b}", SECOND_KEY = "k{a}";
-const encoder = new TextEncoder(), decoder = new TextDecoder();
-
-/** Receives a command for another group, and returns its reply. Both are text. */
-type Interceptor = (line: string, send: () => Promise<string>, group: number) => Promise<string>;
-
-class Group {
-  readonly path: EnginePath;
-  readonly client: EngineClient;
-
-  constructor(readonly number: number, pubSub: LocalPubSub) {
-    this.path = new EnginePath(null, ["--cluster-forward", "yes"], {
-      cluster: createBoard(number),
-      hasIndexMemory: true,
-    });
-    this.client = new EngineClient(this.path.engine);
-    connectNode(this.path, number, pubSub);
-  }
-
-  async ask(line: string): Promise<unknown> {
-    return plain(await this.client.command(...line.split(" ")));
-  }
-
-  /** Sets this node's view of who owns the upper half of the slots. */
-  setUpperOwner(owner: number): void {
-    const owners = Uint16Array.from({ length: SLOTS }, (_, slot) => isOfFirst(slot) ? 1 : owner);
-    this.path.engine.services.cluster!.slots.setOwners(this.number, owners);
-  }
-
-  /** Tells this node that the second group has taken all slots. */
-  retireFirstGroup(): void {
-    const cluster = this.path.engine.services.cluster!, facts = cluster.facts!;
-    const [first, second] = facts.groups;
-    cluster.slots.setOwners(this.number, new Uint16Array(SLOTS).fill(2));
-    cluster.setFacts({
-      ...facts,
-      groups: [{ ...first, slots: [] }, { ...second, slots: [[0, SLOTS - 1]] }],
-    });
-  }
-
-  intercept(interceptor: Interceptor): void {
-    const { forwarder } = this.path.link!, ask = forwarder.ask.bind(forwarder);
-    forwarder.ask = async (session, group, args, isRead) => {
-      const line = args.map((arg) => decoder.decode(arg)).join(" ");
-      const send = async () => decoder.decode(await ask(session, group, args, isRead));
-      return encoder.encode(await interceptor(line, send, group));
-    };
-  }
-}
 
 /** Creates two groups with one document each. */
-async function createGroups(): Promise<Group[]> {
-  const pubSub = new LocalPubSub(), groups = [1, 2].map((number) => new Group(number, pubSub));
+async function createGroups(): Promise<LocalGroup[]> {
+  const pubSub = new LocalPubSub(), groups = [1, 2].map((number) => new LocalGroup(number, pubSub));
   assert.equal(await groups[0].ask("FT.CREATE i SCHEMA t TAG"), "+OK");
   for (const key of [FIRST_KEY, SECOND_KEY]) await groups[0].ask(`HSET ${key} t x`);
   assert.deepEqual(keyCounts(groups), [1, 1]);
   return groups;
 }
 
-function keyCounts(groups: readonly Group[]): number[] {
+function keyCounts(groups: readonly LocalGroup[]): number[] {
   return groups.map(({ path }) => path.engine.store.entryCounts(0).entries);
 }
 
@@ -154,8 +99,8 @@ Deno.test("a cursor covers all groups, also with an older node that lacks FT._SH
   for (const isOlder of [false, true]) {
     const [first] = await createGroups();
     first.intercept(async (line, send, group) =>
-      isOlder && group === 2 && !line.includes("QUERY")
-        ? `-${unknownSubcommand("LIST", "FT._SHARD")}\r\n`
+      isOlder && group === 2 && !line.startsWith("FT._SHARD QUERY")
+        ? `-${unknownSubcommand(line.split(" ")[1], "FT._SHARD")}\r\n`
         : await send()
     );
     const query = "FT.AGGREGATE i * LOAD 1 __key SORTBY 1 @__key WITHCURSOR COUNT 1";

@@ -2,10 +2,10 @@
 // RESTORE of hashes: bulk loading of many fields into their final form, and duplicate names.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { crc64 } from "../../../../src/rdb/crc64.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { checkInvariants } from "../../../support/store/store_invariants.ts";
+import { crc64 } from "../../../support/data/checksum.ts";
 
 const TYPE_HASH = 4, RDB_VERSION = 10, FOOTER_BYTES = 10;
 

@@ -253,7 +253,6 @@ Deno.test("JSON documents of every length survive the WAL and snapshots", () => 
     store,
     serverId: SERVER_ID,
     sequence: 1,
-    nowMs: 1,
     table,
     pause,
   });

@@ -65,7 +65,7 @@ Deno.test("a soft TTL is stored, logged and loaded with values of every length",
 
   const disk = new ByteDisk(), { store } = path.engine;
   const table = Uint8Array.from({ length: 16 }, (_, i) => i), pause = () => {};
-  const options = { disk, store, serverId: SERVER_ID, sequence: 1, nowMs: 1, table, pause };
+  const options = { disk, store, serverId: SERVER_ID, sequence: 1, table, pause };
   const made = writeSnapshot(options);
   disk.rename(made.temporaryName, made.name);
   const loaded = openStore({ shardCount: 2 });

@@ -1,10 +1,7 @@
 // What the dashboard's key browser reads of each type, through the HTTP routes.
 import assert from "node:assert/strict";
-import {
-  readGroups,
-  readPage,
-} from "../../../../src/server/http/dashboard/page/collection_pages.js";
-import { KeyApi } from "../../../../src/server/http/dashboard/page/key_api.js";
+import { readGroups, readPage } from "../../../../src/dashboard/page/collection_pages.js";
+import { KeyApi } from "../../../../src/dashboard/page/key_api.js";
 import { HttpPath } from "../../../support/engine/http_path.ts";
 
 const NAMES = Array.from({ length: 250 }, (_, i) => `name ${i}`);

@@ -8,7 +8,7 @@ import {
   HTTP_JSON_CONTAINERS_MAX,
 } from "../../../../src/limits.ts";
 import { KeysBody } from "../../../../src/server/http/json/json_schemas.ts";
-import { parsedBytes } from "../../../../src/server/http/json/json_size.ts";
+import { parsedBytes } from "../../../../src/server/http/json/json_outline.ts";
 import { firstIssue } from "../../../../src/server/http/json/json_validation.ts";
 import { ROUTES } from "../../../../src/server/http/routes.ts";
 import { CONSISTENCY_STRONG } from "../../../../src/session.ts";

@@ -1,7 +1,6 @@
 // Input that arrives while replies wait is read within bounds, and delivered complete and in order.
 import assert from "node:assert/strict";
-import { READ_AHEAD_PIECE_BYTES } from "../../../../src/limits.ts";
-import { ReadAhead } from "../../../../src/server/tcp/read_ahead.ts";
+import { READ_AHEAD_PIECE_BYTES, ReadAhead } from "../../../../src/server/tcp/read_ahead.ts";
 import { randomFrom } from "../../../support/store/store_access.ts";
 
 /** A socket on which the test says when something comes. */

@@ -1,16 +1,16 @@
 // The read buffer starts small, grows with the requests, and shrinks again.
 
 import assert from "node:assert/strict";
+import { READ_BUFFER_BYTES_LARGE_MAX, READ_BUFFERS_LARGE_BYTES } from "../../../../src/limits.ts";
 import {
   READ_BUFFER_BYTES_FULL_MAX,
   READ_BUFFER_BYTES_KEPT_MAX,
-  READ_BUFFER_BYTES_LARGE_MAX,
   READ_BUFFER_BYTES_LONG_MAX,
   READ_BUFFER_BYTES_START,
   READ_BUFFER_SMALL_READS,
-  READ_BUFFERS_LARGE_BYTES,
-} from "../../../../src/limits.ts";
-import { ReadBuffer, ReadBufferPool } from "../../../../src/server/tcp/read_buffer.ts";
+  ReadBuffer,
+  ReadBufferPool,
+} from "../../../../src/server/tcp/read_buffer.ts";
 
 /** As a read that fills all the space there is. */
 function fill(buffer: ReadBuffer): void {

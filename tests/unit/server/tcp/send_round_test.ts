@@ -1,11 +1,14 @@
 // Replies are sent after all clients that became ready in the same poll have been served.
 import assert from "node:assert/strict";
-import { SEND_ROUND_BYTES_MAX, SENDS_PER_TURN_MAX } from "../../../../src/limits.ts";
 import { ReplyBuffer } from "../../../../src/protocol/reply_buffer.ts";
 import { ReplyChunkPool } from "../../../../src/server/chunk_pool.ts";
 import { OutputQueue } from "../../../../src/server/tcp/output_queue.ts";
 import { socketOf } from "../../../../src/runtime/socket.ts";
-import { SendRound } from "../../../../src/server/tcp/send_round.ts";
+import {
+  SEND_ROUND_BYTES_MAX,
+  SendRound,
+  SENDS_PER_TURN_MAX,
+} from "../../../../src/server/tcp/send_round.ts";
 import { connect, createConnectionHost } from "../../../support/engine/connection_host.ts";
 import { encodeCommand } from "../../../support/clients/resp_client.ts";
 

@@ -52,3 +52,32 @@ Deno.test("a victim counts as expired if its TTL has passed, and otherwise as ev
   assert.equal(ask("EXISTS", ...fresh), `:${fresh.length - evicted}\r\n`);
   assert.equal(expired + evicted + entries, old.length + fresh.length);
 });
+
+Deno.test("a growing list is not evicted for its own pushes, although it expires first", () => {
+  const { store, ask, set } = open("volatile-ttl");
+  set(names("other:", 200), VALUE, "EX", "7200");
+  ask("RPUSH", "own", VALUE);
+  ask("EXPIRE", "own", "3600");
+  for (let length = 2; length <= 180; length++) {
+    assert.equal(ask("RPUSH", "own", VALUE), `:${length}\r\n`);
+  }
+  assert.ok(store.totals().evicted > 100);
+});
+
+Deno.test("no live key is evicted while expired keys hold memory", () => {
+  const { path, store, set } = open("allkeys-lru", "16mb");
+  set(names("old:", 800), VALUE);
+  set(names("brief:", 1000), VALUE, "EX", "1");
+  path.clock.advance(1001);
+  set(names("new:", 700), VALUE);
+  assert.equal(store.totals().evicted, 0);
+});
+
+Deno.test("a transaction of many small writes evicts only for what it stores", () => {
+  const { store, ask, set } = open("allkeys-lru", "16mb");
+  set(names("old:", 1800), VALUE);
+  ask("MULTI");
+  for (const key of names("new:", 1000)) ask("APPEND", key, "v");
+  assert.match(ask("EXEC"), /^\*1000\r\n/);
+  assert.equal(store.totals().evicted, 0);
+});

@@ -3,14 +3,12 @@
 // is newer than its starting point.
 import assert from "node:assert/strict";
 import { DirectoryWriter } from "../../../../src/wal/files/directory_writer.ts";
-import { SNAPSHOT_EXPIRED_MS } from "../../../../src/limits.ts";
 import { PARALLEL_LOAD_WORDS, ParallelLoad } from "../../../../src/wal/recovery/parallel_load.ts";
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
 import { helpLoading } from "../../../../src/persistence/load_helper.ts";
 import { countEntries } from "../../../../src/persistence/loading.ts";
-import { SnapshotManager } from "../../../../src/persistence/snapshot_manager.ts";
 import { writeSnapshot } from "../../../../src/persistence/snapshot_writer.ts";
 import { ByteDisk } from "../../../support/faults/byte_disk.ts";
 import {
@@ -174,7 +172,6 @@ Deno.test("a WAL replayed onto a snapshot that is newer than its start gives the
       store: access.store,
       serverId: SERVER_ID,
       sequence,
-      nowMs: GONE_MS,
       table: loader.table ?? IDENTITY,
       pause: () => {},
     });
@@ -183,35 +180,6 @@ Deno.test("a WAL replayed onto a snapshot that is newer than its start gives the
     const found = replay(disk, openSmall());
     assert.equal(found, expected, `${label}, walked to ${walked}, replay from ${sequence}`);
   }
-});
-
-Deno.test("a snapshot keeps recently expired keys, because an earlier batch may still extend their TTL", () => {
-  const access = openSmall(), nowMs = 2 ** 41, value = new TextEncoder().encode("v");
-  access.put("k", value, { expiresAtMs: nowMs - 1 });
-  access.put("old", value, { expiresAtMs: nowMs - 2 * SNAPSHOT_EXPIRED_MS });
-  const groups: Effect[] = [put("k", "v", nowMs - 1), {
-    kind: "expire",
-    database: 0,
-    key: "k",
-    expiresAtMs: 0,
-  }];
-  const disk = makeLog(groups.map((each) => [each]), 1);
-  let kept = 0;
-  const manager = new SnapshotManager({
-    disk,
-    store: access.store,
-    log: { rotate: () => true, sync: () => true, failures: 0, reason: "", segmentFirst: 2 },
-    serverId: SERVER_ID,
-    nowMs: () => nowMs,
-    table: () => IDENTITY,
-    pause: () => {},
-    onDurable: ({ entries }) => kept = entries,
-  });
-  assert.equal(manager.snapshot(0), null);
-  assert.equal(kept, 1, "what expired long ago is left out");
-  const found = openSmall();
-  replay(disk, found);
-  assert.deepEqual(found.get("k"), value);
 });
 
 Deno.test("a hash that replay onto a newer state empties still gets its later fields", () => {
@@ -230,7 +198,7 @@ Deno.test("a hash that replay onto a newer state empties still gets its later fi
   // The snapshot has the final state, and replay starts after the hash was created.
   assert.ok("ok" in recover(disk, nowhere));
   const { store } = access, table = IDENTITY, pause = () => {};
-  const options = { disk, store, serverId: SERVER_ID, sequence: 3, nowMs: 0, table, pause };
+  const options = { disk, store, serverId: SERVER_ID, sequence: 3, table, pause };
   const made = writeSnapshot(options);
   disk.rename(made.temporaryName, made.name);
   const found = openSmall();
@@ -274,7 +242,6 @@ Deno.test("several threads load a snapshot together: each frame once, and all he
     store: access.store,
     serverId: SERVER_ID,
     sequence,
-    nowMs: 0,
     table: IDENTITY,
     pause: () => {},
   });

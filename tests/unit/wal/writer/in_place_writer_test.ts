@@ -1,14 +1,13 @@
 // In-place WAL writes by workers: taking and releasing the writer role, and what is left to the WAL
 // thread.
 import assert from "node:assert/strict";
-import { IN_PLACE_SYNC_MS_MAX } from "../../../../src/limits.ts";
 import {
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
   ROLE_FIRST_WORKER,
   ROLE_WAL_THREAD,
 } from "../../../../src/wal/wal_state.ts";
-import { InPlaceWriter } from "../../../../src/wal/writer/in_place_writer.ts";
+import { IN_PLACE_SYNC_MS_MAX, InPlaceWriter } from "../../../../src/wal/writer/in_place_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { LOG_FAILED, LOG_WORKING } from "../../../../src/wal/ring.ts";
 import { LogMaker, put, StateModel } from "../../../support/engine/log_maker.ts";

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { commandsOf } from "../../../../../src/server/http/json/command_body.ts";
 import { CommandBody } from "../../../../../src/server/http/json/json_schemas.ts";
-import { listPieces } from "../../../../../src/server/http/json/list_pieces.ts";
+import { listPieces } from "../../../../../src/server/http/json/json_outline.ts";
 import { cpuMs } from "../../../../support/cpu_time.ts";
 import { randomFrom } from "../../../../support/store/store_access.ts";
 

@@ -1,11 +1,11 @@
 // Flow control of WebSocket output, against a fake socket.
 import assert from "node:assert/strict";
 import {
-  HTTP_SOCKET_CLOSE_MS_MAX,
   HTTP_SOCKET_HANDED_BYTES_MAX,
-} from "../../../../../src/limits.ts";
-import { SocketOutput } from "../../../../../src/server/http/sockets/socket_output.ts";
+  SocketOutput,
+} from "../../../../../src/server/http/sockets/socket_output.ts";
 import { until } from "../../../../support/polling.ts";
+import { HTTP_SOCKET_CLOSE_MS_MAX } from "../../../../../src/server/http/sockets/socket_client.ts";
 
 const HALF = "x".repeat(HTTP_SOCKET_HANDED_BYTES_MAX / 2);
 

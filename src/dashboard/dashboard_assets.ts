@@ -1,0 +1,80 @@
+// The dashboard's files, embedded as text.
+import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
+import uplotScript from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
+import page from "./page/dashboard.html" with { type: "text" };
+import style from "./page/dashboard.css" with { type: "text" };
+import icon from "./page/icon.svg" with { type: "text" };
+import consoleStyle from "./page/console.css" with { type: "text" };
+import keysStyle from "./page/keys.css" with { type: "text" };
+import chartList from "./page/chart_list.js" with { type: "text" };
+import charts from "./page/charts.js" with { type: "text" };
+import collectionPages from "./page/collection_pages.js" with { type: "text" };
+import collectionView from "./page/collection_view.js" with { type: "text" };
+import commandCatalog from "./page/command_catalog.js" with { type: "text" };
+import commandLine from "./page/command_line.js" with { type: "text" };
+import consolePage from "./page/console_page.js" with { type: "text" };
+import consoleSession from "./page/console_session.js" with { type: "text" };
+import dashboard from "./page/dashboard.js" with { type: "text" };
+import dataTable from "./page/data_table.js" with { type: "text" };
+import dom from "./page/dom.js" with { type: "text" };
+import exactText from "./page/exact_text.js" with { type: "text" };
+import feedClient from "./page/feed_client.js" with { type: "text" };
+import heatMap from "./page/heat_map.js" with { type: "text" };
+import inferenceTables from "./page/inference_tables.js" with { type: "text" };
+import inferencePage from "./page/inference_page.js" with { type: "text" };
+import keyApi from "./page/key_api.js" with { type: "text" };
+import keyBrowser from "./page/key_browser.js" with { type: "text" };
+import keyPanel from "./page/key_panel.js" with { type: "text" };
+import navigation from "./page/navigation.js" with { type: "text" };
+import numberTexts from "./page/number_texts.js" with { type: "text" };
+import passwordDialog from "./page/password_dialog.js" with { type: "text" };
+import queryRates from "./page/query_rates.js" with { type: "text" };
+import sampleColumns from "./page/sample_columns.js" with { type: "text" };
+import serverTables from "./page/server_tables.js" with { type: "text" };
+import tiles from "./page/tiles.js" with { type: "text" };
+import timeMarks from "./page/time_marks.js" with { type: "text" };
+import valueTexts from "./page/value_texts.js" with { type: "text" };
+import vectors from "./page/vectors.js" with { type: "text" };
+
+const SCRIPT = "text/javascript; charset=utf-8";
+const STYLE = "text/css; charset=utf-8";
+
+/** Content type and text by path. */
+export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, text: string]>> = {
+  "/": ["text/html; charset=utf-8", page],
+  "/dashboard/dashboard.css": [STYLE, style],
+  "/dashboard/icon.svg": ["image/svg+xml", icon],
+  "/dashboard/uplot.css": [STYLE, uplotStyle],
+  "/dashboard/uplot.js": [SCRIPT, uplotScript],
+  "/dashboard/console.css": [STYLE, consoleStyle],
+  "/dashboard/keys.css": [STYLE, keysStyle],
+  "/dashboard/chart_list.js": [SCRIPT, chartList],
+  "/dashboard/charts.js": [SCRIPT, charts],
+  "/dashboard/collection_pages.js": [SCRIPT, collectionPages],
+  "/dashboard/collection_view.js": [SCRIPT, collectionView],
+  "/dashboard/command_catalog.js": [SCRIPT, commandCatalog],
+  "/dashboard/command_line.js": [SCRIPT, commandLine],
+  "/dashboard/console_page.js": [SCRIPT, consolePage],
+  "/dashboard/console_session.js": [SCRIPT, consoleSession],
+  "/dashboard/dashboard.js": [SCRIPT, dashboard],
+  "/dashboard/data_table.js": [SCRIPT, dataTable],
+  "/dashboard/dom.js": [SCRIPT, dom],
+  "/dashboard/exact_text.js": [SCRIPT, exactText],
+  "/dashboard/feed_client.js": [SCRIPT, feedClient],
+  "/dashboard/heat_map.js": [SCRIPT, heatMap],
+  "/dashboard/inference_tables.js": [SCRIPT, inferenceTables],
+  "/dashboard/inference_page.js": [SCRIPT, inferencePage],
+  "/dashboard/key_api.js": [SCRIPT, keyApi],
+  "/dashboard/key_browser.js": [SCRIPT, keyBrowser],
+  "/dashboard/key_panel.js": [SCRIPT, keyPanel],
+  "/dashboard/navigation.js": [SCRIPT, navigation],
+  "/dashboard/number_texts.js": [SCRIPT, numberTexts],
+  "/dashboard/password_dialog.js": [SCRIPT, passwordDialog],
+  "/dashboard/query_rates.js": [SCRIPT, queryRates],
+  "/dashboard/sample_columns.js": [SCRIPT, sampleColumns],
+  "/dashboard/server_tables.js": [SCRIPT, serverTables],
+  "/dashboard/tiles.js": [SCRIPT, tiles],
+  "/dashboard/time_marks.js": [SCRIPT, timeMarks],
+  "/dashboard/value_texts.js": [SCRIPT, valueTexts],
+  "/dashboard/vectors.js": [SCRIPT, vectors],
+};

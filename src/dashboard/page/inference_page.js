@@ -1,0 +1,220 @@
+// The Inference page: what the cache saves per model and per key prefix, the health of the
+// proxy's upstreams, and the search indexes.
+import { COUNT_INCREMENTS } from "./chart_list.js";
+import { TimeChart } from "./charts.js";
+import { DataTable } from "./data_table.js";
+import { setText } from "./dom.js";
+import { INDEXES, MODELS, PREFIXES } from "./inference_tables.js";
+import { countText, durationText, timeText } from "./number_texts.js";
+import { QueryRates } from "./query_rates.js";
+import { Tiles } from "./tiles.js";
+
+/**
+ * Marks a figure as an estimate. Hits under a prefix are sampled, and a batch's tokens are divided
+ * among its inputs.
+ */
+const estimated = (isEstimate, text) => isEstimate ? `≈ ${text}` : text;
+
+/**
+ * The page's tiles. Their functions receive `models(field)` and `prefixes(field)`, which sum a
+ * field, and `rate(field)`, which describes a history field over the chosen period.
+ */
+const TILES = [
+  {
+    id: "saved-calls",
+    label: "Model calls saved",
+    figure: ({ models, prefixes }) =>
+      estimated(
+        prefixes("savedCalls") > 0,
+        countText(models("hits") + models("collapsed") + prefixes("savedCalls")),
+      ),
+    detail: ({ rate }) => rate("savedCallsPerS"),
+  },
+  {
+    id: "model-calls",
+    label: "Model calls made",
+    figure: ({ models, prefixes }) => countText(models("calls") + prefixes("modelCalls")),
+    detail: ({ rate }) => rate("modelCallsPerS"),
+  },
+  {
+    id: "saved-time",
+    label: "Model time saved",
+    figure: ({ models, prefixes }) => durationText(models("savedMs") / 1000 + prefixes("savedS")),
+    detail: () => "an estimate",
+  },
+  {
+    id: "saved-tokens",
+    label: "Tokens saved",
+    needsProxy: true,
+    figure: ({ models }) =>
+      estimated(models("cachedInputs") > 0, countText(Math.round(models("savedTokens")))),
+    detail: ({ rate }) => rate("savedTokensPerS"),
+  },
+  {
+    id: "coalesced",
+    label: "Coalesced",
+    figure: ({ models, prefixes }) => countText(models("collapsed") + prefixes("coalesced")),
+    detail: ({ rate }) => rate("coalescedPerS"),
+  },
+  {
+    id: "stale",
+    label: "Stale hits",
+    needsProxy: false,
+    figure: ({ prefixes }) => countText(prefixes("staleHits")),
+    detail: ({ rate }) => rate("staleHitsPerS"),
+  },
+  {
+    id: "leases",
+    label: "Active leases",
+    figure: ({ now }) => countText(total(now.namespaces, "leases")),
+    detail: ({ now }) => `${countText(total(now.namespaces, "waiters"))} waiting`,
+  },
+];
+
+const RESPONSES = [
+  ["2xx", "c2", "proxy2xxPerS"],
+  ["3xx", "c7", "proxy3xxPerS"],
+  ["4xx", "c3", "proxy4xxPerS"],
+  ["5xx", "bad", "proxy5xxPerS"],
+];
+const FAILURES = [
+  ["no connection", "bad", "upstreamConnectPerS"],
+  ["cut", "c7", "upstreamCutPerS"],
+  ["timeout", "c1", "upstreamTimeoutPerS"],
+  ["5xx", "c4", "upstream5xxPerS"],
+  ["429", "c3", "upstream429PerS"],
+];
+/** How long the notice of an upstream failure stays. */
+const FAILURE_NOTICE_S = 60;
+
+const FIRST_BYTE_CHART = {
+  id: "first-byte",
+  title: "Upstream time to first byte",
+  text: (ms) => timeText(ms * 1000),
+  high: 10,
+  series: [{ label: "p50", colour: "c2" }, { label: "p99", colour: "c6" }],
+  // A second without a response has no time.
+  data: (samples) =>
+    ["firstByteMsP50", "firstByteMsP99"].map((field) =>
+      samples.column(field).map((ms) => ms || null)
+    ),
+};
+
+/** A series is `[label, colour, field]`. */
+function countChart(id, title, series) {
+  return {
+    id,
+    title,
+    text: countText,
+    increments: COUNT_INCREMENTS,
+    high: 4,
+    series: series.map(([label, colour]) => ({ label, colour, fill: true })),
+    data: (samples) => series.map(([, , field]) => samples.column(field)),
+  };
+}
+
+/**
+ * Returns the page's charts. The model calls that were made have their own chart, because they
+ * would be invisible on the scale of the calls that the cache saved.
+ */
+function chartList(hasProxy) {
+  return [
+    countChart("saved-calls", "Model calls saved per second", [["saved", "c2", "savedCallsPerS"]]),
+    countChart("model-calls", "Model calls made per second", [
+      ["made", "c3", "modelCallsPerS"],
+      ...hasProxy ? [["passed through", "c5", "bypassedPerS"]] : [],
+    ]),
+    countChart("stampedes", "Stampede protection", [
+      ["coalesced/s", "c1", "coalescedPerS"],
+      ["stale hits/s", "c4", "staleHitsPerS"],
+      ["leases", "c7", "leases"],
+      ["waiters", "c6", "waiters"],
+    ]),
+    ...hasProxy
+      ? [
+        { ...countChart("responses", "Proxy responses per second", RESPONSES), stacked: true },
+        { ...countChart("failures", "Upstream failures per second", FAILURES), stacked: true },
+        FIRST_BYTE_CHART,
+      ]
+      : [],
+  ];
+}
+
+function total(rows, field) {
+  return rows.reduce((sum, row) => sum + row[field], 0);
+}
+
+export class InferencePage {
+  /** The server's history, which the Overview shares. */
+  samples;
+  charts;
+  #queryRates = new QueryRates();
+  #tiles;
+  #models;
+  #prefixes;
+  #indexes;
+  #hint;
+  #failures;
+  #now = null;
+
+  constructor(root, samples, { hasProxy }) {
+    const find = (selector) => root.querySelector(selector);
+    this.samples = samples;
+    this.charts = chartList(hasProxy).map((spec) => new TimeChart(find(".charts"), spec));
+    const tiles = TILES.filter(({ needsProxy = hasProxy }) => needsProxy === hasProxy);
+    this.#tiles = new Tiles(find(".tiles"), tiles);
+    find("#models").hidden = !hasProxy;
+    this.#models = new DataTable(find("#models"), MODELS);
+    this.#prefixes = new DataTable(find("#prefixes"), PREFIXES);
+    this.#indexes = new DataTable(find("#indexes"), INDEXES);
+    this.#hint = hasProxy ? null : find("#inference-hint");
+    this.#failures = find("#upstream-failures");
+  }
+
+  show(now) {
+    this.#now = now;
+    this.#queryRates.add(now);
+    const namespaces = this.#namespaces();
+    if (this.#hint !== null) this.#hint.hidden = total(namespaces, "modelCalls") > 0;
+    this.#models.show(now.models);
+    this.#prefixes.show(namespaces);
+    this.#indexes.show(this.#queryRates.indexes);
+  }
+
+  /** Shows the totals, with their mean rates over the last `windowS` seconds. */
+  showPeriod(windowS) {
+    const now = this.#now, { times } = this.samples;
+    if (now === null) return;
+    const first = times.findIndex((time) => time > times.at(-1) - windowS);
+    const rate = (field) => {
+      const rates = this.samples.column(field).slice(first).filter((each) => each !== null);
+      const mean = rates.reduce((sum, each) => sum + each, 0) / Math.max(1, rates.length);
+      const period = rates.length < windowS ? durationText(rates.length) : `${windowS / 60} min`;
+      return `${countText(mean)}/s over ${period}`;
+    };
+    this.#tiles.show({
+      now,
+      rate,
+      models: (field) => total(now.models, field),
+      prefixes: (field) => total(this.#namespaces(), field),
+    });
+    this.#showFailures();
+  }
+
+  #showFailures() {
+    const { times } = this.samples;
+    const first = times.findIndex((time) => time > times.at(-1) - FAILURE_NOTICE_S);
+    const counts = FAILURES.flatMap(([label, , field]) => {
+      const count = this.samples.column(field).slice(first).reduce((sum, each) => sum + each, 0);
+      return count > 0 ? [`${countText(Math.round(count) || 1)}\u00a0×\u00a0${label}`] : [];
+    });
+    this.#failures.hidden = counts.length === 0;
+    setText(this.#failures, `Upstream failures in the last minute: ${counts.join(", ")}`);
+  }
+
+  /** Returns the key prefixes. Omits the proxy's prefix, because its keys are counted by model. */
+  #namespaces() {
+    const { namespaces, models } = this.#now;
+    return namespaces.filter(({ name }) => name !== "proxy" || models.length === 0);
+  }
+}

@@ -1,0 +1,76 @@
+// Asks the kernel about TCP connections whose state the runtime does not report, on Linux.
+import { boundLibc, errno, type Libc } from "../libc.ts";
+import { SocketAddress } from "./socket_address.ts";
+
+const IPPROTO_TCP = 6, TCP_INFO = 11, SHUT_RDWR = 2, EBADF = 9;
+const TCP_SYN_SENT = 2, TCP_CLOSE = 7, TCP_CLOSE_WAIT = 8;
+/**
+ * A scan ends after this many consecutive unused descriptors. A new one gets the lowest unused
+ * number, but other threads may have closed lower ones since.
+ */
+const UNUSED_FDS_MAX = 1024;
+
+/** The first byte of `struct tcp_info`, which is the connection's state. */
+const info = new Uint8Array(new ArrayBuffer(1)), length = new Int32Array(new ArrayBuffer(4));
+
+/**
+ * Ends the process's outgoing connections that take too long to open. `fetch` has no connect
+ * timeout, and does not tell such a connection from a server that is still computing. Shutting the
+ * socket down fails only its own request.
+ */
+export class StalledConnects {
+  /** When each opening connection was first seen, by its descriptor and local port. */
+  #seenAtMs = new Map<string, number>();
+
+  /** Shuts down the connections that were already opening in a sweep `timeoutMs` ago. */
+  sweep(nowMs: number, timeoutMs: number): void {
+    const libc = boundLibc();
+    if (libc === null) return;
+    const seenAtMs = new Map<string, number>(), address = new SocketAddress(libc);
+    forEachSocket(libc, (fd, state) => {
+      if (state !== TCP_SYN_SENT) return;
+      const id = `${fd} ${address.localOf(fd)?.port}`, sinceMs = this.#seenAtMs.get(id) ?? nowMs;
+      if (nowMs - sinceMs >= timeoutMs) libc.shutdown(fd, SHUT_RDWR);
+      else seenAtMs.set(id, sinceMs);
+    });
+    this.#seenAtMs = seenAtMs;
+  }
+}
+
+/** Returns the listeners and connections with this local port. */
+export function socketsOnPort(libc: Libc, port: number): number[] {
+  const address = new SocketAddress(libc), fds: number[] = [];
+  forEachSocket(libc, (fd) => address.localOf(fd)?.port === port && fds.push(fd));
+  return fds;
+}
+
+/** Calls `visit` for each connection that was accepted on a port, even if it has been reset. */
+export function forEachClient(port: number, visit: (peer: Deno.NetAddr, fd: number) => void): void {
+  const libc = boundLibc();
+  if (libc === null) return;
+  const address = new SocketAddress(libc);
+  forEachSocket(libc, (fd) => {
+    const peer = address.peerOnPort(fd, port);
+    if (peer !== null) visit(peer, fd);
+  });
+}
+
+/** Whether the peer has closed or reset a connection that `forEachClient()` has found. */
+export function isClosedByPeer(fd: number): boolean {
+  const state = stateOf(boundLibc()!, fd);
+  return state === TCP_CLOSE_WAIT || state === TCP_CLOSE;
+}
+
+function forEachSocket(libc: Libc, visit: (fd: number, state: number) => void): void {
+  for (let fd = 0, unused = 0; unused < UNUSED_FDS_MAX; fd++) {
+    const state = stateOf(libc, fd);
+    unused = state === 0 && errno() === EBADF ? unused + 1 : 0;
+    if (state !== 0) visit(fd, state);
+  }
+}
+
+/** Returns 0 unless the descriptor is a TCP socket. */
+function stateOf(libc: Libc, fd: number): number {
+  length[0] = 1;
+  return libc.getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, length) === 0 ? info[0] : 0;
+}

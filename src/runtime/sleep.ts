@@ -1,0 +1,5 @@
+// A timer as a promise.
+
+export function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}

@@ -1,0 +1,99 @@
+// The memory of the large requests and transactions that a worker is receiving, over TCP or HTTP.
+//
+// While the budget is used up, clients wait in order of arrival, and their data stays in their
+// sockets. An incomplete request frees nothing, so one client at a time may exceed the budget until
+// its request has run. If that client is slow or silent, others may follow it after a second. The
+// hard limits on requests, which reject a client, then bound the memory.
+
+/** Requests up to this size never wait. */
+export const UNBUDGETED_BYTES_MAX = 65_536;
+/** How long the clients that exceed the budget may keep the others waiting. */
+const OVERDRAFT_MS = 1000;
+
+type InputClient = object & {
+  /** Whether the client's request waits for the server, so that more input would only pile up. */
+  readonly isThrottled?: boolean;
+};
+
+interface Waiter extends PromiseWithResolvers<void> {
+  readonly bytes: number;
+}
+
+export class InputBudget {
+  readonly #heldBytes = new Map<InputClient, number>();
+  readonly #waiters = new Map<InputClient, Waiter>();
+  /** The clients that may exceed the budget, and the latest of them, for which the others wait. */
+  readonly #overdrawing = new Set<InputClient>();
+  #awaited: InputClient | null = null;
+  #timer: ReturnType<typeof setInterval> | undefined;
+  #totalBytes = 0;
+
+  /** `onReleased` receives the size of each request that has ended. */
+  constructor(
+    readonly bytesMax: () => number,
+    readonly onReleased: (bytes: number) => void = () => {},
+  ) {}
+
+  /**
+   * Raises the client's share to `bytes`. Returns null if it may go on reading, and otherwise a
+   * promise that resolves when it may, or when it is released.
+   */
+  hold(client: InputClient, bytes: number): Promise<void> | null {
+    if (bytes <= (this.#heldBytes.get(client) ?? 0)) return null;
+    if (this.#overdrawing.has(client) || this.#fits(client, bytes)) this.#grant(client, bytes);
+    else if (this.#awaited === null) this.#overdraw(client, bytes, 1);
+    else {
+      const waiter = { ...Promise.withResolvers<void>(), bytes };
+      this.#waiters.set(client, waiter);
+      return waiter.promise;
+    }
+    return null;
+  }
+
+  isWaiting(client: InputClient): boolean {
+    return this.#waiters.has(client);
+  }
+
+  /** Ends the client's share or wait, once its request has run or it has left. */
+  release(client: InputClient): void {
+    if (!this.#heldBytes.has(client) && !this.isWaiting(client)) return;
+    this.onReleased(this.#heldBytes.get(client) ?? 0);
+    this.#grant(client, 0);
+    this.#heldBytes.delete(client);
+    this.#overdrawing.delete(client);
+    for (const [waiting, { bytes }] of this.#waiters) {
+      if (!this.#fits(waiting, bytes)) break;
+      this.#grant(waiting, bytes);
+    }
+    if (client === this.#awaited) this.#admit(1);
+  }
+
+  #fits(client: InputClient, bytes: number): boolean {
+    return this.#totalBytes + bytes - (this.#heldBytes.get(client) ?? 0) <= this.bytesMax();
+  }
+
+  #grant(client: InputClient, bytes: number): void {
+    this.#totalBytes += bytes - (this.#heldBytes.get(client) ?? 0);
+    this.#heldBytes.set(client, bytes);
+    this.#waiters.get(client)?.resolve();
+    this.#waiters.delete(client);
+  }
+
+  /** Lets the first `count` waiting clients exceed the budget. */
+  #admit(count: number): void {
+    clearInterval(this.#timer);
+    this.#awaited = null;
+    // Doubling gets past any number of silent clients within seconds.
+    for (const [client, { bytes }] of this.#waiters.entries().take(count)) {
+      this.#overdraw(client, bytes, 2 * count);
+    }
+  }
+
+  /** Lets the client exceed the budget. If it takes too long, `nextCount` others follow. */
+  #overdraw(client: InputClient, bytes: number, nextCount: number): void {
+    this.#grant(client, bytes);
+    this.#overdrawing.add(this.#awaited = client);
+    clearInterval(this.#timer);
+    this.#timer = setInterval(() => client.isThrottled || this.#admit(nextCount), OVERDRAFT_MS);
+  }
+}

@@ -1,0 +1,218 @@
+// The startup sequence: reads the configuration, claims the ports, allocates shared memory and
+// starts the threads. The main thread takes no shard lock, and never blocks once the server runs.
+import { openDiskCache, superviseDiskThread } from "./disk_cache_startup.ts";
+import { PortClaims } from "./port_claims.ts";
+import { proxyLines, readyLine } from "./ready_line.ts";
+import { fitReservation } from "./startup_reservation.ts";
+import { createUsersMemory, SharedUsers } from "../acl/shared_users.ts";
+import { usersText, withAllChannels } from "../acl/initial_rules.ts";
+import { type Config } from "../config/config.ts";
+import { TlsFiles } from "../server/tls/tls_files.ts";
+import { absolutePath, createBusyTest, isTerminal } from "../process/host.ts";
+import { FSYNC_NAMES, REQUEST_STOP, ROLE_FIRST_WORKER } from "../wal/wal_state.ts";
+import { Ring } from "../wal/ring.ts";
+import { createClusterMemory } from "../process/shared_cluster_state.ts";
+import { createNodeInboxes } from "../process/node_inboxes.ts";
+import { LogThreads } from "../process/wal_threads.ts";
+import { captureConsole, Logger } from "../process/logger.ts";
+import { maxmemoryCeiling } from "../config/reservation.ts";
+import { hasFilesForThread } from "../process/open_files.ts";
+import { createSettingsMemory, Settings } from "../config/settings.ts";
+import { type StoreMemory } from "../store/store_memory.ts";
+import { EVICTION_POLICIES } from "../config/eviction_policies.ts";
+import { startupLines } from "../process/startup_log.ts";
+import { isTracingIgnored } from "../runtime/active_span.ts";
+import { platform } from "../runtime/platform.ts";
+import { acceptsHttpAndTls, acceptsTcp } from "../runtime/shared_port.ts";
+import { VERSION } from "../version.ts";
+import { stopOnSignals } from "../process/stop_signals.ts";
+import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT, Supervisor } from "../process/supervisor.ts";
+import { revokeFfi } from "../runtime/libc.ts";
+import { counted } from "../config/counted.ts";
+import { STARTUP_COMPACTION_MS, threadHeap } from "../runtime/heap_release.ts";
+import { exit, logStream, openServerLog, refuse } from "./process_exit.ts";
+import { applyConfigFile, readConfig, readUsers, rewriteConfig } from "./configuration.ts";
+import { claimPorts, limitClients, openRing, reserveMemory } from "./resources.ts";
+import { planImport, runImport } from "./dump_import.ts";
+
+/** The name of a file in `threads/`. */
+export type ThreadEntry = `${"worker" | "wal" | "snapshot" | "cluster" | "disk"}_thread`;
+
+/** Starts the server, and resolves once it is ready. */
+export async function serve(
+  spawnThread: (entry: ThreadEntry, name: string) => Worker,
+): Promise<void> {
+  const startedAtMs = Date.now();
+  const fitted = fitReservation(await readConfig());
+  if ("error" in fitted) refuse(fitted.error, EXIT_ENVIRONMENT);
+  const { config: requested, reservation } = fitted;
+  const claims = new PortClaims(), { config, skipped } = await claimPorts(claims, requested);
+  const tls = TlsFiles.of(config)?.read() ?? null;
+  if (tls !== null && "error" in tls) refuse(tls.error, EXIT_ENVIRONMENT);
+
+  const settingsMemory = createSettingsMemory(config);
+  const settings = new Settings(settingsMemory);
+  const writeRecord = openServerLog(config.logFormat);
+  const logger = new Logger({
+    source: "main",
+    lowestLevel: () => settings.logLevel,
+    emit: writeRecord,
+  });
+  logStream.onDropped = (count) =>
+    logger.warning(`${counted(count, "log line")} dropped, because the log was not read`);
+  captureConsole((text) => logger.warning(text));
+  const clients = limitClients(config, settings, logger);
+  const rules = readUsers(config);
+  const ring = openRing(config);
+  if (config.fileParameters.length > 0) {
+    await applyConfigFile(config, settings, config.cluster === null ? ring : null, logger);
+  }
+  const usersMemory = createUsersMemory(
+    usersText(
+      config.requirepass,
+      rules !== null && settings.newUsersHaveChannels !== 0 ? withAllChannels(rules) : rules,
+    ),
+  );
+  const dump = ring !== null && config.cluster === null ? planImport(config, logger) : null;
+  const clusterMemory = config.cluster === null ? null : createClusterMemory();
+  const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
+  logStartup(config, settings, ring, logger);
+  const diskCache = await openDiskCache(config, logger);
+  if ("error" in diskCache) refuse(diskCache.error, EXIT_ENVIRONMENT);
+  const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0, diskCache.options);
+  for (const notice of config.notices) logger.info(notice);
+  for (const warning of config.warnings) logger.warning(warning);
+  for (const host of skipped) {
+    logger.info(`not listening on ${host}: the machine lacks this address family`);
+  }
+  logStream.writeInBackground();
+  let log: LogThreads | null = null;
+  const supervisor: Supervisor = new Supervisor({
+    spawn: (name) => spawnThread("worker_thread", name),
+    start: {
+      config,
+      settingsMemory,
+      ...memory,
+      usersMemory,
+      ringMemory: ring?.memory ?? null,
+      cacheFile: diskCache.file,
+      clusterMemory,
+      nodeInboxes,
+      clientCapacity: clients.capacity,
+      maxmemoryBytesCeiling: maxmemoryCeiling(reservation),
+      startedAtMs,
+      runId: createRunId(),
+    },
+    settings,
+    logger,
+    writeRecord,
+    end: exit,
+    waitsForLoad: ring !== null,
+    beforeEnd: () => log?.stop() ?? Promise.resolve(true),
+    onListening: () => {
+      claims.release();
+      // The cluster thread may not have bound the C library yet.
+      if (clusterMemory === null) revokeFfi();
+    },
+    onCheck: clients.probe,
+    isBusy: createBusyTest(),
+    ...ring === null ? {} : {
+      snapshot: () => log?.snapshot() ?? Promise.resolve("starting"),
+      waitsForDisk: (workerIndex: number) => ring.role === ROLE_FIRST_WORKER + workerIndex,
+    },
+    askCluster: (request) => log?.askCluster(request),
+    rewriteConfig: (values) =>
+      rewriteConfig(
+        config,
+        values,
+        settings,
+        config.cluster === null ? ring : null,
+        new SharedUsers(usersMemory),
+        logger,
+      ),
+  });
+  stopOnSignals({
+    stop: (signal) => supervisor.stop(signal),
+    endDrain: () => supervisor.endDrain(),
+    end: Deno.exit,
+    logger,
+  });
+  const startDiskThread = diskCache.file === undefined ? () => {} : superviseDiskThread(
+    spawnThread("disk_thread", "disk"),
+    {
+      config,
+      file: diskCache.file,
+      storeMemory: memory.storeMemory as StoreMemory,
+      settingsMemory,
+      ringMemory: ring?.memory ?? null,
+    },
+    logger,
+    (text) => supervisor.fail(text, EXIT_BROKEN_INVARIANT),
+  );
+  if (ring === null) startDiskThread();
+  else {
+    log = new LogThreads({
+      hasDiskValues: diskCache.file?.isNew === false,
+      config,
+      ringMemory: ring.memory,
+      clusterMemory,
+      nodeInboxes,
+      askStop: () => ring.request(REQUEST_STOP),
+      settingsMemory,
+      storeMemory: memory.storeMemory,
+      searchMemory: memory.searchMemory,
+      messagesMemory: memory.messagesMemory,
+      usersMemory,
+      // In a cluster, the replication log replaces the WAL. Only then are the NATS packages loaded.
+      spawn: (name) =>
+        clusterMemory !== null
+          ? spawnThread("cluster_thread", "cluster")
+          : spawnThread(name === "log" ? "wal_thread" : "snapshot_thread", name),
+      canSpawn: hasFilesForThread,
+      logger,
+      onLoaded: () => {
+        startDiskThread();
+        if (dump === null) supervisor.loaded();
+        else void runImport(dump, config, supervisor, log!, logger);
+      },
+      onFailed: (text, environment) =>
+        supervisor.fail(text, environment ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT),
+      showProgress: isTerminal() && config.logFormat !== "json"
+        ? (line) => logStream.write(`\r\x1b[K${line}`)
+        : null,
+    });
+  }
+  await supervisor.start();
+  revokeFfi();
+  setTimeout(() => settings.connectedClients === 0 && threadHeap.compact(), STARTUP_COMPACTION_MS);
+  for (const line of proxyLines(config)) logger.info(line);
+  logger.info(readyLine(config));
+  if (config.listensBeyondLoopback && config.requirepass === "" && rules === null) {
+    logger.warning(
+      config.protectedMode
+        ? "no password is set: remote clients are rejected (protected mode)"
+        : "no password is set and protected mode is off: any client that can reach the port has full access",
+    );
+  }
+}
+
+function logStartup(config: Config, settings: Settings, ring: Ring | null, logger: Logger): void {
+  const lines = startupLines(config, {
+    version: VERSION,
+    runtime: `Deno ${Deno.version.deno}, ${platform.name}`,
+    processId: Deno.pid,
+    dataDir: ring === null ? config.dataDir : absolutePath(config.dataDir),
+    fsync: ring === null ? config.fsync : FSYNC_NAMES[ring.fsync],
+    fsyncIntervalMs: ring?.intervalMs ?? config.fsyncIntervalMs,
+    evictionPolicy: EVICTION_POLICIES[settings.evictionPolicy],
+    sharesTcp: acceptsTcp(1),
+    sharesHttpAndTls: acceptsHttpAndTls(1),
+    lacksTracing: isTracingIgnored(),
+  });
+  for (const line of lines) logger.info(line);
+}
+
+function createRunId(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(20));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}

@@ -1,0 +1,50 @@
+// An outage of the proxy's upstream: on the Inference page, in INFO, in /metrics and in the log.
+import assert from "node:assert/strict";
+import { TestBrowser } from "../../support/clients/browser.ts";
+import { untilText } from "../../support/clients/dashboard_page.ts";
+import { needs } from "../../support/needs.ts";
+import { EVENT_HEADERS, sendJson } from "../../support/proxy/mock_model.ts";
+import { CHAT, chat, received, startProxy } from "../../support/proxy/proxy_client.ts";
+
+Deno.test("an operator sees an outage of the upstream", needs("chromium"), async () => {
+  await using setup = await startProxy();
+  const { model, proxy, server } = setup, origin = model.url;
+  await using browser = await TestBrowser.start();
+  const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
+  const notice = page.locator("#upstream-failures");
+  for (let i = 0; i < 2; i++) await proxy.post(CHAT, chat("cached"));
+  await untilText(page.locator("#tile-model-calls .figure"), /^1$/);
+  assert.ok(await notice.isHidden());
+
+  for (const status of [503, 500, 429]) {
+    model.behave = (call) => sendJson(call, {}, status);
+    await proxy.post(CHAT, chat("a"));
+  }
+  model.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).write(": ping\n\n");
+  const stream = await proxy.open(CHAT, chat("a", { stream: true }));
+  await model[Symbol.asyncDispose]();
+  assert.ok((await received(stream)).isCut);
+  await proxy.post(CHAT, chat("a"));
+  await untilText(notice, /: \d\s×\sno connection, \d\s×\scut, \d\s×\s5xx, \d\s×\s429$/);
+  assert.ok(await notice.isVisible());
+  assert.equal(await page.locator("#page-inference canvas").count(), 6);
+  assert.deepEqual(errors, []);
+
+  const info = String(await proxy.command("INFO", "proxy"));
+  assert.deepEqual(info.match(/(?<=^proxy_)(responses|failures|upstream)\w+:[1-9]\d*/gm), [
+    "responses_2xx:3",
+    "responses_4xx:1",
+    "responses_5xx:3",
+    "failures_connect:1",
+    "failures_cut:1",
+    "failures_5xx:2",
+    "failures_429:1",
+    "upstream_responses:5",
+  ]);
+  assert.equal(await proxy.metric("mayfly_proxy_upstream_failures_total"), 5);
+  assert.equal(await proxy.metric("mayfly_proxy_upstream_first_byte_seconds_count"), 5);
+  await server.untilLogged(/upstream failures/);
+  assert.deepEqual(server.output().stderr.match(/the upstream .*/g), [
+    `the upstream ${origin} answered with status 503; upstream failures since the last warning: 1`,
+  ]);
+});

@@ -1,0 +1,18 @@
+// Skipping over JSON that may be invalid, as the model proxy does.
+import assert from "node:assert/strict";
+import { skipBlanks, skipValue } from "../../../src/bytes/json_skipping.ts";
+
+const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+Deno.test("skipValue() finds the end of a long value, and none in a truncated one", () => {
+  const value = JSON.stringify(Array(80).fill({ text: 'a "]}" \\', list: [1, {}] }));
+  const text = encode(`${value},${value}`);
+  assert.equal(skipValue(text, 0), value.length);
+  for (let length = 0; length < value.length; length++) {
+    assert.ok(skipValue(text.subarray(0, length), 0) >= length, `${length}`);
+  }
+});
+
+Deno.test("skipBlanks() stops at other control characters", () => {
+  assert.equal(skipBlanks(encode(" \t\r\n\f1"), 0), 4);
+});

@@ -1,0 +1,109 @@
+// The dashboard's formatting, parsing and rates, without a browser.
+import assert from "node:assert/strict";
+import { CommandCatalog } from "../../../src/dashboard/page/command_catalog.js";
+import { replyText, splitLine } from "../../../src/dashboard/page/command_line.js";
+import { QueryRates } from "../../../src/dashboard/page/query_rates.js";
+import { timeMarks } from "../../../src/dashboard/page/time_marks.js";
+import {
+  argumentText,
+  formattedJson,
+  loggedArgumentText,
+} from "../../../src/dashboard/page/value_texts.js";
+import { isLikelyFloat32, vectorOf } from "../../../src/dashboard/page/vectors.js";
+import { HttpPath } from "../../support/engine/http_path.ts";
+
+Deno.test("timeMarks() never repeats a label, and omits seconds for whole minutes", () => {
+  for (const stepS of [1, 5, 15, 30, 60, 300]) {
+    const marks = timeMarks(Array.from({ length: 12 }, (_, i) => 1_800_000_000 + i * stepS));
+    assert.equal(new Set(marks).size, 12, `${marks}`);
+    assert.equal(marks[0].length, stepS < 60 ? 8 : 5);
+  }
+});
+
+Deno.test("argumentText() escapes binary data, and splitLine() reads it back", () => {
+  const cases = [
+    ["plain:ä", "plain:ä"],
+    ["", '""'],
+    ['a "b"\n\0\\', String.raw`"a \"b\"\n\x00\\"`],
+    [{ base64: "AP9B" }, String.raw`"\x00\xffA"`],
+  ];
+  for (const [value, text] of cases) {
+    assert.equal(argumentText(value), text);
+    assert.deepEqual(splitLine(` set  ${text} 'it\\'s' `), ["set", value, "it's"]);
+  }
+  assert.deepEqual(splitLine('json.set k $ {"a":1}'), ["json.set", "k", "$", '{"a":1}']);
+  for (const line of ['get "a', "get 'a", 'get "a"b']) assert.equal(splitLine(line), null, line);
+});
+
+Deno.test("loggedArgumentText() abbreviates binary data, and keeps text that was cut inside a character", () => {
+  const text = (bytes: string) => loggedArgumentText(btoa(`${bytes}... (384 more bytes)`));
+  assert.equal(text("\xff".repeat(128)), `"${"\\xff".repeat(12)}"… (binary, 512 bytes)`);
+  assert.equal(text("\xc3\xa4\xe2\x82"), '"ä... (384 more bytes)"');
+});
+
+Deno.test("replyText() numbers nested replies as redis-cli does", () => {
+  assert.equal(
+    replyText(["a", [1, null], { b: 1.5 }, []]),
+    '1) "a"\n2) 1) (integer) 1\n   2) (nil)\n3) 1# "b" => (double) 1.5\n4) (empty array)',
+  );
+  assert.equal(replyText("# Server\r\nport:1\r\n"), "# Server\nport:1");
+});
+
+Deno.test("formattedJson() indents without changing numbers, strings or the order of members", () => {
+  assert.equal(
+    formattedJson('{"2":12345678901234567890,"1":[1.0,-2e3],"a,\\"":{},"b":[]}'),
+    '{\n  "2": 12345678901234567890,\n  "1": [\n    1.0, -2e3\n  ],\n  "a,\\"": {},\n  "b": []\n}',
+  );
+  for (const text of ["12", "{broken", "text"]) assert.equal(formattedJson(text), null);
+});
+
+Deno.test("vectorOf() decodes each element type, and other binary data is not taken for a vector", () => {
+  const numbers = [0.5, -2, 0], bytes = (array: ArrayBufferView) => new Uint8Array(array.buffer);
+  assert.deepEqual(vectorOf(bytes(Float32Array.of(0.1, -2)), "FLOAT32"), [0.1, -2]);
+  assert.deepEqual(vectorOf(bytes(Float64Array.from(numbers)), "FLOAT64"), numbers);
+  assert.deepEqual(vectorOf(bytes(Float16Array.from(numbers)), "FLOAT16"), numbers);
+  assert.deepEqual(vectorOf(bytes(Uint16Array.of(0x3f00, 0xc000, 0)), "BFLOAT16"), numbers);
+  assert.deepEqual(vectorOf(Uint8Array.of(255, 1), "INT8"), [-1, 1]);
+  assert.equal(vectorOf(new Uint8Array(5), "FLOAT32"), null);
+  assert.ok(isLikelyFloat32(bytes(Float32Array.from(numbers))));
+  assert.ok(!isLikelyFloat32(Uint8Array.from({ length: 64 }, (_, i) => i * 37)));
+});
+
+Deno.test("CommandCatalog has syntax, completions and read-only commands from the server's replies", async () => {
+  const response = await new HttpPath().request("/v1/command", {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: '[["COMMAND","DOCS"],["COMMAND"]]',
+  });
+  const [docs, infos] = await response.json();
+  const catalog = new CommandCatalog(docs.result, infos.result);
+  assert.equal(catalog.help("expire k")!.syntax, "EXPIRE key seconds [NX | XX | GT | LT]");
+  assert.equal(catalog.help("MSET")!.syntax, "MSET key value [key value ...]");
+  const words = (line: string) => catalog.completions(line).map(({ word }) => word);
+  assert.deepEqual(words("hgeta"), ["HGETALL"]);
+  assert.deepEqual(words("config re"), ["RESETSTAT", "REWRITE"]);
+  assert.deepEqual([words("set k"), words("set k v k")], [[], ["KEEPTTL"]]);
+  for (const line of ["GET a", "object encoding a", "info", "config get a", "eval_ro x 0"]) {
+    assert.ok(catalog.isReadOnly(line.split(" ")), line);
+  }
+  for (const line of ["config set a b", "eval x 0", "publish a b", "shutdown", "getlease a", "x"]) {
+    assert.ok(!catalog.isReadOnly(line.split(" ")), line);
+  }
+  for (const [name, , flags] of infos.result.flatMap((it: never[][]) => [it, ...it[9]])) {
+    if (flags.includes("write")) assert.ok(!catalog.isReadOnly(name.split("|")), name);
+  }
+});
+
+Deno.test("QueryRates derives rates, and none is negative after a reset", () => {
+  const history = new QueryRates();
+  const add = (atS: number, count: number) =>
+    history.add({
+      atMs: atS * 1000,
+      indexes: [{ name: "i", database: 0, searches: count, searchTimeUs: count * count }],
+    });
+  add(1, 2);
+  add(3, 6);
+  assert.deepEqual(history.indexes.map((it) => [it.queriesPerS, it.recentUs]), [[2, 8]]);
+  add(4, 1);
+  assert.equal(history.indexes[0].queriesPerS, 0);
+});

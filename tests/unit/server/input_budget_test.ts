@@ -1,0 +1,54 @@
+// The order in which clients get the memory for large requests.
+import assert from "node:assert/strict";
+import { InputBudget } from "../../../src/server/input_budget.ts";
+
+/** Lets eight clients ask for 40 of 100 bytes each. `tick()` fires the budget's timer. */
+function open() {
+  const { setInterval } = globalThis, budget = new InputBudget(() => 100);
+  let onTimer = () => {};
+  Object.assign(globalThis, { setInterval: (callback: () => void) => void (onTimer = callback) });
+  const clients = Array.from({ length: 8 }, () => ({ isThrottled: false }));
+  return {
+    budget,
+    clients,
+    waits: clients.map((client) => budget.hold(client, 40)),
+    waiting: () => clients.flatMap((client, i) => budget.isWaiting(client) ? [i] : []).join(""),
+    tick: () => onTimer(),
+    [Symbol.dispose]: () => void Object.assign(globalThis, { setInterval }),
+  };
+}
+
+Deno.test("InputBudget lets one client exceed it, and the others follow in order", async () => {
+  using state = open();
+  const { budget, clients, waits, waiting } = state;
+  assert.equal(waiting(), "34567");
+  assert.equal(budget.hold(clients[2], 1000), null);
+  budget.release(clients[2]);
+  await waits[3];
+  budget.release(clients[0]);
+  assert.equal(waiting(), "4567");
+  budget.release(clients[1]);
+  assert.equal(waiting(), "567");
+});
+
+Deno.test("InputBudget forgets clients that leave while they wait", async () => {
+  using state = open();
+  const { budget, clients, waits, waiting } = state;
+  for (const client of clients.toReversed()) budget.release(client);
+  await Promise.all(waits);
+  for (const client of clients) budget.hold(client, 40);
+  assert.equal(waiting(), "34567");
+});
+
+Deno.test("InputBudget gets past silent clients, but not past one that waits for the server", () => {
+  using state = open();
+  const { clients, waiting, tick } = state;
+  clients[2].isThrottled = true;
+  tick();
+  assert.equal(waiting(), "34567");
+  clients[2].isThrottled = false;
+  for (const expected of ["4567", "67", ""]) {
+    tick();
+    assert.equal(waiting(), expected);
+  }
+});
