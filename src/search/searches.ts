@@ -13,11 +13,14 @@ import {
 } from "../store/store.ts";
 import { decodeDefinition } from "./definition.ts";
 import { DocumentSource, viewOfKey } from "./documents/document_source.ts";
-import type * as Maintenance from "./index_maintenance.ts";
 import { IndexHeap } from "./memory/index_heap.ts";
 import { IndexMemory, SLOT } from "./memory/index_memory.ts";
 import { type IndexHost, type IndexNumbers, releaseSlot, SearchIndex } from "./search_index.ts";
 import { runNow, runPaced, type Work } from "../runtime/pacing.ts";
+import { sleep } from "../runtime/sleep.ts";
+import { lateImport, LoadFailure } from "../runtime/late_import.ts";
+
+const importMaintenance = lateImport("index maintenance", () => import("./index_maintenance.ts"));
 
 /** Hash chains that are scanned under one hold of a shard's lock. */
 const CHAINS_PER_HOLD = 4;
@@ -57,7 +60,6 @@ export class Searches implements ChangeListener, IndexHost {
   /** The deleted keys whose documents are still in their indexes. */
   readonly #removals: { database: number; key: Uint8Array; hash: number }[] = [];
   #removalsBytes = 0;
-  #maintenance: Promise<typeof Maintenance> | null = null;
 
   constructor({ store, memory, nowMs, pause, graphVectorsMin = () => 0 }: SearchesOptions) {
     this.store = store;
@@ -117,8 +119,12 @@ export class Searches implements ChangeListener, IndexHost {
     for (const index of this.all) {
       if (index.word(SLOT.scanning) < index.scanMark) void this.fill(index);
     }
-    void (this.#maintenance ??= import("./index_maintenance.ts"))
-      .then(({ maintain }) => this.all.forEach((index) => void maintain(this, index)));
+    void importMaintenance()
+      .then(({ maintain }) => Promise.all(this.all.map((index) => maintain(this, index))))
+      .catch((error) => {
+        // The next call loads it again.
+        if (!(error instanceof LoadFailure)) throw error;
+      });
   }
 
   /**
@@ -130,7 +136,7 @@ export class Searches implements ChangeListener, IndexHost {
       await runPaced(this.#scan(index), { sliceMs: SCAN_SLICE_MS, pause: () => this.pause() });
     }
     while (!index.isFilled && index.exists) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      await sleep(POLL_MS);
     }
   }
 

@@ -7,8 +7,9 @@
 import { latin1 } from "../../bytes/latin1.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import { ALL_FIELDS, DocumentColumns, SCORE } from "../../search/aggregate/columns.ts";
+import type { Flow, PartialRows } from "../../search/aggregate/stages.ts";
 import { bytesOf, type Row, textOf as valueText } from "../../search/aggregate/value.ts";
-import { type CursorOptions, CursorStore } from "../../search/cursor_store.ts";
+import { type CursorOptions, type CursorState, CursorStore } from "../../search/cursor_store.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
 import type { Hit, Hits, ListedDocument, SearchRequest } from "../../search/query/hit.ts";
 import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
@@ -17,10 +18,12 @@ import { parseQuery } from "../../search/query/query_parser.ts";
 import { SearchRun } from "../../search/query/search_run.ts";
 import type { Finish } from "../context/context.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
+import { orErrorReply } from "./index_access.ts";
 import { type Cell, type NamedRow, Pipeline } from "./pipeline_arguments.ts";
 import { QueryArguments, RESULTS_MAX } from "./query_arguments.ts";
 import {
   forEach,
+  type Found,
   type Listing,
   type Page,
   type QueryContext,
@@ -50,6 +53,15 @@ interface CursorHeader {
   readonly tenure?: number | undefined;
   /** Whether the documents are in several shard groups. */
   readonly isDistributed?: true;
+}
+
+/** The pages that are loaded before EXEC. Their cursors advance only when it writes the replies. */
+export interface ReadAhead {
+  /** The state that each cursor will have after these pages, by id. */
+  readonly cursors: Map<number, CursorState>;
+  bytes: number;
+  /** Resolves when the last page is loaded. */
+  loading: Promise<unknown>;
 }
 
 export function planAggregate(
@@ -85,9 +97,10 @@ export function distributedPage(
   { index, searches }: Pick<QueryContext, "index" | "searches">,
   id: number,
   count: number,
-  total?: number,
+  { total, ahead }: { readonly total?: number; readonly ahead?: ReadAhead } = {},
 ): Page | null {
-  const store = new CursorStore(index), cursor = store.open(id, searches.nowMs());
+  const store = new CursorStore(index),
+    cursor = ahead?.cursors.get(id) ?? store.open(id, searches.nowMs());
   const [first] = store.lines(cursor, 0), header: CursorHeader | null = JSON.parse(first);
   if (header?.isDistributed !== true) return null;
   const pageRows = count || cursor.pageRows, args = header.words.map(bytesOf);
@@ -102,8 +115,16 @@ export function distributedPage(
       const read = hits.map((hit, i) => (position += lines[i].length + 1, hit));
       const aggregation = new Aggregation(args, index.definition, true);
       yield* addPage(context, aggregation.rowsOfLoaded(context, read, lines), pageRows);
-      const nextId = store.advance(cursor, position, pageRows, searches.nowMs());
-      return context.results.finish(total ?? context.results.length, nextId);
+      const { results, budget } = context;
+      const advance = () => {
+        const nextId = store.advance(cursor, position, pageRows, searches.nowMs());
+        return results.finish(total ?? results.length, nextId);
+      };
+      if (ahead === undefined) return advance();
+      budget.charge(ahead.bytes);
+      ahead.bytes += results.bytes;
+      ahead.cursors.set(id, { ...cursor, position, pageRows });
+      return (reply) => orErrorReply(advance)(reply);
     },
   };
 }
@@ -175,9 +196,20 @@ class Aggregation implements QueryPlan {
     } else this.requests = [listed];
   }
 
-  *#choose({ flow }: Hits, context: QueryContext): Work<Page> {
+  reduce({ flow }: Hits, budget: QueryBudget): PartialRows | null {
+    // The steps of a KNN query apply to the nearest documents of all groups.
+    if (this.#request.query.nearest !== null) return null;
+    return this.#pipeline.runPartial(this.#columns.rowsOf(flow), budget);
+  }
+
+  #run({ flow, rows }: Found, budget: QueryBudget): Flow {
+    if (rows !== undefined) return this.#pipeline.runMerge(rows, budget);
+    return this.#pipeline.run(this.#columns.rowsOf(flow), budget);
+  }
+
+  *#choose(found: Found, context: QueryContext): Work<Page> {
     const { index, searches, budget } = context, { args } = this, cursor = this.#cursor;
-    const rows = this.#pipeline.run(this.#columns.rowsOf(flow), budget);
+    const rows = this.#run(found, budget);
     const lines = yield* this.#linesOf(rows, true, context), { total } = this.#pipeline;
     if (cursor === null) {
       const finish: Page["finish"] = (hits, context) =>
@@ -188,7 +220,7 @@ class Aggregation implements QueryPlan {
     lines.unshift(JSON.stringify(header));
     const store = new CursorStore(index);
     const id = yield* store.create(lines, cursor, budget.totalBytes / 4, searches.nowMs);
-    return distributedPage(context, id, 0, this.#hasCount ? total : undefined)!;
+    return distributedPage(context, id, 0, this.#hasCount ? { total } : {})!;
   }
 
   *#linesOf(
@@ -207,11 +239,11 @@ class Aggregation implements QueryPlan {
     return lines;
   }
 
-  *finish({ hits: [{ flow }], context }: QueryResults<unknown>): Work<Finish> {
+  *finish({ hits: [found], context }: QueryResults<unknown>): Work<Finish> {
     const { index, searches, budget, results } = context;
     const pipeline = this.#pipeline, cursor = this.#cursor;
     const listsDocuments = this.#lineColumn >= 0 && this.listing === undefined;
-    const rows = pipeline.run(this.#columns.rowsOf(flow), budget);
+    const rows = this.#run(found, budget);
     if (cursor === null) {
       yield* forEach(rows, (row) => addRow(context, pipeline.named(row)));
       return results.finish(pipeline.total);

@@ -1,25 +1,27 @@
 // Merges the shard groups' results of a query.
 //
-// Usually one round is enough, in which every group sends its hits with their content. A cursor, or
-// a query whose hits are too large for that, takes two: the groups list their hits without content,
-// and then load those that the reply needs. No query budget is held while the groups work, because
-// this node's own group may need it.
+// Usually one round is enough, in which every group sends its hits with their content, or its part
+// of an aggregation. A cursor, or a query whose results are too large for that, takes two: the groups
+// list their hits without content, and then load those that the reply needs.
 import { unknownSubcommand } from "../../protocol/error_replies.ts";
 import type { Hits, SearchRequest } from "../../search/query/hit.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { distributedPage, type ReadAhead } from "./aggregate_plan.ts";
 import { fail } from "./argument_reader.ts";
 import { ClusterSearch, type Gathered } from "./cluster_search.ts";
 import { answer, clientOf, type QueryClient, type QueryTask } from "./query_execution.ts";
-import { MergedHits, type Page, type Planner, type QueryPlan } from "./query_plan.ts";
+import { type Found, MergedHits, type Page, type Planner, type QueryPlan } from "./query_plan.ts";
 import { finishQuery } from "./query_turns.ts";
-import { decodeHit, decodeHits } from "./shard_protocol.ts";
+import { decodeHit, decodeHits, decodeRows } from "./shard_protocol.ts";
 
-/** The share of the query budget that results can take and still leave room for their reply. */
-const RESULTS_BUDGET_SHARE = 1 / 4;
+/** The share of a query's memory that results can take and still leave room for their reply. */
+const RESULTS_SHARE = 1 / 2;
 /** A cursor's page that is too large is tried again with this fraction of its documents. */
 const SMALLER_PAGE_FRACTION = 1 / 4;
 const encoder = new TextEncoder();
+/** The pages of each transaction, by its list of commands. */
+const readAheads = new WeakMap<object, ReadAhead>();
 
 export class ClusterQuery {
   readonly #client: QueryClient;
@@ -27,7 +29,7 @@ export class ClusterQuery {
 
   constructor(c: CommandContext) {
     this.#client = clientOf(c);
-    this.#groups = new ClusterSearch(c);
+    this.#groups = new ClusterSearch(c, true);
   }
 
   /** Runs a query. For `checked`, see `ClusterSearch.gather()`. */
@@ -36,11 +38,21 @@ export class ClusterQuery {
     planner: Planner,
     checked: SearchIndex | null,
   ): Promise<Finish> {
+    const next = await this.#start(args, planner, checked).finally(() => this.#groups.release());
+    return typeof next === "function" ? next : this.load(...next);
+  }
+
+  /** Runs the first round. Returns the reply, or the page for the second round. */
+  async #start(
+    args: readonly Uint8Array[],
+    planner: Planner,
+    checked: SearchIndex | null,
+  ): Promise<Finish | [Page, SearchIndex]> {
     const planOf = ({ definition }: SearchIndex) => planner(args, definition, true);
-    const gatherWhole = () => this.#groups.gather(["QUERY"], args, checked);
+    const gatherWhole = (share?: number) => this.#groups.gather(["QUERY"], args, checked, share);
     const listing = checked === null ? undefined : listingOf(() => planOf(checked));
     if (listing === undefined) return this.#finish(await gatherWhole(), planOf);
-    const whole = listing.isCursor ? null : await this.#unlessLarge(gatherWhole());
+    const whole = listing.isCursor ? null : await unlessLarge(gatherWhole);
     if (whole !== null) return this.#finish(whole, planOf);
     let listed: Gathered;
     try {
@@ -57,20 +69,35 @@ export class ClusterQuery {
       page = yield* listing!.choose(mergedHits(listed, listing!.request, 0), context);
       return () => {};
     });
-    return page === undefined ? failure : this.load(page, listed.index);
+    return page === undefined ? failure : [page, listed.index];
   }
 
   /** Loads the documents of a page from the shard groups, and returns the reply. */
-  async load(page: Page, index: SearchIndex): Promise<Finish> {
+  load(page: Page, index: SearchIndex): Promise<Finish> {
+    return this.#load(page, index).finally(() => this.#groups.release());
+  }
+
+  /** Loads a cursor's page before EXEC, after the pages of the transaction's earlier commands. */
+  loadAhead(index: SearchIndex, id: number, count: number): Promise<Finish> {
+    const { services: { searches }, session } = this.#client, { commands } = session.transaction!;
+    const ahead = readAheads.get(commands) ??
+      { cursors: new Map(), bytes: 0, loading: Promise.resolve() };
+    readAheads.set(commands, ahead);
+    const load = () =>
+      this.load(distributedPage({ index, searches }, id, count, { ahead })!, index);
+    return ahead.loading = ahead.loading.then(load, load);
+  }
+
+  async #load(page: Page, index: SearchIndex): Promise<Finish> {
     // The command may have named the index by an alias, which may have moved since.
     const args = page.args.with(1, encoder.encode(index.name));
     for (
       let { keys } = page;;
       keys = keys.slice(0, Math.ceil(keys.length * SMALLER_PAGE_FRACTION))
     ) {
-      const loading = this.#groups.gather(["LOAD", JSON.stringify(keys)], args, index);
-      const loaded =
-        await (page.isDivisible && keys.length > 1 ? this.#unlessLarge(loading) : loading);
+      const gather = (share?: number) =>
+        this.#groups.gather(["LOAD", JSON.stringify(keys)], args, index, share);
+      const loaded = await (page.isDivisible && keys.length > 1 ? unlessLarge(gather) : gather());
       if (loaded === null) continue;
       if (loaded.index.definition.id !== index.definition.id) {
         fail("TRYAGAIN the index has changed during the query");
@@ -80,17 +107,6 @@ export class ClusterQuery {
       );
       const hitOf = (key: string) => byKey.has(key) ? decodeHit(byKey.get(key)!, 0) : null;
       return this.#runTask(loaded, (context) => page.finish(keys.values().map(hitOf), context));
-    }
-  }
-
-  /** Resolves to null if the results are too large for a shard group or for this node. */
-  async #unlessLarge(gathering: Promise<Gathered>): Promise<Gathered | null> {
-    try {
-      const gathered = await gathering, { queryBudgetBytes } = this.#client.services.settings;
-      return gathered.bytes > queryBudgetBytes * RESULTS_BUDGET_SHARE ? null : gathered;
-    } catch (error) {
-      if ((error as Error).message.startsWith("TOOLARGE")) return null;
-      throw error;
     }
   }
 
@@ -116,6 +132,14 @@ export class ClusterQuery {
   }
 }
 
+/** Resolves to null if the results are too large for a shard group or for this node. */
+function unlessLarge(gather: (share: number) => Promise<Gathered>): Promise<Gathered | null> {
+  return gather(RESULTS_SHARE).catch((error) => {
+    if (error.message.startsWith("TOOLARGE")) return null;
+    throw error;
+  });
+}
+
 function listingOf(plan: () => QueryPlan): QueryPlan["listing"] {
   try {
     return plan().listing;
@@ -126,10 +150,16 @@ function listingOf(plan: () => QueryPlan): QueryPlan["listing"] {
 }
 
 /** Merges the groups' hits for the request with this number. */
-function mergedHits({ results }: Gathered, request: SearchRequest, number: number): Hits {
-  const parts = results.map(({ hits }, group): Hits => ({
-    total: hits[number].total,
-    flow: decodeHits(hits[number].hits, group / results.length),
+function mergedHits({ results }: Gathered, request: SearchRequest, number: number): Found {
+  const sent = results.map(({ hits }) => hits[number]);
+  // The second release does not mark JSON numbers, and the values of all groups must sort alike.
+  const hasTypes = sent.every(({ hits }) => hits.length === 0 || hits[0][5] !== undefined);
+  const parts = sent.map(({ total, hits }, group): Hits => ({
+    total,
+    flow: decodeHits(hits, group / sent.length, hasTypes),
   }));
-  return new MergedHits(request, parts);
+  const merged = new MergedHits(request, parts);
+  if (sent[0].rows === undefined) return merged;
+  const omittedCount = sent.reduce((sum, { total }) => sum + total, 0);
+  return Object.assign(merged, { rows: { flow: decodeRows(sent), omittedCount } });
 }

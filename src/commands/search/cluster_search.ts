@@ -9,6 +9,7 @@ import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import { isLeading } from "../../process/shared_cluster_state.ts";
 import { unknownSubcommand } from "../../protocol/error_replies.ts";
+import { checkQueryBytes, reserveTransfer } from "../../search/query/query_budget.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -19,14 +20,20 @@ import {
   type DefinitionList,
   DEFINITIONS_CHANGING,
   fingerprintOf,
+  RESULT_COPIES,
   type ShardResult,
 } from "./shard_protocol.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
-/** The copies of a shard group's result that count as memory use, such as parsed JSON and hits. */
-const RESULT_COPIES = 3;
+/** The share of the query budget that a group's result may take without a reservation. */
+const UNRESERVED_BUDGET_SHARE = 1 / 128;
+/** A measured result may grow by this factor until it is requested again. */
+const GROWTH_FACTOR = 1.125;
+/** The longest wait for a reservation. A group that fails delays every query in the queue. */
+const RESERVATION_MS_MAX = 30_000;
 /** Matches the errors of a change that is repeated. */
 const ALREADY_APPLIED = /already exists|does not exist|no such index|duplicate/i;
-export const NOT_IN_TRANSACTION =
+const NOT_IN_TRANSACTION =
   "ERR search commands cannot run in a transaction or script in a cluster with several shard groups";
 const MINUS = 45, LINE_FEED = 10;
 const encoder = new TextEncoder();
@@ -43,8 +50,9 @@ export interface Gathered {
 
 export class ClusterSearch {
   readonly #client: QueryClient;
+  #releaseTransfer: (() => void) | null = null;
 
-  constructor(c: CommandContext) {
+  constructor(c: CommandContext, readonly isQuery = false) {
     this.#client = clientOf(c);
   }
 
@@ -72,7 +80,8 @@ export class ClusterSearch {
     const words = ["FT._SHARD", subcommand, ...args].map((arg) =>
       typeof arg === "string" ? encoder.encode(arg) : arg
     );
-    const isRead = subcommand !== "CHANGE" && subcommand !== "ADOPT";
+    // ADOPT can be repeated, so a query that needs it is still a read.
+    const isRead = this.isQuery || subcommand !== "CHANGE" && subcommand !== "ADOPT";
     const reply = await this.#client.services.shardGroups!.ask(
       this.#client.session,
       group,
@@ -80,6 +89,9 @@ export class ClusterSearch {
       isRead,
     );
     const error = errorOf(reply);
+    if (error?.startsWith("ERR unknown command")) {
+      fail(`ERR shard group ${group} runs a release that cannot search across groups: upgrade it`);
+    }
     if (error !== null) fail(error);
     return textOf(reply.subarray(reply.indexOf(LINE_FEED) + 1, -2));
   }
@@ -165,22 +177,31 @@ export class ClusterSearch {
    * Sends a query to every shard group, after the words of `request`, until their results cover all
    * slots. `checked` is the local index for which the user's permissions were checked, or null if
    * this node does not have the index.
+   *
+   * The groups only report the size of a large result, and are asked again once that is reserved. The
+   * caller must then call `release()`. Throws TOOLARGE if the results exceed `share` of the memory for
+   * one query.
    */
   async gather(
     request: ShardRequest,
     args: readonly Uint8Array[],
     checked: SearchIndex | null,
+    share = 1,
   ): Promise<Gathered> {
-    const { searches } = this.#client.services,
-      session = this.#client.session,
-      name = textOf(args[1]);
-    const endsAtMs = performance.now() + FORWARD_MS_MAX;
+    const { services: { searches, settings: { queryBudgetBytes } }, session } = this.#client;
+    const name = textOf(args[1]);
+    let endsAtMs = performance.now() + FORWARD_MS_MAX;
+    let bytesMax = Math.ceil(queryBudgetBytes * UNRESERVED_BUDGET_SHARE);
     for (let index = checked;;) {
-      const texts = index === null ? ["null"] : await this.#askAll(request, args, index);
-      const results = texts.map((text): ShardResult => JSON.parse(text));
+      const results = index === null ? [null] : await this.#askAll(request, args, index, bytesMax);
       if (index !== null && coversAllSlots(results)) {
-        const bytes = texts.reduce((sum, { length }) => sum + length * RESULT_COPIES, 0);
-        return { index, results, bytes };
+        const sizes = results.map(({ bytes }) => bytes), bytes = sizes.reduce((a, b) => a + b);
+        checkQueryBytes(bytes, queryBudgetBytes * share);
+        if (!results.some(({ isWithheld }) => isWithheld)) return { index, results, bytes };
+        bytesMax = Math.ceil(Math.max(...sizes) * GROWTH_FACTOR);
+        await this.#reserve(index, bytes * GROWTH_FACTOR);
+        endsAtMs = performance.now() + FORWARD_MS_MAX;
+        continue;
       }
       if (performance.now() > endsAtMs) {
         fail("TRYAGAIN the shard groups disagree on their slots or indexes");
@@ -198,20 +219,43 @@ export class ClusterSearch {
     }
   }
 
-  #askAll(
+  /** Releases the reservation for the results of `gather()`. */
+  release(): void {
+    this.#releaseTransfer?.();
+    this.#releaseTransfer = null;
+  }
+
+  async #reserve({ memory }: SearchIndex, bytes: number): Promise<void> {
+    const { services: { settings }, session } = this.#client, startMs = performance.now();
+    this.release();
+    this.#releaseTransfer = await reserveTransfer(memory.words, bytes, settings.queryBudgetBytes);
+    if (session.isClosing || performance.now() - startMs > RESERVATION_MS_MAX) {
+      fail("ERR Timeout limit was reached while other queries used search-query-memory");
+    }
+  }
+
+  async #askAll(
     request: ShardRequest,
     args: readonly Uint8Array[],
     { definition }: SearchIndex,
-  ): Promise<string[]> {
+    bytesMax: number,
+  ): Promise<ShardResult[]> {
     const fingerprint = fingerprintOf(definition);
-    return Promise.all(
-      this.#groups.map((group) => this.#ask(group, ...request, fingerprint, ...args)),
+    const ask = (...words: [string, ...string[]]) =>
+      Promise.all(this.#groups.map((group) => this.#ask(group, ...words, fingerprint, ...args)));
+    const texts = await ask("PART", `${bytesMax}`, ...request).catch((error) => {
+      if (error.message !== unknownSubcommand("PART", "FT._SHARD")) throw error;
+      // An older node sends all its hits, and rows cannot be merged with those.
+      return ask(...request);
+    });
+    return texts.map((text) =>
+      text === "null" ? null : { bytes: text.length * RESULT_COPIES, ...JSON.parse(text) }
     );
   }
 }
 
 function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
+  return sleep(FORWARD_RETRY_MS);
 }
 
 function areDefinitionsChanging(error: unknown): boolean {

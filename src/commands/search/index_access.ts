@@ -52,20 +52,29 @@ export function errorReply(error: unknown): Finish {
   return (reply) => reply.error(error.message);
 }
 
+/** Returns the result of `run`, or the reply for the expected error that it throws. */
+export function orErrorReply<Result>(run: () => Result): Result | Finish {
+  try {
+    return run();
+  } catch (error) {
+    return errorReply(error);
+  }
+}
+
 /**
  * Runs a handler that returns its reply, a promise of it, or nothing if it has replied or parked.
  */
 export function respond(c: CommandContext, handle: () => Finish | Promise<Finish> | void): void {
-  let outcome;
-  try {
-    outcome = handle();
-  } catch (error) {
-    outcome = errorReply(error);
-  }
+  const outcome = orErrorReply(handle);
   if (outcome instanceof Promise) c.park(outcome.catch(errorReply));
   else outcome?.(c.reply);
 }
 
 export function isResp3({ session }: CommandContext): boolean {
   return session.protocolVersion === 3 && !session.speaksJson;
+}
+
+/** Whether EXEC is running the command ahead of its locks, where it can wait. See `asks_nodes`. */
+export function isBeforeExec({ isInTransaction, session }: CommandContext): boolean {
+  return !isInTransaction && session.transaction?.isOpen === true;
 }

@@ -11,6 +11,7 @@ import {
   filter,
   type Flow,
   group,
+  type PartialRows,
   type SortColumn,
   type Stage,
 } from "../../search/aggregate/stages.ts";
@@ -83,14 +84,34 @@ export class Pipeline {
     this.#names = this.#columns.names;
   }
 
-  *run(rows: Flow, budget: QueryBudget): Flow {
+  *run(rows: Flow, budget: QueryBudget, stages: readonly Stage[] = this.#stages): Flow {
     const run = { budget, omittedCount: 0 };
     this.total = 0;
-    for (const row of this.#stages.reduce((flow, stage) => stage(flow, run), rows)) {
+    for (const row of stages.reduce((flow, stage) => stage(flow, run), rows)) {
       if (row !== null) this.total++;
       yield row;
     }
     this.total += run.omittedCount;
+  }
+
+  /** Runs a shard group's part: the steps up to and including the first SORTBY, LIMIT or GROUPBY. */
+  runPartial(rows: Flow, budget: QueryBudget): PartialRows {
+    const run = { budget, omittedCount: 0, flow: rows };
+    for (const stage of this.#stages) {
+      run.flow = (stage.split?.partial ?? stage)(run.flow, run);
+      if (stage.split !== undefined) break;
+    }
+    return run;
+  }
+
+  /** Runs the rest of the steps on the joined results of `runPartial()`. */
+  runMerge({ flow, omittedCount }: PartialRows, budget: QueryBudget): Flow {
+    const stages = this.#stages, at = stages.findIndex(({ split }) => split !== undefined);
+    const merge: Stage = function* (rows, run) {
+      run.omittedCount = omittedCount;
+      yield* stages[at].split!.merge(rows, run);
+    };
+    return this.run(flow, budget, at < 0 ? [] : [merge, ...stages.slice(at + 1)]);
   }
 
   /** Runs only APPLY and FILTER, on rows that an earlier run has sorted and limited. */

@@ -2,7 +2,7 @@
 import { rangesOf, SLOTS } from "../../bytes/slots.ts";
 import type { WaitingWork, Work } from "../../runtime/pacing.ts";
 import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
-import { BudgetBusy, QueryBudget } from "../../search/query/query_budget.ts";
+import { BudgetBusy, checkQueryBytes, QueryBudget } from "../../search/query/query_budget.ts";
 import { SearchRun } from "../../search/query/search_run.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { Session } from "../../session.ts";
@@ -25,7 +25,7 @@ import {
 import { finishQuery } from "./query_turns.ts";
 import { type ReplyFormat, replyFormatOf, ResultList } from "./result_list.ts";
 import { planSearch } from "./search_plan.ts";
-import { encodeHit, type ShardResult } from "./shard_protocol.ts";
+import { encodeHit, encodeValue, RESULT_COPIES, type ShardResult } from "./shard_protocol.ts";
 
 /** The planner of each query command, by command name. */
 export const PLANNERS: Readonly<Record<string, Planner>> = {
@@ -44,11 +44,8 @@ export const PLANNERS: Readonly<Record<string, Planner>> = {
 const INFO_PLANNERS: ReadonlySet<Planner> = new Set([planInfo, planAliasList]);
 /** The memory charged for each argument, in addition to its bytes. */
 const ARGUMENT_BYTES = 128;
-/**
- * A hit that is sent to another node is charged at this many times its size. It is in memory as
- * JSON text, in the joined reply, and in the encoded reply.
- */
-const SHARD_REPLY_COPIES = 3;
+/** The least memory that a hit or row counts for when it is sent to another node. */
+const ITEM_BYTES_MIN = 128;
 
 /** The client of a query. Unlike a command's context, it stays valid while the query waits. */
 export interface QueryClient {
@@ -75,8 +72,14 @@ export interface QueryTask {
   readonly replacement?: (() => Promise<Finish> | null) | undefined;
 }
 
-/** Returns the requests that a shard group runs for a plan. */
-export type ShardPart = (plan: QueryPlan, index: SearchIndex) => QueryPlan["requests"];
+/** A shard group's part of a query. */
+export interface ShardPart {
+  requests(plan: QueryPlan): QueryPlan["requests"];
+  /** The largest result that the coordinator accepts. A larger one is only measured. */
+  readonly bytesMax: number;
+  /** Whether the coordinator accepts the rows of `QueryPlan.reduce()`. */
+  readonly mayReduce: boolean;
+}
 
 /**
  * Plans and runs a query. With `part`, the query covers only the hash slots that this shard group
@@ -121,23 +124,37 @@ function* shardQuery(
   for (let slot = 0; slot < SLOTS; slot++) owned[slot] = slots.ownerOf(slot) === ownGroup ? 1 : 0;
   const snapshot = () => new IndexSnapshot(searches, index, budget, owned), parts: string[] = [];
   const summary = plan.summarize === undefined ? null : yield* plan.summarize(index, snapshot);
-  for (const request of part(plan, index)) {
+  const summaryText = JSON.stringify(summary);
+  let bytes = summaryText.length * RESULT_COPIES;
+  for (const request of part.requests(plan)) {
     // The coordinator needs all of this group's nearest neighbours, to choose the nearest across
     // all groups.
     const count = request.query.nearest === null ? request.count : Infinity;
-    const run = new SearchRun(snapshot(), { ...request, count, offset: 0 }), hits: string[] = [];
-    yield* forEach(run.flow, (hit) => {
-      const text = JSON.stringify(encodeHit(hit));
-      budget.charge(ARGUMENT_BYTES + text.length * SHARD_REPLY_COPIES);
-      hits.push(text);
-    });
-    parts.push(`{"total":${run.total},"hits":[${hits}]}`);
+    const run = new SearchRun(snapshot(), { ...request, count, offset: 0 }), items: string[] = [];
+    const add = (item: unknown) => {
+      const text = JSON.stringify(item);
+      const itemBytes = Math.max(ITEM_BYTES_MIN, text.length * RESULT_COPIES);
+      if ((bytes += itemBytes) > part.bytesMax) return checkQueryBytes(bytes, budget.totalBytes);
+      budget.charge(itemBytes);
+      items.push(text);
+    };
+    const rows = part.mayReduce ? plan.reduce?.(run, budget) : null;
+    if (rows) {
+      yield* forEach(rows.flow, (row) => add(encodeValue(row)));
+      parts.push(`{"total":${rows.omittedCount},"hits":[],"rows":[${items}]}`);
+    } else {
+      yield* forEach(run.flow, (hit) => add(encodeHit(hit)));
+      parts.push(`{"total":${run.total},"hits":[${items}]}`);
+    }
   }
   // If a slot has moved during the query, its keys may have been deleted here. In that case, report
   // that the result covers no slots, so that the coordinator asks again.
   const covered = slots.version === version ? rangesOf((slot) => owned[slot] === 1) : [];
-  const rest = { slots: covered, summary } satisfies Omit<NonNullable<ShardResult>, "hits">;
-  return (reply) => reply.bulkText(`{"hits":[${parts}],${JSON.stringify(rest).slice(1)}`);
+  const rest = { slots: covered, bytes } satisfies Partial<ShardResult>;
+  const content = bytes > part.bytesMax
+    ? '"isWithheld":true'
+    : `"hits":[${parts}],"summary":${summaryText}`;
+  return (reply) => reply.bulkText(`{${content},${JSON.stringify(rest).slice(1)}`);
 }
 
 /** Runs a task in time slices, between other clients' commands. Must be the handler's last call. */

@@ -1,4 +1,5 @@
 // Query plans, which split a command into work for each shard group and a final merge.
+import type { PartialRows } from "../../search/aggregate/stages.ts";
 import { type IndexDefinition, SearchError } from "../../search/definition.ts";
 import { isStepOver, startStep, type Work } from "../../runtime/pacing.ts";
 import { TopK } from "../../search/query/top_k.ts";
@@ -34,9 +35,16 @@ export interface QueryPlan<Summary = unknown> {
   readonly timeoutMs: number;
   /** Computes any other result that a shard group contributes. It must be JSON-serializable. */
   summarize?(index: SearchIndex, snapshot: () => IndexSnapshot): Work<Summary>;
+  /** Reduces a shard group's hits to the rows that it sends instead. Returns null if it cannot. */
+  reduce?(hits: Hits, budget: QueryBudget): PartialRows | null;
   finish(results: QueryResults<Summary>): Work<Finish>;
   /** An alternative for several shard groups, which transfers only the documents of the reply. */
   readonly listing?: Listing | undefined;
+}
+
+/** The result of a request. If the shard groups have reduced their hits, it has only `rows`. */
+export interface Found extends Hits {
+  readonly rows?: PartialRows;
 }
 
 /** The first of two rounds. It chooses documents, which the second loads by their keys. */
@@ -45,7 +53,7 @@ export interface Listing {
   readonly request: SearchRequest;
   /** Whether it starts a cursor. Other queries need two rounds only if one is too large. */
   readonly isCursor: boolean;
-  choose(hits: Hits, context: QueryContext): Work<Page>;
+  choose(hits: Found, context: QueryContext): Work<Page>;
 }
 
 /** The documents of one reply. */
@@ -62,7 +70,7 @@ export interface Page {
 
 export interface QueryResults<Summary> {
   /** The hits of each of the plan's requests. */
-  readonly hits: readonly Hits[];
+  readonly hits: readonly Found[];
   /** The result of `summarize()` from each shard group. */
   readonly summaries: readonly Summary[];
   readonly context: QueryContext;

@@ -3,7 +3,7 @@
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { QueryBudget } from "../../search/query/query_budget.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { isResp3 } from "./index_access.ts";
+import { isBeforeExec, isResp3 } from "./index_access.ts";
 import { mapOf, type Tree, treeBytes, writeTree } from "./search_replies.ts";
 
 /**
@@ -20,13 +20,14 @@ const UNBUFFERED_COPIES = 3;
 /** How a client wants its replies. */
 export interface ReplyFormat {
   readonly isResp3: boolean;
-  /** The client's writer, and its version of RESP. */
-  readonly reply: ReplyWriter;
+  /** The client's writer if it is known yet, and its version of RESP. */
+  readonly reply: ReplyWriter | null;
   readonly version: number;
 }
 
 export function replyFormatOf(c: CommandContext): ReplyFormat {
-  return { isResp3: isResp3(c), reply: c.reply, version: c.reply.isResp3 ? 3 : 2 };
+  const reply = isBeforeExec(c) ? null : c.reply;
+  return { isResp3: isResp3(c), reply, version: c.reply.isResp3 ? 3 : 2 };
 }
 
 export class ResultList {
@@ -44,13 +45,13 @@ export class ResultList {
   }
 
   add(element: Tree): void {
-    const { reply, version } = this.format, canEncode = reply.createBuffered !== undefined;
+    const { reply, version } = this.format, canEncode = reply?.createBuffered !== undefined;
     const bytes = treeBytes(element) * (canEncode ? 1 : UNBUFFERED_COPIES);
     this.#resize(this.bytes + bytes);
     this.#pending.push(element);
     this.length++;
     if ((this.#pendingBytes += bytes) <= PENDING_BYTES_MAX || !canEncode) return;
-    const encoded = this.#encoded ??= reply.createBuffered!();
+    const encoded = this.#encoded ??= reply!.createBuffered!();
     encoded.useVersion(version);
     this.#writePending(encoded);
     this.#resize(encoded.out.segmentBytes + encoded.out.position);

@@ -216,6 +216,15 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         summary: "Internal: load listed documents",
       },
       {
+        ...handledBy("shardPart", ["readonly", ...INTERNAL]),
+        name: "ft._shard|part",
+        syntax: "bytes:integer subcommand argument...",
+        arity: -5,
+        since: OWN_SINCE,
+        complexity: "Depends on subcommand.",
+        summary: "Internal: QUERY, LIST or LOAD with a size limit and partial aggregation",
+      },
+      {
         ...handledBy("shardDefinitions", ["readonly", ...INTERNAL]),
         name: "ft._shard|definitions",
         arity: 2,

@@ -12,9 +12,15 @@ import { CHANGES, READS } from "../prefix_permissions.ts";
 import { distributedPage, readCursor } from "./aggregate_plan.ts";
 import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.ts";
 import { ClusterQuery } from "./cluster_query.ts";
-import { ClusterSearch, NOT_IN_TRANSACTION } from "./cluster_search.ts";
+import { ClusterSearch } from "./cluster_search.ts";
 import { deleteDocuments } from "./document_deletion.ts";
-import { checkPermissions, errorReply, mayAccess, openIndex } from "./index_access.ts";
+import {
+  checkPermissions,
+  errorReply,
+  isBeforeExec,
+  mayAccess,
+  openIndex,
+} from "./index_access.ts";
 import { applyChange, type Definitions, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
 import { planAndRunQuery, PLANNERS, runTask, type ShardPart } from "./query_execution.ts";
@@ -27,6 +33,9 @@ import {
 } from "./shard_protocol.ts";
 
 export { respond } from "./index_access.ts";
+
+const CURSOR_CANNOT_WAIT =
+  "ERR a cursor over several shard groups cannot be read in a script, or after SELECT in MULTI";
 
 /**
  * Loads the stemmers that the indexes or the running command need. Returns null if they are ready.
@@ -117,10 +126,12 @@ export const handlers = {
     const { cluster, searches } = c.services;
     const page = cluster && distributedPage({ index, searches }, id, count);
     if (page !== null) {
-      if (c.isInTransaction) fail(NOT_IN_TRANSACTION);
-      c.wait = Wait.forReply(QUERY, new ClusterQuery(c).load(page, index).catch(errorReply));
-      return;
+      if (c.isInTransaction) fail(CURSOR_CANNOT_WAIT);
+      const query = new ClusterQuery(c);
+      const loading = isBeforeExec(c) ? query.loadAhead(index, id, count) : query.load(page, index);
+      c.wait = Wait.forReply(QUERY, loading.catch(errorReply));
     }
+    if (page !== null || isBeforeExec(c)) return;
     const start = (context: QueryContext) => readCursor(context, id, count);
     runTask(c, { index, heldBytes: 0, isInfo: true, start });
   },
@@ -132,25 +143,14 @@ export const handlers = {
     return (reply) => reply.ok();
   },
 
-  /** FT._SHARD QUERY fingerprint command index [argument ...] */
+  /** FT._SHARD <QUERY | LIST | LOAD documents> fingerprint command index [argument ...] */
   shardQuery(c: CommandContext): Outcome | void {
-    return runPart(c, nodeArguments(c), (plan) => plan.requests);
+    return runPart(c, c.argText(1), nodeArguments(c), Infinity);
   },
 
-  /** FT._SHARD LIST fingerprint command argument [argument ...] */
-  shardList(c: CommandContext): Outcome | void {
-    return runPart(c, nodeArguments(c), (plan) => [plan.listing!.request]);
-  },
-
-  /** FT._SHARD LOAD documents fingerprint command argument [argument ...], with `Page.keys` as JSON */
-  shardLoad(c: CommandContext): Outcome | void {
-    const [documents, ...args] = nodeArguments(c), keys: string[] = JSON.parse(textOf(documents));
-    return runPart(c, args, (plan, index) => {
-      const listed = keys.values()
-        .map((key) => ({ id: index.read(() => index.documents.idOf(fromBase64(key))) }))
-        .filter(({ id }) => id >= 0);
-      return [{ ...plan.requests[0], listed }];
-    });
+  /** FT._SHARD PART bytes <QUERY | LIST | LOAD documents> fingerprint command index [argument ...] */
+  shardPart(c: CommandContext): Outcome | void {
+    return runPart(c, c.argText(3), nodeArguments(c).slice(2), c.argInteger(2));
   },
 
   /** FT._SHARD DEFINITIONS */
@@ -196,16 +196,27 @@ export const handlers = {
   },
 };
 
-/** Runs this shard group's part of a query. */
+/** Runs this shard group's part of a query. The documents of LOAD are `Page.keys` as JSON. */
 function runPart(
   c: CommandContext,
-  [fingerprint, ...args]: readonly Uint8Array[],
-  part: ShardPart,
+  subcommand: string,
+  words: Uint8Array[],
+  bytesMax: number,
 ): Outcome | void {
+  const keys: string[] | null = subcommand === "LOAD" ? JSON.parse(textOf(words.shift()!)) : null;
+  const [fingerprint, ...args] = words;
   const index = c.services.searches.find(c.session.database, textOf(args[1]));
   if (index === null || fingerprintOf(index.definition) !== textOf(fingerprint)) {
     return (reply) => reply.bulkText("null");
   }
+  const requests: ShardPart["requests"] = (plan) => {
+    if (keys === null) return subcommand === "LIST" ? [plan.listing!.request] : plan.requests;
+    const listed = keys.values()
+      .map((key) => ({ id: index.read(() => index.documents.idOf(fromBase64(key))) }))
+      .filter(({ id }) => id >= 0);
+    return [{ ...plan.requests[0], listed }];
+  };
+  const part = { requests, bytesMax, mayReduce: keys === null && bytesMax !== Infinity };
   planAndRunQuery(c, index, PLANNERS[commandName(args)], args, { part });
 }
 

@@ -31,6 +31,8 @@ type HitFormat = (hit: Hit, isResp3: boolean) => Map<Tree, Tree>;
 interface ReturnField {
   readonly name: string;
   readonly as: Uint8Array;
+  /** Whether an earlier entry has the same name in the reply. The first one wins. */
+  readonly isRepeated?: boolean;
 }
 
 class SearchArguments extends QueryArguments {
@@ -99,18 +101,16 @@ function conditionOf(
   return numberFilter(definition, fieldNumber(definition, name, "NUMERIC"), from, to);
 }
 
-/**
- * Parses the list of RETURN. If two entries have the same name in the reply, the first one wins.
- */
 function readReturnFields(list: readonly Uint8Array[]): ReturnField[] {
-  const returned = new Map<string, ReturnField>();
+  const returned: ReturnField[] = [], names = new Set<string>();
   for (let at = 0; at < list.length; at++) {
     const name = list[at].subarray(textOf(list[at])[0] === "@" ? 1 : 0);
     const isRenamed = at + 2 < list.length && /^AS$/i.test(textOf(list[at + 1]));
     const as = isRenamed ? list[at += 2] : name;
-    if (!returned.has(latin1(as))) returned.set(latin1(as), { name: textOf(name), as });
+    returned.push({ name: textOf(name), as, isRepeated: names.has(latin1(as)) });
+    names.add(latin1(as));
   }
-  return [...returned.values()];
+  return returned;
 }
 
 /** Without SORTBY, results are ordered by vector distance if there is one, or else by score. */
@@ -136,17 +136,18 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
   const distanceNames = query.vectors.map(({ distanceName }) =>
     returned === null
       ? distanceName
-      : returned.find(({ name }) => name === distanceName)?.as ?? null
+      : returned.find(({ name, isRepeated }) => name === distanceName && !isRepeated)?.as ?? null
   );
   // As in RediSearch, the reply has the sort field first, followed by the whole document.
   const sortField = returned === null ? fieldByAlias(definition, options.sortBy ?? "") : undefined;
-  const sorted = sortField === undefined
+  const sorted: ReturnField[] = sortField === undefined
     ? []
     : [{ name: sortField.alias, as: encoder.encode(sortField.alias) }];
   const showsSortKey = sortField !== undefined && sortField.alias !== sortField.name &&
     sortsFolded(definition, sortField);
-  const stored = (hasContent ? returned ?? sorted : [])
+  const listed = (hasContent ? returned ?? sorted : [])
     .filter(({ name }) => query.vectors.every(({ distanceName }) => distanceName !== name));
+  const stored = listed.filter(({ isRepeated }) => !isRepeated);
   const request: SearchRequest = {
     query,
     order: orderOf(options, query, definition),
@@ -163,7 +164,9 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
       if (name === null || Number.isNaN(distances[i])) return;
       content.set(name, numberText(reportedDistance(distances[i], query.vectors[i].field)));
     });
-    stored.forEach(({ as }, i) => values[i] !== null && content.set(as, values[i]));
+    // A node of the second release also sends the repeated fields, and does not send the sort field.
+    const sent = values.length > stored.length ? listed : stored;
+    sent.forEach(({ as, isRepeated }, i) => values[i] && !isRepeated && content.set(as, values[i]));
     const sortName = returned === null && values[0] != null ? stored[0].as : null;
     if (sortName !== null && showsSortKey) content.set(sortName, sortKey);
     for (let i = 0; i < all.length; i += 2) {

@@ -5,8 +5,12 @@ import { compareValues, numberIn, type Row, textOf, type Value, valueBytes } fro
 import type { Lookup } from "./expression.ts";
 
 /** A reducer's state for one group. */
-export interface Accumulator {
+export interface Accumulator<State extends Value = Value> {
   add(row: Row): void;
+  /** Returns a summary of the rows. Nodes exchange it, so its form must not change. */
+  state(): State;
+  /** Adds the rows that another accumulator has summarized. */
+  merge(state: State): void;
   result(): Value;
 }
 
@@ -36,7 +40,7 @@ const SAMPLE_MAX = 1000;
 const ENTRY_BYTES = 96, NUMBER_BYTES = 24;
 
 export const REDUCERS: Readonly<Record<string, Reducer>> = {
-  COUNT: { least: 0, most: 0, begin: () => () => foldAccumulator(0, (count) => count + 1) },
+  COUNT: { least: 0, most: 0, begin: () => counter },
   COUNT_DISTINCT: distinctReducer((values) => values.length),
   // The count is exact here, although Redis only estimates it.
   COUNT_DISTINCTISH: distinctReducer((values) => values.length),
@@ -88,9 +92,10 @@ export function readReducer(
   });
 }
 
-function foldAccumulator(begin: number, add: (sum: number) => number): Accumulator {
-  let sum = begin;
-  return { add: () => void (sum = add(sum)), result: () => sum };
+function counter(): Accumulator<number> {
+  let count = 0;
+  const result = () => count;
+  return { add: () => count++, state: result, merge: (other) => count += other, result };
 }
 
 function distinctReducer(result: (values: Value[]) => Value): Reducer {
@@ -99,15 +104,17 @@ function distinctReducer(result: (values: Value[]) => Value): Reducer {
     most: 1,
     begin: (args) => {
       const read = args.stored(0);
-      return (budget) => {
+      return (budget): Accumulator<Value[]> => {
         const values = new Map<string, Value>();
+        const add = (value: Value) => {
+          if (value === null || values.has(textOf(value))) return;
+          budget.charge(ENTRY_BYTES + valueBytes(value));
+          values.set(textOf(value), value);
+        };
         return {
-          add: (row) => {
-            const value = read(row);
-            if (value === null || values.has(textOf(value))) return;
-            budget.charge(ENTRY_BYTES + valueBytes(value));
-            values.set(textOf(value), value);
-          },
+          add: (row) => add(read(row)),
+          state: () => [...values.values()],
+          merge: (others) => others.forEach(add),
           result: () => result([...values.values()]),
         };
       };
@@ -126,17 +133,14 @@ function extreme(sign: number): Reducer {
     begin: (args) => {
       const read = args.stored(0);
       return () => {
-        let best: number | bigint | null = null;
-        return {
-          add: (row) => {
-            const value = read(row), text = typeof value === "number" ? "" : textOf(value);
-            const number = /^-?\d{16,20}$/.test(text) ? BigInt(text) : numberIn(value);
-            if (
-              number === number && (best === null || (sign < 0 ? number < best : number > best))
-            ) best = number;
-          },
-          result: () => typeof best === "bigint" ? String(best) : best ?? -sign * Infinity,
+        let best: number | bigint = -sign * Infinity;
+        const merge = (value: Value) => {
+          const text = typeof value === "number" ? "" : textOf(value);
+          const number = /^-?\d{16,20}$/.test(text) ? BigInt(text) : numberIn(value);
+          if (sign < 0 ? number < best : number > best) best = number;
         };
+        const result = () => typeof best === "bigint" ? String(best) : best;
+        return { add: (row) => merge(read(row)), state: result, merge, result };
       };
     },
   };
@@ -155,15 +159,33 @@ class RunningStats {
     return Number.isFinite(this.#sum) ? this.#sum + this.#error : this.#sum;
   }
 
+  get state(): number[] {
+    return [this.count, this.squares, this.#mean, this.#sum, this.#error];
+  }
+
   add(number: number): void {
-    this.count++;
+    this.#addToSum(number);
+    const delta = number - this.#mean;
+    this.#mean += delta / ++this.count;
+    this.squares += delta * (number - this.#mean);
+  }
+
+  /** Adds the numbers of another `state` (Chan, Golub and LeVeque, 1979). */
+  merge([count, squares, mean, sum, error]: number[]): void {
+    if (count === 0) return;
+    this.#addToSum(sum);
+    this.#error += error;
+    const delta = mean - this.#mean, share = count / (this.count + count);
+    this.squares += squares + this.count * share * delta * delta;
+    this.#mean += delta * share;
+    this.count += count;
+  }
+
+  #addToSum(number: number): void {
     const before = this.#sum, sum = this.#sum += number;
     this.#error += Math.abs(before) >= Math.abs(number)
       ? before - sum + number
       : number - sum + before;
-    const delta = number - this.#mean;
-    this.#mean += delta / this.count;
-    this.squares += delta * (number - this.#mean);
   }
 }
 
@@ -181,6 +203,8 @@ function numericReducer(result: (numbers: RunningStats) => Value): Reducer {
             const number = numberIn(read(row));
             if (number === number) numbers.add(number);
           },
+          state: () => numbers.state,
+          merge: (state: number[]) => numbers.merge(state),
           result: () => result(numbers),
         };
       };
@@ -196,13 +220,15 @@ function quantile(args: ReducerArguments): AccumulatorFactory {
   }
   return (budget) => {
     const numbers: number[] = [];
+    const add = (number: number) => {
+      if (number !== number) return;
+      budget.charge(NUMBER_BYTES);
+      numbers.push(number);
+    };
     return {
-      add: (row) => {
-        const number = numberIn(read(row));
-        if (number !== number) return;
-        budget.charge(NUMBER_BYTES);
-        numbers.push(number);
-      },
+      add: (row) => add(numberIn(read(row))),
+      state: () => numbers,
+      merge: (others: number[]) => others.forEach(add),
       result: () => {
         const sorted = Float64Array.from(numbers).sort();
         return sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? NaN;
@@ -224,18 +250,17 @@ function firstValue(args: ReducerArguments): AccumulatorFactory {
   const by = words.length > 1 ? args.column(2) : null, sign = order === "ASC" ? 1 : -1;
   return (budget) => {
     let first: Value = null, least: Value = null, hasValue = false;
+    const add = (value: Value, key: Value) => {
+      const isEarlier = key !== null && (least === null || compareValues(key, least) * sign < 0);
+      if (hasValue && !isEarlier) return;
+      hasValue = true;
+      budget.release(valueBytes([first, least]));
+      budget.charge(valueBytes([first = value, least = key]));
+    };
     return {
-      add: (row) => {
-        const key = by?.(row) ?? null;
-        const isEarlier = by !== null && key !== null &&
-          (least === null || compareValues(key, least) * sign < 0);
-        if (hasValue && !isEarlier) return;
-        hasValue = true;
-        budget.release(valueBytes([first, least]));
-        first = read(row);
-        least = key;
-        budget.charge(valueBytes([first, least]));
-      },
+      add: (row) => add(read(row), by?.(row) ?? null),
+      state: () => [first, least],
+      merge: ([value, key]: Value[]) => add(value, key),
       result: () => first,
     };
   };
@@ -260,6 +285,18 @@ function randomSample(args: ReducerArguments): AccumulatorFactory {
         if (at >= size) return;
         if (at < sample.length) budget.release(valueBytes(sample[at]));
         budget.charge(valueBytes(sample[at] = read(row)));
+      },
+      state: () => [count, sample],
+      merge: ([otherCount, others]: [number, Value[]]) => {
+        budget.release(valueBytes(sample));
+        const samples = [sample.splice(0), others], left = [count, otherCount];
+        // Draw from each sample in proportion to the undrawn rows that it stands for.
+        for (count += otherCount; sample.length < Math.min(size, count);) {
+          const side = Math.random() * (left[0] + left[1]) < left[0] ? 0 : 1, from = samples[side];
+          left[side]--;
+          sample.push(from.splice(Math.floor(Math.random() * from.length), 1)[0]);
+        }
+        budget.charge(valueBytes(sample));
       },
       result: () => sample,
     };

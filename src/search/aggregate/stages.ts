@@ -19,7 +19,22 @@ import {
 } from "./value.ts";
 
 export type Flow = Generator<Row | null, void>;
-export type Stage = (rows: Flow, run: StageRun) => Flow;
+
+export interface Stage {
+  (rows: Flow, run: StageRun): Flow;
+  /**
+   * Set if the stage depends on more than one row. Each shard group can run `partial` on its own
+   * rows, and `merge` turns their joined output into that of the stage.
+   */
+  readonly split?: { readonly partial: Stage; readonly merge: Stage };
+}
+
+/** The output of the stages that shard groups run. */
+export interface PartialRows {
+  readonly flow: Flow;
+  /** Their `StageRun.omittedCount`, once the flow has ended. */
+  readonly omittedCount: number;
+}
 
 /** What the stages of one run share. */
 export interface StageRun {
@@ -69,15 +84,17 @@ export function arrange(
   countsAll = false,
 ): Stage {
   const isExhaustive = countsAll || columns.length > 0, end = count === 0 ? 0 : offset + count;
-  return function* (rows, run) {
-    let at = 0;
-    if (end === 0 && !isExhaustive) return;
-    for (const row of columns.length === 0 ? rows : sorted(rows, columns, end, run)) {
-      if (row === null || at++ >= offset && at <= end) yield row;
-      else if (isExhaustive) run.omittedCount++;
-      if (at === end && !isExhaustive) return;
-    }
-  };
+  const from = (start: number): Stage =>
+    function* (rows, run) {
+      let at = 0;
+      if (end === 0 && !isExhaustive) return;
+      for (const row of columns.length === 0 ? rows : sorted(rows, columns, end, run)) {
+        if (row === null || at++ >= start && at <= end) yield row;
+        else if (isExhaustive) run.omittedCount++;
+        if (at === end && !isExhaustive) return;
+      }
+    };
+  return Object.assign(from(offset), { split: { partial: from(0), merge: from(offset) } });
 }
 
 interface Ranked {
@@ -136,6 +153,17 @@ function sortValue(value: Value | undefined, isNumeric: boolean): Value {
 
 /** GROUPBY. Yields a row per group: the grouping values, then the reducers' results. */
 export function group(columns: readonly number[], reducers: readonly AccumulatorFactory[]): Stage {
+  const partial = grouping(columns, reducers, "partial"),
+    merge = grouping(columns, reducers, "merge");
+  return Object.assign(grouping(columns, reducers, "whole"), { split: { partial, merge } });
+}
+
+/** The rows from "partial" to "merge" have the reducers' states instead of their results. */
+function grouping(
+  columns: readonly number[],
+  reducers: readonly AccumulatorFactory[],
+  phase: "whole" | "partial" | "merge",
+): Stage {
   return function* (rows, run) {
     const { budget } = run, groupBytes = ENTRY_BYTES + reducers.length * ACCUMULATOR_BYTES;
     const groups = new Map<string, { readonly key: Row; readonly of: readonly Accumulator[] }>();
@@ -147,15 +175,17 @@ export function group(columns: readonly number[], reducers: readonly Accumulator
         found = { key, of: reducers.map((create) => create(budget)) };
         groups.set(name, found);
       }
-      for (const each of found.of) each.add(row);
+      if (phase === "merge") found.of.forEach((each, i) => each.merge(row[key.length + i]!));
+      else for (const each of found.of) each.add(row);
     };
     for (const row of rows) {
       if (row === null) yield null;
+      else if (phase === "merge") add(row.slice(0, columns.length) as Value[], row);
       else for (const key of keysOf(columns.map((index) => row[index] ?? null))) add(key, row);
     }
     let count = run.omittedCount = 0;
     for (const { key, of } of groups.values()) {
-      yield [...key, ...of.map((each) => each.result())];
+      yield [...key, ...of.map((each) => phase === "partial" ? each.state() : each.result())];
       if (++count % ROWS_PER_PAUSE === 0) yield null;
     }
   };

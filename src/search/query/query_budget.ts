@@ -7,8 +7,12 @@
 // A query that outgrows the pool becomes the large query. If another query already has that role,
 // the growing query frees all its memory, waits in line and starts again. The large query never
 // waits, so there is no deadlock.
+//
+// Results from other shard groups are charged when they are merged. Until then, `reserveTransfer()`
+// limits them. It takes nothing from the parts above, which this node's own group needs to answer.
 import { SearchError } from "../definition.ts";
 import { BUDGET } from "../memory/index_memory.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 /** The pool is granted in these units, so that few charges touch shared memory. */
 const UNIT_BYTES = 16_384;
@@ -31,6 +35,38 @@ export class BudgetBusy extends SearchError {
  * in the queue polls.
  */
 let line: Promise<void> = Promise.resolve();
+
+/** The end of this worker's queue in `reserveTransfer()`. */
+let transferLine: Promise<void> = Promise.resolve();
+
+/** Throws if one query may not hold `bytes` of a budget of `totalBytes`. */
+export function checkQueryBytes(bytes: number, totalBytes: number): void {
+  if (bytes <= totalBytes / 2) return;
+  throw new SearchError(
+    `TOOLARGE the query needs more than ${Math.floor(totalBytes / 2)} bytes, half of ` +
+      "search-query-memory: ask for fewer rows or fields, or use a cursor",
+  );
+}
+
+/**
+ * Waits until the results in transit to this node take at most an eighth of the budget, and adds
+ * `bytes` to them. Returns the function that releases the bytes.
+ */
+export async function reserveTransfer(
+  words: Int32Array,
+  bytes: number,
+  totalBytes: number,
+): Promise<() => void> {
+  const units = Math.ceil(bytes / UNIT_BYTES);
+  const release = () => void Atomics.sub(words, BUDGET.transferUnits, units);
+  await (transferLine = transferLine.then(async () => {
+    while (Atomics.add(words, BUDGET.transferUnits, units) * UNIT_BYTES > totalBytes / 8) {
+      release();
+      await sleep(POLL_MS);
+    }
+  }));
+  return release;
+}
 
 /** One query's share of the budget. Sizes are estimates that include the objects' overhead. */
 export class QueryBudget {
@@ -67,7 +103,7 @@ export class QueryBudget {
     this.#isQueued = true;
     return line = line.then(async () => {
       while (Atomics.load(words, BUDGET.servedTicket) !== ticket) {
-        await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+        await sleep(POLL_MS);
       }
       if (this.#isQueued) this.#becomeLarge();
       else Atomics.add(words, BUDGET.servedTicket, 1);
@@ -76,12 +112,7 @@ export class QueryBudget {
 
   #grow(): void {
     const { words, totalBytes } = this, usedBytes = this.#usedBytes;
-    if (usedBytes > totalBytes / 2) {
-      throw new SearchError(
-        `TOOLARGE the query needs more than ${Math.floor(totalBytes / 2)} bytes, half of ` +
-          "search-query-memory: ask for fewer rows or fields, or use a cursor",
-      );
-    }
+    checkQueryBytes(usedBytes, totalBytes);
     const units = Math.ceil((usedBytes - this.#grantedBytes) / UNIT_BYTES);
     const poolBytes = (Atomics.add(words, BUDGET.poolUnits, units) + units) * UNIT_BYTES;
     this.#poolUnits += units;

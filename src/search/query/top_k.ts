@@ -1,11 +1,14 @@
-// Top-k selection with a bounded heap. Its root is the kept item that sorts last.
+// Top-k selection. A few items are kept in order, and more in a heap whose root sorts last.
+import { NumberHeap } from "../../bytes/number_heap.ts";
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
 
-/** Up to this many items are sorted without yielding. */
-const SORTED_AT_ONCE_MAX = 1024;
+/** Up to this many items, binary insertion is faster than a heap and a sort. */
+const SORTED_COUNT_MAX = 128;
 
 export class TopK<Item> {
-  readonly #heap: Item[] = [];
+  readonly #items: Item[] = [];
+  /** The indexes of the items, or null while the items are in order. */
+  #heap: NumberHeap | null = null;
   readonly #countMax: number;
   readonly #order: (a: Item, b: Item) => number;
 
@@ -16,58 +19,52 @@ export class TopK<Item> {
   }
 
   get count(): number {
-    return this.#heap.length;
+    return this.#items.length;
   }
 
-  /** The item that sorts last. The heap must not be empty. */
+  /** The item that sorts last. There must be one. */
   get last(): Item {
-    return this.#heap[0];
+    return this.#items[this.#heap === null ? this.count - 1 : this.#heap.values[0]];
   }
 
-  /** Adds an item. If the heap is full, returns the item that is dropped, which may be this one. */
+  /** Adds an item. At the limit, returns the item that is dropped, which may be this one. */
   add(item: Item): Item | undefined {
-    const heap = this.#heap, order = this.#order;
-    if (heap.length === this.#countMax) {
-      const last = heap[0];
-      if (heap.length === 0 || order(item, last) >= 0) return item;
-      this.#siftDown(item);
-      return last;
+    const items = this.#items, heap = this.#heap, isFull = items.length === this.#countMax;
+    if (isFull && (items.length === 0 || this.#order(item, this.last) >= 0)) return item;
+    const dropped = isFull ? this.last : undefined;
+    if (heap === null) this.#insert(item, isFull ? items.length - 1 : items.length);
+    else if (!isFull) heap.push(0, items.push(item) - 1);
+    else {
+      items[heap.values[0]] = item;
+      heap.replaceTop(0, heap.values[0]);
     }
-    let at = heap.length;
-    for (let up = (at - 1) >> 1; at > 0 && order(heap[up], item) < 0; up = (at - 1) >> 1) {
-      heap[at] = heap[up];
-      at = up;
-    }
-    heap[at] = item;
-  }
-
-  /** Removes the last item. There must be one. */
-  pop(): Item {
-    const heap = this.#heap, last = heap[0], moved = heap.pop()!;
-    if (heap.length > 0) this.#siftDown(moved);
-    return last;
+    return dropped;
   }
 
   /** Removes all items, and returns them in order. */
   *drain(): Work<Item[]> {
-    const rest: Item[] = [];
-    while (this.count > SORTED_AT_ONCE_MAX) {
-      if (rest.push(this.pop()) % 64 === 0 && isStepOver()) yield null;
+    const items = this.#items, heap = this.#heap, sorted: Item[] = [];
+    if (heap === null) return items.splice(0);
+    while (heap.count > 0) {
+      if (sorted.push(items[heap.pop()]) % 64 === 0 && isStepOver()) yield null;
     }
-    return this.#heap.splice(0).sort(this.#order).concat(rest.reverse());
+    items.length = 0;
+    return sorted.reverse();
   }
 
-  /** Replaces the root with `item`, and sifts it down. */
-  #siftDown(item: Item): void {
-    const heap = this.#heap, order = this.#order;
-    let at = 0;
-    for (;;) {
-      let down = at * 2 + 1;
-      if (down + 1 < heap.length && order(heap[down + 1], heap[down]) > 0) down++;
-      if (down >= heap.length || order(heap[down], item) <= 0) break;
-      heap[at] = heap[down];
-      at = down;
+  /** Inserts an item among the first `count`, and builds the heap once they are too many. */
+  #insert(item: Item, count: number): void {
+    const items = this.#items, order = this.#order;
+    let low = 0;
+    for (let high = count; low < high;) {
+      const middle = low + high >> 1;
+      if (order(item, items[middle]) < 0) high = middle;
+      else low = middle + 1;
     }
-    heap[at] = item;
+    for (let at = count; at > low; at--) items[at] = items[at - 1];
+    items[low] = item;
+    if (count < SORTED_COUNT_MAX) return;
+    this.#heap = new NumberHeap((a, b) => order(items[a], items[b]) > 0);
+    for (let index = count; index >= 0; index--) this.#heap.push(0, index);
   }
 }
