@@ -1,4 +1,5 @@
 // The dispatcher for all subcommands except `serve`. Turns their errors into exit codes.
+import { failureText, isBug } from "../process/thread_failure.ts";
 import { Command, CommanderError } from "commander";
 import { spellFlags } from "../config/flag_spelling.ts";
 import { HELP_COLUMNS, layOutHelp } from "../config/help_layout.ts";
@@ -37,6 +38,7 @@ export async function runTool(argv: readonly string[], output: ToolOutput): Prom
     await program.parseAsync(normalizeFlags(program, argv), { from: "user" });
     return { exitCode: 0 };
   } catch (error) {
+    if (isBug(error)) return { exitCode: EXIT_FAILED, error: failureText(error) };
     const text = (error as Error).message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ");
     if (error instanceof ToolFailure) return { exitCode: error.exitCode, error: text };
     if (!(error instanceof CommanderError)) return { exitCode: EXIT_FAILED, error: text };

@@ -2,10 +2,9 @@
 // the value.
 //
 //   "REDIS0011" or "VALKEY080" | keys and metadata, each after a type byte | 255 | checksum
-//
-// The file is long because finding the end of a value needs the layout of every RDB type.
 import { Crc64 } from "./crc64.ts";
 import { ENCODED_LZF } from "./encoding.ts";
+import { foreignTypeName, VALKEY_TYPE_MAX, VERSION_VALKEY } from "./foreign_types.ts";
 import { unpack } from "./lzf.ts";
 import { KEY_METADATA } from "./module.ts";
 import { RdbReader } from "./reader.ts";
@@ -70,9 +69,6 @@ const SHAPES: Readonly<Record<number, string>> = {
   27: "x",
   28: "a",
 };
-/** The first RDB version number of Valkey 9 and later, which use types above 22 differently. */
-const VERSION_VALKEY = 80;
-const VALKEY_TYPE_MAX = 22;
 /** Stream types. Redis 7.0 added metadata for streams and groups, and 7.2 for consumers. */
 const STREAM_2 = 19;
 const STREAM_3 = 21;
@@ -224,7 +220,14 @@ export class RdbFileReader {
   #readEntry(type: number): void {
     const isForeign = this.version >= VERSION_VALKEY && type > VALKEY_TYPE_MAX;
     const shape = isForeign ? undefined : SHAPES[type];
-    if (shape === undefined) throw new Error(`a value has the unknown type ${type}`);
+    if (shape === undefined) {
+      const name = foreignTypeName(type, this.version);
+      throw new Error(
+        `it has ${name} (type ${type}, RDB version ${this.version}), ` +
+          "which cannot be parsed: stop the writers, and run mayfly import redis://HOST:PORT " +
+          "without --follow, which copies all supported keys and names the others",
+      );
+    }
     this.type = type;
     // Keep the key in the buffer with its value, because most keys need no decoding.
     this.#keepFrom = this.#at;

@@ -1,10 +1,8 @@
 // A streaming writer for RDB files, which it builds from DUMP payloads.
 import { Crc64 } from "./crc64.ts";
-import { FOOTER_BYTES, versionAt } from "./footer.ts";
-import { TYPE_MODULE } from "./module.ts";
+import { FOOTER_BYTES } from "./footer.ts";
 import { RdbWriter } from "./writer.ts";
 
-const VERSION = 10;
 const EOF = 255;
 const SELECT_DATABASE = 254;
 const EXPIRES_AT_MS = 252;
@@ -25,18 +23,9 @@ export class RdbFileWriter {
   #database = -1;
 
   /** `write` must consume its bytes before it returns, because the buffer is reused. */
-  constructor(write: (bytes: Uint8Array) => void) {
+  constructor(write: (bytes: Uint8Array) => void, header = "REDIS0010") {
     this.#write = write;
-    this.#append(encoder.encode(`REDIS${String(VERSION).padStart(4, "0")}`));
-  }
-
-  /**
-   * Whether Redis 7.0 can load the payload. It rejects later versions, and a module value makes it
-   * reject the whole file.
-   */
-  static fits(payload: Uint8Array): boolean {
-    return payload[0] !== TYPE_MODULE &&
-      versionAt(payload, payload.length - FOOTER_BYTES) <= VERSION;
+    this.#append(encoder.encode(header));
   }
 
   /** Writes a key with its DUMP payload. An `expiresAtMs` of 0 means no expiry. */
@@ -46,6 +35,7 @@ export class RdbFileWriter {
     let at = this.#filled;
     if (database !== this.#database) {
       bytes[at++] = SELECT_DATABASE;
+      if (database >= 64) bytes[at++] = 0x40 | database >> 8;
       bytes[at++] = database;
       this.#database = database;
     }

@@ -6,11 +6,12 @@ import { RdbWriter } from "./writer.ts";
 
 const FIRST_TYPE_OF_REDIS_8 = 26;
 
-/** Drops the records of idempotent producers. Payloads of other types are returned unchanged. */
-export function portablePayload(payload: Uint8Array): Uint8Array {
+/** Drops the records of idempotent producers, and then calls `onLoss`. Other types are unchanged. */
+export function portablePayload(payload: Uint8Array, onLoss: () => void): Uint8Array {
   if (payload[0] < FIRST_TYPE_OF_REDIS_8 || !isStreamType(payload[0])) return payload;
   const stream = readPayload(payload, Infinity), writer = new RdbWriter();
   if (!(stream instanceof RestoredStream)) return payload;
+  if (stream.producers?.records.length) onLoss();
   const { entries, lastId, maxDeletedId, entriesAdded, groups } = stream;
   writeStream(
     writer,

@@ -122,6 +122,9 @@ for (const [reference, preamble] of CASES) {
             }`,
           );
         }
+        const from = `redis://127.0.0.1:${port}`;
+        const verified = await runHere("import", from, "--verify", "--port", `${mayfly.port}`);
+        if (verified.code !== 0) problems.push(`${path}: ${verified.stdout}${verified.error}`);
         await ask(mayfly, "FLUSHALL");
       };
       const importFile = async (name: string) => {

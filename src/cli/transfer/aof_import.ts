@@ -1,26 +1,30 @@
 // Replays Redis's append-only files on an empty standalone server.
-import { type Endpoint, ErrorReply } from "../client/connection.ts";
+import { counted } from "../../config/counted.ts";
+import { endpointOf } from "../client/client_options.ts";
+import { ErrorReply } from "../client/connection.ts";
+import type { ToolOutput } from "../tool_failure.ts";
 import { AofCommands, EXPIRY_SHIFT_MS } from "./aof_commands.ts";
 import { UNREADABLE_MODULE_DATA } from "./import_target.ts";
 import type { Words } from "./log_reader.ts";
-import { type RawReply, Replayer, SCAN_COUNT } from "./replayer.ts";
+import { ProgressLine } from "./progress_line.ts";
+import { type RawReply, Replayer } from "./replayer.ts";
+import { watchServers } from "./server_checks.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
+import type { TransferOptions } from "./transfer_options.ts";
 
-export interface Replayed {
-  readonly keys: number;
-  readonly isTruncated: boolean;
-  readonly failed: SkippedKeys;
-}
-
-/**
- * Replays the files, after checking all of them. Throws if they are corrupt or the target is
- * unsuitable.
- */
+/** Replays the files of the source `name`, after checking them. Throws if anything is left out. */
 export async function importAof(
+  name: string,
   paths: readonly string[],
-  endpoint: Endpoint,
-  progress: (commands: number) => void,
-): Promise<Replayed> {
+  options: TransferOptions,
+  output: ToolOutput,
+): Promise<void> {
+  const { match, db, skip = [] } = options, endpoint = endpointOf(options);
+  if (match !== undefined || db !== undefined || skip.some((part) => part !== "truncated")) {
+    throw new Error("append-only files cannot be filtered with --match, --db or --skip");
+  }
+  const checkTarget = await watchServers([endpoint], true);
+  using line = new ProgressLine(output.progress);
   const commands = new AofCommands(paths), failed = new SkippedKeys();
   using target = new Replayer(endpoint, failed);
   // The target must be empty, because the commands may flush, swap or increment whatever it holds.
@@ -40,7 +44,7 @@ export async function importAof(
     count++;
     if (!target.isFull) continue;
     await target.flush();
-    progress(count);
+    line.report(count);
   }
   await target.flush();
   for (const name of commands.unreadable) failed.add(UNREADABLE_MODULE_DATA, name);
@@ -51,7 +55,15 @@ export async function importAof(
     await restoreExpiryTimes(target, commands.hasFieldTtls);
     keys += await target.ask(["DBSIZE"]) as number;
   }
-  return { keys, isTruncated: commands.isTruncated, failed };
+  line.clear();
+  const total = `${counted(keys, "key")} imported from ${counted(paths.length, "file")}`;
+  const lines = [`${name}: ${total} in ${line.seconds.toFixed(2)} s`, ...failed.lines()];
+  if (commands.isTruncated) lines.push("  1 skipped: the last write is incomplete");
+  output.print(`${lines.join("\n")}\n`);
+  await checkTarget();
+  if (failed.count > 0) throw new Error(`${counted(failed.count, "command")} failed`);
+  if (!commands.isTruncated || skip.includes("truncated")) return;
+  throw new Error(`${paths.at(-1)} is truncated, as after a crash (see --skip truncated)`);
 }
 
 /** Undoes the expiry shift in the selected database, which deletes expired keys and fields. */
@@ -66,35 +78,20 @@ async function restoreExpiryTimes(target: Replayer, hasFieldTtls: boolean): Prom
       const time = Number(times[i]) - EXPIRY_SHIFT_MS;
       return time >= 0 ? [command(name, String(time))] : [];
     }));
-  for await (const keys of target.scan((cursor) => ["SCAN", cursor, "COUNT", SCAN_COUNT])) {
-    await unshift(
-      keys,
-      await target.run(keys.map((key) => ["PEXPIRETIME", key])),
-      (key, time) => ["PEXPIREAT", key, time],
-    );
+  for await (const keys of target.scan(["SCAN"])) {
+    const times = await target.run(keys.map((key) => ["PEXPIRETIME", key]));
+    await unshift(keys, times, (key, time) => ["PEXPIREAT", key, time]);
   }
   if (!hasFieldTtls) return;
-  for await (
-    const keys of target.scan((cursor) => ["SCAN", cursor, "COUNT", SCAN_COUNT, "TYPE", "hash"])
-  ) {
+  for await (const keys of target.scan(["SCAN"], "TYPE", "hash")) {
     for (const key of keys) {
-      for await (
-        const fields of target.scan((
-          cursor,
-        ) => ["HSCAN", key, cursor, "COUNT", SCAN_COUNT, "NOVALUES"])
-      ) {
-        const [times] = await target.run([[
-          "HPEXPIRETIME",
-          key,
-          "FIELDS",
-          String(fields.length),
-          ...fields,
-        ]]);
-        await unshift(
-          fields,
-          times as RawReply[],
-          (field, time) => ["HPEXPIREAT", key, time, "FIELDS", "1", field],
-        );
+      const expire = (
+        field: Uint8Array,
+        time: string,
+      ): Words => ["HPEXPIREAT", key, time, "FIELDS", "1", field];
+      for await (const fields of target.scan(["HSCAN", key], "NOVALUES")) {
+        const read = ["HPEXPIRETIME", key, "FIELDS", String(fields.length), ...fields];
+        await unshift(fields, (await target.run([read]))[0] as RawReply[], expire);
       }
     }
   }

@@ -36,8 +36,10 @@ export class ClusterMap {
       if (!(error instanceof ErrorReply)) throw error;
       if (error.reason.startsWith("CLUSTERDOWN")) throw new SlotsUnserved(seed);
       // A user may lack the permission for CLUSTER on a standalone server as well as in a cluster.
-      const info = await askOnce(seed, ["INFO", "cluster"]).catch(() => "");
-      if (String(info).includes("cluster_enabled:1")) throw error;
+      // HELLO needs no permission.
+      const info = await askOnce(seed, ["INFO", "cluster"])
+        .catch(() => askOnce(seed, ["HELLO", "2"])).catch(() => "");
+      if (/cluster_enabled:1|mode,cluster/.test(String(info))) throw error;
       return null;
     }
     const id = await askOnce(seed, ["CLUSTER", "MYID"]);

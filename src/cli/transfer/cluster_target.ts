@@ -3,7 +3,8 @@ import { slotOf } from "../../bytes/slots.ts";
 import type { Endpoint } from "../client/connection.ts";
 import { ClusterMap, SlotsUnserved } from "./cluster_map.ts";
 import { CommandBatch } from "./command_batch.ts";
-import { type ImportTally, ImportTarget } from "./import_target.ts";
+import { type ImportTally, ImportTarget, type TargetOptions } from "./import_target.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 /** Errors that mean the command did not run, and may succeed on another node or later. */
 const IS_REDIRECTED = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN|READONLY) /;
@@ -11,25 +12,26 @@ const RETRY_MS = 250;
 const RETRIES_MAX = 120;
 
 export class ClusterTarget {
-  readonly #seed: Endpoint;
-  readonly #tally: ImportTally;
   #map: ClusterMap;
   /** The connection to each node, by node name. */
   readonly #targets = new Map<string, ImportTarget>();
   /** A reused buffer for each node's part of a batch. */
   readonly #part = new CommandBatch();
 
-  constructor(seed: Endpoint, map: ClusterMap, tally: ImportTally) {
-    this.#seed = seed;
+  constructor(
+    readonly seed: Endpoint,
+    map: ClusterMap,
+    readonly tally: ImportTally,
+    readonly options: TargetOptions,
+  ) {
     this.#map = map;
-    this.#tally = tally;
   }
 
   async store(batch: CommandBatch, database: number): Promise<void> {
     let entries = Array.from({ length: batch.count }, (_, entry) => entry);
     for (let retries = 0;; retries++) {
       const { owners } = this.#map, part = this.#part, redirected: number[] = [];
-      const byNode = Map.groupBy(entries, (i) => owners[slotOf(batch.keyOf(i))] ?? this.#seed);
+      const byNode = Map.groupBy(entries, (i) => owners[slotOf(batch.keyOf(i))] ?? this.seed);
       for (const [node, own] of byNode) {
         part.clear();
         for (const entry of own) part.copyEntry(batch, entry);
@@ -42,8 +44,8 @@ export class ClusterTarget {
       }
       if (redirected.length === 0) return;
       entries = redirected;
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-      this.#map = await ClusterMap.read(this.#seed).catch((error) => {
+      await sleep(RETRY_MS);
+      this.#map = await ClusterMap.read(this.seed).catch((error) => {
         if (!(error instanceof SlotsUnserved)) throw error;
       }) ?? this.#map;
     }
@@ -51,7 +53,7 @@ export class ClusterTarget {
 
   /** Loads the library on every primary, and counts it once. */
   async loadLibrary(code: Uint8Array, replaces: boolean): Promise<void> {
-    const tally = this.#tally, { libraries, kept } = tally;
+    const { tally } = this, { libraries, kept } = tally;
     for (const node of this.#map.primaries) await this.#targetOf(node).loadLibrary(code, replaces);
     tally.libraries = Math.min(tally.libraries, libraries + 1);
     tally.kept = tally.libraries > libraries ? kept : Math.min(tally.kept, kept + 1);
@@ -59,7 +61,7 @@ export class ClusterTarget {
 
   /** Sends an index definition to one node, which passes it on to the other nodes. */
   changeIndex(command: readonly string[]): Promise<void> {
-    return this.#targetOf(this.#map.primaries[0] ?? this.#seed).changeIndex(command);
+    return this.#targetOf(this.#map.primaries[0] ?? this.seed).changeIndex(command);
   }
 
   close(): void {
@@ -67,7 +69,7 @@ export class ClusterTarget {
   }
 
   #targetOf(node: Endpoint): ImportTarget {
-    const target = this.#targets.get(node.name) ?? new ImportTarget(node, this.#tally);
+    const target = this.#targets.get(node.name) ?? new ImportTarget(node, this.tally, this.options);
     this.#targets.set(node.name, target);
     return target;
   }

@@ -1,4 +1,5 @@
 // A buffer of RESP-encoded commands that remembers which key each command is for.
+import { grown } from "../../bytes/grown_array.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "../../bytes/number_format.ts";
 
 const BATCH_BYTES = 262_144;
@@ -166,8 +167,7 @@ export class CommandBatch {
   #reserve(count: number): void {
     const needed = this.length + count;
     if (needed <= this.#bytes.length) return;
-    const bytes = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
-    bytes.set(this.#bytes.subarray(0, this.length));
-    this.#bytes = bytes;
+    const capacity = Math.max(needed, this.#bytes.length * 2);
+    this.#bytes = grown(this.#bytes.subarray(0, this.length), capacity);
   }
 }

@@ -2,25 +2,21 @@
 import { Command, Option } from "commander";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
+import { FILE_FORMATS, type FileFormat, payloadFor } from "../../rdb/file_formats.ts";
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
-import {
-  addClientOptions,
-  type ClientOptions,
-  endpointOf,
-  integerParser,
-} from "../client/client_options.ts";
-import { countStrayKeys, READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
-import { SkippedKeys } from "./skipped_keys.ts";
+import { endpointOf } from "../client/client_options.ts";
+import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
+import { SOURCE_PARTS } from "./import_source.ts";
+import { LiveSource } from "./live_source.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
-import { DATABASE_MAX, functionsOf, ServerSource, type SourceReader } from "./server_source.ts";
+import type { SourceReader } from "./server_source.ts";
 import { findSourceNodes, singleNode } from "./source_nodes.ts";
 import type { ToolOutput } from "../tool_failure.ts";
-import { portablePayload } from "../../rdb/portable_stream.ts";
+import { addTransferOptions, type TransferOptions } from "./transfer_options.ts";
 
-interface ExportOptions extends ClientOptions {
-  readonly match?: string;
-  readonly db?: number;
+interface ExportOptions extends TransferOptions {
+  readonly format: FileFormat;
   readonly strayKeys?: true;
   readonly nodeOnly?: true;
 }
@@ -30,84 +26,74 @@ interface ExportOptions extends ClientOptions {
  * replies.
  */
 const CONNECTIONS = 8;
-const NOT_REPRESENTABLE = "not representable in Redis 7.0's RDB format";
-const FOREIGN_SLOT = "another shard group owns the slot (see --stray-keys)";
+const NO_PRODUCERS = "the stream was written, but its IDMP records need --format redis-8.8";
 const decoder = new TextDecoder();
 
-/** Creates the command. It fails if the server is unreachable or the file cannot be written. */
+/** Creates the command. It fails unless the file has everything that the flags select. */
 export function exportCommand(output: ToolOutput): Command {
-  return addClientOptions(new Command("export"))
+  return addTransferOptions(new Command("export"), SOURCE_PARTS)
     .description(SUBCOMMANDS.export)
     .argument("<file>", "the file to write, such as dump.rdb")
-    .option("--match <pattern>", "only keys that match this glob pattern")
     .addOption(
-      new Option("--db <number>", "only this database")
-        .argParser(integerParser(0, DATABASE_MAX)),
+      new Option("--format <server>", "the server that will load the file")
+        .choices(Object.keys(FILE_FORMATS)).default("redis-7.0"),
     )
     .option("--node-only", "only this node's keys, instead of those of its whole cluster")
     .option("--stray-keys", "only a cluster node's keys in slots that its group does not own")
     .action(async (path: string, options: ExportOptions) => {
-      const choice = { database: options.db ?? null, match: options.match ?? null };
+      const { db = null, match = null, skip = [], strayKeys, format } = options;
       const endpoint = endpointOf(options);
-      const { nodes, verify } = options.strayKeys
-        ? singleNode({ ...endpoint, setup: READ_STRAY_KEYS })
-        : options.nodeOnly
-        ? singleNode(endpoint)
-        : await findSourceNodes(endpoint);
-      const filter = options.strayKeys ? { filter: await strayKeyFilter(endpoint) } : {};
-      const sources = nodes.map((node) => new ServerSource(node, { ...choice, ...filter }));
+      const node = strayKeys ? { ...endpoint, setup: READ_STRAY_KEYS } : endpoint;
+      const servers = await (strayKeys || options.nodeOnly ? singleNode : findSourceNodes)(node);
+      const strays = strayKeys &&
+        {
+          filter: await strayKeyFilter(endpoint),
+          skip: [...skip, "stray-keys", "indexes"] as const,
+        };
+      const source = new LiveSource(servers, { database: db, match, skip, ...strays });
       try {
-        output.print(await write(path, sources, verify, new ProgressLine(output.progress)));
-        for (const node of options.strayKeys ? [] : nodes) {
-          // Ignore an error, because servers other than mayfly do not know this command.
-          const count = await countStrayKeys(node).catch(() => 0);
-          if (count > 0) output.print(`  ${count} skipped on ${node.name}: ${FOREIGN_SLOT}\n`);
-        }
+        output.print(await write(path, await source.open(), format, output));
       } finally {
-        for (const source of sources) source.close();
+        source.close();
       }
+      if (source.loss !== null) throw source.loss;
+      const { count } = source.skipped;
+      if (count > 0) throw new Error(`${path} is incomplete: ${count} skipped`);
     });
 }
 
 /** Writes the file and returns the summary to print. */
 async function write(
   path: string,
-  sources: readonly ServerSource[],
-  verify: () => Promise<void>,
-  line: ProgressLine,
+  source: LiveSource,
+  format: FileFormat,
+  output: ToolOutput,
 ): Promise<string> {
-  const skipped = new SkippedKeys();
-  const onRefused = (key: string, reason: string) =>
-    skipped.add(reason.startsWith("MOVED ") ? FOREIGN_SLOT : reason, key);
+  const { skipped } = source;
   let count = 0;
+  using line = new ProgressLine(output.progress);
   using file = new NewFile(path);
-  const writer = new RdbFileWriter((bytes) => file.write(bytes));
+  const writer = new RdbFileWriter((bytes) => file.write(bytes), FILE_FORMATS[format].header);
   const transfer = async (reader: SourceReader) => {
     for (;;) {
       const database = await reader.find();
       if (database === null) return;
       await reader.read((key, dumped, expiresAtMs) => {
-        const payload = portablePayload(dumped);
-        if (!RdbFileWriter.fits(payload)) {
-          return skipped.add(NOT_REPRESENTABLE, decoder.decode(key));
-        }
+        const skip = (reason: string): void => skipped.add(reason, decoder.decode(key), database);
+        const payload = payloadFor(format, dumped, () => skip(NO_PRODUCERS));
+        if (payload === null) return skip(`not representable in ${format} (see --format)`);
         writer.entry(database, key, payload, expiresAtMs);
         count++;
       });
       line.report(count);
     }
   };
-  try {
-    for (const source of sources) {
-      source.onRefused = onRefused;
-      const readers = Array.from({ length: CONNECTIONS }, () => source.reader());
-      await Promise.all(readers.map(async (reader) => transfer(await reader)));
-    }
-    await verify();
-  } finally {
-    line.clear();
+  for (const server of source.sources) {
+    const readers = Array.from({ length: CONNECTIONS }, () => server.reader());
+    await Promise.all(readers.map(async (reader) => transfer(await reader)));
   }
-  const { codes, refusal } = await functionsOf(sources);
+  await source.verify();
+  const { codes } = await source.definitions();
   for (const code of codes) writer.library(code);
   writer.finish();
   file.keep();
@@ -115,6 +101,5 @@ async function write(
   if (codes.length > 0) {
     lines.push(`  ${counted(codes.length, "function library", "function libraries")}`);
   }
-  if (refusal !== null) lines.push(`  function libraries skipped: ${refusal}`);
   return `${[...lines, ...skipped.lines()].join("\n")}\n`;
 }

@@ -4,9 +4,8 @@ import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
 import { readModuleData } from "../../rdb/search_indexes.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { addRestore, addSet } from "./import_commands.ts";
-import type { Definitions, ImportSource, StoreBatch } from "./import_source.ts";
+import type { Definitions, ImportSource, SkippedPart, StoreBatch } from "./import_source.ts";
 import type { ProgressLine } from "./progress_line.ts";
-import { ToolFailure } from "../tool_failure.ts";
 
 export interface FileImportOptions {
   /** Selects keys. Null selects all keys. */
@@ -14,6 +13,7 @@ export interface FileImportOptions {
   /** The only database to import, or null for all. */
   readonly database: number | null;
   readonly replaces: boolean;
+  readonly skip?: readonly SkippedPart[];
   /** Keys that have expired by this time are skipped. The default is the current time. */
   readonly nowMs?: number;
 }
@@ -21,12 +21,11 @@ export interface FileImportOptions {
 /** Reads into the buffer. Returns the number of bytes read, or null at the end of the file. */
 type Read = (into: Uint8Array) => number | null;
 
-const EXIT_FAILED = 1;
 const STRING = 0;
 
 /**
  * Opens an RDB file and validates all of it first, so that nothing is imported from a corrupt file.
- * Throws a ToolFailure. A pipe is not validated in advance.
+ * A pipe is not validated in advance.
  */
 export function openFile(
   path: string,
@@ -34,7 +33,7 @@ export function openFile(
   line: ProgressLine,
 ): ImportSource {
   const fail = (error: unknown): never => {
-    throw new ToolFailure(EXIT_FAILED, `${path} cannot be read: ${(error as Error).message}`);
+    throw new Error(`${path} cannot be read: ${(error as Error).message}`);
   };
   let file: Deno.FsFile;
   try {
@@ -94,8 +93,9 @@ export class FileSource implements ImportSource {
   }
 
   definitions(): Definitions {
-    const { libraries, moduleData } = this.#reader;
-    return { codes: libraries, refusal: null, ...readModuleData(moduleData) };
+    const { libraries, moduleData } = this.#reader, { skip = [] } = this.#options;
+    const codes = skip.includes("functions") ? [] : libraries;
+    return { codes, ...readModuleData(moduleData, skip.includes("indexes")) };
   }
 
   close(): void {

@@ -3,11 +3,12 @@ import { counted } from "../../config/counted.ts";
 import { formatMemorySize } from "../../config/memory_size.ts";
 import { ConnectionError, type Endpoint } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
-import { evictedKeys } from "./eviction_check.ts";
+import { evictedIn } from "./server_checks.ts";
 import { FollowedPrimary } from "./followed_primary.ts";
-import { Follower, POLL_MS, sleep } from "./follower.ts";
+import { Follower, POLL_MS } from "./follower.ts";
 import { Replayer } from "./replayer.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 /** Without a terminal, the progress is printed this often. */
 const REPORT_MS = 10_000;
@@ -99,18 +100,16 @@ export async function follow(
 async function prepareTarget(connection: Replayer): Promise<() => Promise<void>> {
   await connection.openEmpty("--follow");
   await connection.ask(["CLIENT", "REPLAY", "OFF"]);
-  const read = () => evictedKeys(connection);
+  const read = () =>
+    connection.open().then(() => connection.ask(["INFO", "stats"])).then(String).then(evictedIn);
   let before = await read();
   const check = async () => {
     const evicted = await read().catch(() => (connection.disconnect(), read()));
     // A restart or CONFIG RESETSTAT lowers the counter.
     before = Math.min(before, evicted);
     if (evicted === before) return;
-    throw new Error(
-      `${connection.name} has evicted ${
-        counted(evicted - before, "key")
-      }: raise its maxmemory, run FLUSHALL on it and start again`,
-    );
+    const loss = `${connection.name} has evicted ${counted(evicted - before, "key")}`;
+    throw new Error(`${loss}: raise its maxmemory, run FLUSHALL on it and start again`);
   };
   // Serialize the checks, because the final one may be requested while an earlier one is pending.
   let pending = Promise.resolve();

@@ -35,6 +35,8 @@ export class FollowedPrimary implements Disposable {
   #connection: Connection | null = null;
   /** In a cluster: the node's slots in CLUSTER NODES. */
   #slots: string | undefined;
+  /** The primary's clock minus `performance.now()`, estimated from above. */
+  #clockOffsetMs = Infinity;
   readonly #map: ClusterMap | null;
   readonly #original: Endpoint;
 
@@ -46,14 +48,17 @@ export class FollowedPrimary implements Disposable {
   /** Returns the server at `seed`, or all primaries of its cluster. */
   static async findAll(seed: Endpoint): Promise<FollowedPrimary[]> {
     const map = await ClusterMap.read(seed);
-    if (map?.isComplete === false) {
-      throw new SlotsUnserved(seed);
-    }
+    if (map?.isComplete === false) throw new SlotsUnserved(seed);
     return (map?.primaries ?? [seed]).map((endpoint) => new FollowedPrimary(endpoint, map));
   }
 
   get isInCluster(): boolean {
     return this.#map !== null;
+  }
+
+  /** The time on the primary's clock, or slightly later. Needs an earlier `position()`. */
+  get nowMs(): number {
+    return performance.now() + this.#clockOffsetMs;
   }
 
   owns(key: Uint8Array): boolean {
@@ -90,6 +95,9 @@ export class FollowedPrimary implements Disposable {
         this.#checkSlots(connection, String(await connection.ask(["CLUSTER", "NODES"])));
       }
       const nowMs = Math.floor(Number(field("server_time_usec") ?? Date.now() * 1000) / 1000);
+      // The primary read its clock after the request. Keep the tightest bound that still holds.
+      if (this.nowMs < nowMs) this.#clockOffsetMs = Infinity;
+      this.#clockOffsetMs = Math.min(this.#clockOffsetMs, nowMs + 1 - askedAtMs);
       // If the source is a replica, set its time back by the replication delay, because it receives
       // writes some time after they ran.
       const silentS = field("master_link_down_since_seconds") ??

@@ -9,21 +9,24 @@ import { FileSource } from "./file_source.ts";
 import type { FollowedPrimary, Position } from "./followed_primary.ts";
 import { CONNECTIONS, ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
 import { LogReader, textOf } from "./log_reader.ts";
-import { Replayer, SCAN_COUNT } from "./replayer.ts";
+import { Replayer } from "./replayer.ts";
 import { type History, IS_TEMPORARY, ReplicationLink } from "./replication_link.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
+import { sleep } from "../../runtime/sleep.ts";
+import { withAbsoluteTtl } from "./write_times.ts";
 
 export const POLL_MS = 200;
 const RETRY_MS = 1000;
 const REFUSALS_MAX = 3;
 const NEEDS_PSYNC =
   "--follow needs PSYNC, which managed services forbid: stop the writers, and run mayfly import without --follow";
+/** A replayed script would count relative TTLs from the wrong time. */
+const NEEDS_EFFECTS =
+  "replicates whole scripts: set lua-replicate-commands to yes, and start again";
 /** After a stop signal, the longest wait for the next bytes that the primary has written. */
 const LAST_BYTES_WAIT_MS = 3000;
 /** The target has caught up if it has applied all writes that the primary had this long ago. */
 const CAUGHT_UP_MS = 1000;
-
-export const sleep = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
 
 export class Follower implements Disposable {
   /** The offset up to which the target has the primary's data. Null until a snapshot is loaded. */
@@ -137,7 +140,10 @@ export class Follower implements Disposable {
         }
         this.#isLinked = true;
         reported = "";
-        await link.receive(history, () => this.#wake());
+        await link.receive(history, () => {
+          history.times.note(history.receivedOffset, this.primary.nowMs);
+          this.#wake();
+        });
       } catch (error) {
         const { message } = error as Error;
         // A proxy may close the connection instead of replying with an error.
@@ -168,6 +174,9 @@ export class Follower implements Disposable {
       });
       if (this.primary.endpoint.name !== endpoint.name) this.#link?.[Symbol.dispose]();
       this.#latestPosition = position ?? this.#latestPosition;
+      // Writes arrive late during a snapshot or on a broken link, but the position still dates them.
+      const history = this.#link?.created ?? this.#history;
+      if (position?.id === history?.id) history?.times.note(position!.offset, this.primary.nowMs);
       this.#noteProgress();
       this.#link?.acknowledge(this.appliedOffset ?? 0);
       if (isLast) return await this.#receiveUpTo(position);
@@ -199,11 +208,8 @@ export class Follower implements Disposable {
     this.#history?.[Symbol.dispose]();
     this.#history = history;
     this.#tally = this.#snapshot = null;
-    this.appliedOffset =
-      this.finalOffset =
-      this.#awaitedPosition =
-      this.#reachedPosition =
-        null;
+    this.appliedOffset = this.finalOffset = null;
+    this.#awaitedPosition = this.#reachedPosition = null;
     this.#wake();
   }
 
@@ -275,10 +281,8 @@ export class Follower implements Disposable {
       },
       close: () => snapshot[Symbol.dispose](),
     });
-    const targets = Array.from(
-      { length: CONNECTIONS },
-      () => new ImportTarget({ ...this.target, setup }, tally, true),
-    );
+    const node = { ...this.target, setup }, mode = { stopsWhenFull: true, skipsExisting: true };
+    const targets = Array.from({ length: CONNECTIONS }, () => new ImportTarget(node, tally, mode));
     try {
       // Wait for all transfers even if one fails, so that none is in flight during the next
       // snapshot.
@@ -309,12 +313,13 @@ export class Follower implements Disposable {
         isDrained = commands === null;
         for (const words of commands ?? []) {
           const name = textOf(words[0]);
+          if (name.startsWith("EVAL")) throw new Error(`${this.name} ${NEEDS_EFFECTS}`);
           isAckRequested ||= name === "REPLCONF";
           if (this.primary.isInCluster && name.startsWith("FLUSH")) {
             await applying;
             await target.flush();
             await this.#deleteOwnKeys(target);
-          } else target.add(words, name);
+          } else target.add(withAbsoluteTtl(name, words, history.times.advanceTo(log.offset)));
         }
       }
       const { offset } = log;
@@ -336,7 +341,7 @@ export class Follower implements Disposable {
 
   async #deleteOwnKeys(target: Replayer): Promise<void> {
     if (!this.primary.isInCluster) return void await target.run([["FLUSHALL"]]);
-    for await (const keys of target.scan((cursor) => ["SCAN", cursor, "COUNT", SCAN_COUNT])) {
+    for await (const keys of target.scan(["SCAN"])) {
       await target.run(keys.filter((key) => this.primary.owns(key)).map((key) => ["UNLINK", key]));
     }
   }

@@ -3,85 +3,116 @@ import { Command, Option } from "commander";
 import { globMatches } from "../../bytes/glob.ts";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
-import {
-  addClientOptions,
-  type ClientOptions,
-  endpointOf,
-  integerParser,
-} from "../client/client_options.ts";
+import { endpointOf, integerParser } from "../client/client_options.ts";
 import type { Endpoint } from "../client/connection.ts";
 import { ClusterMap } from "./cluster_map.ts";
 import { ClusterTarget } from "./cluster_target.ts";
-import { watchEvictions } from "./eviction_check.ts";
+import { watchServers } from "./server_checks.ts";
+import { findExtraKeys } from "./extra_keys.ts";
 import { follow } from "./follow_command.ts";
 import { openFile } from "./file_source.ts";
-import type { ImportSource } from "./import_source.ts";
+import { type ImportSource, SKIPPED_PARTS } from "./import_source.ts";
 import { CONNECTIONS, ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
-import { LiveSource } from "./live_source.ts";
+import { TTL_TOLERANCE_MS } from "./key_comparison.ts";
+import { type LiveOptions, LiveSource } from "./live_source.ts";
 import { ProgressLine } from "./progress_line.ts";
-import { DATABASE_MAX, parseAddress, ServerSource } from "./server_source.ts";
+import { parseAddress } from "./server_source.ts";
 import { findSourceNodes } from "./source_nodes.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
-import { importIfAppendOnly } from "./aof_command.ts";
+import { findAofFiles } from "./aof_files.ts";
+import { importAof } from "./aof_import.ts";
+import { addTransferOptions, type TransferOptions } from "./transfer_options.ts";
 
-interface ImportOptions extends ClientOptions {
-  readonly match?: string;
-  readonly db?: number;
+interface ImportOptions extends TransferOptions {
+  readonly verify?: true;
+  readonly ttlTolerance: number;
   readonly replace: boolean;
   readonly follow?: true;
 }
 
-const EXIT_FAILED = 1;
+const TTL_TOLERANCE_MS_MAX = 86_400_000;
 const EXIT_USAGE = 2;
 
-/** Creates the command. It fails on an unreadable source, unreachable server or rejected key. */
+/** Creates the command. It fails unless the target has everything that the flags select. */
 export function importCommand(output: ToolOutput): Command {
-  return addClientOptions(new Command("import"))
+  return addTransferOptions(new Command("import"), SKIPPED_PARTS)
     .description(SUBCOMMANDS.import)
     .argument("<source>", "an RDB file, an appendonlydir, or redis://host:port")
-    .option("--match <pattern>", "only keys that match this glob pattern")
-    .addOption(
-      new Option("--db <number>", "only this database")
-        .argParser(integerParser(0, DATABASE_MAX)),
-    )
     .option("--replace", "replace existing keys", false)
     .addOption(
       new Option("--follow", "replicate a running server until Ctrl-C; the target must be empty")
-        .conflicts(["match", "db"]),
+        .conflicts(["match", "db", "skip"]),
+    )
+    .addOption(
+      new Option("--verify", "write nothing, but compare the source with the target")
+        .conflicts(["follow", "replace"]),
+    )
+    .option(
+      "--ttl-tolerance <ms>",
+      "the difference of TTLs that --verify accepts",
+      integerParser(0, TTL_TOLERANCE_MS_MAX),
+      TTL_TOLERANCE_MS,
     )
     .action(async (from: string, options: ImportOptions) => {
       if (options.follow) return await follow(wholeServer(from), endpointOf(options), output);
-      const isFiltered = options.match !== undefined || options.db !== undefined;
-      const tally = new ImportTally(), link = endpointOf(options);
-      let checkEvictions = await watchEvictions([link]);
-      if (await importIfAppendOnly(from, link, isFiltered, output)) return await checkEvictions();
-      const map = await ClusterMap.read(link);
-      checkEvictions = await watchEvictions(map?.primaries ?? [link]);
-      const targets = Array.from(
-        { length: CONNECTIONS },
-        () => map === null ? new ImportTarget(link, tally) : new ClusterTarget(link, map, tally),
-      );
-      const line = new ProgressLine(output.progress);
-      let source: ImportSource | null = null;
-      try {
-        source = await open(from, options, line, tally);
-        await importKeys(source, targets, tally, line);
-        await source.verify?.();
-        const definitions = await source.definitions();
-        await storeDefinitions(definitions, targets[0], options.replace, tally);
-        output.print(describe(from, tally, source.expired, definitions.refusal, line.seconds));
-      } finally {
-        source?.close();
-        for (const target of targets) target.close();
-      }
-      await checkEvictions();
-      const { count } = tally.skipped;
-      if (count === 0) return;
-      throw new ToolFailure(
-        EXIT_FAILED,
-        `${counted(count, "key")} could not be stored`,
-      );
+      const paths = /^rediss?:\/\//.test(from) ? null : aofFilesOf(from);
+      if (paths === null) return await importKeys(from, options, output);
+      if (options.verify) throw new Error("--verify needs an RDB file or redis://host:port");
+      await importAof(from, paths, options, output);
     });
+}
+
+async function importKeys(from: string, options: ImportOptions, output: ToolOutput): Promise<void> {
+  const { verify = false, replace, skip = [], ttlTolerance: toleranceMs } = options;
+  const address = /^rediss?:\/\//.test(from) ? parseAddress(from) : null,
+    origin = address?.link ?? from;
+  if (verify && address === null && !Deno.statSync(from).isFile) {
+    throw new Error(`--verify reads its source twice, but ${from} is not a regular file`);
+  }
+  const choice: LiveOptions = {
+    database: options.db ?? address?.database ?? null,
+    match: options.match ?? null,
+    replaces: replace,
+    mayRepeat: verify,
+    skip: verify ? [...skip, "indexes"] : skip,
+  };
+  const link = endpointOf(options), map = await ClusterMap.read(link);
+  const checkTargets = await watchServers(map?.primaries ?? [link], !verify);
+  const tally = new ImportTally(), { skipped } = tally, line = new ProgressLine(output.progress);
+  const mode = { verify, toleranceMs, skipsExisting: !verify && skip.includes("existing") };
+  const connect = (): ImportTarget | ClusterTarget =>
+    map === null ? new ImportTarget(link, tally, mode) : new ClusterTarget(link, map, tally, mode);
+  const targets = Array.from({ length: CONNECTIONS }, connect);
+  const source = await open(origin, choice, line, tally);
+  try {
+    await Promise.all(targets.map((target) =>
+      source.transfer(async (batch, database) => {
+        await target.store(batch, database);
+        line.report(tally.stored + tally.kept + skipped.count, source.part);
+      })
+    ));
+    if (verify) await findExtraKeys(origin, link, { ...choice, toleranceMs }, skipped, line);
+    await source.verify?.();
+    await storeDefinitions(await source.definitions(), targets[0], replace, tally);
+  } finally {
+    line.clear();
+    source.close();
+    for (const target of targets) target.close();
+  }
+  output.print(describe(from, tally, source.expired, verify, line.seconds));
+  await checkTargets();
+  if (source instanceof LiveSource && source.loss !== null) throw source.loss;
+  if (skipped.count === 0) return;
+  if (verify) throw new Error(`found ${counted(skipped.count, "difference")}`);
+  throw new Error(`the import is incomplete: ${skipped.count} skipped`);
+}
+
+function aofFilesOf(from: string): string[] | null {
+  try {
+    return findAofFiles(from);
+  } catch (error) {
+    throw new Error(`${from} cannot be read: ${(error as Error).message}`);
+  }
 }
 
 function wholeServer(from: string): Endpoint {
@@ -91,65 +122,33 @@ function wholeServer(from: string): Endpoint {
 }
 
 async function open(
-  from: string,
-  { match, db, replace }: ImportOptions,
+  from: Endpoint | string,
+  choice: LiveOptions,
   line: ProgressLine,
   { skipped }: ImportTally,
 ): Promise<ImportSource> {
-  if (/^rediss?:\/\//.test(from)) {
-    const { link, database } = parseAddress(from);
-    const choice = { database: db ?? database, match: match ?? null };
-    const { nodes, verify } = await findSourceNodes(link);
-    const sources = nodes.map((node) => new ServerSource(node, choice));
-    for (const source of sources) {
-      source.onRefused = (key, reason) => {
-        // In a cluster, MOVED means a stray copy. The key is read from the slot's owner instead.
-        if (!reason.startsWith("MOVED ") || nodes.length === 1) skipped.add(reason, key);
-      };
-    }
-    return Object.assign(new LiveSource(sources, replace), { verify });
+  if (typeof from !== "string") {
+    return await new LiveSource(await findSourceNodes(from), choice, skipped).open();
   }
-  const pattern = match === undefined ? null : new TextEncoder().encode(match);
+  const { match } = choice, pattern = match === null ? null : new TextEncoder().encode(match);
   const matches = pattern === null ? null : (key: Uint8Array) => globMatches(pattern, key);
-  return openFile(from, { matches, database: db ?? null, replaces: replace }, line);
-}
-
-async function importKeys(
-  source: ImportSource,
-  targets: readonly (ImportTarget | ClusterTarget)[],
-  tally: ImportTally,
-  line: ProgressLine,
-): Promise<void> {
-  try {
-    await Promise.all(targets.map((target) =>
-      source.transfer(async (batch, database) => {
-        await target.store(batch, database);
-        line.report(tally.stored, source.part);
-      })
-    ));
-  } finally {
-    line.clear();
-  }
+  return openFile(from, { replaces: false, ...choice, matches }, line);
 }
 
 function describe(
   name: string,
   { stored, libraries, indexes, kept, skipped }: ImportTally,
   expired: number,
-  functionsRefusal: string | null,
+  isVerified: boolean,
   seconds: number,
 ): string {
-  const lines = [
-    `${name}: ${counted(stored, "key")} stored in ${seconds.toFixed(2)} s`,
-  ];
+  const keys = isVerified ? `${counted(kept, "key")} equal` : `${counted(stored, "key")} stored`;
+  const lines = [`${name}: ${keys} in ${seconds.toFixed(2)} s`];
   if (libraries > 0) {
     lines.push(`  ${counted(libraries, "function library", "function libraries")}`);
   }
   if (indexes > 0) lines.push(`  ${counted(indexes, "search index", "search indexes")}`);
-  if (kept > 0) lines.push(`  ${kept} skipped: they already exist (use --replace to overwrite)`);
+  if (kept > 0 && !isVerified) lines.push(`  ${kept} skipped: they already exist`);
   if (expired > 0) lines.push(`  ${expired} skipped: they have expired`);
-  if (functionsRefusal !== null) {
-    lines.push(`  function libraries skipped: ${functionsRefusal}`);
-  }
-  return `${[...lines, ...skipped.lines()].join("\n")}\n`;
+  return `${[...lines, ...skipped.lines(isVerified ? "different" : "skipped")].join("\n")}\n`;
 }

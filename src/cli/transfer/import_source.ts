@@ -2,16 +2,16 @@
 import type { ModuleData } from "../../rdb/search_indexes.ts";
 import type { CommandBatch } from "./command_batch.ts";
 
-/** A source's function libraries. */
-export interface FunctionLibraries {
-  /** The source code of each library. */
-  readonly codes: readonly Uint8Array[];
-  /** Why the libraries could not be read, or null on success. */
-  readonly refusal: string | null;
-}
+/** What the user can exclude with `--skip`. */
+export const SOURCE_PARTS = ["evicted", "functions", "indexes", "stray-keys"] as const;
+export const SKIPPED_PARTS = [...SOURCE_PARTS, "existing", "truncated"] as const;
+export type SkippedPart = typeof SKIPPED_PARTS[number];
 
 /** What a source has besides keys. */
-export type Definitions = FunctionLibraries & Partial<ModuleData>;
+export interface Definitions extends Partial<ModuleData> {
+  /** The source code of each function library. */
+  readonly codes: readonly Uint8Array[];
+}
 
 /** Stores a batch in one database. The batch may be reused once the promise resolves. */
 export type StoreBatch = (batch: CommandBatch, database: number) => Promise<void>;

@@ -3,6 +3,7 @@ import { CommandBatch } from "./command_batch.ts";
 import type { Definitions } from "./import_source.ts";
 import { DATABASE_MAX } from "./server_source.ts";
 import { addCommand } from "./import_commands.ts";
+import { compareKeys, compareLibrary } from "./key_comparison.ts";
 import { textOf, type Words } from "./log_reader.ts";
 import { commandsFor, isCollection, PAYLOAD_BYTES_MAX } from "./value_commands.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
@@ -32,6 +33,22 @@ const EXPANDS_TOO_MUCH = "decompresses to more than";
 const HARMLESS = /No such message|no permissions to run the '(?:multi|exec)'/;
 export const NO_SUCH_DATABASE = `the target has only the databases 0 to ${DATABASE_MAX}`;
 export const UNREADABLE_MODULE_DATA = "the data of these module types is not supported";
+const EXISTS = "it already exists (pass --replace, or --skip existing)";
+const INDEX_EXISTS = "the index already exists (drop it, or pass --skip existing)";
+
+/** Returns true if the caller will send the entry again, so that its error is not counted. */
+type Retry = (entry: number, error: string) => boolean;
+const NEVER: Retry = () => false;
+
+export interface TargetOptions {
+  /** Whether an exception is thrown if the target is out of memory or disk space. */
+  readonly stopsWhenFull?: boolean;
+  /** Whether existing keys, libraries and indexes may differ from the source's. */
+  readonly skipsExisting?: boolean;
+  /** Whether keys and libraries are only compared, and never written. */
+  readonly verify?: boolean;
+  readonly toleranceMs?: number;
+}
 
 /** Throws if the error means that the target accepts no writes, whatever their keys. */
 export function checkTargetError(target: string, reason: string): void {
@@ -56,7 +73,7 @@ export class ImportTally {
   libraries = 0;
   /** Search indexes created. */
   indexes = 0;
-  /** Keys, libraries and indexes skipped because they already existed. */
+  /** Keys, libraries and indexes that already existed, and are equal or may differ. */
   kept = 0;
 
   constructor(readonly skipped: SkippedKeys = new SkippedKeys()) {}
@@ -67,9 +84,8 @@ export class ImportTarget {
   readonly #tally: ImportTally;
   #hasDefaultTtls: boolean | undefined;
 
-  /** With `stopsWhenFull`, an exception is thrown if the target is out of memory or disk space. */
-  constructor(options: RetryingEndpoint, tally: ImportTally, readonly stopsWhenFull = false) {
-    this.link = new RetryingConnection(options);
+  constructor(node: RetryingEndpoint, tally: ImportTally, readonly options: TargetOptions = {}) {
+    this.link = new RetryingConnection(node);
     this.#tally = tally;
   }
 
@@ -77,19 +93,14 @@ export class ImportTarget {
     this.link.close();
   }
 
-  /**
-   * Sends a batch with one command per key. An error is not counted if `willRetry` returns true.
-   */
-  async store(
-    batch: CommandBatch,
-    database: number,
-    willRetry: (entry: number, error: string) => boolean = () => false,
-  ): Promise<void> {
+  /** Sends a batch with one command per key. */
+  async store(batch: CommandBatch, database: number, willRetry: Retry = NEVER): Promise<void> {
     const { replies } = this.link, tally = this.#tally;
     if (database > DATABASE_MAX) {
       for (let i = 0; i < batch.count; i++) tally.skipped.add(NO_SUCH_DATABASE, batch.keyTextOf(i));
       return;
     }
+    if (this.options.verify) return await this.#keep(batch.commands(), database, willRetry);
     // Only the last entry can be oversized, because a batch ends with the entry that fills it.
     const [last] = batch.length > PAYLOAD_BYTES_MAX ? batch.commands(batch.count - 1) : [];
     if (textOf(last?.[0]) === "RESTORE" && isCollection(last[3])) {
@@ -119,7 +130,7 @@ export class ImportTarget {
       } else if (replies.kind !== ERROR) existing.push(entry);
       else {
         const reason = replies.text();
-        if (this.stopsWhenFull) checkTargetError(this.link.name, reason);
+        if (this.options.stopsWhenFull) checkTargetError(this.link.name, reason);
         if (reason.startsWith("BUSYKEY")) existing.push(entry);
         else if (reason.includes(EXPANDS_TOO_MUCH) && isCollection(batch.commands(entry)[0][3])) {
           expanding.push(entry);
@@ -130,34 +141,40 @@ export class ImportTarget {
       if (replies.kind === ERROR) fail(entry, replies.text());
       else tally.stored++;
     });
-    const unfinished: number[] = [];
+    const unfinished: number[] = [], kept: number[] = [];
     await sendForKeys("PEXPIRETIME", existing, (entry) => {
       if (replies.kind === INTEGER && isUnfinished(replies.number)) unfinished.push(entry);
-      else if (replies.kind !== ERROR || !willRetry(entry, replies.text())) tally.kept++;
+      else if (replies.kind !== ERROR || !willRetry(entry, replies.text())) kept.push(entry);
     });
+    const all = existing.length > 0 ? batch.commands() : [];
+    await this.#keep(kept.map((i) => all[i]), database, (i, error) => willRetry(kept[i], error));
     if (unfinished.length > 0) {
-      const all = batch.commands(), again = new CommandBatch();
+      const again = new CommandBatch();
       for (const entry of unfinished) addCommand(again, replacing(all[entry]));
       await this.store(again, database, (i, error) => willRetry(unfinished[i], error));
     }
-    for (const entry of expanding) {
-      await this.#storeInPieces(batch.commands(entry)[0], database);
+    for (const entry of expanding) await this.#storeInPieces(batch.commands(entry)[0], database);
+  }
+
+  /** Counts the existing keys of the commands as kept, or as skipped if they differ. */
+  async #keep(commands: Uint8Array[][], database: number, willRetry?: Retry): Promise<void> {
+    const tally = this.#tally, { skipsExisting, verify, toleranceMs } = this.options;
+    if (skipsExisting || commands.length === 0) return void (tally.kept += commands.length);
+    const differences = await compareKeys(this.link, commands, database, toleranceMs);
+    for (const [i, difference] of differences.entries()) {
+      if (difference === null) tally.kept++;
+      else if (!willRetry?.(i, difference)) {
+        const reason = verify ? difference : `${EXISTS}: ${difference}`;
+        tally.skipped.add(reason, new TextDecoder().decode(commands[i][1]), database);
+      }
     }
   }
 
   /** Returns whether the target has a default TTL or TTL rules, and true if it does not say. */
   async #askForDefaultTtls(): Promise<boolean> {
-    const { link } = this;
-    let hasDefaults = true;
-    await link.withRetries(async () => {
-      try {
-        const pairs = await link.ask(["CONFIG", "GET", "default-ttl", "ttl-rule"]) as string[];
-        hasDefaults = pairs.some((value, i) => i % 2 === 1 && value !== "" && value !== "0");
-      } catch (error) {
-        if (!(error instanceof ErrorReply)) throw error;
-      }
-    });
-    return hasDefaults;
+    const pairs = await this.link.query(["CONFIG", "GET", "default-ttl", "ttl-rule"]);
+    return !Array.isArray(pairs) ||
+      pairs.some((value, i) => i % 2 === 1 && value !== "" && value !== "0");
   }
 
   /**
@@ -174,9 +191,7 @@ export class ImportTarget {
       for (let parts = batch.count; parts > 0; parts--) {
         if (!replies.next()) await link.readPart();
         if (replies.kind === LIST) parts += Math.max(0, replies.number);
-        if (replies.kind === ERROR && !HARMLESS.test(replies.text())) {
-          failure ||= replies.text();
-        }
+        if (replies.kind === ERROR && !HARMLESS.test(replies.text())) failure ||= replies.text();
       }
       await sent;
       batch.clear();
@@ -187,7 +202,7 @@ export class ImportTarget {
       if (!mayWriteKey) await send(["PEXPIRETIME", key]);
       if (failure === "") {
         mayWriteKey ||= replies.number === NO_KEY || isUnfinished(replies.number);
-        if (!mayWriteKey) return void tally.kept++;
+        if (!mayWriteKey) return await this.#keep([restore], database);
         await send(["DEL", key]);
       }
       const commands = commandsFor(key, payload);
@@ -203,45 +218,41 @@ export class ImportTarget {
         if (batch.isFull) await send();
       }
       if (batch.count > 0) await send();
-      if (failure === "") {
-        await send(
-          textOf(expiresAtMs) === "0" ? ["PERSIST", key] : ["PEXPIREAT", key, expiresAtMs],
-        );
-      }
+      const last = textOf(expiresAtMs) === "0" ? ["PERSIST", key] : ["PEXPIREAT", key, expiresAtMs];
+      if (failure === "") await send(last);
       if (failure === "") return void tally.stored++;
       if (mayWriteKey) await send(["DEL", key]);
-      if (this.stopsWhenFull) checkTargetError(link.name, failure);
+      if (this.options.stopsWhenFull) checkTargetError(link.name, failure);
       tally.skipped.add(failure, new TextDecoder().decode(key));
     });
   }
 
   /** Loads a function library. An existing library of that name is kept, unless `replaces`. */
   async loadLibrary(code: Uint8Array, replaces: boolean): Promise<void> {
-    const text = new TextDecoder().decode(code), words = replaces ? ["REPLACE"] : [];
-    const isLoaded = await this.#define(
-      ["FUNCTION", "LOAD", ...words, text],
-      text.split("\n", 1)[0],
-    );
-    if (isLoaded) this.#tally.libraries++;
+    const text = new TextDecoder().decode(code), { verify, skipsExisting } = this.options;
+    const load = ["FUNCTION", "LOAD", ...replaces ? ["REPLACE"] : [], text];
+    let reason: string | null = verify ? EXISTS : await this.#define(load);
+    if (reason === EXISTS) {
+      const difference = skipsExisting ? null : await compareLibrary(this.link, text);
+      if (verify) reason = difference;
+      else if (difference === null) return void this.#tally.kept++;
+    }
+    if (reason === null) this.#tally.libraries++;
+    else this.#tally.skipped.add(reason, text.split("\n", 1)[0]);
   }
 
   /** Runs a command that creates a search index or adds to its definition. */
   async changeIndex(command: readonly string[]): Promise<void> {
-    if (await this.#define(command, command[1]) && command[0] === "FT.CREATE") {
-      this.#tally.indexes++;
-    }
+    const tally = this.#tally, reason = await this.#define(command);
+    if (reason === null) tally.indexes += Number(command[0] === "FT.CREATE");
+    else if (reason === EXISTS && this.options.skipsExisting) tally.kept++;
+    else tally.skipped.add(reason === EXISTS ? INDEX_EXISTS : reason, command[1]);
   }
 
-  async #define(command: readonly string[], name: string): Promise<boolean> {
-    const { link } = this;
-    try {
-      await link.withRetries(() => link.select(0).then(() => link.request(command)));
-      return true;
-    } catch (error) {
-      if (!(error instanceof ErrorReply)) throw error;
-      if (/already exists/.test(error.reason)) this.#tally.kept++;
-      else this.#tally.skipped.add(error.reason, name);
-      return false;
-    }
+  /** Returns null on success, and otherwise EXISTS or the error reply. */
+  async #define(command: readonly string[]): Promise<string | null> {
+    const reply = await this.link.query(command);
+    if (!(reply instanceof ErrorReply)) return null;
+    return /already exists/.test(reply.reason) ? EXISTS : reply.reason;
   }
 }

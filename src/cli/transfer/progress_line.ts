@@ -37,8 +37,16 @@ export class ProgressLine {
     this.#show!(`checking the file: ${percent(part)}${entries} keys`);
   }
 
+  show(text: string): void {
+    if (this.#isDue()) this.#show!(text);
+  }
+
   clear(): void {
     this.#show?.("");
+  }
+
+  [Symbol.dispose](): void {
+    this.clear();
   }
 
   #isDue(): boolean {

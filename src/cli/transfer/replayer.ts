@@ -11,7 +11,7 @@ import { isLong, splitCommand } from "./long_commands.ts";
 import { DATABASE_MAX } from "./server_source.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
 
-export const SCAN_COUNT = "1000";
+const SCAN_COUNT = "1000";
 const NEEDS_NO_DATABASE = /^(?:FLUSHALL|SWAPDB|FUNCTION|SCRIPT|S?PUBLISH|CLIENT)$/;
 const decoder = new TextDecoder();
 
@@ -90,10 +90,11 @@ export class Replayer extends Connection {
   }
 
   /** Yields the names that a command of the SCAN family returns, step by step. */
-  async *scan(command: (cursor: string) => Words): AsyncGenerator<Uint8Array[]> {
+  async *scan(command: Words, ...options: string[]): AsyncGenerator<Uint8Array[]> {
     let cursor = "0";
     do {
-      const [[next, names]] = await this.run([command(cursor)]) as [Uint8Array, Uint8Array[]][];
+      const words = [...command, cursor, "COUNT", SCAN_COUNT, ...options];
+      const [[next, names]] = await this.run([words]) as [Uint8Array, Uint8Array[]][];
       cursor = decoder.decode(next);
       if (names.length > 0) yield names;
     } while (cursor !== "0");

@@ -6,6 +6,7 @@
 import { Connection, ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
 import { type ClientSocket, encodeRequest, writeAll } from "../client/socket.ts";
 import { Spool } from "./spool.ts";
+import { WriteTimes } from "./write_times.ts";
 
 const READ_BYTES = 1 << 20;
 const LINE_BYTES_MAX = 4096;
@@ -23,6 +24,7 @@ const decoder = new TextDecoder();
 export class History implements Disposable {
   readonly snapshot = new Spool();
   readonly stream = new Spool();
+  readonly times = new WriteTimes();
   /** The replication offset of the last byte in `stream`. */
   receivedOffset: number;
 
@@ -41,6 +43,8 @@ export class History implements Disposable {
 export class ReplicationLink implements Disposable {
   /** The bytes of the snapshot that have arrived. */
   snapshotBytes = 0;
+  /** The history that this link has started, also while its snapshot is arriving. */
+  created: History | null = null;
   readonly #connection: Connection;
   readonly #buffer = new Uint8Array(READ_BYTES);
   #socket: ClientSocket | null = null;
@@ -75,7 +79,7 @@ export class ReplicationLink implements Disposable {
     if (status !== "+FULLRESYNC" || !/^\d+$/.test(offset)) {
       throw new ErrorReply(connection.name, "PSYNC", line.slice(1).replace(/, with args.*/, ""));
     }
-    const created = new History(id, Number(offset), sourceMs);
+    const created = this.created = new History(id, Number(offset), sourceMs);
     try {
       await this.#receiveSnapshot(created.snapshot);
     } catch (error) {
@@ -106,8 +110,11 @@ export class ReplicationLink implements Disposable {
     if (performance.now() - this.#lastReadAtMs > SILENCE_MS_MAX) return this[Symbol.dispose]();
     if (!this.#isStreaming || this.#isAcknowledging || this.#socket === null) return;
     this.#isAcknowledging = true;
+    // FAILOVER promotes any replica whose offset equals the primary's, so stay one byte short, or at
+    // 1, where no command ends. WAIT still succeeds, because it appends a GETACK to the stream.
+    const reported = Math.max(1, offset - 1);
     // A failed write is detected by the next read.
-    writeAll(this.#socket, encodeRequest(["REPLCONF", "ACK", String(offset)]))
+    writeAll(this.#socket, encodeRequest(["REPLCONF", "ACK", String(reported)]))
       .then(() => this.#isAcknowledging = false, () => {});
   }
 

@@ -1,7 +1,14 @@
 // A connection for import and export that reconnects after a failure and resumes where it stopped.
-import { Connection, ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
+import {
+  Connection,
+  ConnectionError,
+  type Endpoint,
+  ErrorReply,
+  type Reply,
+} from "../client/connection.ts";
 import { ERROR } from "../client/reply_reader.ts";
 import type { CommandBatch } from "./command_batch.ts";
+import { sleep } from "../../runtime/sleep.ts";
 
 const RETRY_MS = 500;
 const RETRIES_MAX = 60;
@@ -32,7 +39,7 @@ export class RetryingConnection extends Connection {
   }
 
   /** Runs `work` on an open connection, and again on a new one if this connection fails. */
-  async withRetries(work: () => Promise<void>): Promise<void> {
+  async withRetries<Result>(work: () => Promise<Result>): Promise<Result> {
     for (let retries = 0;; retries++) {
       try {
         await this.open();
@@ -41,7 +48,7 @@ export class RetryingConnection extends Connection {
         this.disconnect();
         const isThisConnection = error instanceof ConnectionError && error.connection === this;
         if (!isThisConnection || this.isClosed || retries === RETRIES_MAX) throw error;
-        await new Promise((resolve) => setTimeout(resolve, this.#endpoint.retryMs ?? RETRY_MS));
+        await sleep(this.#endpoint.retryMs ?? RETRY_MS);
       }
     }
   }
@@ -58,6 +65,7 @@ export class RetryingConnection extends Connection {
   ): Promise<void> {
     const { replies } = this;
     let entry = 0;
+    if (batch.count === 0) return;
     await this.withRetries(async () => {
       if (entry === batch.count) return;
       await this.select(database);
@@ -75,6 +83,17 @@ export class RetryingConnection extends Connection {
       }
       await sent;
     });
+  }
+
+  /** Sends a command with retries. Returns an error reply instead of throwing it. */
+  query(command: readonly string[], database = 0): Promise<Reply | ErrorReply> {
+    return this.withRetries(() =>
+      this.select(database).then(() => this.ask(command)).catch((error) => {
+        if (!(error instanceof ErrorReply)) throw error;
+        this.#checkServerState(error.reason);
+        return error;
+      })
+    );
   }
 
   async select(database: number): Promise<void> {

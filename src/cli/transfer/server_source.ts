@@ -1,27 +1,36 @@
 // Reads the keys of a running server with SCAN, PTTL and DUMP, none of which blocks it for long.
 // Several readers share one scan, so that the server and the tool work concurrently.
+import { latin1Bytes } from "../../bytes/latin1.ts";
 import { readVariable } from "../../process/host.ts";
-import { readFunctions } from "../../rdb/functions.ts";
+import { FOOTER_BYTES, versionAt } from "../../rdb/footer.ts";
+import { isTemplateHash } from "../../rdb/foreign_types.ts";
+import { beginHash } from "../../rdb/hash.ts";
+import { RDB_VERSION, withFooter } from "../../rdb/payload.ts";
+import { RdbWriter } from "../../rdb/writer.ts";
 import { endpointWith } from "../client/client_options.ts";
 import { batchWord, CommandBatch } from "./command_batch.ts";
-import type { FunctionLibraries } from "./import_source.ts";
+import { addCommand } from "./import_commands.ts";
 import { readPasswordFile } from "../../startup/password_file.ts";
 import { ERROR } from "../client/reply_reader.ts";
+import { ReplyBudget } from "./reply_budget.ts";
 import { SeenKeys } from "./seen_keys.ts";
 import { ErrorReply } from "../client/connection.ts";
 import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
 
 const SCAN_COUNT = "500";
+/** The assumed size of the names from one SCAN, or of one number for each of them. */
+const SCAN_BYTES = 32_768;
 const PASSWORD_VARIABLE = "MAYFLY_SOURCE_PASSWORD";
 /** Names a file of CA certificates to trust for the source, in addition to the system's. */
 const CA_FILE_VARIABLE = "MAYFLY_SOURCE_TLS_CA_CERT_FILE";
 /** The highest database number in a server's default configuration. */
 export const DATABASE_MAX = 15;
-const LIBRARY_BYTES_MAX = 2 ** 30;
+/** The highest database that is read. Some proxies accept any number. */
+const SCANNED_DATABASE_MAX = 16_383;
 /** Errors from SELECT that mean there are no more databases. */
-const NO_DATABASE = /out of range|invalid DB index|not allowed in cluster mode/i;
-const NO_FUNCTIONS = /unknown (?:command|subcommand)/i;
-const PTTL = batchWord("PTTL"), DUMP = batchWord("DUMP");
+export const NO_DATABASE = /out of range|invalid DB index|not allowed in cluster mode/i;
+const PTTL = batchWord("PTTL"), PEXPIRETIME = batchWord("PEXPIRETIME"), DUMP = batchWord("DUMP");
+const [MEMORY, USAGE, SAMPLES, ALL] = ["MEMORY", "USAGE", "SAMPLES", "0"].map(latin1Bytes);
 
 /** Selects the keys to read. */
 export interface SourceFilter {
@@ -31,6 +40,8 @@ export interface SourceFilter {
   readonly match: string | null;
   /** A further test that keys must pass. */
   readonly filter?: (key: Uint8Array) => boolean;
+  /** Whether a key may be returned twice. Memory then does not grow with the number of keys. */
+  readonly mayRepeat?: boolean;
 }
 
 /**
@@ -75,19 +86,12 @@ function sourcePassword(): string | null {
   throw new Error(read.error.replace("--requirepass-file", `${PASSWORD_VARIABLE}_FILE`));
 }
 
-/** Returns the libraries of all sources, deduplicated by their first line, which has the name. */
-export async function functionsOf(sources: readonly ServerSource[]): Promise<FunctionLibraries> {
-  const found = await Promise.all(sources.map((source) => source.functions()));
-  const nameOf = (code: Uint8Array) => new TextDecoder().decode(code).split("\n", 1)[0];
-  const byName = Map.groupBy(found.flatMap(({ codes }) => codes), nameOf);
-  const refusal = found.find(({ refusal }) => refusal !== null)?.refusal ?? null;
-  return { codes: Array.from(byName.values(), ([code]) => code), refusal };
-}
-
-export class ServerSource {
+export class ServerSource implements Disposable {
+  /** Whether to read expiry times. A TTL would be shortened by the time that its request waits. */
+  readsExpiryTimes = false;
+  budget = new ReplyBudget();
   /** Called for each key that the source refuses to dump. */
   onRefused: (key: string, reason: string) => void = () => {};
-  readonly #link: RetryingEndpoint;
   readonly #filter: SourceFilter;
   readonly #seen = new SeenKeys();
   readonly #readers: SourceReader[] = [];
@@ -96,35 +100,21 @@ export class ServerSource {
   #cursor: string | null = "0";
   #lastFind: Promise<unknown> = Promise.resolve();
 
-  constructor(link: RetryingEndpoint, choice: SourceFilter) {
-    this.#link = link;
+  constructor(readonly node: RetryingEndpoint, choice: SourceFilter) {
     this.#filter = choice;
     this.#database = choice.database ?? 0;
   }
 
   /** Connects a new reader. */
   async reader(): Promise<SourceReader> {
-    const reader = new SourceReader(this, new RetryingConnection(this.#link));
+    const reader = new SourceReader(this, new RetryingConnection(this.node));
     this.#readers.push(reader);
     await reader.link.open();
     return reader;
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     for (const { link } of this.#readers) link.close();
-  }
-
-  async functions(): Promise<FunctionLibraries> {
-    const { link } = this.#readers[0], { replies } = link;
-    try {
-      await link.withRetries(() => link.request(["FUNCTION", "DUMP"]));
-    } catch (error) {
-      if (!(error instanceof ErrorReply)) throw error;
-      return { codes: [], refusal: NO_FUNCTIONS.test(error.reason) ? null : error.reason };
-    }
-    const payload = replies.bytes.subarray(replies.start, replies.end);
-    const codes = readFunctions(payload, LIBRARY_BYTES_MAX);
-    return typeof codes === "string" ? { codes: [], refusal: codes } : { codes, refusal: null };
   }
 
   /**
@@ -141,21 +131,34 @@ export class ServerSource {
     keys.clear();
     while (keys.count === 0) {
       if (this.#cursor === null) {
-        if (this.#filter.database !== null || this.#database === DATABASE_MAX) return null;
-        this.#database++;
+        if (this.#filter.database !== null || this.#database === Infinity) return null;
+        this.#database = await this.#nextDatabase(link);
+        if (this.#database === Infinity) return null;
         this.#cursor = "0";
         this.#seen.clear();
       }
       try {
-        await link.withRetries(() => this.#scan(link, keys));
+        await this.budget.run(SCAN_BYTES, () => link.withRetries(() => this.#scan(link, keys)));
       } catch (error) {
         const isLast = error instanceof ErrorReply && NO_DATABASE.test(error.reason);
         if (!isLast || this.#filter.database !== null) throw error;
         this.#cursor = null;
-        this.#database = DATABASE_MAX;
+        this.#database = Infinity;
       }
     }
     return this.#database;
+  }
+
+  /** Returns the next database that may have keys, or Infinity. */
+  async #nextDatabase(link: RetryingConnection): Promise<number> {
+    if (this.#database < DATABASE_MAX) return this.#database + 1;
+    const info = await link.query(["INFO", "keyspace"]);
+    const numbers = typeof info === "string"
+      ? info.match(/(?<=^db)\d+/gm) ?? []
+      : [this.#database + 1];
+    const next = Math.min(...numbers.map(Number).filter((number) => number > this.#database));
+    if (next <= SCANNED_DATABASE_MAX || next === Infinity) return next;
+    throw new Error(`${link.name} has a database ${next}, which cannot be read: pass --db`);
   }
 
   /** Runs one SCAN. It is safe to retry: keys added before a failure are not added again. */
@@ -171,8 +174,8 @@ export class ServerSource {
       if (!replies.next()) await link.readPart();
       const { bytes, start, end } = replies;
       if (this.#filter.filter?.(bytes.subarray(start, end)) === false) continue;
-      if (!this.#seen.add(bytes, start, end)) continue;
-      keys.entry(PTTL, 2);
+      if (!this.#filter.mayRepeat && !this.#seen.add(bytes, start, end)) continue;
+      keys.entry(this.readsExpiryTimes ? PEXPIRETIME : PTTL, 2);
       keys.key(bytes, start, end);
       keys.command(DUMP, 2);
       keys.keyAgain();
@@ -184,7 +187,10 @@ export class ServerSource {
 /** Reads the keys that its source's scan returns, over its own connection. */
 export class SourceReader {
   readonly #source: ServerSource;
-  readonly #keys = new CommandBatch();
+  /** The keys from the last `find()`. */
+  readonly keys = new CommandBatch();
+  readonly #part = new CommandBatch();
+  readonly #hashes = new CommandBatch();
   #database = 0;
 
   constructor(source: ServerSource, readonly link: RetryingConnection) {
@@ -193,14 +199,38 @@ export class SourceReader {
 
   /** Gets the next keys, all from one database, and returns its number, or null at the end. */
   async find(): Promise<number | null> {
-    const database = await this.#source.find(this.link, this.#keys);
+    const database = await this.#source.find(this.link, this.keys);
     this.#database = database ?? 0;
     return database;
   }
 
   /** Dumps the keys from the last `find()`, skipping any that have been deleted since. */
   async read(take: KeyConsumer): Promise<void> {
-    const { replies } = this.link, keys = this.#keys;
+    const { keys, link } = this, { budget } = this.#source, part = this.#part, sizes: number[] = [];
+    if (budget.bytesMax === Infinity) return await this.#dump(keys, take);
+    part.clear();
+    for (let i = 0; i < keys.count; i++) {
+      addCommand(part, [MEMORY, USAGE, keys.keyOf(i), SAMPLES, ALL]);
+    }
+    const onSize = (entry: number): void => {
+      // A key of unknown size is read alone.
+      sizes[entry] = link.replies.kind === ERROR ? budget.bytesMax : link.replies.number;
+    };
+    await budget.run(SCAN_BYTES, () => link.send(part, this.#database, 1, onSize));
+    for (let i = 0, bytes = 0; i < keys.count; bytes = 0) {
+      part.clear();
+      // With half of the budget, the server can answer one part while another is processed.
+      do {
+        part.copyEntry(keys, i);
+        bytes += Math.max(0, sizes[i++]);
+      } while (i < keys.count && bytes + sizes[i] <= budget.bytesMax / 2);
+      await budget.run(bytes, () => this.#dump(part, take));
+    }
+  }
+
+  async #dump(keys: CommandBatch, take: KeyConsumer): Promise<void> {
+    const { replies } = this.link, hashes = this.#hashes, hashTimes: number[] = [];
+    hashes.clear();
     let ttlMs = 0, refusal = "";
     await this.link.send(keys, this.#database, 2, (entry, command) => {
       if (command === 0) {
@@ -212,8 +242,31 @@ export class SourceReader {
       if (refusal !== "") return this.#source.onRefused(keys.keyTextOf(entry), refusal);
       if (replies.number < 0 || ttlMs === -2) return;
       const payload = replies.bytes.subarray(replies.start, replies.end);
-      const expiresAtMs = ttlMs < 0 ? 0 : this.link.sentAtMs + Math.max(1, ttlMs);
-      return take(keys.keyOf(entry), payload, Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER));
+      const baseMs = this.#source.readsExpiryTimes ? 0 : this.link.sentAtMs;
+      const atMs = ttlMs < 0 ? 0 : Math.min(baseMs + Math.max(1, ttlMs), Number.MAX_SAFE_INTEGER);
+      if (!isTemplateHash(payload[0], versionAt(payload, payload.length - FOOTER_BYTES))) {
+        return take(keys.keyOf(entry), payload, atMs);
+      }
+      // This encoding cannot be decoded. It has no field TTLs, so HGETALL returns everything.
+      addCommand(hashes, ["HGETALL", keys.keyOf(entry)]);
+      hashTimes.push(atMs);
     });
+    await this.link.send(hashes, this.#database, 1, async (entry) => {
+      if (replies.kind === ERROR) this.#source.onRefused(hashes.keyTextOf(entry), replies.text());
+      else if (replies.number > 0) {
+        await take(hashes.keyOf(entry), await this.#readHash(), hashTimes[entry]);
+      }
+    });
+  }
+
+  /** Reads the rest of a reply to HGETALL, and returns it as a DUMP payload. */
+  async #readHash(): Promise<Uint8Array> {
+    const { replies } = this.link, writer = new RdbWriter();
+    beginHash(writer, replies.number / 2, 0);
+    for (let left = replies.number; left > 0; left--) {
+      if (!replies.next()) await this.link.readPart();
+      writer.string(replies.bytes, replies.start, replies.end);
+    }
+    return withFooter(writer, RDB_VERSION);
   }
 }

@@ -11,9 +11,10 @@ export class SkippedKeys {
   onNewReason: (reason: string, key: string) => void = () => {};
   readonly #reasons = new Map<string, { count: number; readonly keys: string[] }>();
 
-  add(reason: string, key: string): void {
+  add(reason: string, key: string, database = 0): void {
     if (key.length > NAME_LENGTH_MAX) key = `${key.slice(0, NAME_LENGTH_MAX)}...`;
     reason = reason.replace(/, with args beginning with.*/s, "");
+    if (database !== 0) reason += ` (database ${database})`;
     if (!this.#reasons.has(reason) && this.#reasons.size >= REASONS_MAX) reason = "other errors";
     if (!this.#reasons.has(reason)) this.onNewReason(reason, key);
     const known = this.#reasons.get(reason) ?? { count: 0, keys: [] };
@@ -26,10 +27,10 @@ export class SkippedKeys {
   }
 
   /** Returns one line per reason. */
-  lines(): string[] {
+  lines(verb = "skipped"): string[] {
     return Array.from(this.#reasons, ([reason, { count, keys }]) => {
       const more = count > LISTED_KEYS_MAX && keys.length === LISTED_KEYS_MAX ? ", ..." : "";
-      return `  ${count} skipped: ${reason}: ${keys.join(", ")}${more}`;
+      return `  ${count} ${verb}: ${reason}: ${keys.join(", ")}${more}`;
     });
   }
 }

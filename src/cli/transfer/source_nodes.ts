@@ -2,40 +2,31 @@
 import { askOnce, type Endpoint } from "../client/connection.ts";
 import { ClusterMap, SlotsUnserved } from "./cluster_map.ts";
 import type { RetryingEndpoint } from "./retrying_connection.ts";
+import { watchServers } from "./server_checks.ts";
 
 export interface SourceNodes {
   readonly nodes: readonly RetryingEndpoint[];
-  /**
-   * Throws if the cluster has changed, so that keys may have been missed. Call it after reading.
-   */
-  verify(): Promise<void>;
+  /** Describes each node's evictions, and throws if the servers changed. Call it after reading. */
+  verify(): Promise<string[]>;
 }
 
-export function singleNode(node: RetryingEndpoint): SourceNodes {
-  return { nodes: [node], verify: () => Promise.resolve() };
+export async function singleNode(node: RetryingEndpoint): Promise<SourceNodes> {
+  return { nodes: [node], verify: await watchServers([node]) };
 }
 
 /** Returns the server at `seed`, or its cluster's primaries. Throws if some slots have none. */
-export async function findSourceNodes(seed: Endpoint): Promise<SourceNodes> {
+export async function findSourceNodes(seed: RetryingEndpoint): Promise<SourceNodes> {
   const map = await ClusterMap.read(seed);
   if (map === null) return singleNode(seed);
   if (!map.isComplete) throw new SlotsUnserved(seed);
-  const runIds = await Promise.all(map.primaries.map((node) => checkNode(node, map)));
-  const verify = async () => {
-    for (const [i, node] of map.primaries.entries()) {
-      if (await checkNode(node, map) !== runIds[i]) {
-        throw clusterChangedError(`${node.name} has restarted`);
-      }
-    }
-  };
-  return { nodes: map.primaries, verify };
+  const checkNodes = () => Promise.all(map.primaries.map((node) => checkNode(node, map)));
+  await checkNodes();
+  const checkRestarts = await watchServers(map.primaries);
+  return { nodes: map.primaries, verify: () => checkNodes().then(checkRestarts) };
 }
 
-/**
- * Throws unless the node itself confirms its slots. Returns its run ID, since a restart invalidates
- * SCAN cursors.
- */
-async function checkNode(node: Endpoint, map: ClusterMap): Promise<string | undefined> {
+/** Throws unless the node itself confirms its slots. */
+async function checkNode(node: Endpoint, map: ClusterMap): Promise<void> {
   if ((await ClusterMap.read(node))?.slotsOf(node) !== map.slotsOf(node)) {
     throw clusterChangedError(`the slots of ${node.name} have changed`);
   }
@@ -43,7 +34,6 @@ async function checkNode(node: Endpoint, map: ClusterMap): Promise<string | unde
   if (String(await askOnce(node, ["CLUSTER", "NODES"])).includes("->-")) {
     throw clusterChangedError(`${node.name} is migrating slots`);
   }
-  return /run_id:(\w+)/.exec(String(await askOnce(node, ["INFO", "server"])))?.[1];
 }
 
 function clusterChangedError(what: string): Error {

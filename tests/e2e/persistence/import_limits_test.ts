@@ -9,7 +9,8 @@ import {
 } from "../../../src/cli/client/socket.ts";
 import { ImportTally, ImportTarget } from "../../../src/cli/transfer/import_target.ts";
 import { LiveSource } from "../../../src/cli/transfer/live_source.ts";
-import { parseAddress, ServerSource } from "../../../src/cli/transfer/server_source.ts";
+import { parseAddress } from "../../../src/cli/transfer/server_source.ts";
+import { singleNode } from "../../../src/cli/transfer/source_nodes.ts";
 import { ARGUMENTS_MAX } from "../../../src/limits.ts";
 import { ImportFollower } from "../../support/servers/import_follower.ts";
 import { ask, untilReply } from "../../support/servers/node_group.ts";
@@ -86,7 +87,7 @@ async function importUpTo(writes: number, address: string, { port }: Server): Pr
   } as ClientSocket;
   const open = () => Promise.resolve(dying), all = { database: 0, match: null };
   const target = new ImportTarget({ name: "target", login: null, open }, new ImportTally());
-  const source = new LiveSource([new ServerSource(parseAddress(address).link, all)], false);
+  const source = new LiveSource(await singleNode(parseAddress(address).link), all);
   await source.transfer((batch, database) => target.store(batch, database))
     .catch((error) => assert.ok(writes < 0, error));
   source.close();

@@ -71,7 +71,7 @@ Deno.test({
       return end.stdout;
     };
     await target.command("SET", "text", "mine");
-    const told = await run(file);
+    const told = await run(file, "--skip", "existing");
     // One of them is kept, and there is one in another database.
     const stored = new RegExp(`${KEYS.size} keys stored`);
     assert.match(told, stored);
@@ -123,7 +123,7 @@ Deno.test({
       await source.command("XNACK", "jobs", "g", "FAIL", "IDS", "1", id);
       await source.command("SELECT", "0");
       const { code, stdout } = await runMayfly(["export", file, "--port", `${server.port}`]);
-      assert.equal(code, 0);
+      assert.equal(code, 1);
       assert.ok(stdout.includes(`${KEYS.size + 2} keys\n  1 function library\n`), stdout);
       assert.match(stdout, /\n {2}1 skipped: .*: "future"/);
 

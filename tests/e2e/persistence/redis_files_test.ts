@@ -273,11 +273,11 @@ withEach("import replays an appendonlydir, also given one of its files", async (
   );
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
-  const load = (path: string) => runMayfly(["import", path, "--port", String(server.port)]);
-  for (const path of [directory, file(".base.")]) {
+  const load = (...args: string[]) => runMayfly(["import", ...args, "--port", String(server.port)]);
+  for (const [path, ...flags] of [[directory], [file(".base."), "--skip", "truncated"]]) {
     await run(client, "FLUSHALL");
-    const { code, stdout, stderr } = await load(path);
-    assert.equal(code, 0, stdout + stderr);
+    const { code, stdout, stderr } = await load(path, ...flags);
+    assert.equal(code, flags.length > 0 ? 0 : 1, stdout + stderr);
     assert.match(stdout, /incomplete/);
     assert.deepEqual(await contents(server.port), expected);
   }

@@ -1,7 +1,6 @@
 // DUMP and RESTORE payloads: round trips, Redis's other hash encodings, and invalid input.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";
-import { crc64 } from "../../../src/rdb/crc64.ts";
 import type { ByteRange } from "../../../src/rdb/byte_range.ts";
 import type { FieldCursor } from "../../../src/rdb/hash.ts";
 import { JsonText, UnknownType } from "../../../src/rdb/module.ts";
@@ -18,6 +17,7 @@ import {
   WRONG_FORMAT,
   WRONG_PAYLOAD,
 } from "../../../src/rdb/payload.ts";
+import { crc64 } from "../../support/data/checksum.ts";
 
 const FOOTER_BYTES = 10;
 const UNPACKED_BYTES_MAX = 100_000;

@@ -5,10 +5,11 @@ import type { ClientSocket } from "../../../../src/cli/client/socket.ts";
 import { FileSource } from "../../../../src/cli/transfer/file_source.ts";
 import { ImportTally, ImportTarget } from "../../../../src/cli/transfer/import_target.ts";
 import type { ImportSource } from "../../../../src/cli/transfer/import_source.ts";
-import { LiveSource } from "../../../../src/cli/transfer/live_source.ts";
+import { type LiveOptions, LiveSource } from "../../../../src/cli/transfer/live_source.ts";
 import type { RetryingEndpoint } from "../../../../src/cli/transfer/retrying_connection.ts";
 import { parseAddress, ServerSource } from "../../../../src/cli/transfer/server_source.ts";
 import { RdbFileWriter } from "../../../../src/rdb/file_writer.ts";
+import { writeFooter } from "../../../../src/rdb/footer.ts";
 import { stringPayload } from "../../../../src/rdb/payload.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { EngineSocket } from "../../../support/engine/engine_socket.ts";
@@ -69,6 +70,11 @@ function linkTo(
   };
 }
 
+function liveOf(node: RetryingEndpoint, options: Partial<LiveOptions> = {}): LiveSource {
+  const servers = { nodes: [node], verify: () => Promise.resolve([]) };
+  return new LiveSource(servers, { ...everything, ...options });
+}
+
 async function exported(source: ServerSource): Promise<Uint8Array<ArrayBuffer>> {
   const parts: Uint8Array<ArrayBuffer>[] = [], reader = await source.reader();
   const writer = new RdbFileWriter((bytes) => parts.push(bytes.slice()));
@@ -115,7 +121,7 @@ Deno.test("keys of all types survive export to a file and import from a server u
   const file = await exported(new ServerSource(linkTo(from), everything));
   const sources = [
     fileOf(file),
-    new LiveSource([new ServerSource(linkTo(from), everything)], false),
+    liveOf(linkTo(from)),
   ];
   const before = await contents(await filled());
   for (const source of sources) {
@@ -123,7 +129,9 @@ Deno.test("keys of all types survive export to a file and import from a server u
     assert.deepEqual([tally.stored, tally.kept, tally.skipped.count], [expected, 0, 0]);
     assert.deepEqual(await contents(to), before);
     const again = await bring(fileOf(file), linkTo(to));
-    assert.deepEqual([again.stored, again.kept], [0, expected]);
+    // contents() has removed one TTL.
+    assert.match(again.skipped.lines().join(), /already exists.*the TTL differs: "soon"$/);
+    assert.deepEqual([again.stored, again.kept], [0, expected - 1]);
   }
 });
 
@@ -185,7 +193,7 @@ Deno.test("an import resumes with the next key after a lost connection or a LOAD
       close: () => socket.close(),
     } as unknown as ClientSocket;
   };
-  const source = new LiveSource([new ServerSource(linkTo(from, breaking), everything)], true);
+  const source = liveOf(linkTo(from, breaking), { replaces: true });
   const tally = await bring(source, linkTo(to, breaking));
   assert.ok(opened > 8, `${opened} connections`);
   assert.deepEqual([tally.stored, tally.kept, tally.skipped.count], [KEYS.length + 1, 0, 0]);
@@ -276,6 +284,50 @@ Deno.test("parseAddress() takes the password from a variable or a file, and neve
 Deno.test("an expiry time above 2^53 on a running server is clamped", async () => {
   const from = new EnginePath(), to = new EnginePath();
   from.replies("SET key value PX 9007199254740991\r\n");
-  await bring(new LiveSource([new ServerSource(linkTo(from), everything)], false), linkTo(to));
+  await bring(liveOf(linkTo(from)), linkTo(to));
   assert.ok(Number(linesOf(await to.allReplies(encode("PTTL key\r\n")))[0]) > 9e15);
+});
+
+Deno.test("a file with a type of Redis 8.10 or Valkey 9.2 is rejected with its name and a route", async () => {
+  const cases = [
+    ["REDIS0015", 242, "a template hash of Redis 8.10"],
+    ["REDIS0015", 30, "a template hash of Redis 8.10"],
+    ["VALKEY081", 23, "a path hash of Valkey 9.2"],
+    ["VALKEY081", 30, "a value"],
+  ] as const;
+  for (const [header, type, name] of cases) {
+    const read = fileOf(Uint8Array.of(...encode(header), type, 0)).transfer(() =>
+      Promise.resolve()
+    );
+    await assert.rejects(read, new RegExp(`${name} \\(type ${type},.*import redis://`));
+  }
+});
+
+Deno.test("an import from a server reads a template hash with HGETALL, and names a path hash", async () => {
+  const dumped = (type: number, version: number) => {
+    const payload = new Uint8Array(12).fill(type, 0, 1);
+    writeFooter(payload, 0, 2, version);
+    return [...encode(`:${Date.UTC(2100, 0)}\r\n$12\r\n`), ...payload, ...encode("\r\n")];
+  };
+  const replies = [
+    encode("*2\r\n$1\r\n0\r\n*2\r\n$4\r\nuser\r\n$4\r\npath\r\n"),
+    [...dumped(29, 15), ...dumped(23, 81)],
+    encode("*4\r\n$1\r\na\r\n$1\r\n1\r\n"),
+    encode("$1\r\nb\r\n$1\r\nx\r\n"),
+  ];
+  const socket = {
+    write: (bytes: Uint8Array) => Promise.resolve(bytes.length),
+    read: (into: Uint8Array) => (into.set(replies[0]), Promise.resolve(replies.shift()!.length)),
+    close: () => {},
+  } as unknown as ClientSocket;
+  const source = liveOf({ name: "it", login: null, open: () => Promise.resolve(socket) }, {
+    database: 0,
+  });
+  source.sources[0].readsExpiryTimes = true;
+  const to = new EnginePath(), { skipped } = await bring(source, linkTo(to));
+  assert.match(skipped.lines().join(), /^ {2}1 skipped: .*a path hash of Valkey 9.2.*"path"$/);
+  assert.equal(
+    linesOf(to.replies("HGETALL user\r\nPEXPIRETIME user\r\n")).join(" "),
+    `a 1 b x ${Date.UTC(2100, 0)}`,
+  );
 });
