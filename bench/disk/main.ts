@@ -1,6 +1,6 @@
 // `deno task bench:disk`: the disk cache against memcached with extstore, Kvrocks, Redis and fio.
 //
-//   deno task bench:disk [--only small,large,restart,trace] [--seconds 5] [--dir DIR] [--trace FILE]
+//   deno task bench:disk [--only PARTS] [--seconds 5] [--dir DIR] [--trace FILE]
 //
 // Programs that are not installed are left out. It needs Linux.
 import { gunzipSync } from "node:zlib";
@@ -26,6 +26,7 @@ import {
   start,
 } from "./servers.ts";
 import { ValueClient } from "./value_client.ts";
+import { compareHitRatios } from "./hit_ratios.ts";
 
 const IS_TOY = Deno.env.get("MAYFLY_BENCH_TOY") === "1";
 const DATA_BYTES = (IS_TOY ? 1 : 10) * CACHE_MIB * MIB;
@@ -36,8 +37,8 @@ const LOAD_BYTES_PER_S = 100 * MIB;
 const options = new Command("deno task bench:disk")
   .option(
     "--only <parts>",
-    "small, large, restart or trace, separated by commas",
-    "small,large,restart,trace",
+    "hits, small, large, restart or trace, separated by commas",
+    "hits,small,large,restart,trace",
   )
   .option("--seconds <count>", "length of each measurement", integerParser(1, 600), 5)
   .option("--dir <path>", "a directory on the drive to measure")
@@ -236,6 +237,7 @@ async function replayTrace(): Promise<void> {
 }
 
 const PARTS: Readonly<Record<string, () => Promise<void>>> = {
+  hits: () => compareHitRatios(newDirectory, IS_TOY ? 0.1 : 12),
   small: () => compareReads(8192, 50),
   large: () => compareReads(4 * MIB, 8),
   restart: compareRestarts,
