@@ -6,6 +6,11 @@
 # It listens on all addresses of the container. Without a password protected mode refuses every client that is not in
 # the container itself, as the clients of a published port are not: set MAYFLY_REQUIREPASS, or, in a network that
 # only trusted clients reach, MAYFLY_PROTECTED_MODE=no.
+#
+# For the model proxy and a disk cache on the volume, add the following. Docker's default of 10 s to stop would cut answers.
+#
+#   --publish 7272:7272 --stop-timeout 90 --env MAYFLY_PROXY=http://model:8000 --env MAYFLY_PROXY_PASSWORD=...
+#   --env MAYFLY_DISK_CACHE=16gb
 
 FROM node:22-bookworm-slim AS build
 WORKDIR /build
@@ -28,7 +33,7 @@ VOLUME /data
 ENV MAYFLY_HOST=0.0.0.0,:: \
     MAYFLY_DATA_DIR=/data \
     MAYFLY_LOG_FORMAT=json
-EXPOSE 6379 7171
+EXPOSE 6379 7171 7272
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s CMD ["mayfly", "ping"]
 ENTRYPOINT ["sh", "/usr/local/lib/mayfly/container_entry.sh", "/sys/fs/cgroup/memory/memory.limit_in_bytes"]

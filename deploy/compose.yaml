@@ -4,6 +4,7 @@
 #   docker compose --file deploy/compose.yaml up --build
 #
 # The container's user has no rights: the file has to be readable for all.
+# MAYFLY_DISK_CACHE=16gb before the command puts a disk cache on the volume. `compose.proxy.yaml` adds the model proxy.
 services:
   mayfly:
     build: ..
@@ -13,6 +14,7 @@ services:
       - "127.0.0.1:7171:7171"
     environment:
       MAYFLY_REQUIREPASS_FILE: /run/secrets/password
+      MAYFLY_DISK_CACHE: ${MAYFLY_DISK_CACHE:-0}
     secrets:
       - password
     volumes:
@@ -25,7 +27,8 @@ services:
     security_opt:
       - no-new-privileges:true
     restart: on-failure
-    stop_grace_period: 60s
+    # Covers 25 s for the proxy's running answers, and stopping.
+    stop_grace_period: 90s
 
 secrets:
   password:

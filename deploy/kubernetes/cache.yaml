@@ -19,7 +19,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      # Covers the preStop hook, 25 s for the proxy's running answers, and stopping.
+      terminationGracePeriodSeconds: 90
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -35,12 +36,23 @@ spec:
               containerPort: 6379
             - name: http
               containerPort: 7171
+            - name: proxy
+              containerPort: 7272
+          envFrom:
+            - configMapRef: { name: mayfly-proxy, optional: true }
+            - configMapRef: { name: mayfly-disk-cache, optional: true }
           env:
             - name: MAYFLY_REQUIREPASS
               valueFrom:
                 secretKeyRef:
                   name: mayfly
                   key: password
+            - name: MAYFLY_PROXY_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  name: mayfly-proxy
+                  key: password
+                  optional: true
             # Without a CPU limit the server would count all cores of the node.
             - name: MAYFLY_WORKERS
               valueFrom:
@@ -63,6 +75,11 @@ spec:
             capabilities:
               drop:
                 - ALL
+          # Keeps the ports open until the Service has stopped sending connections.
+          lifecycle:
+            preStop:
+              exec:
+                command: ["sleep", "5"]
           readinessProbe:
             httpGet:
               path: /readyz
@@ -81,4 +98,5 @@ spec:
       volumes:
         - name: data
           emptyDir:
-            sizeLimit: 64Mi
+            # The disk cache's file fits. The pod is evicted if it exceeds the limit.
+            sizeLimit: 5Gi

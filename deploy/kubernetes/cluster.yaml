@@ -20,6 +20,9 @@ spec:
     - name: http
       port: 7171
       targetPort: http
+    - name: proxy
+      port: 7272
+      targetPort: proxy
 ---
 # Gives each node the name that it announces.
 apiVersion: v1
@@ -56,7 +59,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      # Covers the preStop hook, 25 s for the proxy's running answers, and stopping.
+      terminationGracePeriodSeconds: 90
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -80,6 +84,10 @@ spec:
               containerPort: 6379
             - name: http
               containerPort: 7171
+            - name: proxy
+              containerPort: 7272
+          envFrom:
+            - configMapRef: { name: mayfly-proxy, optional: true }
           env:
             - name: POD_NAME
               valueFrom:
@@ -107,6 +115,12 @@ spec:
                 secretKeyRef:
                   name: mayfly
                   key: password
+            - name: MAYFLY_PROXY_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  name: mayfly-proxy
+                  key: password
+                  optional: true
             - name: MAYFLY_WORKERS
               valueFrom:
                 resourceFieldRef:
@@ -126,6 +140,11 @@ spec:
             capabilities:
               drop:
                 - ALL
+          # Keeps the ports open until the Service has stopped sending connections.
+          lifecycle:
+            preStop:
+              exec:
+                command: ["sleep", "5"]
           readinessProbe:
             httpGet:
               path: /readyz
@@ -179,3 +198,4 @@ spec:
       ports:
         - port: redis
         - port: http
+        - port: proxy

@@ -3,7 +3,7 @@
 #   kubectl create secret generic mayfly --from-literal=password="$(head -c 32 /dev/urandom | base64)"
 #   kubectl apply --filename deploy/kubernetes/common.yaml --filename deploy/kubernetes/stateful.yaml
 #
-# `cache.yaml` in the place of `stateful.yaml` is a cache that begins empty.
+# `cache.yaml` in the place of `stateful.yaml` is a cache that begins empty. `proxy.yaml` and `disk-cache.yaml` add to either.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,6 +20,9 @@ spec:
     - name: http
       port: 7171
       targetPort: http
+    - name: proxy
+      port: 7272
+      targetPort: proxy
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -51,4 +54,5 @@ spec:
       ports:
         - port: redis
         - port: http
+        - port: proxy
   egress: []

@@ -1,5 +1,5 @@
 // Checks that a server starts with default settings, serves, and keeps its data across a restart.
-// The workflows run it on every platform:
+// It then checks the model proxy and the disk cache. The workflows run it on every platform:
 //
 //   deno run -A tests/release/smoke_check.ts                     checks `deno task serve`
 //   deno run -A tests/release/smoke_check.ts dist/mayfly serve   checks any other command
@@ -9,6 +9,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { freePort } from "../support/servers/free_port.ts";
 
 const PORT = Number(Deno.env.get("MAYFLY_PORT") ?? 6379);
 const HTTP_URL = `http://127.0.0.1:${Deno.env.get("MAYFLY_HTTP_PORT") ?? 7171}`;
@@ -26,11 +27,14 @@ async function ping(): Promise<unknown> {
   }
 }
 
-async function withServer(use: (client: RespClient) => Promise<void>): Promise<void> {
+async function withServer(
+  use: (client: RespClient) => Promise<void>,
+  env: Record<string, string> = {},
+): Promise<void> {
   // This check writes and sends SHUTDOWN, which must never reach somebody else's server.
   assert.equal(await ping(), null, `another server already listens on port ${PORT}`);
   const startedAtMs = performance.now();
-  const server = new Deno.Command(program, { args, stdin: "null" }).spawn();
+  const server = new Deno.Command(program, { args, env, stdin: "null" }).spawn();
   let hasExited = false;
   const status = server.status.finally(() => hasExited = true);
   try {
@@ -68,3 +72,43 @@ await withServer(async (client) => {
   await client.command("DEL", ...keys);
 });
 console.log("The server kept its data across a restart.");
+
+const model = Deno.serve(
+  { hostname: "127.0.0.1", port: 0, onListen() {} },
+  () => Response.json({ choices: [{ message: { content: value }, finish_reason: "stop" }] }),
+);
+const proxyPort = freePort(), dataDir = Deno.makeTempDirSync({ prefix: "mayfly-smoke-" });
+try {
+  await withServer(async (client) => {
+    for (const expected of [/fwd=miss/, /; hit/]) {
+      const response = await fetch(`http://127.0.0.1:${proxyPort}/v1/chat/completions`, {
+        method: "POST",
+        headers: { "content-type": "application/json", "x-mayfly-password": value },
+        body: JSON.stringify({ model: "m", temperature: 0, messages: [] }),
+      });
+      assert.ok((await response.text()).includes(value), `the proxy answered ${response.status}`);
+      assert.match(response.headers.get("cache-status") ?? "", expected);
+    }
+    // Twice maxmemory, so that the first values are on disk.
+    const large = value.repeat(1820);
+    for (let i = 0; i < 512; i++) await client.command("SET", `smoke:${i}`, large);
+    let intactCount = 0;
+    for (let i = 0; i < 512; i++) {
+      if (plain(await client.command("GET", `smoke:${i}`)) === large) intactCount++;
+    }
+    assert.ok(intactCount > 256, `only ${intactCount} values were kept`);
+    assert.match(String(plain(await client.command("INFO", "all"))), /^disk_cache_hits:[1-9]/m);
+  }, {
+    MAYFLY_PROXY: `http://127.0.0.1:${model.addr.port}`,
+    MAYFLY_PROXY_PORT: `${proxyPort}`,
+    MAYFLY_PROXY_PASSWORD: value,
+    MAYFLY_DATA_DIR: dataDir,
+    MAYFLY_MAXMEMORY: "16mb",
+    MAYFLY_DISK_CACHE: "64mb",
+    NO_PROXY: "127.0.0.1",
+  });
+} finally {
+  await model.shutdown();
+  Deno.removeSync(dataDir, { recursive: true });
+}
+console.log("The proxy and the disk cache served hits.");

@@ -25,12 +25,16 @@ const MODELS: Record<string, new (data: Manifest) => { validate(): void }> = {
 const VARIABLES = new Set(FLAG_NAMES.map(environmentName));
 
 Deno.test("each Kubernetes manifest has the shape of its kind, and names variables that exist", () => {
-  const manifests = ["cache", "common", "stateful"]
+  const manifests = ["cache", "common", "stateful", "proxy", "disk-cache"]
     .flatMap((name) => parseAllDocuments(read(`deploy/kubernetes/${name}.yaml`)))
     .map((document) => document.toJS() as Manifest);
   for (const manifest of manifests) {
     new MODELS[manifest.kind](manifest).validate();
     const label = { "app.kubernetes.io/name": "mayfly" }, { spec } = manifest;
+    if (manifest.kind === "ConfigMap") {
+      for (const name of Object.keys(manifest.data)) assert.ok(VARIABLES.has(name), name);
+      continue;
+    }
     if (manifest.kind === "Service") {
       assert.deepEqual(spec.selector, label);
       continue;
@@ -40,13 +44,13 @@ Deno.test("each Kubernetes manifest has the shape of its kind, and names variabl
     assert.deepEqual(spec.template.metadata.labels, label);
     const [{ env, ports, volumeMounts }] = spec.template.spec.containers;
     for (const { name } of env) assert.ok(VARIABLES.has(name), name);
-    assert.deepEqual(ports.map((port: Manifest) => port.containerPort), [6379, 7171]);
+    assert.deepEqual(ports.map((port: Manifest) => port.containerPort), [6379, 7171, 7272]);
     const volumes = [...spec.template.spec.volumes ?? [], ...spec.volumeClaimTemplates ?? []];
     assert.deepEqual(volumeMounts.map((mount: Manifest) => mount.name), [
       volumes[0].name ?? volumes[0].metadata.name,
     ]);
   }
-  assert.equal(manifests.length, 5);
+  assert.equal(manifests.length, 8);
 });
 
 Deno.test("the Kubernetes manifests of a cluster are valid, and the nodes find NATS", () => {
@@ -155,18 +159,21 @@ Deno.test("the systemd unit finds its password with systemd 247, which lacks the
 });
 
 Deno.test({
-  name: "systemd accepts the unit",
+  name: "systemd accepts the unit with the proxy's drop-in",
   ...needs("systemd-analyze"),
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "mayfly-unit-" });
     try {
       // The program has to be there.
-      const unit = read("deploy/mayfly.service").replace("/usr/local/bin/mayfly", "/bin/true");
-      await Deno.writeTextFile(`${folder}/mayfly.service`, unit);
+      const text = (name: string) =>
+        read(`deploy/${name}`).replace("/usr/local/bin/mayfly", "/bin/true");
+      await Deno.writeTextFile(`${folder}/mayfly.service`, text("mayfly.service"));
+      await Deno.mkdir(`${folder}/mayfly.service.d`);
+      await Deno.writeTextFile(`${folder}/mayfly.service.d/proxy.conf`, text("mayfly.proxy.conf"));
       const args = ["verify", "--man=no", `${folder}/mayfly.service`];
       const { success, stderr } = await new Deno.Command("systemd-analyze", { args }).output();
-      const text = new TextDecoder().decode(stderr);
-      assert.ok(success && !text.includes("mayfly.service"), text);
+      const errors = new TextDecoder().decode(stderr);
+      assert.ok(success && !errors.includes("mayfly.service"), errors);
     } finally {
       await Deno.remove(folder, { recursive: true });
     }

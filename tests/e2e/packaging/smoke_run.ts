@@ -19,5 +19,6 @@ export async function assertSmokeCheck(
   }).output();
   const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
   assert.ok(success, output);
+  assert.match(output, /The proxy and the disk cache served hits/);
   assert.doesNotMatch(output, /running from source/);
 }
