@@ -102,6 +102,7 @@ export class ProxyService implements HttpHandler {
       client,
       upstream: new Upstream({
         id: runId.slice(0, 12),
+        routes: config.proxyRoutes,
         pacer: new ReadPacer(turns),
         statistics,
         connectMsMax: config.proxyConnectTimeoutMs,

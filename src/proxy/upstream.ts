@@ -81,6 +81,7 @@ export function storingObstacle({ status, headers }: UpstreamAnswer): string | n
 export interface UpstreamOptions {
   /** The same in all workers of the process. */
   readonly id: string;
+  readonly routes: readonly ProxyRoute[];
   readonly pacer: ReadPacer;
   readonly statistics: Pick<ProxyStatistics, "upstreamAnswered" | "upstreamFailed">;
   readonly connectMsMax: number;
@@ -102,13 +103,17 @@ export class Upstream {
   readonly #unpooledClient = Deno.createHttpClient({ http2: false, poolMaxIdlePerHost: 0 });
   /** The running requests, each with its start until its response headers arrive. */
   readonly #running = new Map<AbortController, number>();
-  readonly #stalledConnects = new StalledConnects();
+  readonly #stalledConnects: StalledConnects;
   readonly #options: Required<UpstreamOptions>;
   #isStopped = false;
 
   constructor(options: UpstreamOptions) {
     this.via = `1.1 mayfly-${options.id}`;
     this.#options = { silenceMsMax: UPSTREAM_SILENCE_MS_MAX, ...options };
+    // On a port that also serves plain HTTP, a silent peer may be a model that is computing.
+    const { routes } = options;
+    const tlsPorts = portsOf(routes, "https:", 443).difference(portsOf(routes, "http:", 80));
+    this.#stalledConnects = new StalledConnects(tlsPorts);
   }
 
   /** The number of requests whose answers have not been closed. */
@@ -202,7 +207,7 @@ export class Upstream {
   sweep(): void {
     const nowMs = performance.now();
     if (!this.#running.values().some((startedAtMs) => nowMs - startedAtMs > CONNECTED_MS)) return;
-    this.#stalledConnects.sweep(nowMs, this.#options.connectMsMax - CONNECTED_MS);
+    this.#stalledConnects.sweep(this.#options.connectMsMax);
   }
 
   /** Fails all running and later requests. */
@@ -210,6 +215,11 @@ export class Upstream {
     this.#isStopped = true;
     for (const controller of this.#running.keys()) controller.abort();
   }
+}
+
+function portsOf(routes: readonly ProxyRoute[], scheme: string, defaultPort: number): Set<number> {
+  const matching = routes.filter(({ url }) => url.startsWith(scheme));
+  return new Set(matching.map(({ url }) => Number(new URL(url).port) || defaultPort));
 }
 
 function streamOf(
@@ -228,10 +238,12 @@ function streamOf(
 /** Returns the kind of a failure of `fetch`, and its description. */
 function describe({ message = "", cause }: Error, isLate: boolean): [UpstreamFailure, string] {
   const text = cause instanceof Error ? cause.message : message;
-  if (isLate && text.includes("tcp connect error")) return ["connect", UNACCEPTED];
   // The runtime's error message includes the URL, whose query may hold a key. Only the message's
   // last clause omits the URL.
   const reason = text.split(/\): |: /).at(-1)!;
+  const kind = text.includes("(Connect)") ? "connect" : "cut";
+  // A socket that was shut down fails with a reset, a broken pipe or an EOF, depending on its state.
+  if (isLate && kind === "connect" && /os error|eof/.test(reason)) return [kind, UNACCEPTED];
   const detail = /^[\w ().,'-]{1,200}$/.test(reason) ? `: ${reason}` : "";
-  return [text.includes("(Connect)") ? "connect" : "cut", `failed${detail}`];
+  return [kind, `failed${detail}`];
 }

@@ -3,6 +3,9 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ABANDONED_AFTER_MS } from "../../../src/proxy/proxy_limits.ts";
+import { ReadPacer } from "../../../src/proxy/read_pacer.ts";
+import { Upstream } from "../../../src/proxy/upstream.ts";
+import { bindLibc } from "../../../src/runtime/libc.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { checkHungCalls } from "../../support/proxy/hung_calls.ts";
@@ -155,10 +158,11 @@ Deno.test(
 
 /** Listens, fills its own backlog, and never accepts. The kernel then drops each SYN. */
 const FULL_LISTENER = `
-import socket, sys
+import os, socket, sys
 server = socket.create_server(("127.0.0.1", 0), backlog=0)
 queued = socket.create_connection(server.getsockname())
-print(server.getsockname()[1], flush=True)
+# One write, because the reader closes the pipe after its first read.
+os.write(1, b"%d" % server.getsockname()[1])
 sys.stdin.read()`;
 
 Deno.test(
@@ -170,20 +174,54 @@ Deno.test(
     const output = listener.stdout.getReader();
     const port = Number(new TextDecoder().decode((await output.read()).value));
     await output.cancel();
+    // The kernel accepts this listener's connections, but nobody answers their TLS handshake.
+    using frozen = Deno.listen({ hostname: "127.0.0.1", port: 0 });
     await using setup = await startProxy({
-      flags: ["--proxy", `/full=http://127.0.0.1:${port}`, "--proxy-connect-timeout", "1s"],
+      flags: [
+        ...["--proxy", `/full=http://127.0.0.1:${port}`],
+        ...["--proxy", `/frozen=https://127.0.0.1:${frozen.addr.port}`],
+        ...["--proxy-connect-timeout", "1s"],
+      ],
     });
     const { model, proxy } = setup, release = model.hold(), slow = proxy.post(CHAT, chat("slow"));
     await until("a call", () => model.calls[0]);
-    const requests = [[CHAT, chat("a")], [EMBEDDINGS, { input: "a" }], ["/other", {}]] as const;
-    const answers = requests.map(([path, body]) => proxy.post(`/full${path}`, body));
+    // The requests start in every phase of the checks' interval.
+    const answers = Array.from({ length: 60 }, async (_, i) => {
+      await sleep(i * 20);
+      const path = ["/full", "/frozen"][i % 2] + [CHAT, EMBEDDINGS, "/other"][i % 3];
+      return await proxy.post(path, chat("a", { input: `${i}` }));
+    });
     for (const { status, text, cache } of await Promise.all(answers)) {
-      assert.equal(status, 504);
+      assert.equal(status, 504, text);
       assert.match(text, /accepted no connection within --proxy-connect-timeout/);
       assert.match(cache, /detail=upstream-timeout/);
     }
     release();
     assert.equal((await slow).cache, "fwd=miss; stored");
     await listener.stdin.close();
+  },
+);
+
+Deno.test(
+  "a connection that does not open gets its whole timeout, whenever it is checked",
+  needsLinux("the state of sockets"),
+  async () => {
+    assert.equal(bindLibc(), null);
+    using frozen = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+    const url = `https://127.0.0.1:${frozen.addr.port}`, { signal } = new AbortController();
+    const upstream = new Upstream({
+      id: "id",
+      routes: [{ prefix: "", url }],
+      pacer: new ReadPacer({ wait: () => Promise.resolve() }),
+      statistics: { upstreamAnswered() {}, upstreamFailed() {} },
+      connectMsMax: 500,
+    });
+    const checks = setInterval(() => upstream.sweep(), 5);
+    // The first request starts the checks, so they see the others from their start.
+    await Promise.all([0, 200, 400].map(async (delayMs) => {
+      await sleep(delayMs);
+      const sending = upstream.send({ method: "GET", url, headers: [] }, null, signal);
+      await assert.rejects(sending, { status: 504 });
+    })).finally(() => clearInterval(checks));
   },
 );

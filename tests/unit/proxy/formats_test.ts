@@ -137,6 +137,7 @@ Deno.test("an upstream that stays silent fails with 504, before or after its hea
   const failures: string[] = [], { signal } = new AbortController();
   const upstream = new Upstream({
     id: "id",
+    routes: [],
     pacer: new ReadPacer({ wait: () => Promise.resolve() }),
     statistics: { upstreamAnswered() {}, upstreamFailed: (kind) => failures.push(kind) },
     connectMsMax: 10_000,
