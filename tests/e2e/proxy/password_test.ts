@@ -1,5 +1,6 @@
 // The model proxy's password, and its refusal of other paths.
 import assert from "node:assert/strict";
+import { PASSWORDS_PER_SECOND } from "../../../src/limits.ts";
 import { CHAT, chat, proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
 
 const PASSWORD = "s3cret/word", OWN = { "x-mayfly-password": PASSWORD };
@@ -54,6 +55,15 @@ Deno.test("a proxy for a network admits only its clients' inference", async (t) 
       }
       assert.equal(model.calls.length, 1);
       assert.equal(await proxy.metric("mayfly_password_failures_total"), guesses.length);
+    },
+
+    async "parallel guesses are answered at a limited rate"() {
+      const startedAtMs = performance.now(), wrong = { "x-mayfly-password": "guess" };
+      await Promise.all(
+        Array.from({ length: PASSWORDS_PER_SECOND }, () => proxy.post(CHAT, {}, wrong)),
+      );
+      // One of the two workers gets at least half of them. A slow machine only adds time.
+      assert.ok(performance.now() - startedAtMs >= 500);
     },
 
     async "a browser's preflight needs none, and foreign pages stay refused"() {
