@@ -4,9 +4,17 @@
 // leases then end, so the next equal request starts another call, on any worker or node. The
 // abandoned call goes on, because it may only be slow. The first call to finish stores the answer,
 // and the others find it in the store and serve their clients from there.
+//
+// Requests that wait for a lease see nothing of the call. It therefore announces the progress of a
+// slow answer to them, and is abandoned if that answer stalls, even if no client has left.
 import { sleep } from "../runtime/sleep.ts";
 import type { Claims, Decoder } from "./claims.ts";
-import { ABANDONED_AFTER_MS, DEPARTURE_POLL_MS, UNATTENDED_MS_MAX } from "./proxy_limits.ts";
+import {
+  ABANDONED_AFTER_MS,
+  DEPARTURE_POLL_MS,
+  PROGRESS_MS,
+  UNATTENDED_MS_MAX,
+} from "./proxy_limits.ts";
 
 export interface WatchedCall<Found> {
   readonly claims: Claims;
@@ -16,6 +24,10 @@ export interface WatchedCall<Found> {
   /** Returns the keys that still lack a value. */
   keys(): readonly string[];
   hasClients(): boolean;
+  /** Whether the answer is passed on as it arrives, while other requests may wait for its end. */
+  isRelaying(): boolean;
+  /** Reports that the awaited call is receiving its answer. */
+  onProgress(): void;
   /** Takes a value that another call has stored. */
   onFound(key: string, found: Found): void;
   abort(): void;
@@ -33,6 +45,9 @@ export class CallWatch<Found> {
   #heardAtMs = this.#startedAtMs;
   /** When somebody last waited for the answer. */
   #wantedAtMs = this.#startedAtMs;
+  /** When progress was last announced or looked for. The first interval is skipped. */
+  #sharedAtMs = this.#startedAtMs + PROGRESS_MS;
+  #hasHeaders = false;
   #needsBackup: boolean;
   /** Set from a client's departure until the model sends something, or the call is abandoned. */
   #doubt: PromiseWithResolvers<void> | null = null;
@@ -42,7 +57,10 @@ export class CallWatch<Found> {
   constructor(call: WatchedCall<Found>) {
     this.#call = call;
     this.#needsBackup = call.isCalling;
-    this.#timer = setInterval(() => this.#startTick(), TICK_MS);
+    this.#timer = setInterval(() => {
+      if (call.isRelaying()) this.abandonIfStalled();
+      this.#startTick();
+    }, TICK_MS);
   }
 
   get isSilent(): boolean {
@@ -58,6 +76,17 @@ export class CallWatch<Found> {
   awaitDepartures(): Promise<void> | null {
     const isStalling = performance.now() - this.#heardAtMs >= ABANDONED_AFTER_MS / 2;
     return isStalling ? sleep(1.5 * DEPARTURE_POLL_MS) : null;
+  }
+
+  noteHeaders(): void {
+    this.noteProgress();
+    this.#hasHeaders = true;
+    this.#sharedAtMs = this.#heardAtMs + PROGRESS_MS;
+  }
+
+  /** Abandons an answer that has stalled. Many clients time out only on headers, and never leave. */
+  abandonIfStalled(): void {
+    if (this.#hasHeaders && this.isSilent && this.#call.claims.keyCount > 0) this.noteDeparture();
   }
 
   noteProgress(): void {
@@ -90,6 +119,7 @@ export class CallWatch<Found> {
       this.#needsBackup = false;
       await claims.takeBackup(call.keys());
     }
+    if (nowMs - this.#sharedAtMs >= PROGRESS_MS) await this.#shareProgress(nowMs);
     if (this.#doubt !== null && this.isSilent) {
       // Without a backup claim the answer could not be stored. That bounds the abandoned calls.
       if (!claims.hasBackup && !call.hasClients()) call.abort();
@@ -101,6 +131,17 @@ export class CallWatch<Found> {
     const isRetried = call.isCalling && claims.keyCount === 0 && await this.#lookForAnswer();
     if (isRetried && claims.hasBackup || call.hasClients()) this.#wantedAtMs = nowMs;
     else if (nowMs - this.#wantedAtMs >= UNATTENDED_MS_MAX) call.abort();
+  }
+
+  async #shareProgress(nowMs: number): Promise<void> {
+    const call = this.#call, hasHeard = this.#hasHeaders && this.#heardAtMs > this.#sharedAtMs;
+    this.#sharedAtMs = nowMs;
+    if (call.isCalling) {
+      if (hasHeard && call.isRelaying()) await call.claims.announceProgress();
+    } else if (await call.claims.seesProgress(call.keys())) {
+      this.noteProgress();
+      call.onProgress();
+    }
   }
 
   /** Takes the values that other calls have stored. Returns whether such a call is still running. */

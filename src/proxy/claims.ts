@@ -7,7 +7,16 @@
 // A slow call may lose its lease to a retry; see call_watch.ts. It therefore also takes a backup
 // claim: a lease on `<key>:<number>`, for which nobody waits. DELPREFIX and FLUSHALL end that lease
 // too, so while it lasts the answer is not outdated, and the call may take its keys back.
-import { BACKUP_CLAIMS_MAX, LEASE_MS, LEASE_RENEWAL_MS, LEASE_WAIT_MS } from "./proxy_limits.ts";
+//
+// While an answer arrives slowly, the short-lived key `<key>:progress` shows that to the requests
+// that wait for the lease.
+import {
+  BACKUP_CLAIMS_MAX,
+  LEASE_MS,
+  LEASE_RENEWAL_MS,
+  LEASE_WAIT_MS,
+  PROGRESS_MS,
+} from "./proxy_limits.ts";
 import type { Reply, StoreClient } from "./store_client.ts";
 
 /**
@@ -37,6 +46,7 @@ export class Claims {
   readonly #ttlMs: number;
   readonly #held = new Map<string, Condition>();
   #backup: Claim | null = null;
+  #progressKeys: string[] = [];
   #renewal: ReturnType<typeof setInterval> | undefined;
 
   /** With a `ttlMs` of 0, entries are stored without an explicit TTL. */
@@ -141,6 +151,17 @@ export class Claims {
     return count + (await this.isBackupValid() ? await this.#set(lapsed, []) : 0);
   }
 
+  async announceProgress(): Promise<void> {
+    const keys = this.#progressKeys = Array.from(this.#held.keys(), progressKey);
+    await this.#client.onPrimary(keys.map((key) => ["SET", key, "", "PX", `${2 * PROGRESS_MS}`]));
+  }
+
+  /** Whether the call that has claimed the first key has just announced progress. */
+  async seesProgress(keys: readonly string[]): Promise<boolean> {
+    const commands = keys.slice(0, 1).map((key) => ["EXISTS", progressKey(key)]);
+    return (await this.#client.onPrimary(commands))[0] === 1;
+  }
+
   /** Extends the leases, and forgets those that have lapsed. A timer does that regularly. */
   renew(): Promise<void> {
     return this.#setLeases(this.#all(), LEASE_MS);
@@ -150,7 +171,7 @@ export class Claims {
   releaseKeys(): Promise<void> {
     const claims = [...this.#held];
     this.#held.clear();
-    return this.#setLeases(claims, 0);
+    return this.#end(claims);
   }
 
   release(): Promise<void> {
@@ -159,7 +180,13 @@ export class Claims {
     this.#backup = null;
     clearInterval(this.#renewal);
     this.#renewal = undefined;
-    return this.#setLeases(claims, 0);
+    return this.#end(claims);
+  }
+
+  async #end(claims: readonly Claim[]): Promise<void> {
+    const keys = this.#progressKeys.splice(0);
+    if (keys.length > 0) await this.#client.onPrimary(keys.map((key) => ["DEL", key]));
+    await this.#setLeases(claims, 0);
   }
 
   async #take<Found>(
@@ -234,6 +261,10 @@ export class Claims {
       else if (this.#held.get(claim[0]) === claim[1]) this.#held.delete(claim[0]);
     });
   }
+}
+
+function progressKey(key: string): string {
+  return `${key}:progress`;
 }
 
 function textOf(reply: Reply): string | null {

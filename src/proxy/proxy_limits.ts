@@ -37,6 +37,8 @@ export const ABANDONED_AFTER_MS = 2000;
 export const DEPARTURE_POLL_MS = 100;
 /** The backup claims per key, and so the abandoned calls that continue without a client. */
 export const BACKUP_CLAIMS_MAX = 3;
+/** How often a slow answer's progress is passed to the requests that wait for its leases. */
+export const PROGRESS_MS = 500;
 /** How long a streamed request waits for another node's call before it makes its own. */
 export const STREAM_WAIT_MS_MAX = 1000;
 

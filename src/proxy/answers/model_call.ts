@@ -86,6 +86,8 @@ export class ModelCall {
   #state: "claiming" | "calling" | "retired" = "claiming";
   #hasHead = false;
   #readersEver = 0;
+  /** When the wait for another node's call ends, because the clients would see none of its progress. */
+  #waitEndsAtMs = Infinity;
   /** The answer of another call that has finished first. */
   #substitute: Answer | null = null;
 
@@ -115,8 +117,7 @@ export class ModelCall {
     const claims = this.#claims, watch = this.#watch;
     await watch.awaitDepartures();
     const isClaimed = await claims.isValid(this.request.key);
-    // Do not wait for a client to leave an answer that has stalled. Many time out only on headers.
-    if (isClaimed && watch.isSilent && this.#hasHead) this.noteDeparture();
+    if (isClaimed) watch.abandonIfStalled();
     if (watch.doubt !== null) return await watch.doubt.then(() => this.isCurrent());
     return isClaimed || !watch.isSilent && await claims.isBackupValid();
   }
@@ -167,9 +168,8 @@ export class ModelCall {
       await claims.seize([key], REPLACE_ANY);
       if (claims.keyCount === 0) return "failed";
     } else {
-      // The client of a stream expects progress, which it would not see from another node's call.
-      const endsAtMs = isStreamed ? performance.now() + STREAM_WAIT_MS_MAX : Infinity;
-      const isOver = () => this.#abort.signal.aborted || performance.now() >= endsAtMs;
+      if (isStreamed) this.#waitEndsAtMs = performance.now() + STREAM_WAIT_MS_MAX;
+      const isOver = () => this.#abort.signal.aborted || performance.now() >= this.#waitEndsAtMs;
       const result = await claims.wait(key, this.#decode, isOver);
       if (result === "claimed") return null;
       if (result !== "busy") return result === "failed" ? result : "stored";
@@ -185,7 +185,7 @@ export class ModelCall {
     this.#watch = this.#startWatch(true);
     statistics.add(model, "calls");
     const answer = await upstream.send(this.request.upstream, body, this.#abort.signal);
-    this.#watch.noteProgress();
+    this.#watch.noteHeaders();
     const headers = sharedHeaders(answer.headers),
       type = headerValue(headers, "content-type") ?? "";
     const hasEvents = EVENT_STREAM.test(type) && api !== "custom" && api !== "rerank";
@@ -345,7 +345,7 @@ export class ModelCall {
   }
 
   #startWatch(isCalling: boolean): CallWatch<Answer> {
-    const { key, needsOwnState } = this.request, buffer = this.#buffer;
+    const { key, isStreamed, needsOwnState } = this.request, buffer = this.#buffer;
     const abort = () => this.#abort.abort();
     return new CallWatch({
       claims: this.#claims,
@@ -353,6 +353,9 @@ export class ModelCall {
       decode: this.#decode,
       keys: () => [key],
       hasClients: () => buffer.readerCount > 0,
+      // Without readers, the request that waits is probably a retry, and should get this answer.
+      isRelaying: () => this.#hasHead && !isStreamed && buffer.readerCount > 0,
+      onProgress: () => this.#waitEndsAtMs = 0,
       onFound: (_, answer) => {
         const hasStarted = this.#hasHead && buffer.lengthBytes > 0 && buffer.readerCount > 0;
         if (hasStarted || needsOwnState && answer.description.isKept) return;

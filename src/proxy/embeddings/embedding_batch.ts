@@ -271,7 +271,7 @@ export class EmbeddingBatch {
     try {
       return await this.#watched(keys, async (watch, signal) => {
         const answer = await this.#parts.upstream.send(this.#request.upstream, body, signal);
-        watch.noteProgress();
+        watch.noteHeaders();
         return { answer, content: await this.#receive(answer, watch, sentCount, bytesMax) };
       });
     } catch (error) {
@@ -329,6 +329,12 @@ export class EmbeddingBatch {
       decode: this.#decode,
       keys: missing,
       hasClients: () => !client.aborted,
+      isRelaying: () => this.#padded.hasStarted,
+      onProgress: () => {
+        const status = this.#forward + (this.#envelope === null ? "; collapsed" : "");
+        this.#padded.start(withCacheStatus(this.#headers, status));
+        this.#padded.noteProgress();
+      },
       onFound: (key, embedding) => {
         this.#found.set(key, embedding);
         if (keys!.findLast((each) => !this.#found.has(each)) === undefined) controller.abort();

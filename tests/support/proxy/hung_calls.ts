@@ -5,9 +5,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ABANDONED_AFTER_MS, BACKUP_CLAIMS_MAX } from "../../../src/proxy/proxy_limits.ts";
 import { until } from "../polling.ts";
 import { EVENT_HEADERS, type MockModel, type ModelCall } from "./mock_model.ts";
+import { embeddingAnswer, wholeAnswer } from "./model_answers.ts";
 import { CHAT, chat, EMBEDDINGS, type ProxyClient, received } from "./proxy_client.ts";
 
 type Kind = "whole" | "stream" | "embeddings";
+
+const JSON_HEADERS = { "content-type": "application/json" };
 
 /** The requests with one prompt, and the calls that they cause. The test answers those. */
 class Case {
@@ -21,12 +24,34 @@ class Case {
     return until(`call ${index} of ${this.prompt}`, () => this.calls[index]);
   }
 
-  ask(proxy: ProxyClient, signal?: AbortSignal) {
+  open(proxy: ProxyClient, signal?: AbortSignal): Promise<Response> {
     const { kind, prompt: model } = this;
-    const opened = kind === "embeddings"
+    return kind === "embeddings"
       ? proxy.open(EMBEDDINGS, { model, input: ["a"] }, {}, signal)
       : proxy.open(CHAT, chat("a", { model, stream: kind === "stream" }), {}, signal);
-    return opened.then(received);
+  }
+
+  ask(proxy: ProxyClient, signal?: AbortSignal) {
+    return this.open(proxy, signal).then(received);
+  }
+
+  /** Answers all calls with white space. Returns a function that completes their answers. */
+  drip(): () => void {
+    const sending = setInterval(() => {
+      for (const { response } of this.calls) {
+        if (!response.headersSent) response.writeHead(200, JSON_HEADERS);
+        response.write("\n");
+      }
+    }, 50);
+    return () => {
+      clearInterval(sending);
+      for (const { response, json } of this.calls) {
+        const answer = this.kind === "embeddings"
+          ? embeddingAnswer(json)
+          : wholeAnswer("chat/completions", "id", ["a"]);
+        response.end(JSON.stringify(answer));
+      }
+    };
   }
 
   /** Sends a request, and leaves after `first` and a silence that abandons a call. */
@@ -104,6 +129,45 @@ export async function checkHungCalls(model: MockModel, a: ProxyClient, b = a): P
       await model.answer(await it.call(1));
       response.end();
       assert.deepEqual([(await first).text, (await second).text.slice(0, 5)], [":\n\n", "data:"]);
+    },
+
+    async "no request waits for a JSON answer that has stalled midway"(it) {
+      if (it.kind === "stream") return;
+      const first = it.ask(a), { response } = await it.call(0);
+      response.writeHead(200, JSON_HEADERS).write("{");
+      await sleep(2 * ABANDONED_AFTER_MS);
+      const second = it.ask(b);
+      await model.answer(await it.call(1));
+      assert.match((await second).cache, /^fwd=miss(; stored)?$/);
+      response.destroy();
+      await first;
+    },
+
+    async "a second request sees the progress of a slow JSON answer"(it) {
+      if (it.kind === "stream") return;
+      const finish = it.drip(), first = await it.open(a), second = await it.open(b);
+      const reader = second.body!.getReader();
+      for (let i = 0; i < 3; i++) {
+        assert.match(new TextDecoder().decode((await reader.read()).value), /^\s+$/);
+      }
+      reader.releaseLock();
+      finish();
+      const [one, two] = await Promise.all(
+        [first, second].map(async (each) => JSON.parse((await received(each)).text)),
+      );
+      assert.deepEqual(two.data ?? two, one.data ?? one);
+      assert.equal(it.calls.length, it.kind === "whole" && a !== b ? 2 : 1);
+      assert.deepEqual(await a.command("KEYS", `proxy:${it.prompt}:*:progress`), []);
+    },
+
+    async "retries join a batch that is sending"(it) {
+      if (it.kind !== "embeddings") return;
+      const finish = it.drip(), patient = await it.open(a);
+      await it.giveUp(b);
+      const retry = await it.open(b);
+      finish();
+      assert.deepEqual((await retry.json()).data, (await patient.json()).data);
+      assert.equal(it.calls.length, 1);
     },
 
     async "a retry joins a stream that is sending"(it) {
