@@ -102,6 +102,9 @@ async function importKeys(from: string, options: ImportOptions, output: ToolOutp
   output.print(describe(from, tally, source.expired, verify, line.seconds));
   await checkTargets();
   if (source instanceof LiveSource && source.loss !== null) throw source.loss;
+  if (verify && choice.match !== null && tally.kept + skipped.count === 0) {
+    throw new Error("nothing was compared, because --match selects no key");
+  }
   if (skipped.count === 0) return;
   if (verify) throw new Error(`found ${counted(skipped.count, "difference")}`);
   throw new Error(`the import is incomplete: ${skipped.count} skipped`);

@@ -91,6 +91,7 @@ Deno.test(
     await run(target, `SET extra 1; PEXPIREAT ending ${AT_MS + 5000}`);
     await exits(0, target, "import", file, "--verify", "--match", "en*", "--ttl-tolerance", "5000");
     await exits(0, target, "import", `${addressOf(source)}/3`, "--verify");
+    assert.match(await exits(1, target, "import", file, "--verify", "--match", "typo*"), /no key/);
     await exits(2, target, "import", file, "--verify", "--replace");
   },
 );
