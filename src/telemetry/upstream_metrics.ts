@@ -56,6 +56,8 @@ export class FirstByteTimes {
 export class WorkerUpstreamMetrics {
   readonly #words: BigInt64Array;
   readonly #histogram: Float64Array;
+  /** The time of the last warning before this worker's latest failure. */
+  #priorWarningAtMs = 0n;
 
   constructor(memory: SharedArrayBuffer, workerIndex: number) {
     this.#words = new BigInt64Array(memory, 0, 2);
@@ -72,6 +74,7 @@ export class WorkerUpstreamMetrics {
 
   addUnreportedFailure(): void {
     Atomics.add(this.#words, UNREPORTED, 1n);
+    this.#priorWarningAtMs = Atomics.load(this.#words, WARNED_AT_MS);
   }
 
   /**
@@ -81,6 +84,8 @@ export class WorkerUpstreamMetrics {
   claimWarning(nowMs: number, intervalMs: number): { count: number } | { waitMs: number } {
     const words = this.#words, lastMs = Atomics.load(words, WARNED_AT_MS);
     if (Atomics.load(words, UNREPORTED) === 0n) return { count: 0 };
+    // A later warning has covered this worker's failures, so it would name an outdated cause.
+    if (lastMs !== this.#priorWarningAtMs) return { count: 0 };
     const waitMs = Number(lastMs) + intervalMs - nowMs;
     if (waitMs > 0) return { waitMs };
     const seenMs = Atomics.compareExchange(words, WARNED_AT_MS, lastMs, BigInt(Math.floor(nowMs)));

@@ -103,3 +103,13 @@ Deno.test("ProxyStatistics warns once per interval for all workers, with the cou
   await until("the next failure is reported", () => warnings.length > 2);
   assert.deepEqual(warnings.slice(2), [`reset${since} 1`]);
 });
+
+Deno.test("a worker whose failures have been reported leaves the next warning to others", () => {
+  const [a, b] = setUp().workers.map(({ upstream }) => upstream);
+  for (const each of [a, b]) each.addUnreportedFailure();
+  assert.deepEqual(b.claimWarning(1000, 500), { count: 2 });
+  b.addUnreportedFailure();
+  assert.deepEqual([a, b].map((each) => each.claimWarning(2000, 500)), [{ count: 0 }, {
+    count: 1,
+  }]);
+});
