@@ -145,7 +145,7 @@ export class Claims {
    */
   async store(values: readonly Value[], decode: Decoder<unknown>): Promise<number> {
     const lapsed: Value[] = [], count = await this.#set(values, lapsed);
-    if (lapsed.length === 0 || !this.hasBackup) return count;
+    if (lapsed.length === 0 || !await this.isBackupValid()) return count;
     await this.seize(lapsed.map(([key]) => key), decode);
     // In this order, a DELPREFIX ends either the backup claim or the new ones.
     return count + (await this.isBackupValid() ? await this.#set(lapsed, []) : 0);
@@ -207,11 +207,15 @@ export class Claims {
       if (found === null) replaced.push(i);
       return found === null ? "failed" : { found };
     });
+    if (replaced.length === 0) return results;
+    // The old value may expire or be evicted at any time, which must not cost the new one.
+    await this.takeBackup([keys[replaced[0]]]);
     const digests = await this.#client.onPrimary(replaced.map((i) => ["DIGEST", keys[i]]));
-    replaced.forEach((i, at) => {
+    for (const [at, i] of replaced.entries()) {
       const digest = textOf(digests[at]);
       if (digest !== null) results[i] = this.#hold(keys[i], ["IFDEQ", digest]);
-    });
+      else if (digests[at] === null) [results[i]] = await this.#take([keys[i]], decode, waitMs);
+    }
     return results;
   }
 
