@@ -24,6 +24,8 @@ export interface CacheRule {
    * connection that holds the lease, because it may come from another client.
    */
   isPooled: boolean;
+  /** Whether the model proxy caches sampled answers. Null leaves that to its flag. */
+  cachesSampled: boolean | null;
 }
 
 export const CACHE_RULES_MAX = 256;
@@ -34,6 +36,7 @@ export const CACHE_RULES_BYTES_MAX = 262_144;
 
 const SWITCH = either(["yes", "no"], "yes");
 const PREFIX = new RegExp(`^${PREFIX_PATTERN}$`);
+const MODEL_PREFIX = /^proxy:(?:[\w.!~'()-]|%[\dA-F]{2})*:?$/;
 const TIME_OPTIONS = new Map(
   [
     ["coalesce", { field: "coalesceMs", longest: "1h" }],
@@ -42,11 +45,14 @@ const TIME_OPTIONS = new Map(
     ["field-ttl", { field: "fieldTtlMs", longest: "36500d" }],
   ] as const,
 ) as ReadonlyMap<string, { readonly field: `${string}Ms` & keyof CacheRule; longest: string }>;
-const SWITCHES: ReadonlyMap<string, "persists" | "evicts" | "isPooled"> = new Map([
-  ["persist", "persists"],
-  ["evict", "evicts"],
-  ["pooled", "isPooled"],
-]);
+const SWITCHES: ReadonlyMap<string, "persists" | "evicts" | "isPooled" | "cachesSampled"> = new Map(
+  [
+    ["persist", "persists"],
+    ["evict", "evicts"],
+    ["pooled", "isPooled"],
+    ["sampled", "cachesSampled"],
+  ],
+);
 const OPTIONS = [...TIME_OPTIONS.keys(), ...SWITCHES.keys()];
 const OPTION_NAMES = OPTIONS.join(", ");
 
@@ -140,6 +146,7 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
     persists: true,
     evicts: true,
     isPooled: false,
+    cachesSampled: null,
   };
   const seen = new Set<string>();
   for (const option of options) {
@@ -151,6 +158,10 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
     if (problem !== null) return problem;
   }
   if (rule.isPooled && rule.coalesceMs === 0) return "pooled=yes needs coalesce";
+  if (rule.cachesSampled !== null && !"proxy:".startsWith(prefix) && !MODEL_PREFIX.test(prefix)) {
+    const model = encodeURIComponent(prefix.replace(/^proxy:|:$/g, "").toWellFormed());
+    return `sampled needs proxy: and a percent-encoded model name, such as proxy:${model}*`;
+  }
   const isNeverStale = rule.maxAgeMs > 0 && rule.softTtlMs >= rule.maxAgeMs;
   return isNeverStale ? "soft-ttl must be shorter than max-age" : rule;
 }

@@ -28,6 +28,7 @@ import { LIVE_SWITCH, liveChoice } from "./value_kinds.ts";
 import { parseCacheRules } from "./cache_rules.ts";
 import {
   cachePaths,
+  cacheRows,
   connectTimeout,
   credentialsDoubt,
   drainTime,
@@ -36,6 +37,7 @@ import {
   type ProxyRoute,
   proxyRoutes,
   proxyTtl,
+  type RowRule,
 } from "./proxy_settings.ts";
 import { parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
 import { REDIS_VERSION } from "../version.ts";
@@ -357,6 +359,26 @@ export const FLAGS = {
     isRepeatable: true,
     help: "also cache POST requests whose path ends like this; * is one segment; repeatable",
   },
+  "proxy-cache-rows": {
+    ...cacheRows,
+    field: "proxyRowRules",
+    group: "Model proxy",
+    fallback: null,
+    absent: [] as readonly RowRule[],
+    isRepeatable: true,
+    help: "cache the independent rows of this path's requests one by one; repeatable",
+  },
+  "proxy-log": {
+    ...either(["no", "yes"], "yes"),
+    placeholder: "[yes|no]",
+    alone: "yes",
+    field: "logsProxyRequests",
+    parameter: "proxy-log",
+    live: LIVE_SWITCH,
+    group: "Model proxy",
+    fallback: "no",
+    help: "log one line for each request, without its prompt",
+  },
   "proxy-ignore-header": {
     ...ignoredHeaders,
     doubt: credentialsDoubt,
@@ -365,7 +387,7 @@ export const FLAGS = {
     fallback: null,
     absent: [] as readonly string[],
     isRepeatable: true,
-    help: "a request header that is forwarded but is not part of the cache key; repeatable",
+    help: "a request header, or x-name-*, that is forwarded but not hashed; repeatable",
   },
   maxmemory: {
     ...memorySize(1, MAXMEMORY_BYTES_MAX, "from 1 to 1024gb", true),

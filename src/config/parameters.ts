@@ -10,6 +10,7 @@ import { LIVE_SETTINGS } from "./live_settings.ts";
 import { liveChoice, liveMemory, liveNumber, type LiveValue, LONG_MAX } from "./value_kinds.ts";
 import { CACHE_BYTES_MIN } from "./memory_budget.ts";
 import { changeable, fixed, only, type Parameter } from "./parameter_kinds.ts";
+import { ignoredHeaders } from "./proxy_settings.ts";
 import { redisParameters } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
 import { formatTtlRules } from "./ttl_rules.ts";
@@ -89,6 +90,18 @@ export function listParameters(
       get: () => settings.cacheRules.text,
       flagText: () => settings.cacheRules.all.map(({ text }) => text).join("\n"),
       set: (text) => settings.setCacheRules(text),
+    },
+    {
+      name: "proxy-ignore-header",
+      flag: "proxy-ignore-header",
+      get: () => settings.proxyIgnoredHeaders,
+      flagText: () => settings.proxyIgnoredHeaders.replaceAll(" ", "\n"),
+      set: (text) => {
+        const names = text === "" ? [] : ignoredHeaders.parse(text);
+        if (names === undefined) return `each word must be ${ignoredHeaders.accepts}`;
+        settings.proxyIgnoredHeaders = names.join(" ");
+        return null;
+      },
     },
     fixed("ttl-rule", formatTtlRules(config.ttlRules)),
     // Latency tracking is always on, because it has no measurable cost.

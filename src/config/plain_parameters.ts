@@ -93,8 +93,6 @@ export const WITHOUT_FLAG = {
   dedupRecordsMax: { names: ["stream-idmp-maxsize"], live: liveNumber(1, 10_000), start: 100 },
   /** Not a setting: 1 once the eviction of a queue has been logged. */
   hasEvictedQueue: { names: [], live: liveNumber(0, 1), start: 0 },
-  /** Not a setting: 1 once the proxy has logged how to cache sampled answers. */
-  hasPassedSampled: { names: [], live: liveNumber(0, 1), start: 0 },
   /** Not a setting: 1 once the server waits for the proxy's answers in order to stop. */
   isDraining: { names: [], live: liveNumber(0, 1), start: 0 },
   // The soft limit of `client-output-buffer-limit` for normal clients. 0 disables it.

@@ -8,10 +8,22 @@ export interface ProxyRoute {
   readonly url: string;
 }
 
+/** The rows in the request's field `inputs` each have an element in the answer's field `outputs`. */
+export interface RowRule {
+  readonly path: string;
+  readonly inputs: string;
+  readonly outputs: string;
+}
+
+/** The longest value of `proxy-ignore-header`. */
+export const IGNORED_HEADERS_BYTES_MAX = 65_536;
+
+const ROW_FIELDS = /^([\w-]+(?:\.[\w-]+)*)=([\w-]+)$/;
 const PREFIX = /^(?:\/(?!\.\.?(?:\/|$))[\w.~-]+)*$/;
-const CACHE_PATH = /^(?:\/(?:\*|[\w.~:@%+-]+))+$/;
+const CACHE_PATH = /^(?:\/(?:\*(?::\w+)?|[\w.~:@%+-]+))+$/;
 /** Unless these headers are part of the cache key, one tenant would get another's answers. */
-const CREDENTIALS = /^(?:authorization|cookie|(?:x-(?:goog-)?)?api-key)$/;
+export const CREDENTIALS =
+  /(?:^|-)(?:authorization|cookie|api-?key|(?:access|auth|security)-token|subscription-key)$/;
 
 export const proxyRoutes: Shape<readonly ProxyRoute[]> = {
   placeholder: "<[/prefix=]url>",
@@ -88,10 +100,28 @@ export const cachePaths: Shape<readonly string[]> = {
   isList: true,
 };
 
+export const cacheRows: Shape<readonly RowRule[]> = {
+  placeholder: "<path in=out>",
+  accepts: "a path and two field names, such as '/v1/models/*:predict instances=predictions'",
+  parse: (text) => {
+    const words = partsOf(text.replace(/ ?= ?/g, "=")), rules: RowRule[] = [];
+    for (let i = 0; i < words.length; i += 2) {
+      const path = words[i], fields = ROW_FIELDS.exec(words[i + 1] ?? "");
+      if (!CACHE_PATH.test(path) || fields === null) return undefined;
+      rules.push({ path, inputs: fields[1], outputs: fields[2] });
+    }
+    return rules;
+  },
+  isList: true,
+};
+
 export const ignoredHeaders: Shape<readonly string[]> = {
   placeholder: "<name>",
-  accepts: "the name of a header, such as x-correlation-id, without wildcards",
-  parse: (text) => wordsLike(text.toLowerCase(), /^[\w.-]+$/),
+  accepts: "the name of a header, such as x-call-id, or its start followed by *",
+  parse: (text) =>
+    text.length > IGNORED_HEADERS_BYTES_MAX
+      ? undefined
+      : wordsLike(text.toLowerCase(), /^[\w.-]+\*?$/),
   isList: true,
 };
 

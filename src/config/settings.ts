@@ -13,6 +13,7 @@ import { loadAcquire, loadFloat, storeFloat } from "../runtime/seqlock.ts";
 import { usesAdmission } from "./eviction_policies.ts";
 import { LOG_LEVELS, type LogLevel } from "./flags.ts";
 import { LIVE_SETTINGS, type LiveCells } from "./live_settings.ts";
+import { IGNORED_HEADERS_BYTES_MAX } from "./proxy_settings.ts";
 import { REMEMBERED_START } from "./redis_parameters.ts";
 import { SharedText } from "../runtime/shared_text.ts";
 import { CACHE_RULES_BYTES_MAX, CacheRules, parseCacheRules } from "./cache_rules.ts";
@@ -35,6 +36,7 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //               int32 clients in CLIENT REPLAY mode, int32 active expiry flag,
 //               int32 next pause ticket and current turn, float64 end of each kind of pause
 //   rules       the cache rules, as text
+//   headers     the headers that the proxy ignores, as text
 //   workers     a line each: int32 heartbeat, int32 1 while running commands,
 //               int32 connections + 1 (0 until it accepts connections from other workers),
 //               int32 open proxy requests
@@ -63,7 +65,9 @@ const PAUSE_TURN = DATABASE_VERSION + 11;
 const PAUSE_OF_ALL_ENDS_AT = DATABASE_VERSION / 2 + 6;
 const PAUSE_ENDS_AT = DATABASE_VERSION / 2 + 7;
 const RULES_BYTES_AT = DATABASES_BYTES_AT + LINE_BYTES;
-const HEARTBEATS_BYTES_AT = RULES_BYTES_AT + CACHE_RULES_BYTES_MAX;
+const HEADERS_BYTES_AT = RULES_BYTES_AT + CACHE_RULES_BYTES_MAX;
+const HEADERS_BYTES = LINE_BYTES + IGNORED_HEADERS_BYTES_MAX;
+const HEARTBEATS_BYTES_AT = HEADERS_BYTES_AT + HEADERS_BYTES;
 const HEARTBEATS = HEARTBEATS_BYTES_AT / 4;
 const IS_RUNNING = HEARTBEATS + 1, WORKER_CLIENTS = HEARTBEATS + 2, WORKER_WORDS = LINE_BYTES / 4;
 const PROXY_REQUESTS = HEARTBEATS + 3;
@@ -93,6 +97,7 @@ export function createSettingsMemory(config: Config): SharedArrayBuffer {
   settings.maxmemoryRequestedBytes = config.maxmemoryBytes;
   settings.isActiveExpire = true;
   settings.setCacheRules(config.cacheRules);
+  settings.proxyIgnoredHeaders = config.proxyIgnoredHeaders.join(" ");
   settings.setDatabaseTable(Uint8Array.from({ length: DATABASE_COUNT }, (_, number) => number));
   return memory;
 }
@@ -134,6 +139,8 @@ export class Settings {
   readonly #rulesText: SharedText;
   #rules: CacheRules = CacheRules.NONE;
   #rulesVersion = 0;
+  readonly #headersText: SharedText;
+  #headers = { text: "", version: 0 };
 
   /** `memory` comes from `createSettingsMemory`. */
   constructor(memory: SharedArrayBuffer) {
@@ -143,6 +150,7 @@ export class Settings {
     this.#table = new Uint8Array(memory, DATABASE_TABLE, DATABASE_COUNT);
     this.#remembered = this.#int64.subarray(-REMEMBERED_START.length);
     this.#rulesText = new SharedText(memory, RULES_BYTES_AT, CACHE_RULES_BYTES_MAX);
+    this.#headersText = new SharedText(memory, HEADERS_BYTES_AT, HEADERS_BYTES);
   }
 
   get state(): ProcessState {
@@ -254,6 +262,16 @@ export class Settings {
     if (typeof rules === "string") return rules;
     this.#rulesText.change(() => rules.text);
     return null;
+  }
+
+  /** The names of `proxy-ignore-header`, separated by spaces. */
+  get proxyIgnoredHeaders(): string {
+    const shared = this.#headersText;
+    if (shared.version !== this.#headers.version) this.#headers = shared.read();
+    return this.#headers.text;
+  }
+  set proxyIgnoredHeaders(names: string) {
+    this.#headersText.change(() => names);
   }
 
   /** Returns the stored value of a Redis setting that has no effect here. */

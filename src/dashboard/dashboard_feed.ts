@@ -5,6 +5,7 @@ import { type GroupFacts, isLeading } from "../process/shared_cluster_state.ts";
 import { modelNumbers } from "../telemetry/inference_rates.ts";
 import { MetricSource } from "../telemetry/metric_source.ts";
 import { dashboardValues } from "../telemetry/metric_table.ts";
+import { ProxyRequests } from "../telemetry/proxy_requests.ts";
 import type { Services } from "../commands/services.ts";
 import { mergeSlowLogs, type SlowLogAnswer, type SlowLogQuestion } from "../telemetry/slow_log.ts";
 import {
@@ -96,7 +97,7 @@ export class DashboardFeed {
 
   /** Returns the current totals and state. The page computes rates from the totals. */
   now(nowMs: number, notReadyReason: string | null): string {
-    const { cluster } = this.#services,
+    const { cluster, metrics } = this.#services,
       source = new MetricSource(this.#services, this.#store, nowMs);
     return JSON.stringify({
       atMs: nowMs,
@@ -106,6 +107,8 @@ export class DashboardFeed {
       namespaces: [],
       log: null,
       models: modelNumbers(source),
+      reasons: [],
+      requests: new ProxyRequests(metrics.memory.proxy.requests).latest(),
       ...dashboardValues(source),
     });
   }

@@ -6,18 +6,25 @@
 //
 // While the budget is spent, large requests take turns. Sharing what is left would starve them all.
 // One batch at a time may exceed the budget, so that those that hold a part can finish.
+//
+// Each worker has a share of the process's budget, and borrows what the others do not use. The size
+// of the largest answer that can be stored therefore does not depend on the number of workers.
 import { BufferPool } from "../bytes/buffer_pool.ts";
-import { COUNTER } from "../telemetry/metrics.ts";
+import { COUNTER, type Metrics } from "../telemetry/metrics.ts";
 import { BUFFER_WAIT_MS_MAX } from "./proxy_limits.ts";
 
 export const BLOCK_BYTES = 128 * 1024;
 const DETACHED_BYTES_MIN = 4096;
 /** The free blocks that are kept, as a fraction of the budget. */
 const POOLED_FRACTION = 1 / 4;
+/** How often waiting requests look for memory that other workers have freed. */
+const POLL_MS = 10;
 
 type Bytes = Uint8Array<ArrayBuffer>;
+type Workers = Pick<Metrics, "workerCount" | "counterAt">;
 
 interface Waiter {
+  readonly bytes: number;
   /** The charge, if it may exceed the budget. */
   readonly admitted: Charge | null;
   end(isGranted: boolean): void;
@@ -25,29 +32,34 @@ interface Waiter {
 
 export class BufferBudget {
   readonly pool = new BufferPool();
+  readonly shareBytes: number;
+  readonly #workers: Workers;
   readonly #counters: Float64Array;
   #waiters: Waiter[] = [];
-  #waitTimer: ReturnType<typeof setTimeout> | undefined;
+  #waitTimer: ReturnType<typeof setInterval> | undefined;
   #overdrawing: Charge | null = null;
   /** Whether a wait has timed out. Slow calls or clients then hold the memory. */
   #isStuck = false;
 
-  /** `onFreed` receives the size of the blocks that a holder has freed. */
+  /** `bytesMax` is for all workers. `onFreed` receives the size of the blocks that a holder frees. */
   constructor(
     counters: Float64Array,
     readonly bytesMax: number,
     readonly onFreed: (bytes: number) => void = () => {},
+    workers: Workers = { workerCount: 1, counterAt: (cell) => counters[cell] },
   ) {
+    this.#workers = workers;
+    this.shareBytes = bytesMax / workers.workerCount;
     this.#counters = counters;
-    this.pool.bytesMax = bytesMax * POOLED_FRACTION;
+    this.pool.bytesMax = this.shareBytes * POOLED_FRACTION;
   }
 
   get isSpent(): boolean {
-    return this.freeBytes <= 0;
+    return this.#counters[COUNTER.proxyBytesNow] >= this.shareBytes && this.freeBytes <= 0;
   }
 
   get freeBytes(): number {
-    return this.bytesMax - this.#counters[COUNTER.proxyBytesNow];
+    return this.bytesMax - this.#workers.counterAt(COUNTER.proxyBytesNow);
   }
 
   open(): Charge {
@@ -61,16 +73,16 @@ export class BufferBudget {
   }
 
   /** Calls `take` when it is the caller's turn. Resolves to false if the queue stalls. */
-  inTurn(admitted: Charge | null, take: () => void): Promise<boolean> | boolean {
+  inTurn(bytes: number, admitted: Charge | null, take: () => void): Promise<boolean> | boolean {
     const grant = () => {
       take();
       if (this.isSpent) this.#overdrawing ??= admitted;
       return true;
     };
-    if (this.#mayTake(admitted)) return grant();
+    if (this.#mayTake(bytes, admitted)) return grant();
     return (admitted !== null || !this.#isStuck) && new Promise((resolve) => {
       const end = (isGranted: boolean) => resolve(isGranted && grant());
-      if (this.#waiters.push({ admitted, end }) === 1) this.#restartWait();
+      if (this.#waiters.push({ bytes, admitted, end }) === 1) this.#restartWait();
     });
   }
 
@@ -86,7 +98,10 @@ export class BufferBudget {
     this.pool.trim();
   }
 
-  #mayTake(admitted: Charge | null): boolean {
+  #mayTake(bytes: number, admitted: Charge | null): boolean {
+    // Otherwise every worker could exceed the budget by a large answer at the same time.
+    const isTakenByOthers = this.freeBytes + this.#counters[COUNTER.proxyBytesNow] <= 0;
+    if (bytes > this.shareBytes && isTakenByOthers) return false;
     return !this.isSpent || admitted !== null && (this.#overdrawing ?? admitted) === admitted;
   }
 
@@ -94,19 +109,22 @@ export class BufferBudget {
     const { length } = this.#waiters;
     this.#isStuck &&= this.isSpent;
     if (length === 0) return;
-    this.#waiters = this.#waiters.filter(({ admitted, end }) =>
-      !this.#mayTake(admitted) || (end(true), false)
+    this.#waiters = this.#waiters.filter(({ bytes, admitted, end }) =>
+      !this.#mayTake(bytes, admitted) || (end(true), false)
     );
     if (this.#waiters.length < length) this.#restartWait();
   }
 
   #restartWait(): void {
-    clearTimeout(this.#waitTimer);
+    clearInterval(this.#waitTimer);
     if (this.#waiters.length === 0) return;
-    this.#waitTimer = setTimeout(() => {
+    const endsAtMs = performance.now() + BUFFER_WAIT_MS_MAX;
+    this.#waitTimer = setInterval(() => {
+      if (performance.now() < endsAtMs) return this.#serveWaiters();
+      clearInterval(this.#waitTimer);
       this.#isStuck = true;
       for (const { end } of this.#waiters.splice(0)) end(false);
-    }, BUFFER_WAIT_MS_MAX);
+    }, POLL_MS);
   }
 }
 
@@ -153,11 +171,12 @@ export class Charge {
    */
   reserve(bytes: number, isAdmitted = false): Promise<boolean> | boolean {
     const whole = Math.ceil(bytes) + 1;
-    return bytes <= this.#budget.bytesMax && this.#budget.inTurn(isAdmitted ? this : null, () => {
-      this.#reservedBytes += whole;
-      this.#bytes += whole;
-      this.#budget.add(whole);
-    });
+    return bytes <= this.#budget.bytesMax &&
+      this.#budget.inTurn(bytes, isAdmitted ? this : null, () => {
+        this.#reservedBytes += whole;
+        this.#bytes += whole;
+        this.#budget.add(whole);
+      });
   }
 
   /** Returns what was reserved but not used. */

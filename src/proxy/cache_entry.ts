@@ -3,8 +3,12 @@
 //   "MFP1" · length of the description (u32, little-endian) · description (JSON) · body
 //
 // Any client with access to `proxy:*` can write these keys, so a value is checked when it is read.
+import { free } from "../bytes/buffer_pool.ts";
+import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.ts";
+import type { Bytes } from "./body_source.ts";
 import { isObject, parseJson } from "./json_spans.ts";
 import type { Header } from "./proxy_headers.ts";
+import { CACHED_BYTES_MAX } from "./proxy_limits.ts";
 
 /** The cost of computing an answer, which each cache hit saves. */
 export interface Cost {
@@ -21,14 +25,19 @@ export interface AnswerDescription extends Description {
   readonly headers: Header[];
   /** Set if the model server keeps the answer under its ID, which any client may delete. */
   readonly isKept?: true;
+  /** The length of the answer, if the stored body is a zstd frame. */
+  readonly plainBytes?: number;
 }
 
-/**
- * Describes one cached embedding. Its body is an element of the answer's `data` array, with the
- * value of `index` cut out at the offset `indexAt`.
- */
-export interface EmbeddingDescription extends Description {
-  readonly indexAt: number;
+/** How the output for one input of a batch fits into an answer. By default it is a list's element. */
+export interface OutputLayout {
+  /** The offset in the body at which the value of `index` is cut out. */
+  readonly indexAt?: number;
+  /** If the answer has several lists, the body joins an element of each. */
+  readonly columns?: readonly (readonly [name: string, lengthBytes: number])[];
+}
+
+export interface OutputDescription extends Description, OutputLayout {
   readonly model: string;
   /** The vector's length, as `vectorLength()` returns it. Absent from the first entries. */
   readonly length?: number;
@@ -38,9 +47,14 @@ export interface EmbeddingDescription extends Description {
 
 export interface Entry<Of extends Description> {
   readonly description: Of;
-  readonly body: Uint8Array<ArrayBuffer>;
+  readonly body: Bytes;
 }
 
+interface Allocator {
+  allocate(lengthBytes: number): Bytes;
+}
+
+const HEAP: Allocator = { allocate: (lengthBytes) => new Uint8Array(lengthBytes) };
 const MAGIC = [77, 70, 80, 49];
 const HEADER_BYTES = 8;
 /** Matches header names in lower case, except the headers that frame the body. */
@@ -49,11 +63,11 @@ const HEADER_VALUE = /^[\t -~\x80-\xff]*$/;
 const encoder = new TextEncoder();
 
 export function encodeEntry(
-  { description, body }: Entry<AnswerDescription | EmbeddingDescription>,
-  allocate = (lengthBytes: number): Uint8Array<ArrayBuffer> => new Uint8Array(lengthBytes),
-): Uint8Array<ArrayBuffer> {
+  { description, body }: Entry<AnswerDescription | OutputDescription>,
+  memory: Allocator = HEAP,
+): Bytes {
   const json = encoder.encode(JSON.stringify(description));
-  const value = allocate(HEADER_BYTES + json.length + body.length);
+  const value = memory.allocate(HEADER_BYTES + json.length + body.length);
   value.set(MAGIC);
   new DataView(value.buffer, value.byteOffset).setUint32(MAGIC.length, json.length, true);
   value.set(json, HEADER_BYTES);
@@ -61,24 +75,52 @@ export function encodeEntry(
   return value;
 }
 
-/** Returns null if the value is missing, invalid, or older than `maxAgeS`. */
-export function decodeAnswer(
-  value: Uint8Array<ArrayBuffer> | null,
-  maxAgeS: number,
-): Entry<AnswerDescription> | null {
-  const entry = decode<AnswerDescription>(value, maxAgeS), headers = entry?.description.headers;
-  return Array.isArray(headers) && headers.every(isHeader) ? entry : null;
+/** Compresses a stream, whose events repeat most of their text. Returns its entry. */
+export function encodeStream({ description, body }: Entry<AnswerDescription>): Bytes {
+  const frame = new Uint8Array(body.length >> 1), frameBytes = zstdCompressInto(body, frame);
+  const value = frameBytes <= 0 ? encodeEntry({ description, body }) : encodeEntry({
+    description: { ...description, plainBytes: body.length },
+    body: frame.subarray(0, frameBytes),
+  });
+  free(frame);
+  return value;
 }
 
-export function decodeEmbedding(
-  value: Uint8Array<ArrayBuffer> | null,
+/** Returns null if the value is missing, invalid, or older than `maxAgeS`. */
+export function decodeAnswer(
+  value: Bytes | null,
   maxAgeS: number,
-): Entry<EmbeddingDescription> | null {
-  const entry = decode<EmbeddingDescription>(value, maxAgeS);
+  memory: Allocator = HEAP,
+): Entry<AnswerDescription> | null {
+  const entry = decode<AnswerDescription>(value, maxAgeS);
   if (entry === null) return null;
-  const { indexAt, model } = entry.description;
-  const isInBody = Number.isInteger(indexAt) && indexAt > 0 && indexAt < entry.body.length;
-  return isInBody && typeof model === "string" ? entry : null;
+  const { description } = entry, { headers, plainBytes } = description;
+  if (!Array.isArray(headers) || !headers.every(isHeader)) return null;
+  if (plainBytes === undefined) return entry;
+  if (!isBetween(plainBytes, 0, CACHED_BYTES_MAX + 1)) return null;
+  // The spare byte shows that the frame has ended.
+  const plain = memory.allocate(plainBytes + 1);
+  const isIntact = zstdDecompressInto(entry.body, plain) === plainBytes;
+  return isIntact ? { description, body: plain.subarray(0, plainBytes) } : null;
+}
+
+export function decodeOutput(
+  value: Bytes | null,
+  maxAgeS: number,
+): Entry<OutputDescription> | null {
+  const entry = decode<OutputDescription>(value, maxAgeS);
+  if (entry === null) return null;
+  const { indexAt, model, columns = [] } = entry.description, { length } = entry.body;
+  const isValid = typeof model === "string" && length > 0 &&
+    (indexAt === undefined || isBetween(indexAt, 0, length)) && Array.isArray(columns) &&
+    columns.every((each) =>
+      Array.isArray(each) && typeof each[0] === "string" && isBetween(each[1], 0, length + 1)
+    );
+  return isValid ? entry : null;
+}
+
+function isBetween(value: number, below: number, above: number): boolean {
+  return Number.isInteger(value) && value > below && value < above;
 }
 
 export function ageS({ storedAtMs }: Description): number {
@@ -86,7 +128,7 @@ export function ageS({ storedAtMs }: Description): number {
 }
 
 function decode<Of extends Description>(
-  value: Uint8Array<ArrayBuffer> | null,
+  value: Bytes | null,
   maxAgeS: number,
 ): Entry<Of> | null {
   if (value === null || value.length < HEADER_BYTES) return null;

@@ -54,14 +54,14 @@ export class ClientTransfers {
     };
   }
 
-  /** Builds the response. Releases `charge` when the response no longer needs its memory. */
-  respond({ status, headers, body }: ProxyAnswer, charge: Charge): Response {
+  /** Builds the response. Calls `onEnd` once, when the response no longer needs `charge`. */
+  respond({ status, headers, body }: ProxyAnswer, charge: Charge, onEnd: () => void): Response {
     if (STATUSES_WITHOUT_BODY.includes(status)) {
       if ("read" in body) body.close();
-      charge.release();
+      onEnd();
       return new Response(null, { status, headers });
     }
-    if ("read" in body) return new Response(this.#send(body, charge), { status, headers });
+    if ("read" in body) return new Response(this.#send(body, onEnd), { status, headers });
     const lengthBytes = totalBytes(body);
     if (lengthBytes <= BLOCK_BYTES) {
       const buffer = charge.allocate(lengthBytes);
@@ -70,30 +70,27 @@ export class ClientTransfers {
       const response = status === 200
         ? quickResponse(buffer, headers)
         : new Response(buffer, { status, headers });
-      charge.release();
+      onEnd();
       this.#counters[COUNTER.bytesOut] += lengthBytes;
       return response;
     }
     headers.push(["content-length", `${lengthBytes}`]);
-    return new Response(this.#send(sourceOf(body), charge), { status, headers });
+    return new Response(this.#send(sourceOf(body), onEnd), { status, headers });
   }
 
   /**
    * Returns a response body that takes each piece from `source` when the client is ready for it. If
    * the source fails, the connection is aborted, because the SDKs take a clean end for success.
    */
-  #send(
-    source: BodySource,
-    charge: Charge,
-  ): ReadableStream<Bytes> {
+  #send(source: BodySource, onEnd: () => void): ReadableStream<Bytes> {
     let controller: ReadableStreamDefaultController<Bytes>;
     const handed: Bytes[] = [];
     const close = (): boolean => {
-      const isOpen = this.#open.delete(transfer);
-      if (isOpen) source.close();
-      charge.release();
       noteRuntimeWork();
-      return isOpen;
+      if (!this.#open.delete(transfer)) return false;
+      source.close();
+      onEnd();
+      return true;
     };
     const transfer: Transfer = {
       idleSweeps: 0,

@@ -1,5 +1,4 @@
 // The proxy's own errors, in the form that the SDKs of both OpenAI and Anthropic parse.
-import { withCacheStatus } from "./proxy_headers.ts";
 
 /** The status and `error.type` of each kind. */
 const KINDS = {
@@ -54,13 +53,8 @@ export class ProxyError extends Error {
     return headers;
   }
 
-  get body(): string {
+  get body(): Uint8Array<ArrayBuffer> {
     const error = { type: KINDS[this.kind][1], message: `mayfly: ${this.message}` };
-    return JSON.stringify({ type: "error", error });
-  }
-
-  toResponse(): Response {
-    const headers = withCacheStatus(this.headers, `detail=${this.detail}`);
-    return new Response(this.body, { status: this.status, headers });
+    return new TextEncoder().encode(JSON.stringify({ type: "error", error }));
   }
 }

@@ -94,8 +94,8 @@ export class ProxyGuard {
     );
   }
 
-  /** Answers a browser's preflight request, which `check()` has accepted. Null for any other. */
-  preflight(method: string, headers: readonly Header[]): Response | null {
+  /** Returns the headers that accept a browser's preflight request, or null for any other. */
+  preflight(method: string, headers: readonly Header[]): Header[] | null {
     if (method !== "OPTIONS") return null;
     const wanted = headerValue(headers, "access-control-request-method");
     if (wanted === undefined) return null;
@@ -107,10 +107,7 @@ export class ProxyGuard {
       ],
       ["access-control-max-age", PREFLIGHT_SECONDS],
     ];
-    return new Response(null, {
-      status: 204,
-      headers: withCacheStatus(allowed, "detail=preflight"),
-    });
+    return withCacheStatus(allowed, "detail=preflight");
   }
 
   /** Lets a page of an allowed origin read the response. */

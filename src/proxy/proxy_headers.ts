@@ -1,5 +1,4 @@
-// Which headers are forwarded, hashed and stored, and the cache's own: Cache-Control and
-// Cache-Status.
+// Which headers are forwarded and stored, and the cache's own: Cache-Control and Cache-Status.
 
 /** An HTTP header, with its name in lower case. */
 export type Header = [name: string, value: string];
@@ -26,22 +25,6 @@ const NOT_FORWARDED: ReadonlySet<string> = new Set([
   "host",
 ]);
 const NOT_RETURNED: ReadonlySet<string> = new Set(HOP_BY_HOP);
-/**
- * Headers that are left out of the cache key, because they differ between equal requests and cannot
- * change an answer.
- */
-const NOT_HASHED: ReadonlySet<string> = new Set([
-  "baggage",
-  "cache-control",
-  "sentry-trace",
-  "traceparent",
-  "tracestate",
-  "user-agent",
-  "via",
-  "x-client-request-id",
-  "x-forwarded-for",
-  "x-request-id",
-]);
 const NOT_STORED = /^(?:date|age|retry-after(?:-ms)?)$|rate-?limit/;
 
 function endToEnd(headers: Headers, dropped: ReadonlySet<string>): Header[] {
@@ -61,10 +44,6 @@ export function forwardedHeaders(request: Request): Header[] {
 
 export function returnedHeaders(response: Response): Header[] {
   return endToEnd(response.headers, NOT_RETURNED);
-}
-
-export function isHashed(name: string, ignored: readonly string[]): boolean {
-  return !NOT_HASHED.has(name) && !name.startsWith("x-stainless-") && !ignored.includes(name);
 }
 
 /**
@@ -124,8 +103,13 @@ function parseDirectives(value: string): CacheDirectives {
 }
 
 /** Returns the headers with this cache's entry appended to Cache-Status (RFC 9211). */
-export function withCacheStatus(headers: readonly Header[], parameters: string): Header[] {
-  const before = headerValue(headers, "cache-status"), own = `mayfly; ${parameters}`;
+export function withCacheStatus(
+  headers: readonly Header[],
+  status: string,
+  key?: string,
+): Header[] {
+  const before = headerValue(headers, "cache-status");
+  const own = key === undefined ? `mayfly; ${status}` : `mayfly; ${status}; key="${key}"`;
   return before === undefined
     ? [...headers, ["cache-status", own]]
     : [...without(headers, "cache-status"), ["cache-status", `${before}, ${own}`]];

@@ -1,12 +1,14 @@
 // The objects that one worker's proxy components share, and their request and answer types.
 import type { Turns } from "../server/loop_turns.ts";
+import type { ProxyRequest } from "../telemetry/proxy_requests.ts";
+import type { ParsedBody, RequestKind } from "./apis/request_kind.ts";
 import type { BodySource, Bytes } from "./body_source.ts";
 import type { BufferBudget, Charge } from "./buffer_budget.ts";
-import type { CacheKeys } from "./cache_key.ts";
+import type { CacheKeys } from "./keys/cache_key.ts";
+import type { ProxyLog } from "./proxy_log.ts";
 import type { Claims } from "./claims.ts";
 import type { CacheDirectives, Header } from "./proxy_headers.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
-import type { Api, Fields } from "./request_kind.ts";
 import type { StoreClient } from "./store_client.ts";
 import type { Upstream, UpstreamRequest } from "./upstream.ts";
 
@@ -17,23 +19,19 @@ export interface ProxyParts {
   readonly budget: BufferBudget;
   readonly statistics: ProxyStatistics;
   readonly turns: Turns;
+  readonly log: ProxyLog;
   newClaims(): Claims;
-  /** Logs a warning, unless any worker has logged it before. */
-  warnOnce(text: string): void;
+  /** Returns the reason why a request has found no entry. */
+  explain(request: CacheableRequest): string;
   logError(error: unknown): void;
 }
 
 /** A request whose answer may be cached. */
-export interface CacheableRequest {
+export interface CacheableRequest extends RequestKind, ParsedBody {
   readonly upstream: UpstreamRequest;
   readonly body: Bytes;
-  readonly api: Api;
-  readonly model: string;
-  /** The body's top-level fields, or null unless it is a JSON object. */
-  readonly fields: Fields | null;
   readonly directives: CacheDirectives;
-  /** Whether the client or the operator accepts a replay where a new call would differ. */
-  readonly hasOptedIn: boolean;
+  readonly report: ProxyRequest;
   /** Whether this is an SDK's retry, and its first attempt may have ended unnoticed. */
   readonly impliesDeparture: boolean;
   /**

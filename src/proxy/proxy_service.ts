@@ -1,12 +1,15 @@
 // The model proxy of one worker. It is loaded only with `--proxy`.
 //
 // A request passes the guard, is mapped to its upstream, and is classified. A cacheable one goes to
-// `AnswerCache` or `EmbeddingBatch`. Other requests pass through, and so do requests that those two
+// `AnswerCache` or `InputBatch`. Other requests pass through, and so do requests that those two
 // classes cannot serve. The rule throughout: translate nothing, hash everything, replay bytes.
+import { latin1Bytes } from "../bytes/latin1.ts";
 import type { Engine } from "../engine/engine.ts";
 import { HTTP_BODY_BYTES_START, HTTP_REQUESTS_MAX } from "../limits.ts";
+import type { Logger } from "../process/logger.ts";
 import { headerOf } from "../runtime/request_parts.ts";
 import type { WorkerMetrics } from "../telemetry/metrics.ts";
+import { type ProxyRequest, ProxyRequests } from "../telemetry/proxy_requests.ts";
 import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
 import type { AnswerGate } from "../server/command_runner.ts";
 import { contentLength } from "../server/http/content_length.ts";
@@ -15,16 +18,20 @@ import type { RemoteClient } from "../server/http/request_context.ts";
 import type { Turns } from "../server/loop_turns.ts";
 import { AnswerCache } from "./answers/answer_cache.ts";
 import { CallRouter } from "./answers/call_router.ts";
+import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
+import { classify, fieldsOf } from "./apis/request_kind.ts";
+import { InputBatch } from "./batches/input_batch.ts";
 import { type BodySource, type Bytes, gather } from "./body_source.ts";
 import { BLOCK_BYTES, BufferBudget, type Charge } from "./buffer_budget.ts";
-import { CacheKeys } from "./cache_key.ts";
 import { Claims } from "./claims.ts";
 import { ClientTransfers } from "./client_transfers.ts";
 import { Departures } from "./departures.ts";
-import { EmbeddingBatch } from "./embeddings/embedding_batch.ts";
+import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
+import { MissExplainer } from "./keys/miss_explainer.ts";
 import { ProxyError } from "./proxy_error.ts";
 import { ProxyGuard } from "./proxy_guard.ts";
 import {
+  type CacheDirectives,
   cacheDirectives,
   forwardedHeaders,
   headerValue,
@@ -36,22 +43,16 @@ import {
   CACHED_BYTES_MAX,
   PIECE_BYTES_MAX,
 } from "./proxy_limits.ts";
+import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
 import { ReadPacer } from "./read_pacer.ts";
-import {
-  bypassReason,
-  type Endpoint,
-  endpointFinder,
-  fieldsOf,
-  isInference,
-  modelOf,
-} from "./request_kind.ts";
 import { StoreClient } from "./store_client.ts";
 import { Upstream, type UpstreamRequest, upstreamUrl } from "./upstream.ts";
 import { sleep } from "../runtime/sleep.ts";
 
-export interface ProxyServiceOptions extends HandlerLog {
+export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
+  readonly logger: Pick<Logger, "info" | "warning">;
   readonly engine: Engine;
   readonly metrics: WorkerMetrics;
   readonly gate: AnswerGate | null;
@@ -73,8 +74,11 @@ const REPEATABLE_REASONS: readonly BypassReason[] = ["sampled", "store", "answer
 const STOP_POLL_MS = 10, STOP_POLLS_MAX = 50;
 /** A longer body does not wait for buffers, because sending it takes several uncounted copies. */
 const QUEUED_BODY_BYTES_MAX = 4 * 2 ** 20;
-const SAMPLED_NOTICE = "the proxy passes requests through that do not set temperature to 0; to " +
-  "cache them, start with --proxy-cache-sampled, or send Cache-Control: max-age=SECONDS";
+const ONLY_IF_CACHED = "the request has Cache-Control: only-if-cached";
+/** The body of a GET or HEAD. */
+const NO_BYTES = new Uint8Array(0);
+/** The status in the report of a request whose client left first, as in nginx's log. */
+const STATUS_DEPARTED = 499;
 
 export class ProxyService implements HttpHandler {
   readonly #options: ProxyServiceOptions;
@@ -82,9 +86,9 @@ export class ProxyService implements HttpHandler {
   readonly #guard: ProxyGuard;
   readonly #transfers: ClientTransfers;
   readonly #departures: Departures;
-  readonly #router: CallRouter;
   readonly #answers: AnswerCache;
-  readonly #findEndpoint: (path: string) => Endpoint | null;
+  readonly #requests: ProxyRequests;
+  readonly #findEndpoints: ReturnType<typeof endpointFinder>;
   /** Requests that wait for their response's headers. */
   #pendingCount = 0;
 
@@ -92,10 +96,14 @@ export class ProxyService implements HttpHandler {
     const { engine, metrics, gate, turns, fail, logError } = options;
     const { config, settings, bus, workerIndex, runId, wrongPassword } = engine.services;
     const client = new StoreClient(engine, gate, fail);
-    const statistics = new ProxyStatistics(metrics, options.warn);
+    const allMetrics = engine.services.metrics, shared = allMetrics.memory.proxy;
+    const log = new ProxyLog(options.logger, shared.logged);
+    const statistics = new ProxyStatistics(metrics, log);
+    const keys = new CacheKeys(() => settings.proxyIgnoredHeaders);
+    const explainer = new MissExplainer(shared.misses);
     const bufferBytes = Math.min(
-      BUFFERED_BYTES_MAX / config.workerCount,
-      BUFFER_SHARES * config.bufferBytes,
+      BUFFERED_BYTES_MAX,
+      BUFFER_SHARES * config.bufferBytes * config.workerCount,
     );
     this.#options = options;
     this.#parts = {
@@ -107,38 +115,60 @@ export class ProxyService implements HttpHandler {
         statistics,
         connectMsMax: config.proxyConnectTimeoutMs,
       }),
-      keys: new CacheKeys(config.proxyIgnoredHeaders),
-      budget: new BufferBudget(metrics.counters, bufferBytes, options.onFreed),
+      keys,
+      budget: new BufferBudget(metrics.counters, bufferBytes, options.onFreed, allMetrics),
       statistics,
       turns,
       newClaims: () => new Claims(client, config.proxyTtlMs),
-      warnOnce: (text) => this.#router.warnOnce(text),
+      explain: (request) => explainer.explain(request, keys.headers.of(request.upstream.headers)),
+      log,
       logError,
     };
     this.#guard = new ProxyGuard(config, settings, wrongPassword);
     this.#transfers = new ClientTransfers(metrics.counters);
     this.#departures = new Departures(config.proxyPort!);
-    this.#router = new CallRouter(this.#parts, bus, workerIndex, options.warn);
-    this.#answers = new AnswerCache(this.#parts, this.#router);
-    this.#findEndpoint = endpointFinder(config.proxyCachePaths);
+    this.#requests = new ProxyRequests(shared.requests);
+    this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, workerIndex));
+    this.#findEndpoints = endpointFinder(config.proxyCachePaths, config.proxyRowRules);
   }
 
   async handle(request: Request, client: RemoteClient): Promise<Response> {
-    const charge = this.#parts.budget.open();
-    let response: Response, failure: unknown = null;
+    const { budget, statistics, log } = this.#parts, { method, url } = request;
+    const charge = budget.open(), startedAtMs = performance.now();
+    const report: ProxyRequest = {
+      atMs: Date.now(),
+      durationMs: 0,
+      status: 0,
+      outcome: "miss",
+      reason: "",
+      path: pathOf(url),
+      model: "",
+    };
+    let answer: ProxyAnswer, failure: unknown = null;
     this.#pendingCount++;
     try {
-      response = await this.#respond(request, client, charge);
+      answer = await this.#answer(request, client, charge, report);
     } catch (error) {
-      charge.release();
       if (!(error instanceof ProxyError)) failure = error;
-      response = ProxyError.of(error).toResponse();
+      const { status, headers, body, detail } = ProxyError.of(error);
+      answer = { status, headers: withCacheStatus(headers, `detail=${detail}`), body: [body] };
+      if (report.outcome !== "error") report.reason = detail;
+      report.outcome = "error";
     }
     this.#pendingCount--;
-    if (!this.#departures.end(request)) {
+    report.status = answer.status;
+    if (this.#departures.end(request)) {
+      Object.assign(report, { status: STATUS_DEPARTED, reason: "client-left" });
+    } else {
       if (failure !== null) this.#options.logError(failure);
-      this.#parts.statistics.responded(response.status);
+      statistics.responded(answer.status);
     }
+    const response = this.#transfers.respond(answer, charge, () => {
+      charge.release();
+      report.durationMs = performance.now() - startedAtMs;
+      this.#requests.add(report);
+      if (this.#options.engine.services.settings.logsProxyRequests) log.request(method, report);
+    });
     return this.#guard.withOrigin(request, response);
   }
 
@@ -166,69 +196,79 @@ export class ProxyService implements HttpHandler {
     this.#transfers.endAll();
   }
 
-  async #respond(request: Request, client: RemoteClient, charge: Charge): Promise<Response> {
-    const { method } = request, { upstream, statistics } = this.#parts;
-    const { config } = this.#options.engine.services, sent = forwardedHeaders(request);
+  async #answer(
+    request: Request,
+    client: RemoteClient,
+    charge: Charge,
+    report: ProxyRequest,
+  ): Promise<ProxyAnswer> {
+    const { method } = request, { upstream, statistics, budget, explain } = this.#parts;
+    const sent = forwardedHeaders(request);
     this.#admit(request, client, headerValue(sent, "via"));
     const preflight = this.#guard.preflight(method, sent);
-    if (preflight !== null) return preflight;
+    if (preflight !== null) {
+      Object.assign(report, { outcome: "bypass", reason: "preflight" });
+      return { status: 204, headers: preflight, body: [] };
+    }
     const received = { method, url: request.url, headers: sent };
-    const { target, endpoint } = this.#route(
+    const { target, endpoints } = this.#route(
       this.#guard.authenticate(received) ?? await this.#guard.refuse(received),
+      report.path,
     );
     const directives = cacheDirectives(target.headers);
-    const body = await this.#readBody(request, endpoint !== null, charge);
-    let model = "", answer: ProxyAnswer | BypassReason | "miss", departure: AbortSignal | undefined;
+    const body = await this.#readBody(request, endpoints.length > 0, charge);
+    let reason: BypassReason, departure: AbortSignal | undefined;
     const signal = () => departure ??= this.#departures.watch(request, client);
-    if (endpoint === null) answer = "path";
-    else if (!(body instanceof Uint8Array)) answer = this.#parts.budget.isSpent ? "memory" : "size";
+    if (endpoints.length === 0) reason = "path";
+    else if (!(body instanceof Uint8Array)) reason = budget.isSpent ? "memory" : "size";
     else {
-      const { api } = endpoint, fields = fieldsOf(body);
-      model = modelOf(body, fields, endpoint);
-      const hasOptedIn = config.proxyCachesSampled || directives.onlyIfCached ||
-        directives.maxAgeS !== Infinity;
+      const fields = fieldsOf(body);
+      const kind = classify(
+        endpoints,
+        { body, fields },
+        (model) => this.#optsIn(model, directives),
+      );
       const impliesDeparture = !this.#departures.isReliable &&
         Number(headerValue(sent, "x-stainless-retry-count")) > 0;
-      const parsed = { body, api, model, fields, directives, hasOptedIn, impliesDeparture };
-      answer = await this.#answerFromCache({ ...parsed, upstream: target, charge, signal });
+      const context = { upstream: target, directives, impliesDeparture, charge, report, signal };
+      const cacheable = { ...kind, body, fields, ...context };
+      report.model = kind.model;
+      const answer = await this.#answerFromCache(cacheable);
+      if (typeof answer !== "string") return answer;
+      if (answer === "miss") {
+        statistics.refused(report, explain(cacheable));
+        throw new ProxyError("notCached", `${ONLY_IF_CACHED}, but the answer is not cached`);
+      }
+      reason = answer;
     }
-    if (typeof answer !== "string") return this.#transfers.respond(answer, charge);
-    if (answer === "miss" || directives.onlyIfCached) {
-      if (!(body instanceof Uint8Array)) body?.close();
-      const why = answer === "miss"
-        ? "the answer is not cached"
-        : `it is not cacheable (${answer})`;
-      throw new ProxyError(
-        "notCached",
-        `the request has Cache-Control: only-if-cached, but ${why}`,
-      );
+    if (directives.onlyIfCached) {
+      if (!(body instanceof Uint8Array)) body.close();
+      statistics.refused(report, reason);
+      throw new ProxyError("notCached", `${ONLY_IF_CACHED}, but it is not cacheable (${reason})`);
     }
-    if (answer === "sampled") this.#explainSampled();
-    statistics.bypassed(model, answer);
-    const isUnrepeatable = body !== null && !REPEATABLE_REASONS.includes(answer);
+    statistics.bypassed(report, reason);
+    const isUnrepeatable = body !== NO_BYTES && !REPEATABLE_REASONS.includes(reason);
     const passed = await upstream.send({ ...target, isUnrepeatable }, body, signal());
-    const status = answer === "request" ? "fwd=request" : `fwd=bypass; detail=${answer}`;
-    return this.#transfers.respond(
-      { ...passed, headers: withCacheStatus(passed.headers, status) },
-      charge,
-    );
+    const status = reason === "request" ? "fwd=request" : `fwd=bypass; detail=${reason}`;
+    return { ...passed, headers: withCacheStatus(passed.headers, status) };
   }
 
-  /** Maps a request to its upstream, and finds its endpoint if that is cached. */
+  /** Maps a request to its upstream, and finds the cached endpoints that its path may be. */
   #route(
     { method, url, headers }: UpstreamRequest,
-  ): { target: UpstreamRequest; endpoint: Endpoint | null } {
+    path: string,
+  ): { target: UpstreamRequest; endpoints: readonly Endpoint[] } {
     const { proxyRoutes, proxyPassesOtherPaths } = this.#options.engine.services.config;
-    const pathStart = url.indexOf("/", "http://".length + 1), queryStart = url.indexOf("?");
-    const pathEnd = queryStart < 0 ? url.length : queryStart;
-    const path = pathStart < 0 ? "" : url.slice(pathStart, pathEnd);
-    const address = upstreamUrl(proxyRoutes, path);
-    const endpoint = method === "POST" ? this.#findEndpoint(address) : null;
-    if (!proxyPassesOtherPaths && !isInference(method, new URL(address).pathname, endpoint)) {
+    const address = upstreamUrl(proxyRoutes, path),
+      endpoints = this.#findEndpoints(method, address);
+    const isAdmitted = proxyPassesOtherPaths ||
+      isInference(method, new URL(address).pathname, endpoints.length > 0);
+    if (!isAdmitted) {
       const rule = "--proxy-other-paths no admits only inference and the list of models";
       throw new ProxyError("forbidden", `${rule}, not ${method} ${path.slice(0, 200)}`);
     }
-    return { target: { method, url: address + url.slice(pathEnd), headers }, endpoint };
+    const query = url.includes("?") ? url.slice(url.indexOf("?")) : "";
+    return { target: { method, url: address + query, headers }, endpoints };
   }
 
   #admit(request: Request, client: RemoteClient, via: string | undefined): void {
@@ -255,8 +295,8 @@ export class ProxyService implements HttpHandler {
     request: Request,
     mayBeCached: boolean,
     charge: Charge,
-  ): Promise<Bytes | BodySource | null> {
-    if (request.method === "GET" || request.method === "HEAD") return null;
+  ): Promise<Bytes | BodySource> {
+    if (request.method === "GET" || request.method === "HEAD") return NO_BYTES;
     const { budget } = this.#parts, lengthBytes = contentLength(request);
     const wholeBytesMax = budget.isSpent ? HTTP_BODY_BYTES_START : PIECE_BYTES_MAX;
     if (lengthBytes >= 0 && lengthBytes <= wholeBytesMax) {
@@ -276,19 +316,27 @@ export class ProxyService implements HttpHandler {
   #answerFromCache(
     request: CacheableRequest,
   ): Promise<ProxyAnswer | BypassReason | "miss"> | BypassReason {
-    const { api, body, fields, directives, hasOptedIn } = request;
+    const { api, directives, hasOptedIn, bypass } = request;
+    // The lists of models are stored only where a test run may be recorded.
+    const { proxyTtlMs } = this.#options.engine.services.config;
+    if (api.isLive && !hasOptedIn && proxyTtlMs > 0) return "path";
     if (directives.noStore) return "request";
-    const reason = bypassReason(api, body, fields, hasOptedIn);
-    if (reason !== null) return reason;
-    if (api !== "embeddings") return this.#answers.answer(request);
-    const input = fields!.get("input");
-    return input === undefined ? "body" : new EmbeddingBatch(this.#parts, request, input).answer();
+    if (bypass !== null) return bypass;
+    return api.list ? new InputBatch(this.#parts, request).answer() : this.#answers.answer(request);
   }
 
-  #explainSampled(): void {
-    const { settings } = this.#options.engine.services;
-    if (settings.hasPassedSampled !== 0) return;
-    settings.hasPassedSampled = 1;
-    this.#options.log(SAMPLED_NOTICE);
+  /** Whether the request, a cache rule for the model, or else the flag accepts sampled answers. */
+  #optsIn(model: string, { onlyIfCached, maxAgeS }: CacheDirectives): boolean {
+    if (onlyIfCached || maxAgeS !== Infinity) return true;
+    const { config, settings: { cacheRules } } = this.#options.engine.services;
+    if (cacheRules.isEmpty) return config.proxyCachesSampled;
+    const prefix = latin1Bytes(prefixOf(model));
+    return cacheRules.find(prefix, 0, prefix.length)?.cachesSampled ?? config.proxyCachesSampled;
   }
+}
+
+/** Returns a URL's path as it was sent. */
+function pathOf(url: string): string {
+  const start = url.indexOf("/", "http://".length + 1), end = url.indexOf("?");
+  return start < 0 ? "" : url.slice(start, end < 0 ? url.length : end);
 }

@@ -1,8 +1,12 @@
 // Counts what the proxy did, and warns when its upstreams fail.
 import { monotonicMs } from "../clock.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
+import type { ProxyRequest } from "../telemetry/proxy_requests.ts";
 import type { BypassReason, ModelCounter } from "../telemetry/table/proxy_rows.ts";
 import type { Cost } from "./cache_entry.ts";
+import type { ProxyLog } from "./proxy_log.ts";
+
+type Log = Pick<ProxyLog, "warn" | "explainOnce">;
 
 /** No connection, a connection that broke, or too long a silence. */
 export type UpstreamFailure = "connect" | "cut" | "timeout";
@@ -15,26 +19,32 @@ const FAILURE_CELLS: Readonly<Record<UpstreamFailure, number>> = {
   cut: COUNTER.upstreamCut,
   timeout: COUNTER.upstreamTimeout,
 };
+const OUTCOME_COUNTERS = {
+  hit: "hits",
+  collapsed: "collapsed",
+  partial: "partial",
+  miss: "misses",
+} as const;
 const STATUS_CELLS = [COUNTER.proxy2xx, COUNTER.proxy3xx, COUNTER.proxy4xx, COUNTER.proxy5xx];
 
 export class ProxyStatistics {
-  readonly #models: WorkerMetrics["labelled"]["models"];
+  readonly #labelled: WorkerMetrics["labelled"];
   readonly #counters: Float64Array;
   readonly #upstream: WorkerMetrics["upstream"];
-  readonly #warn: (text: string) => void;
+  readonly #log: Log;
   readonly #warningIntervalMs: number;
   #lastFailure = "";
   #isWarningScheduled = false;
 
   constructor(
     metrics: WorkerMetrics,
-    warn: (text: string) => void,
+    log: Log,
     warningIntervalMs: number = WARNING_INTERVAL_MS,
   ) {
-    this.#models = metrics.labelled.models;
+    this.#labelled = metrics.labelled;
     this.#counters = metrics.counters;
     this.#upstream = metrics.upstream;
-    this.#warn = warn;
+    this.#log = log;
     this.#warningIntervalMs = warningIntervalMs;
   }
 
@@ -59,16 +69,45 @@ export class ProxyStatistics {
   }
 
   add(model: string, counter: ModelCounter, amount = 1): void {
-    this.#models.add(model, counter, amount);
+    this.#labelled.models.add(model, counter, amount);
   }
 
-  bypassed(model: string, reason: BypassReason): void {
-    this.add(model, `bypassed_${reason}`);
+  /** Counts how a request was answered, and notes that in its report. */
+  answered(report: ProxyRequest, outcome: keyof typeof OUTCOME_COUNTERS, reason = ""): void {
+    this.add(report.model, OUTCOME_COUNTERS[outcome]);
+    this.#note(report, outcome, reason);
+  }
+
+  bypassed(report: ProxyRequest, reason: BypassReason): void {
+    this.add(report.model, `bypassed_${reason}`);
+    this.#note(report, "bypass", reason);
+  }
+
+  /** Counts the reason of a miss for which the model may not be called. */
+  refused(report: ProxyRequest, reason: string): void {
+    this.#note(report, "error", reason);
+  }
+
+  /** Counts a call whose answer was not stored. `detail` is that of Cache-Status. */
+  notStored(model: string, detail: string): void {
+    this.add(model, "notStored");
+    this.#countReason(`unstored-${detail}`);
   }
 
   saved(model: string, { tokens, modelMs }: Cost, times = 1): void {
     this.add(model, "savedTokens", tokens * times);
     this.add(model, "savedMs", modelMs * times);
+  }
+
+  #note(report: ProxyRequest, outcome: ProxyRequest["outcome"], reason: string): void {
+    report.outcome = outcome;
+    report.reason = reason;
+    if (reason !== "") this.#countReason(reason);
+  }
+
+  #countReason(reason: string): void {
+    this.#labelled.reasons.add(reason, "count");
+    this.#log.explainOnce(reason);
   }
 
   #countFailure(cell: number, text: string): void {
@@ -84,7 +123,9 @@ export class ProxyStatistics {
     this.#isWarningScheduled = "waitMs" in claim;
     if ("waitMs" in claim) Deno.unrefTimer(setTimeout(() => this.#warnWhenDue(), claim.waitMs));
     else if (claim.count > 0) {
-      this.#warn(`${this.#lastFailure}; upstream failures since the last warning: ${claim.count}`);
+      this.#log.warn(
+        `${this.#lastFailure}; upstream failures since the last warning: ${claim.count}`,
+      );
     }
   }
 }

@@ -124,7 +124,7 @@ export class Upstream {
   /** Resolves when the headers have arrived. This and the body reject only with a ProxyError. */
   async send(
     { method, url, headers, isUnrepeatable }: UpstreamRequest,
-    body: Bytes | BodySource | null,
+    body: Bytes | BodySource,
     signal: AbortSignal,
   ): Promise<UpstreamAnswer> {
     const controller = new AbortController(), abort = () => controller.abort();
@@ -139,7 +139,7 @@ export class Upstream {
       clearInterval(watchdog);
       signal.removeEventListener("abort", abort);
       this.#running.delete(controller);
-      if (!(body instanceof Uint8Array)) body?.close();
+      if (!(body instanceof Uint8Array)) body.close();
       abort();
     };
     const receive = async <Value>(pending: Promise<Value>): Promise<Value> => {
@@ -170,7 +170,11 @@ export class Upstream {
     const response = await receive(fetch(url, {
       method,
       headers: [...headers, ["via", this.via]],
-      body: body === null || body instanceof Uint8Array ? body : streamOf(body, receive),
+      body: method === "GET" || method === "HEAD"
+        ? null
+        : body instanceof Uint8Array
+        ? body
+        : streamOf(body, receive),
       redirect: "manual",
       signal: controller.signal,
       client: isUnrepeatable ? this.#unpooledClient : this.#client,

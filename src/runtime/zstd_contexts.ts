@@ -25,11 +25,8 @@ const ZSTD_C_COMPRESSION_LEVEL = 100;
  * to 3 % of the input.
  */
 const PARAMS = { [ZSTD_C_COMPRESSION_LEVEL]: 1 };
-/**
- * The most zstd calls for one value. Few are needed, because a zstd block holds 128 KiB, which is
- * more than the longest value that is compressed.
- */
-const CALLS_MAX = 8;
+/** The most zstd calls for one value. Each handles at least a block of 128 KiB. */
+const CALLS_MAX = 512;
 /** Test input for checking that the handles behave as expected. */
 const PROBE = new TextEncoder().encode("mayfly ".repeat(40));
 

@@ -39,7 +39,7 @@ function labelledGroup(name: Labelled, rows: LabelledRows): MetricGroup {
     section: rows.section,
     items: (source) => [...source.services.metrics.labelled(name)],
     labels: { [rows.label]: ([value]) => value },
-    line: ([value], index) => rows.line(value, index),
+    line: ([value], index) => rows.line?.(value, index) ?? null,
     rows: [
       ...info === undefined ? [] : [{ info, read: ([value]: Item) => quoted(value) }],
       ...Object.entries(rows.counters).map(([counter, row]) => ({

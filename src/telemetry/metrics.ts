@@ -13,6 +13,7 @@ import {
   WorkerNamespaceMetrics,
 } from "./namespace_metrics.ts";
 import { createLabelledMemory, LabelledCounters } from "./labelled_counters.ts";
+import { createRequestMemory } from "./proxy_requests.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
 import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
 import { createUpstreamMemory, WorkerUpstreamMetrics } from "./upstream_metrics.ts";
@@ -64,6 +65,9 @@ const SLOW_LOG_NUMBER = 1;
 const USED_PEAK_KIB = 2;
 const PROCESS_WORDS = 16;
 
+/** Enough for about 4,000 misses, and for 64 log lines of each of three kinds. */
+const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
+
 /**
  * A placeholder for an error text whose code has already been counted. It cannot be mistaken for an
  * error reply, which never has a line break.
@@ -80,6 +84,8 @@ export interface MetricsMemory {
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
   readonly upstream: SharedArrayBuffer;
+  /** The proxy's latest requests, its checksums of recent misses, and those of its log lines. */
+  readonly proxy: Readonly<Record<"requests" | "misses" | "logged", SharedArrayBuffer>>;
   /** For each label, one counter table per worker. */
   readonly labelled: Readonly<Record<string, readonly SharedArrayBuffer[]>>;
   readonly atReset: SharedArrayBuffer;
@@ -97,6 +103,11 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
     forecast: createForecastMemory(),
     ttls: createTtlMemory(),
     upstream: createUpstreamMemory(workerCount),
+    proxy: {
+      requests: createRequestMemory(),
+      misses: new SharedArrayBuffer(PROXY_MISSES_BYTES),
+      logged: new SharedArrayBuffer(PROXY_LOGGED_BYTES),
+    },
     labelled: mapLabelled((rows) =>
       Array.from({ length: workerCount }, () => createLabelledMemory(rows))
     ),

@@ -509,7 +509,8 @@ function createServers(
       const { ProxyService } = await import("../proxy/proxy_service.ts");
       return new ProxyService({
         ...shared,
-        ...handlerLog,
+        logError: handlerLog.logError,
+        logger,
         metrics,
         gate: log.createGate(engine),
         hasFiles: (socketCount) => proxyFiles.allows(socketCount),

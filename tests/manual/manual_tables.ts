@@ -1,5 +1,6 @@
 // `deno task manual`: writes the generated tables between their markers in the manual's pages.
 import { fileURLToPath } from "node:url";
+import { apiTable } from "../../tools/manual/api_table.ts";
 import { commandTables } from "../../tools/manual/command_tables.ts";
 import { flagTables } from "../../tools/manual/flag_table.ts";
 import { metricTable } from "../../tools/manual/metric_table.ts";
@@ -14,6 +15,7 @@ const TABLES: Readonly<Record<string, Readonly<Record<string, () => string>>>> =
   },
   "docs/configuration.md": { flags: flagTables },
   "docs/metrics.md": { metrics: metricTable },
+  "docs/proxy.md": { apis: apiTable },
 };
 export const GENERATED_PAGES = Object.keys(TABLES);
 

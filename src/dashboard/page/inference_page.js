@@ -4,7 +4,7 @@ import { COUNT_INCREMENTS } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
 import { DataTable } from "./data_table.js";
 import { setText } from "./dom.js";
-import { INDEXES, MODELS, PREFIXES } from "./inference_tables.js";
+import { INDEXES, MODELS, PREFIXES, REASONS, REQUESTS } from "./inference_tables.js";
 import { countText, durationText, timeText } from "./number_texts.js";
 import { QueryRates } from "./query_rates.js";
 import { Tiles } from "./tiles.js";
@@ -150,7 +150,8 @@ export class InferencePage {
   charts;
   #queryRates = new QueryRates();
   #tiles;
-  #models;
+  /** The proxy's tables. Each ID is also that of its element, and of its rows in the feed. */
+  #proxyTables;
   #prefixes;
   #indexes;
   #hint;
@@ -163,8 +164,10 @@ export class InferencePage {
     this.charts = chartList(hasProxy).map((spec) => new TimeChart(find(".charts"), spec));
     const tiles = TILES.filter(({ needsProxy = hasProxy }) => needsProxy === hasProxy);
     this.#tiles = new Tiles(find(".tiles"), tiles);
-    find("#models").hidden = !hasProxy;
-    this.#models = new DataTable(find("#models"), MODELS);
+    this.#proxyTables = [MODELS, REASONS, REQUESTS].map((spec) => {
+      find(`#${spec.id}`).hidden = !hasProxy;
+      return [spec.id, new DataTable(find(`#${spec.id}`), spec)];
+    });
     this.#prefixes = new DataTable(find("#prefixes"), PREFIXES);
     this.#indexes = new DataTable(find("#indexes"), INDEXES);
     this.#hint = hasProxy ? null : find("#inference-hint");
@@ -176,7 +179,7 @@ export class InferencePage {
     this.#queryRates.add(now);
     const namespaces = this.#namespaces();
     if (this.#hint !== null) this.#hint.hidden = total(namespaces, "modelCalls") > 0;
-    this.#models.show(now.models);
+    for (const [id, table] of this.#proxyTables) table.show(now[id]);
     this.#prefixes.show(namespaces);
     this.#indexes.show(this.#queryRates.indexes);
   }

@@ -62,6 +62,32 @@ export const MODELS = {
   ],
 };
 
+export const REASONS = {
+  id: "reasons",
+  title: "Why requests miss",
+  empty: "No misses yet.",
+  columns: [
+    { label: "Reason", mono: true, whole: true, minor: true, text: ({ reason }) => reason },
+    { label: "Cause", text: ({ cause }) => cause },
+    { label: "Remedy", text: ({ remedy }) => remedy },
+  ],
+};
+
+export const REQUESTS = {
+  id: "requests",
+  title: "Latest requests",
+  empty: "No requests yet.",
+  columns: [
+    { label: "Time", whole: true, text: ({ atMs }) => new Date(atMs).toTimeString().slice(0, 8) },
+    { label: "Outcome", whole: true, text: ({ outcome }) => outcome },
+    { label: "Reason", mono: true, whole: true, text: ({ reason }) => reason || "–" },
+    { label: "Duration", number: true, text: ({ durationMs }) => timeText(durationMs * 1000) },
+    { label: "Status", number: true, text: ({ status }) => String(status) },
+    { label: "Model", mono: true, whole: true, text: ({ model }) => model || "–" },
+    { label: "Path", mono: true, whole: true, text: ({ path }) => path },
+  ],
+};
+
 export const PREFIXES = {
   id: "namespaces",
   title: "Key prefixes",

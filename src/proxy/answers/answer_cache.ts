@@ -1,13 +1,14 @@
 // Serves the requests whose whole answer is cached: from the store, or from a shared model call.
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
+import { valueAt } from "../apis/request_kind.ts";
 import { BLOCK_BYTES } from "../buffer_budget.ts";
 import { ageS, decodeAnswer } from "../cache_entry.ts";
-import { shortValue } from "../json_spans.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { ProxyError } from "../proxy_error.ts";
 import type { CallRouter } from "./call_router.ts";
+import type { CallRequest } from "./model_call.ts";
 import type { Following, Joined } from "./running_calls.ts";
 
 /**
@@ -27,43 +28,25 @@ export class AnswerCache {
 
   /** Returns the answer, or the reason why the request has to pass through. */
   async answer(request: CacheableRequest): Promise<ProxyAnswer | BypassReason | "miss"> {
-    const { budget: { isSpent }, client, keys, statistics } = this.#parts;
-    const { upstream, body, model, api, directives, impliesDeparture } = request;
-    const key = keys.ofAnswer(model, upstream, body);
-    const field = (name: string) => shortValue(body, request.fields?.get(name));
-    const needsOwnState = api === "responses" && !request.hasOptedIn && field("store") !== false;
-    if (isSpent) {
-      // Short hits are still served, because they hold no buffer while the client reads.
-      const lengthBytes = await client.read(["STRLEN", key], request.charge);
-      if (!lengthBytes || Number(lengthBytes) > BLOCK_BYTES) return "memory";
-    }
+    const { budget: { isSpent }, keys, statistics } = this.#parts;
+    const { api, directives, report } = request, key = keys.ofAnswer(request);
+    // A list of models also serves as a health check, so it is replayed only on request.
+    const isLive = api.isLive && !directives.onlyIfCached && directives.maxAgeS === Infinity;
+    const ignoresNoCache = api.generation?.streamsWithNoCache &&
+      valueAt(request, "stream") === true;
+    const refreshes = isLive || (ignoresNoCache ? directives.maxAgeS === 0 : directives.refreshes);
+    let firstKey: string | null = null;
     for (let lookups = 0; lookups < LOOKUPS_MAX; lookups++) {
-      const value = directives.refreshes ? null : await client.read(["GET", key], request.charge);
-      if (value !== null && !(value instanceof Uint8Array)) break;
-      const entry = decodeAnswer(value, directives.maxAgeS);
-      if (entry?.description.isKept && needsOwnState) return "stateful";
-      if (entry !== null) {
-        const { description } = entry, headers = withCacheStatus(description.headers, "hit");
-        headers.push(["age", `${ageS(description)}`]);
-        statistics.add(model, "hits");
-        statistics.saved(model, description);
-        return { status: 200, headers, body: [entry.body] };
-      }
+      let found = refreshes ? "outdated" as const : await this.#lookUp(request, key, isSpent);
+      if (typeof found === "object") return found;
+      if (api.hasFirstKeys || request.isListed) firstKey ??= keys.firstOfAnswer(request);
+      if (found === "absent" && firstKey) found = await this.#lookUp(request, firstKey, isSpent);
+      if (found !== "absent" && found !== "outdated") return found;
       if (directives.onlyIfCached) return "miss";
       if (isSpent) return "memory";
-      const n = field("n"), choices = Math.max(1, typeof n === "number" ? n : 1);
-      const isStreamed = field("stream") === true;
-      const call = {
-        key,
-        model,
-        api,
-        choices,
-        isStreamed,
-        needsOwnState,
-        impliesDeparture,
-        upstream,
-      };
-      const following = this.#router.follow(call, body);
+      const isRequested = found === "outdated";
+      const call = callOf(request, key, refreshes, isRequested ? firstKey : null);
+      const following = this.#router.follow(call, request.body);
       const { result, isCollapsed } = await untilJoined(following, request.signal());
       if (typeof result === "string") {
         following.body.close();
@@ -71,14 +54,12 @@ export class AnswerCache {
         if (result === "failed") break;
         continue;
       }
-      statistics.add(model, isCollapsed ? "collapsed" : "misses");
-      const isRequested = directives.refreshes || decodeAnswer(value, Infinity) !== null;
-      const headers = withCacheStatus(
-        result.headers,
-        `fwd=${isRequested ? "request" : "miss"}${
-          isCollapsed ? "; collapsed" : ""
-        }${result.storing}`,
-      );
+      const reason = isLive ? "live" : isRequested ? "request" : null;
+      if (isCollapsed) statistics.answered(report, "collapsed");
+      else statistics.answered(report, "miss", reason ?? this.#parts.explain(request));
+      const forward = `fwd=${reason === "request" ? reason : "miss"}`;
+      const cacheStatus = forward + (isCollapsed ? "; collapsed" : "") + result.storing;
+      const headers = withCacheStatus(result.headers, cacheStatus, key);
       const { status, lengthBytes } = result;
       if (lengthBytes === null || lengthBytes > PIECE_BYTES_MAX) {
         if (lengthBytes !== null) headers.push(["content-length", `${lengthBytes}`]);
@@ -89,6 +70,59 @@ export class AnswerCache {
     }
     return "store";
   }
+
+  /** Returns the hit under a key, or why there is none. */
+  async #lookUp(
+    request: CacheableRequest,
+    key: string,
+    isSpent: boolean,
+  ): Promise<ProxyAnswer | BypassReason | "absent" | "outdated"> {
+    const { client, statistics } = this.#parts, { charge, directives } = request;
+    // Short hits are served even without free buffers, because they hold none while the client reads.
+    if (isSpent && Number(await client.read(["STRLEN", key], charge)) > BLOCK_BYTES) {
+      return "memory";
+    }
+    const value = await client.read(["GET", key], charge);
+    if (value !== null && !(value instanceof Uint8Array)) return "store";
+    const entry = decodeAnswer(value, directives.maxAgeS, charge);
+    if (entry === null) return decodeAnswer(value, Infinity) === null ? "absent" : "outdated";
+    const { description, body } = entry;
+    if (description.isKept && needsOwnState(request)) return "stateful";
+    if (isSpent && body.length > BLOCK_BYTES) return charge.freeBlocks(), "memory";
+    const headers = withCacheStatus(description.headers, "hit", key);
+    headers.push(["age", `${ageS(description)}`]);
+    statistics.answered(request.report, "hit");
+    statistics.saved(request.model, description);
+    return { status: 200, headers, body: [body] };
+  }
+}
+
+function needsOwnState(request: CacheableRequest): boolean {
+  return request.api.generation?.mayBeKept === true && !request.hasOptedIn &&
+    valueAt(request, "store") !== false;
+}
+
+function callOf(
+  request: CacheableRequest,
+  key: string,
+  refreshes: boolean,
+  replacedKey: string | null,
+): CallRequest {
+  const { api: { name, generation }, model, isListed, impliesDeparture, upstream } = request;
+  const counts = generation?.choiceCount?.map((path) => Number(valueAt(request, path)) || 1) ?? [];
+  return {
+    key,
+    replacedKey,
+    refreshes,
+    model,
+    apiName: name,
+    isListed,
+    choices: Math.max(1, ...counts),
+    isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
+    needsOwnState: needsOwnState(request),
+    impliesDeparture,
+    upstream,
+  };
 }
 
 /**

@@ -3,8 +3,10 @@
 // Servers report failures inside such answers, and vLLM ends an aborted stream with `[DONE]`. An
 // answer therefore counts only if it ends in a way that is known to be good. It is only inspected
 // here; clients get its original bytes.
-import { createParser, type EventSourceParser } from "eventsource-parser";
+import { createParser } from "eventsource-parser";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
+import { type Api, type JsonObject, tokenCount, usageFields } from "../apis/api.ts";
+import { LISTED } from "../apis/api_table.ts";
 import {
   elementsOf,
   isObject,
@@ -15,30 +17,21 @@ import {
   typeOf,
   wholeSpan,
 } from "../json_spans.ts";
-import { FIELDS_MAX } from "../proxy_limits.ts";
-import type { Api } from "../request_kind.ts";
-
-type JsonObject = Record<string, unknown>;
+import { FIELDS_MAX, INPUTS_MAX } from "../proxy_limits.ts";
 
 const JSON_TYPE = /^application\/json/i;
-/** The reasons with which a complete answer ends, in lower case. */
-const GOOD_REASONS: Partial<Record<Api, readonly string[]>> = {
-  completions: [
-    ...["stop", "length", "tool_calls", "function_call", "content_filter"], // OpenAI
-    ...["eos", "eos_token", "stop_sequence", "model_length"], // Together, TGI and Mistral
-    ...["end_turn", "max_tokens", "tool_use"], // gateways to Anthropic
-  ],
-  messages: [
-    ...["end_turn", "max_tokens", "stop_sequence", "tool_use"],
-    ...["refusal", "model_context_window_exceeded"],
-  ],
-};
+const EVENT_STREAM = /^text\/event-stream/i;
+const LINE_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl)/i;
+const OTHER_STREAM = /^application\/(?:x-)?(?:json-seq|stream\+json)|eventstream/i;
 /** Reasons that plainly report a failure, and so need no explanation in the log. */
-const FAILED_REASONS: readonly string[] = ["abort", "error"];
+const FAILED_REASONS: readonly string[] = ["abort", "error", "failed", "incomplete"];
 const REASON_LENGTH_MAX = 64;
-/** The fields in which rerankers return their list. */
-const RANKING_FIELDS: readonly string[] = ["results", "data", "rankings", "output"];
 const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed", "response.incomplete"];
+const DONE = "[DONE]";
+
+export function isStreamType(type: string): boolean {
+  return EVENT_STREAM.test(type) || LINE_STREAM.test(type) || OTHER_STREAM.test(type);
+}
 
 export class AnswerCheck {
   /** Whether the answer reports a failure, or is malformed. */
@@ -50,44 +43,60 @@ export class AnswerCheck {
   /** The answer's finish reason as JSON, if it is not known. */
   unknownReason: string | null = null;
   readonly #api: Api;
+  readonly #type: string;
   readonly #choicesMin: number;
-  readonly #decoder = new TextDecoder();
-  readonly #parser: EventSourceParser;
-  /** Whether each choice has finished, by its index. A message is a single choice. */
+  readonly #stream: { decoder: TextDecoder; feed(text: string): void } | null = null;
+  /** Whether each choice has finished, by its index. */
   readonly #choices = new Map<unknown, boolean>();
+  readonly #usageFields: readonly string[];
   readonly #usage: JsonObject = {};
+  /** The start of a line of NDJSON whose end has not arrived. */
+  #line = "";
 
-  /** `choicesMin` is the request's `n`. */
-  constructor(api: Api, choicesMin = 1) {
+  /** `type` is the answer's content type, and `choicesMin` the number that the request asks for. */
+  constructor(api: Api, type: string, choicesMin = 1) {
     this.#api = api;
-    this.#choicesMin = api === "completions" ? choicesMin : api === "messages" ? 1 : 0;
-    this.#parser = createParser({
-      onEvent: ({ event, data }) => this.#readEvent(event, data),
-      // For example the `error:` field of llama.cpp.
-      onError: () => this.hasFailed = true,
-    });
+    this.#type = type;
+    this.#choicesMin = api.generation ? choicesMin : 0;
+    this.#usageFields = usageFields(api);
+    if (api.generation && LINE_STREAM.test(type)) {
+      this.#stream = { decoder: new TextDecoder(), feed: this.#readLines.bind(this) };
+    } else if (api.generation && EVENT_STREAM.test(type)) {
+      const { feed } = createParser({
+        onEvent: ({ event, data }) => this.#readEvent(event, data),
+        // For example the `error:` field of llama.cpp.
+        onError: () => this.hasFailed = true,
+      });
+      this.#stream = { decoder: new TextDecoder(), feed };
+    }
+  }
+
+  /** Whether the answer is a stream that `feed()` can read. */
+  get hasEvents(): boolean {
+    return this.#stream !== null;
   }
 
   get tokens(): number {
-    return tokenCount(this.#usage);
+    return tokenCount(this.#api, this.#usage);
   }
 
-  /** Takes the next bytes of an event stream. */
+  /** Takes the next bytes of a stream. */
   feed(piece: Uint8Array): void {
-    this.#parser.feed(this.#decoder.decode(piece, { stream: true }));
+    const { decoder, feed } = this.#stream!;
+    feed(decoder.decode(piece, { stream: true }));
   }
 
   /** Call after the last `feed()`. */
   isStreamComplete(): boolean {
     // A last event without its closing blank line still counts, but fails the check if it is
     // truncated.
-    this.#parser.feed("\n\n");
+    this.#stream!.feed("\n\n");
     return !this.hasFailed && this.hasLastEvent && this.#haveChoicesFinished();
   }
 
   /** Whether the stream has so far neither finished nor reported a failure. */
   get isMidway(): boolean {
-    const hasFinished = this.#api === "completions" && this.#haveChoicesFinished();
+    const hasFinished = this.#api.generation?.lastEvent === DONE && this.#haveChoicesFinished();
     return !this.hasFailed && !this.hasLastEvent && !hasFinished;
   }
 
@@ -95,68 +104,84 @@ export class AnswerCheck {
    * Whether a whole body is a complete answer. On a path of `--proxy-cache-path`, only a body with
    * a JSON content type is checked.
    */
-  isBodyComplete(body: Uint8Array, contentType: string): boolean {
-    const api = this.#api;
-    if (api === "custom" && !JSON_TYPE.test(contentType)) return true;
+  isBodyComplete(body: Uint8Array): boolean {
+    const { generation, outputs } = this.#api, choices = generation?.choices ?? "choices";
+    if (this.#api === LISTED && !JSON_TYPE.test(this.#type)) return true;
     if (jsonErrorOffset(body) >= 0) return false;
-    const span = wholeSpan(body), answer = outline(body, span);
-    // An answer need not be an object: Text Embeddings Inference answers a rerank with an array.
-    if (answer === null) {
-      return api === "custom" || api === "rerank" && typeOf(body, span) === "array";
-    }
-    this.#read(answer);
-    if (api === "responses") this.isKept = answer.store === true;
-    if (api === "responses" && answer.status !== "completed") return false;
-    if (api === "rerank" && !RANKING_FIELDS.some((name) => answer[name])) return false;
+    const span = wholeSpan(body), answer = outline(body, span, choices);
+    if (answer !== null) {
+      this.#read(answer);
+      if (generation?.mayBeKept) this.isKept = answer.store === true;
+      // An empty ranking is a result, but an empty vector is not.
+      const isPresent = (value: unknown) => outputs!.includes("") || Object(value).length !== 0;
+      if (outputs?.every((name) => !answer[name] || !isPresent(answer[name]))) return false;
+    } else if (generation?.streamsByDefault) {
+      // Without `alt=sse`, Gemini streams an array of its events.
+      for (const event of elementsOf(body, span, INPUTS_MAX) ?? []) {
+        this.#read(outline(body, event, choices) ?? {});
+      }
+    } else if (outputs) return outputs.includes("") && typeOf(body, span) === "array";
     return !this.hasFailed && this.#haveChoicesFinished();
   }
 
   #haveChoicesFinished(): boolean {
-    const finished = [...this.#choices.values()];
-    return finished.length >= this.#choicesMin && !finished.includes(false);
+    return this.#choices.size >= this.#choicesMin && this.#choices.values().every(Boolean);
+  }
+
+  #readLines(text: string): void {
+    const lines = text.split("\n");
+    lines[0] = this.#line + lines[0];
+    this.#line = lines.pop()!;
+    for (const line of lines) if (line.trim() !== "") this.#readEvent(undefined, line);
   }
 
   #readEvent(name: string | undefined, data: string): void {
-    if (data.trim() === "[DONE]") {
-      this.hasLastEvent ||= this.#api === "completions";
-      this.hasFailed ||= !this.hasLastEvent || !this.#haveChoicesFinished();
-      return;
-    }
-    const event = parseJson(data);
+    const { lastEvent, mayBeKept } = this.#api.generation!;
+    const event = data.trim() === DONE ? { type: DONE } : parseJson(data);
     if (event === undefined || name === "error") this.hasFailed = true;
     if (!isObject(event)) return;
-    this.#read(event);
-    const type = event.type ?? name;
-    if (this.#api === "messages") this.hasLastEvent ||= type === "message_stop";
-    if (this.#api === "responses" && isObject(event.response)) {
-      this.isKept ||= event.response.store === true;
+    const type = event.type ?? name, { response } = event;
+    this.#read(event, !mayBeKept);
+    if (mayBeKept && isObject(response)) {
+      this.isKept ||= response.store === true;
+      if (type === lastEvent) this.#read(response);
     }
-    if (this.#api === "responses" && type === "response.completed") {
-      this.hasLastEvent = true;
-      this.hasFailed ||= !isObject(event.response) || event.response.status !== "completed";
+    this.hasLastEvent ||= lastEvent ? type === lastEvent : this.#haveChoicesFinished();
+    if (type === DONE || this.hasLastEvent) {
+      this.hasFailed ||= !this.hasLastEvent || !this.#haveChoicesFinished();
     }
   }
 
   /** Reads a whole answer, or one event. */
-  #read(part: JsonObject): void {
+  #read(part: JsonObject, mayHaveReason = true): void {
     if ((part.error ?? null) !== null || FAILED_EVENTS.includes(part.type ?? part.object)) {
       this.hasFailed = true;
     }
-    for (const holder of [part, part.message, part.response]) {
-      if (isObject(holder) && isObject(holder.usage)) Object.assign(this.#usage, holder.usage);
+    for (const holder of [part, part.message, part.delta]) {
+      if (isObject(holder)) this.#readUsage(holder);
     }
-    if (this.#api === "messages") {
-      this.#readReason(0, (isObject(part.delta) ? part.delta : part).stop_reason);
-    } else if (Array.isArray(part.choices)) {
-      part.choices.filter(isObject).forEach(({ index, finish_reason: reason }, position) =>
-        this.#readReason(index ?? position, reason)
+    const { choices, reason } = this.#api.generation ??
+      { choices: "choices", reason: "finish_reason" };
+    if (choices === undefined) {
+      if (mayHaveReason) this.#readReason(0, (isObject(part.delta) ? part.delta : part)[reason]);
+    } else if (Array.isArray(part[choices])) {
+      part[choices].filter(isObject).forEach((choice, position) =>
+        this.#readReason(choice.index ?? position, choice[reason])
       );
+    }
+  }
+
+  #readUsage(holder: JsonObject): void {
+    for (const name of this.#usageFields) {
+      const usage = holder[name];
+      if (isObject(usage)) this.#usage[name] = { ...this.#usage[name] as object, ...usage };
+      else if (typeof usage === "number") this.#usage[name] = usage;
     }
   }
 
   #readReason(choice: unknown, reason: unknown): void {
     const name = typeof reason === "string" ? reason.toLowerCase() : "";
-    const good = GOOD_REASONS[this.#api];
+    const good = this.#api.generation?.goodReasons;
     this.hasFailed ||= FAILED_REASONS.includes(name);
     if (good === undefined) return;
     this.#choices.set(choice, this.#choices.get(choice) === true || Boolean(reason));
@@ -167,27 +192,15 @@ export class AnswerCheck {
 }
 
 /**
- * Returns an object with `{}` in place of its long values, or null if the span is no object.
- * Parsing all of an answer would take several times its size.
+ * Returns an object with `{}` in place of its long values, or null if the span is no object. The
+ * elements of `list` are outlined too. Parsing all of an answer would take several times its size.
  */
-function outline(body: Uint8Array, span: Span, isChoice = false): JsonObject | null {
+function outline(body: Uint8Array, span: Span, list?: string): JsonObject | null {
   const entries = membersOf(body, span, FIELDS_MAX)?.map((member) => {
-    const value = member.name === "choices" && !isChoice
-      ? elementsOf(body, member, FIELDS_MAX)?.map((choice) => outline(body, choice, true))
+    const value = member.name === list
+      ? elementsOf(body, member, FIELDS_MAX)?.map((element) => outline(body, element))
       : shortValue(body, member);
     return [member.name, value === undefined ? {} : value];
   });
   return entries === undefined ? null : Object.fromEntries(entries);
-}
-
-/** Returns the tokens of a `usage` object of OpenAI or Anthropic, or 0 if it has none. */
-export function tokenCount(usage: unknown): number {
-  const sum = (...names: string[]) =>
-    names.map((name) => isObject(usage) ? usage[name] : 0)
-      .reduce(
-        (all: number, each) => Number.isSafeInteger(each) ? all + Math.abs(each as number) : all,
-        0,
-      );
-  return sum("total_tokens") || sum("prompt_tokens", "completion_tokens") ||
-    sum("input_tokens", "output_tokens", "cache_creation_input_tokens", "cache_read_input_tokens");
 }

@@ -16,10 +16,8 @@ import { type Following, type Joined, RunningCalls } from "./running_calls.ts";
 
 /** The kinds of message to the worker that runs the call. */
 const FOLLOW = 0, READ = 1, CLOSE = 2;
-/** A warning for worker 0, which logs each text once. */
-const WARN = 3, WARNINGS_MAX = 64;
 /** The replies to FOLLOW and READ. */
-const JOINED = 4, PIECE = 5, END = 6, CUT = 7;
+const JOINED = 3, PIECE = 4, END = 5, CUT = 6;
 const HEADER_BYTES = 9;
 const NO_BYTES = new Uint8Array(0);
 const encoder = new TextEncoder();
@@ -27,7 +25,7 @@ const decoder = new TextDecoder();
 
 interface Message {
   readonly kind: number;
-  readonly json?: CallRequest | Joined | string | undefined;
+  readonly json?: CallRequest | Joined | undefined;
   readonly bytes?: Bytes;
 }
 
@@ -41,12 +39,9 @@ export class CallRouter {
   readonly #replyCallbacks = new Map<number, (reply: Message) => void>();
   /** The readers that this worker holds for other workers' clients, by sender and ID. */
   readonly #remoteReaders = new Map<number, BodySource>();
-  readonly #warn: (text: string) => void;
-  readonly #warnings = new Set<string>();
   #lastId = 0;
 
-  constructor(parts: ProxyParts, bus: Bus, workerIndex: number, warn: (text: string) => void) {
-    this.#warn = warn;
+  constructor(parts: ProxyParts, bus: Bus, workerIndex: number) {
     this.#parts = parts;
     this.#bus = bus;
     this.#workerIndex = workerIndex;
@@ -59,16 +54,8 @@ export class CallRouter {
       const json = text === "" ? undefined : JSON.parse(text);
       const message = { kind: bytes[start], json, bytes: bytes.slice(jsonEnd, end) };
       if (message.kind >= JOINED) this.#replyCallbacks.get(id)?.(message);
-      else if (message.kind === WARN) this.warnOnce(json);
       else this.#serve(sender, id, message).catch(parts.logError);
     });
-  }
-
-  warnOnce(text: string): void {
-    if (this.#warnings.has(text) || this.#warnings.size >= WARNINGS_MAX) return;
-    this.#warnings.add(text);
-    if (this.#workerIndex === 0) this.#warn(text);
-    else this.#send(0, 0, { kind: WARN, json: text }).catch(this.#parts.logError);
   }
 
   follow(request: CallRequest, body: Bytes): Following {

@@ -4,14 +4,15 @@
 // writes the answer into a buffer that each client reads by itself. The entry is stored, or the
 // claim released, before any client sees the end or a failure. The client's next request therefore
 // hits, or makes a new call.
+import { apiNamed, LISTED } from "../apis/api_table.ts";
 import { type BodySource, type Bytes, whenSlow } from "../body_source.ts";
 import { free } from "../../bytes/buffer_pool.ts";
 import { freePiece } from "../buffer_budget.ts";
 import {
   type AnswerDescription,
-  type Cost,
   decodeAnswer,
   encodeEntry,
+  encodeStream,
   type Entry,
 } from "../cache_entry.ts";
 import { CallWatch } from "../call_watch.ts";
@@ -26,16 +27,19 @@ import {
 } from "../proxy_headers.ts";
 import { STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
-import type { Api } from "../request_kind.ts";
 import { storingObstacle, type UpstreamAnswer, type UpstreamRequest } from "../upstream.ts";
 import { AnswerBuffer } from "./answer_buffer.ts";
-import { AnswerCheck } from "./answer_check.ts";
+import { AnswerCheck, isStreamType } from "./answer_check.ts";
 
 /** The request for a model call. It is plain data, because it is sent between workers. */
 export interface CallRequest {
   readonly key: string;
+  /** A key of the first version, whose entry must not reappear after this answer has expired. */
+  readonly replacedKey: string | null;
+  readonly refreshes: boolean;
   readonly model: string;
-  readonly api: Api;
+  readonly apiName: string;
+  readonly isListed: boolean;
   readonly choices: number;
   readonly isStreamed: boolean;
   /** Whether the model server may keep the answer, and the client has not agreed to share one. */
@@ -61,8 +65,6 @@ export type CallResult = CallHead | "stored" | "failed";
 
 type Answer = Entry<AnswerDescription>;
 
-const EVENT_STREAM = /^text\/event-stream/i;
-const OTHER_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl|json-seq|stream\+json)|eventstream/i;
 /** How long the last event is held back for an upstream that does not end its response after it. */
 const LAST_EVENT_HOLD_MS = 250;
 /** The estimated memory of the connection to the upstream and the call's objects. */
@@ -77,7 +79,6 @@ export class ModelCall {
   readonly #claims: Claims;
   readonly #decode: Decoder<Answer>;
   readonly #buffer: AnswerBuffer;
-  readonly #check: AnswerCheck;
   readonly #abort = new AbortController();
   readonly #result = Promise.withResolvers<CallResult>();
   readonly #isKept = Promise.withResolvers<boolean | null>();
@@ -93,13 +94,12 @@ export class ModelCall {
 
   /** `onRetired` is called when the call stops taking readers. Add the first reader at once. */
   constructor(parts: ProxyParts, request: CallRequest, body: Bytes, onRetired: () => void) {
-    const { refreshes, maxAgeS } = cacheDirectives(request.upstream.headers);
+    const { refreshes } = request, { maxAgeS } = cacheDirectives(request.upstream.headers);
     this.#parts = parts;
     this.request = request;
     this.#onRetired = onRetired;
     this.#claims = parts.newClaims();
     this.#decode = refreshes ? REPLACE_ANY : (value) => decodeAnswer(value, maxAgeS);
-    this.#check = new AnswerCheck(request.api, request.choices);
     this.#buffer = new AnswerBuffer(parts.budget, () => this.noteDeparture());
     this.#watch = this.#startWatch(false);
     if (request.impliesDeparture) this.#watch.noteDeparture();
@@ -154,7 +154,7 @@ export class ModelCall {
       this.#fail(ProxyError.of(error));
     } finally {
       charge.release();
-      this.#isKept.resolve(this.#check.isKept);
+      this.#isKept.resolve(null);
     }
   }
 
@@ -179,7 +179,8 @@ export class ModelCall {
   }
 
   async #call(body: Bytes): Promise<void> {
-    const { upstream, statistics } = this.#parts, { model, api } = this.request;
+    const { upstream, statistics } = this.#parts,
+      { model, isListed, isStreamed, choices } = this.request;
     const startedAtMs = performance.now();
     this.#state = "calling";
     this.#watch = this.#startWatch(true);
@@ -188,9 +189,12 @@ export class ModelCall {
     this.#watch.noteHeaders();
     const headers = sharedHeaders(answer.headers),
       type = headerValue(headers, "content-type") ?? "";
-    const hasEvents = EVENT_STREAM.test(type) && api !== "custom" && api !== "rerank";
-    const isLive = EVENT_STREAM.test(type) || OTHER_STREAM.test(type);
-    let obstacle = isLive && !hasEvents ? "stream" : storingObstacle(answer);
+    const isStream = isStreamType(type);
+    const api = isListed && !isStream ? LISTED : apiNamed(this.request.apiName);
+    const check = new AnswerCheck(api, type, choices), { hasEvents } = check, buffer = this.#buffer;
+    // Gemini may stream with the content type of plain JSON.
+    const isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
+    let obstacle = isStream && !hasEvents ? "stream" : storingObstacle(answer);
     const sendHead = (detail: string | null, lengthBytes: number | null = null) => {
       const storing = detail !== null
         ? `; detail=${detail}`
@@ -199,7 +203,6 @@ export class ModelCall {
         : "; stored";
       this.#sendHead({ status: answer.status, headers, storing, lengthBytes });
     };
-    const check = this.#check, buffer = this.#buffer;
     // A prompt answer is held back, so that its headers can say whether it was stored.
     const endHold = whenSlow(() => buffer.lengthBytes, () => {
       if (this.#hasHead) return;
@@ -209,7 +212,7 @@ export class ModelCall {
     try {
       if (answer.status !== 200) await this.#retire();
       if (isLive) sendHead(obstacle);
-      await this.#receive(answer.body, hasEvents, () => sendHead("size"));
+      await this.#receive(answer.body, check, () => sendHead("size"));
     } finally {
       endHold();
       answer.body.close();
@@ -217,13 +220,20 @@ export class ModelCall {
     await this.#watch.stop();
     // Read this before `isStreamComplete()` flushes the last event, which may be truncated.
     const wasMidway = hasEvents && !this.isRetired && check.isMidway;
-    const flaw = this.#findFlaw(answer, hasEvents, type);
+    const flaw = this.#findFlaw(answer, check);
+    this.#isKept.resolve(check.isKept);
     obstacle ??= flaw;
     const cost = { tokens: check.tokens, modelMs: Math.round(performance.now() - startedAtMs) };
-    if (obstacle === null && !await this.#store(headers, cost)) obstacle = "store";
+    const description: AnswerDescription = {
+      storedAtMs: Date.now(),
+      ...cost,
+      headers: storedHeaders(headers),
+      ...check.isKept && { isKept: true },
+    };
+    if (obstacle === null && !await this.#store(description, isLive)) obstacle = "store";
     await this.#retire();
     statistics.add(model, "callMs", cost.modelMs);
-    if (obstacle !== null) statistics.add(model, "notStored");
+    if (obstacle !== null) statistics.notStored(model, obstacle);
     if (answer.status === 200 && flaw !== "stateful") {
       statistics.saved(model, cost, this.#readersEver - 1);
     }
@@ -236,8 +246,8 @@ export class ModelCall {
    * Copies the body into the buffer. If the clients already have the response headers, each piece
    * is made available to them at once.
    */
-  async #receive(body: BodySource, hasEvents: boolean, onOverflow: () => void): Promise<void> {
-    const check = this.#check, buffer = this.#buffer;
+  async #receive(body: BodySource, check: AnswerCheck, onOverflow: () => void): Promise<void> {
+    const { hasEvents } = check, buffer = this.#buffer;
     let hold: ReturnType<typeof setTimeout> | undefined;
     try {
       for (let piece; (piece = await body.read()) !== null;) {
@@ -274,15 +284,15 @@ export class ModelCall {
   }
 
   /** Returns why the content of a received answer must not be stored, or null. */
-  #findFlaw({ status }: UpstreamAnswer, hasEvents: boolean, type: string): string | null {
-    const check = this.#check, buffer = this.#buffer;
+  #findFlaw({ status }: UpstreamAnswer, check: AnswerCheck): string | null {
+    const buffer = this.#buffer;
     if (buffer.hasOverflowed) return "size";
     if (status !== 200) return "status";
-    const isComplete = hasEvents
+    const isComplete = check.hasEvents
       ? check.isStreamComplete()
-      : check.isBodyComplete(buffer.bytes, type);
+      : check.isBodyComplete(buffer.bytes);
     if (check.unknownReason !== null) {
-      this.#parts.warnOnce(
+      this.#parts.log.warnOnce(
         `the proxy does not store answers that end with the reason ${check.unknownReason}, ` +
           "because they are not known to be complete",
       );
@@ -291,17 +301,16 @@ export class ModelCall {
     return check.isKept && this.request.needsOwnState ? "stateful" : null;
   }
 
-  async #store(headers: readonly Header[], cost: Cost): Promise<boolean> {
-    const description: AnswerDescription = {
-      storedAtMs: Date.now(),
-      ...cost,
-      headers: storedHeaders(headers),
-      ...this.#check.isKept && { isKept: true },
-    };
-    const value = encodeEntry({ description, body: this.#buffer.bytes });
-    const count = await this.#claims.store([[this.request.key, value]], this.#decode);
+  async #store(description: AnswerDescription, isStream: boolean): Promise<boolean> {
+    const { key, replacedKey } = this.request;
+    const value = (isStream ? encodeStream : encodeEntry)({
+      description,
+      body: this.#buffer.bytes,
+    });
+    const isStored = await this.#claims.store([[key, value]], this.#decode) === 1;
     free(value);
-    return count === 1;
+    if (isStored && replacedKey) await this.#parts.client.onPrimary([["DEL", replacedKey]]);
+    return isStored;
   }
 
   #sendHead(head: CallHead): void {
@@ -322,9 +331,9 @@ export class ModelCall {
    * answer.
    */
   #fail(error: ProxyError): void {
-    this.#parts.statistics.add(this.request.model, "notStored");
+    this.#parts.statistics.notStored(this.request.model, "status");
     if (this.#hasHead) return this.#buffer.finish("cut");
-    const body = new TextEncoder().encode(error.body), { status, headers } = error;
+    const { status, headers, body } = error;
     this.#buffer.retract();
     this.#buffer.append(body);
     this.#buffer.finish("ended");

@@ -2,7 +2,6 @@
 import { sleep } from "../../runtime/sleep.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
-import { cacheDirectives } from "../proxy_headers.ts";
 import { type CallRequest, type CallResult, ModelCall } from "./model_call.ts";
 
 export interface Joined {
@@ -38,7 +37,7 @@ export class RunningCalls {
   follow(request: CallRequest, body: Bytes): Following {
     let reader: BodySource | null = null, isClosed = false;
     const join = async (): Promise<Joined> => {
-      const { key } = request, { refreshes } = cacheDirectives(request.upstream.headers);
+      const { key, refreshes } = request;
       let call = refreshes ? undefined : this.#calls.get(key);
       if (request.impliesDeparture) call?.noteDeparture();
       while (call !== undefined && (!await call.isCurrent() || call.isRetired)) {

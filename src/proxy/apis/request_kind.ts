@@ -1,32 +1,35 @@
-// Decides from a request's path and top-level fields whether and how its answer may be cached.
-import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
-import { elementsOf, membersOf, shortValue, type Span, wholeSpan } from "./json_spans.ts";
-import { FIELDS_MAX } from "./proxy_limits.ts";
+// Decides from a request's fields which API it uses, and whether its answer may be cached.
+import { skipBlanks } from "../../bytes/json_skipping.ts";
+import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
+import { inputsOf } from "../batches/batch_request.ts";
+import { elementsOf, membersOf, shortValue, type Span, typeOf, wholeSpan } from "../json_spans.ts";
+import { FIELDS_MAX } from "../proxy_limits.ts";
+import type { Api, FieldPath, Generation } from "./api.ts";
+import { LISTED } from "./api_table.ts";
+import type { Endpoint } from "./endpoints.ts";
 
-/** `custom` is a path of `--proxy-cache-path`, whose bodies may have any format. */
-export type Api = "embeddings" | "completions" | "responses" | "messages" | "rerank" | "custom";
-
-export interface Endpoint {
-  readonly api: Api;
-  /** The model that the path names, as Triton's does, or an empty string. */
-  readonly model: string;
-}
-
-/** A request's top-level fields. */
+/** The fields of a JSON object. */
 export type Fields = ReadonlyMap<string, Span>;
 
-const BUILT_IN_ENDPOINTS = /\/(embeddings|completions|responses|messages|rerank)$/;
-/** The ends of the inference routes that pass through, from OpenAI's API to KServe's. */
-const OTHER_INFERENCE = new RegExp(
-  "/(?:chat|generate(?:_stream)?|embed(?:_all|_sparse)?|infer|invocations|predict|classify|score|" +
-    "pooling|similarity|infill|completion|embedding|reranking|moderations|ocr|(?:de)?tokenize|" +
-    "count_tokens|input_tokens|api/show|audio/(?:speech|transcriptions|translations)|" +
-    "images/(?:generations|edits|variations))$|" +
-    ":(?:(?:generate|streamGenerate|embed)Content|batchEmbedContents|countTokens|predict)$",
-);
-const MODEL_LISTS = /\/models(?:\/.*)?$|\/api\/tags$/;
-/** Paths with such an ending that change state, or that a server may cut before their ending. */
-const DISGUISED = /\/(?:threads|conversations)\/|;|%(?:3[bf]|23|00)/i;
+export interface ParsedBody {
+  readonly body: Uint8Array;
+  /** The top-level fields, or null unless the body is a JSON object. */
+  readonly fields: Fields | null;
+}
+
+export interface RequestKind {
+  readonly api: Api;
+  readonly model: string;
+  /** Whether the path is cached by `--proxy-cache-path`. `api` then only describes its streams. */
+  readonly isListed: boolean;
+  /** Whether the client or the operator accepts a replay where a new call would differ. */
+  readonly hasOptedIn: boolean;
+  /** The inputs, if they are cached one by one. */
+  readonly inputs: readonly Span[] | null;
+  /** Why the answer must not be cached, or null if it may be. */
+  readonly bypass: BypassReason | null;
+}
+
 /**
  * Fields that make the server keep state or take actions, so that a second request is not a mere
  * repetition.
@@ -42,40 +45,27 @@ const STATEFUL_FIELDS: readonly string[] = [
 ];
 /** The tools that the client runs. Anthropic's have no type. */
 const CLIENT_TOOLS: readonly unknown[] = ["function", "custom"];
-const INSPECTED_FIELDS: ReadonlySet<string> = new Set(
-  [
-    ...STATEFUL_FIELDS,
-    "input",
-    "late_chunking",
-    "messages",
-    "model",
-    "temperature",
-    "tools",
-    "type",
-  ],
-);
+const INSPECTED_FIELDS: ReadonlySet<string> = new Set([
+  ...STATEFUL_FIELDS,
+  ...["input", "late_chunking", "messages", "model", "options", "temperature", "tools", "type"],
+]);
 
-/** Returns a function that finds a path's endpoint, or null. `*` in a pattern is one segment. */
-export function endpointFinder(patterns: readonly string[]): (path: string) => Endpoint | null {
-  const expressions = patterns.map((pattern) =>
-    new RegExp(`${pattern.split("*").map((part) => RegExp.escape(part)).join("([^/]+)")}$`)
-  );
-  return (path) => {
-    const api = BUILT_IN_ENDPOINTS.exec(path)?.[1] as Api | undefined;
-    if (api !== undefined) return { api, model: "" };
-    for (const expression of expressions) {
-      const match = expression.exec(path);
-      if (match !== null) return { api: "custom", model: match[1] ?? "" };
-    }
-    return null;
-  };
-}
-
-/** Whether `--proxy-other-paths no` admits a request: inference, or a look at the models. */
-export function isInference(method: string, path: string, endpoint: Endpoint | null): boolean {
-  if (DISGUISED.test(path)) return false;
-  if (method === "POST") return endpoint !== null || OTHER_INFERENCE.test(path);
-  return (method === "GET" || method === "HEAD") && MODEL_LISTS.test(path);
+/** Chooses the first of the endpoints whose shape the request has. There must be at least one. */
+export function classify(
+  endpoints: readonly Endpoint[],
+  request: ParsedBody,
+  optsIn: (model: string) => boolean,
+): RequestKind {
+  const [{ api, model: pathModel }, ...others] = endpoints, named = valueAt(request, "model");
+  const model = pathModel === "" && typeof named === "string" ? named : pathModel;
+  const list = api.list && spanAt(request, api.list.inputs), hasOptedIn = optsIn(model);
+  const inputs = list ? inputsOf(request.body, list, api.list!.kind) : null;
+  const bypass = api.list && inputs === null ? "body" : bypassReason(api, request, hasOptedIn);
+  const kind = { api, model, isListed: api === LISTED, hasOptedIn, inputs, bypass };
+  if (others.length === 0 || bypass !== "body" && api !== LISTED) return kind;
+  const next = classify(others, request, optsIn);
+  if (api !== LISTED) return next;
+  return next.api.generation && next.bypass === null ? { ...kind, api: next.api } : kind;
 }
 
 /**
@@ -92,28 +82,28 @@ export function fieldsOf(body: Uint8Array, span: Span = wholeSpan(body)): Fields
   return members === null ? null : fields;
 }
 
-export function modelOf(body: Uint8Array, fields: Fields | null, endpoint: Endpoint): string {
-  const model = shortValue(body, fields?.get("model"));
-  return endpoint.model === "" && typeof model === "string" ? model : endpoint.model;
+export function spanAt({ body, fields }: ParsedBody, path: FieldPath): Span | undefined {
+  const dot = path.indexOf("."), span = fields?.get(dot < 0 ? path : path.slice(0, dot));
+  if (dot < 0 || span === undefined) return span;
+  return spanAt({ body, fields: fieldsOf(body, span) }, path.slice(dot + 1));
 }
 
-/** Returns why the answer must not be cached, or null if it may be. */
-export function bypassReason(
-  api: Api,
-  body: Uint8Array,
-  fields: Fields | null,
-  cachesSampled: boolean,
-): BypassReason | null {
-  if (api === "custom") return null;
-  if (fields === null) return "body";
-  if (api === "rerank") return null;
-  // With late chunking, a vector depends on the other inputs of its batch.
-  if (api === "embeddings") return isSet(body, fields.get("late_chunking")) ? "body" : null;
-  // OpenAI's threads API has a path with the same ending, and a POST there appends a message.
-  if (api === "messages" && !fields.has("messages")) return "path";
+/** Returns a short value of the request, or undefined. */
+export function valueAt(request: ParsedBody, path: FieldPath): unknown {
+  return shortValue(request.body, spanAt(request, path));
+}
+
+function bypassReason(api: Api, request: ParsedBody, hasOptedIn: boolean): BypassReason | null {
+  const { requires, excludes, generation } = api, { body, fields } = request;
+  if (api === LISTED || api.method === "GET") return null;
+  if (fields === null || requires && !isFilled(body, spanAt(request, requires))) return "body";
+  if (excludes?.some((path) => isFilled(body, spanAt(request, path)))) return "body";
+  if (generation === undefined) return null;
   if (STATEFUL_FIELDS.some((name) => isSet(body, fields.get(name)))) return "stateful";
-  if (hasServerTool(body, fields.get("tools"))) return "stateful";
-  return cachesSampled || shortValue(body, fields.get("temperature")) === 0 ? null : "sampled";
+  if (hasServerTool(body, fields.get("tools"), generation)) return "stateful";
+  if (hasOptedIn) return null;
+  const given = generation.temperature.map((path) => valueAt(request, path));
+  return given.includes(0) && !given.some(Boolean) ? null : "sampled";
 }
 
 function isSet(body: Uint8Array, span: Span | undefined): span is Span {
@@ -122,10 +112,20 @@ function isSet(body: Uint8Array, span: Span | undefined): span is Span {
   return value !== null && value !== false;
 }
 
-function hasServerTool(body: Uint8Array, span: Span | undefined): boolean {
+/** Whether a value is set, and is neither an empty string nor an empty array. */
+function isFilled(body: Uint8Array, span: Span | undefined): boolean {
+  if (span === undefined) return false;
+  const type = typeOf(body, span), first = span.start + 1;
+  if (type === "other") return isSet(body, span);
+  return (type === "array" ? skipBlanks(body, first) : first) < span.end - 1;
+}
+
+function hasServerTool(body: Uint8Array, span: Span | undefined, api: Generation): boolean {
   if (!isSet(body, span)) return false;
   return elementsOf(body, span, FIELDS_MAX)?.some((tool) => {
-    const fields = fieldsOf(body, tool), type = fields?.get("type");
-    return fields === null || isSet(body, type) && !CLIENT_TOOLS.includes(shortValue(body, type));
+    const fields = fieldsOf(body, tool), type = fields?.get("type"), { toolFields } = api;
+    if (fields === null) return true;
+    if (toolFields) return fields.keys().some((name) => !toolFields.includes(name));
+    return isSet(body, type) && !CLIENT_TOOLS.includes(shortValue(body, type));
   }) ?? true;
 }

@@ -1,14 +1,15 @@
-// Answers one request of `/embeddings`, whose inputs are cached one by one.
+// Answers one request whose inputs are cached one by one: texts to embed, or rows to predict.
 //
 // The batch looks its inputs up, claims the missing ones, and sends those in one request. Only then
 // does it wait for the inputs that other batches have claimed, so no two batches wait for each
 // other. If one of those batches fails, this batch sends all inputs that it still lacks, and does
-// not wait again. If the vectors turn out to be of different models, it sends all inputs.
+// not wait again. If the outputs turn out to be of different models, it sends all inputs.
 import { runPaced } from "../../runtime/pacing.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
+import { spanAt } from "../apis/request_kind.ts";
 import { type BodySource, type Bytes, gather, whenSlow } from "../body_source.ts";
-import { ageS, decodeEmbedding, encodeEntry } from "../cache_entry.ts";
+import { ageS, decodeOutput, encodeEntry } from "../cache_entry.ts";
 import { CallWatch } from "../call_watch.ts";
 import { type Claims, type Decoder, REPLACE_ANY } from "../claims.ts";
 import type { Span } from "../json_spans.ts";
@@ -16,17 +17,10 @@ import { type Header, headerValue, sharedHeaders, withCacheStatus } from "../pro
 import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { storingObstacle, type UpstreamAnswer } from "../upstream.ts";
-import { type Embedding, entriesOf, findMismatch } from "./embedding_entries.ts";
-import {
-  cachedEnvelope,
-  type Envelope,
-  estimateItemBytes,
-  inputsOf,
-  joinAnswer,
-  splitAnswer,
-  withInputs,
-  withUsageOf,
-} from "./embedding_json.ts";
+import { joinAnswer, splitAnswer } from "./batch_answer.ts";
+import { withInputs } from "./batch_request.ts";
+import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";
+import { entriesOf, estimateOutputBytes, findMismatch, type Output } from "./output_entries.ts";
 import { PaddedAnswer } from "./padded_answer.ts";
 
 /** What ends a batch early: the upstream's own answer, or a reason to pass the request through. */
@@ -36,34 +30,35 @@ type Exit = ProxyAnswer | BypassReason;
 const KEYS_PER_STEP = 128;
 /** The estimated memory of an input's key, its entries in the maps, and its parts of the answer. */
 const INPUT_OVERHEAD_BYTES = 1024;
-/** Allows for vectors of unequal size, and for the overhead of buffering an answer. */
+/** Allows for outputs of unequal size, and for the overhead of buffering an answer. */
 const ANSWER_MARGIN = 1.1;
 const SLICE_MS = 1;
-/** Cached vectors that take more of the budget are not held during a call, but read again. */
+/** Cached outputs that take more of the budget are not held during a call, but read again. */
 const HELD_FRACTION_MAX = 1 / 16;
 
-export class EmbeddingBatch {
+export class InputBatch {
   readonly #parts: ProxyParts;
   readonly #request: CacheableRequest;
-  /** The value of the request's `input`. */
-  readonly #input: Span;
+  /** The request's list of inputs. */
+  readonly #list: Span;
   readonly #claims: Claims;
   /** The cache key of each input, in the request's order. */
   readonly #keys: string[] = [];
   /** The first input with each key. Equal inputs have the same key. */
   readonly #inputs = new Map<string, Span>();
-  readonly #found = new Map<string, Embedding>();
-  /** The keys among those whose vectors this batch has computed. */
+  #firstKeyOf: ((input: Span) => string) | null = null;
+  readonly #found = new Map<string, Output>();
+  /** The keys among those whose outputs this batch has computed. */
   readonly #computed = new Set<string>();
-  /** Whether all vectors are from the upstream's last answer. */
+  /** Whether all outputs are from the upstream's last answer. */
   #isOneAnswer = false;
-  /** The memory of the cached vectors that have been freed, and whose bodies are invalid. */
+  /** The memory of the cached outputs that have been freed, and whose bodies are invalid. */
   #droppedBytes = 0;
   readonly #padded = new PaddedAnswer();
   /** Decodes a stored value that an attempt to claim its key has returned. */
-  #decode: Decoder<Embedding> = shortLived((value: Bytes) => {
+  #decode: Decoder<Output> = shortLived((value: Bytes) => {
     this.#request.charge.add(value.length);
-    return decodeEmbedding(value, this.#request.directives.maxAgeS);
+    return decodeOutput(value, this.#request.directives.maxAgeS);
   });
   /** The envelope of the upstream's last answer. */
   #envelope: Envelope | null = null;
@@ -71,21 +66,21 @@ export class EmbeddingBatch {
   /** The parameters of Cache-Status. */
   #forward = "";
   #storing = "";
+  /** The key under which the last cached output was found. */
+  #hitKey: string | null = null;
 
-  constructor(parts: ProxyParts, request: CacheableRequest, input: Span) {
+  constructor(parts: ProxyParts, request: CacheableRequest) {
     this.#parts = parts;
     this.#request = request;
-    this.#input = input;
+    this.#list = spanAt(request, request.api.list!.inputs)!;
     this.#claims = parts.newClaims();
   }
 
   async answer(): Promise<Exit | "miss"> {
-    const { body, model, upstream, directives, charge } = this.#request;
-    const inputs = inputsOf(body, this.#input);
-    if (inputs === null) return "body";
+    const { api, directives, charge } = this.#request, inputs = this.#request.inputs!;
     if (!await charge.reserve(0)) return "memory";
     charge.add(inputs.length * INPUT_OVERHEAD_BYTES);
-    const keyOf = this.#parts.keys.ofInputs(model, upstream, body, this.#input);
+    const keyOf = this.#parts.keys.ofInputs(this.#request, this.#list, api.list!.outputs);
     await this.#inSteps(inputs, (some) => {
       for (const input of some) {
         const key = keyOf(input);
@@ -95,7 +90,7 @@ export class EmbeddingBatch {
     });
     const refusal = directives.refreshes ? null : await this.#lookUp();
     if (refusal !== null) return refusal;
-    if (directives.refreshes || this.#isMixed()) this.#discardVectors();
+    if (directives.refreshes || this.#isMixed()) this.#discardOutputs();
     if (this.#found.size === this.#inputs.size) return this.#assemble("hit");
     if (directives.onlyIfCached) return "miss";
     const work = this.#complete();
@@ -104,7 +99,7 @@ export class EmbeddingBatch {
   }
 
   async #lookUp(): Promise<BypassReason | null> {
-    const { budget } = this.#parts, { charge, directives: { maxAgeS } } = this.#request;
+    const { budget } = this.#parts, { charge } = this.#request;
     let refusal: BypassReason | null = null, isReserved = charge.hasReserve;
     const all = this.#missing();
     let leftCount = all.length;
@@ -117,36 +112,55 @@ export class EmbeddingBatch {
       // After a call it is too late to pass the request through.
       if (this.#envelope === null && charge.allocatedBytes > budget.bytesMax) refusal ??= "memory";
       if (refusal !== null) return;
-      const values = await this.#parts.client.read(["MGET", ...keys], charge);
-      if (!Array.isArray(values)) return void (refusal = "store");
-      values.forEach((value, i) => {
-        const embedding = decodeEmbedding(value as Bytes | null, maxAgeS);
-        if (embedding !== null) this.#found.set(keys[i], embedding);
-      });
+      const isRead = await this.#read(keys, keys);
+      const absent = keys.filter((key) => !this.#found.has(key));
+      if (!isRead || !await this.#read(absent, this.#firstKeys(absent))) refusal = "store";
       leftCount -= keys.length;
     });
     charge.endReserve();
     return refusal;
   }
 
+  /** Reads the outputs of `keys`, which are stored under `storedKeys`. False if the store fails. */
+  async #read(keys: readonly string[], storedKeys: readonly string[]): Promise<boolean> {
+    if (storedKeys.length === 0) return true;
+    const { charge, directives } = this.#request;
+    const values = await this.#parts.client.read(["MGET", ...storedKeys], charge);
+    if (!Array.isArray(values)) return false;
+    values.forEach((value, i) => {
+      const output = decodeOutput(value as Bytes | null, directives.maxAgeS);
+      if (output === null) return;
+      this.#found.set(keys[i], output);
+      this.#hitKey = storedKeys[i];
+    });
+    return true;
+  }
+
+  /** Returns the first version of these keys, or nothing if the API had none. */
+  #firstKeys(keys: readonly string[]): string[] {
+    if (keys.length === 0 || !this.#request.api.hasFirstKeys) return [];
+    const keyOf = this.#firstKeyOf ??= this.#parts.keys.firstOfInputs(this.#request, this.#list);
+    return keys.map((key) => keyOf(this.#inputs.get(key)!));
+  }
+
   /** Answers a request that is not a hit. */
   async #complete(): Promise<Exit> {
-    const { model, directives: { refreshes } } = this.#request, isPartial = this.#found.size > 0;
+    const { report, directives: { refreshes } } = this.#request, isPartial = this.#found.size > 0;
     this.#forward = `fwd=${refreshes ? "request" : isPartial ? "partial" : "miss"}`;
     try {
       const dropped = this.#dropCached();
       this.#parts.budget.endTurn(this.#request.charge);
       let exit = await this.#compute() ?? await this.#readAgain(dropped);
       if (exit === null && !this.#isOneAnswer && this.#isMixed()) {
-        this.#discardVectors();
+        this.#discardOutputs();
         exit = await this.#compute();
       }
       if (typeof exit === "string") return exit;
       const isCollapsed = exit === null && this.#envelope === null;
-      this.#parts.statistics.add(
-        model,
-        isCollapsed ? "collapsed" : isPartial ? "partial" : "misses",
-      );
+      const { statistics, explain } = this.#parts;
+      if (isCollapsed) statistics.answered(report, "collapsed");
+      else if (isPartial) statistics.answered(report, "partial", "new");
+      else statistics.answered(report, "miss", refreshes ? "request" : explain(this.#request));
       const status = this.#forward + (isCollapsed ? "; collapsed" : this.#storing);
       if (exit === null) return this.#assemble(status);
       return { ...exit, headers: withCacheStatus(exit.headers, status) };
@@ -155,16 +169,16 @@ export class EmbeddingBatch {
     }
   }
 
-  /** Frees the cached vectors if they are large. Returns their keys, which still count as found. */
+  /** Frees the cached outputs if they are large. Returns their keys, which still count as found. */
   #dropCached(): string[] {
     const { charge } = this.#request, { allocatedBytes } = charge;
-    if (allocatedBytes <= this.#parts.budget.bytesMax * HELD_FRACTION_MAX) return [];
+    if (allocatedBytes <= this.#parts.budget.shareBytes * HELD_FRACTION_MAX) return [];
     this.#droppedBytes = allocatedBytes;
     charge.freeBlocks();
     return [...this.#found.keys()];
   }
 
-  /** Reads dropped vectors, and computes those that have been removed meanwhile. */
+  /** Reads dropped outputs, and computes those that have been removed meanwhile. */
   async #readAgain(dropped: readonly string[]): Promise<Exit | null> {
     this.#droppedBytes = 0;
     for (const key of dropped) if (!this.#computed.has(key)) this.#found.delete(key);
@@ -211,23 +225,23 @@ export class EmbeddingBatch {
     return busy;
   }
 
-  /** Estimates the memory for the vectors of `count` inputs. */
+  /** Estimates the memory for the outputs of `count` inputs. */
   #answerBytes(count: number): number {
-    const { body, fields } = this.#request, [known] = this.#found.values();
-    return count * (known?.body.length ?? estimateItemBytes(body, fields!)) * ANSWER_MARGIN;
+    const [known] = this.#found.values();
+    return count * (known?.body.length ?? estimateOutputBytes(this.#request)) * ANSWER_MARGIN;
   }
 
-  /** Sends the inputs of these keys, or the whole request, and stores their vectors. */
+  /** Sends the inputs of these keys, or the whole request, and stores their outputs. */
   async #send(missing: readonly string[], sendsAll = false): Promise<Exit | null> {
     if (missing.length === 0) return null;
-    const { statistics, turns, budget } = this.#parts, { body, model, charge } = this.#request;
+    const { statistics, turns, budget } = this.#parts, { api, body, model, charge } = this.#request;
     const bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, budget.bytesMax);
     // An answer that cannot be buffered is of use only if it answers the client's own request.
     const isOriginal = sendsAll || missing.length === this.#keys.length ||
       this.#answerBytes(missing.length) > bytesMax;
     const keys = isOriginal ? this.#keys : missing;
     const inputs = keys.map((key) => this.#inputs.get(key)!), startedAtMs = performance.now();
-    const sent = isOriginal ? body : withInputs(body, this.#input, inputs);
+    const sent = isOriginal ? body : withInputs(body, this.#list, inputs);
     if (!isOriginal) charge.add(sent.length);
     statistics.add(model, "calls");
     statistics.add(model, "sentInputs", keys.length);
@@ -239,33 +253,35 @@ export class EmbeddingBatch {
     statistics.add(model, "callMs", Math.round(modelMs));
     const pace = { sliceMs: SLICE_MS, pause: () => turns.wait() };
     const split = answer.status === 200 && isWhole
-      ? await runPaced(splitAnswer(content, keys.length), pace) ?? null
+      ? await runPaced(splitAnswer(api, content, keys.length), pace) ?? null
       : null;
     if (split === null) {
-      statistics.add(model, "notStored");
-      this.#storing = `; detail=${obstacle ?? (isWhole ? "incomplete" : "size")}`;
+      this.#noteStoring(obstacle ?? (isWhole ? "incomplete" : "size"));
       if (isOriginal || !mayDependOnInputs(answer.status)) {
         return { status: answer.status, headers, body: isWhole ? [content] : content };
       }
       if (!isWhole) content.close();
       return this.#padded.hasStarted ? await this.#send(missing, true) : "answer";
     }
-    entriesOf(split, inputs, model, modelMs).forEach((entry, i) => {
+    entriesOf(split, inputs, this.#request, modelMs).forEach((entry, i) => {
       this.#found.set(keys[i], entry);
       this.#computed.add(keys[i]);
     });
-    this.#envelope = withUsageOf(this.#envelope, split.envelope);
+    this.#envelope = withUsageOf(api, this.#envelope, split.envelope);
     this.#headers = headers;
     this.#isOneAnswer = keys.length >= this.#inputs.size;
-    const failure = obstacle ?? (await this.#store(missing) ? null : "store");
-    if (failure !== null) statistics.add(model, "notStored");
-    this.#storing = failure === null ? "; stored" : `; detail=${failure}`;
+    this.#noteStoring(obstacle ?? (await this.#store(missing) ? null : "store"));
     return null;
+  }
+
+  #noteStoring(failure: string | null): void {
+    if (failure !== null) this.#parts.statistics.notStored(this.#request.model, failure);
+    this.#storing = failure === null ? "; stored" : `; detail=${failure}`;
   }
 
   /**
    * Sends a body to the upstream and reads the answer. Returns null if other batches have stored
-   * the vectors of all `keys` first.
+   * the outputs of all `keys` first.
    */
   async #fetch(body: Bytes, keys: readonly string[], sentCount: number, bytesMax: number) {
     try {
@@ -285,7 +301,7 @@ export class EmbeddingBatch {
   /** Returns the answer's body, or a source for it if it cannot be buffered. */
   async #receive(
     answer: UpstreamAnswer,
-    watch: CallWatch<Embedding>,
+    watch: CallWatch<Output>,
     sentCount: number,
     bytesMax: number,
   ): Promise<Bytes | BodySource> {
@@ -295,7 +311,7 @@ export class EmbeddingBatch {
     const mayPad = answer.status === 200 && /json|^text/i.test(type) &&
       storingObstacle(answer) !== "encoding";
     const answerBytes = lengthBytes * ANSWER_MARGIN || this.#answerBytes(sentCount);
-    // One turn covers the dropped vectors too, or batches would hold memory while they wait for more.
+    // One turn covers the dropped outputs too, or batches would hold memory while they wait for more.
     const neededBytes = Math.min(answerBytes + this.#droppedBytes, bytesMax);
     if (lengthBytes > bytesMax || !await charge.reserve(neededBytes, true)) return body;
     let receivedBytes = 0;
@@ -318,7 +334,7 @@ export class EmbeddingBatch {
    */
   async #watched<Result>(
     keys: readonly string[] | null,
-    run: (watch: CallWatch<Embedding>, signal: AbortSignal) => Promise<Result>,
+    run: (watch: CallWatch<Output>, signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
     const client = this.#request.signal(), controller = new AbortController();
     const missing = () => keys?.filter((key) => !this.#found.has(key)) ?? this.#missing();
@@ -335,8 +351,8 @@ export class EmbeddingBatch {
         this.#padded.start(withCacheStatus(this.#headers, status));
         this.#padded.noteProgress();
       },
-      onFound: (key, embedding) => {
-        this.#found.set(key, embedding);
+      onFound: (key, output) => {
+        this.#found.set(key, output);
         if (keys!.findLast((each) => !this.#found.has(each)) === undefined) controller.abort();
       },
       abort: () => controller.abort(),
@@ -356,41 +372,41 @@ export class EmbeddingBatch {
   async #store(all: readonly string[]): Promise<boolean> {
     let count = 0;
     await this.#inSteps(all, async (keys) => {
-      const charge = this.#parts.budget.open(),
-        allocate = (bytes: number) => charge.allocate(bytes);
-      const values = keys.map((key) =>
-        [key, encodeEntry(this.#found.get(key)!, allocate)] as const
-      );
+      const charge = this.#parts.budget.open();
+      const values = keys.map((key) => [key, encodeEntry(this.#found.get(key)!, charge)] as const);
       const stored = await this.#claims.store(values, this.#decode);
       // A command that has timed out may still read its value.
       if (stored < keys.length) charge.forgetBlocks();
       charge.release();
       count += stored;
+      if (this.#decode !== REPLACE_ANY || stored < keys.length) return;
+      await this.#parts.client.onPrimary(this.#firstKeys(keys).map((key) => ["DEL", key]));
     });
     return count === all.length;
   }
 
-  /** Whether the vectors are of different models or lengths. Warns if they are. */
+  /** Whether the outputs are of different models or lengths. Warns if they are. */
   #isMixed(): boolean {
     const mismatch = findMismatch(this.#found.values()), [key] = this.#keys;
     if (mismatch === null) return false;
-    this.#parts.warnOnce(
-      `the proxy found embeddings ${mismatch} under one name, and computes such batches again; ` +
-        `remove the old vectors with DELPREFIX ${key.slice(0, key.lastIndexOf(":") + 1)}`,
+    this.#parts.log.warnOnce(
+      `the proxy found outputs ${mismatch} under one name, and computes such batches again; ` +
+        `remove the old outputs with DELPREFIX ${key.slice(0, key.lastIndexOf(":") + 1)}`,
     );
     return true;
   }
 
   /** Makes the batch compute all of its inputs, and replace their entries. */
-  #discardVectors(): void {
+  #discardOutputs(): void {
     this.#found.clear();
     this.#decode = REPLACE_ANY;
   }
 
   #assemble(status: string): ProxyAnswer {
-    const { statistics } = this.#parts, { model } = this.#request;
+    const { statistics } = this.#parts, { api, body, inputs, model, report } = this.#request;
     const found = this.#keys.map((key) => this.#found.get(key)!);
-    const headers = withCacheStatus(this.#headers, status);
+    const key = this.#inputs.size === 1 ? this.#hitKey ?? this.#keys[0] : undefined;
+    const headers = withCacheStatus(this.#headers, status, key);
     for (const [key, { description }] of this.#found) {
       if (this.#computed.has(key)) continue;
       statistics.add(model, "cachedInputs");
@@ -399,12 +415,12 @@ export class EmbeddingBatch {
     if (status === "hit") {
       const oldestS = found.reduce((s, { description }) => Math.max(s, ageS(description)), 0);
       headers.push(["age", `${oldestS}`]);
-      statistics.add(model, "hits");
+      statistics.answered(report, "hit");
     }
-    const items = found.map(({ description, body }) => ({ body, indexAt: description.indexAt }));
     const { description } = found.find((each) => "envelope" in each.description) ?? found[0];
     const envelope = this.#envelope ?? cachedEnvelope(description.model, description.envelope);
-    return { status: 200, headers, body: joinAnswer(envelope, items) };
+    const texts = () => inputs!.map(({ start, end }) => body.subarray(start, end));
+    return { status: 200, headers, body: joinAnswer(api.list!, envelope, found, texts) };
   }
 
   #missing(): string[] {

@@ -1,45 +1,65 @@
-// The entries of single embeddings: creates them from an answer, and checks that they fit together.
-import { tokenCount } from "../answers/answer_check.ts";
-import type { EmbeddingDescription, Entry } from "../cache_entry.ts";
+// The entries of single outputs: creates them from an answer, and checks that they fit together.
+import { tokenCount } from "../apis/api.ts";
+import { valueAt } from "../apis/request_kind.ts";
+import type { Entry, OutputDescription } from "../cache_entry.ts";
 import type { Span } from "../json_spans.ts";
 import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
-import { keptEnvelope, measureItem, type SplitAnswer } from "./embedding_json.ts";
+import type { CacheableRequest } from "../proxy_parts.ts";
+import { measureOutput, type SplitAnswer } from "./batch_answer.ts";
+import { keptEnvelope } from "./envelope.ts";
 
-export type Embedding = Entry<EmbeddingDescription>;
+export type Output = Entry<OutputDescription>;
+
+/** The length of OpenAI's longest vectors, which is assumed if a request names none. */
+const ASSUMED_DIMENSIONS = 3072;
+const BASE64_FLOAT_BYTES = 16 / 3, TEXT_FLOAT_BYTES = 24, OUTPUT_OVERHEAD_BYTES = 100;
+
+/** Estimates the size of one output from the request's fields. */
+export function estimateOutputBytes(request: CacheableRequest): number {
+  if (request.api.list!.kind === "rows") return OUTPUT_OVERHEAD_BYTES;
+  const dimensions = valueAt(request, "dimensions");
+  const count = typeof dimensions === "number" ? dimensions : ASSUMED_DIMENSIONS;
+  const isBase64 = valueAt(request, "encoding_format") === "base64";
+  return OUTPUT_OVERHEAD_BYTES + count * (isBase64 ? BASE64_FLOAT_BYTES : TEXT_FLOAT_BYTES);
+}
 
 /** Returns one entry for each of the `inputs` that the answer is for. */
 export function entriesOf(
   { envelope, items }: SplitAnswer,
   inputs: readonly Span[],
-  requestedModel: string,
+  { api, model: requestedModel }: CacheableRequest,
   modelMs: number,
-): Embedding[] {
-  const model = typeof envelope.model === "string" ? envelope.model : requestedModel;
-  const shared = { storedAtMs: Date.now(), model, envelope: keptEnvelope(envelope) };
-  const tokens = tokenCount(envelope.usage);
+): Output[] {
+  const name = typeof envelope.model === "string" ? envelope.model : requestedModel;
+  const version = envelope.model_version ?? envelope.modelVersionId;
+  const model = version === undefined ? name : `${name} ${JSON.stringify(version)}`;
+  const shared = { storedAtMs: Date.now(), model, envelope: keptEnvelope(api, envelope) };
+  const tokens = tokenCount(api, envelope);
   const allBytes = inputs.reduce((sum, { start, end }) => sum + end - start, 0);
-  // A length says nothing about a model whose vectors vary in it.
-  const length = items.every((item) => item.length === items[0].length) ? items[0].length : 0;
-  return items.map(({ body, indexAt }, i) => {
+  // A length says nothing if the vectors vary in it, or if each input may choose its own.
+  const hasLength = api.list!.kind === "texts" &&
+    items.every((item) => item.length === items[0].length);
+  return items.map(({ body, length, ...layout }, i) => {
     // The upstream reports only the total, so each input gets a share by its length.
     const share = (total: number) =>
       Math.round(total * (inputs[i].end - inputs[i].start) / allBytes * 100) / 100;
     const cost = { tokens: share(tokens), modelMs: share(modelMs) };
-    return { description: { ...shared, ...cost, indexAt, length }, body };
+    return { description: { ...shared, ...cost, ...layout, length: hasLength ? length : 0 }, body };
   });
 }
 
-/** Describes two vectors that differ in their model or length, or returns null if none do. */
-export function findMismatch(embeddings: Iterable<Embedding>): string | null {
-  let first: { model: string; length: number } | undefined;
-  for (const { description, body } of embeddings) {
-    const { model, indexAt, length = measureItem({ body, indexAt }) } = description;
-    first ??= { model, length };
-    if (model === first.model && length === first.length) continue;
-    const names = [first.model, model].map((name) =>
-      JSON.stringify(name.slice(0, MODEL_NAME_BYTES_MAX))
-    );
-    return model === first.model ? "of two lengths" : `of the models ${names.sort().join(" and ")}`;
+/** Describes two outputs that differ in their model or shape, or returns null if none do. */
+export function findMismatch(outputs: Iterable<Output>): string | null {
+  let first: { model: string; length: number; names: string | undefined } | undefined;
+  for (const output of outputs) {
+    const { model, columns, length = measureOutput(output) } = output.description;
+    const names = columns && JSON.stringify(columns.map(([name]) => name).sort());
+    first ??= { model, length, names };
+    if (model !== first.model) {
+      const quote = (name: string) => JSON.stringify(name.slice(0, MODEL_NAME_BYTES_MAX));
+      return `of the models ${[first.model, model].map(quote).sort().join(" and ")}`;
+    }
+    if (length !== first.length || names !== first.names) return "of two lengths";
   }
   return null;
 }

@@ -14,7 +14,6 @@ export interface HttpHandler {
 /** A handler's access to the server log. The number of lines per second is limited. */
 export interface HandlerLog {
   log(text: string): void;
-  warn(text: string): void;
   logError(error: unknown): void;
 }
 

@@ -61,7 +61,6 @@ export class HttpServer {
   async #loadHandler(): Promise<HttpHandler> {
     return this.#service = await this.#options.load({
       log: (text) => this.#log("info", text),
-      warn: (text) => this.#log("warning", text),
       logError: (error) => this.#logError(error),
     });
   }

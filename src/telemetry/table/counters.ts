@@ -6,6 +6,7 @@ import {
   MODEL_LABEL_BYTES_MAX,
   MODEL_LABELS_MAX,
 } from "../../limits.ts";
+import { REASON_KINDS } from "../proxy_reasons.ts";
 import { fixed, type MetricNames, plain } from "./metric_names.ts";
 import { MODEL_COUNTERS } from "./proxy_rows.ts";
 
@@ -119,7 +120,7 @@ export interface LabelledRows<Name extends string = string> {
   readonly reserved?: readonly string[];
   readonly section: string;
   /** The name of a value's INFO line. */
-  readonly line: (value: string, index: number) => string;
+  readonly line?: (value: string, index: number) => string;
   /** The INFO field that shows the label's value, if the line's name does not include the value. */
   readonly valueField?: string;
   readonly counters: Readonly<Record<Name, MetricNames>>;
@@ -142,5 +143,12 @@ export const LABELLED_ROWS = {
   models: {
     label: "model", valuesMax: MODEL_LABELS_MAX, valueBytesMax: MODEL_LABEL_BYTES_MAX,
     section: "Proxy", line: (_, i) => `proxy_model${i}`, valueField: "name", counters: MODEL_COUNTERS,
+  },
+  // upstream_rows.ts reports these in INFO, with their texts.
+  reasons: {
+    label: "reason", valuesMax: REASON_KINDS.length + 64, valueBytesMax: 136, reserved: REASON_KINDS, section: "Proxy",
+    counters: {
+      count: { help: "Misses, bypasses and unstored answers of the proxy, by reason.", prometheus: "mayfly_proxy_miss_reasons_total" },
+    },
   },
 } as const satisfies Record<string, LabelledRows>;

@@ -32,7 +32,7 @@ export const MODEL_COUNTERS = {
   callMs: { help: "Time spent in those calls.", info: "model_ms", prometheus: "mayfly_proxy_model_seconds_total", unit: "ms" },
   notStored: { help: "Those calls that failed, or whose answer was not stored.",
     info: "not_stored", prometheus: "mayfly_proxy_answers_not_stored_total" },
-  cachedInputs: { help: "Embedding inputs, by whether they were cached or sent to the model.",
+  cachedInputs: { help: "Embedding inputs and rows, by whether they were cached or sent to the model.",
     info: "inputs_cached", prometheus: "mayfly_proxy_embedding_inputs_total", labels: { source: "cache" } },
   sentInputs: { info: "inputs_sent", prometheus: "mayfly_proxy_embedding_inputs_total", labels: { source: "model" } },
   savedTokens: { help: "Tokens that the reused answers reported. For embeddings it is estimated from the inputs' lengths.",

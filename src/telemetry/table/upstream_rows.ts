@@ -1,9 +1,10 @@
-// The metrics that show an outage behind the model proxy. There are none while it is off.
+// The metrics that show an outage behind the model proxy, and why it misses. None while it is off.
 import type { MetricSource } from "../metric_source.ts";
 import type { Counter } from "../metrics.ts";
+import { explanationOf } from "../proxy_reasons.ts";
 import { FIRST_BYTE_EDGES_S } from "../upstream_metrics.ts";
 import { type Distribution, group, type Metric, type MetricGroup } from "./metric_group.ts";
-import { fixed } from "./metric_names.ts";
+import { fixed, quoted } from "./metric_names.ts";
 
 function counted(counter: Counter): Metric<MetricSource> {
   return { read: (s) => s.counter(counter), history: `${counter}PerS` };
@@ -22,6 +23,14 @@ function failures(kind: string, counter: Counter): Metric<MetricSource> {
 function firstByteDurations(s: MetricSource): Distribution {
   const times = s.firstByteTimes, sumS = s.counter("upstreamFirstByteMs") / 1000;
   return { edgesS: FIRST_BYTE_EDGES_S, counts: times.cumulativeCounts(), count: times.count, sumS };
+}
+
+const REASONS_SHOWN = 12;
+
+function topReasons({ services }: MetricSource) {
+  return [...services.metrics.labelled("reasons")]
+    .sort(([, a], [, b]) => b.count - a.count).slice(0, REASONS_SHOWN)
+    .map(([reason, { count }]) => ({ reason, count, ...explanationOf(reason, count) }));
 }
 
 // deno-fmt-ignore
@@ -45,5 +54,11 @@ export const UPSTREAM_GROUPS: readonly MetricGroup[] = [
       info: { proxy_first_byte_p50_ms: fixed(1) } },
     { help: "99th percentile of the time to an upstream's first byte.", read: (s) => s.firstByteTimes.percentileMs(0.99),
       info: { proxy_first_byte_p99_ms: fixed(1) } },
+  ] }),
+  group({ section: "Proxy", items: topReasons, line: (_, i) => `proxy_reason${i}`, dashboard: "reasons", rows: [
+    { help: "One of the most frequent reasons for misses.", info: "reason", read: ({ reason }) => quoted(reason) },
+    { info: "count", read: ({ count }) => count },
+    { info: "cause", read: ({ cause }) => quoted(cause) },
+    { info: "remedy", read: ({ remedy }) => quoted(remedy) },
   ] }),
 ];

@@ -138,7 +138,7 @@ Deno.test("the proxy's port and its upstreams can use TLS", needs("openssl"), as
       body,
       client,
     });
-    assert.equal(response.headers.get("cache-status"), `mayfly; ${expected}`);
+    assert.equal(response.headers.get("cache-status")!.split("; key=")[0], `mayfly; ${expected}`);
     assert.match(await response.text(), /\[DONE\]/);
   }
 

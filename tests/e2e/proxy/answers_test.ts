@@ -7,6 +7,7 @@ import { answerEvents, CHAT_APIS, wholeAnswer } from "../../support/proxy/model_
 import {
   CHAT,
   chat,
+  keyOf,
   ProxyClient,
   proxyFlags,
   proxySteps,
@@ -53,7 +54,7 @@ Deno.test("the proxy caches whole answers", async (t) => {
       assert.equal(await proxy.metric('mayfly_proxy_requests_total{model="m",result="hit"}'), 6);
     },
 
-    async "the query, the body's bytes and all but harmless headers are part of the key"() {
+    async "the query, the fields and all but harmless headers are part of the key"() {
       assert.equal(await statusOf(chat("a")), STORED);
       const harmless = ["user-agent", "x-stainless-retry-count", "traceparent", "via", "x-trace"];
       for (const name of harmless) assert.equal(await statusOf(chat("a"), { [name]: "1" }), "hit");
@@ -65,7 +66,7 @@ Deno.test("the proxy caches whole answers", async (t) => {
       }
       assert.equal(await statusOf(chat("a"), {}, `${CHAT}?key=secret-3`), STORED);
       assert.equal(await statusOf(chat("a", { unknown: 1 })), STORED);
-      assert.equal(await statusOf(`${JSON.stringify(chat("a"))} `), STORED);
+      assert.equal(await statusOf(`${JSON.stringify(chat("a"))} `), "hit");
       const keys = await proxy.command("KEYS", "*") as string[];
       assert.doesNotMatch(
         `${await proxy.command("MGET", ...keys)}${server.output().stderr}`,
@@ -202,7 +203,10 @@ Deno.test("the proxy caches whole answers", async (t) => {
         const names = ["x-own", "set-cookie", "x-ratelimit-remaining-tokens", "content-encoding"];
         assert.deepEqual(names.map((name) => first.headers.get(name)), ["kept", null, "5", null]);
         assert.deepEqual(names.map((name) => hit.headers.get(name)), ["kept", null, null, null]);
-        assert.equal(hit.headers.get("cache-status"), "gateway; fwd=miss, mayfly; hit");
+        assert.equal(
+          hit.headers.get("cache-status"),
+          `gateway; fwd=miss, mayfly; hit; key="${keyOf(hit)}"`,
+        );
         assert.deepEqual(JSON.parse(hit.text), ANSWER);
         assert.deepEqual(JSON.parse((await proxy.post("/other", {})).text), ANSWER);
       }
@@ -213,7 +217,10 @@ Deno.test("the proxy caches whole answers", async (t) => {
       model.behave = ({ response, body }) => response.end(body.reverse());
       for (const expected of [STORED, "hit"]) {
         const response = await proxy.open(path, body);
-        assert.equal(response.headers.get("cache-status"), `mayfly; ${expected}`);
+        assert.equal(
+          response.headers.get("cache-status")!.split("; key=")[0],
+          `mayfly; ${expected}`,
+        );
         assert.deepEqual(await response.bytes(), body.toReversed());
       }
       assert.equal(await proxy.command("DELPREFIX", "proxy:resnet:"), 1);

@@ -223,7 +223,7 @@ Deno.test(
     // The first request starts the checks, so they see the others from their start.
     await Promise.all([0, 200, 400].map(async (delayMs) => {
       await sleep(delayMs);
-      const sending = upstream.send({ method: "GET", url, headers: [] }, null, signal);
+      const sending = upstream.send({ method: "GET", url, headers: [] }, new Uint8Array(), signal);
       await assert.rejects(sending, { status: 504 });
     })).finally(() => clearInterval(checks));
   },

@@ -72,7 +72,7 @@ Deno.test("the JavaScript SDKs make one model call for equal requests", async (t
         anthropic.messages.create({ ...CHAT, max_tokens: 9 }, { headers }),
         /not cached/,
       );
-      assert.match(String(await proxy.command("INFO", "commandstats")), /cmdstat_get:calls=2,/);
+      assert.match(String(await proxy.command("INFO", "proxy")), /^proxy_responses_5xx:2\b/m);
     },
   });
 });

@@ -183,7 +183,7 @@ export async function checkHungCalls(model: MockModel, a: ProxyClient, b = a): P
       clearInterval(sending);
       it.calls[0].response.end();
       await new Response(body).bytes();
-      assert.equal(headers.get("cache-status"), "mayfly; fwd=miss; collapsed");
+      assert.match(headers.get("cache-status")!, /^mayfly; fwd=miss; collapsed(?:; key=|$)/);
     },
   };
   const kinds: Kind[] = ["whole", "stream", "embeddings"];

@@ -7,7 +7,7 @@ import { MockModel } from "./mock_model.ts";
 export interface Received {
   readonly status: number;
   readonly headers: Headers;
-  /** The proxy's member of Cache-Status, without its name. */
+  /** The proxy's member of Cache-Status, without its name and key. */
   readonly cache: string;
   /** What arrived, even if the body was cut. */
   readonly text: string;
@@ -100,8 +100,13 @@ export async function received(response: Response): Promise<Received> {
   } catch {
     isCut = true;
   }
-  const cache = headers.get("cache-status")?.split("mayfly; ").at(-1) ?? "";
+  const cache = headers.get("cache-status")?.split("mayfly; ").at(-1)?.split("; key=")[0] ?? "";
   return { status, headers, cache, text, isCut };
+}
+
+/** Returns the entry's key that a response names in Cache-Status. */
+export function keyOf({ headers }: Received): string {
+  return /; key="(.*)"$/.exec(headers.get("cache-status")!)![1];
 }
 
 /** A simulated model, and a server with two workers in front of it. */

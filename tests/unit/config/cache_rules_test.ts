@@ -28,6 +28,7 @@ Deno.test("a rule has times with units, and switches", () => {
     persists: false,
     evicts: false,
     isPooled: false,
+    cachesSampled: null,
   }]);
 });
 

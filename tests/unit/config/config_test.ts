@@ -72,6 +72,8 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     activeExpireEffort: 1,
     cacheRules: "",
     proxyRoutes: [],
+    proxyRowRules: [],
+    logsProxyRequests: false,
     proxyPort: null,
     isProxyTls: false,
     proxyPassword: "",

@@ -1,11 +1,6 @@
 // The age of the proxy's cached values, on a stopped system clock.
 import assert from "node:assert/strict";
-import {
-  ageS,
-  decodeAnswer,
-  decodeEmbedding,
-  encodeEntry,
-} from "../../../src/proxy/cache_entry.ts";
+import { ageS, decodeAnswer, decodeOutput, encodeEntry } from "../../../src/proxy/cache_entry.ts";
 
 const STORED = { storedAtMs: Date.UTC(2026, 0), tokens: 1, modelMs: 1 };
 
@@ -24,7 +19,7 @@ Deno.test("an answer or embedding is fresh up to max-age, and not a millisecond 
   const answer = encodeEntry({ description: { ...STORED, headers: [] }, body });
   const embedding = encodeEntry({ description: { ...STORED, indexAt: 9, model: "m" }, body });
   for (const maxAgeS of [1, 3600]) {
-    const read = () => [decodeAnswer(answer, maxAgeS), decodeEmbedding(embedding, maxAgeS)];
+    const read = () => [decodeAnswer(answer, maxAgeS), decodeOutput(embedding, maxAgeS)];
     assert.deepEqual(atAge(maxAgeS * 1000, read).map((each) => each?.body), [body, body]);
     assert.deepEqual(atAge(maxAgeS * 1000 + 1, read), [null, null]);
   }

@@ -1,11 +1,23 @@
 // The proxy's parsers: JSON spans, stored entries, the check of answers, and its flags.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";
-import { cachePaths, proxyRoutes, proxyTtl } from "../../../src/config/proxy_settings.ts";
+import {
+  cachePaths,
+  cacheRows,
+  proxyRoutes,
+  proxyTtl,
+} from "../../../src/config/proxy_settings.ts";
 import { runNow } from "../../../src/runtime/pacing.ts";
 import { AnswerCheck } from "../../../src/proxy/answers/answer_check.ts";
-import { decodeAnswer, decodeEmbedding, encodeEntry } from "../../../src/proxy/cache_entry.ts";
-import { inputsOf, splitAnswer } from "../../../src/proxy/embeddings/embedding_json.ts";
+import {
+  decodeAnswer,
+  decodeOutput,
+  encodeEntry,
+  encodeStream,
+} from "../../../src/proxy/cache_entry.ts";
+import { apiNamed, APIS } from "../../../src/proxy/apis/api_table.ts";
+import { splitAnswer } from "../../../src/proxy/batches/batch_answer.ts";
+import { inputsOf } from "../../../src/proxy/batches/batch_request.ts";
 import {
   elementsOf,
   membersOf,
@@ -49,7 +61,8 @@ Deno.test("a batch of strings is split only if it is valid apart from its string
     fc.property(
       fc.array(fc.constantFrom('"a"', '"\\""', ",", " ", "[", "]", "1"), { maxLength: 6 }),
       (tokens) => {
-        const bytes = bytesOf(`[${tokens.join("")}]`), inputs = inputsOf(bytes, wholeSpan(bytes));
+        const bytes = bytesOf(`[${tokens.join("")}]`),
+          inputs = inputsOf(bytes, wholeSpan(bytes), "texts");
         if (inputs === null || bytes[inputs[0].start] !== 34) return;
         assert.equal((parseJson(bytes) as string[]).length, inputs.length);
       },
@@ -65,11 +78,15 @@ Deno.test("damaged entries and answers are rejected or read, and never throw", (
     modelMs: 3,
     indexAt: 1,
     model: "m",
-    headers: [["a", "b"]],
+    headers: [["a", "b"]] as [string, string][],
   };
   const samples = [
     encodeEntry({ description, body: bytesOf("body") }),
     bytesOf(JSON.stringify(embeddingAnswer({ input: ["a", "b"], dimensions: 1 }))),
+    encodeStream({ description, body: bytesOf("data: {}\n\n".repeat(50)) }),
+    bytesOf('{"embeddings":{"float":[[1],[2]],"int8":[[3],[4]]},"texts":["a","b"]}'),
+    bytesOf('{"embeddings":[{"values":[1]},{"values":[2]}]}'),
+    bytesOf("[[1.5],[2]]"),
   ];
   fc.assert(
     fc.property(
@@ -82,8 +99,9 @@ Deno.test("damaged entries and answers are rejected or read, and never throw", (
           ? sample.slice(0, at % sample.length)
           : sample.with(at % sample.length, byte);
         new Headers(decodeAnswer(bytes, Infinity)?.description.headers);
-        decodeEmbedding(bytes, Infinity);
-        if (runNow(splitAnswer(bytes.slice(), 2)) !== null) {
+        decodeOutput(bytes, Infinity);
+        for (const api of APIS.filter(({ list }) => list)) {
+          if (runNow(splitAnswer(api, bytes.slice(), 2)) === null) continue;
           assert.notEqual(parseJson(bytes), undefined);
         }
       },
@@ -106,7 +124,10 @@ Deno.test("a stream is complete only with its last event, however it is divided"
   for (const api of CHAT_APIS) {
     const events = answerEvents(api, "id", ["é", "b"]), bytes = bytesOf(events.join(""));
     for (let length = 0; length <= bytes.length; length++) {
-      const check = new AnswerCheck(api === "chat/completions" ? "completions" : api);
+      const check = new AnswerCheck(
+        APIS.find(({ paths }) => paths[0] === `/${api}`)!,
+        "text/event-stream",
+      );
       check.feed(bytes.subarray(0, length >> 1));
       check.feed(bytes.subarray(length >> 1, length));
       assert.equal(check.isStreamComplete(), length >= bytes.length - 2, `${api} ${length}`);
@@ -126,7 +147,7 @@ Deno.test("a stream with [DONE] is incomplete if a choice is aborted or unfinish
     "error: {}\n\n",
   ];
   for (const event of [": comment\n\n", ...failures]) {
-    const check = new AnswerCheck("completions");
+    const check = new AnswerCheck(apiNamed("OpenAI completions"), "text/event-stream");
     check.feed(bytesOf(`${event}${choice(0, "length")}data: [DONE]\n\n`));
     assert.equal(check.isStreamComplete(), !failures.includes(event), event);
   }
@@ -145,7 +166,11 @@ Deno.test("an upstream that stays silent fails with 504, before or after its hea
   });
   for (const hasHead of [false, true]) {
     model.behave = ({ response }) => hasHead && response.flushHeaders();
-    const reading = upstream.send({ method: "GET", url: model.url, headers: [] }, null, signal)
+    const reading = upstream.send(
+      { method: "GET", url: model.url, headers: [] },
+      bytesOf(""),
+      signal,
+    )
       .then(({ body }) => body.read());
     await assert.rejects(reading, (error) => error instanceof ProxyError && error.status === 504);
   }
@@ -177,6 +202,13 @@ Deno.test("the proxy's flags accept routes, times and paths, and nothing ambiguo
     undefined,
     undefined,
   ]);
+  assert.deepEqual(cacheRows.parse("/m/*:predict a=b /n c.d = e"), [
+    { path: "/m/*:predict", inputs: "a", outputs: "b" },
+    { path: "/n", inputs: "c.d", outputs: "e" },
+  ]);
+  for (const text of ["/m", "a=b", "/m a", "/m a=b c=d", "/m a=b.c"]) {
+    assert.equal(cacheRows.parse(text), undefined, text);
+  }
   assert.deepEqual(["/a /b/*", "a", "/a*", "/"].map(cachePaths.parse), [
     ["/a", "/b/*"],
     undefined,

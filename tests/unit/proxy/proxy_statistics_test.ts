@@ -18,7 +18,11 @@ function setUp({ proxyPort = 7272 as number | null, intervalMs = 60_000 } = {}) 
   const facts = { ...services, config: { proxyPort }, metrics: new Metrics(memory) };
   const workers = [0, 1].map((index) => new WorkerMetrics(memory, index)), warnings: string[] = [];
   const [a, b] = workers.map((metrics) =>
-    new ProxyStatistics(metrics, (text) => warnings.push(text), intervalMs)
+    new ProxyStatistics(
+      metrics,
+      { warn: (text) => warnings.push(text), explainOnce() {} },
+      intervalMs,
+    )
   );
   const source = () => new MetricSource(facts, store, services.startedAtMs);
   const info = () => {

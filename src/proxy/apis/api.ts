@@ -1,0 +1,84 @@
+// The description of a model server's API: all that the proxy needs to know to cache it.
+
+/** The place of a value in JSON, such as `options.temperature`. The empty path is the whole text. */
+export type FieldPath = string;
+export type JsonObject = Record<string, unknown>;
+
+export interface Api {
+  /** Unique. The manual shows it. */
+  readonly name: string;
+  /** The endings of its paths. `*` is the model, which is otherwise the request's field `model`. */
+  readonly paths: readonly string[];
+  /** POST by default. */
+  readonly method?: "GET";
+  /** A field that must be present and not empty. It tells APIs with the same path apart. */
+  readonly requires?: FieldPath;
+  /** Fields with which the answer depends on more than the key covers. */
+  readonly excludes?: readonly FieldPath[];
+  /** Set if answers are sampled, and may be streamed. */
+  readonly generation?: Generation;
+  /** Set if the inputs are cached one by one. */
+  readonly list?: InputList;
+  /** A whole answer needs one of these fields. The empty path accepts an array. */
+  readonly outputs?: readonly FieldPath[];
+  /** The answer's token counts. The first group whose sum is not 0 counts. */
+  readonly usage?: readonly (readonly FieldPath[])[];
+  /** Set if the answer describes the server. It is stored, but replayed only on request. */
+  readonly isLive?: true;
+  /** Set if entries may exist under the first version of the keys. */
+  readonly hasFirstKeys?: true;
+}
+
+export interface Generation {
+  /** The spellings of the request's temperature, and of its number of choices. */
+  readonly temperature: readonly FieldPath[];
+  readonly choiceCount?: readonly FieldPath[];
+  /** The only fields of a tool that the client runs, if tools have no `type`. */
+  readonly toolFields?: readonly string[];
+  /** Whether a request without the field `stream` is streamed. */
+  readonly streamsByDefault?: true;
+  /** Whether its SDK sends `Cache-Control: no-cache` with every stream, which then means nothing. */
+  readonly streamsWithNoCache?: true;
+  /** Whether the server may keep an answer under its ID, which it reports as `"store": true`. */
+  readonly mayBeKept?: true;
+  /** The answer's list of choices. Without one, the answer is its only choice. */
+  readonly choices?: string;
+  /** The field in which a choice, or an event's `delta`, says why it has ended. */
+  readonly reason: string;
+  /** The reasons of a complete answer, in lower case. */
+  readonly goodReasons: readonly string[];
+  /** The type or text of a stream's last event. By default it ends with its last choice. */
+  readonly lastEvent?: string;
+}
+
+export interface InputList {
+  readonly inputs: FieldPath;
+  /** `texts` are strings or token arrays, and one of them needs no list. `rows` have no vectors. */
+  readonly kind: "texts" | "objects" | "rows";
+  /** A list with one output per input, or an object of such lists. Not a nested field. */
+  readonly outputs: string;
+  /** The vector's field, if an output is an object. */
+  readonly vector?: string;
+  /** Whether each output names its input in `index`. */
+  readonly isIndexed?: true;
+  /** The answer's field that repeats the inputs. */
+  readonly echo?: string;
+}
+
+/** Returns the top-level fields of an answer that hold its usage. */
+export function usageFields({ usage = [] }: Api): string[] {
+  return [...new Set(usage.flat().map((path) => path.split(".")[0]))];
+}
+
+/** Returns the tokens that an answer reports, or 0. */
+export function tokenCount({ usage = [] }: Api, answer: JsonObject): number {
+  for (const group of usage) {
+    let sum = 0;
+    for (const path of group) {
+      const count = path.split(".").reduce<unknown>((at, name) => Object(at)[name], answer);
+      if (Number.isSafeInteger(count)) sum += Math.abs(count as number);
+    }
+    if (sum > 0) return sum;
+  }
+  return 0;
+}

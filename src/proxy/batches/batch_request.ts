@@ -1,0 +1,46 @@
+// Takes the list of a request's inputs apart, and builds a request for some of them.
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import type { InputList } from "../apis/api.ts";
+import type { Bytes } from "../body_source.ts";
+import { elementsOf, type Span, typeOf } from "../json_spans.ts";
+import { INPUTS_MAX } from "../proxy_limits.ts";
+
+const encoder = new TextEncoder();
+const [OPEN, COMMA, CLOSE] = ["[", ",", "]"].map((text) => encoder.encode(text));
+/** The bytes of an array of token IDs: digits, commas and white space. */
+const IN_TOKEN_LIST = new Uint8Array(256);
+for (const byte of encoder.encode("0123456789, \t\r\n")) IN_TOKEN_LIST[byte] = 1;
+
+/** Returns the inputs in the value at `list`, or null if it has an unknown form. */
+export function inputsOf(body: Uint8Array, list: Span, kind: InputList["kind"]): Span[] | null {
+  const isString = (span: Span) => typeOf(body, span) === "string";
+  if (kind === "texts" && (isString(list) || isTokenList(body, list))) return [list];
+  const inputs = elementsOf(body, list, INPUTS_MAX);
+  if (inputs === null || inputs.length === 0) return null;
+  const isUniform = kind !== "texts" || inputs.every(isString) ||
+    inputs.every((each) => isTokenList(body, each));
+  return isUniform ? inputs : null;
+}
+
+function isTokenList(body: Uint8Array, span: Span): boolean {
+  if (typeOf(body, span) !== "array" || body[span.end - 1] !== CLOSE[0]) return false;
+  for (let at = span.start + 1; at < span.end - 1; at++) if (!IN_TOKEN_LIST[body[at]]) return false;
+  return span.end - span.start > 2;
+}
+
+/** Returns the request with only these inputs, which keep their bytes. */
+export function withInputs(body: Bytes, list: Span, inputs: readonly Span[]): Bytes {
+  const parts = arrayParts(inputs, ({ start, end }) => [body.subarray(start, end)]);
+  return joinBytes([body.subarray(0, list.start), ...parts, body.subarray(list.end)]);
+}
+
+/** Returns the parts of a JSON array with an element for each item. There must be at least one. */
+export function arrayParts<Item>(
+  items: readonly Item[],
+  partsOf: (item: Item, index: number) => Bytes[],
+): Bytes[] {
+  const parts: Bytes[] = [];
+  items.forEach((item, index) => parts.push(index ? COMMA : OPEN, ...partsOf(item, index)));
+  parts.push(CLOSE);
+  return parts;
+}

@@ -1,0 +1,109 @@
+// Selects the request headers that are part of a cache key. All are forwarded in any case.
+//
+// A name is left out only if its owner uses it just for tracing or routing. Names are listed one by
+// one where a family also has members that carry an identity, such as `x-forwarded-user`,
+// `x-amzn-oidc-identity`, `cf-access-jwt-assertion` and `l5d-client-id`.
+import { CREDENTIALS } from "../../config/proxy_settings.ts";
+import type { Header } from "../proxy_headers.ts";
+
+/** What the first version of the keys left out. */
+const FIRST_IGNORED = `baggage cache-control sentry-trace traceparent tracestate user-agent via
+  x-client-request-id x-forwarded-for x-request-id x-stainless-*`;
+
+const IGNORED = [
+  FIRST_IGNORED,
+  // Request IDs and timings of nginx, HAProxy, Kong, Heroku and Varnish
+  `request-id correlation-id x-correlation-id x-trace-id x-span-id x-unique-id x-request-start
+   x-queue-start x-kong-request-id kong-request-id connect-time total-route-time x-varnish`,
+  // The client's address and the hops on its way
+  `x-real-ip x-client-ip true-client-ip x-original-forwarded-for x-forwarded-port x-forwarded-proto
+   x-forwarded-scheme x-forwarded-server x-forwarded-ssl x-scheme cdn-loop`,
+  // Envoy, Istio and Linkerd
+  `x-envoy-attempt-count x-envoy-decorator-operation x-envoy-expected-rq-timeout-ms
+   x-envoy-external-address x-envoy-force-trace x-envoy-is-timeout-retry x-envoy-retry-on
+   x-envoy-max-retries x-client-trace-id x-ot-span-context l5d-remote-ip l5d-ctx-trace l5d-reqid`,
+  // AWS, Google Cloud and Azure
+  `x-amzn-trace-id x-amz-cf-id cloudfront-viewer-address cloudfront-forwarded-proto
+   amz-sdk-invocation-id amz-sdk-request x-cloud-trace-context x-azure-ref x-azure-clientip
+   x-azure-socketip x-azure-requestchain x-appgw-trace-id x-arr-log-id x-client-port client-ip
+   x-ms-client-request-id x-ms-correlation-request-id x-ms-request-id x-ms-request-root-id
+   x-ms-return-client-request-id request-context`,
+  // Cloudflare, Fastly, Akamai, Vercel and Fly.io
+  `cf-ray cf-connecting-ip cf-connecting-ipv6 cf-pseudo-ipv4 cf-visitor fastly-client-ip fastly-ff
+   x-timer akamai-grn akamai-origin-hop x-akamai-request-id x-vercel-id x-vercel-forwarded-for
+   fly-request-id fly-client-ip fly-region fly-forwarded-* fly-traceparent fly-tracestate
+   cf-request-id x-sigsci-requestid x-vercel-proxied-for`,
+  // Tracers
+  `b3 x-b3-* uber-trace-id ot-tracer-* grpc-trace-bin x-datadog-trace-id x-datadog-parent-id
+   x-datadog-sampling-priority x-datadog-origin x-datadog-tags newrelic x-newrelic-id
+   x-newrelic-transaction x-dynatrace elastic-apm-traceparent x-instana-t x-instana-s x-instana-l
+   x-honeycomb-trace sw8 sw8-x jaeger-debug-id langsmith-trace`,
+  // SDKs and `fetch`
+  `x-goog-api-client x-server-timeout x-fern-* x-ms-useragent sec-fetch-* pragma`,
+].join(" ");
+
+/** The cookies with which load balancers pin a client to a server, and CDNs detect bots. */
+const AFFINITY_COOKIES = matcherOf(
+  `AWSALB AWSALBCORS AWSALBTG AWSALBTGCORS AWSALBAPP-* AWSELB AWSELBCORS GCLB GCILB ARRAffinity
+   ARRAffinitySameSite ApplicationGatewayAffinity ApplicationGatewayAffinityCORS ASLBSA ASLBSACORS
+   INGRESSCOOKIE SERVERID ROUTEID srv_id BIGipServer* heroku-session-affinity __cflb __cf_bm
+   _cfuvid __cfruid ak_bmsc bm_sv bm_sz _abck`,
+);
+/** The parameters of `Forwarded`, except `host`, which may select a tenant. */
+const FORWARDED_HOP = /^(?:for|by|proto)=/i;
+
+/** For headers that are partly hashed: returns that part of a value. */
+const HASHED_PARTS = new Map<string, (value: string) => string>([
+  ["cookie", (value) => keptItems(value, /; */, (item) => AFFINITY_COOKIES.test(nameOf(item)))],
+  ["forwarded", (value) => keptItems(value, /[;,] */, (item) => FORWARDED_HOP.test(item))],
+  // `fetch` sends these values if a request has none.
+  ["accept", (value) => value === "*/*" ? "" : value],
+  ["accept-language", (value) => value === "*" ? "" : value],
+]);
+
+/** The selection for one value of `proxy-ignore-header`. */
+export class HashedHeaders {
+  readonly #ignored: RegExp;
+  readonly #firstIgnored: RegExp;
+  readonly #names: readonly string[];
+
+  constructor(readonly setting: string) {
+    this.#ignored = matcherOf(`${IGNORED} ${setting}`);
+    this.#firstIgnored = matcherOf(`${FIRST_IGNORED} ${setting}`);
+    this.#names = setting.split(" ");
+  }
+
+  of(headers: readonly Header[]): Header[] {
+    const hashed: Header[] = [];
+    for (const header of headers) {
+      if (this.#isIgnored(header[0], this.#ignored)) continue;
+      const part = HASHED_PARTS.get(header[0])?.(header[1]);
+      if (part !== "") hashed.push(part === undefined ? header : [header[0], part]);
+    }
+    return hashed;
+  }
+
+  ofFirstKeys(headers: readonly Header[]): Header[] {
+    return headers.filter(([name]) => !this.#isIgnored(name, this.#firstIgnored));
+  }
+
+  /** A wildcard such as `x-*` never covers a credential. */
+  #isIgnored(name: string, ignored: RegExp): boolean {
+    return ignored.test(name) && (!CREDENTIALS.test(name) || this.#names.includes(name));
+  }
+}
+
+/** Compiles a list of names, each of which may end in `*`. */
+function matcherOf(names: string): RegExp {
+  const patterns = names.trim().replaceAll(".", "\\.").replaceAll("*", ".*").split(/\s+/);
+  return new RegExp(`^(?:${patterns.join("|")})$`);
+}
+
+function keptItems(list: string, separator: RegExp, isDropped: (item: string) => boolean): string {
+  return list.split(separator).filter((item) => !isDropped(item)).join("; ");
+}
+
+/** Returns no name if a server might find a second cookie in the value. */
+function nameOf(cookie: string): string {
+  return /^([^=\s,]+)=[^\s,]*$/.exec(cookie)?.[1] ?? "";
+}

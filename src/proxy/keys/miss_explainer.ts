@@ -1,0 +1,113 @@
+// Explains a miss by comparing its request with the last one that missed with the same prompt.
+//
+// All workers share a direct-mapped table of checksums, so no prompt or header value is kept. A
+// request is recorded twice: under its prompt and credentials, and under its prompt alone. It is
+// therefore compared with one of the same client if possible. Slots are not locked, because a torn
+// read can only mislabel one miss. The result is for the operator, and never reaches a client.
+//
+//   slot   tag · number of parts · (checksum of the name, checksum of the value) per part
+import { crc32 } from "node:zlib";
+import type { Header } from "../proxy_headers.ts";
+import type { CacheableRequest } from "../proxy_parts.ts";
+
+/** A header or field, such as `header x-call`, and the checksum of its value. */
+type Part = readonly [label: string, checksum: number];
+
+const SLOT_WORDS = 64, PARTS_AT = 2, PARTS_MAX = (SLOT_WORDS - PARTS_AT) / 2;
+const LABELS_MAX = 1024, NAMED_MAX = 3;
+/** A request that differs in one of these fields is simply another request. */
+const PROMPT_FIELDS: ReadonlySet<string> = new Set(
+  "messages prompt input inputs contents content text query documents instances".split(" "),
+);
+/** Only such names are reported, so they are safe in a log line or a suggested command. */
+const PLAIN_NAME = /^[\w.-]{1,40}$/;
+/** Deliberately broad. It decides only which headers are never suggested for ignoring. */
+const IDENTITY_NAME = new RegExp(
+  "auth|key|token|secret|pass|cred|cookie|sess|jwt|oidc|sig|hmac|cert|user|mail|tenant|org|team|" +
+    "project|account|customer|consumer|principal|identity|subject|role|group|scope|client-?id|host",
+);
+const CREDENTIAL_VALUE = /^(?:bearer |basic |eyJ|sk-)/i;
+/** If parts of several kinds differ, the first of these kinds is reported. */
+const KINDS = ["credential", "query", "field", "header"];
+
+export class MissExplainer {
+  readonly #words: Uint32Array;
+  /** The labels that this worker has seen, by checksum. They name the parts that a request lacks. */
+  readonly #labels = new Map<number, string>();
+
+  constructor(memory: SharedArrayBuffer) {
+    this.#words = new Uint32Array(memory);
+  }
+
+  /**
+   * Records a miss, and returns its reason for proxy_reasons.ts. `headers` are the hashed ones. The
+   * prompt of a batch is its first input.
+   */
+  explain(request: CacheableRequest, headers: readonly Header[]): string {
+    const { prompt, parts } = partsOf(request, headers);
+    const values = new Map<number, number>();
+    let owned = crc32("credentials", prompt);
+    if (this.#labels.size > LABELS_MAX) this.#labels.clear();
+    for (const [label, value] of parts) {
+      const name = crc32(label);
+      this.#labels.set(name, label);
+      values.set(name, value);
+      if (label.startsWith("credential")) owned = crc32(`${name} ${value}`, owned);
+    }
+    const own = this.#exchange(owned, values), any = this.#exchange(prompt, values);
+    const earlier = own ?? any;
+    if (earlier === null) return "new";
+    const labels = [...new Set([...values.keys(), ...earlier.keys()])]
+      .filter((name) => values.get(name) !== earlier.get(name))
+      .map((name) => this.#labels.get(name)?.split(" ") ?? []);
+    if (labels.length === 0) return "gone";
+    const kind = KINDS.find((each) => labels.some((label) => label[0] === each));
+    const names = labels.filter((label) => label[0] === kind).flatMap((label) => label.slice(1));
+    return kind === undefined ? "new" : [kind, ...names.sort().slice(0, NAMED_MAX)].join(" ");
+  }
+
+  /** Stores the parts under a tag. Returns those that were stored under it, or null. */
+  #exchange(tag: number, values: ReadonlyMap<number, number>): Map<number, number> | null {
+    const words = this.#words, slot = tag % (words.length / SLOT_WORDS) * SLOT_WORDS;
+    const earlier = words[slot] === tag ? new Map<number, number>() : null;
+    let at = slot + PARTS_AT;
+    for (let i = 0; earlier && i < words[slot + 1]; i++) {
+      earlier.set(words[at + 2 * i], words[at + 2 * i + 1]);
+    }
+    for (const [name, value] of values) {
+      words[at++] = name;
+      words[at++] = value;
+    }
+    words[slot + 1] = values.size;
+    words[slot] = tag;
+    return earlier;
+  }
+}
+
+/** Divides a request into parts that can be named, and one checksum of all the rest. */
+function partsOf(
+  { upstream, body, fields, model, isListed, inputs, report }: CacheableRequest,
+  headers: readonly Header[],
+): { prompt: number; parts: Part[] } {
+  const query = upstream.url.split("?").slice(1), input = inputs?.[0];
+  const parts: Part[] = query.length === 0 ? [] : [["query", crc32(query.join("?"))]];
+  let prompt = crc32(`${report.path} ${model}`);
+  const add = (kind: string | null, name: string, value: string | Uint8Array) => {
+    const isNamed = kind !== null && parts.length < PARTS_MAX && PLAIN_NAME.test(name);
+    if (isNamed) parts.push([`${kind} ${name}`, crc32(value)]);
+    // A sum does not depend on the order of the fields.
+    else prompt = (prompt + crc32(value, crc32(name))) >>> 0;
+  };
+  for (const [name, value] of headers) {
+    const isCredential = IDENTITY_NAME.test(name) || CREDENTIAL_VALUE.test(value);
+    add(isCredential ? "credential" : "header", name, value);
+  }
+  const hasPrompt = fields && (!isListed || fields.keys().some((name) => PROMPT_FIELDS.has(name)));
+  if (!hasPrompt) add(null, "", body);
+  for (const [name, span] of hasPrompt ? fields : []) {
+    const isList = input !== undefined && span.start <= input.start && input.end <= span.end;
+    const { start, end } = isList ? input : span;
+    add(isList || PROMPT_FIELDS.has(name) ? null : "field", name, body.subarray(start, end));
+  }
+  return { prompt, parts };
+}

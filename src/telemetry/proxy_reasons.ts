@@ -1,0 +1,65 @@
+// Why the model proxy called the model, and what an operator can do about it.
+//
+// A reason is one of the kinds below, followed by the names that it is about: `header x-call`. The
+// texts have no commas or equals signs, which INFO would have to escape.
+import type { BypassReason } from "./table/proxy_rows.ts";
+
+/** The cause, and its remedy. `#` is the number of requests, and `@` the names. */
+type Texts = readonly [cause: string, remedy: string];
+
+const DIFFERED = "differed in # otherwise equal requests";
+const LIMITS = "send smaller requests; see the limits in docs/proxy.md";
+const CHECK_STORE = "check maxmemory and the server log; a cluster needs --cluster-forward yes";
+
+// deno-fmt-ignore
+const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
+  sampled: ["# requests did not set temperature to 0",
+    "to cache them start with --proxy-cache-sampled or turn on sampled in a cache rule for proxy:<model>*"],
+  stateful: ["# requests kept state or ran tools on the model server",
+    "set store to false; use only tools that the client runs"],
+  request: ["# requests asked for a new answer", "remove their Cache-Control header"],
+  path: ["# requests had a path that is not cached", "if it is inference add it with --proxy-cache-path or --proxy-cache-rows"],
+  body: ["# requests had an empty input or an unexpected shape", "to cache them whole add the path with --proxy-cache-path"],
+  size: ["# requests were too large to cache", LIMITS],
+  memory: ["# requests found the proxy's buffers full", LIMITS],
+  store: ["# requests could not use the store", CHECK_STORE],
+  answer: ["# partly cached batches got no output for some input", "check the model server's answer"],
+};
+
+// deno-fmt-ignore
+const REASONS: Readonly<Record<string, Texts>> = {
+  ...BYPASSES,
+  new: ["# requests had a prompt or inputs that were not seen recently", "none needed"],
+  live: ["# requests asked about the model server itself", "none needed"],
+  gone: ["# repeated requests found no entry",
+    "unless it failed or was deleted raise --proxy-ttl or --maxmemory or add --disk-cache"],
+  header: [`@ ${DIFFERED}`, "if it carries no identity and cannot change the answer add @ to proxy-ignore-header"],
+  credential: [`@ ${DIFFERED}`, "it may identify the client; only requests with the same value share answers"],
+  field: [`the field @ ${DIFFERED}`, "send the same value or leave it out"],
+  query: [`the URL's query ${DIFFERED}`, "send the same query"],
+  "unstored-status": ["# calls failed or had a status other than 200", "check the model server and the requests"],
+  "unstored-incomplete": ["# answers were incomplete or of an unexpected shape", "check their finish reason and format"],
+  "unstored-stateful": ["# answers were kept by the model server", "set store to false or opt in as for sampled answers"],
+  "unstored-no-store": ["# answers had Cache-Control: no-store", "remove that header at the model server"],
+  "unstored-encoding": ["# answers had an unknown Content-Encoding", "let the model server use gzip or br or none"],
+  "unstored-stream": ["# answers were streamed in a form that cannot be checked", "turn streaming off"],
+  "unstored-size": ["# answers were too large to store", LIMITS],
+  "unstored-store": ["# answers were refused by the store or retired meanwhile", CHECK_STORE],
+};
+const OTHER: Texts = [`further headers or fields ${DIFFERED}`, "CONFIG RESETSTAT clears this list"];
+
+export const REASON_KINDS: readonly string[] = Object.keys(REASONS);
+
+/** Returns the texts for a reason. Without a count, they speak of "some" requests. */
+export function explanationOf(reason: string, count?: number): { cause: string; remedy: string } {
+  const [kind, ...names] = reason.split(" ");
+  const [cause, remedy] = (REASONS[kind] ?? OTHER).map((text) =>
+    text.replace("#", `${count ?? "some"}`).replace("@", names.join(" and "))
+  );
+  if (count !== 1) return { cause, remedy };
+  const singular = cause.replace(
+    /(request|answer|call|batch)e?s( were)?/,
+    (_, noun, verb) => verb ? `${noun} was` : noun,
+  );
+  return { cause: singular, remedy };
+}

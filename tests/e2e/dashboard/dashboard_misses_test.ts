@@ -1,0 +1,31 @@
+// suite: long
+// The proxy's reasons for misses and its latest requests, on the Inference page.
+import assert from "node:assert/strict";
+import { TestBrowser } from "../../support/clients/browser.ts";
+import { untilText } from "../../support/clients/dashboard_page.ts";
+import { needs } from "../../support/needs.ts";
+import { CHAT, chat, startProxy } from "../../support/proxy/proxy_client.ts";
+
+Deno.test("an operator sees why requests miss, but no prompt", needs("chromium"), async () => {
+  await using setup = await startProxy();
+  const { proxy, server } = setup;
+  for (let i = 0; i < 41; i++) await proxy.post(CHAT, chat("secret"), { "x-call": `secret${i}` });
+  await proxy.post(CHAT, chat("secret"), { "x-call": "secret0" });
+  await proxy.post(`${CHAT}?key=secret`, chat("secret", { model: "<img src=x>", temperature: 1 }));
+  await using browser = await TestBrowser.start();
+  const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
+  const rows = page.locator("#requests tbody tr");
+  await untilText(page.locator("#reasons"), /x-call differed in 40 [^]*proxy-ignore-header/);
+  const [time, outcome, reason, duration, ...rest] = await rows.first().locator("th, td")
+    .allTextContents();
+  assert.match(`${time} ${duration}`, /^\d\d:\d\d:\d\d [\d.]+\s.?s$/);
+  assert.deepEqual([outcome, reason, ...rest], ["bypass", "sampled", "200", "<img src=x>", CHAT]);
+  assert.equal(await rows.nth(1).locator("td").first().textContent(), "hit");
+  assert.equal(await rows.count(), 32);
+  assert.doesNotMatch(await page.content(), /secret/);
+  for (const width of [1280, 375]) {
+    await page.setViewportSize({ width, height: 800 });
+    await page.waitForFunction("document.documentElement.scrollWidth <= innerWidth");
+  }
+  assert.deepEqual(errors, []);
+});

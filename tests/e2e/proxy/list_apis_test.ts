@@ -1,0 +1,77 @@
+// The APIs whose inputs or rows the model proxy caches one by one.
+import assert from "node:assert/strict";
+import { LIST_APIS, overlapSteps, ROW_FLAGS, serveList } from "../../support/proxy/list_apis.ts";
+import { sendJson } from "../../support/proxy/mock_model.ts";
+import { keyOf, proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
+
+const { cohere, gemini, kserve, mlflow, ollama, tei } = LIST_APIS;
+
+Deno.test("the proxy caches lists per input", async (t) => {
+  await using setup = await startProxy({ flags: ROW_FLAGS });
+  const { model, proxy } = setup;
+  await proxySteps(t, setup, {
+    ...overlapSteps(setup, 24),
+
+    async "a single text shares the entry of a list, and no entry holds its input"() {
+      serveList(model, tei);
+      await proxy.post(tei.path, tei.request(["#1", "#2"]));
+      const hit = await proxy.post(tei.path, { inputs: "#2" });
+      assert.deepEqual([hit.cache, hit.text], ["hit", tei.answer(["#2"])]);
+      serveList(model, cohere);
+      const key = keyOf(await proxy.post(cohere.path, cohere.request(["#1"])));
+      assert.match(String(await proxy.command("GETRANGE", key, "8", "-1")), /^[^#]+float[^#]+$/);
+    },
+
+    async "a request of an unexpected shape passes through"() {
+      const requests = [
+        [ollama, { input: "" }],
+        [ollama, { input: [] }],
+        [tei, { inputs: [["a", "b"]] }],
+        [tei, { sentences: ["a"] }],
+        [cohere, { texts: ["a"], images: ["b"] }],
+        [gemini, { requests: {} }],
+        [kserve, { inputs: [1] }],
+        [mlflow, { dataframe_split: { index: [7], data: [[1]] } }],
+      ] as const;
+      for (const [{ path }, body] of requests) {
+        assert.equal((await proxy.post(path, body)).cache, "fwd=bypass; detail=body");
+        assert.deepEqual(model.calls.at(-1)!.json, body);
+      }
+    },
+
+    async "an answer of an unexpected shape is returned, but not stored"() {
+      const answers = [
+        [tei, [1, 2]],
+        [tei, [[1], [null]]],
+        [ollama, { embeddings: [[1]] }],
+        [ollama, { embeddings: [[1], [2]], error: "failed" }],
+        [gemini, { embeddings: [{ values: [1] }, null] }],
+        [cohere, { embeddings: { float: [[1], [2]], int8: [[1]] } }],
+        [kserve, { predictions: [1, 2], details: { scores: [0.5, 0.6] } }],
+        [kserve, { predictions: [1, { error: "failed" }] }],
+      ] as const;
+      for (const [api, answer] of answers) {
+        model.behave = (call) => sendJson(call, answer);
+        const { cache, text } = await proxy.post(api.path, api.request(["#1", "#2"]));
+        assert.deepEqual([cache, text], ["fwd=miss; detail=incomplete", JSON.stringify(answer)]);
+      }
+      assert.equal(await proxy.command("DBSIZE"), 0);
+    },
+
+    async "rows of two model versions are not joined"() {
+      for (const version of [1, 2]) {
+        const instances = ["a", "b"].slice(0, version);
+        const answer = (rows: unknown[]) => ({
+          predictions: rows.map(() => version),
+          model_version: version,
+        });
+        model.behave = (call) => sendJson(call, answer(call.json.instances));
+        assert.deepEqual(
+          JSON.parse((await proxy.post(kserve.path, { instances })).text),
+          answer(instances),
+        );
+      }
+      assert.equal(await proxy.command("DELPREFIX", "proxy:m:"), 2);
+    },
+  });
+});

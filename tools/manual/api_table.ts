@@ -1,0 +1,17 @@
+// The manual's table of the APIs that the model proxy caches.
+import type { Api } from "../../src/proxy/apis/api.ts";
+import { APIS } from "../../src/proxy/apis/api_table.ts";
+
+function howCached({ list, generation, isLive }: Api): string {
+  if (list) return `[per input](#batches) in \`${list.inputs}\``;
+  if (generation) return `whole, if \`${generation.temperature[0]}\` is 0`;
+  return isLive ? "only [for replay](#record-and-replay-for-tests)" : "whole";
+}
+
+export function apiTable(): string {
+  const rows = APIS.map((api) => {
+    const paths = api.paths.map((path) => `\`${path}\``).join(", ");
+    return `| ${api.name} | ${api.method ? `${api.method} ` : ""}${paths} | ${howCached(api)} |`;
+  });
+  return ["| API | the path ends in | cached |", "|---|---|---|", ...rows].join("\n");
+}
