@@ -1,4 +1,4 @@
-// `deno task bench:proxy`: model calls, CPU per hit compared with nginx, and added delays.
+// `deno task bench:proxy`: model calls, CPU compared with nginx, and added delays.
 //
 // The model, the clients and the servers share the machine, so compare figures only within a run.
 import { Command } from "commander";
@@ -8,13 +8,13 @@ import { startProxy } from "../../tests/support/proxy/proxy_client.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { killChildren } from "../peers/servers/children.ts";
 import { countCalls, measureDelays, measureGets } from "./call_costs.ts";
-import { measureHits, startNginx } from "./hit_costs.ts";
+import { measureCpu, startNginx } from "./cpu_costs.ts";
 
 const { rounds, seconds, workers, only } = new Command("bench:proxy")
   .option("--rounds <count>", "runs of each, alternating", integerParser(1, 99), 5)
   .option("--seconds <count>", "length of a run", integerParser(1, 60), 2)
   .option("--workers <count>", "mayfly's workers", integerParser(1, 64), 1)
-  .option("--only <parts>", "some of calls, hits, delays and gets", "calls,hits,delays,gets")
+  .option("--only <parts>", "some of calls, cpu, delays and gets", "calls,cpu,delays,gets")
   .parse(Deno.args, { from: "user" })
   .opts<{ rounds: number; seconds: number; workers: number; only: string }>();
 
@@ -25,13 +25,16 @@ console.log(`${machine.cpu}, ${machine.cores} cores, Deno ${machine.deno}, media
 
 const folder = await Deno.makeTempDir({ prefix: "mayfly_proxy_bench_" });
 try {
-  await using setup = await startProxy({ workers });
+  await using setup = await startProxy({
+    workers,
+    flags: ["--maxmemory", "1gb", "--persistence", "on", "--data-dir", `${folder}/data`],
+  });
   const { model, proxy } = setup;
   if (only.includes("calls")) await countCalls(model, proxy);
-  if (only.includes("hits")) {
+  if (only.includes("cpu")) {
     const nginx = await startNginx(folder, model.url);
-    if (nginx === null) console.log("nginx is not on PATH, so hits have no peer");
-    await measureHits(model, proxy, nginx === null ? [] : [nginx], { folder, rounds, seconds });
+    if (nginx === null) console.log("nginx is not on PATH, so the CPU has no peer");
+    await measureCpu(model, proxy, nginx === null ? [] : [nginx], { folder, rounds, seconds });
   }
   if (only.includes("delays")) await measureDelays(model, proxy);
   if (only.includes("gets")) await measureGets(model, proxy, rounds);

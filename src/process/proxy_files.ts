@@ -14,6 +14,8 @@ const CLIENT_FRACTION = 1 / 4;
 const UNUSED_FILES_MIN = 64;
 /** The interval at which a worker reports that requests have ended. */
 const REPORT_MS = 50;
+/** How long the system's answer holds. Asking takes a tenth of a hit's time. */
+const CHECK_MS = 1;
 
 export interface ProxyFilesOptions {
   readonly config: FileConfig;
@@ -28,23 +30,28 @@ export interface ProxyFilesOptions {
 
 export class ProxyFiles {
   #timer: ReturnType<typeof setTimeout> | undefined;
+  #checkedAtMs = -Infinity;
+  /** The descriptors for connections, at the last check. */
+  #files = Infinity;
 
   constructor(readonly options: ProxyFilesOptions) {}
 
   /** Whether a new request fits. `socketCount` is the number that this worker knows to be open. */
   allows(socketCount: number): boolean {
     const { config, capacity, settings, openCount, onShort } = this.options;
-    const limit = openFilesMax(), filesMax = limit ?? capacity.filesMax;
-    if (filesMax === null) return true;
-    const files = connectionFiles(config, capacity, filesMax), own = 2 * openCount();
+    const nowMs = performance.now(), isDue = nowMs - this.#checkedAtMs >= CHECK_MS;
+    const limit = isDue ? openFilesMax() : null, filesMax = limit ?? capacity.filesMax;
+    if (isDue && filesMax !== null) this.#files = connectionFiles(config, capacity, filesMax);
+    const files = this.#files, own = 2 * openCount();
     const kept = Math.min(settings.clientsMax, settings.connectedClients + files * CLIENT_FRACTION);
     this.#report();
     let sockets = Math.max(0, socketCount - own);
     for (let i = 0; i < config.workerCount; i++) sockets += 2 * settings.proxyRequests(i);
     if (sockets > files - kept) return false;
-    if (limit === null || hasUnusedFiles(UNUSED_FILES_MIN, limit)) return true;
-    onShort();
-    return false;
+    const hasUnused = limit === null || hasUnusedFiles(UNUSED_FILES_MIN, limit);
+    if (!hasUnused) onShort();
+    else if (isDue) this.#checkedAtMs = nowMs;
+    return hasUnused;
   }
 
   #report(): void {

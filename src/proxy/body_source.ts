@@ -19,6 +19,8 @@ const CHUNK_OVERHEAD_BYTES = 256;
 const PROMPT_MS = 250, PROMPT_BYTES_PER_MS = 16_384;
 /** A timer can fire before the bytes that arrived while the thread was busy have been read. */
 const RECHECK_MS = 25;
+/** A read of bytes that have arrived resolves within this many microtasks. */
+const READ_MICROTASKS_MAX = 8;
 
 /**
  * Returns a function that fills a buffer with the next bytes of `parts`, and returns their number.
@@ -89,6 +91,22 @@ export async function gather(
   parts.reverse();
   const read = () => parts.length > 0 ? Promise.resolve(parts.pop()!) : source.read();
   return { read, close: () => source.close() };
+}
+
+/**
+ * Returns a body as one part if all of it has already arrived, because a response that is streamed
+ * costs twice as much. Otherwise returns a source for it, without waiting.
+ */
+export async function wholeIfArrived(
+  source: BodySource,
+  lengthBytes: number,
+): Promise<Bytes[] | BodySource> {
+  if (lengthBytes > BLOCK_BYTES) return source;
+  const reads = [source.read()], parts: Bytes[] = [];
+  reads[0].then((piece) => piece?.length === lengthBytes && parts.push(piece), () => {});
+  for (let i = 0; i < READ_MICROTASKS_MAX && parts.length === 0; i++) await null;
+  if (parts.length > 0) return source.close(), parts;
+  return { read: () => reads.pop() ?? source.read(), close: () => source.close() };
 }
 
 /**

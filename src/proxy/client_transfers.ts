@@ -1,5 +1,6 @@
 // Receives request bodies and sends response bodies, and ends those whose client has stalled.
 import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_MAX } from "../limits.ts";
+import { wholeBytes } from "../runtime/request_parts.ts";
 import { quickResponse } from "../runtime/response_parts.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
@@ -36,10 +37,9 @@ export class ClientTransfers {
   /**
    * Reads a short body at once. That avoids `request.body`, which doubles the cost of a request.
    */
-  async receiveWhole(request: Request): Promise<Bytes> {
-    const body = await this.#awaitClient(request.bytes());
-    this.#counters[COUNTER.bytesIn] += body.length;
-    return body;
+  receiveWhole(request: Request, lengthBytes: number): Bytes | Promise<Bytes> {
+    this.#counters[COUNTER.bytesIn] += lengthBytes;
+    return wholeBytes(request) ?? this.#awaitClient(request.bytes());
   }
 
   receive(body: ReadableStream<Bytes>): BodySource {
@@ -64,8 +64,8 @@ export class ClientTransfers {
     if ("read" in body) return new Response(this.#send(body, onEnd), { status, headers });
     const lengthBytes = totalBytes(body);
     if (lengthBytes <= BLOCK_BYTES) {
-      const buffer = charge.allocate(lengthBytes);
-      partsReader(body)(buffer);
+      const buffer = body.length === 1 ? body[0] : charge.allocate(lengthBytes);
+      if (body.length > 1) partsReader(body)(buffer);
       // Both ways of creating the response copy the body.
       const response = status === 200
         ? quickResponse(buffer, headers)

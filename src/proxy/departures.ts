@@ -36,9 +36,7 @@ export class Departures {
 
   /** Returns a signal that aborts when the client leaves. Call `end()` once it has a response. */
   watch(request: Request, client: RemoteClient): AbortSignal {
-    const controller = new AbortController(), { signal } = request;
-    if (signal.aborted) controller.abort();
-    signal.addEventListener("abort", () => controller.abort());
+    const controller = new AbortController();
     this.#waiting.set(request, { controller, client, sinceMs: performance.now() });
     this.#timer ??= setInterval(() => this.#poll(), DEPARTURE_POLL_MS);
     return controller.signal;
@@ -61,7 +59,9 @@ export class Departures {
       for (const each of all) each.fd ??= fds.get(textOf(each.client.remoteAddr)) ?? null;
       this.#lookedUpAtMs = nowMs;
     }
-    for (const { fd, controller } of all) {
+    for (const [{ signal }, { fd, controller }] of this.#waiting) {
+      // The runtime's signal is costly, so a request that ends before a poll never creates it.
+      signal.onabort ??= () => controller.abort();
       if (typeof fd === "number" && isClosedByPeer(fd)) controller.abort();
     }
   }

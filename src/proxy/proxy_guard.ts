@@ -13,7 +13,7 @@ import {
 import type { RemoteClient } from "../server/http/request_context.ts";
 import { ProxyError } from "./proxy_error.ts";
 import { type Header, headerValue, withCacheStatus } from "./proxy_headers.ts";
-import type { UpstreamRequest } from "./upstream.ts";
+import type { UpstreamRequest } from "./upstream_call.ts";
 
 const PREFLIGHT_SECONDS = "600";
 const REMEDY = "set --proxy-password to allow it, or start mayfly with --protected-mode no";
@@ -60,6 +60,9 @@ export class ProxyGuard {
    */
   authenticate(request: UpstreamRequest): UpstreamRequest | null {
     const expected = this.#passwordDigest;
+    if (expected === null && headerValue(request.headers, PASSWORD_HEADER) === undefined) {
+      return request;
+    }
     let hasPassword = false;
     const isPassword = (text: string) => {
       const isEqual = expected !== null && timingSafeEqual(digestOf(text), expected);

@@ -1,4 +1,6 @@
 // Which headers are forwarded and stored, and the cache's own: Cache-Control and Cache-Status.
+import { requestHeaderLines } from "../runtime/request_parts.ts";
+import { responseHeaderLines } from "../runtime/response_parts.ts";
 
 /** An HTTP header, with its name in lower case. */
 export type Header = [name: string, value: string];
@@ -27,23 +29,32 @@ const NOT_FORWARDED: ReadonlySet<string> = new Set([
 const NOT_RETURNED: ReadonlySet<string> = new Set(HOP_BY_HOP);
 const NOT_STORED = /^(?:date|age|retry-after(?:-ms)?)$|rate-?limit/;
 
-function endToEnd(headers: Headers, dropped: ReadonlySet<string>): Header[] {
+/** Returns the headers that are not dropped, sorted and joined as `Headers` does, but faster. */
+function endToEnd(lines: readonly Header[], dropped: ReadonlySet<string>): Header[] {
   const kept: Header[] = [];
-  let named: string[] = [];
-  for (const header of headers) {
-    if (header[0] === "connection") named = listItems(header[1]);
-    else if (!dropped.has(header[0])) kept.push(header);
+  let named = "";
+  for (const line of lines) {
+    const name = line[0].toLowerCase(), value = line[1];
+    if (name === "connection" && value !== "keep-alive") named += `,${value}`;
+    if (dropped.has(name)) continue;
+    let at = kept.length;
+    while (at > 0 && kept[at - 1][0] > name) at--;
+    if (at > 0 && kept[at - 1][0] === name && name !== "set-cookie") {
+      kept[at - 1][1] += `, ${value}`;
+    } else kept.splice(at, 0, [name, value]);
   }
-  return named.length === 0 ? kept : without(kept, ...named);
+  return named === "" ? kept : without(kept, ...listItems(named));
 }
 
 /** Returns the request headers for the upstream, sorted by name. */
 export function forwardedHeaders(request: Request): Header[] {
-  return endToEnd(request.headers, NOT_FORWARDED);
+  return endToEnd(requestHeaderLines(request), NOT_FORWARDED);
 }
 
-export function returnedHeaders(response: Response): Header[] {
-  return endToEnd(response.headers, NOT_RETURNED);
+export function returnedHeaders(response: Response): { headers: Header[]; isChunked: boolean } {
+  const lines = responseHeaderLines(response);
+  const isChunked = headerValue(lines, "transfer-encoding") !== undefined;
+  return { headers: endToEnd(lines, NOT_RETURNED), isChunked };
 }
 
 /**

@@ -10,7 +10,8 @@ import type { Claims } from "./claims.ts";
 import type { CacheDirectives, Header } from "./proxy_headers.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
 import type { StoreClient } from "./store_client.ts";
-import type { Upstream, UpstreamRequest } from "./upstream.ts";
+import type { Upstream } from "./upstream.ts";
+import type { UpstreamRequest } from "./upstream_call.ts";
 
 export interface ProxyParts {
   readonly client: StoreClient;

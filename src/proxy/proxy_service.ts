@@ -21,7 +21,7 @@ import { CallRouter } from "./answers/call_router.ts";
 import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
 import { classify, fieldsOf } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
-import { type BodySource, type Bytes, gather } from "./body_source.ts";
+import { type BodySource, type Bytes, gather, wholeIfArrived } from "./body_source.ts";
 import { BLOCK_BYTES, BufferBudget, type Charge } from "./buffer_budget.ts";
 import { Claims } from "./claims.ts";
 import { ClientTransfers } from "./client_transfers.ts";
@@ -46,9 +46,9 @@ import {
 import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
-import { ReadPacer } from "./read_pacer.ts";
 import { StoreClient } from "./store_client.ts";
-import { Upstream, type UpstreamRequest, upstreamUrl } from "./upstream.ts";
+import { Upstream, upstreamUrl } from "./upstream.ts";
+import type { UpstreamRequest } from "./upstream_call.ts";
 import { sleep } from "../runtime/sleep.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
@@ -111,7 +111,6 @@ export class ProxyService implements HttpHandler {
       upstream: new Upstream({
         id: runId.slice(0, 12),
         routes: config.proxyRoutes,
-        pacer: new ReadPacer(turns),
         statistics,
         connectMsMax: config.proxyConnectTimeoutMs,
       }),
@@ -230,9 +229,25 @@ export class ProxyService implements HttpHandler {
       );
       const impliesDeparture = !this.#departures.isReliable &&
         Number(headerValue(sent, "x-stainless-retry-count")) > 0;
-      const context = { upstream: target, directives, impliesDeparture, charge, report, signal };
-      const cacheable = { ...kind, body, fields, ...context };
-      report.model = kind.model;
+      // Spreading `kind` would take a tenth of a hit's time.
+      const { api, model, isListed, hasOptedIn, inputs, bypass } = kind;
+      const cacheable = {
+        api,
+        model,
+        isListed,
+        hasOptedIn,
+        inputs,
+        bypass,
+        body,
+        fields,
+        upstream: target,
+        directives,
+        impliesDeparture,
+        charge,
+        report,
+        signal,
+      };
+      report.model = model;
       const answer = await this.#answerFromCache(cacheable);
       if (typeof answer !== "string") return answer;
       if (answer === "miss") {
@@ -248,9 +263,18 @@ export class ProxyService implements HttpHandler {
     }
     statistics.bypassed(report, reason);
     const isUnrepeatable = body !== NO_BYTES && !REPEATABLE_REASONS.includes(reason);
-    const passed = await upstream.send({ ...target, isUnrepeatable }, body, signal());
+    const passed = await upstream.send(
+      isUnrepeatable ? { ...target, isUnrepeatable } : target,
+      body,
+      signal(),
+    );
     const status = reason === "request" ? "fwd=request" : `fwd=bypass; detail=${reason}`;
-    return { ...passed, headers: withCacheStatus(passed.headers, status) };
+    const headers = withCacheStatus(passed.headers, status);
+    return {
+      status: passed.status,
+      headers,
+      body: await wholeIfArrived(passed.body, passed.lengthBytes),
+    };
   }
 
   /** Maps a request to its upstream, and finds the cached endpoints that its path may be. */
@@ -291,26 +315,25 @@ export class ProxyService implements HttpHandler {
    * Returns the whole body, or a source if it has to be streamed. A body of known length is read
    * whole even if it passes through, because `fetch` sends a stream without its length.
    */
-  async #readBody(
+  #readBody(
     request: Request,
     mayBeCached: boolean,
     charge: Charge,
-  ): Promise<Bytes | BodySource> {
+  ): Bytes | BodySource | Promise<Bytes | BodySource> {
     if (request.method === "GET" || request.method === "HEAD") return NO_BYTES;
     const { budget } = this.#parts, lengthBytes = contentLength(request);
     const wholeBytesMax = budget.isSpent ? HTTP_BODY_BYTES_START : PIECE_BYTES_MAX;
     if (lengthBytes >= 0 && lengthBytes <= wholeBytesMax) {
       charge.add(lengthBytes);
-      return await this.#transfers.receiveWhole(request);
+      return this.#transfers.receiveWhole(request, lengthBytes);
     }
     if (request.body === null) return new Uint8Array(0);
     const source = this.#transfers.receive(request.body);
     const isStreamed = lengthBytes < 0 ? !mayBeCached : lengthBytes > CACHED_BYTES_MAX;
     if (isStreamed) return source;
-    if (mayBeCached && lengthBytes <= QUEUED_BODY_BYTES_MAX) {
-      await charge.reserve(Math.max(0, lengthBytes) + BLOCK_BYTES);
-    }
-    return await gather(source, charge, CACHED_BYTES_MAX).finally(() => charge.endReserve());
+    const isQueued = mayBeCached && lengthBytes <= QUEUED_BODY_BYTES_MAX;
+    return Promise.resolve(isQueued && charge.reserve(Math.max(0, lengthBytes) + BLOCK_BYTES))
+      .then(() => gather(source, charge, CACHED_BYTES_MAX)).finally(() => charge.endReserve());
   }
 
   #answerFromCache(

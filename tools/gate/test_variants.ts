@@ -13,6 +13,7 @@ const testsIn = (folder: string, names: readonly string[]): string[] =>
 const PUBLIC_RUNTIME_TESTS = testsIn("e2e", [
   "http/http",
   "http/http_limits",
+  "proxy/answers",
   "tcp/large_value",
   "tcp/large_value_memory",
   "tcp/last_reply",

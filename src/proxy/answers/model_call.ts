@@ -27,7 +27,8 @@ import {
 } from "../proxy_headers.ts";
 import { STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
-import { storingObstacle, type UpstreamAnswer, type UpstreamRequest } from "../upstream.ts";
+import { storingObstacle } from "../upstream.ts";
+import type { UpstreamAnswer, UpstreamRequest } from "../upstream_call.ts";
 import { AnswerBuffer } from "./answer_buffer.ts";
 import { AnswerCheck, isStreamType } from "./answer_check.ts";
 
@@ -86,6 +87,7 @@ export class ModelCall {
   #watch: CallWatch<Answer>;
   #state: "claiming" | "calling" | "retired" = "claiming";
   #hasHead = false;
+  #isOver = false;
   #readersEver = 0;
   /** When the wait for another node's call ends, because the clients would see none of its progress. */
   #waitEndsAtMs = Infinity;
@@ -134,7 +136,7 @@ export class ModelCall {
   noteDeparture(): void {
     if (!this.isRetired) this.#watch.noteDeparture();
     // A call that has retired accepts no new clients, so abort it without a delay.
-    else if (this.#buffer.readerCount === 0) this.#abort.abort();
+    else if (this.#buffer.readerCount === 0 && !this.#isOver) this.#abort.abort();
   }
 
   async #run(body: Bytes): Promise<void> {
@@ -153,6 +155,7 @@ export class ModelCall {
       if (this.#substitute !== null) return this.#replay(this.#substitute);
       this.#fail(ProxyError.of(error));
     } finally {
+      this.#isOver = true;
       charge.release();
       this.#isKept.resolve(null);
     }

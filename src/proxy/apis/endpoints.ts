@@ -1,4 +1,5 @@
 // Finds the APIs that a request's path may belong to.
+import { memoized } from "../../bytes/memoized.ts";
 import type { RowRule } from "../../config/proxy_settings.ts";
 import type { Api } from "./api.ts";
 import { APIS, LISTED, rowsApi } from "./api_table.ts";
@@ -35,21 +36,17 @@ export function endpointFinder(
     LISTED,
     ...APIS.filter((api) => !api.hasFirstKeys),
   ];
-  const patterns = apis.flatMap((api) =>
-    (api === LISTED ? listedPaths : api.paths).map((path) => {
-      const parts = path.split("*"), source = parts.map(RegExp.escape).join("([^/]+)");
-      return { api, ending: parts.at(-1)!, expression: new RegExp(`${source}$`) };
+  const patterns = apis.map((api) =>
+    (api === LISTED ? listedPaths : api.paths)
+      .map((path) => new RegExp(`${path.split("*").map(RegExp.escape).join("([^/]+)")}$`))
+  );
+  const ofPath = memoized((path) =>
+    apis.flatMap((api, i) => {
+      const match = patterns[i].map((pattern) => pattern.exec(path)).find(Boolean);
+      return match && !THREAD_MESSAGES.test(path) ? [{ api, model: match[1] ?? "" }] : [];
     })
   );
-  return (method, path) => {
-    const found: Endpoint[] = [];
-    for (const { api, ending, expression } of THREAD_MESSAGES.test(path) ? [] : patterns) {
-      if (method !== (api.method ?? "POST") || !path.endsWith(ending)) continue;
-      const match = api === found.at(-1)?.api ? null : expression.exec(path);
-      if (match !== null) found.push({ api, model: match[1] ?? "" });
-    }
-    return found;
-  };
+  return (method, path) => ofPath(path).filter(({ api }) => method === (api.method ?? "POST"));
 }
 
 /** Whether `--proxy-other-paths no` admits a request: inference, or a look at the models. */

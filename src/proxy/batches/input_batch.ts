@@ -16,7 +16,8 @@ import type { Span } from "../json_spans.ts";
 import { type Header, headerValue, sharedHeaders, withCacheStatus } from "../proxy_headers.ts";
 import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
-import { storingObstacle, type UpstreamAnswer } from "../upstream.ts";
+import { storingObstacle } from "../upstream.ts";
+import type { UpstreamAnswer } from "../upstream_call.ts";
 import { joinAnswer, splitAnswer } from "./batch_answer.ts";
 import { withInputs } from "./batch_request.ts";
 import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";
@@ -325,7 +326,9 @@ export class InputBatch {
     const endHold = whenSlow(() => receivedBytes, () => {
       if (mayPad) this.#padded.start(withCacheStatus(sharedHeaders(headers), this.#forward));
     });
-    return await gather({ read, close: body.close }, charge, bytesMax, true).finally(endHold);
+    return await gather({ read, close: () => body.close() }, charge, bytesMax, true).finally(
+      endHold,
+    );
   }
 
   /**

@@ -6,12 +6,13 @@
 //
 // The first version of the keys hashed the body as it was sent, and more headers. Those keys are
 // still read after a miss, but never written.
-import { createHash, type Hash } from "node:crypto";
+import { createHash } from "node:crypto";
+import { memoized } from "../../bytes/memoized.ts";
 import type { ParsedBody } from "../apis/request_kind.ts";
 import type { Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
 import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
-import type { UpstreamRequest } from "../upstream.ts";
+import type { UpstreamRequest } from "../upstream_call.ts";
 import { HashedHeaders } from "./hashed_headers.ts";
 
 interface KeyedRequest extends ParsedBody {
@@ -20,6 +21,8 @@ interface KeyedRequest extends ParsedBody {
   /** Such a body is hashed byte for byte, because its fields may be columns whose order matters. */
   readonly isListed: boolean;
 }
+
+const joined = new Uint8Array(16_384), encoder = new TextEncoder();
 
 export class CacheKeys {
   readonly #ignoredHeaders: () => string;
@@ -37,7 +40,7 @@ export class CacheKeys {
   }
 
   ofAnswer(request: KeyedRequest): string {
-    return prefixOf(request.model) + this.#hash(request.upstream.method, request).digest("hex");
+    return prefixOf(request.model) + this.#hash(request.upstream.method, request);
   }
 
   /**
@@ -49,41 +52,37 @@ export class CacheKeys {
   }
 
   firstOfAnswer(request: KeyedRequest): string {
-    const hash = this.#beginFirst("answer", request).update(request.body);
-    return prefixOf(request.model) + hash.digest("hex");
+    return prefixOf(request.model) + this.#firstHash("answer", request);
   }
 
-  firstOfInputs(request: KeyedRequest, { start, end }: Span): (input: Span) => string {
-    const { body } = request, hash = this.#beginFirst(`input at ${start}`, request);
-    return inputKeys(request, hash.update(body.subarray(0, start)).update(body.subarray(end)));
+  firstOfInputs(request: KeyedRequest, list: Span): (input: Span) => string {
+    return inputKeys(request, this.#firstHash(`input at ${list.start}`, request, list));
   }
 
-  #beginFirst(kind: string, { upstream: { url, headers } }: KeyedRequest): Hash {
-    return createHash("sha256").update(headText(kind, url, this.headers.ofFirstKeys(headers)));
+  #firstHash(kind: string, { upstream, body }: KeyedRequest, cut?: Span): string {
+    const text = headText(kind, upstream.url, this.headers.ofFirstKeys(upstream.headers));
+    return sha256(text, body, around({ start: 0, end: body.length }, cut));
   }
 
   /** Hashes the names and lengths of the sorted fields, and then their values, without `cut`. */
-  #hash(kind: string, { upstream, body, fields, isListed }: KeyedRequest, cut?: Span): Hash {
+  #hash(kind: string, { upstream, body, fields, isListed }: KeyedRequest, cut?: Span): string {
     let text = headText(kind, upstream.url, this.headers.of(upstream.headers));
-    if (fields === null || isListed) return createHash("sha256").update(`${text}=`).update(body);
-    const values: Span[] = [];
-    for (const name of sortedNames(fields.keys())) {
-      const { start, end } = fields.get(name)!;
-      const parts = cut !== undefined && start <= cut.start && cut.end <= end
-        ? [{ start, end: cut.start }, { start: cut.end, end }]
-        : [{ start, end }];
-      text += JSON.stringify(name) + parts.map((part) => part.end - part.start).join();
-      values.push(...parts);
+    if (!fields || isListed) return sha256(`${text}=`, body, [{ start: 0, end: body.length }]);
+    const names = [...fields.keys()].map(fieldName), values: Span[] = [];
+    names.sort((a, b) => a.folded < b.folded ? -1 : Number(a.folded > b.folded));
+    for (const { name, json } of names) {
+      for (const part of around(fields.get(name)!, cut)) {
+        text += json + (part.end - part.start);
+        values.push(part);
+      }
     }
-    const hash = createHash("sha256").update(`${text};`);
-    for (const { start, end } of values) hash.update(body.subarray(start, end));
-    return hash;
+    return sha256(`${text};`, body, values);
   }
 }
 
-export function prefixOf(model: string): string {
-  return `proxy:${encodeURIComponent(model.toWellFormed()).slice(0, MODEL_NAME_BYTES_MAX)}:`;
-}
+export const prefixOf: (model: string) => string = memoized((model) =>
+  `proxy:${encodeURIComponent(model.toWellFormed()).slice(0, MODEL_NAME_BYTES_MAX)}:`
+);
 
 /** Each part is length-prefixed, so that no two requests have the same text. */
 function headText(kind: string, url: string, headers: readonly Header[]): string {
@@ -96,13 +95,37 @@ function headText(kind: string, url: string, headers: readonly Header[]): string
  * Names that differ only in case or underscores keep their order, because Go and protobuf read them
  * as one field, whose last value counts.
  */
-function sortedNames(names: Iterable<string>): string[] {
-  return Array.from(names, (name) => [name.toLowerCase().replaceAll("_", ""), name])
-    .sort((a, b) => a[0] < b[0] ? -1 : Number(a[0] > b[0])).map((pair) => pair[1]);
+const fieldName = memoized((name) => ({
+  name,
+  json: JSON.stringify(name),
+  folded: name.toLowerCase().replaceAll("_", ""),
+}));
+
+/** Returns the parts of a span before and after `cut`, or the span if `cut` is not inside it. */
+function around(span: Span, cut: Span | undefined): Span[] {
+  if (cut === undefined || cut.start < span.start || cut.end > span.end) return [span];
+  return [{ start: span.start, end: cut.start }, { start: cut.end, end: span.end }];
 }
 
-function inputKeys({ model, body }: KeyedRequest, rest: Hash): (input: Span) => string {
-  const prefix = prefixOf(model), shared = rest.digest();
-  return ({ start, end }) =>
-    prefix + createHash("sha256").update(shared).update(body.subarray(start, end)).digest("hex");
+function inputKeys({ model, body }: KeyedRequest, restHash: string): (input: Span) => string {
+  const prefix = prefixOf(model), rest = Uint8Array.fromHex(restHash);
+  return (input) => prefix + sha256(rest, body, [input]);
+}
+
+/** Hashes `head` and these parts of `body`. Short ones are joined, because each call costs 1 µs. */
+function sha256(head: string | Uint8Array, body: Uint8Array, parts: readonly Span[]): string {
+  const hash = createHash("sha256");
+  if (parts.reduce((sum, { start, end }) => sum + end - start, 3 * head.length) > joined.length) {
+    hash.update(head);
+    for (const { start, end } of parts) hash.update(body.subarray(start, end));
+    return hash.digest("hex");
+  }
+  let length = head.length;
+  if (typeof head === "string") length = encoder.encodeInto(head, joined).written;
+  else joined.set(head);
+  for (const { start, end } of parts) {
+    joined.set(body.subarray(start, end), length);
+    length += end - start;
+  }
+  return hash.update(joined.subarray(0, length)).digest("hex");
 }

@@ -3,6 +3,7 @@
 // A name is left out only if its owner uses it just for tracing or routing. Names are listed one by
 // one where a family also has members that carry an identity, such as `x-forwarded-user`,
 // `x-amzn-oidc-identity`, `cf-access-jwt-assertion` and `l5d-client-id`.
+import { memoized } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
 import type { Header } from "../proxy_headers.ts";
 
@@ -63,20 +64,25 @@ const HASHED_PARTS = new Map<string, (value: string) => string>([
 
 /** The selection for one value of `proxy-ignore-header`. */
 export class HashedHeaders {
-  readonly #ignored: RegExp;
-  readonly #firstIgnored: RegExp;
-  readonly #names: readonly string[];
+  readonly #isIgnored: (name: string) => boolean;
+  readonly #wasIgnored: (name: string) => boolean;
 
   constructor(readonly setting: string) {
-    this.#ignored = matcherOf(`${IGNORED} ${setting}`);
-    this.#firstIgnored = matcherOf(`${FIRST_IGNORED} ${setting}`);
-    this.#names = setting.split(" ");
+    const test = (builtIn: string) => {
+      const ignored = matcherOf(`${builtIn} ${setting}`), names = setting.split(" ");
+      // A wildcard such as `x-*` never covers a credential.
+      return memoized((name) =>
+        names.includes(name) || ignored.test(name) && !CREDENTIALS.test(name)
+      );
+    };
+    this.#isIgnored = test(IGNORED);
+    this.#wasIgnored = test(FIRST_IGNORED);
   }
 
   of(headers: readonly Header[]): Header[] {
     const hashed: Header[] = [];
     for (const header of headers) {
-      if (this.#isIgnored(header[0], this.#ignored)) continue;
+      if (this.#isIgnored(header[0])) continue;
       const part = HASHED_PARTS.get(header[0])?.(header[1]);
       if (part !== "") hashed.push(part === undefined ? header : [header[0], part]);
     }
@@ -84,12 +90,7 @@ export class HashedHeaders {
   }
 
   ofFirstKeys(headers: readonly Header[]): Header[] {
-    return headers.filter(([name]) => !this.#isIgnored(name, this.#firstIgnored));
-  }
-
-  /** A wildcard such as `x-*` never covers a credential. */
-  #isIgnored(name: string, ignored: RegExp): boolean {
-    return ignored.test(name) && (!CREDENTIALS.test(name) || this.#names.includes(name));
+    return headers.filter(([name]) => !this.#wasIgnored(name));
   }
 }
 

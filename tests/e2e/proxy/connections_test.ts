@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ABANDONED_AFTER_MS } from "../../../src/proxy/proxy_limits.ts";
-import { ReadPacer } from "../../../src/proxy/read_pacer.ts";
 import { Upstream } from "../../../src/proxy/upstream.ts";
 import { bindLibc } from "../../../src/runtime/libc.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
@@ -215,7 +214,6 @@ Deno.test(
     const upstream = new Upstream({
       id: "id",
       routes: [{ prefix: "", url }],
-      pacer: new ReadPacer({ wait: () => Promise.resolve() }),
       statistics: { upstreamAnswered() {}, upstreamFailed() {} },
       connectMsMax: 500,
     });

@@ -26,7 +26,6 @@ import {
   wholeSpan,
 } from "../../../src/proxy/json_spans.ts";
 import { ProxyError } from "../../../src/proxy/proxy_error.ts";
-import { ReadPacer } from "../../../src/proxy/read_pacer.ts";
 import { Upstream } from "../../../src/proxy/upstream.ts";
 import { MockModel } from "../../support/proxy/mock_model.ts";
 import { answerEvents, CHAT_APIS, embeddingAnswer } from "../../support/proxy/model_answers.ts";
@@ -159,11 +158,11 @@ Deno.test("an upstream that stays silent fails with 504, before or after its hea
   const upstream = new Upstream({
     id: "id",
     routes: [],
-    pacer: new ReadPacer({ wait: () => Promise.resolve() }),
     statistics: { upstreamAnswered() {}, upstreamFailed: (kind) => failures.push(kind) },
     connectMsMax: 10_000,
     silenceMsMax: 200,
   });
+  const sweeps = setInterval(() => upstream.sweep(), 20);
   for (const hasHead of [false, true]) {
     model.behave = ({ response }) => hasHead && response.flushHeaders();
     const reading = upstream.send(
@@ -174,6 +173,7 @@ Deno.test("an upstream that stays silent fails with 504, before or after its hea
       .then(({ body }) => body.read());
     await assert.rejects(reading, (error) => error instanceof ProxyError && error.status === 504);
   }
+  clearInterval(sweeps);
   assert.deepEqual([upstream.runningCount, failures], [0, ["timeout", "timeout"]]);
 });
 
