@@ -103,6 +103,15 @@ export function listParameters(
         return null;
       },
     },
+    ...config.proxyPort === null ? [] : [
+      fixed("proxy-ttl", config.proxyTtlMs / 1000),
+      fixed("proxy-cache-sampled", config.proxyCachesSampled ? "yes" : "no"),
+      fixed("proxy-cache-path", config.proxyCachePaths.join(" ")),
+      fixed(
+        "proxy-cache-rows",
+        config.proxyRowRules.map((rule) => `${rule.path} ${rule.inputs}=${rule.outputs}`).join(" "),
+      ),
+    ],
     fixed("ttl-rule", formatTtlRules(config.ttlRules)),
     // Latency tracking is always on, because it has no measurable cost.
     only("latency-tracking", "yes", "argument(s) must be one of the following: yes"),

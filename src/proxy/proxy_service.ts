@@ -4,6 +4,7 @@
 // `AnswerCache` or `InputBatch`. Other requests pass through, and so do requests that those two
 // classes cannot serve. The rule throughout: translate nothing, hash everything, replay bytes.
 import { latin1Bytes } from "../bytes/latin1.ts";
+import { credentialsDoubt } from "../config/proxy_settings.ts";
 import type { Engine } from "../engine/engine.ts";
 import { HTTP_BODY_BYTES_START, HTTP_REQUESTS_MAX } from "../limits.ts";
 import type { Logger } from "../process/logger.ts";
@@ -177,6 +178,10 @@ export class ProxyService implements HttpHandler {
   }
 
   sweep(): void {
+    const { config, settings: { proxyIgnoredHeaders: names } } = this.#options.engine.services;
+    // The value at startup has had its warning.
+    const doubt = names === config.proxyIgnoredHeaders.join(" ") ? null : credentialsDoubt(names);
+    if (doubt !== null) this.#parts.log.warnOnce(`proxy-ignore-header ${doubt}`);
     this.#transfers.sweep();
     this.#parts.upstream.sweep();
     this.#parts.budget.trim();
@@ -340,10 +345,15 @@ export class ProxyService implements HttpHandler {
     request: CacheableRequest,
   ): Promise<ProxyAnswer | BypassReason | "miss"> | BypassReason {
     const { api, directives, hasOptedIn, bypass } = request;
-    // The lists of models are stored only where a test run may be recorded.
+    // Lists of models and stateful answers are stored only where a test run may be recorded.
     const { proxyTtlMs } = this.#options.engine.services.config;
     if (api.isLive && !hasOptedIn && proxyTtlMs > 0) return "path";
     if (directives.noStore) return "request";
+    if (bypass === "stateful" && hasOptedIn && proxyTtlMs === 0) {
+      const upstream = { ...request.upstream, isUnrepeatable: true };
+      return this.#answers.answer({ ...request, upstream })
+        .then((answer) => answer === "store" ? bypass : answer);
+    }
     if (bypass !== null) return bypass;
     return api.list ? new InputBatch(this.#parts, request).answer() : this.#answers.answer(request);
   }

@@ -30,8 +30,9 @@ export class AnswerCache {
   async answer(request: CacheableRequest): Promise<ProxyAnswer | BypassReason | "miss"> {
     const { budget: { isSpent }, keys, statistics } = this.#parts;
     const { api, directives, report } = request, key = keys.ofAnswer(request);
-    // A list of models also serves as a health check, so it is replayed only on request.
-    const isLive = api.isLive && !directives.onlyIfCached && directives.maxAgeS === Infinity;
+    // Stateful requests, and lists of models that serve as health checks, replay only on request.
+    const isLive = !directives.onlyIfCached &&
+      (request.bypass === "stateful" || api.isLive && directives.maxAgeS === Infinity);
     const ignoresNoCache = api.generation?.streamsWithNoCache &&
       valueAt(request, "stream") === true;
     const refreshes = isLive || (ignoresNoCache ? directives.maxAgeS === 0 : directives.refreshes);
@@ -54,7 +55,7 @@ export class AnswerCache {
         if (result === "failed") break;
         continue;
       }
-      const reason = isLive ? "live" : isRequested ? "request" : null;
+      const reason = isLive ? request.bypass ?? "live" : isRequested ? "request" : null;
       if (isCollapsed) statistics.answered(report, "collapsed");
       else statistics.answered(report, "miss", reason ?? this.#parts.explain(request));
       const forward = `fwd=${reason === "request" ? reason : "miss"}`;

@@ -7,6 +7,9 @@ import { memoized } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
 import type { Header } from "../proxy_headers.ts";
 
+/** The header with which the manual numbers the samples of one prompt. */
+export const SAMPLE_HEADER = "x-sample";
+
 /** What the first version of the keys left out. */
 const FIRST_IGNORED = `baggage cache-control sentry-trace traceparent tracestate user-agent via
   x-client-request-id x-forwarded-for x-request-id x-stainless-*`;
@@ -70,9 +73,8 @@ export class HashedHeaders {
   constructor(readonly setting: string) {
     const test = (builtIn: string) => {
       const ignored = matcherOf(`${builtIn} ${setting}`), names = setting.split(" ");
-      // A wildcard such as `x-*` never covers a credential.
       return memoized((name) =>
-        names.includes(name) || ignored.test(name) && !CREDENTIALS.test(name)
+        names.includes(name) || ignored.test(name) && !needsExactName(name)
       );
     };
     this.#isIgnored = test(IGNORED);
@@ -92,6 +94,11 @@ export class HashedHeaders {
   ofFirstKeys(headers: readonly Header[]): Header[] {
     return headers.filter(([name]) => !this.#wasIgnored(name));
   }
+}
+
+/** Whether a wildcard such as `x-*` leaves the header in the key. */
+function needsExactName(name: string): boolean {
+  return name === SAMPLE_HEADER || CREDENTIALS.test(name);
 }
 
 /** Compiles a list of names, each of which may end in `*`. */

@@ -9,6 +9,7 @@
 import { crc32 } from "node:zlib";
 import type { Header } from "../proxy_headers.ts";
 import type { CacheableRequest } from "../proxy_parts.ts";
+import { SAMPLE_HEADER } from "./hashed_headers.ts";
 
 /** A header or field, such as `header x-call`, and the checksum of its value. */
 type Part = readonly [label: string, checksum: number];
@@ -56,11 +57,13 @@ export class MissExplainer {
     }
     const own = this.#exchange(owned, values), any = this.#exchange(prompt, values);
     const earlier = own ?? any;
-    if (earlier === null) return "new";
+    // An equal request was not necessarily stored, if the model may not be called.
+    const unrecorded = request.directives.onlyIfCached ? "unrecorded" : null;
+    if (earlier === null) return unrecorded ?? "new";
     const labels = [...new Set([...values.keys(), ...earlier.keys()])]
       .filter((name) => values.get(name) !== earlier.get(name))
       .map((name) => this.#labels.get(name)?.split(" ") ?? []);
-    if (labels.length === 0) return "gone";
+    if (labels.length === 0) return unrecorded ?? "gone";
     const kind = KINDS.find((each) => labels.some((label) => label[0] === each));
     const names = labels.filter((label) => label[0] === kind).flatMap((label) => label.slice(1));
     return kind === undefined ? "new" : [kind, ...names.sort().slice(0, NAMED_MAX)].join(" ");
@@ -100,7 +103,7 @@ function partsOf(
   };
   for (const [name, value] of headers) {
     const isCredential = IDENTITY_NAME.test(name) || CREDENTIAL_VALUE.test(value);
-    add(isCredential ? "credential" : "header", name, value);
+    add(name === SAMPLE_HEADER ? null : isCredential ? "credential" : "header", name, value);
   }
   const hasPrompt = fields && (!isListed || fields.keys().some((name) => PROMPT_FIELDS.has(name)));
   if (!hasPrompt) add(null, "", body);

@@ -59,6 +59,9 @@ Deno.test("the proxy explains misses", async (t) => {
       for (let i = 0; i < 8; i++) {
         assert.equal(await statusOf(chat("a"), headers(i)), i < 2 ? STORED : "hit");
       }
+      await set("proxy-ignore-header", "authorization");
+      await server.untilLogged(/proxy-ignore-header includes authorization/);
+      assert.match(JSON.stringify(await set("proxy-ttl", "1")), /immutable/);
       await set("proxy-ignore-header", "");
       assert.equal(await statusOf(chat("a"), headers(99)), STORED);
     },
@@ -105,6 +108,7 @@ Deno.test("the proxy explains misses", async (t) => {
         assert.deepEqual([known.cache, known.text], [unknown.cache, unknown.text]);
         assert.equal((await reasons())[`credential ${name}`], 1);
       }
+      assert.equal((await reasons()).unrecorded, credentials.length);
       assert.doesNotMatch(await info(), /ignore/);
     },
 
@@ -143,6 +147,7 @@ Deno.test("the proxy explains misses", async (t) => {
         );
       const first = await run();
       assert.deepEqual([new Set(first).size, await run(), model.calls.length], [3, first, 3]);
+      assert.deepEqual(await reasons(), { new: 3 });
     },
 
     async "a refresh is stored although the old entry expires meanwhile"() {

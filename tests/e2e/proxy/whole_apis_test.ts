@@ -179,6 +179,16 @@ Deno.test("the proxy caches the whole answers of further APIs", async (t) => {
       }
     },
 
+    async "stateful requests are recorded, but neither shared nor repeated"() {
+      const post = (directive = "max-age=60") =>
+        proxy.post(CHAT, chat("a", { store: true }), { "cache-control": directive });
+      await Promise.all([post(), post()]);
+      const { text } = await post();
+      model.behave = ({ response }) => response.destroy();
+      assert.equal((await post()).status, 502);
+      assert.deepEqual([(await post("only-if-cached")).text, model.calls.length], [text, 4]);
+    },
+
     async "the list of models is always fetched, and replayed only on request"() {
       for (const path of ["/v1/models", "/v1/models/m", "/api/tags"]) {
         const get = async (headers = {}) =>

@@ -95,6 +95,7 @@ Deno.test("a cache key covers unknown headers, and those that can carry an ident
 Deno.test("a wildcard ignores headers, but a credential only counts if it is named", () => {
   assert.deepEqual(keysOf({ ignored: "x-*", headers: { "x-a": "1" } }), keysOf({}));
   assertDiffer({ ignored: "x-*", headers: { "x-api-key": "1" } });
+  assertDiffer({ ignored: "x-*", headers: { "x-sample": "1" } });
   assertDiffer({ ignored: "x.a", headers: { "x-a": "1" } });
   assert.deepEqual(keysOf({ ignored: "x-api-key", headers: { "x-api-key": "1" } }), keysOf({}));
 });
