@@ -17,6 +17,7 @@ import {
 } from "./command_definition.ts";
 import type { CommandContext } from "./context/context.ts";
 import { wrongArity } from "../protocol/error_replies.ts";
+import { arityOf } from "./command_syntax.ts";
 
 const GROUP_CATEGORIES: Partial<Record<CommandGroup, Category>> = {
   string: "string",
@@ -42,7 +43,6 @@ export class Command implements AclCommand {
   /** The command's index in `COMMANDS`, assigned when the table is built. */
   number = -1;
   readonly name: string;
-  readonly arity: number;
   readonly kind: Kind;
   /** The specifications of all arguments that are keys, key prefixes or shard channels. */
   readonly keySpecs: readonly KeySpec[];
@@ -89,6 +89,7 @@ export class Command implements AclCommand {
   readonly hasReplyArguments: CommandDefinition["hasReplyArguments"];
 
   readonly #flags: readonly CommandFlag[];
+  #arity = 0;
   #listedFlags: readonly RedisFlag[] | null = null;
   #categories: readonly Category[] | null = null;
 
@@ -102,7 +103,6 @@ export class Command implements AclCommand {
   ) {
     const { name, keys = NONE } = definition;
     this.name = name;
-    this.arity = definition.arity;
     this.kind = definition.kind ?? UNLOCKED;
     this.keySpecs = keys;
     this.keys = keys.every(isKeySpec) ? keys : keys.filter(isKeySpec);
@@ -146,9 +146,19 @@ export class Command implements AclCommand {
     return this.#flags.includes(flag);
   }
 
+  /**
+   * The number of arguments, the name included. A negative number is a minimum. It is derived on
+   * first use, because parsing every syntax would delay each thread's start by about 10 ms.
+   */
+  get arity(): number {
+    return this.#arity ||= this.definition.arity ??
+      (this.subcommands ? -2 : arityOf(this.name, this.definition.syntax ?? ""));
+  }
+
   /** Whether the command accepts `argCount` arguments, counting its name. */
   hasArity(argCount: number): boolean {
-    return this.arity > 0 ? argCount === this.arity : argCount >= -this.arity;
+    const { arity } = this;
+    return arity > 0 ? argCount === arity : argCount >= -arity;
   }
 
   /** Returns the last position that may hold a key in a call. `lastKey` must not be 0. */

@@ -180,8 +180,8 @@ export interface CommandDefinition {
   readonly name: string;
   /** The arguments after the name, in the notation of `command_syntax.ts`. */
   readonly syntax?: string;
-  /** The number of arguments, the name included. A negative number is a minimum. */
-  readonly arity: number;
+  /** Set only if the arity that Redis reports does not follow from `syntax`. */
+  readonly arity?: number;
   readonly keys?: readonly KeySpec[];
   /** Arguments that ACL rules check as channels, or as channel patterns. */
   readonly channels?: KeySpec;

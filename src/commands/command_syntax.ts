@@ -38,6 +38,37 @@ export function parseSyntax(text: string): CommandArgument[] {
   return text === "" ? [] : new SyntaxParser(text).parse();
 }
 
+/** Returns the number of words in a call, or their negated minimum if the number varies. */
+export function arityOf(name: string, syntax: string): number {
+  const { min, isFixed } = sequenceLength(parseSyntax(syntax).map(lengthOf));
+  const words = min + (name.includes("|") ? 2 : 1);
+  return isFixed ? words : -words;
+}
+
+/** A number of words. */
+interface Length {
+  readonly min: number;
+  readonly isFixed: boolean;
+}
+
+function lengthOf(argument: CommandArgument): Length {
+  if (argument.isOptional) return { min: 0, isFixed: false };
+  const parts = argument.arguments?.map(lengthOf) ??
+    [{ min: argument.type === "pure-token" ? 0 : 1, isFixed: true }];
+  const { min, isFixed } = argument.type === "oneof" ? choiceLength(parts) : sequenceLength(parts);
+  return { min: argument.token ? min + 1 : min, isFixed: isFixed && !argument.isMultiple };
+}
+
+function sequenceLength(parts: readonly Length[]): Length {
+  const min = parts.reduce((sum, part) => sum + part.min, 0);
+  return { min, isFixed: parts.every((part) => part.isFixed) };
+}
+
+function choiceLength(parts: readonly Length[]): Length {
+  const min = Math.min(...parts.map((part) => part.min));
+  return { min, isFixed: parts.every((part) => part.isFixed && part.min === min) };
+}
+
 class SyntaxParser {
   readonly #text: string;
   #at = 0;

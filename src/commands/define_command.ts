@@ -30,7 +30,6 @@ function defineContainer(definition: CommandDefinition, rows: readonly CommandRo
   );
   const help: CommandRow = {
     name: `${name}|help`,
-    arity: 2,
     flags: inherited,
     unlistedFlags: ["loading"],
     categories: helpCategories,

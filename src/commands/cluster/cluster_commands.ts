@@ -40,7 +40,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|addslots",
     syntax: "slot:integer...",
-    arity: -3,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(N)",
@@ -48,7 +47,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|addslotsrange",
     syntax: "start-slot_end-slot(start-slot:integer end-slot:integer)...",
-    arity: -4,
     flags: ["admin", "stale", "no_async_loading"],
     since: "7.0.0",
     complexity: "O(N)",
@@ -56,7 +54,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|backup",
     syntax: "[id]",
-    arity: -2,
     flags: ["admin", "noscript", "stale", "slow"],
     since: OWN_SINCE,
     complexity: "O(N)",
@@ -65,7 +62,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   unsupported({
     name: "cluster|bumpepoch",
-    arity: 2,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -74,7 +70,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|cancelgive",
     syntax: "[group:integer]",
-    arity: -2,
     flags: ["admin", "noscript", "stale", "slow"],
     since: OWN_SINCE,
     complexity: "O(N)",
@@ -84,7 +79,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|count-failure-reports",
     syntax: "node-id",
-    arity: 3,
     flags: ["admin", "stale"],
     since: "3.0.0",
     complexity: "O(N)",
@@ -95,7 +89,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|countkeysinslot",
     syntax: "slot:integer",
-    arity: 3,
     flags: ["stale", "slow"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -105,7 +98,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|delslots",
     syntax: "slot:integer...",
-    arity: -3,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(N)",
@@ -113,7 +105,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|delslotsrange",
     syntax: "start-slot_end-slot(start-slot:integer end-slot:integer)...",
-    arity: -4,
     flags: ["admin", "stale", "no_async_loading"],
     since: "7.0.0",
     complexity: "O(N)",
@@ -121,7 +112,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|failover",
     syntax: "[options(FORCE | TAKEOVER)]",
-    arity: -2,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -130,7 +120,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   unsupported({
     name: "cluster|flushslots",
-    arity: 2,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -138,7 +127,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|forget",
     syntax: "node-id",
-    arity: 3,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -146,7 +134,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|getkeysinslot",
     syntax: "slot:integer count:integer",
-    arity: 4,
     flags: ["stale", "slow"],
     since: "3.0.0",
     complexity: "O(log(N))",
@@ -157,7 +144,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|give",
     syntax: "group:integer slots...",
-    arity: -4,
     flags: ["admin", "stale", "slow"],
     since: OWN_SINCE,
     complexity: "O(N)",
@@ -166,7 +152,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|groups",
-    arity: 2,
     flags: ["stale"],
     since: OWN_SINCE,
     complexity: "O(N)",
@@ -176,7 +161,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|info",
-    arity: 2,
     flags: ["stale"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -187,7 +171,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|keyslot",
     syntax: "key:string",
-    arity: 3,
     flags: ["stale"],
     since: "3.0.0",
     complexity: "O(N)",
@@ -196,7 +179,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|links",
-    arity: 2,
     flags: ["stale"],
     since: "7.0.0",
     complexity: "O(N)",
@@ -207,14 +189,12 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|meet",
     syntax: "ip port:integer [cluster_bus_port:integer]@4.0.0",
-    arity: -4,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
   }),
   subcommand({
     name: "cluster|myid",
-    arity: 2,
     flags: ["stale"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -223,7 +203,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|myshardid",
-    arity: 2,
     flags: ["stale"],
     since: "7.2.0",
     complexity: "O(1)",
@@ -235,7 +214,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|nodes",
-    arity: 2,
     flags: ["stale"],
     since: "3.0.0",
     complexity: "O(N)",
@@ -245,7 +223,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|recover",
-    arity: 2,
     flags: ["admin", "noscript", "stale", "slow"],
     since: OWN_SINCE,
     complexity: "O(N)",
@@ -255,7 +232,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|replicas",
     syntax: "node-id",
-    arity: 3,
     flags: ["admin", "stale"],
     since: "5.0.0",
     complexity: "O(1)",
@@ -266,7 +242,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|replicate",
     syntax: "node-id",
-    arity: 3,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -274,7 +249,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|reset",
     syntax: "[hard_soft(HARD | SOFT)]",
-    arity: -2,
     flags: ["admin", "noscript", "stale"],
     since: "3.0.0",
     complexity: "O(N)",
@@ -282,7 +256,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|retire",
     syntax: "retired(YES | NO)",
-    arity: 3,
     flags: ["admin", "noscript", "stale", "slow"],
     since: OWN_SINCE,
     complexity: "O(1)",
@@ -291,7 +264,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   unsupported({
     name: "cluster|saveconfig",
-    arity: 2,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -299,7 +271,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|set-config-epoch",
     syntax: "config-epoch:integer",
-    arity: 3,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -308,14 +279,12 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
     name: "cluster|setslot",
     syntax: "slot:integer subcommand(IMPORTING=node-id | MIGRATING=node-id | NODE=node-id | " +
       "STABLE)",
-    arity: -4,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
   }),
   subcommand({
     name: "cluster|shards",
-    arity: 2,
     flags: ["stale"],
     since: "7.0.0",
     complexity: "O(N)",
@@ -326,7 +295,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|slaves",
     syntax: "node-id",
-    arity: 3,
     flags: ["admin", "stale"],
     since: "3.0.0",
     deprecated: ["5.0.0", "CLUSTER REPLICAS"],
@@ -337,7 +305,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|slots",
-    arity: 2,
     flags: ["stale"],
     since: "3.0.0",
     deprecated: ["7.0.0", "CLUSTER SHARDS"],
@@ -348,7 +315,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|slotstates",
-    arity: 2,
     flags: ["noscript", "stale", "slow"],
     since: OWN_SINCE,
     complexity: "O(N)",
@@ -359,7 +325,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|straykeys",
     syntax: "action(COUNT | SLOTS | READ | DROP)",
-    arity: 3,
     flags: ["admin", "noscript", "stale"],
     since: OWN_SINCE,
     complexity: "O(1)",
@@ -369,7 +334,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
 ];
 
 const ACKNOWLEDGED = {
-  arity: 1,
   categories: ["connection"],
   since: "3.0.0",
   complexity: "O(1)",
@@ -380,7 +344,6 @@ const ACKNOWLEDGED = {
 export const CLUSTER_COMMANDS = defineCommands("cluster", [
   {
     name: "cluster",
-    arity: -2,
     since: "3.0.0",
     summary: "Inspect the cluster and migrate slots",
     subcommands: CLUSTER_SUBCOMMANDS,

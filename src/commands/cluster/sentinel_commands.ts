@@ -161,7 +161,6 @@ function subcommand(
   return {
     name: `sentinel|${name}`,
     ...isNamed ? { syntax: "master-name" } : {},
-    arity: isNamed ? 3 : 2,
     flags: ["admin", "noscript", "loading", "stale"],
     since,
     complexity: "O(N)",
@@ -173,14 +172,12 @@ function subcommand(
 export const SENTINEL_COMMANDS = defineCommands("cluster", [
   {
     name: "sentinel",
-    arity: -2,
     since: "2.8.4",
     summary: "Discover a shard group's primary and replicas, as from Redis Sentinel",
     subcommands: [
       {
         name: "sentinel|failover",
         syntax: "master-name [COORDINATED]",
-        arity: -3,
         flags: ["admin", "noscript", "loading", "stale"],
         since: "2.8.4",
         complexity: "O(1)",

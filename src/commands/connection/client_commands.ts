@@ -116,7 +116,6 @@ function clientRequest(c: CommandContext, filter: ClientFilter): ClientRequest {
 const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "client|id",
-    arity: 2,
     flags: ["noscript", "loading", "stale", "while_paused"],
     since: "5.0.0",
     complexity: "O(1)",
@@ -125,7 +124,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "client|getname",
-    arity: 2,
     flags: ["noscript", "loading", "stale", "while_paused"],
     since: "2.6.9",
     complexity: "O(1)",
@@ -135,7 +133,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "client|setname",
     syntax: "connection-name",
-    arity: 3,
     flags: ["noscript", "loading", "stale", "while_paused"],
     since: "2.6.9",
     complexity: "O(1)",
@@ -146,7 +143,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "client|setinfo",
     syntax: "attr(LIB-NAME=libname | LIB-VER=libver)",
-    arity: 4,
     flags: ["noscript", "loading", "stale", "while_paused"],
     since: "7.2.0",
     complexity: "O(1)",
@@ -156,7 +152,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "client|info",
-    arity: 2,
     flags: ["noscript", "loading", "stale", "while_paused"],
     since: "6.2.0",
     complexity: "O(1)",
@@ -169,7 +164,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
     syntax: "[TYPE=normal_master_replica_pubsub(NORMAL | MASTER | REPLICA | PUBSUB)]@5.0.0 " +
       "[ID=client-id:integer...]@6.2.0 [USER=username] [ADDR=addr] [LADDR=laddr] " +
       `[SKIPME=skipme(YES | NO)] [MAXAGE=maxage:integer] ${VALKEY_FILTER_SYNTAX.join(" ")}`,
-    arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
     since: "2.4.0",
     complexity: "O(N)",
@@ -195,7 +189,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "client|capa",
     syntax: "capability...",
-    arity: -3,
     flags: ["noscript", "loading", "stale", "while_paused"],
     since: "8.0.0",
     complexity: "O(1)",
@@ -209,7 +202,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
 export const CLIENT_COMMANDS = defineCommands("connection", [
   {
     name: "client",
-    arity: -2,
     flags: ["while_paused"],
     helpCategories: ["connection"],
     since: "2.4.0",

@@ -128,7 +128,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
   {
     name: "client|replay",
     syntax: "enabled(ON | OFF) [unix-time-milliseconds:unix-time]",
-    arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "while_paused"],
     unlistedFlags: ["no_multi"],
     since: OWN_SINCE,
@@ -141,7 +140,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
   {
     name: "client|reply",
     syntax: "on_off_skip(ON | OFF | SKIP)",
-    arity: 3,
     flags: ["noscript", "loading", "stale", "while_paused"],
     unlistedFlags: ["no_multi"],
     since: "3.2.0",
@@ -152,7 +150,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
   {
     name: "client|pause",
     syntax: "timeout:integer [mode(WRITE | ALL)]@6.2.0",
-    arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "while_paused"],
     since: "3.0.0",
     complexity: "O(1)",
@@ -161,7 +158,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
   },
   {
     name: "client|unpause",
-    arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "while_paused"],
     since: "6.2.0",
     complexity: "O(N)",
@@ -171,7 +167,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
   {
     name: "client|no-evict",
     syntax: "enabled(ON | OFF)",
-    arity: 3,
     flags: ["admin", "noscript", "loading", "stale", "while_paused"],
     since: "7.0.0",
     complexity: "O(1)",
@@ -181,7 +176,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
   {
     name: "client|no-touch",
     syntax: "enabled(ON | OFF)",
-    arity: 3,
     flags: ["noscript", "loading", "stale", "while_paused"],
     since: "7.2.0",
     complexity: "O(1)",
@@ -194,7 +188,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
   {
     name: "client|consistency",
     syntax: "[NEXT] level(ONE | QUORUM | ALL | STRONG)",
-    arity: -3,
     flags: ["noscript", "loading", "stale", "while_paused"],
     unlistedFlags: ["no_multi"],
     since: OWN_SINCE,
@@ -205,7 +198,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
   {
     name: "client|unblock",
     syntax: "client-id:integer [timeout_error(TIMEOUT | ERROR)]",
-    arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
     since: "5.0.0",
     complexity: "O(log N)",

@@ -173,7 +173,6 @@ export const TRACKING_COMMANDS: readonly CommandRow[] = [
     name: "client|tracking",
     syntax: "status(ON | OFF) [REDIRECT=client-id:integer] [{PREFIX=prefix}...] [BCAST] " +
       "[OPTIN] [OPTOUT] [NOLOOP]",
-    arity: -3,
     since: "6.0.0",
     summary: "Enable or disable invalidations for client-side caching",
     run: tracking,
@@ -182,7 +181,6 @@ export const TRACKING_COMMANDS: readonly CommandRow[] = [
     ...TRACKING_SUBCOMMAND,
     name: "client|caching",
     syntax: "mode(YES | NO)",
-    arity: 3,
     since: "6.0.0",
     summary: "Choose whether the next command's keys are tracked",
     run: caching,
@@ -190,7 +188,6 @@ export const TRACKING_COMMANDS: readonly CommandRow[] = [
   {
     ...TRACKING_SUBCOMMAND,
     name: "client|trackinginfo",
-    arity: 2,
     since: "6.2.0",
     summary: "Return the connection's tracking state",
     run: trackingInfo,
@@ -198,7 +195,6 @@ export const TRACKING_COMMANDS: readonly CommandRow[] = [
   {
     ...TRACKING_SUBCOMMAND,
     name: "client|getredir",
-    arity: 2,
     since: "6.0.0",
     summary: "Return the client that receives this connection's invalidations",
     run: (c) => c.reply.integer(trackerOf(c.session)?.redirectId ?? -1),

@@ -192,7 +192,6 @@ export const CONNECTION_COMMANDS = defineCommands("connection", [
   {
     name: "ping",
     syntax: "[message]",
-    arity: -1,
     flags: ["fast", "while_subscribed", "no_keyspace"],
     since: "1.0.0",
     complexity: "O(1)",
@@ -203,7 +202,6 @@ export const CONNECTION_COMMANDS = defineCommands("connection", [
   {
     name: "echo",
     syntax: "message",
-    arity: 2,
     flags: ["loading", "stale", "fast", "no_keyspace"],
     since: "1.0.0",
     complexity: "O(1)",
@@ -222,7 +220,6 @@ export const CONNECTION_COMMANDS = defineCommands("connection", [
   {
     name: "select",
     syntax: "index:integer",
-    arity: 2,
     flags: ["loading", "stale", "fast"],
     since: "1.0.0",
     complexity: "O(1)",
@@ -232,7 +229,6 @@ export const CONNECTION_COMMANDS = defineCommands("connection", [
   {
     name: "auth",
     syntax: "[username]@6.0.0 password",
-    arity: -2,
     secrets: argumentsFrom(1),
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "1.0.0",
@@ -244,7 +240,6 @@ export const CONNECTION_COMMANDS = defineCommands("connection", [
     name: "hello",
     syntax: "[arguments(protover:integer [AUTH=username_password(username password)] " +
       "[SETNAME=clientname])]",
-    arity: -1,
     secrets: helloSecrets,
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "6.0.0",
@@ -255,7 +250,6 @@ export const CONNECTION_COMMANDS = defineCommands("connection", [
   {
     ...ENDS_SESSION,
     name: "reset",
-    arity: 1,
     since: "6.2.0",
     summary: "Reset the connection's state",
     run: reset,

@@ -44,7 +44,6 @@ function unwatch(c: CommandContext): void {
 export const TRANSACTION_COMMANDS = defineCommands("transactions", [
   {
     name: "multi",
-    arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued"],
     since: "1.2.0",
     complexity: "O(1)",
@@ -53,7 +52,6 @@ export const TRANSACTION_COMMANDS = defineCommands("transactions", [
   },
   {
     name: "exec",
-    arity: 1,
     flags: ["noscript", "loading", "stale", "skip_slowlog", "slow", "not_queued", "no_forward"],
     since: "1.2.0",
     complexity: "Depends on commands in the transaction",
@@ -62,7 +60,6 @@ export const TRANSACTION_COMMANDS = defineCommands("transactions", [
   },
   {
     name: "discard",
-    arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued"],
     since: "2.0.0",
     complexity: "O(N), when N is the number of queued commands",
@@ -72,7 +69,6 @@ export const TRANSACTION_COMMANDS = defineCommands("transactions", [
   {
     name: "watch",
     syntax: "key...",
-    arity: -2,
     keys: [keyRange(1, -1, "RO")],
     flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued", "no_forward"],
     since: "2.2.0",
@@ -82,7 +78,6 @@ export const TRANSACTION_COMMANDS = defineCommands("transactions", [
   },
   {
     name: "unwatch",
-    arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy"],
     since: "2.2.0",
     complexity: "O(1)",

@@ -73,7 +73,6 @@ export const GEO_COMMANDS = defineCommands("geo", [
     name: "geoadd",
     syntax: "key [condition(NX | XX)]@6.2.0 [CH/change]@6.2.0 " +
       "longitude_latitude_member(longitude:double latitude:double member)...",
-    arity: -5,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom"],
@@ -107,7 +106,6 @@ export const GEO_COMMANDS = defineCommands("geo", [
   {
     name: "geodist",
     syntax: "key member1 member2 [unit(M | KM | FT | MI)]",
-    arity: -4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     since: "3.2.0",

@@ -155,7 +155,6 @@ export const GEO_SEARCH_COMMANDS = defineCommands("geo", [
       "polygon(BYPOLYGON=num-vertices:integer vertices(longitude:double latitude:double)...)) " +
       "[order(ASC | DESC)] " +
       "[count(COUNT=count:integer [ANY])] [WITHCOORD] [WITHDIST] [WITHHASH]",
-    arity: -7,
     since: "6.2.0",
     summary: "Find the members in a circle, box or polygon",
     run: searchCommand(SEARCH),
@@ -169,7 +168,6 @@ export const GEO_SEARCH_COMMANDS = defineCommands("geo", [
       "polygon(BYPOLYGON=num-vertices:integer vertices(longitude:double latitude:double)...)) " +
       "[order(ASC | DESC)] [count(COUNT=count:integer " +
       "[ANY])] [STOREDIST]",
-    arity: -8,
     keys: [keyAt(1, "OW update"), keyAt(2, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
@@ -183,7 +181,6 @@ export const GEO_SEARCH_COMMANDS = defineCommands("geo", [
     syntax: "key longitude:double latitude:double radius:double unit(M | KM | FT | MI) " +
       "[WITHCOORD] [WITHDIST] [WITHHASH] [count(COUNT=count:integer [ANY]@6.2.0)] [order(ASC | " +
       "DESC)] [STORE=key#1] [STOREDIST=key#2]",
-    arity: -6,
     keys: [
       keyAt(1, "RO access"),
       keyAfter("STORE", 6, RADIUS_OPTIONS, "OW update"),
@@ -203,7 +200,6 @@ export const GEO_SEARCH_COMMANDS = defineCommands("geo", [
     syntax: "key member radius:double unit(M | KM | FT | MI) [WITHCOORD] [WITHDIST] " +
       "[WITHHASH] [count(COUNT=count:integer [ANY])] [order(ASC | DESC)] [STORE=key#1] " +
       "[STOREDIST=key#2]",
-    arity: -5,
     keys: [
       keyAt(1, "RO access"),
       keyAfter("STORE", 5, RADIUS_OPTIONS, "OW update"),
@@ -224,7 +220,6 @@ export const GEO_SEARCH_COMMANDS = defineCommands("geo", [
     syntax: "key longitude:double latitude:double radius:double unit(M | KM | FT | MI) " +
       "[WITHCOORD] [WITHDIST] [WITHHASH] [count(COUNT=count:integer [ANY]@6.2.0)] [order(ASC | " +
       "DESC)]",
-    arity: -6,
     since: "3.2.10",
     deprecated: ["6.2.0", "GEOSEARCH"],
     summary: "Read-only form of GEORADIUS",
@@ -235,7 +230,6 @@ export const GEO_SEARCH_COMMANDS = defineCommands("geo", [
     name: "georadiusbymember_ro",
     syntax: "key member radius:double unit(M | KM | FT | MI) [WITHCOORD] [WITHDIST] " +
       "[WITHHASH] [count(COUNT=count:integer [ANY])] [order(ASC | DESC)]",
-    arity: -5,
     since: "3.2.10",
     deprecated: ["6.2.0", "GEOSEARCH"],
     summary: "Read-only form of GEORADIUSBYMEMBER",

@@ -103,7 +103,6 @@ export const HASH_COUNTER_COMMANDS = defineCommands("hash", [
   {
     name: "hincrby",
     syntax: "key field increment:integer",
-    arity: 4,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
@@ -116,7 +115,6 @@ export const HASH_COUNTER_COMMANDS = defineCommands("hash", [
   {
     name: "hincrbyfloat",
     syntax: "key field increment:double",
-    arity: 4,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],

@@ -189,7 +189,6 @@ function hsetex(c: CommandContext): void {
 }
 
 const SETS_FIELD_EXPIRY = {
-  arity: -6,
   keys: [keyAt(1, "RW update")],
   kind: CHANGE,
   flags: ["fast", "small_effects"],
@@ -201,7 +200,6 @@ const SETS_FIELD_EXPIRY = {
 
 const READS_FIELD_EXPIRY = {
   syntax: "key FIELDS=fields(numfields:integer field...)",
-  arity: -5,
   keys: [keyAt(1, "RO access")],
   kind: READ,
   flags: ["fast"],
@@ -272,7 +270,6 @@ export const HASH_EXPIRY_COMMANDS = defineCommands("hash", [
   {
     name: "hpersist",
     syntax: "key FIELDS=fields(numfields:integer field...)",
-    arity: -5,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -285,7 +282,6 @@ export const HASH_EXPIRY_COMMANDS = defineCommands("hash", [
   {
     name: "hgetdel",
     syntax: "key FIELDS=fields(numfields:integer field...)",
-    arity: -5,
     keys: [keyAt(1, "RW access delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -300,7 +296,6 @@ export const HASH_EXPIRY_COMMANDS = defineCommands("hash", [
     syntax: "key [expiration(EX=seconds:integer | PX=milliseconds:integer | " +
       "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | PERSIST)] " +
       "FIELDS=fields(numfields:integer field...)",
-    arity: -5,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -316,7 +311,6 @@ export const HASH_EXPIRY_COMMANDS = defineCommands("hash", [
       "PX=milliseconds:integer | EXAT=unix-time-seconds:unix-time | " +
       "PXAT=unix-time-milliseconds:unix-time | KEEPTTL)] FIELDS=fields(numfields:integer " +
       "data(field value)...)",
-    arity: -6,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],

@@ -173,7 +173,6 @@ export const HASH_SCAN_COMMANDS = defineCommands("hash", [
   {
     name: "hscan",
     syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOVALUES]@7.4.0",
-    arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
@@ -186,7 +185,6 @@ export const HASH_SCAN_COMMANDS = defineCommands("hash", [
   {
     name: "hrandfield",
     syntax: "key [options(count:integer [WITHVALUES])]",
-    arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],

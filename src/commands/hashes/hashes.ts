@@ -155,7 +155,6 @@ function hstrlen(c: CommandContext): void {
 
 const READS_ALL_FIELDS = {
   syntax: "key",
-  arity: 2,
   keys: [keyAt(1, "RO access")],
   kind: READ,
   prefetch: ALL_FIELDS,
@@ -168,7 +167,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hset",
     syntax: "key field_value(field value)...",
-    arity: -4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
@@ -181,7 +179,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hmset",
     syntax: "key field_value(field value)...",
-    arity: -4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
@@ -194,7 +191,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hsetnx",
     syntax: "key field value",
-    arity: 4,
     keys: [keyAt(1, "RW insert")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
@@ -207,7 +203,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hget",
     syntax: "key field",
-    arity: 3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
@@ -220,7 +215,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hmget",
     syntax: "key field...",
-    arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
@@ -252,7 +246,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hdel",
     syntax: "key field...",
-    arity: -3,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -266,7 +259,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hexists",
     syntax: "key field",
-    arity: 3,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
@@ -279,7 +271,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hlen",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
@@ -291,7 +282,6 @@ export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hstrlen",
     syntax: "key field",
-    arity: 3,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],

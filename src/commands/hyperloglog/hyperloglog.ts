@@ -168,7 +168,6 @@ export const HYPERLOGLOG_COMMANDS = defineCommands("hyperloglog", [
   {
     name: "pfadd",
     syntax: "key [element...]",
-    arity: -2,
     keys: [keyAt(1, "RW insert")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
@@ -180,7 +179,6 @@ export const HYPERLOGLOG_COMMANDS = defineCommands("hyperloglog", [
   {
     name: "pfcount",
     syntax: "key...",
-    arity: -2,
     keys: [keyRange(1, -1, "RW access")],
     kind: READ_ALL,
     flags: ["slow", "paused_as_write"],

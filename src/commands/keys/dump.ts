@@ -90,7 +90,6 @@ export const DUMP_COMMANDS = defineCommands("generic", [
   {
     name: "dump",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
@@ -104,7 +103,6 @@ export const DUMP_COMMANDS = defineCommands("generic", [
     name: "restore",
     syntax: "key ttl:integer serialized-value [REPLACE]@3.0.0 [ABSTTL]@5.0.0 " +
       "[IDLETIME=seconds:integer]@5.0.0 [FREQ=frequency:integer]@5.0.0",
-    arity: -4,
     keys: [keyAt(1, "OW update")],
     kind: CHANGE,
     flags: ["denyoom", "slow"],

@@ -27,7 +27,6 @@ function forecast(c: CommandContext): void {
 const EXPIRY_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "expiry|forecast",
-    arity: 2,
     flags: ["slow", "asks_workers"],
     since: OWN_SINCE,
     complexity: "O(N) where N is the number of keys that expire within an hour",
@@ -40,7 +39,6 @@ const EXPIRY_SUBCOMMANDS: readonly CommandRow[] = [
 export const EXPIRY_COMMANDS = defineCommands("server", [
   {
     name: "expiry",
-    arity: -2,
     since: OWN_SINCE,
     summary: "Expiry introspection commands",
     subcommands: EXPIRY_SUBCOMMANDS,

@@ -120,7 +120,6 @@ export const KEY_MOVE_COMMANDS = defineCommands("generic", [
   {
     name: "rename",
     syntax: "key newkey:key#1",
-    arity: 3,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "OW update")],
     kind: CHANGE_ALL,
     flags: ["copies_value", "slow"],
@@ -132,7 +131,6 @@ export const KEY_MOVE_COMMANDS = defineCommands("generic", [
   {
     name: "renamenx",
     syntax: "key newkey:key#1",
-    arity: 3,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "OW insert")],
     kind: CHANGE_ALL,
     flags: ["fast", "copies_value", "slow"],
@@ -144,7 +142,6 @@ export const KEY_MOVE_COMMANDS = defineCommands("generic", [
   {
     name: "copy",
     syntax: "source:key destination:key#1 [DB=destination-db:integer] [REPLACE]",
-    arity: -3,
     keys: [keyAt(1, "RO access"), keyAt(2, "OW update")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "copies_value", "slow"],
@@ -157,7 +154,6 @@ export const KEY_MOVE_COMMANDS = defineCommands("generic", [
   {
     name: "move",
     syntax: "key db:integer",
-    arity: 3,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE_ALL,
     flags: ["fast", "copies_value", "slow"],
@@ -170,7 +166,6 @@ export const KEY_MOVE_COMMANDS = defineCommands("generic", [
   {
     name: "swapdb",
     syntax: "index1:integer index2:integer",
-    arity: 3,
     flags: ["write", "fast", "slow", "small_effects"],
     categories: ["keyspace", "dangerous"],
     group: "server",

@@ -161,7 +161,6 @@ function type(c: CommandContext): void {
 
 const DELETES_KEYS = {
   syntax: "key...",
-  arity: -2,
   keys: [keyRange(1, -1, "RM delete")],
   kind: CHANGE_EACH,
   begin: beginCount,
@@ -171,7 +170,6 @@ const DELETES_KEYS = {
 
 const COUNTS_KEYS = {
   syntax: "key...",
-  arity: -2,
   keys: [keyRange(1, -1, "RO")],
   kind: READ_EACH,
   flags: ["fast", "slow"],
@@ -184,7 +182,6 @@ const COUNTS_KEYS = {
 } as const;
 
 const SETS_EXPIRY = {
-  arity: -3,
   keys: [keyAt(1, "RW update")],
   kind: CHANGE,
   flags: ["fast", "small_effects"],
@@ -194,7 +191,6 @@ const SETS_EXPIRY = {
 
 const READS_EXPIRY = {
   syntax: "key",
-  arity: 2,
   keys: [keyAt(1, "RO access")],
   kind: READ,
   flags: ["fast"],
@@ -310,7 +306,6 @@ export const KEY_COMMANDS = defineCommands("generic", [
   {
     name: "persist",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -323,7 +318,6 @@ export const KEY_COMMANDS = defineCommands("generic", [
   {
     name: "type",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],

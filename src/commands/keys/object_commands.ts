@@ -141,7 +141,6 @@ function mallocStats(c: CommandContext): void {
 
 const INSPECTS_KEY = {
   syntax: "key",
-  arity: 3,
   keys: [keyAt(2, "RO")],
   kind: READ,
   complexity: "O(1)",
@@ -180,7 +179,6 @@ const OBJECT_SUBCOMMANDS: readonly CommandRow[] = [
 ];
 
 const SERVER_MEMORY = {
-  arity: 2,
   flags: ["slow"],
   since: "4.0.0",
 } as const;
@@ -189,7 +187,6 @@ const MEMORY_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "memory|usage",
     syntax: "key [SAMPLES=count:integer]",
-    arity: -3,
     keys: [keyAt(2, "RO")],
     flags: ["readonly", "slow"],
     since: "4.0.0",
@@ -232,7 +229,6 @@ const MEMORY_SUBCOMMANDS: readonly CommandRow[] = [
 export const OBJECT_COMMANDS = defineCommands("generic", [
   {
     name: "object",
-    arity: -2,
     helpCategories: ["keyspace"],
     since: "2.2.3",
     summary: "Key introspection commands",
@@ -240,7 +236,6 @@ export const OBJECT_COMMANDS = defineCommands("generic", [
   },
   {
     name: "memory",
-    arity: -2,
     group: "server",
     since: "4.0.0",
     summary: "Memory commands",

@@ -157,7 +157,6 @@ export const SCAN_COMMANDS = defineCommands("generic", [
   {
     name: "scan",
     syntax: "cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [TYPE=type]@6.0.0",
-    arity: -2,
     flags: ["readonly", "slow"],
     since: "2.8.0",
     complexity: "O(1)",
@@ -168,7 +167,6 @@ export const SCAN_COMMANDS = defineCommands("generic", [
   {
     name: "keys",
     syntax: "pattern:pattern",
-    arity: 2,
     flags: ["readonly", "slow"],
     categories: ["keyspace", "dangerous"],
     since: "1.0.0",
@@ -179,7 +177,6 @@ export const SCAN_COMMANDS = defineCommands("generic", [
   },
   {
     name: "randomkey",
-    arity: 1,
     flags: ["readonly"],
     since: "1.0.0",
     complexity: "O(1)",

@@ -203,7 +203,6 @@ export const LEASE_COMMANDS = defineCommands("string", [
   {
     name: "getlease",
     syntax: "key [LEASE=lease:integer] [WAIT=wait:integer] [TIED]",
-    arity: -2,
     keys: [keyAt(1, "RW access update")],
     kind: READ,
     flags: ["fast", "no_forward", "acts_as_write"],
@@ -216,7 +215,6 @@ export const LEASE_COMMANDS = defineCommands("string", [
   {
     name: "lease",
     syntax: "key token:integer milliseconds:integer",
-    arity: 4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast"],

@@ -59,7 +59,6 @@ function endLeases(
 export const PREFIX_COMMANDS = defineCommands("generic", [{
   name: "delprefix",
   syntax: "prefix...",
-  arity: -2,
   keys: [keyPrefixes(1, -1, "RM delete")],
   flags: ["write", "slow", "all_groups"],
   unlistedFlags: ["no_multi"],

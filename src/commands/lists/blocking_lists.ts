@@ -64,7 +64,6 @@ function move(c: CommandContext, name: string, fromHead: boolean, toHead: boolea
 
 const BLOCKING_POP = {
   syntax: "key... timeout:double",
-  arity: -3,
   keys: [keyRange(1, -2, "RW access delete")],
   kind: CHANGE_ALL,
   flags: ["blocking"],
@@ -88,7 +87,6 @@ export const BLOCKING_LIST_COMMANDS = defineCommands("list", [
   {
     name: "blmpop",
     syntax: "timeout:double numkeys:integer key... where(LEFT | RIGHT) [COUNT=count:integer]",
-    arity: -5,
     keys: [countedKeys(2, "RW access delete")],
     kind: CHANGE_ALL,
     flags: ["blocking"],
@@ -101,7 +99,6 @@ export const BLOCKING_LIST_COMMANDS = defineCommands("list", [
     name: "blmove",
     syntax: "source:key destination:key#1 wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT) " +
       "timeout:double",
-    arity: 6,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "blocking"],
@@ -113,7 +110,6 @@ export const BLOCKING_LIST_COMMANDS = defineCommands("list", [
   {
     name: "brpoplpush",
     syntax: "source:key destination:key#1 timeout:double",
-    arity: 4,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "blocking"],

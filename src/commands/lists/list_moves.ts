@@ -111,7 +111,6 @@ export const LIST_MOVE_COMMANDS = defineCommands("list", [
   {
     name: "rpoplpush",
     syntax: "source:key destination:key#1",
-    arity: 3,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["denyoom"],
@@ -124,7 +123,6 @@ export const LIST_MOVE_COMMANDS = defineCommands("list", [
   {
     name: "lmove",
     syntax: "source:key destination:key#1 wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT)",
-    arity: 5,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["denyoom"],
@@ -136,7 +134,6 @@ export const LIST_MOVE_COMMANDS = defineCommands("list", [
   {
     name: "lmpop",
     syntax: "numkeys:integer key... where(LEFT | RIGHT) [COUNT=count:integer]",
-    arity: -4,
     keys: [countedKeys(1, "RW access delete")],
     kind: CHANGE_ALL,
     flags: ["slow"],

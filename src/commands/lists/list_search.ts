@@ -142,7 +142,6 @@ export const LIST_SEARCH_COMMANDS = defineCommands("list", [
   {
     name: "linsert",
     syntax: "key where(BEFORE | AFTER) pivot element",
-    arity: 5,
     keys: [keyAt(1, "RW insert")],
     kind: CHANGE,
     flags: ["denyoom", "slow"],
@@ -154,7 +153,6 @@ export const LIST_SEARCH_COMMANDS = defineCommands("list", [
   {
     name: "lpos",
     syntax: "key element [RANK=rank:integer] [COUNT=num-matches:integer] [MAXLEN=len:integer]",
-    arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
@@ -166,7 +164,6 @@ export const LIST_SEARCH_COMMANDS = defineCommands("list", [
   {
     name: "lrem",
     syntax: "key count:integer element",
-    arity: 4,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],

@@ -153,7 +153,6 @@ function ltrim(c: CommandContext): void {
 
 const PUSH = {
   syntax: "key element...",
-  arity: -3,
   keys: [keyAt(1, "RW insert")],
   kind: CHANGE,
   flags: ["denyoom", "fast", "small_effects"],
@@ -162,7 +161,6 @@ const PUSH = {
 
 const POP = {
   syntax: "key [count:integer]@6.2.0",
-  arity: -2,
   keys: [keyAt(1, "RW access delete")],
   kind: CHANGE,
   flags: ["fast", "small_effects", "slow_with_count"],
@@ -214,7 +212,6 @@ export const LIST_COMMANDS = defineCommands("list", [
   {
     name: "llen",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
@@ -226,7 +223,6 @@ export const LIST_COMMANDS = defineCommands("list", [
   {
     name: "lindex",
     syntax: "key index:integer",
-    arity: 3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     since: "1.0.0",
@@ -237,7 +233,6 @@ export const LIST_COMMANDS = defineCommands("list", [
   {
     name: "lset",
     syntax: "key index:integer element",
-    arity: 4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "small_effects"],
@@ -249,7 +244,6 @@ export const LIST_COMMANDS = defineCommands("list", [
   {
     name: "lrange",
     syntax: "key start:integer stop:integer",
-    arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
@@ -261,7 +255,6 @@ export const LIST_COMMANDS = defineCommands("list", [
   {
     name: "ltrim",
     syntax: "key start:integer stop:integer",
-    arity: 4,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],

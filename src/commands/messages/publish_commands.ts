@@ -78,7 +78,6 @@ const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "pubsub|channels",
     syntax: "[pattern:pattern]",
-    arity: -2,
     flags: ["pubsub", "loading", "stale"],
     since: "2.8.0",
     complexity:
@@ -89,7 +88,6 @@ const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "pubsub|numsub",
     syntax: "[channel...]",
-    arity: -2,
     flags: ["pubsub", "loading", "stale"],
     since: "2.8.0",
     complexity: "O(N) for the NUMSUB subcommand, where N is the number of requested channels",
@@ -98,7 +96,6 @@ const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "pubsub|numpat",
-    arity: 2,
     flags: ["pubsub", "loading", "stale"],
     since: "2.8.0",
     complexity: "O(1)",
@@ -108,7 +105,6 @@ const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "pubsub|shardchannels",
     syntax: "[pattern:pattern]",
-    arity: -2,
     flags: ["pubsub", "loading", "stale"],
     since: "7.0.0",
     complexity:
@@ -119,7 +115,6 @@ const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "pubsub|shardnumsub",
     syntax: "[shardchannel...]",
-    arity: -2,
     flags: ["pubsub", "loading", "stale"],
     since: "7.0.0",
     complexity:
@@ -133,7 +128,6 @@ export const PUBLISH_COMMANDS = defineCommands("pubsub", [
   {
     name: "publish",
     syntax: "channel message",
-    arity: 3,
     channels: nameRange(1),
     flags: ["pubsub", "loading", "stale", "fast", "paused_as_write"],
     since: "2.0.0",
@@ -145,7 +139,6 @@ export const PUBLISH_COMMANDS = defineCommands("pubsub", [
   {
     name: "spublish",
     syntax: "shardchannel message",
-    arity: 3,
     keys: [shardChannels(1, 1)],
     channels: nameRange(1),
     flags: ["pubsub", "loading", "stale", "fast", "paused_as_write"],
@@ -157,7 +150,6 @@ export const PUBLISH_COMMANDS = defineCommands("pubsub", [
   },
   {
     name: "pubsub",
-    arity: -2,
     since: "2.8.0",
     complexity: "Depends on subcommand.",
     summary: "Pub/Sub introspection commands",

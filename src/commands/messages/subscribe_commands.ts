@@ -69,7 +69,6 @@ export const SUBSCRIBE_COMMANDS = defineCommands("pubsub", [
   {
     name: "subscribe",
     syntax: "channel...",
-    arity: -2,
     channels: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
     listedOnlyFlags: ["denyoom"],
@@ -81,7 +80,6 @@ export const SUBSCRIBE_COMMANDS = defineCommands("pubsub", [
   {
     name: "unsubscribe",
     syntax: "[channel...]",
-    arity: -1,
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
     since: "2.0.0",
     complexity: "O(N) where N is the number of clients already subscribed to a channel.",
@@ -91,7 +89,6 @@ export const SUBSCRIBE_COMMANDS = defineCommands("pubsub", [
   {
     name: "psubscribe",
     syntax: "pattern(pattern:pattern)...",
-    arity: -2,
     channelPatterns: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
     listedOnlyFlags: ["denyoom"],
@@ -103,7 +100,6 @@ export const SUBSCRIBE_COMMANDS = defineCommands("pubsub", [
   {
     name: "punsubscribe",
     syntax: "[pattern:pattern...]",
-    arity: -1,
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
     since: "2.0.0",
     complexity:
@@ -114,7 +110,6 @@ export const SUBSCRIBE_COMMANDS = defineCommands("pubsub", [
   {
     name: "ssubscribe",
     syntax: "shardchannel...",
-    arity: -2,
     keys: [shardChannels(1, -1)],
     channels: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed", "no_forward"],
@@ -128,7 +123,6 @@ export const SUBSCRIBE_COMMANDS = defineCommands("pubsub", [
   {
     name: "sunsubscribe",
     syntax: "[shardchannel...]",
-    arity: -1,
     keys: [shardChannels(1, -1)],
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed", "no_forward", "any_slot"],
     since: "7.0.0",

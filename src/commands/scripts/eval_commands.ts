@@ -11,7 +11,6 @@ export const EVAL_COMMANDS = defineCommands("scripting", [
   {
     name: "eval",
     syntax: "script numkeys:integer [key...] [arg...]",
-    arity: -3,
     keys: [countedKeys(2, "RW access update")],
     flags: ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua", "may_write"],
     since: "2.6.0",
@@ -22,7 +21,6 @@ export const EVAL_COMMANDS = defineCommands("scripting", [
   {
     name: "evalsha",
     syntax: "sha1 numkeys:integer [key...] [arg...]",
-    arity: -3,
     keys: [countedKeys(2, "RW access update")],
     flags: ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua", "may_write"],
     since: "2.6.0",
@@ -33,7 +31,6 @@ export const EVAL_COMMANDS = defineCommands("scripting", [
   {
     name: "eval_ro",
     syntax: "script numkeys:integer [key...] [arg...]",
-    arity: -3,
     keys: [countedKeys(2, "RO access")],
     flags: ["readonly", "noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua"],
     since: "7.0.0",
@@ -44,7 +41,6 @@ export const EVAL_COMMANDS = defineCommands("scripting", [
   {
     name: "evalsha_ro",
     syntax: "sha1 numkeys:integer [key...] [arg...]",
-    arity: -3,
     keys: [countedKeys(2, "RO access")],
     flags: ["readonly", "noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua"],
     since: "7.0.0",

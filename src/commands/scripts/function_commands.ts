@@ -141,7 +141,6 @@ const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "function|delete",
     syntax: "library-name",
-    arity: 3,
     flags: ["write", "noscript", "slow", "lua"],
     since: "7.0.0",
     complexity: "O(1)",
@@ -151,7 +150,6 @@ const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "function|dump",
-    arity: 2,
     flags: ["noscript", "slow", "lua"],
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions",
@@ -161,7 +159,6 @@ const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "function|flush",
     syntax: "[async(ASYNC | SYNC)]",
-    arity: -2,
     flags: ["write", "noscript", "slow", "lua"],
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions deleted",
@@ -171,7 +168,6 @@ const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "function|kill",
-    arity: 2,
     flags: ["noscript", "allow_busy", "slow", "lua"],
     since: "7.0.0",
     complexity: "O(1)",
@@ -182,7 +178,6 @@ const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "function|list",
     syntax: "[LIBRARYNAME=library-name-pattern] [WITHCODE]",
-    arity: -2,
     flags: ["noscript", "slow", "lua"],
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions",
@@ -193,7 +188,6 @@ const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "function|load",
     syntax: "[REPLACE] function-code",
-    arity: -3,
     flags: ["write", "denyoom", "noscript", "slow", "lua"],
     since: "7.0.0",
     complexity: "O(1) (considering compilation time is redundant)",
@@ -204,7 +198,6 @@ const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "function|restore",
     syntax: "serialized-value [policy(FLUSH | APPEND | REPLACE)]",
-    arity: -3,
     flags: ["write", "denyoom", "noscript", "slow", "lua"],
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions on the payload",
@@ -214,7 +207,6 @@ const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "function|stats",
-    arity: 2,
     flags: ["noscript", "allow_busy", "slow", "lua"],
     since: "7.0.0",
     complexity: "O(1)",
@@ -228,7 +220,6 @@ export const FUNCTION_COMMANDS = defineCommands("scripting", [
   {
     name: "fcall",
     syntax: "function numkeys:integer [key...] [arg...]",
-    arity: -3,
     keys: [countedKeys(2, "RW access update")],
     flags: ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua", "may_write"],
     since: "7.0.0",
@@ -239,7 +230,6 @@ export const FUNCTION_COMMANDS = defineCommands("scripting", [
   {
     name: "fcall_ro",
     syntax: "function numkeys:integer [key...] [arg...]",
-    arity: -3,
     keys: [countedKeys(2, "RO access")],
     flags: ["readonly", "noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua"],
     since: "7.0.0",
@@ -249,7 +239,6 @@ export const FUNCTION_COMMANDS = defineCommands("scripting", [
   },
   {
     name: "function",
-    arity: -2,
     helpCategories: ["scripting"],
     since: "7.0.0",
     summary: "Function commands",

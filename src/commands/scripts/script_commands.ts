@@ -53,7 +53,6 @@ const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "script|exists",
     syntax: "sha1...",
-    arity: -3,
     flags: ["noscript", "slow", "lua"],
     since: "2.6.0",
     complexity: "O(N)",
@@ -64,7 +63,6 @@ const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "script|flush",
     syntax: "[async(ASYNC | SYNC)]@6.2.0",
-    arity: -2,
     flags: ["noscript", "slow", "lua"],
     since: "2.6.0",
     complexity: "O(N)",
@@ -74,7 +72,6 @@ const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "script|kill",
-    arity: 2,
     flags: ["noscript", "allow_busy", "slow", "lua"],
     since: "2.6.0",
     complexity: "O(1)",
@@ -85,7 +82,6 @@ const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "script|show",
     syntax: "sha1",
-    arity: 3,
     flags: ["noscript", "stale"],
     since: "8.0.0",
     complexity: "O(1)",
@@ -96,7 +92,6 @@ const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "script|load",
     syntax: "script",
-    arity: 3,
     flags: ["noscript", "stale", "slow", "lua"],
     since: "2.6.0",
     complexity: "O(N) with N being the length in bytes of the script body.",
@@ -108,7 +103,6 @@ const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
 
 export const SCRIPT_COMMANDS = defineCommands("scripting", [{
   name: "script",
-  arity: -2,
   helpCategories: ["scripting"],
   since: "2.6.0",
   summary: "Script cache commands",

@@ -219,7 +219,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|cat",
     syntax: "[categoryname]",
-    arity: -2,
     flags: ["noscript", "loading", "stale"],
     since: "6.0.0",
     complexity: "O(1) since the categories and commands are a fixed set.",
@@ -229,7 +228,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|deluser",
     syntax: "username...",
-    arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     since: "6.0.0",
     complexity: "O(1) amortized time considering the typical user.",
@@ -240,7 +238,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|dryrun",
     syntax: "username command [arg...]",
-    arity: -4,
     // The tested command may contain secrets too.
     secrets: argumentsFrom(4),
     flags: ["admin", "noscript", "loading", "stale"],
@@ -252,7 +249,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|genpass",
     syntax: "[bits:integer]",
-    arity: -2,
     flags: ["noscript", "loading", "stale"],
     since: "6.0.0",
     complexity: "O(1)",
@@ -262,7 +258,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|getuser",
     syntax: "username",
-    arity: 3,
     flags: ["admin", "noscript", "loading", "stale"],
     since: "6.0.0",
     complexity:
@@ -272,7 +267,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "acl|list",
-    arity: 2,
     flags: ["admin", "noscript", "loading", "stale"],
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
@@ -281,7 +275,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "acl|load",
-    arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
@@ -291,7 +284,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|log",
     syntax: "[operation(count:integer | RESET)]",
-    arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     since: "6.0.0",
     complexity: "O(N) with N being the number of entries shown.",
@@ -300,7 +292,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "acl|save",
-    arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "slow"],
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
@@ -311,7 +302,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|setuser",
     syntax: "username [rule...]",
-    arity: -3,
     secrets: argumentsFrom(2),
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     since: "6.0.0",
@@ -322,7 +312,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "acl|users",
-    arity: 2,
     flags: ["admin", "noscript", "loading", "stale"],
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
@@ -331,7 +320,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "acl|whoami",
-    arity: 2,
     flags: ["noscript", "loading", "stale"],
     since: "6.0.0",
     complexity: "O(1)",
@@ -342,7 +330,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
 
 export const ACL_COMMANDS = defineCommands("server", [{
   name: "acl",
-  arity: -2,
   since: "6.0.0",
   complexity: "Depends on subcommand.",
   summary: "Access control commands",

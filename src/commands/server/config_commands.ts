@@ -207,7 +207,6 @@ function secretValues({ batch, first, argCount }: Invocation): number[] {
 const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "config|resetstat",
-    arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     since: "2.0.0",
     complexity: "O(1)",
@@ -217,7 +216,6 @@ const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "config|rewrite",
-    arity: 2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     since: "2.8.0",
     complexity: "O(1)",
@@ -228,7 +226,6 @@ const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "config|get",
     syntax: "parameter(parameter)...",
-    arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow"],
     since: "2.0.0",
     complexity: "O(N)",
@@ -238,7 +235,6 @@ const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "config|set",
     syntax: "parameter_value(parameter value)...",
-    arity: -4,
     secrets: secretValues,
     flags: ["admin", "noscript", "loading", "stale", "slow"],
     since: "2.0.0",
@@ -252,7 +248,6 @@ const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
 export const CONFIG_COMMANDS = defineCommands("server", [
   {
     name: "config",
-    arity: -2,
     since: "2.0.0",
     summary: "Configuration commands",
     subcommands: CONFIG_SUBCOMMANDS,

@@ -87,7 +87,6 @@ const DEBUG_SUBCOMMANDS: readonly CommandRow[] = [
 export const DEBUG_COMMANDS = defineCommands("server", [
   {
     name: "debug",
-    arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "protected"],
     since: "1.0.0",
     summary: "Commands for testing",

@@ -148,7 +148,6 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
   {
     ...LATENCY_SUBCOMMAND,
     name: "latency|doctor",
-    arity: 2,
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return a readable report of latency events",
     run: doctor,
@@ -157,7 +156,6 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
     ...LATENCY_SUBCOMMAND,
     name: "latency|graph",
     syntax: "event",
-    arity: 3,
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return an ASCII graph of a latency event",
     run: graph,
@@ -165,7 +163,6 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "latency|histogram",
     syntax: "[command...]",
-    arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     since: "7.0.0",
     complexity: "O(N)",
@@ -177,7 +174,6 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
     ...LATENCY_SUBCOMMAND,
     name: "latency|history",
     syntax: "event",
-    arity: 3,
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the samples of a latency event",
     run: history,
@@ -185,7 +181,6 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
   {
     ...LATENCY_SUBCOMMAND,
     name: "latency|latest",
-    arity: 2,
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the latest and the worst sample of each latency event",
     run: latest,
@@ -194,7 +189,6 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
     ...LATENCY_SUBCOMMAND,
     name: "latency|reset",
     syntax: "[event...]",
-    arity: -2,
     tips: "request_policy:all_nodes response_policy:agg_sum",
     summary: "Delete the samples of latency events",
     run: reset,
@@ -204,7 +198,6 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
 export const LATENCY_COMMANDS = defineCommands("server", [
   {
     name: "latency",
-    arity: -2,
     since: "2.8.13",
     summary: "Latency monitoring commands",
     subcommands: LATENCY_SUBCOMMANDS,

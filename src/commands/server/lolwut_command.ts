@@ -39,7 +39,6 @@ export const LOLWUT_COMMANDS = defineCommands("server", [
   {
     name: "lolwut",
     syntax: "[VERSION=version:integer]",
-    arity: -1,
     flags: ["readonly", "fast"],
     unlistedFlags: ["loading"],
     since: "5.0.0",

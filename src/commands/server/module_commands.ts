@@ -28,7 +28,6 @@ const CHANGES_MODULES = {
 const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "module|list",
-    arity: 2,
     flags: ["admin", "noscript"],
     unlistedFlags: ["loading"],
     since: "4.0.0",
@@ -41,7 +40,6 @@ const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
     ...CHANGES_MODULES,
     name: "module|load",
     syntax: "path [arg...]",
-    arity: -3,
     since: "4.0.0",
     summary: "Not supported: modules cannot be loaded",
   },
@@ -49,7 +47,6 @@ const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
     ...CHANGES_MODULES,
     name: "module|loadex",
     syntax: "path [{CONFIG=configs(name value)}...] [ARGS=args(arg)...]",
-    arity: -3,
     since: "7.0.0",
     summary: "Not supported: modules cannot be loaded",
   },
@@ -57,7 +54,6 @@ const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
     ...CHANGES_MODULES,
     name: "module|unload",
     syntax: "name",
-    arity: 3,
     since: "4.0.0",
     summary: "Not supported: modules cannot be unloaded",
   },
@@ -66,7 +62,6 @@ const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
 export const MODULE_COMMANDS = defineCommands("server", [
   {
     name: "module",
-    arity: -2,
     since: "4.0.0",
     complexity: "Depends on subcommand.",
     summary: "Module commands",

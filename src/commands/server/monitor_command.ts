@@ -13,7 +13,6 @@ function monitor(c: CommandContext): void {
 export const MONITOR_COMMANDS = defineCommands("server", [
   {
     name: "monitor",
-    arity: 1,
     flags: ["admin", "noscript", "loading", "stale"],
     since: "1.0.0",
     summary: "Stream every command that the server runs",

@@ -81,7 +81,6 @@ function isSnapshotRunning(c: CommandContext): boolean {
 export const PERSISTENCE_COMMANDS = defineCommands("server", [
   {
     name: "save",
-    arity: 1,
     flags: ["admin", "noscript", "no_async_loading", "no_multi", "slow"],
     since: "1.0.0",
     complexity: "O(N) where N is the total number of keys in all databases",
@@ -91,7 +90,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
   {
     name: "bgsave",
     syntax: "[SCHEDULE]@3.2.2",
-    arity: -1,
     flags: ["admin", "noscript", "no_async_loading", "slow"],
     since: "1.0.0",
     complexity: "O(1)",
@@ -100,7 +98,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
   },
   {
     name: "bgrewriteaof",
-    arity: 1,
     flags: ["admin", "noscript", "no_async_loading", "slow"],
     since: "1.0.0",
     complexity: "O(1)",
@@ -109,7 +106,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
   },
   {
     name: "lastsave",
-    arity: 1,
     flags: ["stale", "fast", "slow"],
     listedOnlyFlags: ["loading"],
     categories: ["admin", "dangerous"],
@@ -121,7 +117,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
   },
   {
     name: "compact",
-    arity: 1,
     flags: ["admin", "noscript", "no_multi", "slow"],
     since: OWN_SINCE,
     complexity: "O(N) where N is the total number of keys in all databases",

@@ -50,7 +50,6 @@ function groupRole({ reply }: CommandContext, { members }: GroupFacts): void {
 export const ROLE_COMMANDS = defineCommands("server", [
   {
     name: "role",
-    arity: 1,
     flags: ["noscript", "loading", "stale", "fast"],
     categories: ["admin", "dangerous"],
     since: "2.8.12",

@@ -86,7 +86,6 @@ function stats(c: CommandContext): void {
 
 const FLUSH = {
   syntax: "[async(ASYNC@4.0.0 | SYNC@6.2.0)]",
-  arity: -1,
   flags: ["write", "slow", "small_effects"],
   categories: ["keyspace", "dangerous"],
   family: "delete",
@@ -98,7 +97,6 @@ const FLUSH = {
 export const SERVER_COMMANDS = defineCommands("server", [
   {
     name: "dbsize",
-    arity: 1,
     flags: ["readonly", "fast"],
     categories: ["keyspace"],
     since: "1.0.0",
@@ -122,7 +120,6 @@ export const SERVER_COMMANDS = defineCommands("server", [
   {
     name: "info",
     syntax: "[section...]",
-    arity: -1,
     flags: ["loading", "stale", "slow"],
     categories: ["dangerous"],
     since: "1.0.0",
@@ -133,7 +130,6 @@ export const SERVER_COMMANDS = defineCommands("server", [
   },
   {
     name: "time",
-    arity: 1,
     flags: ["loading", "stale", "fast", "no_keyspace"],
     since: "2.6.0",
     complexity: "O(1)",
@@ -144,7 +140,6 @@ export const SERVER_COMMANDS = defineCommands("server", [
   {
     name: "shutdown",
     syntax: "[nosave_save(NOSAVE | SAVE)] [NOW]@7.0.0 [FORCE]@7.0.0 [ABORT]@7.0.0",
-    arity: -1,
     flags: ["admin", "noscript", "loading", "stale", "no_multi", "allow_busy", "slow"],
     since: "1.0.0",
     complexity: "O(N)",
@@ -153,7 +148,6 @@ export const SERVER_COMMANDS = defineCommands("server", [
   },
   {
     name: "stats",
-    arity: 1,
     flags: ["loading", "stale", "slow"],
     since: OWN_SINCE,
     complexity: "O(1)",

@@ -75,7 +75,6 @@ const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "slowlog|get",
     syntax: "[count:integer]",
-    arity: -2,
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
     since: "2.2.12",
     complexity: "O(N)",
@@ -85,7 +84,6 @@ const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "slowlog|len",
-    arity: 2,
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
     since: "2.2.12",
     complexity: "O(1)",
@@ -95,7 +93,6 @@ const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: "slowlog|reset",
-    arity: 2,
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
     since: "2.2.12",
     complexity: "O(N)",
@@ -108,7 +105,6 @@ const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
 export const SLOW_LOG_COMMANDS = defineCommands("server", [
   {
     name: "slowlog",
-    arity: -2,
     since: "2.2.12",
     summary: "Slow log commands",
     subcommands: SLOW_LOG_SUBCOMMANDS,

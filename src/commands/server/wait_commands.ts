@@ -82,7 +82,6 @@ export const WAIT_COMMANDS = defineCommands("generic", [
   {
     name: "wait",
     syntax: "numreplicas:integer timeout:integer",
-    arity: 3,
     flags: ["blocking"],
     categories: ["connection"],
     since: "3.0.0",
@@ -94,7 +93,6 @@ export const WAIT_COMMANDS = defineCommands("generic", [
   {
     name: "waitaof",
     syntax: "numlocal:integer numreplicas:integer timeout:integer",
-    arity: 4,
     flags: ["blocking"],
     categories: ["connection"],
     since: "7.2.0",

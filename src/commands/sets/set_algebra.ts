@@ -155,7 +155,6 @@ function sintercard(c: CommandContext): void {
 
 const COMBINES_SETS = {
   syntax: "key...",
-  arity: -2,
   keys: [keyRange(1, -1, "RO access")],
   kind: READ_ALL,
   flags: ["slow"],
@@ -165,7 +164,6 @@ const COMBINES_SETS = {
 
 const STORES_COMBINATION = {
   syntax: "destination:key key#1...",
-  arity: -3,
   keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
   kind: CHANGE_ALL,
   flags: ["denyoom", "slow"],
@@ -183,7 +181,6 @@ export const SET_ALGEBRA_COMMANDS = defineCommands("set", [
   {
     name: "sintercard",
     syntax: "numkeys:integer key... [LIMIT=limit:integer]",
-    arity: -3,
     keys: [countedKeys(1, "RO access")],
     kind: READ_ALL,
     flags: ["slow"],

@@ -142,7 +142,6 @@ export const SET_SAMPLING_COMMANDS = defineCommands("set", [
   {
     name: "spop",
     syntax: "key [count:integer]@3.2.0",
-    arity: -2,
     keys: [keyAt(1, "RW access delete")],
     kind: CHANGE,
     flags: ["fast", "slow"],
@@ -155,7 +154,6 @@ export const SET_SAMPLING_COMMANDS = defineCommands("set", [
   {
     name: "srandmember",
     syntax: "key [count:integer]@2.6.0",
-    arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
@@ -168,7 +166,6 @@ export const SET_SAMPLING_COMMANDS = defineCommands("set", [
   {
     name: "sscan",
     syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer]",
-    arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],

@@ -95,7 +95,6 @@ export const SET_COMMANDS = defineCommands("set", [
   {
     name: "sadd",
     syntax: "key member...",
-    arity: -3,
     keys: [keyAt(1, "RW insert")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
@@ -107,7 +106,6 @@ export const SET_COMMANDS = defineCommands("set", [
   {
     name: "srem",
     syntax: "key member...",
-    arity: -3,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -119,7 +117,6 @@ export const SET_COMMANDS = defineCommands("set", [
   {
     name: "smove",
     syntax: "source:key destination:key#1 member",
-    arity: 4,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
     flags: ["fast", "small_effects"],
@@ -131,7 +128,6 @@ export const SET_COMMANDS = defineCommands("set", [
   {
     name: "sismember",
     syntax: "key member",
-    arity: 3,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
@@ -143,7 +139,6 @@ export const SET_COMMANDS = defineCommands("set", [
   {
     name: "smismember",
     syntax: "key member...",
-    arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
@@ -155,7 +150,6 @@ export const SET_COMMANDS = defineCommands("set", [
   {
     name: "scard",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
@@ -167,7 +161,6 @@ export const SET_COMMANDS = defineCommands("set", [
   {
     name: "smembers",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     since: "1.0.0",

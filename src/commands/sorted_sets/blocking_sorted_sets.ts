@@ -48,7 +48,6 @@ function bzmpop(c: CommandContext): void {
 
 const BLOCKING_POP = {
   syntax: "key... timeout:double",
-  arity: -3,
   keys: [keyRange(1, -2, "RW access delete")],
   kind: CHANGE_ALL,
   flags: ["blocking", "fast"],
@@ -72,7 +71,6 @@ export const BLOCKING_SORTED_SET_COMMANDS = defineCommands("sorted-set", [
   {
     name: "bzmpop",
     syntax: "timeout:double numkeys:integer key... where(MIN | MAX) [COUNT=count:integer]",
-    arity: -5,
     keys: [countedKeys(2, "RW access delete")],
     kind: CHANGE_ALL,
     flags: ["blocking"],

@@ -222,14 +222,12 @@ function zintercard(c: CommandContext): void {
 }
 
 const COMBINES_SETS = {
-  arity: -3,
   keys: [countedKeys(1, "RO access")],
   kind: READ_ALL,
   flags: ["slow"],
 } as const;
 
 const STORES_COMBINATION = {
-  arity: -4,
   keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
   kind: CHANGE_ALL,
   flags: ["denyoom", "slow"],

@@ -191,7 +191,6 @@ function zscan(c: CommandContext): void {
 
 const POP = {
   syntax: "key [count:integer]",
-  arity: -2,
   keys: [keyAt(1, "RW access delete")],
   kind: CHANGE,
   flags: ["fast", "slow_with_count"],
@@ -215,7 +214,6 @@ export const SORTED_SET_POP_COMMANDS = defineCommands("sorted-set", [
   {
     name: "zmpop",
     syntax: "numkeys:integer key... where(MIN | MAX) [COUNT=count:integer]",
-    arity: -4,
     keys: [countedKeys(1, "RW access delete")],
     kind: CHANGE_ALL,
     flags: ["slow"],
@@ -227,7 +225,6 @@ export const SORTED_SET_POP_COMMANDS = defineCommands("sorted-set", [
   {
     name: "zrandmember",
     syntax: "key [options(count:integer [WITHSCORES])]",
-    arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
@@ -240,7 +237,6 @@ export const SORTED_SET_POP_COMMANDS = defineCommands("sorted-set", [
   {
     name: "zscan",
     syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOSCORES]",
-    arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],

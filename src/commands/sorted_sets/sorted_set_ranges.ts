@@ -182,14 +182,12 @@ function removeCommand(
 }
 
 const READS_RANGE = {
-  arity: -4,
   keys: [keyAt(1, "RO access")],
   kind: READ,
   complexity: "O(log(N)+M)",
 } as const;
 
 const REMOVES_RANGE = {
-  arity: 4,
   keys: [keyAt(1, "RW delete")],
   kind: CHANGE,
   flags: ["slow"],
@@ -263,7 +261,6 @@ export const SORTED_SET_RANGE_COMMANDS = defineCommands("sorted-set", [
     name: "zrangestore",
     syntax: "dst:key src:key#1 min max [sortby(BYSCORE | BYLEX)] [REV] " +
       "[LIMIT=offset_count(offset:integer count:integer)]",
-    arity: -5,
     keys: [keyAt(1, "OW update"), keyAt(2, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
@@ -275,7 +272,6 @@ export const SORTED_SET_RANGE_COMMANDS = defineCommands("sorted-set", [
   {
     name: "zcount",
     syntax: "key min:double max:double",
-    arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
@@ -287,7 +283,6 @@ export const SORTED_SET_RANGE_COMMANDS = defineCommands("sorted-set", [
   {
     name: "zlexcount",
     syntax: "key min max",
-    arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],

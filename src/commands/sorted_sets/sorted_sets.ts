@@ -193,7 +193,6 @@ export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
     name: "zadd",
     syntax: "key [condition(NX | XX)]@3.0.2 [comparison(GT | LT)]@6.2.0 [CH/change]@3.0.2 " +
       "[INCR/increment]@3.0.2 score_member(score:double member)...",
-    arity: -4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
@@ -205,7 +204,6 @@ export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
   {
     name: "zincrby",
     syntax: "key increment:integer member",
-    arity: 4,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
@@ -217,7 +215,6 @@ export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
   {
     name: "zrem",
     syntax: "key member...",
-    arity: -3,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast"],
@@ -229,7 +226,6 @@ export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
   {
     name: "zcard",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
@@ -242,7 +238,6 @@ export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
     ...READS_MEMBER,
     name: "zscore",
     syntax: "key member",
-    arity: 3,
     since: "1.2.0",
     complexity: "O(1)",
     summary: "Return a member's score",
@@ -252,7 +247,6 @@ export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
     ...READS_MEMBER,
     name: "zmscore",
     syntax: "key member...",
-    arity: -3,
     since: "6.2.0",
     complexity: "O(N)",
     summary: "Return the scores of several members",
@@ -262,7 +256,6 @@ export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
     ...READS_MEMBER,
     name: "zrank",
     syntax: "key member [WITHSCORE]@7.2.0",
-    arity: -3,
     since: "2.0.0",
     complexity: "O(log(N))",
     summary: "Return a member's rank in ascending order",
@@ -272,7 +265,6 @@ export const SORTED_SET_COMMANDS = defineCommands("sorted-set", [
     ...READS_MEMBER,
     name: "zrevrank",
     syntax: "key member [WITHSCORE]@7.2.0",
-    arity: -3,
     since: "2.0.0",
     complexity: "O(log(N))",
     summary: "Return a member's rank in descending order",

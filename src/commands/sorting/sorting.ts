@@ -160,7 +160,6 @@ export const SORT_COMMANDS = defineCommands("generic", [
     syntax: "key [BY=pattern:pattern#1] [LIMIT=offset_count(offset:integer count:integer)] " +
       "[{GET=pattern:pattern#1}...] [order(ASC | DESC)] [ALPHA/sorting] " +
       "[STORE=destination:key#2]",
-    arity: -2,
     keys: [keyAt(1, "RO access"), derivedKeys("RO access"), {
       ...keyAfter("STORE", 2, SORT_OPTIONS, "OW update"),
       isPositionListed: false,
@@ -179,7 +178,6 @@ export const SORT_COMMANDS = defineCommands("generic", [
     name: "sort_ro",
     syntax: "key [BY=pattern:pattern#1] [LIMIT=offset_count(offset:integer count:integer)] " +
       "[{GET=pattern:pattern#1}...] [order(ASC | DESC)] [ALPHA/sorting]",
-    arity: -2,
     keys: [keyAt(1, "RO access"), derivedKeys("RO access")],
     kind: READ,
     flags: ["slow", "undeclared_keys"],

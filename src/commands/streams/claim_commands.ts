@@ -290,7 +290,6 @@ export const CLAIM_COMMANDS = defineCommands("stream", [
   {
     name: "xautoclaim",
     syntax: "key group consumer min-idle-time start [COUNT=count:integer] [JUSTID]",
-    arity: -6,
     keys: [keyAt(1, "RW delete")],
     names: [consumerName(nameRange(3))],
     kind: CHANGE,
@@ -306,7 +305,6 @@ export const CLAIM_COMMANDS = defineCommands("stream", [
     syntax: "key group consumer min-idle-time id... [IDLE=ms:integer] " +
       "[TIME=unix-time-milliseconds:unix-time] [RETRYCOUNT=count:integer] [FORCE] [JUSTID] " +
       "[LASTID=id]",
-    arity: -6,
     keys: [keyAt(1, "RW update")],
     names: [consumerName(nameRange(3))],
     kind: CHANGE,
@@ -321,7 +319,6 @@ export const CLAIM_COMMANDS = defineCommands("stream", [
     name: "xnack",
     syntax: "key group mode(SILENT | FAIL | FATAL) IDS=ids(numids:integer id...) " +
       "[RETRYCOUNT=count:integer] [FORCE]",
-    arity: -7,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast"],

@@ -235,7 +235,6 @@ export const DEDUPLICATION_COMMANDS = defineCommands("stream", [
   {
     name: "xcfgset",
     syntax: "key [IDMP-DURATION=idmp-duration:integer] [IDMP-MAXSIZE=idmp-maxsize:integer]",
-    arity: -2,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast"],
@@ -248,7 +247,6 @@ export const DEDUPLICATION_COMMANDS = defineCommands("stream", [
   {
     name: "xidmprecord",
     syntax: "key pid iid stream-id",
-    arity: 5,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],

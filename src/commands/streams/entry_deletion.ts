@@ -132,7 +132,6 @@ export const ENTRY_DELETION_COMMANDS = defineCommands("stream", [
   {
     name: "xdel",
     syntax: "key id...",
-    arity: -3,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -144,7 +143,6 @@ export const ENTRY_DELETION_COMMANDS = defineCommands("stream", [
   {
     name: "xdelex",
     syntax: `key ${DELETION_SYNTAX}`,
-    arity: -5,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast"],
@@ -157,7 +155,6 @@ export const ENTRY_DELETION_COMMANDS = defineCommands("stream", [
   {
     name: "xackdel",
     syntax: `key group ${DELETION_SYNTAX}`,
-    arity: -6,
     keys: [keyAt(1, "RW update delete")],
     kind: CHANGE,
     flags: ["fast"],

@@ -149,7 +149,6 @@ const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "xgroup|create",
     syntax: "key groupname id(id | '$'/new_id) [MKSTREAM] [ENTRIESREAD=entries_read:integer]",
-    arity: -5,
     keys: [keyAt(2, "RW insert")],
     names: [groupName(nameRange(3))],
     kind: CHANGE,
@@ -163,7 +162,6 @@ const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "xgroup|createconsumer",
     syntax: "key groupname consumername",
-    arity: 5,
     keys: [keyAt(2, "RW insert")],
     names: [consumerName(nameRange(4))],
     kind: CHANGE,
@@ -176,7 +174,6 @@ const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "xgroup|delconsumer",
     syntax: "key groupname consumername",
-    arity: 5,
     keys: [keyAt(2, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],
@@ -188,7 +185,6 @@ const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "xgroup|destroy",
     syntax: "key groupname",
-    arity: 4,
     keys: [keyAt(2, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],
@@ -200,7 +196,6 @@ const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "xgroup|setid",
     syntax: "key groupname id(id | '$'/new_id) [ENTRIESREAD=entries_read:integer]",
-    arity: -5,
     keys: [keyAt(2, "RW update")],
     kind: CHANGE,
     since: "5.0.0",
@@ -213,7 +208,6 @@ const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
 export const GROUP_COMMANDS = defineCommands("stream", [
   {
     name: "xgroup",
-    arity: -2,
     helpCategories: ["stream"],
     since: "5.0.0",
     complexity: "Depends on subcommand.",

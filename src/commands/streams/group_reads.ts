@@ -328,7 +328,6 @@ export const GROUP_READ_COMMANDS = defineCommands("stream", [
     name: "xreadgroup",
     syntax: "GROUP=group_consumer(group consumer) [COUNT=count:integer] " +
       "[BLOCK=milliseconds:integer] [CLAIM=min-idle-time:integer] [NOACK] STREAMS=streams(key... id...)",
-    arity: -7,
     keys: [streamKeys(4, READ_OPTIONS, "RO access")],
     names: [consumerName(nameAfter("GROUP", 1, { ...READ_OPTIONS, STREAMS: Infinity }))],
     kind: CHANGE_ALL,

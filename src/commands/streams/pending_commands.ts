@@ -140,7 +140,6 @@ export const PENDING_COMMANDS = defineCommands("stream", [
   {
     name: "xack",
     syntax: "key group id...",
-    arity: -4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -153,7 +152,6 @@ export const PENDING_COMMANDS = defineCommands("stream", [
     name: "xpending",
     syntax: "key group [filters([IDLE=min-idle-time:integer]@6.2.0 start end count:integer " +
       "[consumer])]",
-    arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],

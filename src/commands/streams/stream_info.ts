@@ -230,7 +230,6 @@ const INFO_SUBCOMMANDS: readonly CommandRow[] = [
     ...INSPECTS_STREAM,
     name: "xinfo|consumers",
     syntax: "key groupname",
-    arity: 4,
     tips: "nondeterministic_output",
     summary: "List the consumers of a group",
     run: consumersInfo,
@@ -239,7 +238,6 @@ const INFO_SUBCOMMANDS: readonly CommandRow[] = [
     ...INSPECTS_STREAM,
     name: "xinfo|groups",
     syntax: "key",
-    arity: 3,
     summary: "List the consumer groups of a stream",
     run: groupsInfo,
   },
@@ -247,7 +245,6 @@ const INFO_SUBCOMMANDS: readonly CommandRow[] = [
     ...INSPECTS_STREAM,
     name: "xinfo|stream",
     syntax: "key [FULL=full([COUNT=count:integer])]",
-    arity: -3,
     flags: ["slow"],
     summary: "Return information about a stream",
     run: info,
@@ -257,7 +254,6 @@ const INFO_SUBCOMMANDS: readonly CommandRow[] = [
 export const INFO_COMMANDS = defineCommands("stream", [
   {
     name: "xinfo",
-    arity: -2,
     helpCategories: ["stream"],
     since: "5.0.0",
     complexity: "Depends on subcommand.",

@@ -81,7 +81,6 @@ export const STREAM_RANGE_COMMANDS = defineCommands("stream", [
   {
     name: "xrange",
     syntax: "key start end [COUNT=count:integer]",
-    arity: -4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
@@ -93,7 +92,6 @@ export const STREAM_RANGE_COMMANDS = defineCommands("stream", [
   {
     name: "xrevrange",
     syntax: "key end start [COUNT=count:integer]",
-    arity: -4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],

@@ -119,7 +119,6 @@ export const STREAM_READ_COMMANDS = defineCommands("stream", [
   {
     name: "xread",
     syntax: "[COUNT=count:integer] [BLOCK=milliseconds:integer] STREAMS=streams(key... id...)",
-    arity: -4,
     keys: [streamKeys(1, READ_OPTIONS, "RO access")],
     kind: READ_ALL,
     flags: ["blocking", "slow"],

@@ -175,7 +175,6 @@ export const STREAM_COMMANDS = defineCommands("stream", [
       "[trim(strategy(MAXLEN | MINID@6.2.0) [operator('='/equal " +
       "| '~'/approximately)] threshold [LIMIT=count:integer]@6.2.0)] id_or_auto('*'/auto_id | " +
       "id) field_value(field value)...",
-    arity: -5,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
@@ -188,7 +187,6 @@ export const STREAM_COMMANDS = defineCommands("stream", [
   {
     name: "xlen",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
@@ -201,7 +199,6 @@ export const STREAM_COMMANDS = defineCommands("stream", [
     name: "xsetid",
     syntax: "key last-id [ENTRIESADDED=entries_added:integer]@7.0.0 " +
       "[MAXDELETEDID=max_deleted_entry_id]@7.0.0",
-    arity: -3,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],
@@ -216,7 +213,6 @@ export const STREAM_COMMANDS = defineCommands("stream", [
     syntax: "key trim(strategy(MAXLEN | MINID@6.2.0) [operator('='/equal | " +
       "'~'/approximately)] threshold [LIMIT=count:integer]@6.2.0 " +
       "[condition(KEEPREF | DELREF | ACKED)])",
-    arity: -4,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],

@@ -226,7 +226,6 @@ export const BITFIELD_COMMANDS = defineCommands("bitmap", [
       "write([OVERFLOW=wrap_sat_fail(WRAP | SAT | FAIL)] " +
       "write_operation(SET=encoding_offset_value(encoding offset:integer value:integer) | " +
       "INCRBY=encoding_offset_increment(encoding offset:integer increment:integer))))...]",
-    arity: -2,
     keys: [keyAt(1, "RW access update variable_flags", bitfieldKeyFlags)],
     kind: CHANGE,
     flags: ["denyoom"],
@@ -238,7 +237,6 @@ export const BITFIELD_COMMANDS = defineCommands("bitmap", [
   {
     name: "bitfield_ro",
     syntax: "key [{GET=encoding_offset(encoding offset:integer)}...]",
-    arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],

@@ -303,7 +303,6 @@ export const BITOP_COMMANDS = defineCommands("bitmap", [
   {
     name: "bitop",
     syntax: "operation(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey:key key#1...",
-    arity: -4,
     keys: [keyAt(2, "OW update"), keyRange(3, -1, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],

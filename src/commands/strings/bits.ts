@@ -158,7 +158,6 @@ export const BIT_COMMANDS = defineCommands("bitmap", [
   {
     name: "setbit",
     syntax: "key offset:integer value:integer",
-    arity: 4,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom"],
@@ -170,7 +169,6 @@ export const BIT_COMMANDS = defineCommands("bitmap", [
   {
     name: "getbit",
     syntax: "key offset:integer",
-    arity: 3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
@@ -182,7 +180,6 @@ export const BIT_COMMANDS = defineCommands("bitmap", [
   {
     name: "bitcount",
     syntax: "key [range(start:integer [end-unit(end:integer [unit(BYTE | BIT)]@7.0.0)])]",
-    arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],
@@ -195,7 +192,6 @@ export const BIT_COMMANDS = defineCommands("bitmap", [
     name: "bitpos",
     syntax: "key bit:integer [index(start:integer [end_index(end:integer [index_unit(BYTE | " +
       "BIT)]@7.0.0)])]",
-    arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["slow"],

@@ -319,7 +319,6 @@ export const BOUNDED_COUNTER_COMMANDS = defineCommands("string", [
       "[SATURATE] [LBOUND=lowerbound] [UBOUND=upperbound] [expiration(EX=seconds:integer | " +
       "PX=milliseconds:integer | EXAT=unix-time-seconds:unix-time | " +
       "PXAT=unix-time-milliseconds:unix-time | PERSIST)] [ENX]",
-    arity: -2,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],

@@ -110,7 +110,6 @@ export const CONDITION_COMMANDS = defineCommands("string", [
     name: "delex",
     syntax: "key [condition(IFEQ=ifeq-value | IFNE=ifne-value | IFDEQ=ifdeq-digest | " +
       "IFDNE=ifdne-digest)]",
-    arity: -2,
     keys: [
       keyAt(
         1,
@@ -129,7 +128,6 @@ export const CONDITION_COMMANDS = defineCommands("string", [
   {
     name: "delifeq",
     syntax: "key value",
-    arity: 3,
     keys: [keyAt(1, "RM delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
@@ -143,7 +141,6 @@ export const CONDITION_COMMANDS = defineCommands("string", [
   {
     name: "digest",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast", "slow"],

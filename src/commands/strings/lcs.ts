@@ -176,7 +176,6 @@ export const LCS_COMMANDS = defineCommands("string", [
   {
     name: "lcs",
     syntax: "key1:key key2:key [LEN] [IDX] [MINMATCHLEN=len:integer] [WITHMATCHLEN]",
-    arity: -3,
     keys: [keyRange(1, 2, "RO access")],
     kind: READ_EACH,
     flags: ["slow"],

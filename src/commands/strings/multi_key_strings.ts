@@ -106,7 +106,6 @@ export const MULTI_KEY_STRING_COMMANDS = defineCommands("string", [
     syntax: "numkeys:integer data(key value)... [condition(NX | XX)] " +
       "[expiration(EX=seconds:integer | PX=milliseconds:integer | " +
       "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | KEEPTTL)]",
-    arity: -4,
     keys: [countedKeys(1, "OW update", 2)],
     valueArgument: -1,
     kind: CHANGE_ALL,
@@ -120,7 +119,6 @@ export const MULTI_KEY_STRING_COMMANDS = defineCommands("string", [
   {
     name: "mgetx",
     syntax: "key...",
-    arity: -2,
     keys: [keyRange(1, -1, "RO access")],
     kind: READ_EACH,
     flags: ["fast", "slow"],

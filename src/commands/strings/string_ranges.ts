@@ -96,7 +96,6 @@ export const STRING_RANGE_COMMANDS = defineCommands("string", [
   {
     name: "getrange",
     syntax: "key start:integer end:integer",
-    arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     since: "2.4.0",
@@ -107,7 +106,6 @@ export const STRING_RANGE_COMMANDS = defineCommands("string", [
   {
     name: "substr",
     syntax: "key start:integer end:integer",
-    arity: 4,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     since: "1.0.0",
@@ -119,7 +117,6 @@ export const STRING_RANGE_COMMANDS = defineCommands("string", [
   {
     name: "setrange",
     syntax: "key offset:integer value",
-    arity: 4,
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom"],
@@ -131,7 +128,6 @@ export const STRING_RANGE_COMMANDS = defineCommands("string", [
   {
     name: "incrbyfloat",
     syntax: "key increment:double",
-    arity: 3,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["denyoom", "fast"],

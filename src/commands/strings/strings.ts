@@ -259,7 +259,6 @@ const SETS_STRING = {
 
 const SETS_MANY = {
   syntax: "key_value(key value)...",
-  arity: -3,
   valueArgument: -1,
   kind: CHANGE_ALL,
   flags: ["denyoom", "slow", "small_effects"],
@@ -272,7 +271,6 @@ export const STRING_COMMANDS = defineCommands("string", [
     name: "get",
     cachedRead: CACHED_READ,
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
@@ -284,7 +282,6 @@ export const STRING_COMMANDS = defineCommands("string", [
   {
     name: "mget",
     syntax: "key...",
-    arity: -2,
     keys: [keyRange(1, -1, "RO access")],
     kind: READ_EACH,
     flags: ["fast", "slow"],
@@ -304,7 +301,6 @@ export const STRING_COMMANDS = defineCommands("string", [
       "[expiration(EX=seconds:integer@2.6.12 | PX=milliseconds:integer@2.6.12 | " +
       "EXAT=unix-time-seconds:unix-time@6.2.0 | PXAT=unix-time-milliseconds:unix-time@6.2.0 | " +
       "KEEPTTL@6.0.0)]",
-    arity: -3,
     keys: [keyAt(1, "RW access update variable_flags", setKeyFlags)],
     valueArgument: 2,
     kind: CHANGE,
@@ -319,7 +315,6 @@ export const STRING_COMMANDS = defineCommands("string", [
     ...SETS_STRING,
     name: "put",
     syntax: "key value",
-    arity: 3,
     valueArgument: 2,
     since: OWN_SINCE,
     summary: "Set the value of a key, which in the text protocol is the rest of the line",
@@ -328,7 +323,6 @@ export const STRING_COMMANDS = defineCommands("string", [
   {
     name: "setnx",
     syntax: "key value",
-    arity: 3,
     keys: [keyAt(1, "OW insert")],
     valueArgument: 2,
     kind: CHANGE,
@@ -343,7 +337,6 @@ export const STRING_COMMANDS = defineCommands("string", [
     ...SETS_STRING,
     name: "setex",
     syntax: "key seconds:integer value",
-    arity: 4,
     valueArgument: 3,
     since: "2.0.0",
     deprecated: ["2.6.12", "SET with EX"],
@@ -354,7 +347,6 @@ export const STRING_COMMANDS = defineCommands("string", [
     ...SETS_STRING,
     name: "psetex",
     syntax: "key milliseconds:integer value",
-    arity: 4,
     valueArgument: 3,
     since: "2.6.0",
     deprecated: ["2.6.12", "SET with PX"],
@@ -364,7 +356,6 @@ export const STRING_COMMANDS = defineCommands("string", [
   {
     name: "getset",
     syntax: "key value",
-    arity: 3,
     keys: [keyAt(1, "RW access update")],
     valueArgument: 2,
     kind: CHANGE,
@@ -378,7 +369,6 @@ export const STRING_COMMANDS = defineCommands("string", [
   {
     name: "getdel",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RW access delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects", "reports_misses"],
@@ -409,7 +399,6 @@ export const STRING_COMMANDS = defineCommands("string", [
     cachedRead: CACHED_READ,
     syntax: "key [expiration(EX=seconds:integer | PX=milliseconds:integer | " +
       "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | PERSIST)]",
-    arity: -2,
     keys: [keyAt(1, "RW access update")],
     kind: CHANGE,
     flags: ["fast", "small_effects", "reports_misses"],
@@ -421,7 +410,6 @@ export const STRING_COMMANDS = defineCommands("string", [
   {
     name: "append",
     syntax: "key value",
-    arity: 3,
     keys: [keyAt(1, "RW insert")],
     valueArgument: 2,
     kind: CHANGE,
@@ -434,7 +422,6 @@ export const STRING_COMMANDS = defineCommands("string", [
   {
     name: "strlen",
     syntax: "key",
-    arity: 2,
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],

@@ -72,7 +72,6 @@ function* readVectors(
 export const VECTOR_COMMANDS = defineCommands("string", [{
   name: "vecget",
   syntax: "FP32=dimensions:integer PREFIX=prefix IDS=ids",
-  arity: 7,
   keys: [keyPrefixes(4, 4, "RO access")],
   flags: ["slow"],
   since: OWN_SINCE,

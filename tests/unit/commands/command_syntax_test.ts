@@ -1,7 +1,7 @@
 // The notation for the arguments of a command.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";
-import { parseSyntax } from "../../../src/commands/command_syntax.ts";
+import { arityOf, parseSyntax } from "../../../src/commands/command_syntax.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 
 Deno.test("parseSyntax() reads types, tokens, choices, repetition and versions", () => {
@@ -49,4 +49,13 @@ Deno.test("parseSyntax() either accepts a corrupted syntax or throws a SyntaxErr
     }),
     { numRuns: 2000 },
   );
+});
+
+Deno.test("arityOf() counts the required words, and is negative if more may follow", () => {
+  assert.equal(arityOf("a", ""), 1);
+  assert.equal(arityOf("a|b", "key EX=seconds"), 5);
+  assert.equal(arityOf("a", "key [count]"), -2);
+  assert.equal(arityOf("a", "pair(key value)..."), -3);
+  assert.equal(arityOf("a", "side(LEFT | RIGHT)"), 2);
+  assert.equal(arityOf("a", "ttl(EX=seconds | PERSIST)"), -2);
 });
