@@ -113,16 +113,11 @@ export function readPieces(
   for (let at = 0; at < count;) at += copyPiece(from, offset + at, count - at, to, at);
 }
 
-/** Copies `count` bytes at `offset` to the same offset in another value. */
-export function copyPieces(
-  from: PiecewiseBytes,
-  to: PiecewiseBytes,
-  offset: number,
-  count: number,
-): void {
+/** Copies the first `count` bytes to the start of another value. */
+export function copyPieces(from: PiecewiseBytes, to: PiecewiseBytes, count: number): void {
   const locator = locatorOf(from);
-  for (let at = offset, end = offset + count; at < end;) {
-    const pieceBytes = locator.seek(at, end - at);
+  for (let at = 0; at < count;) {
+    const pieceBytes = locator.seek(at, count - at);
     fillPieces(to, at, locator.memory, locator.start, locator.start + pieceBytes);
     at += pieceBytes;
   }

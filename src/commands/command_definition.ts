@@ -229,11 +229,6 @@ export interface CommandDefinition {
   /** Redis's command tips, separated by spaces. */
   readonly tips?: string;
   readonly summary: string;
-  /**
-   * The arguments of a valid call, for tests, where `syntax` is not enough to generate one. Keys
-   * are written as `<type>`; `tests/support/data/sample_calls.ts` lists the types.
-   */
-  readonly example?: string;
 
   /**
    * Loads code that the handler needs. Returns null if the code is ready, and otherwise a promise

@@ -42,8 +42,6 @@ export interface KeyService {
   readonly isDue: boolean;
   /** `shards` must be write-locked, and include the shards of the changed keys. */
   serve(shards: HeldShards): void;
-  /** Serves the blocked clients later instead. No lock may be held. */
-  postpone(): void;
 }
 
 /** Runs write commands under their locks. One per worker. */

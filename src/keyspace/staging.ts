@@ -166,7 +166,7 @@ export class Staging {
     const { oldBytes, old } = this.#pinCurrent(shard, key, nowMs);
     const block = this.stage(shard, oldBytes + added.length, nowMs, oldBytes);
     if (block !== null) {
-      if (old !== null) copyPieces(old, block, 0, oldBytes);
+      if (old !== null) copyPieces(old, block, oldBytes);
       fillPieces(block, oldBytes, added);
       this.#staged.push({ argument, block, oldBytes, oldPage: old === null ? -1 : old.firstPage });
     }
@@ -191,7 +191,7 @@ export class Staging {
       old?.release();
       return false;
     }
-    if (old !== null) copyPieces(old, block, 0, oldBytes);
+    if (old !== null) copyPieces(old, block, oldBytes);
     // Pages are not zeroed on allocation.
     clearPieces(block, oldBytes, block.lengthBytes);
     const oldPage = old === null ? -1 : old.firstPage;
@@ -215,7 +215,7 @@ export class Staging {
       return false;
     }
     const oldBytes = old.lengthBytes;
-    copyPieces(old, block, 0, oldBytes);
+    copyPieces(old, block, oldBytes);
     this.#staged.push({ argument, block, oldBytes, oldPage: old.firstPage, old });
     return true;
   }
@@ -262,7 +262,7 @@ export class Staging {
     if (staged.oldBytes !== record.valueBytesOf(shard, ref) || staged.oldPage !== page) {
       return false;
     }
-    if (page < 0) copyPieces(stringValue(shard, ref), staged.block, 0, staged.oldBytes);
+    if (page < 0) copyPieces(stringValue(shard, ref), staged.block, staged.oldBytes);
     return true;
   }
 
@@ -366,7 +366,7 @@ export class Staging {
 
   #moveToShard(from: StagedBlock, shard: Shard, nowMs: number): StagedBlock | null {
     const block = this.stage(shard, from.lengthBytes, nowMs);
-    if (block !== null) copyPieces(from, block, 0, from.lengthBytes);
+    if (block !== null) copyPieces(from, block, from.lengthBytes);
     from.discard();
     return block;
   }

@@ -60,8 +60,6 @@ export const BARE_FRAME: JsonFrame = { result: "", error: "", end: "" };
 export class JsonWriter implements ReplyWriter {
   /** The number of top-level replies since `begin()`. */
   count = 0;
-  /** Whether the last top-level reply was nil. */
-  isNil = false;
   /** The text of the last top-level reply if it was an error, and otherwise null. */
   errorText: string | null = null;
   /** Whether everything written since `begin()` is ASCII, not counting value sources. */
@@ -92,7 +90,6 @@ export class JsonWriter implements ReplyWriter {
       this.#frameBytes = frameBytes(frame);
     }
     this.count = 0;
-    this.isNil = false;
     this.errorText = null;
     this.isAscii = true;
     this.#depth = 0;
@@ -214,7 +211,6 @@ export class JsonWriter implements ReplyWriter {
 
   nil(): void {
     this.#beginElement();
-    if (this.#depth === 0) this.isNil = true;
     this.#literal(this.#isName() ? NULL_NAME : NULL);
     this.#end();
   }
@@ -337,7 +333,6 @@ export class JsonWriter implements ReplyWriter {
 
   #beginReply(frameIndex: 0 | 1): void {
     const out = this.out;
-    this.isNil = false;
     this.errorText = null;
     if (this.count++ > 0) {
       out.ensure(1);

@@ -65,14 +65,6 @@ export function messagesReservationBytes(maxmemoryBytes: number): number {
   return tablesFor(maxmemoryBytes).reduce((sum, table) => sum + storeReservationBytes(table), 0);
 }
 
-/**
- * Allocates a table of names. `shardCount` must be a power of two. Listing all names scans each
- * shard separately.
- */
-export function createNameMemory(maxBytes: number, shardCount: number): StoreMemory {
-  return createStoreMemory(nameTable(maxBytes, shardCount));
-}
-
 function tablesFor(maxmemoryBytes: number): StoreOptions[] {
   const bytesMax = Math.max(TABLE_BYTES_MIN, maxmemoryBytes);
   return [
@@ -82,6 +74,10 @@ function tablesFor(maxmemoryBytes: number): StoreOptions[] {
   ];
 }
 
-function nameTable(maxmemoryBytes: number, shardCount: number): StoreOptions {
+/**
+ * Returns the options for a table of names. `shardCount` must be a power of two. Listing all names
+ * scans each shard separately.
+ */
+export function nameTable(maxmemoryBytes: number, shardCount: number): StoreOptions {
   return { maxmemoryBytes, shardCount, maxValueBytes: 0, isKeysOnly: true };
 }

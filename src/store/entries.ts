@@ -253,7 +253,7 @@ export function prepareStaged(
 ): number {
   if (block.lengthBytes <= L.LONG_VALUE_BYTES_MAX) {
     const created = allocateString(shard, key, block.lengthBytes, expiresAtMs, softEndsAtMs);
-    if (created !== 0) copyPieces(block, stringValue(shard, created), 0, block.lengthBytes);
+    if (created !== 0) copyPieces(block, stringValue(shard, created), block.lengthBytes);
     return created;
   }
   assertOwnBlock(shard, block);
@@ -413,7 +413,7 @@ export function appendString(
   const created = allocateString(shard, key, newBytes, expiresAtMs, softEndsAtMs);
   if (created === 0) return false;
   const to = stringValue(shard, created);
-  copyPieces(stringValue(shard, ref), to, 0, oldBytes);
+  copyPieces(stringValue(shard, ref), to, oldBytes);
   fillPieces(to, oldBytes, bytes, start, end);
   linkRecord(shard, key, ref, created, NO_STAMP);
   return true;
@@ -673,7 +673,7 @@ export function moveToMemory(shard: Shard, ref: number, value: StringValue): num
     linkBlock(block);
   } else {
     if (isInParts) shard.i32[word] = part;
-    copyPieces(value, stringValue(shard, created), 0, lengthBytes);
+    copyPieces(value, stringValue(shard, created), lengthBytes);
   }
   if (isBacked(shard, created)) {
     writeReference(shard, created, referenceOf(shard, ref), readsOf(shard, ref));
@@ -792,7 +792,7 @@ function fitsInPlace(
 function copyValueIn(shard: Shard, ref: number, value: ValueRange): void {
   const count = value.end - value.start, to = valueStartOf(shard, ref);
   if (count > WORD_COPY_BYTES_MAX) {
-    if (value.parts !== undefined) copyPieces(value.parts, stringValue(shard, ref), 0, count);
+    if (value.parts !== undefined) copyPieces(value.parts, stringValue(shard, ref), count);
     else if (!isLong(shard, ref)) copyIn(value.bytes, value.start, count, shard.u8, to);
     else fillPieces(stringValue(shard, ref), 0, value.bytes, value.start, value.end);
   } else copyShort(value.view, value.start, value.end, shard.view, to);

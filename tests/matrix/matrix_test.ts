@@ -117,7 +117,7 @@ Deno.test("every command has a sample call, in which the key finder finds exactl
   assert.deepEqual(
     wrong.map(({ name }) => name),
     [],
-    "these need an `example` in their definition",
+    "these need a row in EXAMPLE_ARGUMENTS",
   );
 });
 

@@ -132,7 +132,6 @@ export const CLIENT_MODE_COMMANDS: readonly CommandRow[] = [
     unlistedFlags: ["no_multi"],
     since: OWN_SINCE,
     complexity: "O(1)",
-    example: "OFF",
     summary:
       "Apply Redis's log as of a past time, with background expiry off; used by mayfly import",
     run: replay,

@@ -63,7 +63,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.set",
     syntax: "key path value [condition(NX | XX)] [FPHA=precision(BF16 | FP16 | FP32 | FP64)]",
     since: "1.0.0",
-    example: "<json> $ 1",
     summary: "Set the value at a path, keeping the key's TTL",
   },
   {
@@ -72,7 +71,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "{triplet(key path value)}...",
     keys: [keyRange(1, -1, "RW update", 3)],
     since: "2.6.0",
-    example: "<json> $ 1 <json> $ 2",
     summary: "Set values in several documents atomically",
   },
   {
@@ -80,7 +78,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.merge",
     syntax: "key path value",
     since: "2.6.0",
-    example: "<json> $ 1",
     summary: "Apply a merge patch (RFC 7396) to the values at a path",
   },
   {
@@ -88,7 +85,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.del",
     syntax: "key [path]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Delete the values at a path",
   },
   {
@@ -96,7 +92,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.forget",
     syntax: "key [path]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Delete the values at a path, like JSON.DEL",
   },
   {
@@ -104,7 +99,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.clear",
     syntax: "key [path]",
     since: "2.0.0",
-    example: "<json> $",
     summary: "Empty the arrays and objects at a path, and set numbers to 0",
   },
   {
@@ -113,7 +107,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key [path]",
     keys: [keyAt(1, "RW access update")],
     since: "2.0.0",
-    example: "<json> $",
     summary: "Invert the booleans at a path",
   },
   {
@@ -122,7 +115,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key path value:double",
     keys: [keyAt(1, "RW access update")],
     since: "1.0.0",
-    example: "<json> $ 1",
     summary: "Add to the numbers at a path",
   },
   {
@@ -131,7 +123,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key path value:double",
     keys: [keyAt(1, "RW access update")],
     since: "1.0.0",
-    example: "<json> $ 2",
     summary: "Multiply the numbers at a path",
   },
   {
@@ -140,7 +131,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key path value:double",
     keys: [keyAt(1, "RW access update")],
     since: "1.0.0",
-    example: "<json> $ 2",
     summary: "Raise the numbers at a path to a power",
   },
   {
@@ -149,7 +139,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key [path] value",
     keys: [keyAt(1, "RW access update")],
     since: "1.0.0",
-    example: '<json> $ "a"',
     summary: "Append to the strings at a path",
   },
   {
@@ -158,7 +147,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key path value...",
     keys: [keyAt(1, "RW access update")],
     since: "1.0.0",
-    example: "<json> $ 1",
     summary: "Append values to the arrays at a path",
   },
   {
@@ -167,7 +155,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key path index:integer value...",
     keys: [keyAt(1, "RW access update")],
     since: "1.0.0",
-    example: "<json> $ 0 1",
     summary: "Insert values into the arrays at a path",
   },
   {
@@ -176,7 +163,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key [FORMAT=format(STRINGS | EXPAND1 | EXPAND)] [path] [index:integer]",
     keys: [keyAt(1, "RW access delete")],
     since: "1.0.0",
-    example: "<json> $",
     summary: "Remove and return an element of the arrays at a path",
   },
   {
@@ -185,7 +171,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax: "key path start:integer stop:integer",
     keys: [keyAt(1, "RW access delete")],
     since: "1.0.0",
-    example: "<json> $ 0 1",
     summary: "Trim the arrays at a path to a range",
   },
   {
@@ -195,7 +180,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     syntax:
       "key [INDENT=indent] [NEWLINE=newline] [SPACE=space] [FORMAT=format(STRING | EXPAND1 | EXPAND)] [path...]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Return the values at one or more paths as JSON",
   },
   {
@@ -203,7 +187,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.type",
     syntax: "key [path]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Return the types of the values at a path",
   },
   {
@@ -211,7 +194,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.strlen",
     syntax: "key [path]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Return the lengths of the strings at a path",
   },
   {
@@ -219,7 +201,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.arrlen",
     syntax: "key [path]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Return the lengths of the arrays at a path",
   },
   {
@@ -227,7 +208,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.arrindex",
     syntax: "key path value [start:integer] [stop:integer]",
     since: "1.0.0",
-    example: "<json> $ 1",
     summary: "Return the first index of a value in the arrays at a path",
   },
   {
@@ -235,7 +215,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.objlen",
     syntax: "key [path]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Return the number of members of the objects at a path",
   },
   {
@@ -243,7 +222,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.objkeys",
     syntax: "key [path]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Return the member names of the objects at a path",
   },
   {
@@ -251,7 +229,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.resp",
     syntax: "key [path]",
     since: "1.0.0",
-    example: "<json> $",
     summary: "Return the values at a path as RESP",
   },
   {
@@ -262,7 +239,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     kind: READ_EACH,
     flags: ["slow"],
     since: "1.0.0",
-    example: "<json> <json> $",
     summary: "Return the values at a path in several documents",
     begin: (c, keys) => JSON_HANDLERS.exports.reads.beginMget(c, keys),
     each: (c, index) => JSON_HANDLERS.exports.reads.mgetOne(c, index),
@@ -280,7 +256,6 @@ export const JSON_COMMANDS = defineCommands("json", [
         syntax: "key [path]",
         keys: [keyAt(2, "RO")],
         since: "1.0.0",
-        example: "<json> $",
         summary: "Return the size in bytes of the values at a path",
       },
     ],

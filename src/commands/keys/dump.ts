@@ -109,7 +109,6 @@ export const DUMP_COMMANDS = defineCommands("generic", [
     categories: ["keyspace", "dangerous"],
     since: "2.6.0",
     complexity: "O(1)",
-    example: "<new> 0 payload",
     summary: "Create a key from a DUMP payload",
     run: restore,
   },

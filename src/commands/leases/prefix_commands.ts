@@ -65,7 +65,6 @@ export const PREFIX_COMMANDS = defineCommands("generic", [{
   categories: ["keyspace", "dangerous"],
   since: OWN_SINCE,
   complexity: "O(N) where N is the number of keys in the database",
-  example: "<prefix> <prefix>",
   summary: "Delete all keys with the given prefixes, without blocking other clients",
   run: delprefix,
 }]);

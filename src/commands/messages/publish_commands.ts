@@ -144,7 +144,6 @@ export const PUBLISH_COMMANDS = defineCommands("pubsub", [
     flags: ["pubsub", "loading", "stale", "fast", "paused_as_write"],
     since: "7.0.0",
     complexity: "O(N) where N is the number of clients subscribed to the receiving shard channel.",
-    example: "<channel> hello",
     summary: "Publish a message to a shard channel",
     run: publish(SHARD_CHANNEL),
   },

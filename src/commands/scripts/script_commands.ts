@@ -85,7 +85,6 @@ const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
     flags: ["noscript", "stale"],
     since: "8.0.0",
     complexity: "O(1)",
-    example: "e0e1f9fabfc9d4800c877a703b823ac0578ff8db",
     summary: "Return the source of a cached script",
     run: show,
   },

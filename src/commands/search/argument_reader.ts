@@ -109,12 +109,10 @@ export class ArgumentReader {
     );
   }
 
-  number(min = 0, max = Number.MAX_VALUE): number {
+  number(): number {
     const value = numberOf(this.text());
-    if (value >= min && value <= max) return value;
-    this.failValue(
-      max === Number.MAX_VALUE ? `a number of at least ${min}` : `a number from ${min} to ${max}`,
-    );
+    if (value >= 0 && Number.isFinite(value)) return value;
+    this.failValue("a number of at least 0");
   }
 
   /** Reads `count argument ...` and returns the arguments. */

@@ -41,7 +41,6 @@ export const SEARCH_COMMANDS = defineCommands("search", [
     arity: -5,
     since: "1.0.0",
     complexity: "O(N) where N is the number of keys in the database.",
-    example: "index SCHEMA title TAG",
     summary: "Create a search index over hashes or JSON documents",
   },
   {
@@ -51,7 +50,6 @@ export const SEARCH_COMMANDS = defineCommands("search", [
     arity: -6,
     since: "1.0.0",
     complexity: "O(N) where N is the number of keys in the database.",
-    example: "index SCHEMA ADD title TAG",
     summary: "Add fields to a search index",
   },
   {

@@ -98,7 +98,6 @@ export const WAIT_COMMANDS = defineCommands("generic", [
     since: "7.2.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:agg_min",
-    example: "0 0 1",
     summary: "Wait until the connection's writes are synced to disk",
     run: waitaof,
   },

@@ -324,7 +324,6 @@ export const CLAIM_COMMANDS = defineCommands("stream", [
     flags: ["fast"],
     since: "8.8.0",
     complexity: "O(log N) for each entry",
-    example: "<stream> 1 FAIL IDS 1 1-1 FORCE",
     summary: "Release pending entries so that any consumer can claim them immediately",
     run: xnack,
   },

@@ -148,7 +148,6 @@ export const ENTRY_DELETION_COMMANDS = defineCommands("stream", [
     flags: ["fast"],
     since: "8.2.0",
     complexity: "O(log N) for each entry and group",
-    example: "<stream> IDS 1 1-1",
     summary: "Delete entries from a stream, with a policy for consumer group references",
     run: deleteCommand(false),
   },

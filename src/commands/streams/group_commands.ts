@@ -155,7 +155,6 @@ const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
     flags: ["denyoom"],
     since: "5.0.0",
     complexity: "O(1)",
-    example: "<stream> other $",
     summary: "Create a consumer group",
     run: create,
   },

@@ -334,7 +334,6 @@ export const GROUP_READ_COMMANDS = defineCommands("stream", [
     flags: ["blocking", "slow"],
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned; with CLAIM, also for N pending entries",
-    example: "GROUP 1 1 BLOCK 1000 STREAMS <stream> <stream> > >",
     summary: "Read or claim stream entries as a consumer of a group, optionally blocking",
     run: xreadgroup,
     hasReply: hasEntries,

@@ -124,7 +124,6 @@ export const STREAM_READ_COMMANDS = defineCommands("stream", [
     flags: ["blocking", "slow"],
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned",
-    example: "BLOCK 1000 STREAMS <stream> <stream> 0 0",
     summary: "Read new entries from streams, optionally blocking",
     run: xread,
     hasReply: hasEntries,

@@ -204,7 +204,6 @@ export const STREAM_COMMANDS = defineCommands("stream", [
     flags: ["denyoom", "fast"],
     since: "5.0.0",
     complexity: "O(1)",
-    example: "<stream> 2",
     summary: "Set the last ID of a stream",
     run: xsetid,
   },

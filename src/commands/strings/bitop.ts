@@ -308,7 +308,6 @@ export const BITOP_COMMANDS = defineCommands("bitmap", [
     flags: ["denyoom", "slow"],
     since: "2.6.0",
     complexity: "O(N)",
-    example: "AND <string> <string> <string>",
     summary: "Combine strings bitwise and store the result",
     run: bitop,
   },

@@ -76,7 +76,6 @@ export const VECTOR_COMMANDS = defineCommands("string", [{
   flags: ["slow"],
   since: OWN_SINCE,
   complexity: "O(N)",
-  example: "FP32 1 PREFIX <prefix> IDS 12345678",
   summary: "Return the vectors of many numbered keys as one string",
   run: vecget,
 }]);

@@ -123,7 +123,7 @@ export class Promotion {
     if (value.lengthBytes > LONG_VALUE_BYTES_MAX) {
       block = store.stage(shard, value.lengthBytes);
       if (block === null) return false;
-      copyPieces(value, block, 0, value.lengthBytes);
+      copyPieces(value, block, value.lengthBytes);
     }
     store.enterWrite(shard);
     // If the key has changed since it was read, there is nothing to promote, and the command finds

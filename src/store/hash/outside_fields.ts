@@ -100,7 +100,7 @@ export function copyValues(
       S.clearSegment(i32, base);
       return false;
     }
-    copyPieces(valueOf(from, lengthBytes, old), valueOf(shard, lengthBytes, value), 0, lengthBytes);
+    copyPieces(valueOf(from, lengthBytes, old), valueOf(shard, lengthBytes, value), lengthBytes);
     i32[word + 1] = value;
   }
   return true;

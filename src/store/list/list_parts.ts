@@ -192,7 +192,7 @@ export function copyLeaf(shard: Shard, leaf: number, target: Shard, created: num
       return false;
     }
     const from = valueOf(shard, lengthBytes, referenceAt(segment, index));
-    copyPieces(from, valueOf(target, lengthBytes, value), 0, lengthBytes);
+    copyPieces(from, valueOf(target, lengthBytes, value), lengthBytes);
     refer(copyTarget, copyTarget.startOf(index), lengthBytes, value);
   }
   return true;

@@ -54,7 +54,7 @@ function copyMembers(shard: Shard, leaf: number, target: Shard, created: number)
     S.clearSegment(target.i32, to);
     return false;
   }
-  copyPieces(name, valueOf(target, lengthBytes, reference), 0, lengthBytes);
+  copyPieces(name, valueOf(target, lengthBytes, reference), lengthBytes);
   setReference(target.i32, stub, reference);
   return true;
 }

@@ -176,21 +176,6 @@ export class EffectWriter {
     this.binWords(values, valueWord, valueBytes);
   }
 
-  /** Like `fieldWords()`, but copies from views. */
-  field(
-    nameView: DataView,
-    nameStart: number,
-    nameEnd: number,
-    expiresAtMs: number,
-    valueView: DataView,
-    valueStart: number,
-    valueEnd: number,
-  ): void {
-    this.bin(nameView, nameStart, nameEnd);
-    this.time(expiresAtMs);
-    this.bin(valueView, valueStart, valueEnd);
-  }
-
   /** Writes a range effect except for its `count` bytes, which the caller appends. */
   range(key: KeyBytes, offset: number, count: number): void {
     this.#writeKeyHeader(ARRAY_5, RANGE, key);

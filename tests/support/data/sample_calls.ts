@@ -1,6 +1,7 @@
 // A valid call of each command, generated from its definition, and the data that the call expects.
 import type { Command } from "../../../src/commands/command.ts";
 import { type CommandArgument, parseSyntax } from "../../../src/commands/command_syntax.ts";
+import { EXAMPLE_ARGUMENTS } from "./example_arguments.ts";
 
 /**
  * For each type that a sample may name, the commands that create such a key. `KEY` stands for its
@@ -57,9 +58,9 @@ export function hasKey({ type, arguments: parts = [] }: CommandArgument): boolea
   return type === "key" || parts.some(hasKey);
 }
 
-/** The command's `example`, or else a call generated from its `syntax`. The name comes first. */
+/** The command's example, or else a call generated from its `syntax`. The name comes first. */
 export function sampleCall(command: Command): Word[] {
-  const { example } = command.definition;
+  const example = EXAMPLE_ARGUMENTS[command.name];
   if (example === undefined) return generateCall(command, MINIMAL);
   const words = example.split(" ").filter((word) => word !== "").map((word): Word => {
     const type = /^<(\w+)>$/.exec(word)?.[1];

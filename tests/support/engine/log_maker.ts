@@ -153,7 +153,11 @@ function writeField(writer: EffectWriter, { name, expiresAtMs, value }: Field): 
   writer.reserve(FIELD_OVERHEAD_BYTES + from.end + to.end);
   if (value.length % 2 === 0) {
     writer.fieldWords(from.words, 0, from.end, expiresAtMs, to.words, 0, to.end);
-  } else writer.field(from.view, 0, from.end, expiresAtMs, to.view, 0, to.end);
+  } else {
+    writer.bin(from.view, 0, from.end);
+    writer.time(expiresAtMs);
+    writer.bin(to.view, 0, to.end);
+  }
 }
 
 function writeName(writer: EffectWriter, name: string): void {

@@ -167,7 +167,7 @@ export class StoreAccess {
         if (made !== 0) entries.linkPrepared(shard, key, made, block, 0);
         isStored = made !== 0;
       } else {
-        copyPieces(slotValue(shard, ref), block, 0, oldBytes);
+        copyPieces(slotValue(shard, ref), block, oldBytes);
         isStored = entries.appendString(shard, key, ref, range, block);
       }
     }

@@ -98,16 +98,16 @@ Deno.test("JsonWriter writes maps as objects, whatever the type of their keys", 
   });
 });
 
-Deno.test("JsonWriter reports whether the last reply was nil or an error", () => {
+Deno.test("JsonWriter reports whether the last reply was an error", () => {
   const writer = new JsonWriter(buffer(100));
   writer.begin(RESULT_FRAME);
   writer.nil();
-  assert.equal(writer.isNil, true);
+  assert.equal(writer.errorText, null);
   writer.error("ERR x");
-  assert.deepEqual([writer.isNil, writer.errorText, writer.count], [false, "ERR x", 2]);
+  assert.deepEqual([writer.errorText, writer.count], ["ERR x", 2]);
   writer.array(1);
   writer.nil();
-  assert.deepEqual([writer.isNil, writer.errorText, writer.count], [false, null, 3]);
+  assert.deepEqual([writer.errorText, writer.count], [null, 3]);
 });
 
 Deno.test("JsonWriter queues a value source as a segment, and releases an empty one", () => {

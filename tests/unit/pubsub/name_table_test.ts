@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { latin1 } from "../../../src/bytes/latin1.ts";
 import { MessageReader, MessageWriter } from "../../../src/pubsub/message_frame.ts";
-import { createNameMemory } from "../../../src/pubsub/messages_memory.ts";
+import { nameTable } from "../../../src/pubsub/messages_memory.ts";
 import { NameTable } from "../../../src/pubsub/name_table.ts";
+import { createStoreMemory } from "../../../src/store/store.ts";
 
 const encoder = new TextEncoder();
 
@@ -15,7 +16,7 @@ function look(table: NameTable, kind: number, name: string): number[] {
 }
 
 Deno.test("NameTable counts each worker's subscribers by name and kind, and drops unused names", () => {
-  const memory = createNameMemory(2 ** 22, 4), workers = 3;
+  const memory = createStoreMemory(nameTable(2 ** 22, 4)), workers = 3;
   const tables = [new NameTable(memory, workers), new NameTable(memory, workers)];
   const model = new Map<string, number[]>();
   let seed = 7;
@@ -42,7 +43,8 @@ Deno.test("NameTable counts each worker's subscribers by name and kind, and drop
 });
 
 Deno.test("NameTable rejects a name when out of memory, and accepts it once memory is free", () => {
-  const table = new NameTable(createNameMemory(2 ** 20, 1), 1), names: Uint8Array[] = [];
+  const table = new NameTable(createStoreMemory(nameTable(2 ** 20, 1)), 1),
+    names: Uint8Array[] = [];
   for (;;) {
     const name = encoder.encode(`${names.length}`.padEnd(5000, "x"));
     if (!table.change(0, name, 0, 1)) break;

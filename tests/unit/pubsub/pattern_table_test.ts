@@ -2,15 +2,16 @@
 // change.
 import assert from "node:assert/strict";
 import { PatternTable } from "../../../src/pubsub/pattern_table.ts";
-import { createNameMemory } from "../../../src/pubsub/messages_memory.ts";
+import { nameTable } from "../../../src/pubsub/messages_memory.ts";
 import { NameTable } from "../../../src/pubsub/name_table.ts";
 import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
+import { createStoreMemory } from "../../../src/store/store.ts";
 
 const encoder = new TextEncoder();
 
 function twoWorkers(ringBytes: number): PatternTable[] {
-  const names = createNameMemory(2 ** 22, 1), ring = new SharedArrayBuffer(ringBytes);
+  const names = createStoreMemory(nameTable(2 ** 22, 1)), ring = new SharedArrayBuffer(ringBytes);
   return [0, 1].map(() => new PatternTable(new NameTable(names, 2), ring, [0, 1]));
 }
 
