@@ -24,8 +24,7 @@ export function readInt32(
   const number = c.argInteger(index);
   if (number >= INT32_MIN && number <= INT32_MAX) return number;
   const isNumber = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index)) !== null;
-  c.reply.error(errorText ?? (isNumber ? OUT_OF_INT32 : NOT_AN_INTEGER));
-  return NaN;
+  return c.fail(errorText ?? (isNumber ? OUT_OF_INT32 : NOT_AN_INTEGER), NaN);
 }
 
 /** Parses a database number. If it is invalid, replies with an error and returns −1. */
@@ -37,8 +36,7 @@ export function readDatabase(c: CommandContext, index: number): number {
 /** Returns whether the database exists, and replies with an error if it does not. */
 export function isDatabase(c: CommandContext, number: number): boolean {
   if (number >= 0 && number < DATABASE_COUNT) return true;
-  c.reply.error(DATABASE_OUT_OF_RANGE);
-  return false;
+  return c.fail(DATABASE_OUT_OF_RANGE, false);
 }
 
 /** Selects a database by its client-visible number, which stays selected across SWAPDB. */

@@ -22,6 +22,5 @@ export function mayUsePrefixes(
   if (permissions === null || permissions.mayUsePrefixes(c.command, c, prefixes, access)) {
     return true;
   }
-  c.reply.error(error);
-  return false;
+  return c.fail(error, false);
 }

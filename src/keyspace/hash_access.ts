@@ -344,8 +344,7 @@ export class HashAccess extends HashReader {
       if (result > 0) continue;
       this.#discard();
       if (result < 0) return this.c.requestMemory(bytes);
-      c.reply.error(BAD_FORMAT);
-      return false;
+      return c.fail(BAD_FORMAT, false);
     }
     this.#link(keyIndex);
     return true;

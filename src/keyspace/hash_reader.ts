@@ -52,10 +52,7 @@ export class HashReader {
     this.exists = false;
     this.isNew = false;
     if (ref === 0) return 0;
-    if (c.type !== TYPE_HASH) {
-      c.reply.error(WRONG_TYPE);
-      return -1;
-    }
+    if (c.type !== TYPE_HASH) return c.fail(WRONG_TYPE, -1);
     const hash = this.hash;
     hash.open(c.shard, ref, c.nowMs);
     if (hash.isDue && !hash.isLarge && hash.liveCount() === 0) {

@@ -156,18 +156,13 @@ export class KeyAccess extends KeyReader {
   /** Like `find()`, but replies WRONGTYPE and returns −1 if the key has another type. */
   findOfType(index: number, type: number): number {
     const ref = this.find(index);
-    return ref === 0 || this.type === type ? ref : this.#failWrongType();
+    return ref === 0 || this.type === type ? ref : this.fail(WRONG_TYPE, -1);
   }
 
   /** Like `findOfType()`, but based on `findForWrite()`. */
   findOfTypeForWrite(index: number, type: number): number {
     const ref = this.findForWrite(index);
-    return ref === 0 || this.type === type ? ref : this.#failWrongType();
-  }
-
-  #failWrongType(): number {
-    this.reply.error(WRONG_TYPE);
-    return -1;
+    return ref === 0 || this.type === type ? ref : this.fail(WRONG_TYPE, -1);
   }
 
   /**

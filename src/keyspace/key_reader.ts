@@ -101,6 +101,12 @@ export class KeyReader extends CommandArguments {
     this.diskValues = new DiskValues(store);
   }
 
+  /** Replies with an error and returns `result`, by which the caller reports that it has failed. */
+  fail<Result>(error: string, result: Result): Result {
+    this.reply.error(error);
+    return result;
+  }
+
   /**
    * Looks up the key at argument `index` and counts a hit or a miss. Returns 0 if it is missing or
    * expired.
@@ -167,8 +173,7 @@ export class KeyReader extends CommandArguments {
   /** Replies WRONGTYPE and returns false unless the key found is a string. */
   requireString(): boolean {
     if (record.typeOf(this.shard, this.ref) === TYPE_STRING) return true;
-    this.reply.error(WRONG_TYPE);
-    return false;
+    return this.fail(WRONG_TYPE, false);
   }
 
   get type(): number {
@@ -194,10 +199,7 @@ export class KeyReader extends CommandArguments {
   diskCopy(): DiskCopy | null {
     const { diskValues, shard, ref } = this, copy = diskValues.copyOf(this.session, shard, ref);
     if (copy?.value != null) return copy;
-    if (copy?.isOverLimit) {
-      this.reply.error(DISK_VALUES_TOO_LARGE);
-      return null;
-    }
+    if (copy?.isOverLimit) return this.fail(DISK_VALUES_TOO_LARGE, null);
     diskValues.request(shard, ref);
     if (!this.isLocked) this.needsLock = true;
     if (this.isInTransaction) this.retry.after(() => diskValues.actions!.evictRequested());
@@ -245,8 +247,7 @@ export class KeyReader extends CommandArguments {
     }
     const found = values.of(this.shard, this.ref);
     if (typeof found === "string") {
-      this.reply.error(found === "damaged" ? VALUE_CORRUPT : OUT_OF_MEMORY);
-      return null;
+      return this.fail(found === "damaged" ? VALUE_CORRUPT : OUT_OF_MEMORY, null);
     }
     if (found !== null) return found;
     if (!this.isLocked) this.needsLock = true;

@@ -350,8 +350,7 @@ export class SetAccess {
       if (result > 0) continue;
       set.discard();
       if (result < 0) return c.requestMemory(totalBytes);
-      c.reply.error(BAD_FORMAT);
-      return false;
+      return c.fail(BAD_FORMAT, false);
     }
     this.#link(keyIndex);
     return true;

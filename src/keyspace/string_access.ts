@@ -203,10 +203,7 @@ export class StringAccess {
       const copy = c.diskCopy(), key = c.store.copyKey(c.shard, c.ref);
       return copy !== null && c.retry.after(() => c.diskValues.actions!.promote(copy, key));
     }
-    if (isCorrupt) {
-      c.reply.error(VALUE_CORRUPT);
-      return false;
-    }
+    if (isCorrupt) return c.fail(VALUE_CORRUPT, false);
     return c.retry.after(() => c.compressor.decompress(c.key(keyIndex), c.staging, c.nowMs));
   }
 

@@ -54,24 +54,23 @@ export class FunctionLoader {
   #register(l: LuaState): number {
     const lua = this.#lua, { api } = lua, found = this.#registered, count = api.lua_gettop(l);
     if (found === null) {
-      failWithTable(lua, l, "redis.register_function can only be called on FUNCTION LOAD command");
+      this.#fail(l, "redis.register_function can only be called on FUNCTION LOAD command");
     }
     if (count < 1 || count > 2) {
-      failWithTable(lua, l, "wrong number of arguments to redis.register_function");
+      this.#fail(l, "wrong number of arguments to redis.register_function");
     }
     const registered = count === 1 ? this.#named(l) : this.#positional(l);
     if (!NAME.test(registered.name)) {
-      failWithTable(
-        lua,
+      this.#fail(
         l,
         "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long",
       );
     }
     if (found.some(({ name }) => name === registered.name)) {
-      failWithTable(lua, l, "Function already exists in the library");
+      this.#fail(l, "Function already exists in the library");
     }
     const length = registered.name.length + (registered.description?.length ?? 0);
-    if (this.#textLength + length > lua.bytesMax) failWithTable(lua, l, "not enough memory");
+    if (this.#textLength + length > lua.bytesMax) this.#fail(l, "not enough memory");
     this.#textLengths.set(registered.callback, length);
     this.#textLength += length;
     found.push(registered);
@@ -81,10 +80,10 @@ export class FunctionLoader {
   #positional(l: LuaState): RegisteredFunction {
     const lua = this.#lua, { api } = lua, name = lua.text(l, 1);
     if (name === null) {
-      failWithTable(lua, l, "first argument to redis.register_function must be a string");
+      this.#fail(l, "first argument to redis.register_function must be a string");
     }
     if (api.lua_type(l, 2) !== FUNCTION) {
-      failWithTable(lua, l, "second argument to redis.register_function must be a function");
+      this.#fail(l, "second argument to redis.register_function must be a function");
     }
     return { name, description: null, flags: [], callback: api.luaL_ref(l, REGISTRY) };
   }
@@ -92,8 +91,7 @@ export class FunctionLoader {
   #named(l: LuaState): RegisteredFunction {
     const lua = this.#lua, { api } = lua;
     if (api.lua_type(l, 1) !== TABLE) {
-      failWithTable(
-        lua,
+      this.#fail(
         l,
         "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).",
       );
@@ -103,22 +101,14 @@ export class FunctionLoader {
     const text = (argument: string): string => {
       const value = api.lua_type(l, -1) === STRING ? lua.text(l, -1) : null;
       if (value === null) {
-        failWithTable(
-          lua,
-          l,
-          `${argument} argument given to redis.register_function must be a string`,
-        );
+        this.#fail(l, `${argument} argument given to redis.register_function must be a string`);
       }
       return value;
     };
     api.lua_pushnil(l);
     while (api.lua_next(l, 1) !== 0) {
       if (api.lua_type(l, -2) !== STRING) {
-        failWithTable(
-          lua,
-          l,
-          "named argument key given to redis.register_function is not a string",
-        );
+        this.#fail(l, "named argument key given to redis.register_function is not a string");
       }
       const key = lua.text(l, -2)!.toLowerCase();
       if (key === "function_name") name = text(key);
@@ -126,22 +116,18 @@ export class FunctionLoader {
       else if (key === "flags") flags = this.#flags(l);
       else if (key === "callback") {
         if (api.lua_type(l, -1) !== FUNCTION) {
-          failWithTable(
-            lua,
-            l,
-            "callback argument given to redis.register_function must be a function",
-          );
+          this.#fail(l, "callback argument given to redis.register_function must be a function");
         }
         api.lua_pushvalue(l, -1);
         callback = api.luaL_ref(l, REGISTRY);
-      } else failWithTable(lua, l, "unknown argument given to redis.register_function");
+      } else this.#fail(l, "unknown argument given to redis.register_function");
       api.lua_settop(l, -2);
     }
     if (name === null) {
-      failWithTable(lua, l, "redis.register_function must get a function name argument");
+      this.#fail(l, "redis.register_function must get a function name argument");
     }
     if (callback === 0) {
-      failWithTable(lua, l, "redis.register_function must get a callback argument");
+      this.#fail(l, "redis.register_function must get a callback argument");
     }
     return { name, description, flags, callback };
   }
@@ -150,8 +136,7 @@ export class FunctionLoader {
   #flags(l: LuaState): readonly string[] {
     const lua = this.#lua, { api } = lua, flagSet = new Set<string>();
     if (api.lua_type(l, -1) !== TABLE) {
-      failWithTable(
-        lua,
+      this.#fail(
         l,
         "flags argument to redis.register_function must be a table representing function flags",
       );
@@ -161,9 +146,13 @@ export class FunctionLoader {
       const type = api.lua_type(l, -1), flag = type === STRING ? lua.text(l, -1)! : "";
       api.lua_settop(l, -2);
       if (type === NIL) break;
-      if (!SCRIPT_FLAGS.includes(flag.toLowerCase())) failWithTable(lua, l, "unknown flag given");
+      if (!SCRIPT_FLAGS.includes(flag.toLowerCase())) this.#fail(l, "unknown flag given");
       flagSet.add(flag.toLowerCase());
     }
     return SCRIPT_FLAGS.filter((flag) => flagSet.has(flag));
+  }
+
+  #fail(l: LuaState, message: string): never {
+    failWithTable(this.#lua, l, message);
   }
 }

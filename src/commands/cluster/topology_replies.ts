@@ -153,8 +153,7 @@ function findNode(
     const member = group.members.find(({ node }) => node === id);
     if (member !== undefined) return { group, member };
   }
-  c.reply.error(`ERR Unknown node ${id.slice(0, ID_DIGITS)}`);
-  return null;
+  return c.fail(`ERR Unknown node ${id.slice(0, ID_DIGITS)}`, null);
 }
 
 function hasPrimary({ members }: GroupOfSlots): boolean {

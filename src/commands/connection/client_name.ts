@@ -10,6 +10,5 @@ import type { CommandContext } from "../context/context.ts";
 export function isNameTooLong(c: CommandContext, index: number): boolean {
   const bytes = c.argLength(index);
   if (bytes <= CLIENT_NAME_BYTES_MAX) return false;
-  c.reply.error(nameTooLong("name", bytes, CLIENT_NAME_BYTES_MAX));
-  return true;
+  return c.fail(nameTooLong("name", bytes, CLIENT_NAME_BYTES_MAX), true);
 }

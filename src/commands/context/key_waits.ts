@@ -82,16 +82,11 @@ export function readTimeout(c: CommandContext, index: number): number {
   const wholeSeconds = c.argSafeInteger(index);
   if (wholeSeconds >= 0 && wholeSeconds < 2 ** 31) return wholeSeconds * 1_000;
   const seconds = parseLongDoubleBytes(c.argBytes(index));
-  let error = "", timeoutMs = 0;
-  if (seconds === null) error = TIMEOUT_NO_NUMBER;
-  else if (typeof seconds !== "object") {
-    error = c.argBytes(index)[0] === MINUS ? TIMEOUT_NEGATIVE : TIMEOUT_OUT_OF_RANGE;
-  } else {
-    timeoutMs = Math.ceil(Number(formatLongDouble(seconds)) * 1_000);
-    if (timeoutMs + c.nowMs >= TIMEOUT_MS_MAX) error = TIMEOUT_OUT_OF_RANGE;
-    else if (timeoutMs < 0) error = TIMEOUT_NEGATIVE;
+  if (seconds === null) return c.fail(TIMEOUT_NO_NUMBER, -1);
+  if (typeof seconds !== "object") {
+    return c.fail(c.argBytes(index)[0] === MINUS ? TIMEOUT_NEGATIVE : TIMEOUT_OUT_OF_RANGE, -1);
   }
-  if (error === "") return timeoutMs;
-  c.reply.error(error);
-  return -1;
+  const timeoutMs = Math.ceil(Number(formatLongDouble(seconds)) * 1_000);
+  if (timeoutMs + c.nowMs >= TIMEOUT_MS_MAX) return c.fail(TIMEOUT_OUT_OF_RANGE, -1);
+  return timeoutMs < 0 ? c.fail(TIMEOUT_NEGATIVE, -1) : timeoutMs;
 }

@@ -34,8 +34,7 @@ export function readNumber(c: CommandContext, index: number, error = NOT_A_FLOAT
  */
 export function readUnit(c: CommandContext, index: number): number {
   for (const [name, metres] of UNITS) if (c.argIs(index, name)) return metres;
-  c.reply.error(BAD_UNIT);
-  return 0;
+  return c.fail(BAD_UNIT, 0);
 }
 
 /** Parses `longitude latitude` at argument `index`. Returns null after replying with an error. */
@@ -48,8 +47,7 @@ export function readPosition(c: CommandContext, index: number): Position | null 
     return { longitude, latitude };
   }
   const shown = `${formatSixDecimals(longitude)},${formatSixDecimals(latitude)}`;
-  c.reply.error(`ERR invalid longitude,latitude pair ${shown}`);
-  return null;
+  return c.fail(`ERR invalid longitude,latitude pair ${shown}`, null);
 }
 
 function formatSixDecimals(value: number): string {

@@ -61,10 +61,7 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
   let hasDistance = false, hasHash = false, hasPosition = false, isAny = false;
   let order: SearchRequest["order"] = "none", count = 0, storeIndex = isStore ? 1 : 0;
   let storesDistance = false, i = source + 1;
-  const fail = (error: string): null => {
-    c.reply.error(error);
-    return null;
-  };
+  const fail = (error: string) => c.fail(error, null);
   if (center === "position") {
     from = readPosition(c, 2);
     shape = from === null ? null : readCircle(c, 4);
@@ -154,8 +151,7 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
 
 function positionOfMember(c: CommandContext, index: number): Position | null {
   if (c.sortedSet.findMember(index)) return positionOf(c.sortedSet.set.score);
-  c.reply.error(NO_POSITION);
-  return null;
+  return c.fail(NO_POSITION, null);
 }
 
 /** Reads `count longitude latitude ...`. Returns null after an error reply. */
@@ -177,10 +173,7 @@ function readPolygon(c: CommandContext, index: number): Position[] | null {
 function readCircle(c: CommandContext, index: number): Shape | null {
   const radius = readNumber(c, index, BAD_RADIUS);
   if (radius !== radius) return null;
-  if (radius < 0) {
-    c.reply.error(RADIUS_NEGATIVE);
-    return null;
-  }
+  if (radius < 0) return c.fail(RADIUS_NEGATIVE, null);
   const unit = readUnit(c, index + 1);
   return unit === 0 ? null : { isCircle: true, width: radius, height: 0, unit };
 }
@@ -191,10 +184,7 @@ function readBox(c: CommandContext, index: number): Shape | null {
   if (width !== width) return null;
   const height = readNumber(c, index + 1, BAD_HEIGHT);
   if (height !== height) return null;
-  if (height < 0 || width < 0) {
-    c.reply.error(BOX_NEGATIVE);
-    return null;
-  }
+  if (height < 0 || width < 0) return c.fail(BOX_NEGATIVE, null);
   const unit = readUnit(c, index + 2);
   return unit === 0 ? null : { isCircle: false, width, height, unit };
 }

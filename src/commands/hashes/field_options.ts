@@ -46,11 +46,6 @@ export interface AccessOptions extends FieldBlock {
   expiresAtMs: number;
 }
 
-function fail(c: CommandContext, text: string): null {
-  c.reply.error(text);
-  return null;
-}
-
 /** Parses argument `index` as a field's expiry time. */
 export function readFieldExpiry(
   c: CommandContext,
@@ -113,7 +108,7 @@ export function readExpireOptions(c: CommandContext): FieldBlock & { condition: 
   for (let i = 3; i < c.argCount; i++) {
     if (c.argIs(i, "FIELDS")) {
       if (options.from === 0 && i + 2 >= c.argCount) {
-        return fail(c, "ERR FIELDS requires at least numfields and one field argument");
+        return c.fail("ERR FIELDS requires at least numfields and one field argument", null);
       }
       if (!readBlock(c, i, 1, "ERR Parameter `numFields` should be greater than 0", options)) {
         return null;
@@ -122,13 +117,13 @@ export function readExpireOptions(c: CommandContext): FieldBlock & { condition: 
       continue;
     }
     const condition = CONDITIONS.find(([word]) => c.argIs(i, word))?.[1];
-    if (condition === undefined) return fail(c, `ERR unknown argument: ${c.argExcerpt(i)}`);
+    if (condition === undefined) return c.fail(`ERR unknown argument: ${c.argExcerpt(i)}`, null);
     if (options.condition !== ALWAYS && options.condition !== condition) {
-      return fail(c, "ERR Multiple condition flags specified");
+      return c.fail("ERR Multiple condition flags specified", null);
     }
     options.condition = condition;
   }
-  return options.from === 0 ? fail(c, NO_FIELDS_ARGUMENT) : options;
+  return options.from === 0 ? c.fail(NO_FIELDS_ARGUMENT, null) : options;
 }
 
 /** Parses the arguments that follow the key in HGETEX and HSETEX. */
@@ -152,25 +147,25 @@ export function readAccessOptions(
       i = options.end - 1;
     } else if (form !== null || c.argIs(i, keepOrPersistWord)) {
       if (options.hasExpiryOption) {
-        return fail(
-          c,
+        return c.fail(
           `ERR Only one of EX, PX, EXAT, PXAT or ${keepOrPersistWord} arguments can be specified`,
+          null,
         );
       }
       options.hasExpiryOption = true;
       if (form === null) options.expiresAtMs = isSet ? KEEP_EXPIRY : 0;
-      else if (++i === c.argCount) return fail(c, "ERR missing expire time");
+      else if (++i === c.argCount) return c.fail("ERR missing expire time", null);
       // Use at least 1, because 0 would mean no TTL.
       else options.expiresAtMs = Math.max(1, readFieldExpiry(c, i, form, name));
       if (Number.isNaN(options.expiresAtMs)) return null;
     } else if (isSet && (c.argIs(i, "FXX") || c.argIs(i, "FNX"))) {
       if (options.needsFields !== null) {
-        return fail(c, "ERR Only one of FXX or FNX arguments can be specified");
+        return c.fail("ERR Only one of FXX or FNX arguments can be specified", null);
       }
       options.needsFields = c.argIs(i, "FXX");
     } else if (isSet && options.needsKey === null && (c.argIs(i, "XX") || c.argIs(i, "NX"))) {
       options.needsKey = c.argIs(i, "XX");
-    } else return fail(c, `ERR unknown argument: ${c.argExcerpt(i)}`);
+    } else return c.fail(`ERR unknown argument: ${c.argExcerpt(i)}`, null);
   }
-  return options.from === 0 ? fail(c, NO_FIELDS_ARGUMENT) : options;
+  return options.from === 0 ? c.fail(NO_FIELDS_ARGUMENT, null) : options;
 }

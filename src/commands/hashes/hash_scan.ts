@@ -100,8 +100,7 @@ export function readCount(c: CommandContext, pairsWord: string): number {
   else if (c.argCount === 4 && (count < -PAIRS_MAX || count > PAIRS_MAX)) error = OUT_OF_RANGE;
   else if (count < -RANDOM_FIELDS_MAX) error = OUT_OF_RANGE;
   else return Number(count);
-  c.reply.error(error);
-  return NaN;
+  return c.fail(error, NaN);
 }
 
 /** Replies with `count` random fields, which may repeat. */

@@ -18,10 +18,7 @@ import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
  * has replied or will be retried.
  */
 function setPairs(c: CommandContext, name: string): number {
-  if ((c.argCount & 1) !== 0) {
-    c.reply.error(wrongArity(name));
-    return -1;
-  }
+  if ((c.argCount & 1) !== 0) return c.fail(wrongArity(name), -1);
   if (c.argCount === 4 && overwriteHintedField(c, 1, 2, 3)) return 0;
   const { hash } = c;
   if (hash.findForWrite(1, true) < 0) return -1;

@@ -50,8 +50,7 @@ function merge(
 ): boolean {
   copy.load(c);
   if (mergeRegisters(registers, copy.bytes, copy.length, histogram)) return true;
-  c.reply.error(CORRUPTED_SKETCH);
-  return false;
+  return c.fail(CORRUPTED_SKETCH, false);
 }
 
 function sketchOf(c: CommandContext, copy: SketchCopy | null): Sketch {

@@ -30,8 +30,7 @@ export class SketchCopy {
       this.bytes[length] = 0;
       if (isSketch(this.bytes, length)) return true;
     }
-    c.reply.error(NO_SKETCH);
-    return false;
+    return c.fail(NO_SKETCH, false);
   }
 
   /** Loads the bytes `[from, to)`, by default all registers. */

@@ -28,30 +28,26 @@ export function readScanOptions(
   command: "HSCAN" | "SSCAN" | "ZSCAN",
 ): ScanOptions | null {
   let pattern: Uint8Array | null = null, count = COUNT_DEFAULT, hasValues = command !== "SSCAN";
-  let error = "";
-  for (let i = 3; i < c.argCount && error === ""; i++) {
+  for (let i = 3; i < c.argCount; i++) {
     const hasMore = i + 1 < c.argCount;
     if (c.argIs(i, "COUNT") && hasMore) {
       count = argPosition(c, ++i);
-      if (count !== count) error = NOT_AN_INTEGER;
-      else if (count < 1) error = SYNTAX;
+      if (count !== count) return c.fail(NOT_AN_INTEGER, null);
+      if (count < 1) return c.fail(SYNTAX, null);
     } else if (c.argIs(i, "MATCH") && hasMore) {
       pattern = c.argBytes(++i);
-      if (pattern.length > PATTERN_BYTES_MAX) error = PATTERN_TOO_LONG;
-      else if (pattern.length === 1 && pattern[0] === STAR) pattern = null;
+      if (pattern.length > PATTERN_BYTES_MAX) return c.fail(PATTERN_TOO_LONG, null);
+      if (pattern.length === 1 && pattern[0] === STAR) pattern = null;
     } else {
       const [owner, option] = Object.entries(NO_VALUES_OPTIONS).find(([, word]) =>
         c.argIs(i, word)
       ) ?? [];
+      if (owner === undefined) return c.fail(SYNTAX, null);
       if (owner === command) hasValues = false;
-      else {error = owner === undefined
-          ? SYNTAX
-          : `ERR ${option} option can only be used in ${owner}`;}
+      else return c.fail(`ERR ${option} option can only be used in ${owner}`, null);
     }
   }
-  if (error === "") return { countMin: Math.min(count, COUNT_MAX), pattern, hasValues };
-  c.reply.error(error);
-  return null;
+  return { countMin: Math.min(count, COUNT_MAX), pattern, hasValues };
 }
 
 /** Whether the name `bytes[start..end)` matches the MATCH pattern. */

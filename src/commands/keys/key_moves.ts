@@ -57,10 +57,7 @@ export function isSameKey(c: CommandContext, a: number, b: number): boolean {
 function prepareMove(c: CommandContext): boolean {
   const number = readDatabase(c, 2);
   if (number < 0) return false;
-  if (number === c.session.databaseNumber) {
-    c.reply.error(SAME_OBJECTS);
-    return false;
-  }
+  if (number === c.session.databaseNumber) return c.fail(SAME_OBJECTS, false);
   c.setTarget(TARGET, 1, c.services.settings.databaseAt(number));
   return true;
 }
@@ -81,16 +78,12 @@ function prepareCopy(c: CommandContext): boolean {
     else if (c.argIs(i, "DB") && i + 1 < c.argCount) {
       number = readDatabase(c, ++i);
       if (number < 0) return false;
-    } else {
-      c.reply.error(SYNTAX);
-      return false;
-    }
+    } else return c.fail(SYNTAX, false);
   }
   if (number !== c.session.databaseNumber) {
     c.setTarget(TARGET, 2, c.services.settings.databaseAt(number));
   } else if (isSameKey(c, 1, 2)) {
-    c.reply.error(SAME_OBJECTS);
-    return false;
+    return c.fail(SAME_OBJECTS, false);
   }
   return true;
 }

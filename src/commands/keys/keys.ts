@@ -97,20 +97,13 @@ function readCondition(c: CommandContext): Condition | null {
     else if (c.argIs(i, "XX")) condition.xx = true;
     else if (c.argIs(i, "GT")) condition.gt = true;
     else if (c.argIs(i, "LT")) condition.lt = true;
-    else {
-      c.reply.error(`ERR Unsupported option ${c.argExcerpt(i)}`);
-      return null;
-    }
+    else return c.fail(`ERR Unsupported option ${c.argExcerpt(i)}`, null);
   }
   const { nx, xx, gt, lt } = condition;
   if (nx && (xx || gt || lt)) {
-    c.reply.error("ERR NX and XX, GT or LT options at the same time are not compatible");
-    return null;
+    return c.fail("ERR NX and XX, GT or LT options at the same time are not compatible", null);
   }
-  if (gt && lt) {
-    c.reply.error("ERR GT and LT options at the same time are not compatible");
-    return null;
-  }
+  if (gt && lt) return c.fail("ERR GT and LT options at the same time are not compatible", null);
   return condition;
 }
 

@@ -72,20 +72,15 @@ function readOptions(c: CommandContext): boolean {
     const isLease = c.argIs(i, "LEASE"), isWait = c.argIs(i, "WAIT");
     // TOKEN is internal. It passes the token that a blocked client was assigned when it blocked.
     const isToken = c.session.id === 0 && c.argIs(i, "TOKEN");
-    if (!(isLease || isWait || isToken) || i + 1 === c.argCount) return fail(c, SYNTAX);
+    if (!(isLease || isWait || isToken) || i + 1 === c.argCount) return c.fail(SYNTAX, false);
     const number = c.argSafeInteger(++i);
-    if (number !== number) return fail(c, NOT_AN_INTEGER);
-    if (number < (isWait ? 0 : 1)) return fail(c, LEASE_TIME);
+    if (number !== number) return c.fail(NOT_AN_INTEGER, false);
+    if (number < (isWait ? 0 : 1)) return c.fail(LEASE_TIME, false);
     if (isLease) options.leaseMs = number;
     else if (isWait) options.waitMs = number;
     else options.token = number;
   }
   return true;
-}
-
-function fail(c: CommandContext, text: string): false {
-  c.reply.error(text);
-  return false;
 }
 
 /** Returns a copy of the key, which may outlive the command. */

@@ -18,8 +18,7 @@ export const STOPPED = -1;
 export function readListEnd(c: CommandContext, index: number): number {
   if (c.argIs(index, "LEFT")) return 1;
   if (c.argIs(index, "RIGHT")) return 0;
-  c.reply.error(SYNTAX);
-  return -1;
+  return c.fail(SYNTAX, -1);
 }
 
 /** Moves an element from the list at argument 1 to the list at argument 2, and replies with it. */
@@ -68,20 +67,17 @@ export function readPop(
   end: string,
   otherEnd: string,
 ): Pop | null {
-  const keys = argPosition(c, index), where = index + keys + 1, { reply } = c;
-  let error = keys > 0 ? "" : NUMKEYS_NOT_POSITIVE, count = 1;
-  const isEnd = error === "" && where < c.argCount && c.argIs(where, end);
-  if (error === "" && (where >= c.argCount || !isEnd && !c.argIs(where, otherEnd))) error = SYNTAX;
-  for (let i = where + 1; i < c.argCount && error === ""; i += 2) {
-    if (i > where + 1 || !c.argIs(i, "COUNT") || i + 1 === c.argCount) error = SYNTAX;
-    else {
-      count = argPosition(c, i + 1);
-      if (!(count > 0)) error = COUNT_TOO_SMALL;
-    }
+  const keys = argPosition(c, index), where = index + keys + 1;
+  if (!(keys > 0)) return c.fail(NUMKEYS_NOT_POSITIVE, null);
+  const isEnd = where < c.argCount && c.argIs(where, end);
+  if (where >= c.argCount || !isEnd && !c.argIs(where, otherEnd)) return c.fail(SYNTAX, null);
+  let count = 1;
+  for (let i = where + 1; i < c.argCount; i += 2) {
+    if (i > where + 1 || !c.argIs(i, "COUNT") || i + 1 === c.argCount) return c.fail(SYNTAX, null);
+    count = argPosition(c, i + 1);
+    if (!(count > 0)) return c.fail(COUNT_TOO_SMALL, null);
   }
-  if (error === "") return { where, isEnd, count };
-  reply.error(error);
-  return null;
+  return { where, isEnd, count };
 }
 
 /**

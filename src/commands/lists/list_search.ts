@@ -54,25 +54,22 @@ const NOT_NEGATABLE =
 /** Parses the options of LPOS. Returns null after replying with an error. */
 function readSearch(c: CommandContext): Search | null {
   const search: Search = { rank: 1, count: -1, scanMax: 0 };
-  let error = "";
-  for (let i = 3; i < c.argCount && error === ""; i += 2) {
-    if (i + 1 === c.argCount) error = SYNTAX;
-    else if (c.argIs(i, "RANK")) {
+  for (let i = 3; i < c.argCount; i += 2) {
+    if (i + 1 === c.argCount) return c.fail(SYNTAX, null);
+    if (c.argIs(i, "RANK")) {
       search.rank = argPosition(c, i + 1);
-      if (search.rank !== search.rank) error = NOT_AN_INTEGER;
-      else if (c.argText(i + 1) === INT64_MIN) error = NOT_NEGATABLE;
-      else if (search.rank === 0) error = LPOS_RANK;
+      if (search.rank !== search.rank) return c.fail(NOT_AN_INTEGER, null);
+      if (c.argText(i + 1) === INT64_MIN) return c.fail(NOT_NEGATABLE, null);
+      if (search.rank === 0) return c.fail(LPOS_RANK, null);
     } else if (c.argIs(i, "COUNT")) {
       search.count = argPosition(c, i + 1);
-      if (!(search.count >= 0)) error = LPOS_COUNT;
+      if (!(search.count >= 0)) return c.fail(LPOS_COUNT, null);
     } else if (c.argIs(i, "MAXLEN")) {
       search.scanMax = argPosition(c, i + 1);
-      if (!(search.scanMax >= 0)) error = LPOS_MAXLEN;
-    } else error = SYNTAX;
+      if (!(search.scanMax >= 0)) return c.fail(LPOS_MAXLEN, null);
+    } else return c.fail(SYNTAX, null);
   }
-  if (error === "") return search;
-  c.reply.error(error);
-  return null;
+  return search;
 }
 
 /** LPOS key element [RANK rank] [COUNT count] [MAXLEN elements] */

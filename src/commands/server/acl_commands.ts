@@ -36,8 +36,7 @@ function decodeArguments(c: CommandContext, from: number): string[] | null {
         shortAscii(c.bytes, c.argStart(i), c.argEnd(i)) ?? strictDecoder.decode(c.argBytes(i)),
       );
     } catch {
-      c.reply.error("ERR user names and ACL rules must be valid UTF-8");
-      return null;
+      return c.fail("ERR user names and ACL rules must be valid UTF-8", null);
     }
   }
   return texts;

@@ -73,8 +73,7 @@ function spop(c: CommandContext): void {
 function readPopCount(c: CommandContext): number {
   const count = c.argInteger(2);
   if (count >= 0) return count;
-  c.reply.error(OUT_OF_RANGE_POSITIVE);
-  return NaN;
+  return c.fail(OUT_OF_RANGE_POSITIVE, NaN);
 }
 
 /** SRANDMEMBER key [count] */
@@ -98,8 +97,7 @@ function readCount(c: CommandContext): number {
   const count = c.argInteger(2);
   if (count >= -RANDOM_FIELDS_MAX) return count;
   const isLeast = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2)) === INT64_MIN;
-  c.reply.error(count !== count ? NOT_AN_INTEGER : isLeast ? OUT_OF_LONG_RANGE : OUT_OF_RANGE);
-  return NaN;
+  return c.fail(count !== count ? NOT_AN_INTEGER : isLeast ? OUT_OF_LONG_RANGE : OUT_OF_RANGE, NaN);
 }
 
 /** Replies with `count` random members, which may repeat. */

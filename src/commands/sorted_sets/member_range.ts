@@ -33,21 +33,18 @@ export class MemberRange {
       this.#min = argPosition(c, minIndex);
       this.#max = argPosition(c, maxIndex);
       if (this.#min === this.#min && this.#max === this.#max) return true;
-      c.reply.error(NOT_AN_INTEGER);
-      return false;
+      return c.fail(NOT_AN_INTEGER, false);
     }
     this.#isMinOpen = firstByte(c, minIndex) === EXCLUSIVE_PREFIX;
     this.#isMaxOpen = firstByte(c, maxIndex) === EXCLUSIVE_PREFIX;
     if (kind === "lex") {
       if (isLexBound(c, minIndex) && isLexBound(c, maxIndex)) return true;
-      c.reply.error(BAD_LEX_RANGE);
-      return false;
+      return c.fail(BAD_LEX_RANGE, false);
     }
     this.#min = scoreBound(c, minIndex, this.#isMinOpen);
     this.#max = scoreBound(c, maxIndex, this.#isMaxOpen);
     if (this.#min === this.#min && this.#max === this.#max) return true;
-    c.reply.error(BAD_SCORE_RANGE);
-    return false;
+    return c.fail(BAD_SCORE_RANGE, false);
   }
 
   /** Sets `from` and `to`. With `isReverse`, the bounds of a rank range count from the end. */

@@ -146,10 +146,7 @@ export function openSources(
         return null;
       }
       found.push(source);
-    } else {
-      c.reply.error(WRONG_TYPE);
-      return null;
-    }
+    } else return c.fail(WRONG_TYPE, null);
   }
   return found;
 }

@@ -52,8 +52,7 @@ function readKeyCount(c: CommandContext, at: number): number {
     error = `ERR at least 1 input key is needed for '${c.argExcerpt(0).toLowerCase()}' command`;
   } else if (keys > c.argCount - at - 1) error = SYNTAX;
   else return keys;
-  c.reply.error(error);
-  return NaN;
+  return c.fail(error, NaN);
 }
 
 /**
@@ -67,10 +66,6 @@ function readKeyCount(c: CommandContext, at: number): number {
 function readRequest(c: CommandContext, at: number, operation: Operation): Request | null {
   const keys = readKeyCount(c, at), from = at + 1;
   const sources = keys === keys ? openSources(c, from, at + keys) : null;
-  const fail = (error: string): null => {
-    c.reply.error(error);
-    return null;
-  };
   if (sources === null) return null;
   const isCombined = operation === "union" || operation === "inter";
   let weights: number[] | null = null, aggregate = AGGREGATES.SUM, hasScores = false, limit = 0;
@@ -80,18 +75,18 @@ function readRequest(c: CommandContext, at: number, operation: Operation): Reque
       weights = [];
       for (let key = 0; key < keys; key++) {
         const weight = parseDouble(c.bytes, c.argStart(++i), c.argEnd(i));
-        if (weight !== weight) return fail(BAD_WEIGHT);
+        if (weight !== weight) return c.fail(BAD_WEIGHT, null);
         weights.push(weight);
       }
     } else if (isCombined && c.argIs(i, "AGGREGATE") && left >= 1) {
       const named = AGGREGATES[c.argText(++i).toUpperCase()];
-      if (named === undefined) return fail(SYNTAX);
+      if (named === undefined) return c.fail(SYNTAX, null);
       aggregate = named;
     } else if (operation === "card" && c.argIs(i, "LIMIT") && left >= 1) {
       limit = argPosition(c, ++i);
-      if (!(limit >= 0)) return fail(LIMIT_NEGATIVE);
+      if (!(limit >= 0)) return c.fail(LIMIT_NEGATIVE, null);
     } else if (operation !== "card" && at === 1 && c.argIs(i, "WITHSCORES")) hasScores = true;
-    else return fail(SYNTAX);
+    else return c.fail(SYNTAX, null);
   }
   return { sources, weights, aggregate, hasScores, limit };
 }

@@ -55,7 +55,7 @@ function readRange(
       options.offset = argPosition(c, ++i);
       options.limit = argPosition(c, ++i);
       if (options.offset !== options.offset || options.limit !== options.limit) {
-        return fail(c, NOT_AN_INTEGER);
+        return c.fail(NOT_AN_INTEGER, false);
       }
     } else if (isReverse === null && !options.isReverse && c.argIs(i, "REV")) {
       options.isReverse = true;
@@ -63,18 +63,13 @@ function readRange(
       options.kind = "lex";
     } else if (kind === null && options.kind === "rank" && c.argIs(i, "BYSCORE")) {
       options.kind = "score";
-    } else return fail(c, SYNTAX);
+    } else return c.fail(SYNTAX, false);
   }
-  if (options.limit !== -1 && options.kind === "rank") return fail(c, LIMIT_WITH_RANKS);
-  if (options.hasScores && options.kind === "lex") return fail(c, LEX_WITH_SCORES);
+  if (options.limit !== -1 && options.kind === "rank") return c.fail(LIMIT_WITH_RANKS, false);
+  if (options.hasScores && options.kind === "lex") return c.fail(LEX_WITH_SCORES, false);
   // In a reversed score or lexical range, the upper bound comes first.
   const isSwapped = options.isReverse && options.kind !== "rank";
   return range.read(c, options.kind, isSwapped ? at + 1 : at, isSwapped ? at : at + 1);
-}
-
-function fail(c: CommandContext, error: string): false {
-  c.reply.error(error);
-  return false;
 }
 
 /**

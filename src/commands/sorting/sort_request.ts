@@ -46,10 +46,6 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
     gets: [],
     storeIndex: 0,
   };
-  const fail = (error: string): null => {
-    c.reply.error(error);
-    return null;
-  };
   for (let i = 2; i < c.argCount; i++) {
     const left = c.argCount - i - 1;
     if (c.argIs(i, "ASC")) request.isDescending = false;
@@ -58,7 +54,7 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
     else if (c.argIs(i, "LIMIT") && left >= 2) {
       request.offset = argPosition(c, ++i);
       request.limit = argPosition(c, ++i);
-      if (Number.isNaN(request.offset + request.limit)) return fail(NOT_AN_INTEGER);
+      if (Number.isNaN(request.offset + request.limit)) return c.fail(NOT_AN_INTEGER, null);
     } else if (mayStore && c.argIs(i, "STORE") && left >= 1) request.storeIndex = ++i;
     else if (c.argIs(i, "BY") && left >= 1) {
       request.by = parseKeyPattern(c.argBytes(++i));
@@ -68,7 +64,7 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
       const pattern = parseKeyPattern(c.argBytes(++i));
       if (!mayUsePattern(c, "GET", pattern)) return null;
       request.gets.push(pattern);
-    } else return fail(SYNTAX);
+    } else return c.fail(SYNTAX, null);
   }
   return request;
 }
@@ -81,6 +77,5 @@ function mayUsePattern(c: CommandContext, option: "BY" | "GET", { key }: KeyPatt
   if (!mayUsePrefixes(c, EVERY_KEY, READS, patternDenied(option))) return false;
   if (key === null || c.services.cluster?.slots.isShared !== true) return true;
   if (slotOfPrefix(key.prefix) === slotOf(c.argBytes(1))) return true;
-  c.reply.error(patternInOtherSlots(option));
-  return false;
+  return c.fail(patternInOtherSlots(option), false);
 }

@@ -31,8 +31,7 @@ const RESTARTS_MAX = 3;
  */
 function isSortable(c: CommandContext): boolean {
   if (c.find(1) === 0 || SORTABLE.includes(c.type)) return true;
-  c.reply.error(WRONG_TYPE);
-  return false;
+  return c.fail(WRONG_TYPE, false);
 }
 
 /** Sorts, and returns the reply. No lock is held, except those of a transaction. */
@@ -105,8 +104,7 @@ function prepareSort(c: CommandContext): boolean {
   c.runners.countLookups(job.lookup.hits, job.lookup.misses);
   makeCurrent(job, job.reader.isWatching);
   if (typeof job.result !== "string") return true;
-  c.reply.error(job.result);
-  return false;
+  return c.fail(job.result, false);
 }
 
 /** Stores what `prepareSort()` has sorted. */

@@ -40,8 +40,7 @@ function findGroup(c: CommandContext): Group | null {
 function readMinIdle(c: CommandContext, command: string): number {
   const ms = argPosition(c, 4);
   if (ms === ms) return Math.max(0, ms);
-  c.reply.error(errors.badNumber("min-idle-time", command));
-  return -1;
+  return c.fail(errors.badNumber("min-idle-time", command), -1);
 }
 
 /** Replies with the claimed entries, or with only their IDs. */

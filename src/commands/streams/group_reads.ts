@@ -77,8 +77,7 @@ function planReads(c: CommandContext, options: ReadArguments): StreamRead[] | nu
     const group = findGroup(c, keyIndex, groupIndex), at = keyIndex + streams;
     if (group === null) return null;
     if (isCharacter(c, at, "$") || isCharacter(c, at, "+")) {
-      c.reply.error(errors.meaninglessId(c.argText(at)));
-      return null;
+      return c.fail(errors.meaninglessId(c.argText(at)), null);
     }
     if (isCharacter(c, at, ">")) {
       const key = streams === 1 ? "" : latin1(c.argBytes(keyIndex));

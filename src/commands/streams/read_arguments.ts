@@ -25,42 +25,38 @@ export interface ReadArguments {
 
 /** Parses the options. Returns null after replying with an error. */
 export function readArguments(c: CommandContext, command: string): ReadArguments | null {
-  const { reply, argCount } = c, hasGroup = command === "xreadgroup";
-  const fail = (error: string) => {
-    reply.error(error);
-    return null;
-  };
+  const { argCount } = c, hasGroup = command === "xreadgroup";
   let countMax = 0, blockMs = -1, claimIdleMs = -1, noAck = false, groupIndex = 0;
   for (let i = 1; i < argCount; i++) {
     const more = argCount - 1 - i;
     if (c.argIs(i, "BLOCK") && more > 0) {
       blockMs = argPosition(c, ++i);
-      if (blockMs !== blockMs) return fail(errors.BLOCK_NO_INTEGER);
-      if (blockMs < 0) return fail(TIMEOUT_NEGATIVE);
+      if (blockMs !== blockMs) return c.fail(errors.BLOCK_NO_INTEGER, null);
+      if (blockMs < 0) return c.fail(TIMEOUT_NEGATIVE, null);
     } else if (c.argIs(i, "CLAIM") && more > 0) {
-      if (!hasGroup) return fail(errors.CLAIM_OF_XREAD);
+      if (!hasGroup) return c.fail(errors.CLAIM_OF_XREAD, null);
       claimIdleMs = argPosition(c, ++i);
-      if (claimIdleMs !== claimIdleMs) return fail(errors.CLAIM_NO_INTEGER);
-      if (claimIdleMs < 0) return fail(errors.CLAIM_NEGATIVE);
+      if (claimIdleMs !== claimIdleMs) return c.fail(errors.CLAIM_NO_INTEGER, null);
+      if (claimIdleMs < 0) return c.fail(errors.CLAIM_NEGATIVE, null);
     } else if (c.argIs(i, "COUNT") && more > 0) {
       countMax = argPosition(c, ++i);
       if (countMax !== countMax) return c.failNotInteger(), null;
     } else if (c.argIs(i, "STREAMS") && more > 0) {
-      if (more % 2 !== 0) return fail(errors.unbalanced(command));
-      if (hasGroup && groupIndex === 0) return fail(errors.NO_GROUP_OPTION);
+      if (more % 2 !== 0) return c.fail(errors.unbalanced(command), null);
+      if (hasGroup && groupIndex === 0) return c.fail(errors.NO_GROUP_OPTION, null);
       const streams = more / 2, firstKey = i + 1;
       countMax = countMax <= 0 ? Infinity : countMax;
       return { countMax, blockMs, claimIdleMs, noAck, groupIndex, firstKey, streams };
     } else if (c.argIs(i, "GROUP") && more >= 2) {
-      if (!hasGroup) return fail(errors.GROUP_OF_XREAD);
+      if (!hasGroup) return c.fail(errors.GROUP_OF_XREAD, null);
       groupIndex = i + 1;
       i += 2;
     } else if (c.argIs(i, "NOACK")) {
-      if (!hasGroup) return fail(errors.NOACK_OF_XREAD);
+      if (!hasGroup) return c.fail(errors.NOACK_OF_XREAD, null);
       noAck = true;
-    } else return fail(SYNTAX);
+    } else return c.fail(SYNTAX, null);
   }
-  return fail(SYNTAX);
+  return c.fail(SYNTAX, null);
 }
 
 /** Starts a reply for `count` streams: a map, or in RESP2 an array of pairs. */

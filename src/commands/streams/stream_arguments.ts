@@ -27,8 +27,7 @@ export function copyArgument(c: CommandContext, index: number): Uint8Array {
 export function readId(c: CommandContext, index: number, into: StreamId): boolean {
   const found = readStreamId(into, c.bytes, c.argStart(index), c.argEnd(index));
   if (found !== 0 && found !== ANY_SEQ) return true;
-  c.reply.error(errors.BAD_ID);
-  return false;
+  return c.fail(errors.BAD_ID, false);
 }
 
 /** Parses the arguments `[from, end)` as IDs. Returns null after replying with an error. */
@@ -60,14 +59,10 @@ export function readRangeBound(
   }
   const isOpen = end - start > 1 && bytes[start] === OPEN_PARENTHESIS;
   const found = readStreamId(into, bytes, isOpen ? start + 1 : start, end);
-  if (found === 0 || found === ANY_SEQ) {
-    c.reply.error(errors.BAD_ID);
-    return false;
-  }
+  if (found === 0 || found === ANY_SEQ) return c.fail(errors.BAD_ID, false);
   if (found === WITHOUT_SEQ && isLast) into.setLastOfMs();
   if (!isOpen || (isLast ? into.decrement() : into.increment())) return true;
-  c.reply.error(isLast ? errors.BAD_END : errors.BAD_START);
-  return false;
+  return c.fail(isLast ? errors.BAD_END : errors.BAD_START, false);
 }
 
 /** The trimming options of XADD and XTRIM. */
@@ -127,16 +122,12 @@ const AUTO_ID: AddArguments = {
  * with an error.
  */
 export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): AddArguments | null {
-  const { reply, argCount } = c;
+  const { argCount } = c;
   if (isAdding && isCharacter(c, 2, "*")) return AUTO_ID;
   // Accept the commands in Redis's log during an import. Redis logs XADD with the generated ID and
   // with `=` instead of `~`, but keeps options that are then invalid.
   const isLogged = Boolean(c.session.replayAtMs);
   const id = new StreamId(), minId = new StreamId();
-  const fail = (error: string) => {
-    reply.error(error);
-    return null;
-  };
   let maxLength = -1, hasStrategy = false, isApproximate = false, limit = -1, noMkStream = false;
   let i = 2, idKind = 0, producerIndex = 0, policy: ReferencePolicy | null = null;
   for (; i < argCount; i++) {
@@ -144,7 +135,7 @@ export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): Ad
     if (isAdding && isCharacter(c, i, "*")) break;
     const isMaxLength = c.argIs(i, "MAXLEN");
     if ((isMaxLength || c.argIs(i, "MINID")) && more > 0) {
-      if (hasStrategy) return fail(errors.TWO_STRATEGIES);
+      if (hasStrategy) return c.fail(errors.TWO_STRATEGIES, null);
       hasStrategy = true;
       isApproximate = more >= 2 && isCharacter(c, i + 1, "~");
       if (isApproximate || more >= 2 && isCharacter(c, i + 1, "=")) i++;
@@ -155,31 +146,33 @@ export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): Ad
       }
       maxLength = argPosition(c, i);
       if (maxLength !== maxLength) return c.failNotInteger(), null;
-      if (maxLength < 0) return fail(errors.MAXLEN_NEGATIVE);
+      if (maxLength < 0) return c.fail(errors.MAXLEN_NEGATIVE, null);
     } else if (c.argIs(i, "LIMIT") && more > 0) {
       limit = argPosition(c, ++i);
       if (limit !== limit) return c.failNotInteger(), null;
-      if (limit < 0) return fail(errors.LIMIT_NEGATIVE);
+      if (limit < 0) return c.fail(errors.LIMIT_NEGATIVE, null);
     } else if (isAdding && c.argIs(i, "NOMKSTREAM")) noMkStream = true;
     else if (policy === null && referencePolicy(c, i) !== null) policy = referencePolicy(c, i);
     else if (isAdding && (c.argIs(i, "IDMPAUTO") && more >= 1 || c.argIs(i, "IDMP") && more >= 2)) {
       const hasMessage = c.argIs(i, "IDMP");
-      if (producerIndex !== 0) return fail(errors.IDMP_TWICE);
+      if (producerIndex !== 0) return c.fail(errors.IDMP_TWICE, null);
       producerIndex = ++i;
       if (c.argLength(i) === 0) {
-        return fail(errors.emptyName(hasMessage ? "IDMP" : "IDMPAUTO", "producer"));
+        return c.fail(errors.emptyName(hasMessage ? "IDMP" : "IDMPAUTO", "producer"), null);
       }
-      if (hasMessage && c.argLength(++i) === 0) return fail(errors.emptyName("IDMP", "idempotent"));
+      if (hasMessage && c.argLength(++i) === 0) {
+        return c.fail(errors.emptyName("IDMP", "idempotent"), null);
+      }
     } else if (isAdding) {
       idKind = readStreamId(id, c.bytes, c.argStart(i), c.argEnd(i));
-      if (idKind === 0) return fail(errors.BAD_ID);
-      if (producerIndex !== 0 && !isLogged) return fail(errors.IDMP_WITH_ID);
+      if (idKind === 0) return c.fail(errors.BAD_ID, null);
+      if (producerIndex !== 0 && !isLogged) return c.fail(errors.IDMP_WITH_ID, null);
       break;
-    } else return fail(SYNTAX);
+    } else return c.fail(SYNTAX, null);
   }
-  if (limit > 0 && !hasStrategy) return fail(errors.LIMIT_ALONE);
-  if (!isAdding && !hasStrategy) return fail(errors.NO_STRATEGY);
-  if (limit >= 0 && !isApproximate && !isLogged) return fail(errors.LIMIT_EXACT);
+  if (limit > 0 && !hasStrategy) return c.fail(errors.LIMIT_ALONE, null);
+  if (!isAdding && !hasStrategy) return c.fail(errors.NO_STRATEGY, null);
+  if (limit >= 0 && !isApproximate && !isLogged) return c.fail(errors.LIMIT_EXACT, null);
   const trimming = !hasStrategy ? null : {
     maxLength,
     minId,

@@ -113,10 +113,10 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
   for (const group of value.groups) {
     const tooLong = hasLongName(group) ? group : group.consumers.find(hasLongName);
     if (tooLong === undefined) continue;
-    c.reply.error(
+    return c.fail(
       nameTooLong("group or consumer name", tooLong.name.length, STREAM_NAME_BYTES_MAX),
+      false,
     );
-    return false;
   }
   const entries = value.entries as PackedEntries, { totals, strings } = entries;
   let bytes = totals.bytes + totals.strings * 5, rows = 1 + totals.entries;

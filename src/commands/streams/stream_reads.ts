@@ -32,8 +32,7 @@ function readStartIds(c: CommandContext, { firstKey, streams }: ReadArguments): 
     } else if (isCharacter(c, at, "+")) {
       if (found !== 0 && access.stream.seekLast(MAX_ID)) id.copy(access.stream.id).decrement();
     } else if (isCharacter(c, at, ">")) {
-      c.reply.error(errors.NEW_WITHOUT_GROUP);
-      return null;
+      return c.fail(errors.NEW_WITHOUT_GROUP, null);
     } else if (!readId(c, at, id)) return null;
     ids.push(id);
   }

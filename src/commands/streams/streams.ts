@@ -41,8 +41,7 @@ function chooseNextId(c: CommandContext, { id, idKind }: AddArguments): boolean 
     }
   }
   if (isNew && next.compare(last) > 0) return true;
-  c.reply.error(errors.ID_TOO_SMALL);
-  return false;
+  return c.fail(errors.ID_TOO_SMALL, false);
 }
 
 /**

@@ -18,8 +18,7 @@ const BITS_PER_STEP = 2 ** 23;
 function readOffset(c: CommandContext, index: number, offsetsMax: number): number {
   const offset = c.argInteger(index);
   if (offset >= 0 && offset < offsetsMax) return offset;
-  c.reply.error(BIT_OFFSET);
-  return -1;
+  return c.fail(BIT_OFFSET, -1);
 }
 
 /** SETBIT key offset value */

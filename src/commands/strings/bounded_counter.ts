@@ -105,7 +105,7 @@ function readOptions(c: CommandContext): boolean {
     else if (!options.saturates && c.argIs(i, "SATURATE")) options.saturates = true;
     else if (!isTimed && c.argIs(i, "PERSIST")) options.persists = true;
     else if (!options.onlyWithoutTtl && c.argIs(i, "ENX")) options.onlyWithoutTtl = true;
-    else return isValidNumber(c, options.by, "Increment") && fail(c, SYNTAX);
+    else return isValidNumber(c, options.by, "Increment") && c.fail(SYNTAX, false);
   }
   return true;
 }
@@ -118,8 +118,8 @@ function isValidNumber(c: CommandContext, index: number, name: string): boolean 
   if (index === 0 || !Number.isNaN(c.argSafeInteger(index))) return true;
   if (!options.isFloat) return bigArgument(c, index, name) !== null;
   const parsed = parseLongDoubleBytes(c.argBytes(index));
-  if (parsed === INFINITE && index === options.by) return fail(c, INCREMENT_INFINITE);
-  return parsed !== null || fail(c, `ERR ${name} is not a valid float`);
+  if (parsed === INFINITE && index === options.by) return c.fail(INCREMENT_INFINITE, false);
+  return parsed !== null || c.fail(`ERR ${name} is not a valid float`, false);
 }
 
 /**
@@ -305,11 +305,6 @@ function dropExpired(c: CommandContext, exists: boolean): void {
 function notifyExpiry(c: CommandContext): void {
   if (options.form !== null) c.notify("expire", 1);
   else if (options.persists) c.notify("persist", 1);
-}
-
-function fail(c: CommandContext, text: string): false {
-  c.reply.error(text);
-  return false;
 }
 
 export const BOUNDED_COUNTER_COMMANDS = defineCommands("string", [

@@ -4,6 +4,7 @@ import {
   LCS_LEN_AND_IDX,
   LCS_NO_STRINGS,
   LCS_TOO_LARGE,
+  NOT_AN_INTEGER,
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import { FlatBytes, joinPieces } from "../../bytes/piecewise_bytes.ts";
@@ -105,19 +106,10 @@ function readOptions(c: CommandContext): Options | null {
     else if (c.argIs(i, "WITHMATCHLEN")) wantsLengths = true;
     else if (c.argIs(i, "MINMATCHLEN") && i + 1 < c.argCount) {
       lengthMin = argPosition(c, ++i);
-      if (lengthMin !== lengthMin) {
-        c.failNotInteger();
-        return null;
-      }
-    } else {
-      c.reply.error(SYNTAX);
-      return null;
-    }
+      if (lengthMin !== lengthMin) return c.fail(NOT_AN_INTEGER, null);
+    } else return c.fail(SYNTAX, null);
   }
-  if (wantsMatches && wantsLength) {
-    c.reply.error(LCS_LEN_AND_IDX);
-    return null;
-  }
+  if (wantsMatches && wantsLength) return c.fail(LCS_LEN_AND_IDX, null);
   return { wantsLength, wantsMatches, wantsLengths, lengthMin };
 }
 

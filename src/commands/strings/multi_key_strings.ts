@@ -67,10 +67,7 @@ function readOptions(c: CommandContext, from: number): boolean {
     } else if (c.argIs(i, "KEEPTTL") && form === null) options.keepsExpiry = true;
     else if (c.argIs(i, "NX") && !options.onlyPresent) options.onlyAbsent = true;
     else if (c.argIs(i, "XX") && !options.onlyAbsent) options.onlyPresent = true;
-    else {
-      c.reply.error(SYNTAX);
-      return false;
-    }
+    else return c.fail(SYNTAX, false);
   }
   if (form === null) return true;
   options.expiresAtMs = readExactExpiry(c, timeIndex, form, "msetex");

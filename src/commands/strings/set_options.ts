@@ -44,7 +44,7 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
     if (optionForm !== null) {
       // An expiry option may be repeated, and the last one wins. Different ones conflict.
       if (options.keepsExpiry || (form !== null && form !== optionForm) || i + 1 === c.argCount) {
-        return fail(c, SYNTAX);
+        return c.fail(SYNTAX, false);
       }
       form = optionForm;
       timeIndex = ++i;
@@ -54,18 +54,18 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
       options.onlyPresent = true;
     } else if (c.argIs(i, "GET")) options.repliesOld = true;
     else if (c.argIs(i, "KEEPTTL") && form === null) options.keepsExpiry = true;
-    else if (i + 1 === c.argCount) return fail(c, SYNTAX);
+    else if (i + 1 === c.argCount) return c.fail(SYNTAX, false);
     else if (c.argIs(i, "LEASE") && options.leaseIndex === 0) options.leaseIndex = ++i;
     else if (readCondition(c, i, options)) options.operandIndex = ++i;
     else {
       const soft = c.argIs(i, "SOFTEX") ? EX : c.argIs(i, "SOFTPX") ? PX : null;
-      if (soft === null || softForm !== null) return fail(c, SYNTAX);
+      if (soft === null || softForm !== null) return c.fail(SYNTAX, false);
       softForm = soft;
       softIndex = ++i;
     }
   }
   if (options.leaseIndex !== 0 && !(c.argSafeInteger(options.leaseIndex) > 0)) {
-    return fail(c, LEASE_TOKEN);
+    return c.fail(LEASE_TOKEN, false);
   }
   if (softForm !== null) {
     return readSoftAndHardExpiry(c, timeIndex, form, softIndex, softForm, options);
@@ -95,7 +95,7 @@ function readSoftAndHardExpiry(
   }
   const hardMs = readExactExpiry(c, timeIndex, form, "set");
   if (hardMs === 0) return false;
-  if (softMs >= hardMs) return fail(c, SOFT_TTL_TOO_LONG);
+  if (softMs >= hardMs) return c.fail(SOFT_TTL_TOO_LONG, false);
   options.expiresAtMs = form.isRelative ? c.jitteredExpiry(hardMs) : hardMs;
   const fraction = (options.expiresAtMs - c.nowMs) / (hardMs - c.nowMs);
   options.softEndsAtMs = c.nowMs + Math.max(1, Math.floor((softMs - c.nowMs) * fraction));
@@ -136,8 +136,7 @@ export function readExactExpiry(
   const atMs = readExpiryTime(c, index, form);
   const argumentMs = atMs - (form.isRelative ? c.nowMs : fromWallMs(0));
   if (atMs > 0 && argumentMs > 0 && atMs !== OUT_OF_RANGE) return atMs;
-  c.reply.error(atMs !== atMs ? NOT_AN_INTEGER : invalidExpire(name));
-  return 0;
+  return c.fail(atMs !== atMs ? NOT_AN_INTEGER : invalidExpire(name), 0);
 }
 
 /** Returns the time form if argument `index` is EX, PX, EXAT or PXAT, otherwise null. */
@@ -146,9 +145,4 @@ export function timeForm(c: CommandContext, index: number): TimeForm | null {
   if (bytes === 2) return c.argIs(index, "EX") ? EX : c.argIs(index, "PX") ? PX : null;
   if (bytes === 4) return c.argIs(index, "EXAT") ? EXAT : c.argIs(index, "PXAT") ? PXAT : null;
   return null;
-}
-
-function fail(c: CommandContext, text: string): boolean {
-  c.reply.error(text);
-  return false;
 }

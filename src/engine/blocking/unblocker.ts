@@ -295,6 +295,7 @@ export class Unblocker implements ChangeListener, Waits {
     c.wait ??= Wait.forReply(WORK, c.services.yieldToClients());
   }
 
+  /** Serves the blocked clients later instead. No lock may be held. */
   postpone(): void {
     this.isDue = false;
     this.#extraShards.length = 0;

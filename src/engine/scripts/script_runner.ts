@@ -262,8 +262,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     for (const each of added) this.#catalog.drop(each);
     this.#releaseLargeInterpreter();
     if (problem === null) return lastName;
-    c.reply.error(problem);
-    return null;
+    return c.fail(problem, null);
   }
 
   removeLibrary(c: CommandContext, name: string | null): boolean {

@@ -49,10 +49,7 @@ export class TransactionQueue {
     const transaction = c.session.transaction!, { batch } = c;
     const before = transaction.queuedBytes, after = transaction.bytesWith(batch, index);
     const error = this.#sizeError(c, after, this.#queuedBytes + after - before);
-    if (error !== null) {
-      c.reply.error(error);
-      return false;
-    }
+    if (error !== null) return c.fail(error, false);
     const { mayWrite: writes, hasSmallEffects } = command;
     const effectBytes = writes ? queuedEffectBytes(batch, c.first, c.argCount, hasSmallEffects) : 0;
     if (writes) {
