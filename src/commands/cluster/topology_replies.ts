@@ -9,6 +9,7 @@ import {
   type MemberFacts,
 } from "../../process/shared_cluster_state.ts";
 import type { CommandContext } from "../context/context.ts";
+import { type ReplyMap, writeValue } from "../context/reply_value.ts";
 
 /** As in Redis, an ID has 40 hexadecimal digits. */
 const ID_DIGITS = 40;
@@ -66,14 +67,8 @@ function writeSlots(reply: CommandContext["reply"], groups: readonly GroupOfSlot
 export function replyShards({ reply }: CommandContext, { groups }: GroupFacts): void {
   reply.array(groups.length);
   for (const { slots, members } of groups) {
-    reply.map(2);
-    reply.bulkText("slots");
-    reply.array(slots.length * 2);
-    for (const slot of slots.flat()) reply.integer(slot);
-    reply.bulkText("nodes");
-    reply.array(members.length);
     const primaryFirst = members.toSorted((a, b) => Number(isLeading(b)) - Number(isLeading(a)));
-    for (const member of primaryFirst) writeNode(reply, member);
+    writeValue(reply, { slots: slots.flat(), nodes: primaryFirst.map(nodeFields) });
   }
 }
 
@@ -127,14 +122,7 @@ export function replyInfo({ reply }: CommandContext, { groups, epoch }: GroupFac
 export function replyGroups({ reply }: CommandContext, { groups }: GroupFacts): void {
   reply.array(groups.length);
   for (const { number, slots, members } of groups) {
-    reply.map(3);
-    reply.bulkText("group");
-    reply.integer(number);
-    reply.bulkText("slots");
-    reply.bulkText(rangesText(slots));
-    reply.bulkText("nodes");
-    reply.array(members.length);
-    for (const member of members) writeNode(reply, member);
+    writeValue(reply, { group: number, slots: rangesText(slots), nodes: members.map(nodeFields) });
   }
 }
 
@@ -166,12 +154,9 @@ function servingNodes({ members }: GroupOfSlots): readonly MemberFacts[] {
   return [members.find(isLeading)!, ...replicas];
 }
 
-function writeNode(
-  reply: CommandContext["reply"],
-  { node, address, role, sequence, health }: MemberFacts,
-): void {
+function nodeFields({ node, address, role, sequence, health }: MemberFacts): ReplyMap {
   const [host, port] = hostAndPort(address);
-  const fields = Object.entries({
+  return {
     id: node,
     port: Number(port),
     ip: host,
@@ -179,13 +164,7 @@ function writeNode(
     role: role === "primary" ? "master" : "replica",
     "replication-offset": sequence,
     health: health !== "alive" ? "fail" : role === "loading" ? "loading" : "online",
-  });
-  reply.map(fields.length);
-  for (const [name, value] of fields) {
-    reply.bulkText(name);
-    if (typeof value === "number") reply.integer(value);
-    else reply.bulkText(value);
-  }
+  };
 }
 
 function nodeLine(

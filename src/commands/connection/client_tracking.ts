@@ -11,6 +11,7 @@ import type { Session } from "../../session.ts";
 import type { CommandRow } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { compareBytes } from "../../bytes/piecewise_bytes.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 const NO_SUCH_TARGET = "ERR The client ID you want redirect to does not exist";
 const MODE_SWITCH_HINT =
@@ -140,16 +141,11 @@ function caching(c: CommandContext): void {
 /** CLIENT TRACKINGINFO */
 function trackingInfo({ reply, session }: CommandContext): void {
   const tracker = trackerOf(session), flags = tracker === null ? ["off"] : flagsOf(tracker);
-  reply.map(3);
-  reply.bulkText("flags");
-  reply.set(flags.length);
-  for (const flag of flags) reply.bulkText(flag);
-  reply.bulkText("redirect");
-  reply.integer(tracker === null ? -1 : tracker.redirectId);
-  reply.bulkText("prefixes");
-  const prefixes = (tracker?.options.prefixes ?? []).toSorted(compareBytes);
-  reply.array(prefixes.length);
-  for (const prefix of prefixes) reply.bulk(prefix, 0, prefix.length);
+  writeValue(reply, {
+    flags: new Set(flags),
+    redirect: tracker === null ? -1 : tracker.redirectId,
+    prefixes: (tracker?.options.prefixes ?? []).toSorted(compareBytes),
+  });
 }
 
 function flagsOf({ options, isCaching, isBroken }: Tracker): string[] {

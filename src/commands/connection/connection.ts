@@ -10,6 +10,7 @@ import type { CommandContext } from "../context/context.ts";
 import { readDatabase, selectDatabase } from "../databases.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { isNameTooLong } from "./client_name.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 /** PING [message] */
 function ping(c: CommandContext): void {
@@ -125,21 +126,15 @@ function useVersion(c: CommandContext, version: 2 | 3): void {
 
 function replyHello({ reply, session, services }: CommandContext): void {
   const { cluster } = services;
-  reply.map(7);
-  reply.bulkText("server");
-  reply.bulkText("redis");
-  reply.bulkText("version");
-  reply.bulkText(services.config.redisVersion);
-  reply.bulkText("proto");
-  reply.integer(session.protocolVersion);
-  reply.bulkText("id");
-  reply.integer(session.id);
-  reply.bulkText("mode");
-  reply.bulkText(cluster === null ? "standalone" : "cluster");
-  reply.bulkText("role");
-  reply.bulkText(cluster === null || cluster.role === NODE_PRIMARY ? "master" : "replica");
-  reply.bulkText("modules");
-  reply.array(0);
+  writeValue(reply, {
+    server: "redis",
+    version: services.config.redisVersion,
+    proto: session.protocolVersion,
+    id: session.id,
+    mode: cluster === null ? "standalone" : "cluster",
+    role: cluster === null || cluster.role === NODE_PRIMARY ? "master" : "replica",
+    modules: [],
+  });
 }
 
 /** RESET. Restores the state of a new connection. */

@@ -3,6 +3,7 @@ import type { ForecastCounts } from "../../telemetry/expiry_forecast.ts";
 import { countForecast } from "../../telemetry/forecast_walk.ts";
 import { type CommandRow, defineCommands, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 /** The forecast in progress on this worker. Concurrent callers share its result. */
 let runningForecast: Promise<ForecastCounts> | null = null;
@@ -15,11 +16,7 @@ function forecast(c: CommandContext): void {
     reply.map(byHorizon.length);
     for (const { horizon, keys, bytes } of byHorizon) {
       reply.bulkText(horizon);
-      reply.map(2);
-      reply.bulkText("keys");
-      reply.integer(keys);
-      reply.bulkText("bytes");
-      reply.integer(bytes);
+      writeValue(reply, { keys, bytes });
     }
   }));
 }

@@ -7,6 +7,8 @@ import { type CommandRow, countedKeys, defineCommands } from "../define_command.
 import type { CommandContext, FunctionLibrary, LibraryPolicy } from "../context/context.ts";
 import { globMatches } from "../../bytes/glob.ts";
 import { killScripts } from "./script_commands.ts";
+import { writeValue } from "../context/reply_value.ts";
+import { writeStatuses } from "../server/command_info.ts";
 
 /** FUNCTION LOAD [REPLACE] code */
 function load(c: CommandContext): void {
@@ -57,27 +59,16 @@ function writeLibrary(
   { name, code, functions }: FunctionLibrary,
   withCode: boolean,
 ): void {
-  reply.map(withCode ? 4 : 3);
-  reply.bulkText("library_name");
-  reply.bulkText(name);
-  reply.bulkText("engine");
-  reply.bulkText("LUA");
-  reply.bulkText("functions");
-  reply.array(functions.length);
-  for (const { name, description, flags } of functions) {
-    reply.map(3);
-    reply.bulkText("name");
-    reply.bulkText(name);
-    reply.bulkText("description");
-    if (description === null) reply.nil();
-    else reply.bulkText(description);
-    reply.bulkText("flags");
-    reply.set(flags.length);
-    for (const flag of flags) reply.status(flag);
-  }
-  if (!withCode) return;
-  reply.bulkText("library_code");
-  reply.bulk(code, 0, code.length);
+  writeValue(reply, {
+    library_name: name,
+    engine: "LUA",
+    functions: functions.map(({ name, description, flags }) => ({
+      name,
+      description,
+      flags: () => writeStatuses(reply, flags),
+    })),
+    library_code: withCode ? code : undefined,
+  });
 }
 
 /** FUNCTION STATS */
@@ -86,30 +77,15 @@ function stats(c: CommandContext): void {
   const found = running.find(({ kind }) => kind === RUNNING_FUNCTION);
   if (found === undefined && running.length > 0) return reply.error(errors.busyWith("SCRIPT"));
   const { libraries } = c.runners.scripts;
-  reply.map(2);
-  reply.bulkText("running_script");
-  if (found === undefined) reply.nil();
-  else {
-    reply.map(3);
-    reply.bulkText("name");
-    reply.bulkText(found.call[1] ?? "");
-    reply.bulkText("command");
-    reply.array(found.call.length);
-    for (const each of found.call) {
-      const bytes = Uint8Array.from(each, (character) => character.charCodeAt(0));
-      reply.bulk(bytes, 0, bytes.length);
-    }
-    reply.bulkText("duration_ms");
-    reply.integer(Math.max(0, Math.round(toWallMs(c.nowMs) - found.sinceMs)));
-  }
-  reply.bulkText("engines");
-  reply.map(1);
-  reply.bulkText("LUA");
-  reply.map(2);
-  reply.bulkText("libraries_count");
-  reply.integer(libraries.length);
-  reply.bulkText("functions_count");
-  reply.integer(libraries.reduce((sum, { functions }) => sum + functions.length, 0));
+  const functionCount = libraries.reduce((sum, { functions }) => sum + functions.length, 0);
+  writeValue(reply, {
+    running_script: found === undefined ? null : {
+      name: found.call[1] ?? "",
+      command: found.call.map((each) => Uint8Array.from(each, (letter) => letter.charCodeAt(0))),
+      duration_ms: Math.max(0, Math.round(toWallMs(c.nowMs) - found.sinceMs)),
+    },
+    engines: { LUA: { libraries_count: libraries.length, functions_count: functionCount } },
+  });
 }
 
 /** FUNCTION DUMP */

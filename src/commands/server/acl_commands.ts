@@ -10,6 +10,7 @@ import type { Selector } from "../../acl/selector.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ACL_RULES_BYTES_MAX } from "../../limits.ts";
 import { askWorkers } from "../context/worker_answers.ts";
+import { type ReplyMap, writeValue } from "../context/reply_value.ts";
 
 const DEFAULT_ENTRY_COUNT = 10;
 const PASSWORD_BITS = 256;
@@ -18,11 +19,6 @@ const NO_FILE =
   "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.";
 const BAD_BITS =
   `ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to ${PASSWORD_BITS_MAX}`;
-
-function replyTexts(reply: ReplyWriter, texts: readonly string[]): void {
-  reply.array(texts.length);
-  for (const text of texts) reply.bulkText(text);
-}
 
 /**
  * Decodes the arguments from index `from` on. Returns null after replying with an error if one is
@@ -94,38 +90,26 @@ function getUser(c: CommandContext): void {
   const { reply } = c, user = c.services.users.find(c.argText(2));
   if (user === undefined) return reply.nil();
   const { flags, passwords, selectors: [own, ...more] } = user;
-  reply.map(6);
-  reply.bulkText("flags");
-  reply.set(flags.length);
-  for (const flag of flags) reply.bulkText(flag);
-  reply.bulkText("passwords");
-  replyTexts(reply, [...passwords]);
-  writeSelector(reply, own);
-  reply.bulkText("selectors");
-  reply.array(more.length);
-  for (const selector of more) {
-    reply.map(3);
-    writeSelector(reply, selector);
-  }
+  writeValue(reply, {
+    flags: new Set(flags),
+    passwords: [...passwords],
+    ...selectorFields(own),
+    selectors: more.map(selectorFields),
+  });
 }
 
-function writeSelector(reply: ReplyWriter, selector: Selector): void {
-  reply.bulkText("commands");
-  reply.bulkText(selector.commandText);
-  reply.bulkText("keys");
-  reply.bulkText(selector.keyText);
-  reply.bulkText("channels");
-  reply.bulkText(selector.channelText);
+function selectorFields(selector: Selector): ReplyMap {
+  return { commands: selector.commandText, keys: selector.keyText, channels: selector.channelText };
 }
 
 /** ACL CAT [category] */
 function categories(c: CommandContext): void {
   const names = c.services.users.names();
   if (c.argCount > 3) return c.reply.error(wrongSubcommand("ACL", c.argText(1)));
-  if (c.argCount === 2) return replyTexts(c.reply, names.commands.categories);
+  if (c.argCount === 2) return writeValue(c.reply, names.commands.categories);
   const text = c.argText(2), commandNames = names.inCategory(text.toLowerCase());
   if (commandNames === null) c.reply.error(`ERR Unknown category '${text}'`);
-  else replyTexts(c.reply, commandNames);
+  else writeValue(c.reply, commandNames);
 }
 
 /** ACL GENPASS [bits] */
@@ -167,32 +151,18 @@ function log(c: CommandContext): void {
 }
 
 function writeEntry(reply: ReplyWriter, entry: DenialEntry): void {
-  const { count, reason, context, object, userName, atMs, client } = entry;
-  reply.map(10);
-  reply.bulkText("count");
-  reply.integer(count);
-  for (const [name, text] of [["reason", reason], ["context", context]]) {
-    reply.bulkText(name);
-    reply.bulkText(text);
-  }
-  reply.bulkText("object");
-  if (typeof object === "string") reply.bulkText(object);
-  else reply.bulk(object, 0, object.length);
-  reply.bulkText("username");
-  reply.bulkText(userName);
-  reply.bulkText("age-seconds");
-  reply.double(Math.max(0, Date.now() - atMs) / 1000);
-  reply.bulkText("client-info");
-  reply.bulkText(client);
-  const numbers = {
+  writeValue(reply, {
+    count: entry.count,
+    reason: entry.reason,
+    context: entry.context,
+    object: entry.object,
+    username: entry.userName,
+    "age-seconds": () => reply.double(Math.max(0, Date.now() - entry.atMs) / 1000),
+    "client-info": entry.client,
     "entry-id": entry.id,
     "timestamp-created": entry.createdAtMs,
-    "timestamp-last-updated": atMs,
-  };
-  for (const [name, number] of Object.entries(numbers)) {
-    reply.bulkText(name);
-    reply.integer(number);
-  }
+    "timestamp-last-updated": entry.atMs,
+  });
 }
 
 /** ACL LOAD */
@@ -270,7 +240,7 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Return all users in the format of an ACL file",
-    run: ({ reply, services }) => replyTexts(reply, services.users.all.map(({ line }) => line)),
+    run: ({ reply, services }) => writeValue(reply, services.users.all.map(({ line }) => line)),
   },
   {
     name: "acl|load",
@@ -315,7 +285,7 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Return the names of all users",
-    run: ({ reply, services }) => replyTexts(reply, services.users.all.map(({ name }) => name)),
+    run: ({ reply, services }) => writeValue(reply, services.users.all.map(({ name }) => name)),
   },
   {
     name: "acl|whoami",

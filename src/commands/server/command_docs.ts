@@ -3,14 +3,12 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type CommandArgument, parseSyntax } from "../command_syntax.ts";
 import { type Command, listedSubcommands } from "../define_command.ts";
 import { writeStatuses } from "./command_info.ts";
-
-/** A field of a map: a string, a function that writes it, or undefined to omit it. */
-type Field = string | (() => void) | undefined;
+import { writeValue } from "../context/reply_value.ts";
 
 export function writeDocs(reply: ReplyWriter, command: Command): void {
   const { summary, since, group, complexity, deprecated, syntax } = command.definition;
   const subcommands = listedSubcommands(command);
-  writeFields(reply, {
+  writeValue(reply, {
     summary,
     since,
     group,
@@ -40,26 +38,16 @@ function writeArguments(reply: ReplyWriter, all: readonly CommandArgument[]): vo
       ...argument.isMultiple ? ["multiple"] : [],
       ...argument.isTokenRepeated ? ["multiple_token"] : [],
     ];
-    writeFields(reply, {
+    writeValue(reply, {
       name,
       type,
       display_text: parts === undefined ? name : undefined,
-      key_spec_index: keySpec === undefined ? undefined : () => reply.integer(keySpec),
+      key_spec_index: keySpec,
       token,
       since,
       deprecated_since: deprecatedSince,
       flags: flags.length === 0 ? undefined : () => writeStatuses(reply, flags),
       arguments: parts && (() => writeArguments(reply, parts)),
     });
-  }
-}
-
-function writeFields(reply: ReplyWriter, fields: Readonly<Record<string, Field>>): void {
-  const present = Object.entries(fields).filter(([, value]) => value !== undefined);
-  reply.map(present.length);
-  for (const [name, value] of present) {
-    reply.bulkText(name);
-    if (typeof value === "string") reply.bulkText(value);
-    else value!();
   }
 }

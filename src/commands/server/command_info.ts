@@ -9,6 +9,7 @@ import {
   RANGE,
   STREAMS,
 } from "../define_command.ts";
+import { type ReplyMap, writeValue } from "../context/reply_value.ts";
 
 /** The order in which a command's categories are listed. */
 const CATEGORY_ORDER: readonly Category[] = [
@@ -53,8 +54,7 @@ export function writeInfo(reply: ReplyWriter, command: Command): void {
     reply,
     CATEGORY_ORDER.filter((each) => categories.includes(each)).map((each) => `@${each}`),
   );
-  reply.set(tips.length);
-  for (const tip of tips) reply.bulkText(tip);
+  writeValue(reply, new Set(tips));
   reply.set(specs.length);
   for (const spec of specs) writeKeySpec(reply, spec);
   reply.set(subcommands.length);
@@ -99,19 +99,6 @@ function writeKeySpec(reply: ReplyWriter, spec: KeySpec): void {
   }
 }
 
-function writeSearch(
-  reply: ReplyWriter,
-  type: string,
-  fields: Readonly<Record<string, string | number>>,
-): void {
-  reply.map(2);
-  reply.bulkText("type");
-  reply.bulkText(type);
-  reply.bulkText("spec");
-  reply.map(Object.keys(fields).length);
-  for (const [name, value] of Object.entries(fields)) {
-    reply.bulkText(name);
-    if (typeof value === "number") reply.integer(value);
-    else reply.bulkText(value);
-  }
+function writeSearch(reply: ReplyWriter, type: string, spec: ReplyMap): void {
+  writeValue(reply, { type, spec });
 }

@@ -3,17 +3,12 @@ import * as errors from "../../protocol/error_replies.ts";
 import { type CommandRow, defineCommands } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { MODULES } from "../../version.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 /** MODULE LIST */
 function listModules({ reply }: CommandContext): void {
-  reply.array(MODULES.length);
-  for (const { name, version } of MODULES) {
-    reply.map(4);
-    for (const text of ["name", name, "ver"]) reply.bulkText(text);
-    reply.integer(version);
-    for (const text of ["path", "", "args"]) reply.bulkText(text);
-    reply.array(0);
-  }
+  const modules = MODULES.map(({ name, version }) => ({ name, ver: version, path: "", args: [] }));
+  writeValue(reply, modules);
 }
 
 const rejectModuleCommand = (c: CommandContext) => c.reply.error(errors.NO_MODULES);

@@ -8,15 +8,13 @@ import {
 import { clientView } from "../cluster/client_view.ts";
 import type { CommandContext } from "../context/context.ts";
 import { defineCommands } from "../define_command.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 /** ROLE */
 function role(c: CommandContext): void {
   const { cluster } = c.services;
   if (cluster !== null) return groupRole(c, clientView(c) ?? STARTING_FACTS);
-  c.reply.array(3);
-  c.reply.bulkText("master");
-  c.reply.integer(0);
-  c.reply.array(0);
+  writeValue(c.reply, ["master", 0, []]);
 }
 
 /**
@@ -26,25 +24,12 @@ function groupRole({ reply }: CommandContext, { members }: GroupFacts): void {
   const [own, ...others] = members, primary = others.find(isLeading);
   if (own!.role === "primary") {
     const replicas = others.filter(({ role, health }) => role === "replica" && health === "alive");
-    reply.array(3);
-    reply.bulkText("master");
-    reply.integer(own!.sequence);
-    reply.array(replicas.length);
-    for (const { address, sequence } of replicas) {
-      reply.array(3);
-      for (const text of [...hostAndPort(address), String(sequence)]) reply.bulkText(text);
-    }
-    return;
+    const rows = replicas.map((each) => [...hostAndPort(each.address), String(each.sequence)]);
+    return writeValue(reply, ["master", own!.sequence, rows]);
   }
   const [host, port] = hostAndPort(primary?.address ?? ":0");
-  reply.array(5);
-  reply.bulkText("slave");
-  reply.bulkText(host);
-  reply.integer(Number(port));
-  reply.bulkText(
-    primary === undefined ? "connect" : own!.role === "loading" ? "sync" : "connected",
-  );
-  reply.integer(own!.sequence);
+  const state = primary === undefined ? "connect" : own!.role === "loading" ? "sync" : "connected";
+  writeValue(reply, ["slave", host, Number(port), state, own!.sequence]);
 }
 
 export const ROLE_COMMANDS = defineCommands("server", [

@@ -5,14 +5,13 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { wrongSubcommand } from "../../protocol/error_replies.ts";
 import {
   mergeSlowLogs,
-  type SlowEntry,
   type SlowLogAnswer,
   type SlowLogQuestion,
 } from "../../telemetry/slow_log.ts";
 import { askWorkers } from "../context/worker_answers.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 const DEFAULT_ENTRY_COUNT = 10;
-const ENTRY_FIELDS = 6;
 
 /** SLOWLOG GET [count]. A count of -1 returns all entries. */
 function get(c: CommandContext): void {
@@ -28,19 +27,10 @@ function get(c: CommandContext): void {
   queryWorkers(c, { newest, resets: false }, (reply, answers) => {
     const { entries } = mergeSlowLogs(answers, newest, entriesMax);
     reply.array(entries.length);
-    for (const entry of entries) replyEntry(reply, entry);
+    for (const { number, atS, durationUs, args, address, clientName } of entries) {
+      writeValue(reply, [number, atS, durationUs, args, address, clientName]);
+    }
   });
-}
-
-function replyEntry(reply: ReplyWriter, entry: SlowEntry): void {
-  reply.array(ENTRY_FIELDS);
-  reply.integer(entry.number);
-  reply.integer(entry.atS);
-  reply.integer(entry.durationUs);
-  reply.array(entry.args.length);
-  for (const bytes of entry.args) reply.bulk(bytes, 0, bytes.length);
-  reply.bulkText(entry.address);
-  reply.bulkText(entry.clientName);
 }
 
 /** SLOWLOG LEN */

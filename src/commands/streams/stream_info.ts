@@ -1,13 +1,7 @@
 // XINFO STREAM, XINFO GROUPS and XINFO CONSUMERS.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
-import {
-  type Consumer,
-  type Group,
-  NEVER_ACTIVE,
-  NO_CONSUMER,
-  UNKNOWN_READ,
-} from "../../store/store.ts";
+import { type Group, NEVER_ACTIVE, NO_CONSUMER, UNKNOWN_READ } from "../../store/store.ts";
 import { type CommandRow, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, wrongSubcommand } from "../../protocol/error_replies.ts";
@@ -19,6 +13,7 @@ import { consumerNames } from "./pending_commands.ts";
 import { ReadCounter } from "./read_counter.ts";
 import * as errors from "./stream_errors.ts";
 import { replyEntries } from "./stream_ranges.ts";
+import { type ReplyMap, writeValue } from "../context/reply_value.ts";
 
 const KEY_ARGUMENT = 2;
 const ZERO_ID = new StreamId();
@@ -51,98 +46,70 @@ function info(c: CommandContext): void {
     if (countMax < 0) countMax = COUNT_DEFAULT;
     else if (countMax === 0) countMax = Infinity;
   }
-  reply.map(isFull ? 15 : 16);
-  replyCommonFields(c);
-  if (isFull) replyFull(c, countMax);
-  else replyGroupsAndEndEntries(c);
+  writeValue(reply, { ...commonFields(c), ...isFull ? fullFields(c, countMax) : briefFields(c) });
 }
 
-function replyCommonFields(c: CommandContext): void {
+function commonFields(c: CommandContext): ReplyMap {
   const { reply, stream: { stream } } = c;
   const id = new StreamId(), { length } = stream, nodes = Math.ceil(length / NODE_ENTRIES);
-  const number = (name: string, value: number) => {
-    reply.bulkText(name);
-    reply.integer(value);
-  };
-  const idField = (name: string, value: StreamId) => {
-    reply.bulkText(name);
-    replyId(reply, value);
-  };
-  number("length", length);
-  // mayfly has no radix tree, so report the numbers that Redis would have for small entries.
-  number("radix-tree-keys", nodes);
-  number("radix-tree-nodes", nodes + 1);
-  idField("last-generated-id", stream.readLastId(id));
-  idField("max-deleted-entry-id", stream.readMaxDeletedId(id));
-  number("entries-added", stream.entriesAdded);
-  idField("recorded-first-entry-id", length > 0 && stream.seek(ZERO_ID) ? stream.id : ZERO_ID);
   const { durationS, recordsMax, added, duplicates } = effectiveState(c), live = liveCounts(c);
-  number("idmp-duration", durationS);
-  number("idmp-maxsize", recordsMax);
-  number("pids-tracked", live.producers);
-  number("iids-tracked", live.records);
-  number("iids-added", added);
-  number("iids-duplicates", duplicates);
+  return {
+    length,
+    // mayfly has no radix tree, so report the numbers that Redis would have for small entries.
+    "radix-tree-keys": nodes,
+    "radix-tree-nodes": nodes + 1,
+    "last-generated-id": () => replyId(reply, stream.readLastId(id)),
+    "max-deleted-entry-id": () => replyId(reply, stream.readMaxDeletedId(id)),
+    "entries-added": stream.entriesAdded,
+    "recorded-first-entry-id": () =>
+      replyId(reply, length > 0 && stream.seek(ZERO_ID) ? stream.id : ZERO_ID),
+    "idmp-duration": durationS,
+    "idmp-maxsize": recordsMax,
+    "pids-tracked": live.producers,
+    "iids-tracked": live.records,
+    "iids-added": added,
+    "iids-duplicates": duplicates,
+  };
 }
 
-function replyGroupsAndEndEntries({ reply, stream: { stream } }: CommandContext): void {
-  reply.bulkText("groups");
-  reply.integer(stream.groups.count);
-  reply.bulkText("first-entry");
-  if (stream.length > 0 && stream.seek(ZERO_ID)) replyEntry(reply, stream);
-  else reply.nil();
-  reply.bulkText("last-entry");
-  if (stream.length > 0 && stream.seekLast(MAX_ID)) replyEntry(reply, stream);
-  else reply.nil();
+function briefFields({ reply, stream: { stream } }: CommandContext): ReplyMap {
+  const entryIf = (isFound: boolean) => isFound ? replyEntry(reply, stream) : reply.nil();
+  return {
+    groups: stream.groups.count,
+    "first-entry": () => entryIf(stream.length > 0 && stream.seek(ZERO_ID)),
+    "last-entry": () => entryIf(stream.length > 0 && stream.seekLast(MAX_ID)),
+  };
 }
 
-function replyFull(c: CommandContext, countMax: number): void {
-  const { reply, stream: { stream } } = c, groups = stream.groups.all();
-  reply.bulkText("entries");
-  replyEntries(c, stream, ZERO_ID, Math.min(countMax, stream.length));
-  reply.bulkText("groups");
-  reply.array(groups.length);
-  for (const group of groups) {
-    reply.map(8);
-    replyName(c, group);
-    replyProgress(c, group);
-    reply.bulkText("pel-count");
-    reply.integer(stream.groups.pendingCount(group.number));
-    reply.bulkText("nacked-count");
-    reply.integer(
-      stream.groups.consumers(group.number).reduce(
-        (left, { number }) => left - stream.groups.pendingCount(number),
-        stream.groups.pendingCount(group.number),
+function fullFields(c: CommandContext, countMax: number): ReplyMap {
+  const { stream } = c.stream, { groups } = stream;
+  return {
+    entries: () => replyEntries(c, stream, ZERO_ID, Math.min(countMax, stream.length)),
+    groups: groups.all().map((group) => ({
+      name: group.name,
+      ...progressFields(c, group),
+      "pel-count": groups.pendingCount(group.number),
+      "nacked-count": groups.consumers(group.number).reduce(
+        (left, { number }) => left - groups.pendingCount(number),
+        groups.pendingCount(group.number),
       ),
-    );
-    replyPending(c, group, countMax);
-    replyConsumers(c, group, countMax);
-  }
+      pending: () => replyPending(c, group, countMax),
+      consumers: () => replyConsumers(c, group, countMax),
+    })),
+  };
 }
 
-function replyName({ reply }: CommandContext, { name }: Group | Consumer): void {
-  reply.bulkText("name");
-  reply.bulk(name, 0, name.length);
-}
-
-/** Writes the group's `last-delivered-id`, `entries-read` and `lag`. */
-function replyProgress({ reply, stream: { stream } }: CommandContext, group: Group): void {
-  const { lastId, entriesRead } = group;
-  reply.bulkText("last-delivered-id");
-  replyId(reply, lastId);
-  reply.bulkText("entries-read");
-  if (entriesRead === UNKNOWN_READ) reply.nil();
-  else reply.integer(entriesRead);
-  const { lag } = new ReadCounter(stream, group);
-  reply.bulkText("lag");
-  if (lag === null) reply.nil();
-  else reply.integer(lag);
+function progressFields({ reply, stream: { stream } }: CommandContext, group: Group): ReplyMap {
+  return {
+    "last-delivered-id": () => replyId(reply, group.lastId),
+    "entries-read": group.entriesRead === UNKNOWN_READ ? null : group.entriesRead,
+    lag: new ReadCounter(stream, group).lag,
+  };
 }
 
 function replyPending(c: CommandContext, { number }: Group, countMax: number): void {
   const { reply, stream: { stream } } = c, nameOf = consumerNames(c, number);
   const found = stream.groups.pending(number, 0, { countMax });
-  reply.bulkText("pending");
   reply.array(found.length);
   for (const pending of found) {
     const name = nameOf(pending);
@@ -156,44 +123,38 @@ function replyPending(c: CommandContext, { number }: Group, countMax: number): v
 
 function replyConsumers(c: CommandContext, group: Group, countMax: number): void {
   const { reply, stream: { stream: { groups } } } = c, consumers = groups.consumers(group.number);
-  reply.bulkText("consumers");
   reply.array(consumers.length);
-  for (const consumer of consumers) {
-    const { number, seenAtMs, activeAtMs } = consumer;
-    const found = groups.pending(group.number, number, { countMax });
-    reply.map(5);
-    replyName(c, consumer);
-    reply.bulkText("seen-time");
-    reply.integer(toWallMs(seenAtMs));
-    reply.bulkText("active-time");
-    reply.integer(activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs));
-    reply.bulkText("pel-count");
-    reply.integer(groups.pendingCount(number));
-    reply.bulkText("pending");
-    reply.array(found.length);
-    for (const { id, deliveredAtMs, deliveries } of found) {
-      reply.array(3);
-      replyId(reply, id);
-      reply.integer(toWallMs(deliveredAtMs));
-      replyDeliveries(reply, deliveries);
-    }
+  for (const { name, number, seenAtMs, activeAtMs } of consumers) {
+    writeValue(reply, {
+      name,
+      "seen-time": toWallMs(seenAtMs),
+      "active-time": activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs),
+      "pel-count": groups.pendingCount(number),
+      pending() {
+        const found = groups.pending(group.number, number, { countMax });
+        reply.array(found.length);
+        for (const { id, deliveredAtMs, deliveries } of found) {
+          reply.array(3);
+          replyId(reply, id);
+          reply.integer(toWallMs(deliveredAtMs));
+          replyDeliveries(reply, deliveries);
+        }
+      },
+    });
   }
 }
 
 /** XINFO GROUPS key */
 function groupsInfo(c: CommandContext): void {
   if (!findStream(c)) return;
-  const { reply, stream: { stream: { groups } } } = c, all = groups.all();
-  reply.array(all.length);
-  for (const group of all) {
-    reply.map(6);
-    replyName(c, group);
-    reply.bulkText("consumers");
-    reply.integer(groups.consumerCount(group.number));
-    reply.bulkText("pending");
-    reply.integer(groups.pendingCount(group.number));
-    replyProgress(c, group);
-  }
+  const { groups } = c.stream.stream;
+  const rows = groups.all().map((group) => ({
+    name: group.name,
+    consumers: groups.consumerCount(group.number),
+    pending: groups.pendingCount(group.number),
+    ...progressFields(c, group),
+  }));
+  writeValue(c.reply, rows);
 }
 
 /** XINFO CONSUMERS key group */
@@ -203,19 +164,13 @@ function consumersInfo(c: CommandContext): void {
   if (group === null) {
     return reply.error(errors.noGroupOfKey(c.argText(KEY_ARGUMENT), c.argText(3)));
   }
-  const consumers = groups.consumers(group.number);
-  reply.array(consumers.length);
-  for (const consumer of consumers) {
-    const { number, seenAtMs, activeAtMs } = consumer;
-    reply.map(4);
-    replyName(c, consumer);
-    reply.bulkText("pending");
-    reply.integer(groups.pendingCount(number));
-    reply.bulkText("idle");
-    reply.integer(Math.max(0, nowMs - seenAtMs));
-    reply.bulkText("inactive");
-    reply.integer(activeAtMs === NEVER_ACTIVE ? -1 : Math.max(0, nowMs - activeAtMs));
-  }
+  const rows = groups.consumers(group.number).map(({ name, number, seenAtMs, activeAtMs }) => ({
+    name,
+    pending: groups.pendingCount(number),
+    idle: Math.max(0, nowMs - seenAtMs),
+    inactive: activeAtMs === NEVER_ACTIVE ? -1 : Math.max(0, nowMs - activeAtMs),
+  }));
+  writeValue(reply, rows);
 }
 
 const INSPECTS_STREAM = {
