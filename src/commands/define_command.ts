@@ -8,7 +8,9 @@ export * from "./command_definition.ts";
 export * from "../protocol/key_spec.ts";
 
 /** A command in a file's list, or a subcommand in its container's. */
-export interface CommandRow extends Omit<CommandDefinition, "group"> {
+export interface CommandRow extends Omit<CommandDefinition, "group" | "since"> {
+  /** A subcommand sets this only if its version is not that of its container. */
+  readonly since?: string;
   /** The command's group, if not that of its list or container. */
   readonly group?: CommandGroup;
   /** Set for a container such as CLIENT, whose first argument selects one of these. */
@@ -16,7 +18,10 @@ export interface CommandRow extends Omit<CommandDefinition, "group"> {
 }
 
 /** Defines a list of commands in `group`. Each container also gets a HELP subcommand. */
-export function defineCommands(group: CommandGroup, rows: readonly CommandRow[]): Command[] {
+export function defineCommands(
+  group: CommandGroup,
+  rows: readonly (CommandRow & { readonly since: string })[],
+): Command[] {
   return rows.map(({ subcommands, ...row }) => {
     const definition = { group, ...row };
     return subcommands ? defineContainer(definition, subcommands) : new Command(definition);
@@ -33,11 +38,10 @@ function defineContainer(definition: CommandDefinition, rows: readonly CommandRo
     flags: inherited,
     unlistedFlags: ["loading"],
     categories: helpCategories,
-    since,
     summary: "Print this help",
     run: (c) => replyHelp(c, name, byName),
   };
-  const subcommands = defineCommands(group, [...rows, help]);
+  const subcommands = defineCommands(group, [...rows, help].map((row) => ({ since, ...row })));
   const byName: ReadonlyMap<string, Command> = new Map(
     subcommands.map((command) => [command.name.slice(name.length + 1), command]),
   );

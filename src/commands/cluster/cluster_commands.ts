@@ -32,22 +32,23 @@ function subcommand(definition: CommandRow): CommandRow {
 
 /** Defines a Redis Cluster subcommand that changes roles or slots, which mayfly manages itself. */
 function unsupported(definition: Omit<CommandRow, "summary">): CommandRow {
-  const run = inCluster((c) => c.reply.error(UNSUPPORTED));
-  return subcommand({ ...definition, summary: "Not supported: replies with an error", run });
+  return subcommand({
+    flags: ["admin", "stale", "no_async_loading"],
+    summary: "Not supported: replies with an error",
+    run: inCluster((c) => c.reply.error(UNSUPPORTED)),
+    ...definition,
+  });
 }
 
 const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|addslots",
     syntax: "slot:integer...",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(N)",
   }),
   unsupported({
     name: "cluster|addslotsrange",
     syntax: "start-slot_end-slot(start-slot:integer end-slot:integer)...",
-    flags: ["admin", "stale", "no_async_loading"],
     since: "7.0.0",
     complexity: "O(N)",
   }),
@@ -62,8 +63,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   unsupported({
     name: "cluster|bumpepoch",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
   }),
@@ -80,7 +79,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
     name: "cluster|count-failure-reports",
     syntax: "node-id",
     flags: ["admin", "stale"],
-    since: "3.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "Return 0: nodes do not report failures to each other",
@@ -90,7 +88,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
     name: "cluster|countkeysinslot",
     syntax: "slot:integer",
     flags: ["stale", "slow"],
-    since: "3.0.0",
     complexity: "O(1)",
     summary: "Count the keys in a hash slot",
     run: outsideTransaction(countKeysInSlot),
@@ -98,14 +95,11 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|delslots",
     syntax: "slot:integer...",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(N)",
   }),
   unsupported({
     name: "cluster|delslotsrange",
     syntax: "start-slot_end-slot(start-slot:integer end-slot:integer)...",
-    flags: ["admin", "stale", "no_async_loading"],
     since: "7.0.0",
     complexity: "O(N)",
   }),
@@ -113,29 +107,23 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
     name: "cluster|failover",
     syntax: "[options(FORCE | TAKEOVER)]",
     flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
     summary: "Make this replica the primary of its shard group, without losing writes",
     run: outsideTransaction(clusterFailover),
   }),
   unsupported({
     name: "cluster|flushslots",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
   }),
   unsupported({
     name: "cluster|forget",
     syntax: "node-id",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
   }),
   subcommand({
     name: "cluster|getkeysinslot",
     syntax: "slot:integer count:integer",
     flags: ["stale", "slow"],
-    since: "3.0.0",
     complexity: "O(log(N))",
     tips: "nondeterministic_output",
     summary: "Return keys of a hash slot",
@@ -162,7 +150,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|info",
     flags: ["stale"],
-    since: "3.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Return the state of the cluster",
@@ -172,7 +159,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
     name: "cluster|keyslot",
     syntax: "key:string",
     flags: ["stale"],
-    since: "3.0.0",
     complexity: "O(N)",
     summary: "Return the hash slot of a key",
     run: inCluster((c) => c.reply.integer(slotOf(c.argBytes(2)))),
@@ -189,14 +175,11 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|meet",
     syntax: "ip port:integer [cluster_bus_port:integer]@4.0.0",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
   }),
   subcommand({
     name: "cluster|myid",
     flags: ["stale"],
-    since: "3.0.0",
     complexity: "O(1)",
     summary: "Return the ID of this node",
     run: inCluster(({ reply }, { members }) => reply.bulkText(members[0].node)),
@@ -215,7 +198,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|nodes",
     flags: ["stale"],
-    since: "3.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "Return the nodes of the cluster, one per line",
@@ -242,15 +224,12 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   unsupported({
     name: "cluster|replicate",
     syntax: "node-id",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
   }),
   unsupported({
     name: "cluster|reset",
     syntax: "[hard_soft(HARD | SOFT)]",
     flags: ["admin", "noscript", "stale"],
-    since: "3.0.0",
     complexity: "O(N)",
   }),
   subcommand({
@@ -264,23 +243,17 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   unsupported({
     name: "cluster|saveconfig",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
   }),
   unsupported({
     name: "cluster|set-config-epoch",
     syntax: "config-epoch:integer",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
   }),
   unsupported({
     name: "cluster|setslot",
     syntax: "slot:integer subcommand(IMPORTING=node-id | MIGRATING=node-id | NODE=node-id | " +
       "STABLE)",
-    flags: ["admin", "stale", "no_async_loading"],
-    since: "3.0.0",
     complexity: "O(1)",
   }),
   subcommand({
@@ -296,7 +269,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
     name: "cluster|slaves",
     syntax: "node-id",
     flags: ["admin", "stale"],
-    since: "3.0.0",
     deprecated: ["5.0.0", "CLUSTER REPLICAS"],
     complexity: "O(1)",
     tips: "nondeterministic_output",
@@ -306,7 +278,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   subcommand({
     name: "cluster|slots",
     flags: ["stale"],
-    since: "3.0.0",
     deprecated: ["7.0.0", "CLUSTER SHARDS"],
     complexity: "O(N)",
     tips: "nondeterministic_output",

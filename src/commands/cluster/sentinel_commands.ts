@@ -179,7 +179,6 @@ export const SENTINEL_COMMANDS = defineCommands("cluster", [
         name: "sentinel|failover",
         syntax: "master-name [COORDINATED]",
         flags: ["admin", "noscript", "loading", "stale"],
-        since: "2.8.4",
         complexity: "O(1)",
         summary: "Make a primary hand over to its most advanced replica, without losing writes",
         run: outsideTransaction(named((c, _, { number }) => sentinelFailover(c, number))),

@@ -165,7 +165,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
       "[ID=client-id:integer...]@6.2.0 [USER=username] [ADDR=addr] [LADDR=laddr] " +
       `[SKIPME=skipme(YES | NO)] [MAXAGE=maxage:integer] ${VALKEY_FILTER_SYNTAX.join(" ")}`,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
-    since: "2.4.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "List the connections that match filters",
@@ -181,7 +180,6 @@ const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
       })...)`,
     arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
-    since: "2.4.0",
     complexity: "O(N)",
     summary: "Close the connections that match filters",
     run: kill,

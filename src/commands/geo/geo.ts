@@ -68,6 +68,8 @@ function geodist(c: CommandContext): void {
   replyDistance(reply, distanceBetween(first, positionOf(sortedSet.set.score)) / unit);
 }
 
+const READS_POSITIONS = { keys: [keyAt(1, "RO access")], kind: READ, since: "3.2.0" } as const;
+
 export const GEO_COMMANDS = defineCommands("geo", [
   {
     name: "geoadd",
@@ -82,33 +84,27 @@ export const GEO_COMMANDS = defineCommands("geo", [
     run: geoadd,
   },
   {
+    ...READS_POSITIONS,
     name: "geopos",
     syntax: "key member...",
     arity: -2,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    since: "3.2.0",
     complexity: "O(N)",
     summary: "Return the coordinates of members",
     run: geopos,
   },
   {
+    ...READS_POSITIONS,
     name: "geohash",
     syntax: "key member...",
     arity: -2,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    since: "3.2.0",
     complexity: "O(log(N))",
     summary: "Return the geohashes of members",
     run: geohash,
   },
   {
+    ...READS_POSITIONS,
     name: "geodist",
     syntax: "key member1 member2 [unit(M | KM | FT | MI)]",
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    since: "3.2.0",
     complexity: "O(log(N))",
     summary: "Return the distance between two members",
     run: geodist,

@@ -208,6 +208,12 @@ const READS_FIELD_EXPIRY = {
   complexity: "O(N)",
 } as const;
 
+const CHANGES_FIELDS = {
+  kind: CHANGE,
+  flags: ["fast", "small_effects"],
+  complexity: "O(N)",
+} as const;
+
 export const HASH_EXPIRY_COMMANDS = defineCommands("hash", [
   {
     ...SETS_FIELD_EXPIRY,
@@ -268,39 +274,33 @@ export const HASH_EXPIRY_COMMANDS = defineCommands("hash", [
     run: fieldTtlCommand(1, false),
   },
   {
+    ...CHANGES_FIELDS,
     name: "hpersist",
     syntax: "key FIELDS=fields(numfields:integer field...)",
     keys: [keyAt(1, "RW update")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects"],
     family: "expiry",
     since: "7.4.0",
-    complexity: "O(N)",
     summary: "Remove the TTL of fields",
     run: hpersist,
   },
   {
+    ...CHANGES_FIELDS,
     name: "hgetdel",
     syntax: "key FIELDS=fields(numfields:integer field...)",
     keys: [keyAt(1, "RW access delete")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects"],
     family: "delete",
     since: "8.0.0",
-    complexity: "O(N)",
     summary: "Return the values of fields and delete them",
     run: hgetdel,
   },
   {
+    ...CHANGES_FIELDS,
     name: "hgetex",
     syntax: "key [expiration(EX=seconds:integer | PX=milliseconds:integer | " +
       "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | PERSIST)] " +
       "FIELDS=fields(numfields:integer field...)",
     keys: [keyAt(1, "RW access update")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects"],
     since: "8.0.0",
-    complexity: "O(N)",
     summary: "Return the values of fields and change their TTL",
     run: hgetex,
   },

@@ -160,6 +160,14 @@ const READS_ALL_FIELDS = {
   tips: "nondeterministic_output_order",
 } as const;
 
+const READS_ONE_FIELD = {
+  syntax: "key field",
+  kind: READ,
+  flags: ["fast"],
+  prefetch: ONE_FIELD,
+  complexity: "O(1)",
+} as const;
+
 export const HASH_COMMANDS = defineCommands("hash", [
   {
     name: "hset",
@@ -198,14 +206,10 @@ export const HASH_COMMANDS = defineCommands("hash", [
     run: hsetnx,
   },
   {
+    ...READS_ONE_FIELD,
     name: "hget",
-    syntax: "key field",
     keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    prefetch: ONE_FIELD,
     since: "2.0.0",
-    complexity: "O(1)",
     summary: "Return the value of a field",
     run: hget,
   },
@@ -254,14 +258,10 @@ export const HASH_COMMANDS = defineCommands("hash", [
     run: hdel,
   },
   {
+    ...READS_ONE_FIELD,
     name: "hexists",
-    syntax: "key field",
     keys: [keyAt(1, "RO")],
-    kind: READ,
-    flags: ["fast"],
-    prefetch: ONE_FIELD,
     since: "2.0.0",
-    complexity: "O(1)",
     summary: "Check whether a field exists",
     run: hexists,
   },
@@ -277,14 +277,10 @@ export const HASH_COMMANDS = defineCommands("hash", [
     run: hlen,
   },
   {
+    ...READS_ONE_FIELD,
     name: "hstrlen",
-    syntax: "key field",
     keys: [keyAt(1, "RO")],
-    kind: READ,
-    flags: ["fast"],
-    prefetch: ONE_FIELD,
     since: "3.2.0",
-    complexity: "O(1)",
     summary: "Return the length of a field's value",
     run: hstrlen,
   },

@@ -12,6 +12,7 @@ export const JSON_HANDLERS = new LateModule<typeof Handlers>(
 );
 
 const COMMON = {
+  since: "1.0.0",
   complexity: "O(N) where N is the size of the document.",
   load: JSON_HANDLERS.load,
 } as const;
@@ -62,7 +63,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     ...writeCommand("set"),
     name: "json.set",
     syntax: "key path value [condition(NX | XX)] [FPHA=precision(BF16 | FP16 | FP32 | FP64)]",
-    since: "1.0.0",
     summary: "Set the value at a path, keeping the key's TTL",
   },
   {
@@ -84,14 +84,12 @@ export const JSON_COMMANDS = defineCommands("json", [
     ...shrinkCommand("del"),
     name: "json.del",
     syntax: "key [path]",
-    since: "1.0.0",
     summary: "Delete the values at a path",
   },
   {
     ...shrinkCommand("del"),
     name: "json.forget",
     syntax: "key [path]",
-    since: "1.0.0",
     summary: "Delete the values at a path, like JSON.DEL",
   },
   {
@@ -114,7 +112,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.numincrby",
     syntax: "key path value:double",
     keys: [keyAt(1, "RW access update")],
-    since: "1.0.0",
     summary: "Add to the numbers at a path",
   },
   {
@@ -122,7 +119,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.nummultby",
     syntax: "key path value:double",
     keys: [keyAt(1, "RW access update")],
-    since: "1.0.0",
     summary: "Multiply the numbers at a path",
   },
   {
@@ -130,7 +126,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.numpowby",
     syntax: "key path value:double",
     keys: [keyAt(1, "RW access update")],
-    since: "1.0.0",
     summary: "Raise the numbers at a path to a power",
   },
   {
@@ -138,7 +133,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.strappend",
     syntax: "key [path] value",
     keys: [keyAt(1, "RW access update")],
-    since: "1.0.0",
     summary: "Append to the strings at a path",
   },
   {
@@ -146,7 +140,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.arrappend",
     syntax: "key path value...",
     keys: [keyAt(1, "RW access update")],
-    since: "1.0.0",
     summary: "Append values to the arrays at a path",
   },
   {
@@ -154,7 +147,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.arrinsert",
     syntax: "key path index:integer value...",
     keys: [keyAt(1, "RW access update")],
-    since: "1.0.0",
     summary: "Insert values into the arrays at a path",
   },
   {
@@ -162,7 +154,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.arrpop",
     syntax: "key [FORMAT=format(STRINGS | EXPAND1 | EXPAND)] [path] [index:integer]",
     keys: [keyAt(1, "RW access delete")],
-    since: "1.0.0",
     summary: "Remove and return an element of the arrays at a path",
   },
   {
@@ -170,7 +161,6 @@ export const JSON_COMMANDS = defineCommands("json", [
     name: "json.arrtrim",
     syntax: "key path start:integer stop:integer",
     keys: [keyAt(1, "RW access delete")],
-    since: "1.0.0",
     summary: "Trim the arrays at a path to a range",
   },
   {
@@ -179,56 +169,48 @@ export const JSON_COMMANDS = defineCommands("json", [
     cachedRead: { type: TYPE_JSON, writers: ["json.set"] },
     syntax:
       "key [INDENT=indent] [NEWLINE=newline] [SPACE=space] [FORMAT=format(STRING | EXPAND1 | EXPAND)] [path...]",
-    since: "1.0.0",
     summary: "Return the values at one or more paths as JSON",
   },
   {
     ...readCommand("type"),
     name: "json.type",
     syntax: "key [path]",
-    since: "1.0.0",
     summary: "Return the types of the values at a path",
   },
   {
     ...readCommand("strlen"),
     name: "json.strlen",
     syntax: "key [path]",
-    since: "1.0.0",
     summary: "Return the lengths of the strings at a path",
   },
   {
     ...readCommand("arrlen"),
     name: "json.arrlen",
     syntax: "key [path]",
-    since: "1.0.0",
     summary: "Return the lengths of the arrays at a path",
   },
   {
     ...readCommand("arrindex"),
     name: "json.arrindex",
     syntax: "key path value [start:integer] [stop:integer]",
-    since: "1.0.0",
     summary: "Return the first index of a value in the arrays at a path",
   },
   {
     ...readCommand("objlen"),
     name: "json.objlen",
     syntax: "key [path]",
-    since: "1.0.0",
     summary: "Return the number of members of the objects at a path",
   },
   {
     ...readCommand("objkeys"),
     name: "json.objkeys",
     syntax: "key [path]",
-    since: "1.0.0",
     summary: "Return the member names of the objects at a path",
   },
   {
     ...readCommand("resp"),
     name: "json.resp",
     syntax: "key [path]",
-    since: "1.0.0",
     summary: "Return the values at a path as RESP",
   },
   {
@@ -255,7 +237,6 @@ export const JSON_COMMANDS = defineCommands("json", [
         name: "json.debug|memory",
         syntax: "key [path]",
         keys: [keyAt(2, "RO")],
-        since: "1.0.0",
         summary: "Return the size in bytes of the values at a path",
       },
     ],

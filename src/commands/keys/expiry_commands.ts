@@ -25,7 +25,6 @@ const EXPIRY_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "expiry|forecast",
     flags: ["slow", "asks_workers"],
-    since: OWN_SINCE,
     complexity: "O(N) where N is the number of keys that expire within an hour",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return how many keys and bytes expire within 1 s, 10 s, 1 min, 10 min and 1 h",

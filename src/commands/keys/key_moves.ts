@@ -109,26 +109,24 @@ function swapdb(c: CommandContext): void {
   c.reply.ok();
 }
 
+const MOVES_KEY = { kind: CHANGE_ALL, since: "1.0.0", complexity: "O(1)" } as const;
+
 export const KEY_MOVE_COMMANDS = defineCommands("generic", [
   {
+    ...MOVES_KEY,
     name: "rename",
     syntax: "key newkey:key#1",
     keys: [keyAt(1, "RW access delete"), keyAt(2, "OW update")],
-    kind: CHANGE_ALL,
     flags: ["copies_value", "slow"],
-    since: "1.0.0",
-    complexity: "O(1)",
     summary: "Rename a key, replacing the destination",
     run: rename(false),
   },
   {
+    ...MOVES_KEY,
     name: "renamenx",
     syntax: "key newkey:key#1",
     keys: [keyAt(1, "RW access delete"), keyAt(2, "OW insert")],
-    kind: CHANGE_ALL,
     flags: ["fast", "copies_value", "slow"],
-    since: "1.0.0",
-    complexity: "O(1)",
     summary: "Rename a key if the destination does not exist",
     run: rename(true),
   },
@@ -145,13 +143,11 @@ export const KEY_MOVE_COMMANDS = defineCommands("generic", [
     run: copy,
   },
   {
+    ...MOVES_KEY,
     name: "move",
     syntax: "key db:integer",
     keys: [keyAt(1, "RW access update")],
-    kind: CHANGE_ALL,
     flags: ["fast", "copies_value", "slow"],
-    since: "1.0.0",
-    complexity: "O(1)",
     summary: "Move a key to another database",
     prepare: prepareMove,
     run: move,

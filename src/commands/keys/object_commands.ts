@@ -151,7 +151,6 @@ const OBJECT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     ...INSPECTS_KEY,
     name: "object|encoding",
-    since: "2.2.3",
     summary: "Return the encoding that Redis would report for a value",
     run: encoding,
   },
@@ -165,14 +164,12 @@ const OBJECT_SUBCOMMANDS: readonly CommandRow[] = [
   {
     ...INSPECTS_KEY,
     name: "object|idletime",
-    since: "2.2.3",
     summary: "Return the seconds since a key was last accessed",
     run: idleTime,
   },
   {
     ...INSPECTS_KEY,
     name: "object|refcount",
-    since: "2.2.3",
     summary: "Return a value's reference count, which is always 1",
     run: refcount,
   },
@@ -189,7 +186,6 @@ const MEMORY_SUBCOMMANDS: readonly CommandRow[] = [
     syntax: "key [SAMPLES=count:integer]",
     keys: [keyAt(2, "RO")],
     flags: ["readonly", "slow"],
-    since: "4.0.0",
     complexity: "O(N)",
     summary: "Return the memory used by a key and its value",
     run: usage,

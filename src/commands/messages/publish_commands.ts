@@ -79,7 +79,6 @@ const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
     name: "pubsub|channels",
     syntax: "[pattern:pattern]",
     flags: ["pubsub", "loading", "stale"],
-    since: "2.8.0",
     complexity:
       "O(N) where N is the number of active channels, and assuming constant time pattern matching (relatively short channels and patterns)",
     summary: "List the channels that have subscribers",
@@ -89,7 +88,6 @@ const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
     name: "pubsub|numsub",
     syntax: "[channel...]",
     flags: ["pubsub", "loading", "stale"],
-    since: "2.8.0",
     complexity: "O(N) for the NUMSUB subcommand, where N is the number of requested channels",
     summary: "Return the number of subscribers of channels",
     run: subscriberCounts(CHANNEL),
@@ -97,7 +95,6 @@ const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "pubsub|numpat",
     flags: ["pubsub", "loading", "stale"],
-    since: "2.8.0",
     complexity: "O(1)",
     summary: "Return the number of subscribed patterns",
     run: (c) => c.reply.integer(c.services.messages.nameCount(PATTERN)),

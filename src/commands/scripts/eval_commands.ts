@@ -1,51 +1,29 @@
 // The definitions of EVAL, EVALSHA, EVAL_RO and EVALSHA_RO. The engine runs the scripts.
-import { countedKeys, defineCommands } from "../define_command.ts";
+import { type CommandRow, countedKeys, defineCommands } from "../define_command.ts";
 import type { ScriptCall } from "../context/context.ts";
 
-const BY_TEXT: ScriptCall = { isNamed: false, isReadOnly: false };
-const BY_SHA1: ScriptCall = { isNamed: true, isReadOnly: false };
-const READ_BY_TEXT: ScriptCall = { isNamed: false, isReadOnly: true };
-const READ_BY_SHA1: ScriptCall = { isNamed: true, isReadOnly: true };
+const FLAGS = ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua"] as const;
+
+function evalCommand(name: string, summary: string) {
+  const call: ScriptCall = {
+    isNamed: name.startsWith("evalsha"),
+    isReadOnly: name.endsWith("_ro"),
+  };
+  return {
+    name,
+    syntax: `${call.isNamed ? "sha1" : "script"} numkeys:integer [key...] [arg...]`,
+    keys: [countedKeys(2, call.isReadOnly ? "RO access" : "RW access update")],
+    flags: call.isReadOnly ? ["readonly", ...FLAGS] : [...FLAGS, "may_write"],
+    since: call.isReadOnly ? "7.0.0" : "2.6.0",
+    complexity: "Depends on the script that is executed.",
+    summary,
+    run: (c) => c.runners.scripts.run(c, call),
+  } satisfies CommandRow;
+}
 
 export const EVAL_COMMANDS = defineCommands("scripting", [
-  {
-    name: "eval",
-    syntax: "script numkeys:integer [key...] [arg...]",
-    keys: [countedKeys(2, "RW access update")],
-    flags: ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua", "may_write"],
-    since: "2.6.0",
-    complexity: "Depends on the script that is executed.",
-    summary: "Run a Lua script",
-    run: (c) => c.runners.scripts.run(c, BY_TEXT),
-  },
-  {
-    name: "evalsha",
-    syntax: "sha1 numkeys:integer [key...] [arg...]",
-    keys: [countedKeys(2, "RW access update")],
-    flags: ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua", "may_write"],
-    since: "2.6.0",
-    complexity: "Depends on the script that is executed.",
-    summary: "Run a cached script by its SHA-1",
-    run: (c) => c.runners.scripts.run(c, BY_SHA1),
-  },
-  {
-    name: "eval_ro",
-    syntax: "script numkeys:integer [key...] [arg...]",
-    keys: [countedKeys(2, "RO access")],
-    flags: ["readonly", "noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua"],
-    since: "7.0.0",
-    complexity: "Depends on the script that is executed.",
-    summary: "Run a read-only Lua script",
-    run: (c) => c.runners.scripts.run(c, READ_BY_TEXT),
-  },
-  {
-    name: "evalsha_ro",
-    syntax: "sha1 numkeys:integer [key...] [arg...]",
-    keys: [countedKeys(2, "RO access")],
-    flags: ["readonly", "noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua"],
-    since: "7.0.0",
-    complexity: "Depends on the script that is executed.",
-    summary: "Run a cached read-only script by its SHA-1",
-    run: (c) => c.runners.scripts.run(c, READ_BY_SHA1),
-  },
+  evalCommand("eval", "Run a Lua script"),
+  evalCommand("evalsha", "Run a cached script by its SHA-1"),
+  evalCommand("eval_ro", "Run a read-only Lua script"),
+  evalCommand("evalsha_ro", "Run a cached read-only script by its SHA-1"),
 ]);

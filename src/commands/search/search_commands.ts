@@ -18,6 +18,8 @@ export function loadSearch(c: CommandContext): Promise<void> | null {
 const READS: readonly CommandFlag[] = ["readonly", "slow", "undeclared_keys"];
 const CHANGES: readonly CommandFlag[] = ["write", "noscript", "slow", "undeclared_keys"];
 const INTERNAL: readonly CommandFlag[] = ["admin", "noscript", "slow", "no_forward"];
+const QUERY_COMPLEXITY =
+  "O(N) where N is the number of documents that the most selective filter matches.";
 
 function handledBy(
   name: keyof typeof Handlers.handlers,
@@ -112,7 +114,7 @@ export const SEARCH_COMMANDS = defineCommands("search", [
     name: "ft.search",
     syntax: "index query [options...]",
     since: "1.0.0",
-    complexity: "O(N) where N is the number of documents that the most selective filter matches.",
+    complexity: QUERY_COMPLEXITY,
     summary: "Search by text, tags, numbers, location or vector similarity",
   },
   {
@@ -120,7 +122,7 @@ export const SEARCH_COMMANDS = defineCommands("search", [
     name: "ft.aggregate",
     syntax: "index query [steps...]",
     since: "1.1.0",
-    complexity: "O(N) where N is the number of documents that the most selective filter matches.",
+    complexity: QUERY_COMPLEXITY,
     summary: "Search, and then group, sort and transform the results",
   },
   {
@@ -128,7 +130,7 @@ export const SEARCH_COMMANDS = defineCommands("search", [
     name: "ft.hybrid",
     syntax: "index SEARCH=query VSIM=field vector [options...]",
     since: "8.4.0",
-    complexity: "O(N) where N is the number of documents that the most selective filter matches.",
+    complexity: QUERY_COMPLEXITY,
     summary: "Fuse the rankings of a text search and a vector search",
   },
   {
@@ -149,7 +151,6 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         ...handledBy("readCursor", [...READS, "asks_nodes"]),
         name: "ft.cursor|read",
         syntax: "index cursor:integer [COUNT=count:integer]",
-        since: "1.1.0",
         complexity: "O(N) where N is the number of rows returned.",
         summary: "Return the next rows of an aggregation",
       },
@@ -157,7 +158,6 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         ...handledBy("deleteCursor", READS),
         name: "ft.cursor|del",
         syntax: "index cursor:integer",
-        since: "1.1.0",
         complexity: "O(N) where N is the number of rows left.",
         summary: "Delete an aggregation cursor",
       },
@@ -173,25 +173,20 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
         name: "ft._shard|query",
         syntax: "fingerprint command index [argument...]",
-        since: OWN_SINCE,
-        complexity:
-          "O(N) where N is the number of documents that the most selective filter matches.",
+        complexity: QUERY_COMPLEXITY,
         summary: "Internal: run a query on one shard group",
       },
       {
         ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
         name: "ft._shard|list",
         syntax: "fingerprint command argument...",
-        since: OWN_SINCE,
-        complexity:
-          "O(N) where N is the number of documents that the most selective filter matches.",
+        complexity: QUERY_COMPLEXITY,
         summary: "Internal: list a query's documents",
       },
       {
         ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
         name: "ft._shard|load",
         syntax: "documents fingerprint command argument...",
-        since: OWN_SINCE,
         complexity: "O(N) where N is the number of documents.",
         summary: "Internal: load listed documents",
       },
@@ -199,14 +194,12 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         ...handledBy("shardPart", ["readonly", ...INTERNAL]),
         name: "ft._shard|part",
         syntax: "bytes:integer subcommand argument...",
-        since: OWN_SINCE,
         complexity: "Depends on subcommand.",
         summary: "Internal: QUERY, LIST or LOAD with a size limit and partial aggregation",
       },
       {
         ...handledBy("shardDefinitions", ["readonly", ...INTERNAL]),
         name: "ft._shard|definitions",
-        since: OWN_SINCE,
         complexity: "O(N) where N is the number of indexes.",
         summary: "Internal: return a shard group's index definitions",
       },
@@ -214,7 +207,6 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         ...handledBy("shardChange", ["write", ...INTERNAL]),
         name: "ft._shard|change",
         syntax: "command argument...",
-        since: OWN_SINCE,
         complexity: "O(N) where N is the number of keys in the database.",
         summary: "Internal: change an index on one shard group",
       },
@@ -222,7 +214,6 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         ...handledBy("shardEmpty", ["write", ...INTERNAL]),
         name: "ft._shard|empty",
         syntax: "index",
-        since: OWN_SINCE,
         complexity: "O(N) where N is the number of documents in the index.",
         summary: "Internal: delete a shard group's documents",
       },
@@ -230,7 +221,6 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         ...handledBy("shardAdopt", ["write", ...INTERNAL]),
         name: "ft._shard|adopt",
         syntax: "definitions",
-        since: OWN_SINCE,
         complexity: "O(N) where N is the number of keys in the database.",
         summary: "Internal: replace a shard group's index definitions",
       },

@@ -189,7 +189,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     name: "acl|cat",
     syntax: "[categoryname]",
     flags: ["noscript", "loading", "stale"],
-    since: "6.0.0",
     complexity: "O(1) since the categories and commands are a fixed set.",
     summary: "List the ACL categories, or the commands in one",
     run: categories,
@@ -198,7 +197,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     name: "acl|deluser",
     syntax: "username...",
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    since: "6.0.0",
     complexity: "O(1) amortized time considering the typical user.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Delete users and close their connections",
@@ -219,7 +217,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     name: "acl|genpass",
     syntax: "[bits:integer]",
     flags: ["noscript", "loading", "stale"],
-    since: "6.0.0",
     complexity: "O(1)",
     summary: "Generate a random password",
     run: generatePassword,
@@ -228,7 +225,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     name: "acl|getuser",
     syntax: "username",
     flags: ["admin", "noscript", "loading", "stale"],
-    since: "6.0.0",
     complexity:
       "O(N). Where N is the number of password, command and pattern rules that the user has.",
     summary: "Return the rules of a user",
@@ -237,7 +233,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|list",
     flags: ["admin", "noscript", "loading", "stale"],
-    since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Return all users in the format of an ACL file",
     run: ({ reply, services }) => writeValue(reply, services.users.all.map(({ line }) => line)),
@@ -245,7 +240,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|load",
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Reload the ACL file",
     run: load,
@@ -254,7 +248,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     name: "acl|log",
     syntax: "[operation(count:integer | RESET)]",
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    since: "6.0.0",
     complexity: "O(N) with N being the number of entries shown.",
     summary: "Return or clear the log of denied commands and logins",
     run: log,
@@ -262,7 +255,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|save",
     flags: ["admin", "noscript", "loading", "stale", "slow"],
-    since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Write the users to the ACL file",
@@ -273,7 +265,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     syntax: "username [rule...]",
     secrets: argumentsFrom(2),
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    since: "6.0.0",
     complexity: "O(N). Where N is the number of rules provided.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Create or modify a user",
@@ -282,7 +273,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|users",
     flags: ["admin", "noscript", "loading", "stale"],
-    since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Return the names of all users",
     run: ({ reply, services }) => writeValue(reply, services.users.all.map(({ name }) => name)),
@@ -290,7 +280,6 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "acl|whoami",
     flags: ["noscript", "loading", "stale"],
-    since: "6.0.0",
     complexity: "O(1)",
     summary: "Return the connection's user",
     run: (c) => c.reply.bulkText(c.session.user),

@@ -137,7 +137,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
     {
       ...DESCRIBES_COMMANDS,
       name: "command|count",
-      since: "2.8.13",
       complexity: "O(1)",
       summary: "Return the number of commands",
       run: (c) => c.reply.integer(table().topLevel.length),
@@ -146,7 +145,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
       ...DESCRIBES_COMMANDS,
       name: "command|getkeys",
       syntax: "command [arg...]",
-      since: "2.8.13",
       complexity: "O(N)",
       summary: "Return the keys of a command call",
       run: (c) => getKeys(c, table(), false),
@@ -174,7 +172,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
       ...DESCRIBES_COMMANDS,
       name: "command|info",
       syntax: "[command-name...]",
-      since: "2.8.13",
       complexity: "O(N)",
       tips: "nondeterministic_output_order",
       summary: "Return details about commands",

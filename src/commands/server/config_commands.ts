@@ -208,7 +208,6 @@ const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "config|resetstat",
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
-    since: "2.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Reset the statistics of INFO",
@@ -227,7 +226,6 @@ const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
     name: "config|get",
     syntax: "parameter(parameter)...",
     flags: ["admin", "noscript", "loading", "stale", "slow"],
-    since: "2.0.0",
     complexity: "O(N)",
     summary: "Return the parameters that match patterns",
     run: get,
@@ -237,7 +235,6 @@ const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
     syntax: "parameter_value(parameter value)...",
     secrets: secretValues,
     flags: ["admin", "noscript", "loading", "stale", "slow"],
-    since: "2.0.0",
     complexity: "O(N)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Change parameters at run time",

@@ -25,7 +25,6 @@ const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
     name: "module|list",
     flags: ["admin", "noscript"],
     unlistedFlags: ["loading"],
-    since: "4.0.0",
     complexity: "O(N) where N is the number of loaded modules.",
     tips: "nondeterministic_output_order",
     summary: "List the built-in modules",
@@ -35,7 +34,6 @@ const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
     ...CHANGES_MODULES,
     name: "module|load",
     syntax: "path [arg...]",
-    since: "4.0.0",
     summary: "Not supported: modules cannot be loaded",
   },
   {
@@ -49,7 +47,6 @@ const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
     ...CHANGES_MODULES,
     name: "module|unload",
     syntax: "name",
-    since: "4.0.0",
     summary: "Not supported: modules cannot be unloaded",
   },
 ];

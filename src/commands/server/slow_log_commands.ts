@@ -66,7 +66,6 @@ const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
     name: "slowlog|get",
     syntax: "[count:integer]",
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
-    since: "2.2.12",
     complexity: "O(N)",
     tips: "request_policy:all_nodes nondeterministic_output",
     summary: "Return the newest slow log entries",
@@ -75,7 +74,6 @@ const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "slowlog|len",
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
-    since: "2.2.12",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:agg_sum nondeterministic_output",
     summary: "Return the number of slow log entries",
@@ -84,7 +82,6 @@ const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: "slowlog|reset",
     flags: ["admin", "loading", "stale", "slow", "asks_workers"],
-    since: "2.2.12",
     complexity: "O(N)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Clear the slow log",

@@ -266,6 +266,8 @@ const SETS_MANY = {
   complexity: "O(N)",
 } as const;
 
+const SETS_VALUE = { valueArgument: 2, kind: CHANGE, since: "1.0.0", complexity: "O(1)" } as const;
+
 export const STRING_COMMANDS = defineCommands("string", [
   {
     name: "get",
@@ -295,6 +297,7 @@ export const STRING_COMMANDS = defineCommands("string", [
     run: () => {},
   },
   {
+    ...SETS_VALUE,
     name: "set",
     syntax: "key value [condition(NX | XX | IFEQ=ifeq-value@8.4.0 | IFNE=ifne-value@8.4.0 | " +
       "IFDEQ=ifdeq-digest@8.4.0 | IFDNE=ifdne-digest@8.4.0)]@2.6.12 [GET]@6.2.0 " +
@@ -302,11 +305,7 @@ export const STRING_COMMANDS = defineCommands("string", [
       "EXAT=unix-time-seconds:unix-time@6.2.0 | PXAT=unix-time-milliseconds:unix-time@6.2.0 | " +
       "KEEPTTL@6.0.0)]",
     keys: [keyAt(1, "RW access update variable_flags", setKeyFlags)],
-    valueArgument: 2,
-    kind: CHANGE,
     flags: ["denyoom", "small_effects"],
-    since: "1.0.0",
-    complexity: "O(1)",
     summary: "Set the value of a key, with an optional condition and TTL",
     comparesValue: (c) => hasValueCondition(c, 3),
     run: set,
@@ -321,15 +320,12 @@ export const STRING_COMMANDS = defineCommands("string", [
     run: put,
   },
   {
+    ...SETS_VALUE,
     name: "setnx",
     syntax: "key value",
     keys: [keyAt(1, "OW insert")],
-    valueArgument: 2,
-    kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    since: "1.0.0",
     deprecated: ["2.6.12", "SET with NX"],
-    complexity: "O(1)",
     summary: "Set a key if it does not exist",
     run: setnx,
   },
@@ -354,15 +350,12 @@ export const STRING_COMMANDS = defineCommands("string", [
     run: setWithTtl("psetex", PX),
   },
   {
+    ...SETS_VALUE,
     name: "getset",
     syntax: "key value",
     keys: [keyAt(1, "RW access update")],
-    valueArgument: 2,
-    kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
-    since: "1.0.0",
     deprecated: ["6.2.0", "SET with GET"],
-    complexity: "O(1)",
     summary: "Set a key and return its old value",
     run: getset,
   },
