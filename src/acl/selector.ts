@@ -238,9 +238,7 @@ export class Selector {
 }
 
 function addTo(sets: Map<string, Set<string>>, name: string, item: string): void {
-  const known = sets.get(name);
-  if (known === undefined) sets.set(name, new Set([item]));
-  else known.add(item);
+  sets.getOrInsert(name, new Set()).add(item);
 }
 
 function copySets(sets: ReadonlyMap<string, ReadonlySet<string>>): Map<string, Set<string>> {

@@ -3,45 +3,25 @@ import type { Clock } from "../clock.ts";
 import type { Settings } from "../config/settings.ts";
 import type { EffectRecorder } from "../persistence/effect_recorder.ts";
 import type { EntryLoader } from "../persistence/entry_loader.ts";
-import type {
-  Durability,
-  PortAddresses,
-  SharedClusterState,
-} from "../process/shared_cluster_state.ts";
-import type { Ring } from "../wal/ring.ts";
+import type { Durability } from "../process/shared_cluster_state.ts";
 import type { PartSource } from "../wal/writer/log_writer.ts";
 import type { UserText } from "./catalog.ts";
 import type { GroupSnapshots, StorageUsage } from "./migration/group_snapshots.ts";
 import type { MigrationRequest, MigrationResponse } from "./migration/migration_messages.ts";
 import type { KeyCopyOptions } from "./migration/key_copy.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
-import type { Heartbeat } from "./replication/membership.ts";
 import type { ReplicaStore } from "./replication/replica_store.ts";
 import type { ReplicationLog } from "./replication/replication_log.ts";
 import type { SwitchRequest, SwitchResponse } from "./replication/switch_messages.ts";
+import { type HeartbeatOptions } from "./replication/heartbeats.ts";
 
-export interface NodeOptions {
-  /** The node's internal ID, which is new with each start. */
-  readonly node: string;
-  /** The ID that clients see. */
-  readonly id: string;
-  readonly address: string;
-  /** The address for HTTP clients; null without HTTP. */
-  readonly http: string | null;
-  readonly ports: PortAddresses;
-  /** The cluster's name. */
-  readonly name: string;
-  /** The shard group's number. Group 1 starts with all slots. */
-  readonly group: number;
-
+export interface NodeOptions extends HeartbeatOptions {
   readonly store: ReplicaStore;
-  readonly ring: Ring;
   readonly parts: PartSource;
   readonly effects: EffectRecorder;
   readonly loader: EntryLoader;
   readonly settings: Settings;
   readonly clock: Clock;
-  readonly clusterState: SharedClusterState;
   /** Resolves to true once each worker has finished its running commands and sent due replies. */
   readonly awaitWorkers: (timeoutMs: number) => Promise<boolean>;
   /** Asks a worker to evict this many bytes, to make room for migrating keys. */
@@ -76,8 +56,6 @@ export interface NodeOptions {
   readonly durability: () => Durability | null;
   /** Broadcasts this group's slot table. */
   readonly announceSlots: (entries: readonly SlotTableEntry[]) => void;
-  /** Broadcasts a heartbeat. */
-  readonly beat: (heartbeat: Heartbeat) => void;
 
   /** Called when the node becomes primary, and when it steps down. */
   readonly onPrimary: (isPrimary: boolean) => void;

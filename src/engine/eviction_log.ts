@@ -1,19 +1,11 @@
 // Logs evictions as deletions, so that a restart does not bring the keys back.
-import type { EffectKey, EffectLog } from "../wal/effects.ts";
-import { record, type Shard, type VictimSink } from "../store/store.ts";
+import type { EffectLog } from "../wal/effects.ts";
+import { type KeyRange, record, type Shard, type VictimSink } from "../store/store.ts";
 
 /** The WAL size of a deletion, without its key. */
 const REMOVAL_BYTES = 64;
 /** The WAL space that `awaitRoom()` waits for, which is enough for many deletions. */
 const AWAITED_BYTES = 65_536;
-
-interface Key extends EffectKey {
-  hash: number;
-  database: number;
-  view: DataView;
-  start: number;
-  end: number;
-}
 
 export class EvictionLog implements VictimSink {
   /** The WAL space that the running command has reserved, which evictions must not use. */
@@ -22,7 +14,7 @@ export class EvictionLog implements VictimSink {
 
   readonly #effects: EffectLog;
   /** The key being logged. The object is reused, and refers to the key's bytes in its shard. */
-  readonly #key: Key = {
+  readonly #key: KeyRange = {
     hash: 0,
     database: 0,
     view: new DataView(new ArrayBuffer(8)),

@@ -2,7 +2,6 @@
 // stops them.
 import { errorEventText } from "./thread_failure.ts";
 import { counted } from "../config/counted.ts";
-import type { Config } from "../config/config.ts";
 import type { LogThreadStart, MessageFromLog, MessageToSnapshotThread } from "./wal_messages.ts";
 import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 import type { Logger } from "./logger.ts";
@@ -15,20 +14,9 @@ export interface LogThread {
   addEventListener(type: "error", listener: (event: ErrorEvent) => void): void;
 }
 
-export interface LogThreadsOptions {
-  readonly config: Config;
-  readonly ringMemory: SharedArrayBuffer;
-  readonly clusterMemory: SharedArrayBuffer | null;
-  readonly nodeInboxes: readonly SharedArrayBuffer[];
+export interface LogThreadsOptions extends Omit<LogThreadStart, "type" | "serverId"> {
   /** Stops the WAL thread through shared memory, because it does not receive messages. */
   readonly askStop: () => void;
-  readonly settingsMemory: SharedArrayBuffer;
-  readonly storeMemory: unknown;
-  readonly searchMemory: unknown;
-  readonly messagesMemory: unknown;
-  readonly usersMemory?: SharedArrayBuffer;
-  /** Whether the disk cache is on and has reopened the previous run's file. */
-  readonly hasDiskValues?: boolean;
   readonly spawn: (name: "log" | "keeper") => LogThread;
   /** Whether the process can open the files that a new thread needs. */
   readonly canSpawn: () => boolean;

@@ -7,6 +7,7 @@
 // send a byte to a socket of our own, which can only arrive when the loop polls all sockets.
 import { TURN_MS_MAX } from "../limits.ts";
 import { sleep } from "../runtime/sleep.ts";
+import { closeQuietly } from "../runtime/quiet_close.ts";
 
 const BYTE = new Uint8Array(1);
 
@@ -37,11 +38,7 @@ export class LoopTurns implements Turns {
   }
 
   close(): void {
-    try {
-      this.#socket?.close();
-    } catch {
-      // It is closed already.
-    }
+    closeQuietly(this.#socket);
     this.#socket = null;
   }
 

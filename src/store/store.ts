@@ -13,14 +13,7 @@
 //
 // Methods that take a lock themselves say so. No method waits for anything but a lock.
 import { DATABASE_COUNT } from "../limits.ts";
-import {
-  accessStamp,
-  countAt,
-  NOT_NOTED,
-  noteAccess,
-  setCounting,
-  stampWithCount,
-} from "./eviction/access.ts";
+import { noteAccess } from "./eviction/access.ts";
 import { AccessClock } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
 import { ANY_FILL, beginEvacuation, clearArena, isFragmented } from "./memory/arena.ts";
@@ -57,38 +50,19 @@ import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
 import { clearSlotCounts, type SlotMask } from "./slot_counts.ts";
 import { SortedSet } from "./sorted_set/sorted_set.ts";
-import {
-  LongScriptTable,
-  RUNNING_FUNCTION,
-  RUNNING_SCRIPT,
-  SCRIPT_CALL_BYTES_MAX,
-} from "./tables/long_script_table.ts";
-import { createStoreMemory, openShards, type StoreMemory } from "./store_memory.ts";
-import { StringTable, StringTableCursor } from "./tables/string_table.ts";
+import { LongScriptTable } from "./tables/long_script_table.ts";
+import { openShards, type StoreMemory } from "./store_memory.ts";
+import { StringTable } from "./tables/string_table.ts";
 import * as statistics from "./totals.ts";
 import type { ShardStats, StoreTotals } from "./totals.ts";
 import { copyKeyBytes } from "./key_copy.ts";
 import * as scans from "./scans.ts";
-import { blockIdOf, slotValue, type StringValue, stringValue } from "./string/string_value.ts";
-import { type LeasedKey, LeaseTable } from "./tables/lease_table.ts";
+import { LeaseTable } from "./tables/lease_table.ts";
 import { entryBytes, lazyFreeStep } from "./memory/value_memory.ts";
 import { clearWords } from "./memory/word_ranges.ts";
 import { EvictionState } from "./eviction/eviction_state.ts";
-import { Evictor, NONE_SPARED, type VictimSink } from "./eviction/evictor.ts";
-import { type AwaitedKey, type WaitEntry, WaitTable } from "./tables/wait_table.ts";
-import {
-  isOutsideName,
-  NameReader,
-  NameReservation,
-  outsideName,
-  stubHash,
-} from "./memory/outside_name.ts";
-import { isBlockLength, pinAt } from "./memory/outside_value.ts";
+import { WaitTable } from "./tables/wait_table.ts";
 import { Stream } from "./stream/stream.ts";
-import { STREAM_NAME_BYTES_MAX } from "./stream/stream_groups.ts";
-import * as streamRows from "./stream/row_text.ts";
-import type { StreamRow } from "./stream/row_text.ts";
-import { type Consumer, type Group, type Pending, UNKNOWN_READ } from "./stream/group_state.ts";
 import { addWatch, hasChanged, removeWatch, type WatchMark } from "./tables/watch_table.ts";
 import { countListener, hasInterestIn } from "./interests.ts";
 import * as mutation from "./mutation.ts";
@@ -97,50 +71,45 @@ import { DiskState } from "./tables/disk_state.ts";
 import { protectionOf } from "./eviction/protected_keys.ts";
 import { CacheRules } from "../config/cache_rules.ts";
 
-export type { AwaitedKey, ChangeEvent, ChangeListener, LeasedKey, WaitEntry, WaitTable };
+export type { ChangeEvent, ChangeListener, KeyPrefetcher, KeyRange, Shard, ValueRange };
+export type { AwaitedKey, WaitEntry, WaitTable } from "./tables/wait_table.ts";
+export type { LeasedKey } from "./tables/lease_table.ts";
 export { ATOMIC_OVERDRAFT, DRAINING_OVERDRAFT, NO_OVERDRAFT } from "./memory/account.ts";
-export { createStoreMemory, type StoreMemory };
-export type {
-  Block,
-  KeyPrefetcher,
-  KeyRange,
-  PinnedBlock,
-  Shard,
-  StagedBlock,
-  ValueRange,
-  VictimSink,
-};
-export { blockIdOf, slotValue, type StringValue, stringValue };
+export { createStoreMemory, type StoreMemory } from "./store_memory.ts";
+export type { Block, PinnedBlock, StagedBlock } from "./memory/block.ts";
+export { blockIdOf, slotValue, type StringValue, stringValue } from "./string/string_value.ts";
 export * from "./string/string_copy.ts";
-export { accessStamp, countAt, Evictor, NONE_SPARED, NOT_NOTED, setCounting, stampWithCount };
-export { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX, StringTable, StringTableCursor };
+export { accessStamp, countAt, NOT_NOTED, setCounting, stampWithCount } from "./eviction/access.ts";
+export { Evictor, NONE_SPARED, type VictimSink } from "./eviction/evictor.ts";
+export {
+  RUNNING_FUNCTION,
+  RUNNING_SCRIPT,
+  SCRIPT_CALL_BYTES_MAX,
+} from "./tables/long_script_table.ts";
+export { StringTable, StringTableCursor } from "./tables/string_table.ts";
 /** A reusable cursor for hashes. Each thread creates its own with `store.createHash()`. */
 export { Hash, KEEP_EXPIRY };
 /** A reusable cursor for sorted sets. See `store.createSortedSet()`. */
 export { SortedSet };
 /** Reusable cursors for lists and sets. See `store.createList()` and `store.createSet()`. */
 export { INTEGER_SET_MAX, List, MemberSet };
-export {
-  type DedupRecord,
-  type DedupState,
-  DELIVERIES_MAX,
-  NEVER_ACTIVE,
-  NO_CONSUMER,
-} from "./stream/group_state.ts";
 export { DEDUP_NAME_BYTES_MAX } from "./stream/stream_dedup.ts";
 /** A reusable cursor for streams, and its types. See `store.createStream()`. */
-export {
-  type Consumer,
-  type Group,
-  type Pending,
-  Stream,
-  STREAM_NAME_BYTES_MAX,
-  type StreamRow,
-  streamRows,
-  UNKNOWN_READ,
-};
+export { Stream };
+export type { Consumer, DedupRecord, DedupState, Group, Pending } from "./stream/group_state.ts";
+export { DELIVERIES_MAX, NEVER_ACTIVE, NO_CONSUMER, UNKNOWN_READ } from "./stream/group_state.ts";
+export { STREAM_NAME_BYTES_MAX } from "./stream/stream_groups.ts";
+export * as streamRows from "./stream/row_text.ts";
+export type { StreamRow } from "./stream/row_text.ts";
 /** Field names and members, which may be stored outside their segment. */
-export { isBlockLength, isOutsideName, NameReader, NameReservation, outsideName, pinAt, stubHash };
+export {
+  isOutsideName,
+  NameReader,
+  NameReservation,
+  outsideName,
+  stubHash,
+} from "./memory/outside_name.ts";
+export { isBlockLength, pinAt } from "./memory/outside_value.ts";
 export { mutating };
 export { setDeadlines, setTransient } from "./deadlines.ts";
 export type { Deadlines } from "./record.ts";
@@ -516,9 +485,7 @@ export class Store {
   }
 
   /** Unpins a block that the WAL has written. Takes the shard's lock. */
-  releaseForWal(shard: Shard, firstPage: number): void {
-    releaseForWal(shard, firstPage);
-  }
+  readonly releaseForWal = releaseForWal;
 
   /** Frees a block that another thread staged. Takes the shard's lock. */
   freeStaged(shard: Shard, firstPage: number): void {
@@ -809,9 +776,7 @@ export class Store {
   }
 
   /** Returns a lower bound of the shard's expiry times, or 0 if nothing in it expires. */
-  earliestExpiryMs(shard: Shard): number {
-    return earliestExpiryMs(shard);
-  }
+  readonly earliestExpiryMs = earliestExpiryMs;
 
   /** Estimates from a sample the fraction of buckets that hold an expired key. */
   dueFraction(nowMs: number): number {
@@ -858,14 +823,7 @@ export class Store {
    * Visits the records of `chains` buckets under the read lock. Returns the next cursor, or 0 at
    * the end of the shard. A key that exists throughout the scan is visited at least once.
    */
-  scanShard(
-    shard: Shard,
-    cursor: number,
-    chains: number,
-    visit: (shard: Shard, ref: number) => void,
-  ): number {
-    return scans.scanShard(shard, cursor, chains, visit);
-  }
+  readonly scanShard = scans.scanShard;
 
   /**
    * Like `scanShard()`, but skips parts of the index that have no key of `database`. Keys of other
@@ -906,27 +864,10 @@ export class Store {
    * keys under the read lock. Returns the bucket at which to resume, or `end`. If the index grows
    * between steps, a key may be missed or visited twice.
    */
-  scanExpiring(
-    shard: Shard,
-    from: number,
-    end: number,
-    untilMs: number,
-    entriesMax: number,
-    visit: (shard: Shard, ref: number, expiresAtMs: number) => void,
-  ): number {
-    return scans.scanExpiring(shard, from, end, untilMs, entriesMax, visit);
-  }
+  readonly scanExpiring = scans.scanExpiring;
 
   /** Like `scanExpiring()`, for all keys that have a TTL or a field with one. */
-  scanTtls(
-    shard: Shard,
-    from: number,
-    end: number,
-    entriesMax: number,
-    visit: (database: number, expiresAtMs: number, hasFieldTtls: boolean) => void,
-  ): number {
-    return scans.scanTtls(shard, from, end, entriesMax, visit);
-  }
+  readonly scanTtls = scans.scanTtls;
 
   /** Returns an unexpired key of `database`, chosen about uniformly, or null if there is none. */
   randomKey(

@@ -143,8 +143,8 @@ const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "
   .map((name) => `src/${name}`);
 
 /**
- * The files for platform differences, scheduling, late imports and hash seeds. Every file may import
- * them, even ROOT_LEAVES.
+ * The files for platform differences, scheduling, closing, late imports and hash seeds. Every file
+ * may import them, even ROOT_LEAVES.
  */
 const PORTABILITY_FILES: readonly string[] = [
   "hash_seed.ts",
@@ -152,6 +152,7 @@ const PORTABILITY_FILES: readonly string[] = [
   "late_import.ts",
   "pacing.ts",
   "platform.ts",
+  "quiet_close.ts",
   "seqlock.ts",
   "short_lived.ts",
   "sleep.ts",

@@ -3,32 +3,21 @@ import { counted } from "../../config/counted.ts";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../telemetry/metrics.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
-import {
-  addClientOptions,
-  type ClientOptions,
-  endpointOf,
-  integerParser,
-} from "../client/client_options.ts";
+import { addClientOptions, endpointOf, integerParser } from "../client/client_options.ts";
 import { runClosedLoop } from "../client/closed_loop.ts";
 import { Connection, type Endpoint } from "../client/connection.ts";
 import { type ClientSocket, encodeRequest } from "../client/socket.ts";
 import { loadPage } from "./load_page.ts";
-import { type LoadInterval, runPacedLoad } from "./paced_load.ts";
+import { type LoadInterval, type PacedOptions, runPacedLoad } from "./paced_load.ts";
 import { ReplyScanner } from "../client/reply_scanner.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 
-interface BenchOptions extends ClientOptions {
-  readonly clients: number;
+interface BenchOptions extends Omit<PacedOptions, "seconds"> {
   readonly requests: number;
   readonly pipeline: number;
-  readonly keys: number;
-  readonly valueBytes: number;
   readonly command: readonly Kind[];
   readonly json: boolean;
   readonly seconds?: number;
-  readonly arrivals: number;
-  readonly rate: number;
-  readonly ttl: number;
   readonly html?: string;
 }
 

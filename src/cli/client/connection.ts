@@ -1,6 +1,7 @@
 // The tools' RESP2 connection to a server.
 import { ERROR, INTEGER, LIST, ReplyReader } from "./reply_reader.ts";
 import { type ClientSocket, encodeRequest, writeAll } from "./socket.ts";
+import { closeQuietly } from "../../runtime/quiet_close.ts";
 
 /** A decoded reply. Strings are decoded as UTF-8. */
 export type Reply = string | number | null | readonly Reply[];
@@ -73,11 +74,7 @@ export class Connection implements Disposable {
 
   /** Drops the socket. `open()` may follow. */
   disconnect(): void {
-    try {
-      this.#socket?.close();
-    } catch {
-      // A failed socket may be closed already.
-    }
+    closeQuietly(this.#socket);
     this.#socket = null;
   }
 

@@ -7,6 +7,7 @@ import { Connection, ConnectionError, type Endpoint, ErrorReply } from "../clien
 import { type ClientSocket, encodeRequest, writeAll } from "../client/socket.ts";
 import { Spool } from "./spool.ts";
 import { WriteTimes } from "./write_times.ts";
+import { closeQuietly } from "../../runtime/quiet_close.ts";
 
 const READ_BYTES = 1 << 20;
 const LINE_BYTES_MAX = 4096;
@@ -120,11 +121,7 @@ export class ReplicationLink implements Disposable {
 
   [Symbol.dispose](): void {
     this.#connection.close();
-    try {
-      this.#socket?.close();
-    } catch {
-      // A failed socket may be closed already.
-    }
+    closeQuietly(this.#socket);
     this.#socket = null;
   }
 

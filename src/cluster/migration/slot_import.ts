@@ -18,6 +18,7 @@ import type { ReplicaStore } from "../replication/replica_store.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { changesKey, COPY_HEADER, CopyDecoder, visitEffects, visitRecords } from "./copy_format.ts";
 import type { Definitions } from "./definitions.ts";
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 
 /**
  * The bounds on the bytes of effects applied per lock hold. Keys that search indexes cover take far
@@ -197,14 +198,8 @@ function nameOf(database: number, bytes: Uint8Array, { keyStart, keyEnd }: Effec
 
 /** Concatenates the pieces into a buffer with WORD_PADDING_BYTES of padding after them. */
 function joinWithPadding(pieces: readonly Uint8Array[]): Uint8Array {
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  const bytes = new Uint8Array(length + WORD_PADDING_BYTES);
-  let at = 0;
-  for (const piece of pieces) {
-    bytes.set(piece, at);
-    at += piece.length;
-  }
-  return bytes.subarray(0, length);
+  const padded = joinBytes([...pieces, new Uint8Array(WORD_PADDING_BYTES)]);
+  return padded.subarray(0, -WORD_PADDING_BYTES);
 }
 
 /** Returns effects that delete every key that the effects in `bytes` change. */

@@ -26,6 +26,7 @@ import {
 const SETTLING_MS_MAX = 20_000;
 
 export interface HeartbeatOptions {
+  /** The node's internal ID, which is new with each start. */
   readonly node: string;
   /** The ID that clients see. */
   readonly id: string;
@@ -36,9 +37,11 @@ export interface HeartbeatOptions {
   readonly settings: Pick<Settings, "maxmemoryBytes">;
   /** The cluster's name. */
   readonly name: string;
+  /** The shard group's number. Group 1 starts with all slots. */
   readonly group: number;
   readonly ring: Ring;
   readonly clusterState: SharedClusterState;
+  /** Broadcasts a heartbeat. */
   readonly beat: (heartbeat: Heartbeat) => void;
 }
 

@@ -35,9 +35,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
       title: "Commands per second",
       isWide: true,
       stacked: true,
-      text: countText,
-      increments: COUNT_INCREMENTS,
-      high: 10,
+      ...countAxis(10),
       series: families.map((family, i) => ({
         label: FAMILY_LABELS[family] ?? family,
         colour: FAMILY_COLOURS[i % FAMILY_COLOURS.length],
@@ -71,11 +69,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
         { label: "p95", colour: "c3" },
         { label: "p99", colour: "c6" },
       ],
-      data: (samples) =>
-        // An idle second has no latency, and a logarithmic axis has no zero.
-        ["p50Us", "p95Us", "p99Us"].map((field) =>
-          samples.column(field).map((us) => us === null || us === 0 ? null : us)
-        ),
+      data: timeColumns("p50Us", "p95Us", "p99Us"),
     },
     {
       id: "heat",
@@ -94,35 +88,29 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
         { label: "maxmemory", colour: "bad", dash: [6, 4] },
         { label: "resident", colour: "c7" },
       ],
-      data: (samples) => ["usedBytes", "limitBytes", "rssBytes"].map((f) => samples.column(f)),
+      data: columns("usedBytes", "limitBytes", "rssBytes"),
     },
     {
       id: "keys",
       title: "Keys",
-      text: countText,
-      increments: COUNT_INCREMENTS,
-      high: 10,
+      ...countAxis(10),
       series: [{ label: "keys", colour: "c4", fill: true }],
-      data: (samples) => [samples.column("keys")],
+      data: columns("keys"),
     },
     {
       id: "removed",
       title: "Expired and evicted per second",
-      text: countText,
-      increments: COUNT_INCREMENTS,
-      high: 10,
+      ...countAxis(10),
       series: [
         { label: "expired", colour: "c3", fill: true },
         { label: "evicted", colour: "c6", fill: true },
       ],
-      data: (samples) => [samples.column("expiredPerS"), samples.column("evictedPerS")],
+      data: columns("expiredPerS", "evictedPerS"),
     },
     {
       id: "batch",
       title: `${log}: records per write`,
-      text: countText,
-      increments: COUNT_INCREMENTS,
-      high: 4,
+      ...countAxis(4),
       series: [{ label: "mean batch size", colour: "c5", fill: true }],
       data: (samples) => {
         const frames = samples.column("logFramesPerS");
@@ -142,28 +130,21 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
         { label: "mean", colour: "c1" },
         { label: "maximum (upper bound)", colour: "c3" },
       ],
-      data: (samples) =>
-        ["syncUsMean", "syncUsMax"].map((field) =>
-          samples.column(field).map((us) => us === null || us === 0 ? null : us)
-        ),
+      data: timeColumns("syncUsMean", "syncUsMax"),
     },
     {
       id: "errors",
       title: "Error replies per second",
-      text: countText,
-      increments: COUNT_INCREMENTS,
-      high: 4,
+      ...countAxis(4),
       series: [{ label: "errors", colour: "bad", fill: true }],
-      data: (samples) => [samples.column("errorsPerS")],
+      data: columns("errorsPerS"),
     },
     {
       id: "clients",
       title: "Clients",
-      text: countText,
-      increments: COUNT_INCREMENTS,
-      high: 4,
+      ...countAxis(4),
       series: [{ label: "connections", colour: "c1", fill: true }],
-      data: (samples) => [samples.column("clients")],
+      data: columns("clients"),
     },
     {
       id: "network",
@@ -172,21 +153,18 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
       increments: BYTE_INCREMENTS,
       high: 1024,
       series: [{ label: "in", colour: "c2" }, { label: "out", colour: "c1" }],
-      data: (samples) => [samples.column("bytesInPerS"), samples.column("bytesOutPerS")],
+      data: columns("bytesInPerS", "bytesOutPerS"),
     },
     {
       id: "messages",
       title: "Pub/Sub",
-      text: countText,
-      increments: COUNT_INCREMENTS,
-      high: 4,
+      ...countAxis(4),
       series: [
         { label: "delivered/s", colour: "c1", fill: true },
         { label: "published/s", colour: "c2" },
         { label: "channels", colour: "c5" },
       ],
-      data: (samples) =>
-        ["deliveredPerS", "messagesPerS", "channels"].map((field) => samples.column(field)),
+      data: columns("deliveredPerS", "messagesPerS", "channels"),
     },
     {
       id: "lag",
@@ -194,10 +172,16 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
       text: (ms) => timeText(ms * 1000),
       high: 5,
       series: [{ label: "maximum of all workers", colour: "c6" }],
-      data: (samples) => [samples.column("loopLagMsMax")],
+      data: columns("loopLagMsMax"),
     },
   ];
 }
+
+const countAxis = (high) => ({ text: countText, increments: COUNT_INCREMENTS, high });
+const columns = (...fields) => (samples) => fields.map((field) => samples.column(field));
+/** An idle second has no latency, and a logarithmic axis has no zero. */
+const timeColumns = (...fields) => (samples) =>
+  fields.map((field) => samples.column(field).map((us) => us === 0 ? null : us));
 
 /** Returns the upper end of the memory axis. */
 function memoryTop([used, limit, resident]) {

@@ -156,9 +156,7 @@ export class ScriptCache {
 }
 
 function add(to: Map<number, CachedScript[]>, key: number, script: CachedScript): void {
-  const candidates = to.get(key);
-  if (candidates === undefined) to.set(key, [script]);
-  else candidates.push(script);
+  to.getOrInsert(key, []).push(script);
 }
 
 function hasSha1({ sha1Words }: CachedScript, view: DataView, start: number): boolean {

@@ -3,7 +3,7 @@ import { selectDatabase } from "../../commands/databases.ts";
 import type { Settings } from "../../config/settings.ts";
 import type { Wait } from "../../commands/context/wait.ts";
 import type { ReadMode } from "../../session.ts";
-import { ClientSession } from "../client_session.ts";
+import { ClientSession } from "../../engine/client_session.ts";
 
 export class HttpSession extends ClientSession {
   /** Receives MONITOR lines and Pub/Sub messages. Null for an HTTP request. */

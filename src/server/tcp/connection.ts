@@ -24,7 +24,7 @@ import { BATCH_COMMANDS_MAX, type RequestBatch, STYLE_TEXT } from "../../protoco
 import { parseRequests } from "../../protocol/request_parser.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { InputHandler, Socket } from "../../runtime/socket.ts";
-import { ClientSession, type SessionStart } from "../client_session.ts";
+import { ClientSession, type SessionStart } from "../../engine/client_session.ts";
 import type { ConnectionHost } from "./connection_host.ts";
 import type { Backlog, BudgetClient } from "./output_budget.ts";
 import { OutputLimiter } from "./output_limiter.ts";

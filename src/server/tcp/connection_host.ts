@@ -6,7 +6,7 @@ import type { ParseLimits, RequestBatch } from "../../protocol/request_batch.ts"
 import type { LingeringClose } from "./lingering_close.ts";
 import type { OutputBudget } from "./output_budget.ts";
 import type { QueuePool } from "./output_queue.ts";
-import type { ClientSession } from "../client_session.ts";
+import type { ClientSession } from "../../engine/client_session.ts";
 import type { Turns } from "../loop_turns.ts";
 import type { ReadBufferPool } from "./read_buffer.ts";
 import type { ReplyGate } from "../reply_gate.ts";

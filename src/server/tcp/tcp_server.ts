@@ -32,7 +32,7 @@ import { IdMap } from "../../runtime/id_map.ts";
 import { keepAlive } from "../../runtime/keepalive.ts";
 import { ReadBufferPool } from "./read_buffer.ts";
 import type { ReplyGate } from "../reply_gate.ts";
-import type { ClientSession } from "../client_session.ts";
+import type { ClientSession } from "../../engine/client_session.ts";
 import { Connection } from "./connection.ts";
 import { OutputBudget } from "./output_budget.ts";
 import { SendRound } from "./send_round.ts";

@@ -2,7 +2,7 @@
 import { fillPieces, gatherPieces } from "../../bytes/piecewise_bytes.ts";
 import { OUT_OF_LINE_BYTES_MIN, VECTORED_IO_BYTES_MAX } from "../../limits.ts";
 import { LONG_VALUE_BYTES_MAX, type StagedBlock } from "../../store/store.ts";
-import type { ClientSession } from "../client_session.ts";
+import type { ClientSession } from "../../engine/client_session.ts";
 import type { ReadBuffer, ReadBufferPool } from "./read_buffer.ts";
 
 /**

@@ -219,14 +219,7 @@ export class List extends ListLayout {
     }
     const index = this.index, at = segment.insert(index, number, bytes, isOutside);
     if (isOutside) this.#linkOutside(at, lengthBytes, value);
-    else {writeElement(
-        shard,
-        at,
-        this.#element,
-        this.#elementView,
-        this.#elementStart,
-        this.#elementEnd,
-      );}
+    else this.#writeInline(at);
     if (this.isLarge) {
       this.tree.changeCount(1);
       if (index === 0) this.tree.changeKey(number);
@@ -250,6 +243,11 @@ export class List extends ListLayout {
     const to = valueOf(shard, lengthBytes, value);
     fillPieces(to, 0, this.#element.subarray(this.#elementStart, this.#elementEnd));
     return value;
+  }
+
+  #writeInline(at: number): void {
+    const start = this.#elementStart, end = this.#elementEnd;
+    writeElement(this.shard, at, this.#element, this.#elementView, start, end);
   }
 
   /** Writes the reference to an outside element at byte offset `at` of the leaf. */
@@ -282,14 +280,7 @@ export class List extends ListLayout {
     this.#addOutsideUnits(-P.freeOutside(shard, segment, index, index + 1));
     const at = segment.replace(index, bytes, isOutside);
     if (isOutside) this.#linkOutside(at, lengthBytes, value);
-    else {writeElement(
-        shard,
-        at,
-        this.#element,
-        this.#elementView,
-        this.#elementStart,
-        this.#elementEnd,
-      );}
+    else this.#writeInline(at);
     this.loadElement(index);
     return true;
   }

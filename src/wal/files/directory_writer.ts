@@ -21,6 +21,7 @@ import {
   segmentName,
   snapshotName,
 } from "./segment.ts";
+import { closeQuietly } from "../../runtime/quiet_close.ts";
 
 export interface DirectoryWritten {
   readonly files: readonly string[];
@@ -208,13 +209,7 @@ export class DirectoryWriter {
 
   /** Deletes the files written so far, after an error. */
   abandon(): void {
-    for (const file of [this.#snapshot, this.#segment]) {
-      try {
-        file?.close();
-      } catch {
-        // It is already closed, or the disk has failed.
-      }
-    }
+    for (const file of [this.#snapshot, this.#segment]) closeQuietly(file);
     for (const name of this.#temporaries) {
       try {
         this.#disk.remove(name);

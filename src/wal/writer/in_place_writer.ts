@@ -11,6 +11,7 @@ import { FrameAppender } from "./frame_appender.ts";
 import { FSYNC_ALWAYS, ROLE_FREE, ROLE_WAL_THREAD } from "../wal_state.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
 import { segmentName } from "../files/segment.ts";
+import { closeQuietly } from "../../runtime/quiet_close.ts";
 
 /**
  * Under `always`, a worker writes and syncs the WAL itself while syncs average less than this,
@@ -112,10 +113,6 @@ export class InPlaceWriter extends FrameAppender {
     const file = this.file;
     this.file = null;
     this.#segmentSerial = 0;
-    try {
-      file?.close();
-    } catch {
-      // The disk has failed.
-    }
+    closeQuietly(file);
   }
 }

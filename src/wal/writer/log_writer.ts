@@ -16,6 +16,7 @@ import {
   segmentName,
 } from "../files/segment.ts";
 import { writeZeros } from "../disk/zeros.ts";
+import { closeQuietly } from "../../runtime/quiet_close.ts";
 
 /** Resolves the records that refer to large values in the store. */
 export interface PartSource {
@@ -200,11 +201,7 @@ export class LogWriter extends FrameAppender {
     this.ring.endSegment();
     this.#dropSpare();
     this.ring.setNumber("isReopened", 0);
-    try {
-      file?.close();
-    } catch {
-      // The disk has failed.
-    }
+    closeQuietly(file);
     this.ring.setNumber("unsyncedSinceMs", 0);
     this.discard();
   }

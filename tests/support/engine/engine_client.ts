@@ -11,7 +11,7 @@ import { INLINE_REPLY_AUTO, parseRequests } from "../../../src/protocol/request_
 import { RespWriter } from "../../../src/protocol/resp_writer.ts";
 import { TextWriter } from "../../../src/protocol/text_writer.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
-import { ClientSession } from "../../../src/server/client_session.ts";
+import { ClientSession } from "../../../src/engine/client_session.ts";
 import { ErrorReply, type Reply, ReplyParser } from "../clients/reply_parser.ts";
 import type { ReplyWriter } from "../../../src/protocol/reply_writer.ts";
 import { takeJsonText } from "../../../src/server/http/json/json_body.ts";

@@ -29,7 +29,7 @@ import { SilentWriter } from "../../../src/protocol/silent_writer.ts";
 import { RespWriter } from "../../../src/protocol/resp_writer.ts";
 import { TextWriter } from "../../../src/protocol/text_writer.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
-import { ClientSession } from "../../../src/server/client_session.ts";
+import { ClientSession } from "../../../src/engine/client_session.ts";
 import { READ_NO_WAIT, type Session, type Sessions } from "../../../src/session.ts";
 import { Messages } from "../../../src/pubsub/messages.ts";
 import { createMessagesMemory } from "../../../src/pubsub/messages_memory.ts";

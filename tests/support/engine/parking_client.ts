@@ -4,7 +4,7 @@ import type { Engine } from "../../../src/engine/engine.ts";
 import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";
 import { RespWriter } from "../../../src/protocol/resp_writer.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
-import { ClientSession } from "../../../src/server/client_session.ts";
+import { ClientSession } from "../../../src/engine/client_session.ts";
 import { CommandRunner } from "../../../src/server/command_runner.ts";
 import { READ_MAY_WAIT } from "../../../src/session.ts";
 import { TYPE_STRING } from "../../../src/store/store.ts";

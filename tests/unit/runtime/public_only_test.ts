@@ -91,6 +91,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "pacing.ts",
     "shared_text.ts",
     "platform.ts",
+    "quiet_close.ts",
     "seqlock.ts",
     "short_lived.ts",
     "id_map.ts",
