@@ -8,7 +8,7 @@ import {
   CHANGE_EACH,
   type CommandDefinition,
   type CommandFlag,
-  type CommandGroup,
+  GROUPS,
   type Kind,
   type NameLimit,
   REDIS_FLAGS,
@@ -19,24 +19,6 @@ import type { CommandContext } from "./context/context.ts";
 import { wrongArity } from "../protocol/error_replies.ts";
 import { arityOf } from "./command_syntax.ts";
 
-const GROUP_CATEGORIES: Partial<Record<CommandGroup, Category>> = {
-  string: "string",
-  bitmap: "bitmap",
-  hash: "hash",
-  set: "set",
-  "sorted-set": "sortedset",
-  hyperloglog: "hyperloglog",
-  geo: "geo",
-  list: "list",
-  stream: "stream",
-  generic: "keyspace",
-  connection: "connection",
-  transactions: "transaction",
-  scripting: "scripting",
-  pubsub: "pubsub",
-  json: "json",
-  search: "search",
-};
 const NONE: readonly never[] = [];
 
 export class Command implements AclCommand {
@@ -184,8 +166,8 @@ export class Command implements AclCommand {
   get categories(): readonly Category[] {
     if (this.#categories !== null) return this.#categories;
     const { categories, group } = this.definition;
-    const ofGroup = this.subcommands === null ? GROUP_CATEGORIES[group] : undefined;
-    const all = new Set<Category>(categories ?? (ofGroup === undefined ? [] : [ofGroup]));
+    const ofGroup = this.subcommands === null ? GROUPS[group].category : null;
+    const all = new Set<Category>(categories ?? (ofGroup === null ? [] : [ofGroup]));
     all.add(this.has("fast") ? "fast" : "slow");
     if (this.isWrite || this.has("acts_as_write")) all.add("write");
     // As in Redis, read-only scripts are not in @read.

@@ -144,25 +144,28 @@ export const CATEGORIES = [
 ] as const;
 export type Category = typeof CATEGORIES[number];
 
-export type CommandGroup =
-  | "string"
-  | "bitmap"
-  | "hash"
-  | "set"
-  | "sorted-set"
-  | "hyperloglog"
-  | "geo"
-  | "list"
-  | "stream"
-  | "json"
-  | "generic"
-  | "connection"
-  | "server"
-  | "cluster"
-  | "transactions"
-  | "scripting"
-  | "search"
-  | "pubsub";
+/** The command groups, each with its ACL category and the version that introduced it. */
+export const GROUPS = {
+  string: { category: "string", since: "1.0.0" },
+  bitmap: { category: "bitmap", since: "2.2.0" },
+  hash: { category: "hash", since: "2.0.0" },
+  set: { category: "set", since: "1.0.0" },
+  "sorted-set": { category: "sortedset", since: "1.2.0" },
+  hyperloglog: { category: "hyperloglog", since: "2.8.9" },
+  geo: { category: "geo", since: "3.2.0" },
+  list: { category: "list", since: "1.0.0" },
+  stream: { category: "stream", since: "5.0.0" },
+  json: { category: "json", since: "1.0.0" },
+  generic: { category: "keyspace", since: "1.0.0" },
+  connection: { category: "connection", since: "1.0.0" },
+  server: { category: null, since: "1.0.0" },
+  cluster: { category: null, since: "3.0.0" },
+  transactions: { category: "transaction", since: "1.2.0" },
+  scripting: { category: "scripting", since: "2.6.0" },
+  search: { category: "search", since: "1.0.0" },
+  pubsub: { category: "pubsub", since: "2.0.0" },
+} as const;
+export type CommandGroup = keyof typeof GROUPS;
 
 /** The `since` of commands that Redis does not have. */
 export const OWN_SINCE = "0.1.0";

@@ -1,6 +1,6 @@
 // Functions and re-exports for defining commands, so that a handler file needs one import.
 import { Command } from "./command.ts";
-import type { CommandDefinition, CommandGroup } from "./command_definition.ts";
+import { type CommandDefinition, type CommandGroup, GROUPS } from "./command_definition.ts";
 import type { CommandContext } from "./context/context.ts";
 
 export type { Command };
@@ -9,7 +9,7 @@ export * from "../protocol/key_spec.ts";
 
 /** A command in a file's list, or a subcommand in its container's. */
 export interface CommandRow extends Omit<CommandDefinition, "group" | "since"> {
-  /** A subcommand sets this only if its version is not that of its container. */
+  /** The command's version, if not that of its container, or else of its group. */
   readonly since?: string;
   /** The command's group, if not that of its list or container. */
   readonly group?: CommandGroup;
@@ -18,12 +18,9 @@ export interface CommandRow extends Omit<CommandDefinition, "group" | "since"> {
 }
 
 /** Defines a list of commands in `group`. Each container also gets a HELP subcommand. */
-export function defineCommands(
-  group: CommandGroup,
-  rows: readonly (CommandRow & { readonly since: string })[],
-): Command[] {
+export function defineCommands(group: CommandGroup, rows: readonly CommandRow[]): Command[] {
   return rows.map(({ subcommands, ...row }) => {
-    const definition = { group, ...row };
+    const definition = { group, since: GROUPS[row.group ?? group].since, ...row };
     return subcommands ? defineContainer(definition, subcommands) : new Command(definition);
   });
 }

@@ -306,7 +306,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
 
 const ACKNOWLEDGED = {
   categories: ["connection"],
-  since: "3.0.0",
   complexity: "O(1)",
   summary: "Accepted by cluster nodes, whose replicas always serve reads",
   run: acknowledge,
@@ -315,7 +314,6 @@ const ACKNOWLEDGED = {
 export const CLUSTER_COMMANDS = defineCommands("cluster", [
   {
     name: "cluster",
-    since: "3.0.0",
     summary: "Inspect the cluster and migrate slots",
     subcommands: CLUSTER_SUBCOMMANDS,
   },

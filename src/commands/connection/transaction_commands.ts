@@ -45,7 +45,6 @@ export const TRANSACTION_COMMANDS = defineCommands("transactions", [
   {
     name: "multi",
     flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued"],
-    since: "1.2.0",
     complexity: "O(1)",
     summary: "Start a transaction",
     run: multi,
@@ -53,7 +52,6 @@ export const TRANSACTION_COMMANDS = defineCommands("transactions", [
   {
     name: "exec",
     flags: ["noscript", "loading", "stale", "skip_slowlog", "slow", "not_queued", "no_forward"],
-    since: "1.2.0",
     complexity: "Depends on commands in the transaction",
     summary: "Run the queued commands atomically",
     run: exec,

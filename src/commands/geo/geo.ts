@@ -68,7 +68,7 @@ function geodist(c: CommandContext): void {
   replyDistance(reply, distanceBetween(first, positionOf(sortedSet.set.score)) / unit);
 }
 
-const READS_POSITIONS = { keys: [keyAt(1, "RO access")], kind: READ, since: "3.2.0" } as const;
+const READS_POSITIONS = { keys: [keyAt(1, "RO access")], kind: READ } as const;
 
 export const GEO_COMMANDS = defineCommands("geo", [
   {
@@ -78,7 +78,6 @@ export const GEO_COMMANDS = defineCommands("geo", [
     keys: [keyAt(1, "RW update")],
     kind: CHANGE,
     flags: ["denyoom"],
-    since: "3.2.0",
     complexity: "O(log(N))",
     summary: "Add or update members of a geospatial index",
     run: geoadd,

@@ -107,7 +107,6 @@ export const HASH_COUNTER_COMMANDS = defineCommands("hash", [
     kind: CHANGE,
     flags: ["denyoom", "fast", "small_effects"],
     prefetch: ONE_FIELD,
-    since: "2.0.0",
     complexity: "O(1)",
     summary: "Increment a field by an integer",
     run: hincrby,

@@ -109,7 +109,7 @@ function swapdb(c: CommandContext): void {
   c.reply.ok();
 }
 
-const MOVES_KEY = { kind: CHANGE_ALL, since: "1.0.0", complexity: "O(1)" } as const;
+const MOVES_KEY = { kind: CHANGE_ALL, complexity: "O(1)" } as const;
 
 export const KEY_MOVE_COMMANDS = defineCommands("generic", [
   {

@@ -198,7 +198,6 @@ export const KEY_COMMANDS = defineCommands("generic", [
     flags: ["slow", "small_effects"],
     family: "delete",
     mergeReplies: "sum",
-    since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:multi_shard response_policy:agg_sum",
     summary: "Delete keys",
@@ -225,14 +224,12 @@ export const KEY_COMMANDS = defineCommands("generic", [
   {
     ...COUNTS_KEYS,
     name: "exists",
-    since: "1.0.0",
     summary: "Count how many of the keys exist",
   },
   {
     ...SETS_EXPIRY,
     name: "expire",
     syntax: "key seconds:integer [condition(NX | XX | GT | LT)]@7.0.0",
-    since: "1.0.0",
     summary: "Set a key's TTL in seconds",
     run: expire("expire", EX),
   },
@@ -283,7 +280,6 @@ export const KEY_COMMANDS = defineCommands("generic", [
   {
     ...READS_EXPIRY,
     name: "ttl",
-    since: "1.0.0",
     tips: "nondeterministic_output",
     summary: "Return a key's TTL in seconds",
     run: ttl(1000),
@@ -314,7 +310,6 @@ export const KEY_COMMANDS = defineCommands("generic", [
     keys: [keyAt(1, "RO")],
     kind: READ,
     flags: ["fast"],
-    since: "1.0.0",
     complexity: "O(1)",
     summary: "Return the type of a key",
     run: type,

@@ -169,7 +169,6 @@ export const SCAN_COMMANDS = defineCommands("generic", [
     syntax: "pattern:pattern",
     flags: ["readonly", "slow"],
     categories: ["keyspace", "dangerous"],
-    since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:all_shards nondeterministic_output_order",
     summary: "Return all keys that match a pattern",
@@ -178,7 +177,6 @@ export const SCAN_COMMANDS = defineCommands("generic", [
   {
     name: "randomkey",
     flags: ["readonly"],
-    since: "1.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:special nondeterministic_output",
     summary: "Return a random key",

@@ -164,7 +164,6 @@ export const LIST_SEARCH_COMMANDS = defineCommands("list", [
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["slow"],
-    since: "1.0.0",
     complexity: "O(N+M)",
     summary: "Remove matching elements from a list",
     run: lrem,

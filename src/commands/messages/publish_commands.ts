@@ -127,7 +127,6 @@ export const PUBLISH_COMMANDS = defineCommands("pubsub", [
     syntax: "channel message",
     channels: nameRange(1),
     flags: ["pubsub", "loading", "stale", "fast", "paused_as_write"],
-    since: "2.0.0",
     complexity:
       "O(N+M) where N is the number of clients subscribed to the receiving channel and M is the total number of subscribed patterns (by any client).",
     summary: "Publish a message to a channel",

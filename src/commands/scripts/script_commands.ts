@@ -99,7 +99,6 @@ const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
 export const SCRIPT_COMMANDS = defineCommands("scripting", [{
   name: "script",
   helpCategories: ["scripting"],
-  since: "2.6.0",
   summary: "Script cache commands",
   subcommands: SCRIPT_SUBCOMMANDS,
 }]);

@@ -127,6 +127,7 @@ function namedCommands(c: CommandContext, table: CommandTable): (Command | null)
 const DESCRIBES_COMMANDS = {
   flags: ["loading", "stale", "slow"],
   categories: ["connection"],
+  complexity: "O(N)",
 } as const;
 
 /**
@@ -145,7 +146,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
       ...DESCRIBES_COMMANDS,
       name: "command|getkeys",
       syntax: "command [arg...]",
-      complexity: "O(N)",
       summary: "Return the keys of a command call",
       run: (c) => getKeys(c, table(), false),
     },
@@ -154,7 +154,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
       name: "command|getkeysandflags",
       syntax: "command [arg...]",
       since: "7.0.0",
-      complexity: "O(N)",
       summary: "Return the keys of a command call with their access flags",
       run: (c) => getKeys(c, table(), true),
     },
@@ -163,7 +162,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
       name: "command|list",
       syntax: "[FILTERBY=filterby(MODULE=module-name | ACLCAT=category | PATTERN=pattern:pattern)]",
       since: "7.0.0",
-      complexity: "O(N)",
       tips: "nondeterministic_output_order",
       summary: "Return the names of all commands",
       run: (c) => list(c, table()),
@@ -172,7 +170,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
       ...DESCRIBES_COMMANDS,
       name: "command|info",
       syntax: "[command-name...]",
-      complexity: "O(N)",
       tips: "nondeterministic_output_order",
       summary: "Return details about commands",
       run: (c) => info(c, table()),
@@ -182,7 +179,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
       name: "command|docs",
       syntax: "[command-name...]",
       since: "7.0.0",
-      complexity: "O(N)",
       tips: "nondeterministic_output_order",
       summary: "Return the documentation of commands",
       run: (c) => docs(c, table()),
@@ -195,7 +191,6 @@ export function defineCatalog(table: () => CommandTable): Command[] {
     arity: -1,
     helpCategories: ["connection"],
     since: "2.8.13",
-    complexity: "O(N)",
     tips: "nondeterministic_output_order",
     summary: "Return details about all commands",
     run: (c) => replyAll(c, table()),

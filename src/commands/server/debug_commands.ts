@@ -40,12 +40,12 @@ function debugObject(c: CommandContext): void {
   });
 }
 
+const TAKES_ONE_ARGUMENT = { arity: 3, flags: ["protected"], unlistedFlags: ["loading"] } as const;
+
 const DEBUG_SUBCOMMANDS: readonly CommandRow[] = [
   {
+    ...TAKES_ONE_ARGUMENT,
     name: "debug|protocol",
-    arity: 3,
-    flags: ["protected"],
-    unlistedFlags: ["loading"],
     since: "6.0.0",
     summary: "Return a sample of a RESP type",
     run: debugProtocol,
@@ -59,19 +59,15 @@ const DEBUG_SUBCOMMANDS: readonly CommandRow[] = [
     run: sleep,
   },
   {
+    ...TAKES_ONE_ARGUMENT,
     name: "debug|set-active-expire",
-    arity: 3,
-    flags: ["protected"],
-    unlistedFlags: ["loading"],
     family: "expiry",
     summary: "Enable or disable background expiry",
     run: setActiveExpire,
   },
   {
+    ...TAKES_ONE_ARGUMENT,
     name: "debug|object",
-    arity: 3,
-    flags: ["protected"],
-    unlistedFlags: ["loading"],
     summary: "Return low-level information about a key",
     run: debugObject,
   },
@@ -81,7 +77,6 @@ export const DEBUG_COMMANDS = defineCommands("server", [
   {
     name: "debug",
     flags: ["admin", "noscript", "loading", "stale", "protected"],
-    since: "1.0.0",
     summary: "Commands for testing",
     subcommands: DEBUG_SUBCOMMANDS,
   },

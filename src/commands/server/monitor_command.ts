@@ -14,7 +14,6 @@ export const MONITOR_COMMANDS = defineCommands("server", [
   {
     name: "monitor",
     flags: ["admin", "noscript", "loading", "stale"],
-    since: "1.0.0",
     summary: "Stream every command that the server runs",
     run: monitor,
   },

@@ -82,7 +82,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
   {
     name: "save",
     flags: ["admin", "noscript", "no_async_loading", "no_multi", "slow"],
-    since: "1.0.0",
     complexity: "O(N) where N is the total number of keys in all databases",
     summary: "Write a snapshot and wait for it",
     run: save,
@@ -91,7 +90,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
     name: "bgsave",
     syntax: "[SCHEDULE]@3.2.2",
     flags: ["admin", "noscript", "no_async_loading", "slow"],
-    since: "1.0.0",
     complexity: "O(1)",
     summary: "Write a snapshot in the background",
     run: bgsave,
@@ -99,7 +97,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
   {
     name: "bgrewriteaof",
     flags: ["admin", "noscript", "no_async_loading", "slow"],
-    since: "1.0.0",
     complexity: "O(1)",
     summary: "Compact the WAL in the background",
     run: bgrewriteaof,
@@ -109,7 +106,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
     flags: ["stale", "fast", "slow"],
     listedOnlyFlags: ["loading"],
     categories: ["admin", "dangerous"],
-    since: "1.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
     summary: "Return the Unix time of the last snapshot",

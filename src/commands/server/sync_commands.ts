@@ -73,7 +73,6 @@ export const SYNC_COMMANDS = defineCommands("server", [
   {
     name: "sync",
     flags: ["admin", "noscript", "no_async_loading", "no_multi"],
-    since: "1.0.0",
     summary: "Send all data as an RDB file, for redis-cli --rdb",
     run: sync,
   },

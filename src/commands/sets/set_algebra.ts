@@ -158,7 +158,6 @@ const COMBINES_SETS = {
   keys: [keyRange(1, -1, "RO access")],
   kind: READ_ALL,
   flags: ["slow"],
-  since: "1.0.0",
   tips: "nondeterministic_output_order",
 } as const;
 
@@ -167,7 +166,6 @@ const STORES_COMBINATION = {
   keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
   kind: CHANGE_ALL,
   flags: ["denyoom", "slow"],
-  since: "1.0.0",
 } as const;
 
 export const SET_ALGEBRA_COMMANDS = defineCommands("set", [

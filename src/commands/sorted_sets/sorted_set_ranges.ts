@@ -195,7 +195,6 @@ export const SORTED_SET_RANGE_COMMANDS = defineCommands("sorted-set", [
     name: "zrange",
     syntax: "key start stop [sortby(BYSCORE | BYLEX)]@6.2.0 [REV]@6.2.0 " +
       "[LIMIT=offset_count(offset:integer count:integer)]@6.2.0 [WITHSCORES]",
-    since: "1.2.0",
     summary: "Return a range of members by rank, score or lexical order",
     run: rangeCommand(null, null),
   },
@@ -203,7 +202,6 @@ export const SORTED_SET_RANGE_COMMANDS = defineCommands("sorted-set", [
     ...READS_RANGE,
     name: "zrevrange",
     syntax: "key start:integer stop:integer [WITHSCORES]",
-    since: "1.2.0",
     deprecated: ["6.2.0", "ZRANGE with REV"],
     summary: "Return a range of members by rank, descending",
     run: rangeCommand("rank", true),
@@ -296,7 +294,6 @@ export const SORTED_SET_RANGE_COMMANDS = defineCommands("sorted-set", [
     ...REMOVES_RANGE,
     name: "zremrangebyscore",
     syntax: "key min:double max:double",
-    since: "1.2.0",
     summary: "Remove the members in a score range",
     run: removeCommand("score", "zremrangebyscore"),
   },

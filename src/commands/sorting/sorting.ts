@@ -165,7 +165,6 @@ export const SORT_COMMANDS = defineCommands("generic", [
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow", "undeclared_keys"],
     categories: ["set", "sortedset", "list", "dangerous"],
-    since: "1.0.0",
     complexity: "O(N+M*log(M))",
     summary: "Sort a list, set or sorted set, and optionally store the result",
     prepare: prepareSort,

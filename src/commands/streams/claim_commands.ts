@@ -308,7 +308,6 @@ export const CLAIM_COMMANDS = defineCommands("stream", [
     names: [consumerName(nameRange(3))],
     kind: CHANGE,
     flags: ["fast"],
-    since: "5.0.0",
     complexity: "O(log N)",
     tips: "nondeterministic_output",
     summary: "Transfer the given pending entries to a consumer",

@@ -135,7 +135,6 @@ export const ENTRY_DELETION_COMMANDS = defineCommands("stream", [
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
     flags: ["fast", "small_effects"],
-    since: "5.0.0",
     complexity: "O(log N) for each entry",
     summary: "Delete entries from a stream",
     run: xdel,

@@ -204,7 +204,6 @@ export const GROUP_COMMANDS = defineCommands("stream", [
   {
     name: "xgroup",
     helpCategories: ["stream"],
-    since: "5.0.0",
     complexity: "Depends on subcommand.",
     summary: "Consumer group commands",
     subcommands: GROUP_SUBCOMMANDS,

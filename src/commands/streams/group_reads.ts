@@ -331,7 +331,6 @@ export const GROUP_READ_COMMANDS = defineCommands("stream", [
     names: [consumerName(nameAfter("GROUP", 1, { ...READ_OPTIONS, STREAMS: Infinity }))],
     kind: CHANGE_ALL,
     flags: ["blocking", "slow"],
-    since: "5.0.0",
     complexity: "O(N) for N entries that are returned; with CLAIM, also for N pending entries",
     summary: "Read or claim stream entries as a consumer of a group, optionally blocking",
     run: xreadgroup,

@@ -176,7 +176,6 @@ function consumersInfo(c: CommandContext): void {
 const INSPECTS_STREAM = {
   keys: [keyAt(2, "RO access")],
   kind: READ,
-  since: "5.0.0",
   complexity: "O(1)",
 } as const;
 
@@ -210,7 +209,6 @@ export const INFO_COMMANDS = defineCommands("stream", [
   {
     name: "xinfo",
     helpCategories: ["stream"],
-    since: "5.0.0",
     complexity: "Depends on subcommand.",
     summary: "Stream introspection commands",
     subcommands: INFO_SUBCOMMANDS,

@@ -121,7 +121,6 @@ export const STREAM_READ_COMMANDS = defineCommands("stream", [
     keys: [streamKeys(1, READ_OPTIONS, "RO access")],
     kind: READ_ALL,
     flags: ["blocking", "slow"],
-    since: "5.0.0",
     complexity: "O(N) for N entries that are returned",
     summary: "Read new entries from streams, optionally blocking",
     run: xread,

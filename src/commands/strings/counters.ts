@@ -70,7 +70,6 @@ const CHANGES_COUNTER = {
   keys: [keyAt(1, "RW access update")],
   kind: CHANGE,
   flags: ["denyoom", "fast", "small_effects"],
-  since: "1.0.0",
   complexity: "O(1)",
 } as const;
 

@@ -108,7 +108,6 @@ export const STRING_RANGE_COMMANDS = defineCommands("string", [
     syntax: "key start:integer end:integer",
     keys: [keyAt(1, "RO access")],
     kind: READ,
-    since: "1.0.0",
     deprecated: ["2.0.0", "GETRANGE"],
     complexity: "O(N)",
     summary: "Return a substring, like GETRANGE",

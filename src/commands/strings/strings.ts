@@ -266,7 +266,7 @@ const SETS_MANY = {
   complexity: "O(N)",
 } as const;
 
-const SETS_VALUE = { valueArgument: 2, kind: CHANGE, since: "1.0.0", complexity: "O(1)" } as const;
+const SETS_VALUE = { valueArgument: 2, kind: CHANGE, complexity: "O(1)" } as const;
 
 export const STRING_COMMANDS = defineCommands("string", [
   {
@@ -276,7 +276,6 @@ export const STRING_COMMANDS = defineCommands("string", [
     keys: [keyAt(1, "RO access")],
     kind: READ,
     flags: ["fast"],
-    since: "1.0.0",
     complexity: "O(1)",
     summary: "Return the value of a key",
     run: get,
@@ -288,7 +287,6 @@ export const STRING_COMMANDS = defineCommands("string", [
     kind: READ_EACH,
     flags: ["fast", "slow"],
     mergeReplies: "concatenate",
-    since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:multi_shard",
     summary: "Return the values of several keys",
