@@ -274,12 +274,8 @@ export function findParameter(
   parameters: readonly Parameter[],
   name: string,
 ): Parameter | undefined {
-  let index = indexes.get(parameters);
-  if (index === undefined) {
-    index = new Map(parameters.toReversed().map((each) => [each.name, each]));
-    indexes.set(parameters, index);
-  }
-  return index.get(name);
+  const build = () => new Map(parameters.toReversed().map((each) => [each.name, each]));
+  return indexes.getOrInsertComputed(parameters, build).get(name);
 }
 
 /**

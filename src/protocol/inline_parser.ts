@@ -6,6 +6,8 @@ const DOUBLE_QUOTE = 34;
 const SINGLE_QUOTE = 39;
 const BACKSLASH = 92;
 const LETTER_X = 120;
+/** The bytes that \n, \r, \t, \b and \a stand for, by the code of their letter. */
+const ESCAPES = new Map([[110, 10], [114, 13], [116, 9], [98, 8], [97, 7]]);
 
 /**
  * Splits the line `bytes[start..end)` into arguments like Redis's sdssplitargs(). Within "...", the
@@ -55,7 +57,7 @@ export function splitInline(batch: RequestBatch, start: number, end: number): nu
           const hex = next === LETTER_X && position + 3 < end
             ? hexByte(bytes[position + 2], bytes[position + 3])
             : -1;
-          bytes[write++] = hex >= 0 ? hex : unescaped(next);
+          bytes[write++] = hex >= 0 ? hex : ESCAPES.get(next) ?? next;
           position += hex >= 0 ? 4 : 2;
           continue;
         }
@@ -77,23 +79,6 @@ export function splitInline(batch: RequestBatch, start: number, end: number): nu
 /** C's isspace. */
 function isSpace(byte: number): boolean {
   return byte === 32 || (byte >= 9 && byte <= 13);
-}
-
-function unescaped(byte: number): number {
-  switch (byte) {
-    case 110:
-      return 10;
-    case 114:
-      return 13;
-    case 116:
-      return 9;
-    case 98:
-      return 8;
-    case 97:
-      return 7;
-    default:
-      return byte;
-  }
 }
 
 /** Returns the value of two hexadecimal digits, or −1. */

@@ -74,9 +74,8 @@ export function writeMembers(writer: RdbWriter, members: MemberCursor): void {
 }
 
 /** Members that are encoded as separate strings, or were unpacked from an intset or listpack. */
-export class SetMembers implements RestoredMembers {
-  readonly #name = new ByteRange();
-  readonly #start: number;
+export class SetMembers extends ByteRange implements RestoredMembers {
+  readonly #payloadStart: number;
   #at = 0;
 
   constructor(
@@ -84,36 +83,21 @@ export class SetMembers implements RestoredMembers {
     readonly reader: RdbReader | null,
     readonly listed: readonly Uint8Array[],
   ) {
-    this.#start = reader?.at ?? 0;
+    super();
+    this.#payloadStart = reader?.at ?? 0;
   }
 
   rewind(): void {
     this.#at = 0;
-    this.reader?.rewindTo(this.#start);
+    this.reader?.rewindTo(this.#payloadStart);
   }
 
   next(): boolean {
     if (this.#at === this.count) return false;
-    if (this.reader === null) this.#name.copy(this.listed[this.#at]);
-    else if (!this.reader.stringInto(this.#name)) return false;
+    if (this.reader === null) this.copy(this.listed[this.#at]);
+    else if (!this.reader.stringInto(this)) return false;
     this.#at++;
     return true;
-  }
-
-  get bytes(): Uint8Array {
-    return this.#name.bytes;
-  }
-
-  get view(): DataView {
-    return this.#name.view;
-  }
-
-  get start(): number {
-    return this.#name.start;
-  }
-
-  get end(): number {
-    return this.#name.end;
   }
 }
 

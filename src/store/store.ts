@@ -187,7 +187,7 @@ export class Store {
   readonly accessClock: AccessClock;
   /** The eviction state of each shard. */
   readonly eviction: readonly EvictionState[];
-  /** The listeners for this thread's changes. See `listen()`. */
+  /** The listeners for this thread's changes. See `countInterest()`. */
   readonly listeners = new ChangeListeners();
   /** Script sources by SHA-1. */
   readonly scripts: StringTable;
@@ -534,16 +534,6 @@ export class Store {
    */
   notifyChange(shard: Shard, event: ChangeEvent, key: KeyRange): void {
     notifyChange(shard, event, key);
-  }
-
-  /** Registers a listener for all changes that this thread makes. */
-  listen(listener: ChangeListener): void {
-    this.listeners.add(listener);
-    this.countInterest(1);
-  }
-
-  unlisten(listener: ChangeListener): void {
-    if (this.listeners.delete(listener)) this.countInterest(-1);
   }
 
   /**

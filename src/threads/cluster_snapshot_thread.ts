@@ -4,6 +4,7 @@ import { Clock } from "../clock.ts";
 import { Settings } from "../config/settings.ts";
 import { type SnapshotPart, writeSnapshot } from "../persistence/snapshot_writer.ts";
 import type { LogThreadStart } from "../process/wal_messages.ts";
+import type { WorkerScope } from "../process/worker_scope.ts";
 import { failureText } from "../process/thread_failure.ts";
 import { isInSlots, Store, type StoreMemory } from "../store/store.ts";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
@@ -20,11 +21,7 @@ export interface WalkMessage {
 /** The snapshot thread's answer: the file's name, or an error message. */
 export type WalkAnswer = { readonly file: string } | { readonly error: string };
 
-interface WorkerScope {
-  onmessage: ((event: MessageEvent<WalkMessage>) => void) | null;
-  postMessage(message: WalkAnswer): void;
-}
-const scope = self as unknown as WorkerScope;
+const scope = self as unknown as WorkerScope<WalkMessage, WalkAnswer>;
 /** The scan sleeps briefly after each slice of work, to leave CPU for other threads. */
 const WORK_MS = 2;
 const REST_MS = 0.5;

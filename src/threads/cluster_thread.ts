@@ -32,6 +32,7 @@ import type { EntryLoader } from "../persistence/entry_loader.ts";
 import { ReplicaLoader } from "../persistence/replica_loader.ts";
 import { StoreParts } from "../persistence/ring_parts.ts";
 import { hostAndPort, SharedClusterState } from "../process/shared_cluster_state.ts";
+import type { WorkerScope } from "../process/worker_scope.ts";
 import { NODE_TOPIC, NodeInboxes } from "../process/node_inboxes.ts";
 import { captureConsole } from "../process/logger.ts";
 import { errorEventText, reportFailures } from "../process/thread_failure.ts";
@@ -53,11 +54,7 @@ import { ExpiringReplay } from "../persistence/expiring_replay.ts";
 /** How long a stopping primary waits for its writes to be committed. */
 const RESIGN_MS_MAX = 10_000;
 
-interface WorkerScope {
-  onmessage: ((event: MessageEvent<MessageToSnapshotThread>) => void) | null;
-  postMessage(message: MessageFromLog): void;
-}
-const scope = self as unknown as WorkerScope;
+const scope = self as unknown as WorkerScope<MessageToSnapshotThread, MessageFromLog>;
 // The C library is needed to wake the workers' event loops.
 bindLibc();
 const POLL_MS = 20;

@@ -11,6 +11,7 @@ import { Demoter, IDLE_MS } from "../disk_cache/demoter.ts";
 import type { DiskThreadStart, MessageFromDisk } from "../disk_cache/disk_messages.ts";
 import { EffectRecorder } from "../persistence/effect_recorder.ts";
 import { failureText } from "../process/thread_failure.ts";
+import type { WorkerScope } from "../process/worker_scope.ts";
 import { Store } from "../store/store.ts";
 import { Ring } from "../wal/ring.ts";
 import { REQUEST_SYNC } from "../wal/wal_state.ts";
@@ -20,12 +21,7 @@ const POLL_MS = 10;
 /** The least garbage that is collected. V8 would let 50 MB of samples and plans pile up. */
 const GARBAGE_BYTES_MIN = 8 * 2 ** 20;
 
-interface WorkerScope {
-  onmessage: ((event: MessageEvent<DiskThreadStart>) => void) | null;
-  postMessage(message: MessageFromDisk): void;
-}
-
-const scope = self as unknown as WorkerScope;
+const scope = self as unknown as WorkerScope<DiskThreadStart, MessageFromDisk>;
 
 scope.onmessage = ({ data }) => {
   try {

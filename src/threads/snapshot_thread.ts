@@ -7,6 +7,7 @@ import { Settings } from "../config/settings.ts";
 import { SPARE_FILES } from "../limits.ts";
 import { WalCompactor } from "../persistence/wal_compactor.ts";
 import { reportFailures } from "../process/thread_failure.ts";
+import type { WorkerScope } from "../process/worker_scope.ts";
 import type {
   LogThreadStart,
   MessageFromLog,
@@ -26,11 +27,7 @@ const LOG_WAIT_MS = 30_000;
 const WORK_MS = 2;
 const REST_MS = 0.5;
 
-interface WorkerScope {
-  onmessage: ((event: MessageEvent<MessageToSnapshotThread>) => void) | null;
-  postMessage(message: MessageFromLog): void;
-}
-const scope = self as unknown as WorkerScope;
+const scope = self as unknown as WorkerScope<MessageToSnapshotThread, MessageFromLog>;
 let compactor: WalCompactor | null = null;
 
 reportFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));

@@ -14,6 +14,7 @@ import { countEntries, load, type LoadProgress, reportEnd } from "../persistence
 import { STARTUP_COMPACTION_MS, threadHeap } from "../runtime/heap_release.ts";
 import { StoreParts } from "../persistence/ring_parts.ts";
 import { failureText, isBug } from "../process/thread_failure.ts";
+import type { WorkerScope } from "../process/worker_scope.ts";
 import type { LogThreadStart, MessageFromLog } from "../process/wal_messages.ts";
 import { Evictor, Store, type StoreMemory } from "../store/store.ts";
 import { cleanUp } from "../wal/recovery/clean_up.ts";
@@ -29,12 +30,8 @@ import { Ring } from "../wal/ring.ts";
 import { WriterLoop } from "../wal/writer/writer_loop.ts";
 import { needsCompactor } from "../persistence/compactor_need.ts";
 
-interface WorkerScope {
-  onmessage: ((event: MessageEvent<LogThreadStart>) => void) | null;
-  postMessage(message: MessageFromLog): void;
-}
 const GARBAGE_BYTES_MAX = 32 * 2 ** 20;
-const scope = self as unknown as WorkerScope;
+const scope = self as unknown as WorkerScope<LogThreadStart, MessageFromLog>;
 
 scope.onmessage = ({ data }) => {
   try {

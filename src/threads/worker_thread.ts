@@ -1,6 +1,7 @@
 // A worker thread's entry point: builds the store, engine and servers on the shared memory, and
 // serves until it is stopped. Uncaught errors go to the main thread, which ends the process.
 import { Bus } from "../process/bus.ts";
+import type { WorkerScope } from "../process/worker_scope.ts";
 import { readUserFile, writeUserFile } from "../startup/user_file.ts";
 import { Clock } from "../clock.ts";
 import { registerClientAnswers } from "../commands/connection/client_commands.ts";
@@ -87,11 +88,7 @@ import { InputBudget } from "../server/input_budget.ts";
 const HEARTBEAT_MS = 1000;
 const importHttpApi = lateImport("the HTTP API", () => import("../server/http/request_service.ts"));
 
-interface WorkerScope {
-  onmessage: ((event: MessageEvent<MessageToWorker>) => void) | null;
-  postMessage(message: MessageFromWorker): void;
-}
-const scope = self as unknown as WorkerScope;
+const scope = self as unknown as WorkerScope<MessageToWorker, MessageFromWorker>;
 let bus: Bus | null = null;
 let importFile: ((path: string) => Promise<void>) | null = null;
 let drain: (() => Promise<void>) | null = null;

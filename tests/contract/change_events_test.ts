@@ -6,6 +6,7 @@ import { EnginePath } from "../support/engine/engine_path.ts";
 import { needsReference, startReference } from "../support/servers/redis_server.ts";
 import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";
 import { type Call, CALL_GROUPS, wordsOf } from "./redis_calls.ts";
+import { listen } from "../support/store/store_listeners.ts";
 
 const WRITES = new Set(
   COMMANDS.all.filter((each) => each.isWrite && !each.needsLua).map(({ name }) =>
@@ -47,7 +48,7 @@ class Heard implements ChangeListener {
 
 function listenTo({ engine }: EnginePath): Heard {
   const heard = new Heard(() => engine.services.settings.databaseTable());
-  engine.store.listen(heard);
+  listen(engine.store, heard);
   return heard;
 }
 

@@ -138,6 +138,12 @@ const SEARCH_STORE: SearchForm = { source: 2, center: "options", mayStore: false
 const RADIUS: SearchForm = { source: 1, center: "position", mayStore: true };
 const RADIUS_BY_MEMBER: SearchForm = { source: 1, center: "member", mayStore: true };
 
+const AREA_SYNTAX =
+  "from(FROMMEMBER=member | FROMLONLAT=longitude_latitude(longitude:double latitude:double)) " +
+  "by(circle(BYRADIUS=radius:double unit(M | KM | FT | MI)) | " +
+  "box(BYBOX=width:double height:double unit(M | KM | FT | MI)) | " +
+  "polygon(BYPOLYGON=num-vertices:integer vertices(longitude:double latitude:double)...)) " +
+  "[order(ASC | DESC)] [count(COUNT=count:integer [ANY])]";
 const READ_ONLY_SEARCH = {
   keys: [keyAt(1, "RO access")],
   kind: READ,
@@ -149,25 +155,14 @@ export const GEO_SEARCH_COMMANDS = defineCommands("geo", [
   {
     ...READ_ONLY_SEARCH,
     name: "geosearch",
-    syntax: "key from(FROMMEMBER=member | FROMLONLAT=longitude_latitude(longitude:double " +
-      "latitude:double)) by(circle(BYRADIUS=radius:double unit(M | KM | FT | MI)) | " +
-      "box(BYBOX=width:double height:double unit(M | KM | FT | MI)) | " +
-      "polygon(BYPOLYGON=num-vertices:integer vertices(longitude:double latitude:double)...)) " +
-      "[order(ASC | DESC)] " +
-      "[count(COUNT=count:integer [ANY])] [WITHCOORD] [WITHDIST] [WITHHASH]",
+    syntax: `key ${AREA_SYNTAX} [WITHCOORD] [WITHDIST] [WITHHASH]`,
     since: "6.2.0",
     summary: "Find the members in a circle, box or polygon",
     run: searchCommand(SEARCH),
   },
   {
     name: "geosearchstore",
-    syntax: "destination:key source:key#1 from(FROMMEMBER=member | " +
-      "FROMLONLAT=longitude_latitude(longitude:double latitude:double)) " +
-      "by(circle(BYRADIUS=radius:double unit(M | KM | FT | MI)) | box(BYBOX=width:double " +
-      "height:double unit(M | KM | FT | MI)) | " +
-      "polygon(BYPOLYGON=num-vertices:integer vertices(longitude:double latitude:double)...)) " +
-      "[order(ASC | DESC)] [count(COUNT=count:integer " +
-      "[ANY])] [STOREDIST]",
+    syntax: `destination:key source:key#1 ${AREA_SYNTAX} [STOREDIST]`,
     keys: [keyAt(1, "OW update"), keyAt(2, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { ChangeListener } from "../../../src/store/store.ts";
 import { INTERESTS, LOCK } from "../../../src/store/layout.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
+import { listen, unlisten } from "../../support/store/store_listeners.ts";
 
 const LOCK_BITS = 3;
 
@@ -12,7 +13,7 @@ class Listener implements ChangeListener {
   handedOn: string[] = [];
 
   constructor(readonly path: EnginePath) {
-    path.engine.store.listen(this);
+    listen(path.engine.store, this);
   }
 
   get isLocked(): boolean {
@@ -142,8 +143,8 @@ Deno.test("a listener is notified of each evicted key", () => {
 Deno.test("removing a listener unregisters it fully, and keeps a watch on the same key", () => {
   const path = new EnginePath(), { store } = path.engine, listener = new Listener(path);
   path.replies("WATCH a\r\n");
-  store.unlisten(listener);
-  store.unlisten(listener);
+  unlisten(store, listener);
+  unlisten(store, listener);
   assert.equal(store.shards.reduce((sum, { words }) => sum + words[INTERESTS], 0), 1);
   assert.deepEqual(listener.after("SET a 1"), []);
   assert.equal(path.replies("MULTI\r\nEXEC\r\n"), "+OK\r\n*-1\r\n");

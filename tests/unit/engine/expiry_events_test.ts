@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { ExpirySweeper } from "../../../src/engine/expiry_sweeper.ts";
 import { COUNTERS } from "../../../src/telemetry/metrics.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
+import { listen } from "../../support/store/store_listeners.ts";
 
 function sweep({ engine: { store, clock, services: { settings } } }: EnginePath): void {
   new ExpirySweeper({
@@ -21,7 +22,7 @@ function sweep({ engine: { store, clock, services: { settings } } }: EnginePath)
 Deno.test("an expiry is delivered once, whether the sweep or a command deletes the key", () => {
   const path = new EnginePath(null, ["--maxmemory", "16mb"]);
   const pending: string[] = [], delivered: string[] = [];
-  path.engine.store.listen({
+  listen(path.engine.store, {
     changed: (event) => pending.push(event),
     replaced: () => {},
     unlocked: () => delivered.push(...pending.splice(0)),

@@ -14,6 +14,7 @@ import {
 import { COUNTER, COUNTERS } from "../../../src/telemetry/metrics.ts";
 import { ProcessState } from "../../../src/config/settings.ts";
 import { openStore } from "../../support/store/store_access.ts";
+import { listen } from "../../support/store/store_listeners.ts";
 
 const START_MS = 1_700_000_000_000;
 /** What each look at the clock costs here, so that slices end. */
@@ -87,7 +88,7 @@ Deno.test("slice() sleeps until the earliest expiry time, within its bounds", ()
 Deno.test("slice() delivers expiry events once no lock is held", () => {
   const { access, time, sweeper, fill } = open();
   const noted: string[] = [], handedOn: string[] = [];
-  access.store.listen({
+  listen(access.store, {
     changed: (event) => noted.push(event),
     replaced: () => {},
     unlocked: () => handedOn.push(...noted.splice(0)),

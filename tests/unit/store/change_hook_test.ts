@@ -4,6 +4,7 @@ import { ALLKEYS_RANDOM } from "../../../src/config/eviction_policies.ts";
 import { type ChangeListener, Evictor } from "../../../src/store/store.ts";
 import { openStore } from "../../support/store/store_access.ts";
 import { StoreHashes } from "../../support/store/store_hashes.ts";
+import { listen, unlisten } from "../../support/store/store_listeners.ts";
 
 Deno.test("listen() reports expired and evicted keys until unlisten()", () => {
   const access = openStore({ shardCount: 1 }), { store } = access, [shard] = store.shards;
@@ -20,7 +21,7 @@ Deno.test("listen() reports expired and evicted keys until unlisten()", () => {
   access.remove("before", 20);
   assert.equal(store.isObserved(shard), false);
 
-  store.listen(listener);
+  listen(store, listener);
   assert.equal(store.isObserved(shard), true);
   access.put("met", value, { expiresAtMs: 10, database: 3 });
   assert.equal(access.remove("met", 20, 3), false);
@@ -41,8 +42,8 @@ Deno.test("listen() reports expired and evicted keys until unlisten()", () => {
   store.flush(-1);
   assert.deepEqual(take(), ["evicted 0 some", "replaced -1"]);
 
-  store.unlisten(listener);
-  store.unlisten(listener);
+  unlisten(store, listener);
+  unlisten(store, listener);
   assert.equal(store.isObserved(shard), false);
   access.put("after", value, { expiresAtMs: 10 });
   store.sweep(shard, 100, 20);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { ChangeListeners } from "../../../../src/store/change_listeners.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { linesOf } from "../../../support/clients/reply_lines.ts";
+import { listen } from "../../../support/store/store_listeners.ts";
 
 const FULL = "9223372036854775800", MOST = "9223372036854775807", LEAST = "-9223372036854775808";
 
@@ -102,7 +103,7 @@ Deno.test("INCREX sets, keeps or removes the TTL, unless the sum is out of bound
 Deno.test("INCREX raises the same events as in Redis", () => {
   const path = new EnginePath(), heard: string[] = [];
   assert.ok(path.engine.store.listeners instanceof ChangeListeners);
-  path.engine.store.listen({
+  listen(path.engine.store, {
     changed: (event) => heard.push(event),
     replaced: () => {},
     unlocked: () => {},
