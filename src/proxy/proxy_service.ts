@@ -234,7 +234,7 @@ export class ProxyService implements HttpHandler {
       );
       const impliesDeparture = !this.#departures.isReliable &&
         Number(headerValue(sent, "x-stainless-retry-count")) > 0;
-      // Spreading `kind` would take a tenth of a hit's time.
+      // Spreading `kind` would be several times slower.
       const { api, model, isListed, hasOptedIn, inputs, bypass } = kind;
       const cacheable = {
         api,

@@ -135,13 +135,13 @@ export class StoreClient {
   }
 
   /** Runs independent commands on the primaries of their keys. Returns one reply for each. */
-  async onPrimary(commands: readonly Command[]): Promise<Reply[]> {
-    const sessions = this.#engine.services.cluster === null ? 1 : CLUSTER_SESSIONS;
-    const size = Math.ceil(commands.length / sessions), parts: Promise<Reply[]>[] = [];
+  onPrimary(commands: readonly Command[]): Promise<Reply[]> {
+    if (this.#engine.services.cluster === null) return this.#run(commands, null);
+    const size = Math.ceil(commands.length / CLUSTER_SESSIONS), parts: Promise<Reply[]>[] = [];
     for (let at = 0; at < commands.length; at += size) {
       parts.push(this.#run(commands.slice(at, at + size), null));
     }
-    return (await Promise.all(parts)).flat();
+    return Promise.all(parts).then((replies) => replies.flat());
   }
 
   /** Makes every later command fail, because the worker is about to close its WAL. */
@@ -154,7 +154,7 @@ export class StoreClient {
    * is null, the commands run only on a primary.
    */
   async #run(commands: readonly Command[], charge: Charge | null): Promise<Reply[]> {
-    if (this.#isClosed) return commands.map(() => undefined);
+    if (this.#isClosed || commands.length === 0) return commands.map(() => undefined);
     const { services, clock } = this.#engine;
     const writer = this.#writers.pop() ?? new ChargedWriter(new ReplyBuffer(inProcessChunks));
     const session = new ProxySession(

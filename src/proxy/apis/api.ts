@@ -1,4 +1,5 @@
 // The description of a model server's API: all that the proxy needs to know to cache it.
+import { memoized } from "../../bytes/memoized.ts";
 
 /** The place of a value in JSON, such as `options.temperature`. The empty path is the whole text. */
 export type FieldPath = string;
@@ -65,9 +66,11 @@ export interface InputList {
   readonly echo?: string;
 }
 
+const namesOf = memoized((path) => path.split("."));
+
 /** Returns the top-level fields of an answer that hold its usage. */
 export function usageFields({ usage = [] }: Api): string[] {
-  return [...new Set(usage.flat().map((path) => path.split(".")[0]))];
+  return [...new Set(([] as string[]).concat(...usage).map((path) => namesOf(path)[0]))];
 }
 
 /** Returns the tokens that an answer reports, or 0. */
@@ -75,7 +78,7 @@ export function tokenCount({ usage = [] }: Api, answer: JsonObject): number {
   for (const group of usage) {
     let sum = 0;
     for (const path of group) {
-      const count = path.split(".").reduce<unknown>((at, name) => Object(at)[name], answer);
+      const count = namesOf(path).reduce<unknown>((at, name) => Object(at)[name], answer);
       if (Number.isSafeInteger(count)) sum += Math.abs(count as number);
     }
     if (sum > 0) return sum;

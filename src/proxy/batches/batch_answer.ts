@@ -1,5 +1,6 @@
 // Takes the answer to a batch apart by input, and puts outputs together again. Outputs keep their
 // bytes, except for the value of an `index`.
+import { memoized } from "../../bytes/memoized.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { Api, InputList } from "../apis/api.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
@@ -24,6 +25,7 @@ const encoder = new TextEncoder(), decoder = new TextDecoder();
 const [COMMA, EMPTY_LIST, OPEN_INDEX] = [",", "[]", '{"index":'].map((text) =>
   encoder.encode(text)
 );
+const digitsOf = memoized((text) => encoder.encode(text));
 /** Numbers that Python and TensorFlow write, although JSON has none like them. */
 const NOT_FINITE = /NaN|Infinity/g;
 
@@ -157,18 +159,13 @@ function objectParts(object: Envelope, replaced: ReadonlyMap<string, Bytes[]>): 
 
 function outputParts({ description, body }: Entry<OutputDescription>, index: number): Bytes[] {
   const { indexAt } = description;
-  return indexAt ? [body.subarray(0, indexAt), digitsOf(index), body.subarray(indexAt)] : [body];
+  return indexAt
+    ? [body.subarray(0, indexAt), digitsOf(`${index}`), body.subarray(indexAt)]
+    : [body];
 }
 
 function columnOf({ description, body }: Entry<OutputDescription>, name: string): Bytes {
   const columns = description.columns!, index = columns.findIndex(([each]) => each === name);
   const start = columns.slice(0, index).reduce((sum, [, lengthBytes]) => sum + lengthBytes, 0);
   return body.subarray(start, start + columns[index][1]);
-}
-
-/** Encodes an integer as ASCII, several times faster than TextEncoder does for a few characters. */
-function digitsOf(number: number): Bytes {
-  const text = `${number}`, bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
-  return bytes;
 }
