@@ -2,7 +2,7 @@
 //
 // A signal ties the request to weak references, so only a full collection frees it. A reader
 // allocates 64 KiB for every piece, even for one token. Here a request is cancelled by closing its
-// resources, and its body is read from its resource. Otherwise the public API is used.
+// handle, and its body is read from its resource. Otherwise the public API is used.
 import { runtimeCore } from "./core.ts";
 
 type Bytes = Uint8Array<ArrayBuffer>;
@@ -19,9 +19,8 @@ let backingKey: symbol | undefined;
 export class CancellableFetch {
   readonly response: Promise<Response>;
   readonly #abort = hasCancelHandles ? null : new AbortController();
-  /** The resources to close are `[#firstResource, #endResource)`. Their IDs are never reused. */
-  #firstResource = 0;
-  #endResource = 0;
+  /** The handle that cancels the request, and later the body's resource. IDs are never reused. */
+  #resource: number | undefined;
   /** Kept, because the runtime closes the resource of a stream that is garbage. */
   #body: ReadableStream<Bytes> | null = null;
   #reader: ReadableStreamDefaultReader<Bytes> | null = null;
@@ -32,20 +31,21 @@ export class CancellableFetch {
   /** Call it in a microtask, so that no other code can open a resource meanwhile. */
   constructor(url: string, init: RequestInit & { client: Deno.HttpClient }) {
     if (this.#abort !== null) init.signal = this.#abort.signal;
-    else this.#firstResource = unusedResourceId() + 1;
+    const before = hasCancelHandles ? unusedResourceId() : 0;
     this.response = fetch(url, init);
-    if (this.#abort === null) this.#endResource = unusedResourceId();
+    // The handle is the last resource that `fetch` opens. It opens none if it rejects the request.
+    const last = hasCancelHandles ? unusedResourceId() - 1 : 0;
+    if (last > before) this.#resource = last;
   }
 
   /** Prepares `read()`. `lengthBytes` is the body's length, or Infinity if that is unknown. */
   open({ body }: Response, lengthBytes: number): void {
-    if (this.#firstResource === this.#endResource) hasCancelHandles = false;
+    if (this.#resource === undefined) hasCancelHandles = false;
     this.#body = body;
     this.#leftBytes = body === null ? 0 : lengthBytes;
     if (lengthBytes !== Infinity) this.#bufferBytes = LONG_BUFFER_BYTES;
-    const resource = body === null ? undefined : resourceOf(body);
-    if (resource === undefined) this.#reader = this.#body?.getReader() ?? null;
-    else this.#endResource = (this.#firstResource = resource) + 1;
+    this.#resource = body === null ? undefined : resourceOf(body);
+    if (this.#resource === undefined) this.#reader = this.#body?.getReader() ?? null;
   }
 
   /** Resolves to the next piece, which the caller owns. Null is the end, or follows `close()`. */
@@ -53,7 +53,7 @@ export class CancellableFetch {
     if (this.#reader !== null) return this.#reader.read().then(({ value }) => value ?? null);
     if (this.#leftBytes === 0) return ENDED;
     const buffer = this.#buffer ??= new Uint8Array(Math.min(this.#bufferBytes, this.#leftBytes));
-    return runtimeCore!.read(this.#firstResource, buffer).then((count) => {
+    return runtimeCore!.read(this.#resource!, buffer).then((count) => {
       this.#leftBytes -= count;
       if (count < buffer.length) return count === 0 ? null : buffer.slice(0, count);
       this.#buffer = null;
@@ -67,7 +67,7 @@ export class CancellableFetch {
     this.#abort?.abort();
     // After the headers, `fetch` sometimes ignores its signal.
     this.#reader?.cancel().catch(() => {});
-    for (let id = this.#firstResource; id < this.#endResource; id++) runtimeCore!.tryClose(id);
+    if (this.#resource !== undefined) runtimeCore!.tryClose(this.#resource);
   }
 }
 

@@ -310,6 +310,28 @@ Deno.test("the proxy caches whole answers", async (t) => {
       assert.equal(model.calls.at(-1)!.headers["content-length"], "1000000");
     },
 
+    async "an upload that its client abandons never looks complete to the model"() {
+      const head = "POST /v1/files HTTP/1.1\r\nhost: localhost\r\ntransfer-encoding: chunked";
+      const connection = await Deno.connect({ hostname: "127.0.0.1", port: proxy.port });
+      await connection.write(new TextEncoder().encode(`${head}\r\n\r\n4\r\npart\r\n`));
+      await until("the upload starts", () => model.uploadCount === 1);
+      connection.close();
+      await until("the upload ends", () => model.uploadCount === 0);
+      assert.deepEqual(model.calls, []);
+    },
+
+    async "a short answer keeps one length, and its headers do not wait for its body"() {
+      model.behave = ({ response }) => response.writeHead(200, { "content-length": 2 }).end("ok");
+      const text = await proxy.raw("GET /other HTTP/1.1\r\nHost: localhost\r\nX-A: 1\r\nx-a: 2");
+      assert.deepEqual(text.match(/content-length: \d+|ok$/g), ["content-length: 2", "ok"]);
+      assert.equal(model.calls[0].headers["x-a"], "1, 2");
+      model.behave = ({ response }) =>
+        response.writeHead(200, { "content-length": 2 }).flushHeaders();
+      const response = await proxy.open("/other", {});
+      model.calls[1].response.end("ok");
+      assert.equal(await response.text(), "ok");
+    },
+
     async "a request that passes through is aborted when its client leaves"() {
       for (const hasHead of [false, true]) {
         model.calls = [];

@@ -36,6 +36,8 @@ export function sendJson(
 export class MockModel implements AsyncDisposable {
   calls: ModelCall[] = [];
   callCount = 0;
+  /** The requests whose bodies are arriving. */
+  uploadCount = 0;
   /** Benchmarks turn this off, to keep no memory per call. */
   recordsCalls = true;
   behave: (call: ModelCall) => unknown = (call) => this.answer(call);
@@ -100,7 +102,9 @@ export class MockModel implements AsyncDisposable {
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const closed = new Promise<void>((resolve) => response.on("close", resolve));
-    const body = Buffer.concat(await Array.fromAsync(request)), { method, url, headers } = request;
+    this.uploadCount++;
+    const pieces = await Array.fromAsync(request).finally(() => this.uploadCount--);
+    const body = Buffer.concat(pieces), { method, url, headers } = request;
     let json = {};
     try {
       json = Object(JSON.parse(body.toString()));

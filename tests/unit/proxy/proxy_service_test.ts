@@ -1,9 +1,9 @@
-// The model proxy's admission of requests, without a socket. No request reaches an upstream.
+// The model proxy's admission and scheduling of requests, without a listening socket.
 import assert from "node:assert/strict";
 import { HTTP_REQUESTS_MAX } from "../../../src/limits.ts";
 import { ProxyService } from "../../../src/proxy/proxy_service.ts";
-import { CountedTurns } from "../../support/engine/counted_turns.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
+import { EVENT_HEADERS, MockModel } from "../../support/proxy/mock_model.ts";
 
 /** The proxy answers this request itself, with 204, if it admits it. */
 const PREFLIGHT = new Request("http://localhost/v1/models", {
@@ -11,21 +11,22 @@ const PREFLIGHT = new Request("http://localhost/v1/models", {
   headers: { "access-control-request-method": "GET" },
 });
 
-function createProxy(...flags: string[]): (peer: string) => Promise<Response> {
+function createProxy(...flags: string[]): (peer: string, request?: Request) => Promise<Response> {
   const { engine } = new EnginePath(null, ["--proxy", "http://model.invalid", ...flags]);
   const fail = (error: unknown) => assert.fail(String(error));
   const service = new ProxyService({
     engine,
     metrics: engine.metrics,
     gate: null,
-    turns: new CountedTurns(),
-    logger: { info: fail, warning: fail },
+    // As if other clients never yielded.
+    turns: { isDue: true, wait: () => new Promise(() => {}) },
+    logger: { info() {}, warning: fail },
     logError: fail,
     hasFiles: () => true,
     fail,
   });
-  return (hostname) =>
-    service.handle(PREFLIGHT, { remoteAddr: { transport: "tcp", hostname, port: 50_000 } });
+  return (hostname, request = PREFLIGHT) =>
+    service.handle(request, { remoteAddr: { transport: "tcp", hostname, port: 50_000 } });
 }
 
 Deno.test("ProxyService refuses other machines in protected mode", async () => {
@@ -53,4 +54,16 @@ Deno.test("ProxyService answers 503 beyond its limit of open requests, until the
   assert.equal(refusal.status, 503);
   assert.equal((await refusal.json()).error.type, "overloaded_error");
   assert.equal((await ask("127.0.0.1")).status, 204);
+});
+
+Deno.test("ProxyService relays tokens without waiting for the turns of other clients", async () => {
+  await using model = await MockModel.start();
+  model.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).flushHeaders();
+  const ask = createProxy("--proxy", `/m=${model.url}`);
+  const reader = (await ask("127.0.0.1", new Request("http://localhost/m/a"))).body!.getReader();
+  for (let i = 0; i < 50; i++) {
+    model.calls[0].response.write(Uint8Array.of(i));
+    assert.deepEqual((await reader.read()).value, Uint8Array.of(i));
+  }
+  await reader.cancel();
 });
