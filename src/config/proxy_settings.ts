@@ -121,7 +121,7 @@ export const ignoredHeaders: Shape<readonly string[]> = {
   parse: (text) =>
     text.length > IGNORED_HEADERS_BYTES_MAX
       ? undefined
-      : wordsLike(text.toLowerCase(), /^[\w.-]+\*?$/),
+      : wordsLike(text.toLowerCase(), /^[\w.-]{1,256}\*?$/),
   isList: true,
 };
 

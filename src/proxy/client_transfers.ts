@@ -1,13 +1,22 @@
 // Receives request bodies and sends response bodies, and ends those whose client has stalled.
-import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_MAX } from "../limits.ts";
+import { CONNECTION_SWEEP_MS, HTTP_BODY_BYTES_START, HTTP_STALL_MS_MAX } from "../limits.ts";
 import { wholeBytes } from "../runtime/request_parts.ts";
 import { quickResponse } from "../runtime/response_parts.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
+import { contentLength } from "../server/http/content_length.ts";
 import { AnswerCut } from "../server/http/http_handler.ts";
-import { type BodySource, type Bytes, partsReader, sourceOf, totalBytes } from "./body_source.ts";
-import { BLOCK_BYTES, type Charge, freePiece } from "./buffer_budget.ts";
+import {
+  type BodySource,
+  type Bytes,
+  gather,
+  partsReader,
+  sourceOf,
+  totalBytes,
+} from "./body_source.ts";
+import { BLOCK_BYTES, type BufferBudget, type Charge, freePiece } from "./buffer_budget.ts";
 import { ProxyError } from "./proxy_error.ts";
+import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "./proxy_limits.ts";
 import type { ProxyAnswer } from "./proxy_parts.ts";
 
 interface Transfer {
@@ -20,13 +29,19 @@ interface Transfer {
 }
 
 const IDLE_SWEEPS_MAX = HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS;
+/** A longer body does not wait for buffers, because sending it takes several uncounted copies. */
+const QUEUED_BODY_BYTES_MAX = 4 * 2 ** 20;
+/** The body of a GET or HEAD. */
+export const NO_BYTES: Bytes = new Uint8Array(0);
 const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
 
 export class ClientTransfers {
   readonly #counters: Float64Array;
+  readonly #budget: BufferBudget;
   readonly #open = new Set<Transfer>();
 
-  constructor(counters: Float64Array) {
+  constructor(counters: Float64Array, budget: BufferBudget) {
+    this.#budget = budget;
     this.#counters = counters;
   }
 
@@ -35,14 +50,33 @@ export class ClientTransfers {
   }
 
   /**
-   * Reads a short body at once. That avoids `request.body`, which doubles the cost of a request.
+   * Returns the whole body, or a source if it has to be streamed. A body of known length is read
+   * whole even if it passes through, because `fetch` sends a stream without its length.
    */
-  receiveWhole(request: Request, lengthBytes: number): Bytes | Promise<Bytes> {
-    this.#counters[COUNTER.bytesIn] += lengthBytes;
-    return wholeBytes(request) ?? this.#awaitClient(request.bytes());
+  readBody(
+    request: Request,
+    mayBeCached: boolean,
+    charge: Charge,
+  ): Bytes | BodySource | Promise<Bytes | BodySource> {
+    if (request.method === "GET" || request.method === "HEAD") return NO_BYTES;
+    const lengthBytes = contentLength(request);
+    const wholeBytesMax = this.#budget.isSpent ? HTTP_BODY_BYTES_START : PIECE_BYTES_MAX;
+    if (lengthBytes >= 0 && lengthBytes <= wholeBytesMax) {
+      charge.add(lengthBytes);
+      this.#counters[COUNTER.bytesIn] += lengthBytes;
+      // `request.body` would double the cost of a request.
+      return wholeBytes(request) ?? this.#awaitClient(request.bytes());
+    }
+    if (request.body === null) return new Uint8Array(0);
+    const source = this.#receive(request.body);
+    const isStreamed = lengthBytes < 0 ? !mayBeCached : lengthBytes > CACHED_BYTES_MAX;
+    if (isStreamed) return source;
+    const isQueued = mayBeCached && lengthBytes <= QUEUED_BODY_BYTES_MAX;
+    return Promise.resolve(isQueued && charge.reserve(Math.max(0, lengthBytes) + BLOCK_BYTES))
+      .then(() => gather(source, charge, CACHED_BYTES_MAX)).finally(() => charge.endReserve());
   }
 
-  receive(body: ReadableStream<Bytes>): BodySource {
+  #receive(body: ReadableStream<Bytes>): BodySource {
     const reader = body.getReader();
     return {
       read: async () => {

@@ -20,6 +20,8 @@ export interface ProxyParts {
   readonly budget: BufferBudget;
   readonly statistics: ProxyStatistics;
   readonly turns: Turns;
+  /** Checksums of the paths and models whose last answer to a batch had an unexpected shape. */
+  readonly unsplitEndpoints: Set<number>;
   readonly log: ProxyLog;
   newClaims(): Claims;
   /** Returns the reason why a request has found no entry. */

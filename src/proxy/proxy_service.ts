@@ -6,14 +6,13 @@
 import { latin1Bytes } from "../bytes/latin1.ts";
 import { credentialsDoubt } from "../config/proxy_settings.ts";
 import type { Engine } from "../engine/engine.ts";
-import { HTTP_BODY_BYTES_START, HTTP_REQUESTS_MAX } from "../limits.ts";
+import { HTTP_REQUESTS_MAX } from "../limits.ts";
 import type { Logger } from "../process/logger.ts";
 import { headerOf } from "../runtime/request_parts.ts";
 import type { WorkerMetrics } from "../telemetry/metrics.ts";
 import { type ProxyRequest, ProxyRequests } from "../telemetry/proxy_requests.ts";
 import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
 import type { AnswerGate } from "../server/command_runner.ts";
-import { contentLength } from "../server/http/content_length.ts";
 import type { HandlerLog, HttpHandler } from "../server/http/http_handler.ts";
 import type { RemoteClient } from "../server/http/request_context.ts";
 import type { Turns } from "../server/loop_turns.ts";
@@ -22,10 +21,10 @@ import { CallRouter } from "./answers/call_router.ts";
 import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
 import { classify, fieldsOf } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
-import { type BodySource, type Bytes, gather, wholeIfArrived } from "./body_source.ts";
-import { BLOCK_BYTES, BufferBudget, type Charge } from "./buffer_budget.ts";
+import { wholeIfArrived } from "./body_source.ts";
+import { BufferBudget, type Charge } from "./buffer_budget.ts";
 import { Claims } from "./claims.ts";
-import { ClientTransfers } from "./client_transfers.ts";
+import { ClientTransfers, NO_BYTES } from "./client_transfers.ts";
 import { Departures } from "./departures.ts";
 import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
 import { MissExplainer } from "./keys/miss_explainer.ts";
@@ -38,12 +37,7 @@ import {
   headerValue,
   withCacheStatus,
 } from "./proxy_headers.ts";
-import {
-  BUFFER_SHARES,
-  BUFFERED_BYTES_MAX,
-  CACHED_BYTES_MAX,
-  PIECE_BYTES_MAX,
-} from "./proxy_limits.ts";
+import { BUFFER_SHARES, BUFFERED_BYTES_MAX } from "./proxy_limits.ts";
 import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
@@ -73,11 +67,7 @@ export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
 const REPEATABLE_REASONS: readonly BypassReason[] = ["sampled", "store", "answer"];
 /** How long the requests that are cut at shutdown get to release their leases and report it. */
 const STOP_POLL_MS = 10, STOP_POLLS_MAX = 50;
-/** A longer body does not wait for buffers, because sending it takes several uncounted copies. */
-const QUEUED_BODY_BYTES_MAX = 4 * 2 ** 20;
 const ONLY_IF_CACHED = "the request has Cache-Control: only-if-cached";
-/** The body of a GET or HEAD. */
-const NO_BYTES = new Uint8Array(0);
 /** The status in the report of a request whose client left first, as in nginx's log. */
 const STATUS_DEPARTED = 499;
 
@@ -119,13 +109,14 @@ export class ProxyService implements HttpHandler {
       budget: new BufferBudget(metrics.counters, bufferBytes, options.onFreed, allMetrics),
       statistics,
       turns,
+      unsplitEndpoints: new Set(),
       newClaims: () => new Claims(client, config.proxyTtlMs),
       explain: (request) => explainer.explain(request, keys.headers.of(request.upstream.headers)),
       log,
       logError,
     };
     this.#guard = new ProxyGuard(config, settings, wrongPassword);
-    this.#transfers = new ClientTransfers(metrics.counters);
+    this.#transfers = new ClientTransfers(metrics.counters, this.#parts.budget);
     this.#departures = new Departures(config.proxyPort!);
     this.#requests = new ProxyRequests(shared.requests);
     this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, workerIndex));
@@ -220,18 +211,15 @@ export class ProxyService implements HttpHandler {
       report.path,
     );
     const directives = cacheDirectives(target.headers);
-    const body = await this.#readBody(request, endpoints.length > 0, charge);
+    const body = await this.#transfers.readBody(request, endpoints.length > 0, charge);
     let reason: BypassReason, departure: AbortSignal | undefined;
     const signal = () => departure ??= this.#departures.watch(request, client);
     if (endpoints.length === 0) reason = "path";
     else if (!(body instanceof Uint8Array)) reason = budget.isSpent ? "memory" : "size";
     else {
       const fields = fieldsOf(body);
-      const kind = classify(
-        endpoints,
-        { body, fields },
-        (model) => this.#optsIn(model, directives),
-      );
+      const optsIn = (model: string) => this.#optsIn(model, directives);
+      const kind = classify(endpoints, { body, fields }, optsIn);
       const impliesDeparture = !this.#departures.isReliable &&
         Number(headerValue(sent, "x-stainless-retry-count")) > 0;
       // Spreading `kind` would be several times slower.
@@ -314,31 +302,6 @@ export class ProxyService implements HttpHandler {
     if (this.openCount > HTTP_REQUESTS_MAX) {
       throw new ProxyError("overloaded", `${HTTP_REQUESTS_MAX} requests are already open`);
     }
-  }
-
-  /**
-   * Returns the whole body, or a source if it has to be streamed. A body of known length is read
-   * whole even if it passes through, because `fetch` sends a stream without its length.
-   */
-  #readBody(
-    request: Request,
-    mayBeCached: boolean,
-    charge: Charge,
-  ): Bytes | BodySource | Promise<Bytes | BodySource> {
-    if (request.method === "GET" || request.method === "HEAD") return NO_BYTES;
-    const { budget } = this.#parts, lengthBytes = contentLength(request);
-    const wholeBytesMax = budget.isSpent ? HTTP_BODY_BYTES_START : PIECE_BYTES_MAX;
-    if (lengthBytes >= 0 && lengthBytes <= wholeBytesMax) {
-      charge.add(lengthBytes);
-      return this.#transfers.receiveWhole(request, lengthBytes);
-    }
-    if (request.body === null) return new Uint8Array(0);
-    const source = this.#transfers.receive(request.body);
-    const isStreamed = lengthBytes < 0 ? !mayBeCached : lengthBytes > CACHED_BYTES_MAX;
-    if (isStreamed) return source;
-    const isQueued = mayBeCached && lengthBytes <= QUEUED_BODY_BYTES_MAX;
-    return Promise.resolve(isQueued && charge.reserve(Math.max(0, lengthBytes) + BLOCK_BYTES))
-      .then(() => gather(source, charge, CACHED_BYTES_MAX)).finally(() => charge.endReserve());
   }
 
   #answerFromCache(

@@ -4,6 +4,7 @@
 // does it wait for the inputs that other batches have claimed, so no two batches wait for each
 // other. If one of those batches fails, this batch sends all inputs that it still lacks, and does
 // not wait again. If the outputs turn out to be of different models, it sends all inputs.
+import { crc32 } from "node:zlib";
 import { runPaced } from "../../runtime/pacing.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
@@ -34,6 +35,7 @@ const INPUT_OVERHEAD_BYTES = 1024;
 /** Allows for outputs of unequal size, and for the overhead of buffering an answer. */
 const ANSWER_MARGIN = 1.1;
 const SLICE_MS = 1;
+const UNSPLIT_ENDPOINTS_MAX = 1024;
 /** Cached outputs that take more of the budget are not held during a call, but read again. */
 const HELD_FRACTION_MAX = 1 / 16;
 
@@ -196,6 +198,10 @@ export class InputBatch {
       return await this.#send(this.#missing());
     }
     const awaited = await this.#claimMissing();
+    // An answer to some inputs that cannot be split is useless, and would cost a second call.
+    if (this.#found.size === 0 && this.#parts.unsplitEndpoints.has(this.#endpoint)) {
+      return await this.#send(this.#missing(), true);
+    }
     const exit = await this.#send(this.#missing().filter((key) => !awaited.has(key)));
     if (exit !== null || this.#found.size === this.#inputs.size) return exit;
     await claims.release();
@@ -235,7 +241,8 @@ export class InputBatch {
   /** Sends the inputs of these keys, or the whole request, and stores their outputs. */
   async #send(missing: readonly string[], sendsAll = false): Promise<Exit | null> {
     if (missing.length === 0) return null;
-    const { statistics, turns, budget } = this.#parts, { api, body, model, charge } = this.#request;
+    const { statistics, turns, budget, unsplitEndpoints: unsplit } = this.#parts;
+    const { api, body, model, charge } = this.#request;
     const bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, budget.bytesMax);
     // An answer that cannot be buffered is of use only if it answers the client's own request.
     const isOriginal = sendsAll || missing.length === this.#keys.length ||
@@ -256,7 +263,11 @@ export class InputBatch {
     const split = answer.status === 200 && isWhole
       ? await runPaced(splitAnswer(api, content, keys.length), pace) ?? null
       : null;
-    if (split === null) {
+    if (split !== null) unsplit.delete(this.#endpoint);
+    else {
+      // In OpenAI's format such an answer is a passing fault, not another API on the same path.
+      const isOdd = answer.status === 200 && isWhole && !api.list!.isIndexed;
+      if (isOdd && unsplit.size < UNSPLIT_ENDPOINTS_MAX) unsplit.add(this.#endpoint);
       this.#noteStoring(obstacle ?? (isWhole ? "incomplete" : "size"));
       if (isOriginal || !mayDependOnInputs(answer.status)) {
         return { status: answer.status, headers, body: isWhole ? [content] : content };
@@ -424,6 +435,10 @@ export class InputBatch {
     const envelope = this.#envelope ?? cachedEnvelope(description.model, description.envelope);
     const texts = () => inputs!.map(({ start, end }) => body.subarray(start, end));
     return { status: 200, headers, body: joinAnswer(api.list!, envelope, found, texts) };
+  }
+
+  get #endpoint(): number {
+    return crc32(`${this.#request.report.path} ${this.#request.model}`);
   }
 
   #missing(): string[] {

@@ -58,6 +58,15 @@ Deno.test("the proxy caches lists per input", async (t) => {
       assert.equal(await proxy.command("DBSIZE"), 0);
     },
 
+    async "a server with another answer format is called twice at most once per worker"() {
+      model.behave = (call) => sendJson(call, { vectors: call.json.inputs });
+      for (let i = 0; i < 10; i++) {
+        const { text } = await proxy.post("/other/embed", { inputs: ["a", "a"] });
+        assert.equal(text, '{"vectors":["a","a"]}');
+      }
+      assert.ok(model.calls.length <= 12, `${model.calls.length} calls`);
+    },
+
     async "rows of two model versions are not joined"() {
       for (const version of [1, 2]) {
         const instances = ["a", "b"].slice(0, version);
