@@ -104,6 +104,11 @@ export function decodeAnswer(
   return isIntact ? { description, body: plain.subarray(0, plainBytes) } : null;
 }
 
+/** Whether the value is an entry that is older than `maxAgeS`. Its body is not decompressed. */
+export function isOutdated(value: Bytes | null, maxAgeS: number): boolean {
+  return decode(value, Infinity) !== null && decode(value, maxAgeS) === null;
+}
+
 export function decodeOutput(
   value: Bytes | null,
   maxAgeS: number,

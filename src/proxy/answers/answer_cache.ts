@@ -2,7 +2,7 @@
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { BLOCK_BYTES } from "../buffer_budget.ts";
-import { ageS, decodeAnswer } from "../cache_entry.ts";
+import { ageS, decodeAnswer, isOutdated } from "../cache_entry.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
@@ -86,7 +86,7 @@ export class AnswerCache {
     const value = await client.read(["GET", key], charge);
     if (value !== null && !(value instanceof Uint8Array)) return "store";
     const entry = decodeAnswer(value, directives.maxAgeS, charge);
-    if (entry === null) return decodeAnswer(value, Infinity) === null ? "absent" : "outdated";
+    if (entry === null) return isOutdated(value, directives.maxAgeS) ? "outdated" : "absent";
     const { description, body } = entry;
     if (description.isKept && needsOwnState(request)) return "stateful";
     if (isSpent && body.length > BLOCK_BYTES) return charge.freeBlocks(), "memory";
