@@ -84,6 +84,10 @@ Deno.test("the proxy caches whole answers", async (t) => {
       assert.equal(await statusOf(sampled), "fwd=bypass; detail=sampled");
       await until("the notice", () => server.output().stderr.includes("--proxy-cache-sampled"));
       assert.equal(await proxy.metric("mayfly_proxy_bypassed_requests_total"), 5);
+      await proxy.command("CONFIG", "SET", "cache-rule", "proxy:m:* sampled=yes");
+      assert.equal(await statusOf(sampled), "hit");
+      assert.equal(await statusOf({ ...sampled, model: "m2" }), "fwd=bypass; detail=sampled");
+      await proxy.command("CONFIG", "SET", "cache-rule", "");
     },
 
     async "requests with state on the server, or an ambiguous body, pass through"() {

@@ -1,5 +1,6 @@
 // The proxy's cache keys: requests that may have different answers never share a key.
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import fc from "../../support/seeded_fast_check.ts";
 import { fieldsOf } from "../../../src/proxy/apis/request_kind.ts";
 import { elementsOf } from "../../../src/proxy/json_spans.ts";
@@ -42,6 +43,21 @@ Deno.test("a cache key covers the URL, the input, the other fields and their nes
   assertDiffer(edited('"a":1,"b":2', '"b":2,"a":1'));
   assertDiffer(edited("{", '{"top_k":1,"topK":2,'), edited("{", '{"topK":2,"top_k":1,'));
   assert.equal(keysOf(edited('["', '["other","')).input, keysOf({}).input);
+});
+
+Deno.test("keys keep their values, so that stored entries stay reachable", () => {
+  const sha256 = (...parts: (string | Uint8Array)[]) =>
+    parts.reduce((hash, part) => hash.update(part), createHash("sha256")).digest();
+  // Short and long requests are hashed by different code.
+  for (const text of ['"a"', `"${"a".repeat(20_000)}"`]) {
+    const head = `${REQUEST.url.length}:${REQUEST.url}3:x-a1:1;`;
+    const answer = sha256(`POST;${head}"input"${text.length + 2}"n"1;[${text}]7`);
+    const input = sha256(sha256(`one of data;${head}"input"0"input"0"n"1;7`), text);
+    assert.deepEqual(keysOf({ headers: { "x-a": "1" }, json: `{"n":7,"input":[${text}]}` }), {
+      answer: `proxy:m:${answer.toString("hex")}`,
+      input: `proxy:m:${input.toString("hex")}`,
+    });
+  }
 });
 
 Deno.test("two bodies share a key exactly if their top-level fields are equal", () => {
