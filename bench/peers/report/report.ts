@@ -119,7 +119,7 @@ export function markdownReport(report: Report, withGroups = true): string {
     `within each run), ${sizes.clients} clients; steal ${report.stealPercent.toFixed(1)} % over ` +
     `${
       report.durationS.toFixed(0)
-    } s. CPU is user and system time of all the server's threads. memcached is driven ` +
+    } s. CPU is user and system time of the server and its children. memcached is driven ` +
     `by another generator than the others where the driver column says so: compare its CPU, not ` +
     `its ops/s.`,
   ];

@@ -3,12 +3,15 @@
 // USER_HZ is 100 on every Linux that Deno runs on, whatever the kernel's own tick.
 const TICK_US = 10_000;
 
-/** User and system CPU time of all threads, in microseconds, from the text of /proc/<pid>/stat. */
+/**
+ * Returns the user and system CPU time of all threads and of the children that have ended, in
+ * microseconds, from the text of /proc/<pid>/stat. Redis rewrites its AOF in a forked child.
+ */
 export function cpuUsFromStat(statText: string): number {
   // The command name may itself contain spaces and parentheses, so count from the last ")".
   const fields = statText.slice(statText.lastIndexOf(")") + 2).trim().split(" ");
-  const userTicks = Number(fields[11]);
-  const systemTicks = Number(fields[12]);
+  const userTicks = Number(fields[11]) + Number(fields[13]);
+  const systemTicks = Number(fields[12]) + Number(fields[14]);
   if (!Number.isInteger(userTicks) || !Number.isInteger(systemTicks)) {
     throw new Error(`Cannot read a process's CPU time: received "${statText.slice(0, 200)}"`);
   }

@@ -16,6 +16,8 @@ export interface Pace {
   readonly seconds: number;
   /** An unmeasured command that is sent before each run, as often as the measured one. */
   readonly before?: readonly string[];
+  /** Waits for background work that a run has started, so that its CPU time counts for that run. */
+  readonly settle?: () => Promise<void>;
 }
 
 /** Runs a calibration, a warm-up and then the measurement, whose results it returns. */
@@ -23,7 +25,7 @@ export async function pacedBenchmark(
   executable: string,
   server: RunningServer,
   spec: Omit<RedisBenchmarkSpec, "port" | "operations">,
-  { firstOperations, warmSeconds, seconds, before }: Pace,
+  { firstOperations, warmSeconds, seconds, before, settle }: Pace,
 ): Promise<Sample["figures"]> {
   const operationsMin = spec.clients * spec.pipeline;
   const run = async (wanted: number) => {
@@ -39,7 +41,7 @@ export async function pacedBenchmark(
     }
     const [result, used] = await measured(
       server,
-      () => runRedisBenchmark(executable, all, secondsMax),
+      () => runRedisBenchmark(executable, all, secondsMax).finally(settle),
     );
     return { ...result, cpuUsPerOp: used.cpuUs / operations, stealPercent: used.stealPercent };
   };

@@ -1,5 +1,7 @@
 // The headline workloads and their targets. `bench:peers` measures them and `profile` profiles
 // them.
+import { Connection } from "../../../src/cli/client/connection.ts";
+import { openTcp } from "../../../src/cli/client/socket.ts";
 import { pacedBenchmark } from "./paced_benchmark.ts";
 import type { RunningServer, StartOptions } from "../servers/peers.ts";
 import { findRedisBenchmark } from "../load/redis_benchmark.ts";
@@ -34,6 +36,9 @@ const KEY = "key:__rand_int__", GET = ["GET", KEY], SET = ["SET", KEY];
  * the CPU caches.
  */
 const DATA_FACTOR = 2, KEYS_MIN = 4;
+const COMPACTION_POLL_MS = 50, COMPACTION_MS_MAX = 60_000;
+/** As long as an embedding of 768 float32 values. */
+const VECTOR = "v".repeat(3 * KIB);
 
 const COUNTER_SCRIPT =
   "local n = redis.call('INCR', KEYS[1]) redis.call('EXPIRE', KEYS[1], 60) return n";
@@ -100,6 +105,23 @@ export const SCENARIOS: readonly Scenario[] = [
     valueBytes: 100 * KIB,
     clients: 8,
     server: { fsync: "everysec" },
+    cpuTarget: 1,
+  },
+  {
+    name: "mset-vectors-everysec",
+    words: ["MSET", ...Array(100).fill([KEY, VECTOR]).flat()],
+    valueBytes: VECTOR.length,
+    clients: 8,
+    server: { fsync: "everysec" },
+    cpuTarget: 0.8,
+  },
+  {
+    name: "hset-vector-everysec",
+    words: ["HSET", "document:__rand_int__", "vector", VECTOR],
+    valueBytes: VECTOR.length,
+    pipeline: 16,
+    server: { fsync: "everysec" },
+    cpuTarget: 0.8,
   },
   { name: "set-always", words: SET, server: { fsync: "always" }, cpuTarget: 1 },
   ...getAndSet("-two-threads", { server: { workers: 2 } }),
@@ -128,6 +150,20 @@ export function fillFor(scenario: Scenario, { port }: RunningServer, sizes: Size
   );
 }
 
+/** Waits until no snapshot or AOF rewrite runs. A forked child's CPU time counts only once it ends. */
+async function untilCompacted({ port }: RunningServer): Promise<void> {
+  const open = () => openTcp({ hostname: "127.0.0.1", port });
+  const endAtMs = performance.now() + COMPACTION_MS_MAX;
+  using connection = new Connection({ name: `port ${port}`, login: null, open });
+  await connection.open();
+  while (
+    /(rewrite|bgsave)_in_progress:1/.test(`${await connection.ask(["INFO", "persistence"])}`)
+  ) {
+    if (performance.now() > endAtMs) throw new Error("the compaction does not end");
+    await new Promise((resolve) => setTimeout(resolve, COMPACTION_POLL_MS));
+  }
+}
+
 /** Warms the server up, and then measures it. */
 export async function runScenario(
   scenario: Scenario,
@@ -136,6 +172,7 @@ export async function runScenario(
 ): Promise<Sample["figures"]> {
   const executable = await findRedisBenchmark(), valueBytes = valueBytesOf(scenario);
   if (executable === null) throw new Error("redis-benchmark is not installed");
+  const movedBytes = Math.max(valueBytes, scenario.words.join("").length);
   const figures = await pacedBenchmark(executable, server, {
     clients: Math.min(scenario.clients ?? Infinity, sizes.clients),
     pipeline: scenario.pipeline ?? 1,
@@ -145,9 +182,10 @@ export async function runScenario(
     reconnects: scenario.reconnects === true,
     ...scenario.words === SET ? { lastArgumentBytes: valueBytes } : {},
   }, {
-    firstOperations: Math.min(2000 * (scenario.pipeline ?? 1), sizes.largeBytes / valueBytes),
+    firstOperations: Math.min(2000 * (scenario.pipeline ?? 1), sizes.largeBytes / movedBytes),
     warmSeconds: sizes.warmSeconds,
     seconds: sizes.seconds,
+    settle: () => untilCompacted(server),
   });
   if (valueBytes < MIB) return figures;
   return { ...figures, gigabytesPerS: figures.throughputPerS! * valueBytes / 1e9 };

@@ -81,10 +81,10 @@ Deno.test("LatencyHistogram record() accepts the maximum latency and a count", (
   assert.ok(histogram.percentileUs(0.99) > 2 ** 31 * 0.998);
 });
 
-Deno.test("cpuUsFromStat() adds user and system ticks after a name with spaces and parentheses", () => {
+Deno.test("cpuUsFromStat() adds own and children's ticks after a name with spaces and parentheses", () => {
   const stat =
     "42 (a) b (c) S 1 42 42 0 -1 4194560 1 0 0 0 1500 250 7 8 20 0 9 0 100 1000 200 18446744073709551615\n";
-  assert.equal(cpuUsFromStat(stat), 17_500_000);
+  assert.equal(cpuUsFromStat(stat), 17_650_000);
   assert.throws(() => cpuUsFromStat("42 (x) S 1"), /CPU time/);
 });
 
