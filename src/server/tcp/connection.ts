@@ -400,8 +400,11 @@ export class Connection extends ClientSession
   /** Starts receiving a large value directly into the store, if its command allows that. */
   #openBulk(batch: RequestBatch, requestAt: number): void {
     const block = this.#host.engine.stageOpenBulk(this, batch), valueAt = batch.openBulkStart;
-    if (block !== null) this.#upload = new Upload(block, this.#input, requestAt, valueAt);
-    else if (batch.neededBytes > this.#requestBytesMax()) this.#tooLarge(batch.neededBytes);
+    if (block !== null) {
+      this.#upload = new Upload(block, this.#input, requestAt, valueAt);
+      // A larger read buffer would only hold more of the next such value, which must then be copied.
+      this.#wasFull = false;
+    } else if (batch.neededBytes > this.#requestBytesMax()) this.#tooLarge(batch.neededBytes);
   }
 
   /**

@@ -8,13 +8,14 @@ import { encodeCommand } from "../../../support/clients/resp_client.ts";
 
 /** Has a client send `input` and then end; gives its replies, the number of reads, and of turns that others had. */
 async function serve(input: Uint8Array, turns = new CountedTurns(), stopsInTurn = -1) {
-  let at = 0, reads = 0, replies = "";
+  let at = 0, reads = 0, bufferedBytes = 0, replies = "";
   const buffers = new Set<ArrayBufferLike>();
   const socket = {
     read(into: Uint8Array): Promise<number> {
       const count = Math.min(into.length, input.length - at);
       into.set(input.subarray(at, at += count));
       reads++;
+      if (into.buffer instanceof ArrayBuffer) bufferedBytes += count;
       return Promise.resolve(count);
     },
     write(bytes: Uint8Array): Promise<number> {
@@ -37,7 +38,7 @@ async function serve(input: Uint8Array, turns = new CountedTurns(), stopsInTurn 
   };
   await connection.serve();
   await closed;
-  return { replies, reads, turns: turns.count, buffers: buffers.size };
+  return { replies, reads, turns: turns.count, buffers: buffers.size, bufferedBytes };
 }
 
 Deno.test("a client that always has more to send yields after each full buffer", async () => {
@@ -58,12 +59,20 @@ Deno.test("a client that sends a large value yields after each piece", async () 
   assert.ok(reads > 16 && turns >= reads - 8, `${turns} turns, ${reads} reads`);
 });
 
+Deno.test("large values in a row bypass the read buffer, except for their first bytes", async () => {
+  const count = 12, one = encodeCommand(["SET", "key", new Uint8Array(2 ** 20)]);
+  const { replies, bufferedBytes } = await serve(joinBytes(Array(count).fill(one)));
+  assert.equal(replies, "+OK\r\n".repeat(count));
+  assert.ok(bufferedBytes < count * 2048, `${bufferedBytes} bytes`);
+});
+
 Deno.test("a client that sends one request at a time never yields", async () => {
   assert.deepEqual(await serve(encodeCommand(["PING"])), {
     replies: "+PONG\r\n",
     reads: 2,
     turns: 0,
     buffers: 1,
+    bufferedBytes: 14,
   });
 });
 
