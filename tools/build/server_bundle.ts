@@ -15,18 +15,26 @@ const FOLDER = "dist/serve";
 const BUNDLES_KEPT = 8;
 /** The time limit for bundling, including the download of the bundler. */
 const BUNDLE_MS_MAX = 120_000;
+/**
+ * The age at which a temporary folder counts as abandoned. A process ID would not show that, because
+ * containers that share a checkout cannot see each other's processes.
+ */
+const ABANDONED_AFTER_MS = 5 * BUNDLE_MS_MAX;
+const TEMPORARY_SUFFIX = ".tmp";
 
 /**
  * Returns the folder of the current bundle, relative to `root`, which ends with a separator. Its
- * entry is `main.js`. Throws if there is none and none can be built.
+ * entry is `main.js`. If there is none, calls `onBuild` and builds it. Throws if that fails.
  */
-export async function currentBundle(root: string): Promise<string> {
+export async function currentBundle(root: string, onBuild?: () => void): Promise<string> {
   const fingerprint = fingerprintOf(root), folder = `${FOLDER}/${fingerprint}`;
-  const temporary = `${folder}.${Deno.pid}.tmp`;
+  const temporary = temporaryPath(FOLDER);
   const isBuilt = () => existsSync(`${root}${folder}/main.js`);
+  removeAbandonedBuilds(root + FOLDER);
   if (isBuilt()) return folder;
   try {
     Deno.mkdirSync(root + temporary, { recursive: true });
+    onBuild?.();
     await bundle(root, temporary);
     if (fingerprintOf(root) !== fingerprint) throw new Error("the source changed meanwhile");
     Deno.renameSync(root + temporary, root + folder);
@@ -103,8 +111,34 @@ async function warmModuleCache(root: string, folder: string): Promise<void> {
 }
 
 function removeOldBundles(folder: string): void {
-  const builtAtMs = (path: string) => Deno.statSync(path).mtime?.getTime() ?? 0;
-  const paths = Array.from(Deno.readDirSync(folder), ({ name }) => `${folder}/${name}`)
-    .sort((a, b) => builtAtMs(b) - builtAtMs(a));
+  const paths = pathsIn(folder).filter((path) => !path.endsWith(TEMPORARY_SUFFIX))
+    .sort((a, b) => modifiedAtMs(b) - modifiedAtMs(a));
   for (const path of paths.slice(BUNDLES_KEPT)) Deno.removeSync(path, { recursive: true });
+}
+
+/** Removes the temporary folders of interrupted builds, and keeps those of running ones. */
+function removeAbandonedBuilds(folder: string): void {
+  try {
+    for (const path of pathsIn(folder).filter((path) => path.endsWith(TEMPORARY_SUFFIX))) {
+      if (Date.now() - modifiedAtMs(path) < ABANDONED_AFTER_MS) continue;
+      // A build that was only suspended must not publish a half-deleted folder.
+      const claimed = temporaryPath(folder);
+      Deno.renameSync(path, claimed);
+      Deno.removeSync(claimed, { recursive: true });
+    }
+  } catch {
+    // The folder is missing or read-only, or another process is cleaning it.
+  }
+}
+
+function temporaryPath(folder: string): string {
+  return `${folder}/${crypto.randomUUID()}${TEMPORARY_SUFFIX}`;
+}
+
+function pathsIn(folder: string): string[] {
+  return Array.from(Deno.readDirSync(folder), ({ name }) => `${folder}/${name}`);
+}
+
+function modifiedAtMs(path: string): number {
+  return Deno.statSync(path).mtime?.getTime() ?? 0;
 }

@@ -15,12 +15,16 @@ export const TEST_ENTRY_VARIABLE = "MAYFLY_TEST_ENTRY";
 const ENTRY_PROGRAMS = ["tools/build/server_entry.ts", "tools/server_entry.ts"];
 
 /**
- * Returns the entry module's path relative to `root`. `root` must end with a separator. If there is
- * no bundle, calls `warn` with the reason and returns the source entry.
+ * Returns the entry module's path relative to `root`. `root` must end with a separator. Calls
+ * `onBuild` before a build. If that fails, calls `warn` with the reason and returns the source entry.
  */
-export async function serverEntry(root: string, warn: (reason: string) => void): Promise<string> {
+export async function serverEntry(
+  root: string,
+  warn: (reason: string) => void,
+  onBuild?: () => void,
+): Promise<string> {
   try {
-    return `${await currentBundle(root)}/main.js`;
+    return `${await currentBundle(root, onBuild)}/main.js`;
   } catch (error) {
     warn((error as Error).message.split("\n")[0]);
     return SOURCE_ENTRY;
@@ -45,8 +49,9 @@ export function checkoutEntry(root: string): string {
 if (import.meta.main) {
   const warn = (reason: string) =>
     console.error(`mayfly: running from source, because no bundle could be built: ${reason}`);
+  const onBuild = () => console.error("mayfly: building the server; later starts skip this step");
   const isOff = Deno.env.get("MAYFLY_BUNDLE") === "no";
   // An old Deno may not know the flags. The source then reports its version.
   if (oldDenoError(Deno.version.deno) !== null) console.log(SOURCE_ENTRY);
-  else console.log(V8_ARGUMENT, isOff ? SOURCE_ENTRY : await serverEntry(ROOT, warn));
+  else console.log(V8_ARGUMENT, isOff ? SOURCE_ENTRY : await serverEntry(ROOT, warn, onBuild));
 }

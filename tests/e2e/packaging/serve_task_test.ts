@@ -1,7 +1,7 @@
 // suite: long
 // `deno task serve` as a user runs it: from a bundle that follows the source, or from source where none can be built.
 import assert from "node:assert/strict";
-import { cpSync } from "node:fs";
+import { cpSync, existsSync } from "node:fs";
 import { serverEntry } from "../../../tools/build/server_entry.ts";
 import { assertSmokeCheck } from "./smoke_run.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
@@ -55,4 +55,43 @@ Deno.test("serverEntry() rebuilds after a change, and falls back to the source w
     Deno.writeTextFileSync(`${root}dist`, "no folder can be created here");
     assert.equal(await entryOf("console.log(1234);"), "src/main.ts");
     assert.equal(warnings.length, 2);
+  }));
+
+Deno.test("server_entry.ts announces a build, and removes only abandoned temporary folders", () =>
+  withProject(["src/startup/deno_version.ts"], async (root) => {
+    const start = async () => {
+      const args = ["run", "-A", "--quiet", "tools/build/server_entry.ts"];
+      const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd: root })
+        .output();
+      const log = new TextDecoder().decode(stderr);
+      assert.match(new TextDecoder().decode(stdout), /^\S+ dist\/serve\/\w+\/main\.js\n$/, log);
+      return log;
+    };
+    const plant = (name: string, ageMinutes: number) => {
+      const path = `${root}dist/serve/${name}`, at = new Date(Date.now() - ageMinutes * 60_000);
+      Deno.mkdirSync(`${path}/threads`, { recursive: true });
+      Deno.utimeSync(path, at, at);
+      return path;
+    };
+    const temporaries = () =>
+      Array.from(Deno.readDirSync(`${root}dist/serve`), ({ name }) => name).filter((name) =>
+        name.endsWith(".tmp")
+      );
+    Deno.mkdirSync(`${root}src/threads`);
+    Deno.writeTextFileSync(`${root}src/lazy.cjs`, 'exports.os = require("node:os");');
+    Deno.writeTextFileSync(`${root}src/main.ts`, REWRITTEN);
+    plant("abandoned.tmp", 60);
+    plant("running.tmp", 1);
+    // The running build is older than all the bundles that are kept.
+    for (let i = 0; i < 8; i++) plant(`bundle${i}`, 0);
+
+    const logs = await Promise.all([start(), start()]);
+    assert.match(logs.join(""), /^(mayfly: building the server.*\n){1,2}$/);
+    assert.deepEqual(temporaries(), ["running.tmp"]);
+
+    const oldBundle = plant("old", 60);
+    plant("running.tmp", 60);
+    assert.equal(await start(), "");
+    assert.deepEqual(temporaries(), []);
+    assert.ok(existsSync(oldBundle));
   }));
