@@ -1,20 +1,14 @@
 // Sends the same chat traffic to a simulated model, first directly and then through the proxy, and
 // prints model calls and latency.
-import { Command, InvalidArgumentError } from "commander";
+import { Command } from "commander";
 import { startProxy } from "../../tests/support/proxy/proxy_client.ts";
+import { upTo } from "./integer_option.ts";
 import { startRetrieval } from "./retrieval.ts";
 import { runTraffic, type Traffic } from "./traffic.ts";
 
 /** The direct run is short, because the dashboard has nothing to show meanwhile. */
 const DIRECT_SECONDS_MAX = 3;
 const WORDS = 20;
-
-function upTo(max: number): (text: string) => number {
-  return (text) => {
-    if (/^[1-9]\d*$/.test(text) && Number(text) <= max) return Number(text);
-    throw new InvalidArgumentError(`Expected an integer from 1 to ${max}.`);
-  };
-}
 
 const traffic = new Command("deno task demo")
   .option("--seconds <n>", "duration of the run through the proxy", upTo(3600), 50)

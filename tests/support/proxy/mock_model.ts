@@ -3,7 +3,13 @@ import { Buffer } from "node:buffer";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { answerEvents, CHAT_APIS, embeddingAnswer, wholeAnswer } from "./model_answers.ts";
+import {
+  answerEvents,
+  CHAT_APIS,
+  embeddingAnswer,
+  vectorOf,
+  wholeAnswer,
+} from "./model_answers.ts";
 
 export interface ModelCall {
   /** From 1, so that each call's answer differs. */
@@ -45,14 +51,22 @@ export class MockModel implements AsyncDisposable {
   delayMs = 0;
   eventMs = 0;
   wordCount = 3;
+  /** The content of the default behaviour's answers. */
+  wordsOf = ({ number }: ModelCall): string[] =>
+    Array.from({ length: this.wordCount }, (_, i) => `wörd${number}.${i} `);
+  vectorOf = vectorOf;
   readonly #server = createServer((request, response) => {
     this.#serve(request, response).catch(() => response.destroy());
   });
 
-  static async start(): Promise<MockModel> {
+  /** Listens on `port`, or on a free one. Throws if the port is in use. */
+  static async start(port = 0): Promise<MockModel> {
     const model = new MockModel();
-    await new Promise<void>((resolve) =>
-      model.#server.listen({ port: 0, host: "127.0.0.1", backlog: 4096 }, resolve)
+    await new Promise<void>((resolve, reject) =>
+      model.#server.once("error", reject).listen(
+        { port, host: "127.0.0.1", backlog: 4096 },
+        resolve,
+      )
     );
     return model;
   }
@@ -79,12 +93,12 @@ export class MockModel implements AsyncDisposable {
     const { number, json, response } = call, path = call.url.split("?")[0];
     if (this.delayMs > 0) await sleep(this.delayMs);
     if (path.endsWith("/embeddings") && "input" in json) {
-      const answer = embeddingAnswer(json);
+      const answer = embeddingAnswer(json, this.vectorOf);
       return sendJson(call, { ...answer, data: answer.data.reverse() });
     }
     const api = CHAT_APIS.find((each) => path.endsWith(`/${each}`));
     if (api === undefined) return sendJson(call, { call: number });
-    const words = Array.from({ length: this.wordCount }, (_, i) => `wörd${number}.${i} `);
+    const words = this.wordsOf(call);
     if (json.stream !== true) return sendJson(call, wholeAnswer(api, `call-${number}`, words));
     response.writeHead(200, EVENT_HEADERS);
     for (const event of answerEvents(api, `call-${number}`, words)) {

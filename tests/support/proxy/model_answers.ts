@@ -86,9 +86,10 @@ export function inputsOf(input: unknown): unknown[] {
 /** Bills one token for each input. */
 export function embeddingAnswer(
   request: { input?: unknown; encoding_format?: unknown; dimensions?: number },
+  embed = vectorOf,
 ) {
   const data = inputsOf(request.input).map((input, index) => {
-    const vector = vectorOf(input, request.dimensions);
+    const vector = embed(input, request.dimensions);
     const embedding = request.encoding_format === "base64"
       ? new Uint8Array(Float32Array.from(vector).buffer).toBase64()
       : vector;
