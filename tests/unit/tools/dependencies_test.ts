@@ -6,6 +6,7 @@ import { ROOT } from "../../support/servers/serve_task.ts";
 
 const read = (path: string) => JSON.parse(Deno.readTextFileSync(ROOT + path));
 const server = read("deno.json"), tests = read("tests/deno.json");
+const examples = read("examples/deno.json");
 const UPDATE = "update both lists, then run `deno install --frozen=false` in . and in tests/";
 
 /** Required by @hono/zod-openapi as peer dependencies, whether or not src/ imports them. */
@@ -56,6 +57,18 @@ Deno.test("only seeded_fast_check.ts imports fast-check", () => {
   assert.equal(sourcesIn(`${ROOT}tests`).match(/^import .* from "fast-check"/gm)?.length, 1);
 });
 
-Deno.test("both lock files are frozen", () => {
-  assert.deepEqual([server.lock, tests.lock], [{ frozen: true }, { frozen: true }]);
+Deno.test("the examples use the packages that the tests have downloaded", () => {
+  const locked = read("tests/deno.lock").npm;
+  for (const [name, specifier] of Object.entries(examples.imports)) {
+    assert.equal(specifier, tests.imports[name], name);
+  }
+  // The suffix of an ID lists optional peers, of which the tests have more.
+  const versions = new Set(Object.keys(locked).map((id) => id.split("_")[0]));
+  for (const id of Object.keys(read("examples/deno.lock").npm)) {
+    assert.ok(versions.has(id.split("_")[0]), id);
+  }
+});
+
+Deno.test("all lock files are frozen", () => {
+  for (const { lock } of [server, tests, examples]) assert.deepEqual(lock, { frozen: true });
 });

@@ -31,7 +31,7 @@ function offences(path: string, ...lines: string[]): string[] {
 }
 
 Deno.test("layoutOffences() finds nothing in this tree", () => {
-  const files = ["src", "tests", "bench", "tools"].flatMap(sourceFiles);
+  const files = ["src", "tests", "bench", "tools", "examples"].flatMap(sourceFiles);
   assert.ok(files.length >= 5, `only ${files.length} files found below ${ROOT}`);
   const found = layoutOffences(files);
   const list = found.map(({ path, line, what }) => `${path}:${line}: ${what}`).join("\n");
@@ -39,7 +39,7 @@ Deno.test("layoutOffences() finds nothing in this tree", () => {
 });
 
 Deno.test("no file uses a URL's pathname as a path, which breaks with spaces and on Windows", () => {
-  const found = ["src", "tests", "bench", "tools"].flatMap(sourceFiles)
+  const found = ["src", "tests", "bench", "tools", "examples"].flatMap(sourceFiles)
     .filter(({ text }) => /import\.meta\.url\s*\)\s*\.pathname|`file:\/\/\$\{/.test(text));
   assert.deepEqual(found.map(({ path }) => path), [], "use fileURLToPath() and pathToFileURL()");
 });

@@ -1,0 +1,34 @@
+// The examples' clients: OpenAI's SDK through the model proxy, and node-redis.
+import OpenAI from "openai";
+import { createClient } from "redis";
+
+const PROXY_URL = Deno.env.get("EXAMPLE_PROXY_URL") ?? "http://127.0.0.1:7272/v1";
+const REDIS_URL = Deno.env.get("EXAMPLE_REDIS_URL") ?? "redis://127.0.0.1:6379";
+const SERVE = "deno task serve --proxy http://127.0.0.1:8000";
+
+export const CHAT_MODEL = "simulated";
+export const EMBEDDING_MODEL = "simulated-embedding";
+
+export const openai = new OpenAI({ baseURL: PROXY_URL, apiKey: "unused", maxRetries: 0 });
+
+export function connectRedis() {
+  return createClient({ url: REDIS_URL, socket: { reconnectStrategy: false } })
+    .on("error", () => fail(`Cannot reach mayfly at ${REDIS_URL}. Start it with: ${SERVE}`))
+    .connect();
+}
+
+/** Ends the program with advice if a request failed because a server is not running. */
+export function explain(error: unknown): never {
+  if (error instanceof OpenAI.APIConnectionError) {
+    fail(`Cannot reach mayfly at ${PROXY_URL}. Start it with: ${SERVE}`);
+  }
+  if (error instanceof OpenAI.APIError && error.status === 502) {
+    fail("Cannot reach the model. Start it with: deno task model");
+  }
+  throw error;
+}
+
+export function fail(message: string): never {
+  console.error(message);
+  Deno.exit(1);
+}

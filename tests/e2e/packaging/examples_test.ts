@@ -1,0 +1,94 @@
+// suite: long
+// The programs in examples/, against `deno task model` and a real server.
+import assert from "node:assert/strict";
+import { needsAll, needsPythonModule, needsUnix, pythonWith } from "../../support/needs.ts";
+import { ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
+import { freePort, startServer } from "../../support/servers/server.ts";
+import { ShellProcess } from "../../support/servers/shell_process.ts";
+
+const SHELL = needsUnix("a POSIX shell");
+const REDIS_PY = needsAll(SHELL, needsPythonModule("redis"));
+const NO_SERVER = /^Cannot reach mayfly at \S+ Start it with: deno task serve.*\n$/;
+
+/** Returns a function that runs an example against these ports, and returns its output. */
+function runner(redisPort: number, proxyPort: number) {
+  return async (example: string, exitCode = 0): Promise<string> => {
+    const program = example.endsWith(".py") ? `"${pythonWith("redis")}"` : '"$DENO" run -A --quiet';
+    const process = new ShellProcess(`${program} examples/${example}`, {
+      EXAMPLE_REDIS_URL: `redis://127.0.0.1:${redisPort}`,
+      EXAMPLE_PROXY_URL: `http://127.0.0.1:${proxyPort}/v1`,
+    });
+    assert.equal(await process.exit, exitCode, process.output);
+    return process.output;
+  };
+}
+
+Deno.test("the TypeScript examples print what they saved", SHELL, async (t) => {
+  const port = freePort(), modelTask = `exec "$DENO" task model --port ${port} --model-ms 1`;
+  await using model = new ShellProcess(modelTask);
+  await using server = await startServer({
+    workers: 2,
+    flags: proxyFlags(`http://127.0.0.1:${port}`),
+  });
+  await model.untilPrinted(/^Simulated model/m);
+  const run = runner(server.port, (await ProxyClient.of(server)).port);
+
+  await t.step("a second model reports that the port is in use", async () => {
+    const second = new ShellProcess(modelTask);
+    assert.equal(await second.exit, 1);
+    assert.match(second.output, /Cannot listen on port \d+: EADDRINUSE/);
+  });
+
+  await t.step("semantic_cache.ts reuses only the answers to similar questions", async () => {
+    const output = await run("semantic_cache.ts");
+    assert.match(
+      output,
+      /^.* -> (.*password\?)\n.* -> \1\n.* -> (.*account\?)\n.* -> \2\nSaved 2 of 4 /,
+    );
+    assert.equal(await run("semantic_cache.ts"), output.replace("Saved 2", "Saved 4"));
+  });
+
+  await t.step("embed_folder.ts computes only the edited paragraph again", async () => {
+    const folder = Deno.makeTempDirSync(), example = `embed_folder.ts "${folder}"`;
+    try {
+      Deno.writeTextFileSync(
+        `${folder}/a.md`,
+        Array.from({ length: 600 }, (_, i) => `Paragraph ${i}\n\n`).join(""),
+      );
+      Deno.writeTextFileSync(`${folder}/b.txt`, "Title\n\nDraft\n");
+      assert.equal(await run(example), "Saved 0 of 602 embeddings.\n");
+      Deno.writeTextFileSync(`${folder}/b.txt`, "Title\n\nFinal\n");
+      assert.equal(await run(example), "Saved 601 of 602 embeddings.\n");
+    } finally {
+      Deno.removeSync(folder, { recursive: true });
+    }
+  });
+
+  await t.step("evaluation.ts replays its recording after the model has stopped", async () => {
+    assert.match(await run("evaluation.ts replay", 1), /^Not recorded: /);
+    assert.match(await run("evaluation.ts record"), /^Passed 3 of 3 .*\nSaved 0 of 3 .* 0 tokens/);
+    await model[Symbol.asyncDispose]();
+    assert.match(await run("evaluation.ts replay"), /^Passed 3 of 3 .*\nSaved 3 of 3 .* 68 tokens/);
+    assert.match(await run("evaluation.ts record", 1), /^Cannot reach the model/);
+  });
+});
+
+Deno.test("the TypeScript examples say how to start a missing server", SHELL, async () => {
+  const run = runner(freePort(), freePort());
+  for (const example of ["embed_folder.ts docs", "evaluation.ts record", "semantic_cache.ts"]) {
+    assert.match(await run(example, 1), NO_SERVER);
+  }
+});
+
+Deno.test(
+  "predictions.py computes each score once, and reports a missing server",
+  REDIS_PY,
+  async () => {
+    await using server = await startServer({ workers: 2 });
+    const run = runner(server.port, freePort()), scores = "Scores: [0.25, 0.75, 1.25, 1.75, 2.25]";
+    assert.equal(await run("predictions.py"), `${scores}\nSaved 95 of 100 model calls.\n`);
+    assert.equal(await run("predictions.py"), `${scores}\nSaved 100 of 100 model calls.\n`);
+    await server.stop();
+    assert.match(await run("predictions.py", 1), NO_SERVER);
+  },
+);
