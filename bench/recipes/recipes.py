@@ -89,11 +89,16 @@ if numpy is not None:
         values = client.mget([f"user:{i}" for i in ids])
         return numpy.stack([numpy.frombuffer(value, "<f4") for value in values])
 
+    def joined():
+        values = client.mget([f"user:{i}" for i in ids])
+        empty = bytes(4 * DIMENSIONS)
+        return numpy.frombuffer(b"".join(v or empty for v in values), "<f4").reshape(-1, DIMENSIONS)
+
     compare(
         f"{IDS} vectors of {DIMENSIONS}, µs of the client's CPU",
         {
             "MGET, each by itself": one_by_one,
-            "MGET, joined": lambda: recipes["features"](client, "user:", ids, DIMENSIONS),
+            "MGET, joined": joined,
             "VECGET": lambda: recipes["packed_features"](client, "user:", ids, DIMENSIONS),
         },
         time.process_time,
@@ -115,7 +120,7 @@ compare(
     f"{OLD_KEYS} of {2 * OLD_KEYS} keys retired, ms",
     {
         "SCAN and UNLINK": lambda: retire_by_scan("v1"),
-        "DELPREFIX": lambda: recipes["retire"](client, "v1"),
+        "DELPREFIX": lambda: client.execute_command("DELPREFIX", "v1:"),
     },
     time.perf_counter,
     1e3,

@@ -1,6 +1,7 @@
-# Loads the recipes of docs/inference.md, by name.
+# Loads the recipes of docs/inference.md and of its example, by name.
 import pathlib
 import re
+import runpy
 
 try:
     import numpy
@@ -8,10 +9,11 @@ except ImportError:
     numpy = None
 
 PAGE = pathlib.Path(__file__).parents[3] / "docs" / "inference.md"
+EXAMPLE = PAGE.parents[1] / "examples" / "predictions.py"
 
 
 def load():
-    recipes = {}
+    recipes = {"cached": runpy.run_path(str(EXAMPLE))["cached"]}
     for block in re.findall(r"^```python\n(.*?)^```$", PAGE.read_text("utf-8"), re.M | re.S):
         if numpy is None and "numpy" in block:
             continue

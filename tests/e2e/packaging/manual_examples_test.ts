@@ -29,7 +29,8 @@ Deno.test({
   ...needs("curl", "nc", "sh"),
   fn: async () => {
     using clock = new ServerClock();
-    const found = blocks.flat().filter(({ command }) => /^curl |\| nc /.test(command));
+    // tutorial_test.ts runs the requests to the model proxy.
+    const found = blocks.flat().filter(({ command }) => /^curl (?!.*:7272)|\| nc /.test(command));
     assert.ok(found.length >= 12, `only ${found.length} examples were found`);
     await using server = await startServer({ clock, workers: 2 });
     for (const { command, output } of found) {
