@@ -1,11 +1,12 @@
 // Reads the manual's pages for tests: text, headings, links and examples.
 import { ROOT } from "./servers/serve_task.ts";
 
-/** Paths from the tree's root: the README, and every page in docs/. */
+/** Paths from the tree's root: the README, every page in docs/, and the list of examples. */
 export const PAGES: readonly string[] = [
   "README.md",
   ...[...Deno.readDirSync(`${ROOT}docs`)].map(({ name }) => `docs/${name}`)
     .filter((path) => path.endsWith(".md")).sort(),
+  "examples/README.md",
 ];
 
 export function readPage(path: string): string {

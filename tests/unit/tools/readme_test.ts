@@ -104,6 +104,34 @@ Deno.test("the README's table links to every page", () => {
   for (const page of PAGES.slice(1)) assert.ok(linked.has(page), page);
 });
 
+Deno.test("the README's results agree with the benchmarks, and exceed their noise", () => {
+  /** The label of each result's row in the benchmarks. Both start with mayfly, Redis and Valkey. */
+  const sources: Record<string, string> = {
+    "CPU per GET, pipeline 16": "GET, pipeline 16",
+    "CPU per SET, pipeline 16": "SET, pipeline 16",
+    "CPU per MGET of 100 keys": "MGET of 100",
+    "CPU per persistent SET of 100 KB": "the same, 100 KB, 8 clients",
+    "memory of an empty server": "empty server",
+  };
+  const rowsOf = (text: string) =>
+    [...text.matchAll(/^\| (.+) \|$/gm)].map(([, row]) => row.split(" | "));
+  const benchmarks = readPage("docs/benchmarks.md");
+  const [[, ...peerNames], ...results] = rowsOf(
+    /^## Results$[^]*?^## /m.exec(readPage("README.md"))![0],
+  );
+  assert.ok(benchmarks.includes(peerNames.join(" and ")), "the peers' versions differ");
+  assert.deepEqual(results.map(([label]) => label), Object.keys(sources));
+  for (const [label, ...shown] of results) {
+    const row = rowsOf(benchmarks).find(([name]) => name === sources[label]);
+    assert.ok(row, `the benchmarks have no row "${sources[label]}"`);
+    const [own, ...peers] = row.slice(1, 4).map((cell) => parseFloat(cell.replaceAll(",", "")));
+    assert.deepEqual(shown, peers.map((peer) => `${(own / peer).toFixed(1)}×`), label);
+    for (const peer of peers) {
+      assert.ok(Math.min(own / peer, peer / own) < 0.8, `${label} differs by less than a fifth`);
+    }
+  }
+});
+
 function isFile(path: string): boolean {
   try {
     return Deno.statSync(`${ROOT}${path}`).isFile;
