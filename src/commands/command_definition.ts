@@ -211,7 +211,7 @@ export interface CommandDefinition {
   readonly helpCategories?: readonly Category[];
   /** The heading under which the dashboard counts the command, if not that of its group. */
   readonly family?: "delete" | "expiry";
-  /** Set if a proxying node may split the command by hash slot. Says how the replies are merged. */
+  /** Set if a forwarding node may split the command by slot. Says how the replies are merged. */
   readonly mergeReplies?: "concatenate" | "sum" | "ok";
   readonly prefetch?: typeof ONE_FIELD | typeof ALL_FIELDS;
   /**

@@ -304,7 +304,7 @@ function tlsError(
   if (isProxyTls) return "--tls-auth-clients applies only to --tls-port: turn --proxy-tls off";
   return httpsPort === null
     ? null
-    : "--tls-auth-clients applies only to --tls-port: turn --https-port off, or verify HTTPS clients in a proxy";
+    : "--tls-auth-clients applies only to --tls-port: turn --https-port off, or verify HTTPS clients in a reverse proxy";
 }
 
 /** Parses and validates a flag's text. An error is worded to follow the setting's name. */

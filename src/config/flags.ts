@@ -657,7 +657,7 @@ export const FLAGS = {
     field: "clusterForward",
     group: "Cluster",
     fallback: "no",
-    help: "proxy commands for clients without cluster support instead of redirecting",
+    help: "forward commands for clients without cluster support instead of redirecting",
   },
   "cluster-replica-reply": {
     ...oneOf(["auto", "moved", "readonly"], "<reply>"),

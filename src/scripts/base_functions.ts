@@ -22,13 +22,13 @@ const BLANK = 32;
 
 /**
  * Creates the base functions. `real` is the registry reference of the table that maps each
- * read-only proxy to its real table. `plainNext` refers to Lua's own `next`, which is faster for
+ * read-only view to its real table. `plainNext` refers to Lua's own `next`, which is faster for
  * ordinary tables.
  */
 export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: number): Library {
   const { api } = lua, random = new Random();
-  /** Whether the table at `index` is a read-only proxy. If so, pushes the real table. */
-  const unwrapProxy = (l: LuaState, index: number): boolean => {
+  /** Whether the table at `index` is a read-only view. If so, pushes the real table. */
+  const unwrapView = (l: LuaState, index: number): boolean => {
     if (api.lua_getmetatable(l, index) === 0) return false;
     api.lua_settop(l, -2);
     api.lua_rawgeti(l, REGISTRY, real);
@@ -51,7 +51,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
   const next: LuaFunction = (l) => {
     api.luaL_checktype(l, 1, TABLE);
     api.lua_settop(l, 2);
-    if (unwrapProxy(l, 1)) api.lua_replace(l, 1);
+    if (unwrapView(l, 1)) api.lua_replace(l, 1);
     if (api.lua_next(l, 1) !== 0) return 2;
     api.lua_pushnil(l);
     return 1;
@@ -61,13 +61,13 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
     next,
     pairs: (l) => {
       api.luaL_checktype(l, 1, TABLE);
-      if (unwrapProxy(l, 1)) api.lua_pushcclosure(l, unwrappingNext, 0);
+      if (unwrapView(l, 1)) api.lua_pushcclosure(l, unwrappingNext, 0);
       else api.lua_rawgeti(l, REGISTRY, plainNext);
       api.lua_pushvalue(l, 1);
       api.lua_pushnil(l);
       return 3;
     },
-    /** The `__newindex` and `__index` metamethods of the read-only proxies. */
+    /** The `__newindex` and `__index` metamethods of the read-only views. */
     refuse: (l) => lua.fail(l, READ_ONLY),
     missing: (l) =>
       lua.fail(l, `Script attempted to access nonexistent global variable '${lua.text(l, 2)}'`),
@@ -75,7 +75,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       api.luaL_checktype(l, 1, TABLE);
       api.luaL_checkany(l, 2);
       api.lua_settop(l, 2);
-      if (unwrapProxy(l, 1)) api.lua_replace(l, 1);
+      if (unwrapView(l, 1)) api.lua_replace(l, 1);
       api.lua_rawget(l, 1);
       return 1;
     },
@@ -84,7 +84,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       api.luaL_checkany(l, 2);
       api.luaL_checkany(l, 3);
       api.lua_settop(l, 3);
-      if (unwrapProxy(l, 1)) lua.failRaw(l, READ_ONLY);
+      if (unwrapView(l, 1)) lua.failRaw(l, READ_ONLY);
       api.lua_rawset(l, 1);
       return 1;
     },
@@ -94,7 +94,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       if (type !== NIL && type !== TABLE) {
         api.luaL_argerror(l, 2, lua.name("nil or table expected"));
       }
-      if (unwrapProxy(l, 1)) lua.failRaw(l, READ_ONLY);
+      if (unwrapView(l, 1)) lua.failRaw(l, READ_ONLY);
       if (api.lua_getmetatable(l, 1) !== 0) {
         api.lua_getfield(l, -1, lua.name("__metatable"));
         if (api.lua_type(l, -1) !== NIL) lua.fail(l, "cannot change a protected metatable");

@@ -1,6 +1,6 @@
 // The script sandbox: the globals that Redis scripts have, in read-only tables.
 //
-// Lua 5.1 has no read-only tables. Scripts therefore see an empty proxy for each table, whose
+// Lua 5.1 has no read-only tables. Scripts therefore see an empty view for each table, whose
 // metatable forwards reads to the real table and rejects writes.
 
 /** Lua code that runs once per interpreter. It returns the functions that `Interpreter` needs. */
@@ -32,7 +32,7 @@ for name, library in pairs(host.libraries) do base[name] = protect(library) end
 local strings = getmetatable("")
 strings.__metatable = protect({ __index = base.string })
 
--- Returns a table of globals and its read-only proxy.
+-- Returns a table of globals and its read-only view.
 local function globals(more)
   local values = {}
   for name, value in pairs(base) do values[name] = value end
@@ -74,7 +74,7 @@ local function switch(values)
   return globals._G, show
 end
 
--- Removes values that functions such as table.insert wrote into the proxies.
+-- Removes values that functions such as table.insert wrote into the views.
 local function clean()
   for _, empty in pairs(shown) do
     for key in next, empty do rawset(empty, key, nil) end

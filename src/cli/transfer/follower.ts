@@ -146,7 +146,7 @@ export class Follower implements Disposable {
         });
       } catch (error) {
         const { message } = error as Error;
-        // A proxy may close the connection instead of replying with an error.
+        // A reverse proxy may close the connection instead of replying with an error.
         const isClosedAtOnce = !this.#hasWritten && this.#link?.snapshotBytes === 0 &&
           message.includes("closed") && ++refusals === REFUSALS_MAX;
         if (isClosedAtOnce || message.includes("rejected PSYNC")) {

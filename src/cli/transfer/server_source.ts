@@ -25,7 +25,7 @@ const PASSWORD_VARIABLE = "MAYFLY_SOURCE_PASSWORD";
 const CA_FILE_VARIABLE = "MAYFLY_SOURCE_TLS_CA_CERT_FILE";
 /** The highest database number in a server's default configuration. */
 export const DATABASE_MAX = 15;
-/** The highest database that is read. Some proxies accept any number. */
+/** The highest database that is read. Some reverse proxies accept any number. */
 const SCANNED_DATABASE_MAX = 16_383;
 /** Errors from SELECT that mean there are no more databases. */
 export const NO_DATABASE = /out of range|invalid DB index|not allowed in cluster mode/i;

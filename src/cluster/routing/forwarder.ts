@@ -1,4 +1,4 @@
-// Proxies commands to other nodes: a command for another shard group, the parts of a multi-key
+// Forwards commands to other nodes: a command for another shard group, the parts of a multi-key
 // command, and commands for all groups. It retries while slots migrate or a primary fails over.
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import { parseRanges, rangesOf, slotOf, type SlotRange, SLOTS } from "../../bytes/slots.ts";
@@ -50,7 +50,7 @@ const NO_ANSWER = errorReply(
 const pause = () => sleep(FORWARD_RETRY_MS);
 
 export class Forwarder implements ShardGroups {
-  /** Whether `--cluster-forward` is on. Commands for all groups are proxied regardless. */
+  /** Whether `--cluster-forward` is on. Commands for all groups are forwarded regardless. */
   readonly isEnabled: boolean;
   readonly #requests: NodeRequests;
   readonly #cluster: SharedClusterState;
@@ -68,8 +68,8 @@ export class Forwarder implements ShardGroups {
   }
 
   /**
-   * Proxies the loaded command to the owner of `slot`, or to this group's primary. Returns null if
-   * it must not be proxied.
+   * Forwards the loaded command to the owner of `slot`, or to this group's primary. Returns null if
+   * it must not be forwarded.
    */
   toSlot(c: CommandContext, command: Command, slot: number | null): Wait | null {
     if (command.definition.mergeReplies !== undefined) return this.split(c, command);
@@ -86,7 +86,7 @@ export class Forwarder implements ShardGroups {
   }
 
   /**
-   * Proxies each key of the loaded command to its owner. Returns null if the command cannot be
+   * Forwards each key of the loaded command to its owner. Returns null if the command cannot be
    * split.
    */
   split(c: CommandContext, command: Command): Wait | null {

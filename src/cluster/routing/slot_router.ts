@@ -119,7 +119,7 @@ export class SlotRouter implements Router {
   ): Decision {
     if (this.#isShared || !this.#cluster.redirectsWrites) return null;
     if (path !== FROM_CLIENT && path !== QUEUEING) return null;
-    // A script might only read, so it is proxied if possible. Otherwise its client is redirected.
+    // A script might only read, so it is forwarded if possible, and redirected otherwise.
     const writes = command.isWrite || command.mayWrite && !this.#forwarder.isEnabled;
     if (access === "write" || access === "read" && !writes) return null;
     const { count, positions } = findArguments(command.keys, c.batch, c.first, c.argCount);
@@ -166,7 +166,7 @@ export class SlotRouter implements Router {
     }
     const readsStrayKeys = c.session.readsStrayKeys === true && path === FROM_CLIENT;
     if (readsStrayKeys && command.has("readonly") && slots.hasStrayKeys(slot)) return null;
-    // Proxying works even if the owner has no port for this kind of client.
+    // Forwarding works even if the owner has no port for this kind of client.
     const isServed = redirection(this.#cluster.facts, slot, owner) !== errors.SLOT_NOT_SERVED;
     const forwarded = path === FROM_CLIENT && isServed
       ? this.#forwarder.toSlot(c, command, slot)

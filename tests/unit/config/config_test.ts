@@ -345,7 +345,7 @@ Deno.test("parseConfig() allows TLS as the only listener, and reports conflictin
   assert.equal(accepted([...plain, "--tls-port", "1", ...files, ...asks]).tlsAuthClients, "yes");
   assert.match(
     refused(["--https-port", "7443", ...files, ...asks]),
-    /verify HTTPS clients in a proxy/,
+    /verify HTTPS clients in a reverse proxy/,
   );
   assert.match(refused(["--tls-port", "6379", ...files]), /--port and --tls-port are both 6379/);
 });
