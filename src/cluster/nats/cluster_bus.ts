@@ -55,7 +55,7 @@ export class ClusterBus implements PubSub {
     });
     this.#onMessage(subjectOf(cluster, this.#group, "ask"), async (message) => {
       const request = decodeMigrationRequest(message.data);
-      // Nodes of the first release send their key copies to this subject, in another format.
+      // Nodes of early 0.1.0 send their key copies to this subject, in another format.
       if (request.type === "take") await this.#answer(message, request);
       else message.respond(encodeJson("declined" satisfies MigrationResponse));
     });

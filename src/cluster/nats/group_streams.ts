@@ -62,7 +62,7 @@ export class GroupStreams {
     );
   }
 
-  /** Whether the first release created the shard group. */
+  /** Whether early 0.1.0 created the shard group. */
   get isLegacy(): boolean {
     return this.#logStream.isLegacy;
   }

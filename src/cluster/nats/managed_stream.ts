@@ -10,7 +10,7 @@ import {
 import { CODE, hasCode, type JetStream, type StreamNames } from "./jetstream_api.ts";
 
 export const REPLICAS = 3;
-/** Streams that the first release created have no description. */
+/** Streams that early 0.1.0 created have no description. */
 const DESCRIPTION = "mayfly shard group, format 2";
 /** JetStream's status for a temporary condition, such as an election. */
 const UNAVAILABLE = 503;
@@ -20,7 +20,7 @@ export class StreamRejected extends Error {}
 
 export class ManagedStream {
   /**
-   * Whether the first release created the stream. The flag is kept if the stream has to be
+   * Whether early 0.1.0 created the stream. The flag is kept if the stream has to be
    * recreated.
    */
   isLegacy = false;

@@ -152,7 +152,7 @@ function listingOf(plan: () => QueryPlan): QueryPlan["listing"] {
 /** Merges the groups' hits for the request with this number. */
 function mergedHits({ results }: Gathered, request: SearchRequest, number: number): Found {
   const sent = results.map(({ hits }) => hits[number]);
-  // The second release does not mark JSON numbers, and the values of all groups must sort alike.
+  // Late 0.1.0 does not mark JSON numbers, and the values of all groups must sort alike.
   const hasTypes = sent.every(({ hits }) => hits.length === 0 || hits[0][5] !== undefined);
   const parts = sent.map(({ total, hits }, group): Hits => ({
     total,

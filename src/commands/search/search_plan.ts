@@ -164,7 +164,7 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
       if (name === null || Number.isNaN(distances[i])) return;
       content.set(name, numberText(reportedDistance(distances[i], query.vectors[i].field)));
     });
-    // A node of the second release also sends the repeated fields, and does not send the sort field.
+    // A node of late 0.1.0 also sends the repeated fields, and does not send the sort field.
     const sent = values.length > stored.length ? listed : stored;
     sent.forEach(({ as, isRepeated }, i) => values[i] && !isRepeated && content.set(as, values[i]));
     const sortName = returned === null && values[0] != null ? stored[0].as : null;
