@@ -45,18 +45,10 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
   server: "Server",
   cluster: "Cluster",
 };
-/** The groups whose tables have descriptions. The others would only repeat Redis's manual. */
-const DESCRIBED_GROUPS: readonly string[] = ["search"];
 /** Matches the `since` of commands that Redis does not have. */
 const OWN_VERSION = /^0\./;
 
-/** Abbreviations of syntaxes that are too long for a table. The page lists their filters. */
-const SHORT_SYNTAX: Readonly<Record<string, string>> = {
-  "client|list": "[filter value ...]",
-  "client|kill": "<ip:port | filter value [filter value ...]>",
-};
-
-/** Returns a Markdown heading and table for each command group. */
+/** Returns a Markdown section for each command group. */
 export function commandTables(): string {
   return GROUPS.map((group) => `### ${TITLES[group]}\n\n${groupText(group)}`).join("\n\n");
 }
@@ -72,7 +64,15 @@ function groupText(group: string): string {
     const subcommands = listedSubcommands(command);
     return subcommands.length === 0 ? [command] : subcommands;
   });
-  return DESCRIBED_GROUPS.includes(group) ? describedTable(commands) : syntaxTable(commands);
+  if (group === "search") return describedTable(commands.filter((each) => !isInternal(each)));
+  return group === "json" ? syntaxTable(commands) : nameList(commands);
+}
+
+/** Lists Redis's commands by name, because its manual has their syntax, and the others in full. */
+function nameList(commands: readonly Command[]): string {
+  const names = commands.filter((command) => !isOwn(command)).map(nameCell).join(", ");
+  const own = commands.filter(isOwn);
+  return own.length === 0 ? names : `${names}\n\n${syntaxTable(own, "not in Redis")}`;
 }
 
 function describedTable(commands: readonly Command[]): string {
@@ -82,26 +82,29 @@ function describedTable(commands: readonly Command[]): string {
   return ["| command | arguments | description |", "|---|---|---|", ...rows].join("\n");
 }
 
-/** Returns a table in which Redis's commands with the same arguments share a row. */
-function syntaxTable(commands: readonly Command[]): string {
-  const groups = Map.groupBy(commands, (command) => isOwn(command) ? command : syntaxCell(command));
+/** Returns a table in which commands with the same arguments share a row. */
+function syntaxTable(commands: readonly Command[], title = "commands"): string {
+  const groups = Map.groupBy(commands, syntaxCell);
   const rows = [...groups.values()].map((same) =>
     `| ${same.map(nameCell).join(", ")} | ${syntaxCell(same[0])} |`
   );
-  return ["| commands | arguments |", "|---|---|", ...rows].join("\n");
+  return [`| ${title} | arguments |`, "|---|---|", ...rows].join("\n");
 }
 
 function isOwn({ definition }: Command): boolean {
   return OWN_VERSION.test(definition.since);
 }
 
-function nameCell(command: Command): string {
-  const name = code(command.name.replace("|", " ").toUpperCase());
-  return isOwn(command) ? `${name} (not in Redis)` : name;
+function isInternal({ name }: Command): boolean {
+  return name.startsWith("ft._shard|");
 }
 
-function syntaxCell({ name, definition }: Command): string {
-  const syntax = SHORT_SYNTAX[name] ?? syntaxOf(parseSyntax(definition.syntax ?? ""));
+function nameCell({ name }: Command): string {
+  return code(name.replace("|", " ").toUpperCase());
+}
+
+function syntaxCell({ definition }: Command): string {
+  const syntax = syntaxOf(parseSyntax(definition.syntax ?? ""));
   return syntax === "" ? "" : code(syntax);
 }
 
