@@ -12,8 +12,9 @@ import {
 } from "../../tests/support/proxy/proxy_client.ts";
 import { freePort } from "../../tests/support/servers/server.ts";
 import { median } from "../peers/report/statistics.ts";
-import { runChild, startChild } from "../peers/servers/children.ts";
+import { startChild } from "../peers/servers/children.ts";
 import { processCpuUs } from "../peers/servers/process_cpu.ts";
+import { batchOf, runLoad, UNIQUE } from "./load.ts";
 
 /** A server in front of the model. */
 export interface Target {
@@ -22,26 +23,10 @@ export interface Target {
   readonly pid: number;
 }
 
-/** The headers that an SDK typically sends. */
-const HEADERS = {
-  "content-type": "application/json",
-  accept: "application/json",
-  authorization: "Bearer fake",
-  "user-agent": "OpenAI/Python",
-  "x-stainless-retry-count": "0",
-};
 /** The number of words in an answer of about 2 KB. */
 const WORDS = 150;
 const TOKENS = 100, TOKEN_MS = 20;
-/** wrk replaces this with another text in each request. */
-const UNIQUE = "UNIQUE";
-const VARYING = `local count, run = 0, os.time()
-function request()
-  count = count + 1
-  return wrk.format(nil, nil, nil, (wrk.body:gsub("${UNIQUE}", run .. "-" .. count)))
-end`;
 
-const input = Array.from({ length: 100 }, (_, i) => `Passage ${i}`);
 const WORKLOADS:
   readonly (readonly [name: string, path: string, request: object, clients: number])[] = [
     ["a hit of 2 KB", `/hit${CHAT}`, chat("Question"), 32],
@@ -51,12 +36,7 @@ const WORKLOADS:
       chat('a "quoted" line of text\n'.repeat(1850)),
       32,
     ],
-    ["100 cached embeddings", `/hit${EMBEDDINGS}`, {
-      model: "e",
-      input,
-      dimensions: 1536,
-      encoding_format: "base64",
-    }, 8],
+    ["100 cached embeddings", `/hit${EMBEDDINGS}`, batchOf(100), 8],
     ["a request that passes through", CHAT, chat("Question", { temperature: 1 }), 32],
     ["a miss that is stored", CHAT, chat(UNIQUE), 32],
     ["a token that passes through", CHAT, chat("Question", { temperature: 1, stream: true }), 100],
@@ -107,39 +87,18 @@ export async function measureCpu(
     // wrk counts only complete answers, and a stream takes two seconds.
     const isStreamed = "stream" in request, runS = isStreamed ? seconds + 4 : seconds;
     model.wordCount = isStreamed ? TOKENS : WORDS;
-    const body = JSON.stringify(request), script = `${folder}/request.lua`;
-    const varying = body.includes(UNIQUE) ? VARYING : "";
-    const headers = Object.entries(HEADERS).map(([k, v]) => `wrk.headers["${k}"] = "${v}"\n`);
-    await Deno.writeTextFile(
-      script,
-      `wrk.method = "POST"\n${headers.join("")}wrk.body = [==[${body}]==]\n${varying}`,
-    );
     const costsUs = targets.map((): number[] => []);
     // The first round fills the caches, and warms up the JIT compiler.
     for (let round = -1; round < rounds; round++) {
       for (const [i, { url, pid }] of targets.entries()) {
         const beforeUs = processCpuUs(pid), calls = model.callCount;
-        const args = [
-          "-t1",
-          `-c${clients}`,
-          `-d${runS}s`,
-          "--timeout",
-          "10s",
-          "-s",
-          script,
-          url + path,
-        ];
-        const report = await runChild("wrk", args, runS + 20);
+        const count = await runLoad(folder, url + path, request, clients, runS);
         const cpuUs = processCpuUs(pid) - beforeUs;
         // Let the streams end that wrk has left.
         if (isStreamed) await sleep(TOKENS * TOKEN_MS);
         if (round < 0) continue;
-        if (/Non-2xx/.test(report) || path.startsWith("/hit") && model.callCount > calls) {
-          throw new Error(`Errors, or unexpected misses: ${report}`);
-        }
-        costsUs[i].push(
-          cpuUs / (isStreamed ? TOKENS : 1) / Number(/(\d+) requests in/.exec(report)![1]),
-        );
+        if (path.startsWith("/hit") && model.callCount > calls) throw new Error(`${name} missed`);
+        costsUs[i].push(cpuUs / (isStreamed ? TOKENS : 1) / count);
       }
     }
     targets.forEach((target, i) => {

@@ -9,12 +9,13 @@ import { describeMachine } from "../peers/report/machine.ts";
 import { killChildren } from "../peers/servers/children.ts";
 import { countCalls, measureDelays, measureGets } from "./call_costs.ts";
 import { measureCpu, startNginx } from "./cpu_costs.ts";
+import { measureFloods } from "./floods.ts";
 
 const { rounds, seconds, workers, only } = new Command("bench:proxy")
   .option("--rounds <count>", "runs of each, alternating", integerParser(1, 99), 5)
   .option("--seconds <count>", "length of a run", integerParser(1, 60), 2)
   .option("--workers <count>", "mayfly's workers", integerParser(1, 64), 1)
-  .option("--only <parts>", "some of calls, cpu, delays and gets", "calls,cpu,delays,gets")
+  .option("--only <parts>", "the parts to run", "calls,cpu,delays,gets,floods")
   .parse(Deno.args, { from: "user" })
   .opts<{ rounds: number; seconds: number; workers: number; only: string }>();
 
@@ -38,6 +39,7 @@ try {
   }
   if (only.includes("delays")) await measureDelays(model, proxy);
   if (only.includes("gets")) await measureGets(model, proxy, rounds);
+  if (only.includes("floods")) await measureFloods(model, proxy, folder, rounds);
 } finally {
   killChildren();
   await Deno.remove(folder, { recursive: true });

@@ -21,7 +21,7 @@ import { CallRouter } from "./answers/call_router.ts";
 import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
 import { classify, fieldsOf } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
-import { wholeIfArrived } from "./body_source.ts";
+import { totalBytes, wholeIfArrived } from "./body_source.ts";
 import { BufferBudget, type Charge } from "./buffer_budget.ts";
 import { Claims } from "./claims.ts";
 import { ClientTransfers, NO_BYTES } from "./client_transfers.ts";
@@ -41,6 +41,7 @@ import { BUFFER_SHARES, BUFFERED_BYTES_MAX } from "./proxy_limits.ts";
 import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
+import { RequestPacer } from "./request_pacer.ts";
 import { StoreClient } from "./store_client.ts";
 import { Upstream, upstreamUrl } from "./upstream.ts";
 import type { UpstreamRequest } from "./upstream_call.ts";
@@ -77,6 +78,7 @@ export class ProxyService implements HttpHandler {
   readonly #guard: ProxyGuard;
   readonly #transfers: ClientTransfers;
   readonly #departures: Departures;
+  readonly #pacer: RequestPacer;
   readonly #answers: AnswerCache;
   readonly #requests: ProxyRequests;
   readonly #findEndpoints: ReturnType<typeof endpointFinder>;
@@ -118,6 +120,7 @@ export class ProxyService implements HttpHandler {
     this.#guard = new ProxyGuard(config, settings, wrongPassword);
     this.#transfers = new ClientTransfers(metrics.counters, this.#parts.budget);
     this.#departures = new Departures(config.proxyPort!);
+    this.#pacer = new RequestPacer(turns);
     this.#requests = new ProxyRequests(shared.requests);
     this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, workerIndex));
     this.#findEndpoints = endpointFinder(config.proxyCachePaths, config.proxyRowRules);
@@ -148,6 +151,7 @@ export class ProxyService implements HttpHandler {
     }
     this.#pendingCount--;
     report.status = answer.status;
+    if (!("read" in answer.body)) this.#pacer.noteAnswer(totalBytes(answer.body));
     if (this.#departures.end(request)) {
       Object.assign(report, { status: STATUS_DEPARTED, reason: "client-left" });
     } else {
@@ -241,6 +245,7 @@ export class ProxyService implements HttpHandler {
         signal,
       };
       report.model = model;
+      await this.#pacer.admit(inputs?.length ?? 0, body.length);
       const answer = await this.#answerFromCache(cacheable);
       if (typeof answer !== "string") return answer;
       if (answer === "miss") {

@@ -1,15 +1,26 @@
 // The model proxy's admission and scheduling of requests, without a listening socket.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { HTTP_REQUESTS_MAX } from "../../../src/limits.ts";
 import { ProxyService } from "../../../src/proxy/proxy_service.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { EVENT_HEADERS, MockModel } from "../../support/proxy/mock_model.ts";
+import { chat } from "../../support/proxy/proxy_client.ts";
 
 /** The proxy answers this request itself, with 204, if it admits it. */
 const PREFLIGHT = new Request("http://localhost/v1/models", {
   method: "OPTIONS",
   headers: { "access-control-request-method": "GET" },
 });
+
+/** Other clients yield only when a test calls `passTurn()`. */
+let nextTurn = Promise.withResolvers<void>();
+
+async function passTurn(): Promise<void> {
+  nextTurn.resolve();
+  nextTurn = Promise.withResolvers();
+  await setImmediate();
+}
 
 function createProxy(...flags: string[]): (peer: string, request?: Request) => Promise<Response> {
   const { engine } = new EnginePath(null, ["--proxy", "http://model.invalid", ...flags]);
@@ -18,8 +29,7 @@ function createProxy(...flags: string[]): (peer: string, request?: Request) => P
     engine,
     metrics: engine.metrics,
     gate: null,
-    // As if other clients never yielded.
-    turns: { isDue: true, wait: () => new Promise(() => {}) },
+    turns: { isDue: true, wait: () => nextTurn.promise },
     logger: { info() {}, warning: fail },
     logError: fail,
     hasFiles: () => true,
@@ -67,3 +77,39 @@ Deno.test("ProxyService relays tokens without waiting for the turns of other cli
   }
   await reader.cancel();
 });
+
+const texts = (count: number) => Array.from({ length: count }, (_, i) => `text ${i}`);
+for (
+  const [name, path, fields, perTurnMin, perTurnMax] of [
+    ["short requests", "embeddings", { input: "a" }, 20, 40],
+    ["batches", "embeddings", { input: texts(100) }, 1, 2],
+    [
+      "long answers",
+      "embeddings",
+      { input: texts(10), dimensions: 30_000, encoding_format: "base64" },
+      1,
+      4,
+    ],
+    ["long prompts", "chat/completions", chat("a".repeat(200_000)), 4, 10],
+  ] as const
+) {
+  Deno.test(`ProxyService spreads a flood of hits over many turns: ${name}`, async () => {
+    await using model = await MockModel.start();
+    const ask = createProxy("--proxy", `/m=${model.url}`), floodCount = 100;
+    const body = JSON.stringify({ model: "m", ...fields });
+    const init = { method: "POST", body, headers: { "content-length": `${body.length}` } };
+    const statuses: string[] = [];
+    const send = async () => {
+      const response = await ask("127.0.0.1", new Request(`http://localhost/m/v1/${path}`, init));
+      statuses.push(response.headers.get("cache-status")!);
+      await response.body!.cancel();
+    };
+    for (send(); statuses.pop() === undefined;) await passTurn();
+    for (let i = 0; i < floodCount; i++) send();
+    let turnCount = 0;
+    for (; statuses.length < floodCount; turnCount++) await passTurn();
+    assert.deepEqual(statuses.filter((status) => !status.startsWith("mayfly; hit")), []);
+    const perTurn = floodCount / turnCount;
+    assert.ok(perTurn >= perTurnMin && perTurn <= perTurnMax, `${perTurn} hits per turn`);
+  });
+}

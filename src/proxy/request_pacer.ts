@@ -1,0 +1,47 @@
+// Limits the work that new requests do in one iteration of the event loop, so that a flood of hits
+// cannot starve running streams or the clients of other protocols.
+//
+// The runtime serves every ready request before it polls again, but a stream advances by only about
+// one token per poll. Work is estimated, because a clock would miss the runtime's part of it.
+import type { Turns } from "../server/loop_turns.ts";
+
+/** The approximate CPU time of a request, of an input of a batch, and of a byte of a body. */
+const REQUEST_US = 100, INPUT_US = 20, BYTE_US = 0.002;
+const SLICE_US = 4000;
+
+export class RequestPacer {
+  readonly #waiting: { readonly costUs: number; start(): void }[] = [];
+  /** What is left of the time slice. Later slices pay for an overrun. */
+  #leftUs = SLICE_US;
+
+  constructor(readonly turns: Pick<Turns, "wait">) {}
+
+  /** Returns null if a request may start now, or else a promise for its start. */
+  admit(inputCount: number, bytes: number): Promise<void> | null {
+    const costUs = REQUEST_US + inputCount * INPUT_US + bytes * BYTE_US;
+    if (this.#leftUs <= 0) return new Promise((start) => this.#waiting.push({ costUs, start }));
+    this.#spend(costUs);
+    return null;
+  }
+
+  noteAnswer(bytes: number): void {
+    this.#spend(bytes * BYTE_US);
+  }
+
+  #spend(costUs: number): void {
+    const endsSlice = this.#leftUs > 0 && this.#leftUs <= costUs;
+    this.#leftUs -= costUs;
+    if (endsSlice) void this.#runSlices();
+  }
+
+  async #runSlices(): Promise<void> {
+    while (this.#leftUs <= 0) {
+      await this.turns.wait();
+      for (this.#leftUs += SLICE_US; this.#leftUs > 0 && this.#waiting.length > 0;) {
+        const { costUs, start } = this.#waiting.shift()!;
+        this.#leftUs -= costUs;
+        start();
+      }
+    }
+  }
+}
