@@ -399,12 +399,19 @@ export class Ring extends WalState {
     return hasParts(this.data[(cursor & this.#mask) << 1]);
   }
 
+  /** Returns one or two views of the bytes between two cursors, valid until they are consumed. */
+  pieces(from: number, to: number): Uint8Array[] {
+    const start = (from & this.#mask) * UNIT_BYTES, count = ((to - from) | 0) * UNIT_BYTES;
+    const first = this.bytes.subarray(start, start + count);
+    return first.length === count ? [first] : [first, this.bytes.subarray(0, count - first.length)];
+  }
+
   /** Copies the bytes between two cursors into `into`, at offset `at`. */
   copy(from: number, to: number, into: Uint8Array, at: number): void {
-    const start = (from & this.#mask) * UNIT_BYTES, count = ((to - from) | 0) * UNIT_BYTES;
-    const contiguous = Math.min(count, this.bytes.length - start);
-    into.set(this.bytes.subarray(start, start + contiguous), at);
-    if (contiguous < count) into.set(this.bytes.subarray(0, count - contiguous), at + contiguous);
+    for (const piece of this.pieces(from, to)) {
+      into.set(piece, at);
+      at += piece.length;
+    }
   }
 
   /** Frees everything before `cursor`: zeroes it, advances the head, and returns the credit. */

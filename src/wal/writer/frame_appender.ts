@@ -1,13 +1,19 @@
 // Appends records from the ring to the current segment as frames, and syncs them. The caller must
 // hold the writer role.
 //
-// The records that are published at a given time form one frame and one write. All state that the
-// next holder of the role needs is kept in shared memory. Subclasses open the files.
+// The records that are published at a given time form one frame. All state that the next holder of
+// the role needs is kept in shared memory. Subclasses open the files.
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX } from "../../limits.ts";
 import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_HEADER_BYTES, FRAME_RECORDS, writeFrameHeader } from "../files/frame.ts";
 import { SYNC_MEAN_WEIGHT } from "../wal_state.ts";
 import { type Ring, unitsOf } from "../ring.ts";
+
+/**
+ * A payload up to this size is copied after its header, so that the frame takes one write. A longer
+ * payload is written from the ring, because the copy would cost more than the second write.
+ */
+const COPIED_PAYLOAD_BYTES_MAX = 65_536;
 
 export class FrameAppender {
   /** The current segment, or null if none is open. */
@@ -21,7 +27,7 @@ export class FrameAppender {
   protected unsynced = false;
   /** The ring's head after the last write. The next sync makes everything before it durable. */
   protected written: number;
-  protected buffer = new Uint8Array(FRAME_HEADER_BYTES + 65_536);
+  protected readonly buffer = new Uint8Array(FRAME_HEADER_BYTES + COPIED_PAYLOAD_BYTES_MAX);
 
   /** `role` is the value that identifies this writer as the holder of the writer role. */
   constructor(
@@ -82,10 +88,7 @@ export class FrameAppender {
         if (!this.writeParts(head)) break;
       } else {
         if (!this.ensureSegmentSpace(FRAME_HEADER_BYTES + bytes)) break;
-        this.reserve(FRAME_HEADER_BYTES + bytes);
-        ring.copy(head, cursor, this.buffer, FRAME_HEADER_BYTES);
-        const payload = this.buffer.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + bytes);
-        this.writeFrame(records, [payload]);
+        this.writeFrame(records, this.#payloadOf(head, cursor, bytes));
         ring.consume(cursor);
       }
       wrote = true;
@@ -93,6 +96,12 @@ export class FrameAppender {
       this.unsynced = true;
     }
     return wrote;
+  }
+
+  #payloadOf(from: number, to: number, bytes: number): Uint8Array[] {
+    if (bytes > COPIED_PAYLOAD_BYTES_MAX) return this.ring.pieces(from, to);
+    this.ring.copy(from, to, this.buffer, FRAME_HEADER_BYTES);
+    return [this.buffer.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + bytes)];
   }
 
   /**
@@ -166,14 +175,5 @@ export class FrameAppender {
     ring.addNumber("groups", records);
     ring.addNumber("unsyncedBytes", bytes);
     ring.setNumber("segmentBytes", this.at);
-  }
-
-  /**
-   * Grows the buffer in a single step to hold any ordinary frame. Untouched pages take no memory,
-   * and no intermediate buffers are left as garbage.
-   */
-  protected reserve(bytes: number): void {
-    if (this.buffer.length >= bytes) return;
-    this.buffer = new Uint8Array(Math.max(bytes, FRAME_HEADER_BYTES + FRAME_PAYLOAD_BYTES_MAX * 2));
   }
 }

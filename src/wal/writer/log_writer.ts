@@ -169,7 +169,6 @@ export class LogWriter extends FrameAppender {
   close(): void {
     if (this.file === null) return;
     if (this.#hasSpare && this.#disk.list().includes(SPARE_NAME)) this.#disk.remove(SPARE_NAME);
-    this.reserve(FRAME_HEADER_BYTES);
     this.writeFrame(0, [], FRAME_CLOSED);
     this.#endSegment();
   }

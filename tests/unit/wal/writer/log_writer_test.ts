@@ -4,6 +4,13 @@ import assert from "node:assert/strict";
 import { ROLE_WAL_THREAD } from "../../../../src/wal/wal_state.ts";
 import { LogWriter, makeSpare } from "../../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring, unitsOf } from "../../../../src/wal/ring.ts";
+import {
+  FRAME_HEADER_BYTES,
+  isFrameValid,
+  readFrameHeader,
+} from "../../../../src/wal/files/frame.ts";
+import { RECORD_HEADER_BYTES } from "../../../../src/wal/record.ts";
+import { assertSameBytes, payload } from "../../../support/data/payload.ts";
 import { segmentName } from "../../../../src/wal/files/segment.ts";
 import { ByteDisk } from "../../../support/faults/byte_disk.ts";
 import { LogMaker } from "../../../support/engine/log_maker.ts";
@@ -13,8 +20,8 @@ const GROUP = Uint8Array.of(0x92, 4, 0, 0xc0, 0xc0, 0xc0, 0xc0, 0xc0);
 const GROUP_BYTES = 3;
 const SPARE_BYTES = 4096;
 
-function open() {
-  const disk = new ByteDisk(), ring = new Ring(createRingMemory(65_536));
+function open(ringBytes = 65_536) {
+  const disk = new ByteDisk(), ring = new Ring(createRingMemory(ringBytes));
   const writer = new LogWriter({
     disk,
     ring,
@@ -62,6 +69,19 @@ Deno.test("drainAll() covers every position that was reserved before the call", 
   assert.equal(writer.drainAll(), false);
   later();
   assert.equal(writer.drainAll(), true);
+});
+
+Deno.test("drain() writes valid short and long frames, also across the end of the ring", () => {
+  const { disk, ring, writer } = open(2 ** 17);
+  for (const length of [8, 65_528, 65_520, 65_536, 100_000, 100_000, 60_000, 65_528, 8]) {
+    const effects = payload(length, length), at = ring.number("segmentBytes");
+    assert.ok(ring.takeCredit(unitsOf(length)));
+    ring.append(effects, new DataView(effects.buffer), length, false);
+    writer.drain();
+    const frame = disk.bytesOf(segmentName(1)).slice(at);
+    assert.ok(isFrameValid(frame, 0, readFrameHeader(new DataView(frame.buffer), 0)!));
+    assertSameBytes(frame.subarray(FRAME_HEADER_BYTES + RECORD_HEADER_BYTES), effects);
+  }
 });
 
 Deno.test("the prefilled file becomes the next segment, is truncated to its contents, and is used once", () => {
