@@ -8,7 +8,7 @@ import { SHARED_COPY_CODE } from "./shared_copy_code.ts";
 
 const WASM_PAGE_BYTES = 65_536;
 /** The size of the thread-local WebAssembly memory. Its pages are committed on first use. */
-const LOCAL_BYTES = 200 * WASM_PAGE_BYTES;
+const LOCAL_BYTES = 208 * WASM_PAGE_BYTES;
 /** The largest memory that the runtime supports: 16 GiB. */
 const SHARED_PAGES_MAX = 262_144;
 const STEP_BYTES = 16_384;

@@ -1,9 +1,11 @@
 // The WAL record that a worker is building: its effects, and the pinned blocks that they refer to.
 import { drainBuffer, freeMapped, mappedBytes } from "../bytes/mapped_bytes.ts";
+import { createFastCopyBytes } from "../bytes/shared_copy.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import type { RingPart } from "../wal/ring.ts";
 
-const START_BYTES = 65_536;
+/** Holds any one value that is copied into a record. Its pages use memory only once written. */
+const START_BYTES = 524_288;
 /** The largest buffer that is reused. A larger one is freed at once, without garbage collection. */
 const KEPT_BYTES_MAX = 4 * 2 ** 20;
 
@@ -12,9 +14,11 @@ export class RecordBuffer extends EffectWriter {
   parts: RingPart[] = [];
   /** The total length of the parts. */
   referredBytes = 0;
+  readonly #initial: Uint8Array<ArrayBuffer>;
 
   constructor() {
-    super(START_BYTES);
+    super(0, createFastCopyBytes(START_BYTES));
+    this.#initial = this.bytes;
   }
 
   /** The length that the record will have in the WAL. */
@@ -34,8 +38,7 @@ export class RecordBuffer extends EffectWriter {
     this.length = this.referredBytes = 0;
     if (this.bytes.length <= KEPT_BYTES_MAX) return;
     freeMapped(this.bytes.buffer);
-    this.bytes = new Uint8Array(START_BYTES);
-    this.view = new DataView(this.bytes.buffer);
+    this.use(this.#initial);
   }
 
   protected override grow(capacityBytes: number): Uint8Array<ArrayBuffer> {

@@ -1,6 +1,5 @@
 // Copying of bytes from the store's shared memory into effects.
-import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { copyFromShared } from "../bytes/shared_copy.ts";
+import { copyPiece, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { isOutsideName, outsideName, type Shard } from "../store/store.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
 
@@ -12,10 +11,9 @@ export function writeShared(
   to: number,
 ): void {
   while (from < to) {
-    const piece = value.piece(from, to - from);
-    copyFromShared(piece, writer.bytes, writer.length);
-    writer.length += piece.length;
-    from += piece.length;
+    const count = copyPiece(value, from, to - from, writer.bytes, writer.length);
+    writer.length += count;
+    from += count;
   }
 }
 

@@ -8,7 +8,7 @@
 //
 // Expired keys and fields are written for as long as the store holds them, because a later effect
 // may extend their TTL. Replicas, slot migrations and imports apply such effects with any delay.
-import { mappedBytes } from "../bytes/mapped_bytes.ts";
+import { createFastCopyBytes } from "../bytes/shared_copy.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES } from "../limits.ts";
 import type { Disk, DiskFile } from "../wal/disk/disk_interface.ts";
 import {
@@ -58,6 +58,8 @@ export const SNAPSHOT_SYNC_BYTES = 8_388_608;
 
 const encoder = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
+/** The initial buffer of each snapshot that this thread writes. */
+let frameBytes: Uint8Array<ArrayBuffer> | null = null;
 
 /**
  * A subset of the keys, to be loaded into another store. Functions and search indexes are omitted.
@@ -102,7 +104,10 @@ class SnapshotWriter {
   readonly #file: DiskFile;
   readonly #name: string;
   readonly #segmentId = randomId();
-  readonly #writer = new EffectWriter(0, mappedBytes(2 * SNAPSHOT_FRAME_BYTES));
+  readonly #writer = new EffectWriter(
+    0,
+    frameBytes ??= createFastCopyBytes(2 * SNAPSHOT_FRAME_BYTES),
+  );
   #fileOffset = FILE_HEADER_BYTES;
   #syncedOffset = 0;
   #records = 0;
@@ -154,7 +159,7 @@ class SnapshotWriter {
       this.#fileOffset += end.length;
       if (this.#options.isScratch !== true) this.#file.sync();
     } finally {
-      writer.bytes.buffer.transfer(0);
+      if (writer.bytes !== frameBytes) writer.bytes.buffer.transfer(0);
       for (const { pin } of this.#blocks) pin.release();
       this.#file.close();
     }

@@ -54,9 +54,9 @@ Deno.test("a copy that is too long is rejected, and the bytes after its buffer a
 });
 
 Deno.test("createFastCopyBytes() returns an ordinary buffer once its memory is full", () => {
-  const buffers = Array.from({ length: 200 }, () => createFastCopyBytes(ROOM_BYTES));
+  const buffers = Array.from({ length: 256 }, () => createFastCopyBytes(ROOM_BYTES));
   const count = buffers.filter(isFastCopy).length;
-  assert.ok(count > 50 && count < 200, `${count}`);
+  assert.ok(count > 50 && count < buffers.length, `${count}`);
   for (const [i, each] of buffers.entries()) each.fill(i);
   for (const [i, each] of buffers.entries()) assert.ok(each.every((byte) => byte === i));
 });
