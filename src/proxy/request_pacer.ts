@@ -10,7 +10,9 @@ const REQUEST_US = 100, INPUT_US = 20, BYTE_US = 0.002;
 const SLICE_US = 4000;
 
 export class RequestPacer {
-  readonly #waiting: { readonly costUs: number; start(): void }[] = [];
+  readonly #waiting: { readonly costUs: number; readonly rank: number; start(): void }[] = [];
+  /** The cost of all requests that have left the queue. */
+  #servedUs = 0;
   /** What is left of the time slice. Later slices pay for an overrun. */
   #leftUs = SLICE_US;
 
@@ -19,9 +21,11 @@ export class RequestPacer {
   /** Returns null if a request may start now, or else a promise for its start. */
   admit(inputCount: number, bytes: number): Promise<void> | null {
     const costUs = REQUEST_US + inputCount * INPUT_US + bytes * BYTE_US;
-    if (this.#leftUs <= 0) return new Promise((start) => this.#waiting.push({ costUs, start }));
-    this.#spend(costUs);
-    return null;
+    if (this.#leftUs > 0) return this.#spend(costUs), null;
+    // Cheaper requests may overtake this one, until it has waited twice as long as among equals.
+    const rank = this.#servedUs + 2 * costUs * (this.#waiting.length + 1);
+    const at = this.#waiting.findLastIndex((each) => each.rank <= rank) + 1;
+    return new Promise((start) => this.#waiting.splice(at, 0, { costUs, rank, start }));
   }
 
   noteAnswer(bytes: number): void {
@@ -40,6 +44,7 @@ export class RequestPacer {
       for (this.#leftUs += SLICE_US; this.#leftUs > 0 && this.#waiting.length > 0;) {
         const { costUs, start } = this.#waiting.shift()!;
         this.#leftUs -= costUs;
+        this.#servedUs += costUs;
         start();
       }
     }
