@@ -22,6 +22,8 @@ import { LOG_WORKING, type Ring } from "../ring.ts";
 const WAL_POLL_MS = 4;
 /** Empty polls before the WAL writer sleeps until woken. */
 const WAL_IDLE_ROUNDS = 25;
+/** Ends an fsync interval early. During a long sync the ring would fill, and stall all writes. */
+const EARLY_SYNC_BYTES = 2 * 2 ** 20;
 /** The interval between attempts to use a disk that has failed. */
 const HEAL_TRY_MS = 500;
 /**
@@ -131,8 +133,10 @@ export class WriterLoop {
       return this.#end(stop);
     }
     const hadRequests = this.#serveRequests();
+    const endsInterval = nowMs - this.#syncedAtMs >= ring.intervalMs ||
+      ring.number("unsyncedBytes") >= EARLY_SYNC_BYTES;
     const isDue = fsync === FSYNC_ALWAYS || this.#isSyncOwed ||
-      fsync === FSYNC_INTERVAL && nowMs - this.#syncedAtMs >= ring.intervalMs;
+      fsync === FSYNC_INTERVAL && endsInterval;
     if (writer.hasUnsynced && isDue) {
       this.#inFlightUnits += (ring.inFlightUnits - this.#inFlightUnits) * GATHER_LEARN;
       writer.sync();

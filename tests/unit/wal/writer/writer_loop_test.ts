@@ -19,7 +19,7 @@ import { randomFrom } from "../../../support/store/store_access.ts";
 const INTERVAL_MS = 1000;
 
 function open(fsync: number) {
-  const disk = new SimulatedDisk(), log = new LogMaker(disk), { ring, writer } = log;
+  const disk = new SimulatedDisk(), log = new LogMaker(disk, 1, 2 ** 24), { ring, writer } = log;
   ring.releaseRole();
   ring.fsync = fsync;
   ring.intervalMs = INTERVAL_MS;
@@ -32,7 +32,7 @@ function open(fsync: number) {
     nowMs,
     log: (_, text) => assert.fail(text),
   });
-  const publish = () => log.group(put("key", "value"));
+  const publish = (value = "value") => log.group(put("key", value));
   /** Runs one iteration, and returns the number of records that a power cut would then leave. */
   const step = () => {
     loop.step();
@@ -62,6 +62,17 @@ Deno.test("under an fsync interval a record is durable once the interval has pas
   assert.equal(step(), 1);
   time.nowMs++;
   assert.equal(step(), 2);
+});
+
+Deno.test("2 MiB of records end an fsync interval early, but cause no sync without fsync", () => {
+  for (const [fsync, durableCounts] of [[FSYNC_INTERVAL, [1, 65]], [FSYNC_NEVER, [0]]] as const) {
+    const { publish, step } = open(fsync), counts = new Set<number>();
+    for (let i = 0; i < 70; i++) {
+      publish("v".repeat(32_768));
+      counts.add(step());
+    }
+    assert.deepEqual([...counts], durableCounts);
+  }
 });
 
 Deno.test("without fsync, a request to sync, rotate or stop makes earlier records durable", () => {
