@@ -21,8 +21,8 @@ export function skipBlanks(text: Uint8Array, at: number): number {
 }
 
 /** Skips the string whose opening quote is at `at`. Returns the offset after its closing quote. */
-export function skipString(text: Uint8Array, at: number): number {
-  for (const end = text.length; ++at < end;) {
+export function skipString(text: Uint8Array, at: number, end: number = text.length): number {
+  while (++at < end) {
     const byte = text[at];
     if (byte === QUOTE) break;
     if (byte === BACKSLASH) at++;
@@ -40,18 +40,15 @@ export function skipValue(text: Uint8Array, at: number): number {
     }
     return at;
   }
-  for (let depth = 0, shortEnd = at + SHORT_CONTAINER_BYTES; at < end;) {
-    if (at >= shortEnd && end - at > SHORT_REST_BYTES && hasScanner()) {
-      return containerEnd(text, at, depth);
-    }
-    const byte = text[at];
-    if (byte === QUOTE) {
-      at = skipString(text, at);
-      continue;
-    }
-    at++;
+  const mayScan = end - at > SHORT_CONTAINER_BYTES + SHORT_REST_BYTES && hasScanner();
+  let depth = 0;
+  for (const shortEnd = mayScan ? at + SHORT_CONTAINER_BYTES : end; at < shortEnd;) {
+    const byte = text[at], next = byte === QUOTE ? skipString(text, at, shortEnd) : at + 1;
+    // The SIMD code also takes a long string, from its opening quote.
+    if (next > shortEnd) break;
+    at = next;
     if ((byte | 32) === OPEN_OBJECT) depth++;
-    else if ((byte | 32) === CLOSE_OBJECT && --depth === 0) break;
+    else if ((byte | 32) === CLOSE_OBJECT && --depth === 0) return at;
   }
-  return at;
+  return mayScan ? containerEnd(text, at, depth) : end;
 }

@@ -16,3 +16,12 @@ Deno.test("skipValue() finds the end of a long value, and none in a truncated on
 Deno.test("skipBlanks() stops at other control characters", () => {
   assert.equal(skipBlanks(encode(" \t\r\n\f1"), 0), 4);
 });
+
+Deno.test("skipValue() skips strings and escapes at any offset of a long container", () => {
+  for (let length = 0; length < 700; length++) {
+    for (const rest of [[], ['\\"]'.repeat(400)]]) {
+      const value = JSON.stringify([{ a: `${"]".repeat(length)}"\\` }, ...rest]);
+      assert.equal(skipValue(encode(value.padEnd(5000, "]")), 0), value.length, `${length}`);
+    }
+  }
+});
