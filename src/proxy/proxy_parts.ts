@@ -9,6 +9,7 @@ import type { ProxyLog } from "./proxy_log.ts";
 import type { Claims } from "./claims.ts";
 import type { CacheDirectives, Header } from "./proxy_headers.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
+import type { RequestPacer } from "./request_pacer.ts";
 import type { StoreClient } from "./store_client.ts";
 import type { Upstream } from "./upstream.ts";
 import type { UpstreamRequest } from "./upstream_call.ts";
@@ -20,6 +21,7 @@ export interface ProxyParts {
   readonly budget: BufferBudget;
   readonly statistics: ProxyStatistics;
   readonly turns: Turns;
+  readonly pacer: RequestPacer;
   /** Checksums of the paths and models whose last answer to a batch had an unexpected shape. */
   readonly unsplitEndpoints: Set<number>;
   readonly log: ProxyLog;

@@ -78,7 +78,6 @@ export class ProxyService implements HttpHandler {
   readonly #guard: ProxyGuard;
   readonly #transfers: ClientTransfers;
   readonly #departures: Departures;
-  readonly #pacer: RequestPacer;
   readonly #answers: AnswerCache;
   readonly #requests: ProxyRequests;
   readonly #findEndpoints: ReturnType<typeof endpointFinder>;
@@ -111,6 +110,7 @@ export class ProxyService implements HttpHandler {
       budget: new BufferBudget(metrics.counters, bufferBytes, options.onFreed, allMetrics),
       statistics,
       turns,
+      pacer: new RequestPacer(turns),
       unsplitEndpoints: new Set(),
       newClaims: () => new Claims(client, config.proxyTtlMs),
       explain: (request) => explainer.explain(request, keys.headers.of(request.upstream.headers)),
@@ -120,14 +120,13 @@ export class ProxyService implements HttpHandler {
     this.#guard = new ProxyGuard(config, settings, wrongPassword);
     this.#transfers = new ClientTransfers(metrics.counters, this.#parts.budget);
     this.#departures = new Departures(config.proxyPort!);
-    this.#pacer = new RequestPacer(turns);
     this.#requests = new ProxyRequests(shared.requests);
     this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, workerIndex));
     this.#findEndpoints = endpointFinder(config.proxyCachePaths, config.proxyRowRules);
   }
 
   async handle(request: Request, client: RemoteClient): Promise<Response> {
-    const { budget, statistics, log } = this.#parts, { method, url } = request;
+    const { budget, statistics, log, pacer } = this.#parts, { method, url } = request;
     const charge = budget.open(), startedAtMs = performance.now();
     const report: ProxyRequest = {
       atMs: Date.now(),
@@ -151,7 +150,7 @@ export class ProxyService implements HttpHandler {
     }
     this.#pendingCount--;
     report.status = answer.status;
-    if (!("read" in answer.body)) this.#pacer.noteAnswer(totalBytes(answer.body));
+    if (!("read" in answer.body)) pacer.noteAnswer(totalBytes(answer.body));
     if (this.#departures.end(request)) {
       Object.assign(report, { status: STATUS_DEPARTED, reason: "client-left" });
     } else {
@@ -201,7 +200,7 @@ export class ProxyService implements HttpHandler {
     charge: Charge,
     report: ProxyRequest,
   ): Promise<ProxyAnswer> {
-    const { method } = request, { upstream, statistics, budget, explain } = this.#parts;
+    const { method } = request, { upstream, statistics, budget, explain, pacer } = this.#parts;
     const sent = forwardedHeaders(request);
     this.#admit(request, client, headerValue(sent, "via"));
     const preflight = this.#guard.preflight(method, sent);
@@ -227,14 +226,7 @@ export class ProxyService implements HttpHandler {
       const impliesDeparture = !this.#departures.isReliable &&
         Number(headerValue(sent, "x-stainless-retry-count")) > 0;
       // Spreading `kind` would be several times slower.
-      const { api, model, isListed, hasOptedIn, inputs, bypass } = kind;
-      const cacheable = {
-        api,
-        model,
-        isListed,
-        hasOptedIn,
-        inputs,
-        bypass,
+      const cacheable = Object.assign(kind, {
         body,
         fields,
         upstream: target,
@@ -243,9 +235,9 @@ export class ProxyService implements HttpHandler {
         charge,
         report,
         signal,
-      };
-      report.model = model;
-      await this.#pacer.admit(inputs?.length ?? 0, body.length);
+      });
+      report.model = kind.model;
+      await pacer.admit(kind.inputs?.length ?? 0, body.length);
       const answer = await this.#answerFromCache(cacheable);
       if (typeof answer !== "string") return answer;
       if (answer === "miss") {

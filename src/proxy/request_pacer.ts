@@ -1,4 +1,4 @@
-// Limits the work that new requests do in one iteration of the event loop, so that a flood of hits
+// Limits the work that requests do in one iteration of the event loop, so that a flood of hits
 // cannot starve running streams or the clients of other protocols.
 //
 // The runtime serves every ready request before it polls again, but a stream advances by only about
@@ -8,6 +8,8 @@ import type { Turns } from "../server/loop_turns.ts";
 /** The approximate CPU time of a request, of an input of a batch, and of a byte of a body. */
 const REQUEST_US = 100, INPUT_US = 20, BYTE_US = 0.002;
 const SLICE_US = 4000;
+/** The time that a batch which has started may work between two calls of `wait()`. */
+export const STEP_MS = 1;
 
 export class RequestPacer {
   readonly #waiting: { readonly costUs: number; readonly rank: number; start(): void }[] = [];
@@ -21,15 +23,23 @@ export class RequestPacer {
   /** Returns null if a request may start now, or else a promise for its start. */
   admit(inputCount: number, bytes: number): Promise<void> | null {
     const costUs = REQUEST_US + inputCount * INPUT_US + bytes * BYTE_US;
-    if (this.#leftUs > 0) return this.#spend(costUs), null;
     // Cheaper requests may overtake this one, until it has waited twice as long as among equals.
-    const rank = this.#servedUs + 2 * costUs * (this.#waiting.length + 1);
-    const at = this.#waiting.findLastIndex((each) => each.rank <= rank) + 1;
-    return new Promise((start) => this.#waiting.splice(at, 0, { costUs, rank, start }));
+    return this.#enter(costUs, this.#servedUs + 2 * costUs * (this.#waiting.length + 1));
+  }
+
+  /** Waits for a batch's next step. It precedes new batches, because it holds memory and leases. */
+  async wait(): Promise<void> {
+    await this.#enter(1000 * STEP_MS, this.#servedUs);
   }
 
   noteAnswer(bytes: number): void {
     this.#spend(bytes * BYTE_US);
+  }
+
+  #enter(costUs: number, rank: number): Promise<void> | null {
+    if (this.#leftUs > 0) return this.#spend(costUs), null;
+    const at = this.#waiting.findLastIndex((each) => each.rank <= rank) + 1;
+    return new Promise((start) => this.#waiting.splice(at, 0, { costUs, rank, start }));
   }
 
   #spend(costUs: number): void {

@@ -199,11 +199,8 @@ export class ModelCall {
     const isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
     let obstacle = isStream && !hasEvents ? "stream" : storingObstacle(answer);
     const sendHead = (detail: string | null, lengthBytes: number | null = null) => {
-      const storing = detail !== null
-        ? `; detail=${detail}`
-        : lengthBytes === null
-        ? ""
-        : "; stored";
+      const stored = lengthBytes === null ? "" : "; stored";
+      const storing = detail === null ? stored : `; detail=${detail}`;
       this.#sendHead({ status: answer.status, headers, storing, lengthBytes });
     };
     // A prompt answer is held back, so that its headers can say whether it was stored.

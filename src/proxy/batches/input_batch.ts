@@ -17,6 +17,7 @@ import type { Span } from "../json_spans.ts";
 import { type Header, headerValue, sharedHeaders, withCacheStatus } from "../proxy_headers.ts";
 import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import { STEP_MS } from "../request_pacer.ts";
 import { storingObstacle } from "../upstream.ts";
 import type { UpstreamAnswer } from "../upstream_call.ts";
 import { joinAnswer, splitAnswer } from "./batch_answer.ts";
@@ -34,7 +35,6 @@ const KEYS_PER_STEP = 128;
 const INPUT_OVERHEAD_BYTES = 1024;
 /** Allows for outputs of unequal size, and for the overhead of buffering an answer. */
 const ANSWER_MARGIN = 1.1;
-const SLICE_MS = 1;
 const UNSPLIT_ENDPOINTS_MAX = 1024;
 /** Cached outputs that take more of the budget are not held during a call, but read again. */
 const HELD_FRACTION_MAX = 1 / 16;
@@ -241,7 +241,7 @@ export class InputBatch {
   /** Sends the inputs of these keys, or the whole request, and stores their outputs. */
   async #send(missing: readonly string[], sendsAll = false): Promise<Exit | null> {
     if (missing.length === 0) return null;
-    const { statistics, turns, budget, unsplitEndpoints: unsplit } = this.#parts;
+    const { statistics, pacer, budget, unsplitEndpoints: unsplit } = this.#parts;
     const { api, body, model, charge } = this.#request;
     const bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, budget.bytesMax);
     // An answer that cannot be buffered is of use only if it answers the client's own request.
@@ -259,7 +259,8 @@ export class InputBatch {
     const modelMs = performance.now() - startedAtMs, obstacle = storingObstacle(answer);
     const isWhole = content instanceof Uint8Array;
     statistics.add(model, "callMs", Math.round(modelMs));
-    const pace = { sliceMs: SLICE_MS, pause: () => turns.wait() };
+    const pace = { sliceMs: STEP_MS, pause: () => pacer.wait() };
+    await pacer.wait();
     const split = answer.status === 200 && isWhole
       ? await runPaced(splitAnswer(api, content, keys.length), pace) ?? null
       : null;
@@ -447,7 +448,7 @@ export class InputBatch {
 
   async #inSteps<Each>(all: readonly Each[], step: (some: Each[]) => unknown): Promise<void> {
     for (let at = 0; at < all.length; at += KEYS_PER_STEP) {
-      if (at > 0 && this.#parts.turns.isDue) await this.#parts.turns.wait();
+      if (at > 0) await this.#parts.pacer.wait();
       await step(all.slice(at, at + KEYS_PER_STEP));
     }
   }

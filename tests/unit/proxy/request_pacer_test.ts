@@ -34,3 +34,12 @@ Deno.test("RequestPacer starts a batch although short requests keep arriving", a
   const count = await countStartsBefore(100, 0);
   assert.ok(count > CLIENTS && count <= 2 * 21 * (CLIENTS + 1), `${count}`);
 });
+
+Deno.test("RequestPacer runs a few steps of started batches per turn, before new ones", async () => {
+  let turn = 0;
+  const pacer = new RequestPacer({ wait: () => setImmediate().then(() => void turn++) });
+  const steps = () => Array.from({ length: 4 }, () => pacer.wait());
+  const starts = [...steps(), pacer.admit(100, 0)!, ...steps()];
+  const turns = await Promise.all(starts.map((start) => start.then(() => turn)));
+  assert.deepEqual(turns, [0, 0, 0, 0, 2, 1, 1, 1, 1]);
+});
