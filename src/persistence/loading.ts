@@ -97,7 +97,7 @@ export function reportEnd(
         `confirmed as synced were truncated`,
     );
   } else if (!isClosed && segments.length > 0) {
-    log("info", "the last shutdown was not graceful; the WAL is intact");
+    log("info", "the last shutdown was not graceful; all writes that reached the WAL were loaded");
   }
 }
 

@@ -34,7 +34,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
   unrecorded: ["# requests with only-if-cached matched no recording",
     "use the same upstream URL and API key and headers as when recording; or record again"],
   gone: ["# repeated requests found no entry",
-    "raise --proxy-ttl or --maxmemory unless the entry was deleted or never stored"],
+    "the first call may have failed; if entries expire or are evicted too soon raise --proxy-ttl or --maxmemory"],
   header: [`@ ${DIFFERED}`, "add @ to proxy-ignore-header unless it identifies a client or selects an answer"],
   credential: [`@ ${DIFFERED}`, "it may identify the client; only requests with the same value share answers"],
   field: [`the field @ ${DIFFERED}`, "send one value unless you want different answers"],

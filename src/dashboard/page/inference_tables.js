@@ -33,7 +33,7 @@ export const MODELS = {
       },
     },
     countColumn("Hits", "hits"),
-    countColumn("Collapsed", "collapsed"),
+    countColumn("Coalesced", "collapsed"),
     countColumn("Partial", "partial"),
     countColumn("Model calls", "calls"),
     countColumn("Not stored", "notStored"),

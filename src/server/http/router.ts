@@ -52,7 +52,7 @@ app.notFound(({ env: { context: { request }, path } }) => {
   );
   if (methods === undefined) {
     return path.startsWith("/v1/")
-      ? problem("not-found", "GET /docs lists the routes")
+      ? problem("not-found", "GET /docs lists the routes; model requests go to the proxy's port")
       : unsupported();
   }
   const allow = [...methods, "OPTIONS"].join(", ");
