@@ -35,6 +35,8 @@ def model(user, item):
 
 def main():
     r = redis.Redis.from_url(REDIS_URL)
+    if "mayfly_version" not in r.info("server"):
+        sys.exit(f"The server at {REDIS_URL} is not mayfly. Set EXAMPLE_REDIS_URL.")
     r.set("features:user:1", VECTOR.pack(0.5, 0.25, 0, 1), ex=3600)
     for item in range(5):
         r.set(f"features:item:{item}", VECTOR.pack(item, 1, 1, 0), ex=3600)
@@ -57,4 +59,4 @@ if __name__ == "__main__":
     try:
         main()
     except redis.ConnectionError:
-        sys.exit(f"Cannot reach mayfly at {REDIS_URL}. Start it with: deno task serve")
+        sys.exit(f"Cannot reach mayfly at {REDIS_URL}. Start it with: npx --yes deno@2.9.6 task serve")

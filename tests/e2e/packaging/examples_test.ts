@@ -1,14 +1,16 @@
 // suite: long
 // The programs in examples/, against `deno task model` and a real server.
 import assert from "node:assert/strict";
-import { needsAll, needsPythonModule, needsUnix, pythonWith } from "../../support/needs.ts";
+import { needs, needsAll, needsPythonModule, needsUnix, pythonWith } from "../../support/needs.ts";
 import { ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
+import { ask } from "../../support/servers/node_group.ts";
+import { startRedis } from "../../support/servers/redis_server.ts";
 import { freePort, startServer } from "../../support/servers/server.ts";
 import { ShellProcess } from "../../support/servers/shell_process.ts";
 
 const SHELL = needsUnix("a POSIX shell");
 const REDIS_PY = needsAll(SHELL, needsPythonModule("redis"));
-const NO_SERVER = /^Cannot reach mayfly at \S+ Start it with: deno task serve.*\n$/;
+const NO_SERVER = /^Cannot reach mayfly at \S+ Start it with: npx .* task serve.*\n$/;
 
 /** Returns a function that runs an example against these ports, and returns its output. */
 function runner(redisPort: number, proxyPort: number) {
@@ -90,5 +92,20 @@ Deno.test(
     assert.equal(await run("predictions.py"), `${scores}\nSaved 100 of 100 model calls.\n`);
     await server.stop();
     assert.match(await run("predictions.py", 1), NO_SERVER);
+  },
+);
+
+Deno.test(
+  "the examples write nothing to a Redis on mayfly's port",
+  needsAll(REDIS_PY, needs("redis-server")),
+  async () => {
+    await using redis = await startRedis();
+    for (const example of ["predictions.py", "semantic_cache.ts"]) {
+      assert.match(
+        await runner(redis.port, freePort())(example, 1),
+        /^The server .* is not mayfly/,
+      );
+    }
+    assert.equal(await ask(redis, "DBSIZE"), 0);
   },
 );
