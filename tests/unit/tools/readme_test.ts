@@ -110,7 +110,7 @@ Deno.test("the README's results agree with the benchmarks, and exceed their nois
     "CPU per GET, pipeline 16": "GET, pipeline 16",
     "CPU per SET, pipeline 16": "SET, pipeline 16",
     "CPU per MGET of 100 keys": "MGET of 100",
-    "CPU per persistent SET of 100 KB": "the same, 100 KB, 8 clients",
+    "CPU per SET of 1 MB": "SET, 1 MB, 8 clients",
     "memory of an empty server": "empty server",
   };
   const rowsOf = (text: string) =>
