@@ -8,6 +8,8 @@ import type { Turns } from "../server/loop_turns.ts";
 /** The approximate CPU time of a request, of an input of a batch, and of a byte of a body. */
 const REQUEST_US = 100, INPUT_US = 20, BYTE_US = 0.002;
 const SLICE_US = 4000;
+/** A batch that repeats one input can have an answer of gigabytes, which its client need not read. */
+const OVERRUN_US_MAX = 16 * SLICE_US;
 /** The time that a batch which has started may work between two calls of `wait()`. */
 export const STEP_MS = 1;
 
@@ -51,6 +53,7 @@ export class RequestPacer {
   async #runSlices(): Promise<void> {
     while (this.#leftUs <= 0) {
       await this.turns.wait();
+      this.#leftUs = Math.max(this.#leftUs, -OVERRUN_US_MAX);
       for (this.#leftUs += SLICE_US; this.#leftUs > 0 && this.#waiting.length > 0;) {
         const { costUs, start } = this.#waiting.shift()!;
         this.#leftUs -= costUs;

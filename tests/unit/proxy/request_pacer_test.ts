@@ -43,3 +43,11 @@ Deno.test("RequestPacer runs a few steps of started batches per turn, before new
   const turns = await Promise.all(starts.map((start) => start.then(() => turn)));
   assert.deepEqual(turns, [0, 0, 0, 0, 2, 1, 1, 1, 1]);
 });
+
+Deno.test("RequestPacer delays a request by only a few turns after a huge answer", async () => {
+  let turn = 0;
+  const pacer = new RequestPacer({ wait: () => setImmediate().then(() => void turn++) });
+  pacer.noteAnswer(2 ** 32);
+  await pacer.admit(0, 0);
+  assert.equal(turn, 17);
+});
