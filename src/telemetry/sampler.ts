@@ -60,7 +60,13 @@ export function startSampling(
   }
   let lastCommands = 0;
   let isEstimating = false, pauseTimer: ReturnType<typeof setTimeout> | undefined;
-  const pause = () => new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS));
+  // Waiting for a long script's locks would keep this worker from answering SCRIPT KILL.
+  const hasLongScript = () => store.longScripts.list(services.config.workerCount).length > 0;
+  const pause = async () => {
+    do await new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS)); while (
+      hasLongScript()
+    );
+  };
   const timer = setInterval(async () => {
     history.add(sampler.take(nowMs()));
     const commands = services.metrics.counter("commands"), isQuiet = commands === lastCommands;
@@ -68,7 +74,7 @@ export function startSampling(
     // With many shards, an estimate can take longer than the interval. Do not start a second one.
     if (isEstimating) return;
     isEstimating = true;
-    if (!isQuiet) await pause();
+    if (!isQuiet || hasLongScript()) await pause();
     await runPaced(estimate(), { sliceMs: isQuiet ? SAMPLE_QUIET_TURN_MS : SAMPLE_TURN_MS, pause });
     isEstimating = false;
   }, HISTORY_SAMPLE_MS);

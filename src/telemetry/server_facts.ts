@@ -29,7 +29,7 @@ export interface SearchIndexNumbers {
 }
 
 export interface ServerFacts {
-  readonly config: { readonly proxyPort: number | null };
+  readonly config: { readonly proxyPort: number | null; readonly workerCount: number };
   readonly settings: Settings;
   /** The WAL ring, or null without persistence. */
   readonly ring: Ring | null;

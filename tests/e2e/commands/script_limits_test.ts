@@ -1,12 +1,15 @@
 // suite: long
 // Scripts under contention, and at the limits of their time, memory and cache.
 import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
+import { HISTORY_SAMPLE_MS } from "../../../src/limits.ts";
 import {
   connect,
   encodeCommand,
   plain,
   type RespClient,
 } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { textOf, withClients } from "./scripts_setup.ts";
 
@@ -50,28 +53,40 @@ Deno.test("scripts with undeclared keys are atomic for readers on all workers", 
   });
 });
 
+async function connectToWorker(port: number, worker: number): Promise<RespClient> {
+  return await until(`a client reaches worker ${worker}`, async () => {
+    const client = await connect(port), line = plain(await client.command("CLIENT", "INFO"));
+    if (String(line).includes(` io-thread=${worker}`)) return client;
+    client.close();
+  });
+}
+
 Deno.test("SCRIPT KILL ends another worker's script, but one that has written runs to the hard limit", async () => {
   await using server = await startServer({ workers: 2 });
-  await withClients(server.port, async ([busy, ...others]) => {
-    let isEnded = false;
-    const ended = busy.command("EVAL", "while true do end", "0").finally(() => isEnded = true);
-    // Only those of another worker are answered while the script runs.
-    const asked = await Promise.all(others.map(async (other) => {
-      while (!isEnded) if (plain(await other.command("SCRIPT", "KILL")) === "+OK") return other;
-      return null;
-    }));
-    const free = asked.find((each) => each !== null)!;
-    assert.match(textOf(await ended), /^ERR Script killed by user with SCRIPT KILL/);
-    await busy.command("CONFIG", "SET", "lua-time-limit", "1500");
-    const script =
-      "redis.call('set', 'a', 1) redis.log(redis.LOG_WARNING, 'has written') while true do end";
-    await busy.send(encodeCommand(["EVAL", script, "0"]));
-    // Until its write, the script can be killed.
-    await server.untilLogged(/has written/);
-    while (!textOf(await free.command("SCRIPT", "KILL")).startsWith("UNKILLABLE "));
-    assert.match(textOf(await busy.reply(60_000)), /hard time limit of 20000 ms/);
-    assert.equal(plain(await busy.command("GET", "a")), "1");
-  });
+  // The first worker also samples keys every second, which must not make it wait for the script.
+  using free = await connectToWorker(server.port, 0);
+  using busy = await connectToWorker(server.port, 1);
+  const kill = () => free.command("SCRIPT", "KILL");
+  await busy.send(encodeCommand(["EVAL", "while true do end", "0"]));
+  await until("the script is killed", async () => plain(await kill()) === "+OK");
+  assert.match(textOf(await busy.reply()), /^ERR Script killed by user with SCRIPT KILL/);
+
+  // The first loop gets the script listed as long before there is a key to sample. The second one
+  // lets it publish that it has written.
+  const script = `
+    for i = 1, 1e7 do end
+    redis.call('set', 'a', 1)
+    for i = 1, 1e7 do end
+    redis.log(redis.LOG_WARNING, 'has written')
+    while true do end`;
+  await busy.send(encodeCommand(["EVAL", script, "0"]));
+  await server.untilLogged(/has written/);
+  for (let i = 0; i < 30; i++) {
+    assert.match(textOf(await kill()), /^UNKILLABLE /);
+    await delay(HISTORY_SAMPLE_MS / 10);
+  }
+  assert.match(textOf(await busy.reply(60_000)), /hard time limit of 20000 ms/);
+  assert.equal(plain(await busy.command("GET", "a")), "1");
   await server.untilLogged(/ERROR .*a script was interrupted after 20000 ms/);
 });
 
