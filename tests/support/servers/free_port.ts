@@ -7,8 +7,11 @@ import { tmpdir } from "node:os";
 const CLAIMS_FOLDER = `${tmpdir()}/mayfly_test_ports_${Deno.uid() ?? 0}`;
 /** Far longer than a server takes to start listening. */
 const CLAIM_MS = 120_000;
-/** Below the ephemeral range, where any outgoing connection could take the port first. */
-const PORTS = { first: 10_000, count: 20_000 };
+/**
+ * Above 10080, the highest port that `fetch()` and browsers refuse to connect to, and below the
+ * ephemeral range, where any outgoing connection could take the port first.
+ */
+const PORTS = { first: 10_081, count: 20_000 };
 
 /** Returns a free local port that no other test has claimed within two minutes. */
 export function freePort(): number {

@@ -9,9 +9,6 @@ import { REFUSED, UNKNOWN } from "../../../src/cluster/replication/replication_l
 import { freePort } from "./server.ts";
 import { until } from "../polling.ts";
 
-const READY_MS = 60_000;
-const LOOK_MS = 50;
-
 /** Text for the configuration file. */
 export interface NatsConfig {
   /** Inside the `jetstream` block. */
@@ -77,15 +74,15 @@ export class NatsServers implements AsyncDisposable {
       })
         .spawn();
     }
-    const endMs = performance.now() + READY_MS;
-    for (const { monitor } of this.#ports) {
-      while (!await isHealthy(monitor)) {
-        if (performance.now() > endMs) {
-          await this.stop();
-          throw new Error("nats-server is not ready in time");
-        }
-        await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    try {
+      for (const [i, { monitor }] of this.#ports.entries()) {
+        const log = () => Deno.readTextFileSync(`${this.directory}/${i}.log`).slice(-3000);
+        const what = () => `nats-server is ready. Its log ends with:\n${log()}`;
+        await until(what, () => healthProblem(monitor), (problem) => problem === null);
       }
+    } catch (error) {
+      await this.stop();
+      throw error;
     }
   }
 
@@ -150,12 +147,11 @@ export async function appendAfter(
   return record !== null && Buffer.compare(record, bytes) === 0 ? last + 1 : REFUSED;
 }
 
-async function isHealthy(port: number): Promise<boolean> {
+async function healthProblem(port: number): Promise<string | null> {
   try {
-    const response = await fetch(`http://127.0.0.1:${port}/healthz`);
-    await response.body?.cancel();
-    return response.ok;
-  } catch {
-    return false;
+    const response = await fetch(`http://127.0.0.1:${port}/healthz`), text = await response.text();
+    return response.ok ? null : text;
+  } catch (error) {
+    return String(error);
   }
 }
