@@ -8,7 +8,7 @@ export interface ToolOutput {
   readonly progress: ((line: string) => void) | null;
 }
 
-/** Ends a tool with an exit code and a one-line message. */
+/** Ends a tool with an exit code and a one-line message. Other errors end it with 1. */
 export class ToolFailure extends Error {
   constructor(readonly exitCode: number, message: string) {
     super(message);

@@ -1,9 +1,6 @@
 // A file that is written under a temporary name and renamed once it is complete.
-import { ToolFailure } from "../tool_failure.ts";
 
-const EXIT_FAILED = 1;
-
-/** The file being written. All errors are thrown as a ToolFailure that names the file. */
+/** The file being written. All errors name the file. */
 export class NewFile implements Disposable {
   readonly #path: string;
   readonly #temporary: string;
@@ -47,7 +44,7 @@ export class NewFile implements Disposable {
       return work();
     } catch (error) {
       const why = (error as Error).message.split("\n")[0];
-      throw new ToolFailure(EXIT_FAILED, `${this.#path} cannot be written: ${why}`);
+      throw new Error(`${this.#path} cannot be written: ${why}`);
     }
   }
 }

@@ -1,10 +1,8 @@
 // Shared parts of the WAL tools: locking a data directory, exit codes and progress reports.
 import { DirectoryDisk, lockDirectory } from "../../wal/disk/disk.ts";
 import { sequenceOfName } from "../../wal/files/segment.ts";
-import { ToolFailure } from "../tool_failure.ts";
 
-/** Exit codes, in addition to 0 for success and 2 for a usage error. */
-export const EXIT_FAILED = 1;
+/** Exit codes, in addition to 0 for success, 1 for a failure and 2 for a usage error. */
 export const EXIT_TORN = 3;
 export const EXIT_CORRUPT = 4;
 
@@ -17,23 +15,19 @@ export interface LockedDirectory extends Disposable {
 
 /** Locks a stopped server's data directory. Throws if it is in use or has no WAL or snapshot. */
 export function openStopped(path: string): LockedDirectory {
-  if (statOf(path)?.isDirectory !== true) {
-    throw new ToolFailure(EXIT_FAILED, `${path} is not a directory`);
-  }
+  if (statOf(path)?.isDirectory !== true) throw new Error(`${path} is not a directory`);
   const directory = lockedForReading(path), names = directory.disk.list().sort();
   const snapshots = names.filter((name) => sequenceOfName(name, "snapshot") !== null);
   const segments = names.filter((name) => sequenceOfName(name, "wal") !== null);
   if (snapshots.length + segments.length > 0) return { ...directory, snapshots, segments };
   directory[Symbol.dispose]();
-  throw new ToolFailure(EXIT_FAILED, `${path} contains no WAL or snapshot files`);
+  throw new Error(`${path} contains no WAL or snapshot files`);
 }
 
 /** Locks a directory that is empty or does not exist yet. Throws otherwise. */
 export function openEmpty(path: string): LockedDirectory {
   const stat = statOf(path);
-  if (stat !== null && !stat.isDirectory) {
-    throw new ToolFailure(EXIT_FAILED, `${path} is not a directory`);
-  }
+  if (stat !== null && !stat.isDirectory) throw new Error(`${path} is not a directory`);
   // Check before locking, which would create a file in an unrelated directory.
   if (stat !== null) requireEmpty(path);
   const directory = locked(path);
@@ -42,9 +36,7 @@ export function openEmpty(path: string): LockedDirectory {
 
 function requireEmpty(path: string): void {
   for (const { name } of Deno.readDirSync(path)) {
-    if (name !== "LOCK") {
-      throw new ToolFailure(EXIT_FAILED, `${path} is not empty: it contains ${name}`);
-    }
+    if (name !== "LOCK") throw new Error(`${path} is not empty: it contains ${name}`);
   }
 }
 
@@ -53,7 +45,7 @@ function locked(path: string): { readonly disk: DirectoryDisk; [Symbol.dispose](
   if ("error" in lock) {
     const why = lock.error.replace(/^--data-dir /, "")
       .replace("another server", "a server").replace(", or choose another directory", "");
-    throw new ToolFailure(EXIT_FAILED, why);
+    throw new Error(why);
   }
   return { disk: new DirectoryDisk(path), [Symbol.dispose]: () => lock.ok.release() };
 }
@@ -70,7 +62,7 @@ function lockedForReading(path: string): ReturnType<typeof locked> {
   const file = Deno.openSync(`${path}/LOCK`, { read: true });
   if (file.tryLockSync(false)) return { disk, [Symbol.dispose]: () => file.close() };
   file.close();
-  throw new ToolFailure(EXIT_FAILED, `${path} is in use by a server: stop it`);
+  throw new Error(`${path} is in use by a server: stop it`);
 }
 
 function statOf(path: string): Deno.FileInfo | null {
@@ -78,7 +70,7 @@ function statOf(path: string): Deno.FileInfo | null {
     return Deno.statSync(path);
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return null;
-    throw new ToolFailure(EXIT_FAILED, `${path} cannot be read: ${(error as Error).message}`);
+    throw new Error(`${path} cannot be read: ${(error as Error).message}`);
   }
 }
 

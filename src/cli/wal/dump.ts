@@ -5,14 +5,7 @@ import type { RecordTarget } from "../../wal/files/frame_records.ts";
 import { recover } from "../../wal/recovery/recovery.ts";
 import { sequenceOfName } from "../../wal/files/segment.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
-import {
-  byteProgress,
-  bytesOf,
-  EXIT_CORRUPT,
-  EXIT_FAILED,
-  EXIT_TORN,
-  openStopped,
-} from "./directory.ts";
+import { byteProgress, bytesOf, EXIT_CORRUPT, EXIT_TORN, openStopped } from "./directory.ts";
 import { tornText } from "./verify.ts";
 
 const FLUSH_CHARS = 65_536;
@@ -31,7 +24,7 @@ export function walDump(path: string, { progress }: ToolOutput): void {
   show(allBytes);
   if ("error" in result) {
     const isNewer = lines.isNewer || result.error.includes(": format version ");
-    throw new ToolFailure(isNewer ? EXIT_FAILED : EXIT_CORRUPT, result.error);
+    throw isNewer ? new Error(result.error) : new ToolFailure(EXIT_CORRUPT, result.error);
   }
   const { cut } = result.ok;
   if (cut !== null) throw new ToolFailure(EXIT_TORN, tornText(path, cut));

@@ -6,8 +6,8 @@ import { DirectoryWriter, type DirectoryWritten } from "../../wal/files/director
 import { readEffectLine } from "../../wal/text/effect_lines.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { LineError, textLines } from "./text_lines.ts";
-import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
-import { byteProgress, EXIT_FAILED, openEmpty } from "./directory.ts";
+import type { ToolOutput } from "../tool_failure.ts";
+import { byteProgress, openEmpty } from "./directory.ts";
 
 /** The highest limits that a server can be configured with. */
 const LIMITS = {
@@ -37,7 +37,7 @@ export function walLoad(source: string, path: string, output: ToolOutput): void 
     } catch (error) {
       writer.abandon();
       if (!(error instanceof LineError)) throw error;
-      throw new ToolFailure(EXIT_FAILED, `${source}, line ${error.lineNumber}: ${error.message}`);
+      throw new Error(`${source}, line ${error.lineNumber}: ${error.message}`);
     } finally {
       progress(allBytes);
     }
@@ -58,9 +58,9 @@ function openSource(path: string): Deno.FsFile {
     if (!file.statSync().isDirectory) return file;
     file.close();
   } catch (error) {
-    throw new ToolFailure(EXIT_FAILED, `${path} cannot be read: ${(error as Error).message}`);
+    throw new Error(`${path} cannot be read: ${(error as Error).message}`);
   }
-  throw new ToolFailure(EXIT_FAILED, `${path} cannot be read: it is a directory`);
+  throw new Error(`${path} cannot be read: it is a directory`);
 }
 
 /** Combines lines with the same sequence number into a WAL record. Renumbers to close gaps. */

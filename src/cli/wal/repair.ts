@@ -14,11 +14,10 @@ import {
   type FileHeader,
   sequenceOfName,
 } from "../../wal/files/segment.ts";
-import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
+import type { ToolOutput } from "../tool_failure.ts";
 import {
   byteProgress,
   bytesOf,
-  EXIT_FAILED,
   type LockedDirectory,
   openEmpty,
   openStopped,
@@ -151,8 +150,7 @@ class Repair {
     } finally {
       file.close();
     }
-    throw new ToolFailure(
-      EXIT_FAILED,
+    throw new Error(
       `${this.#source.disk.path}/${name} contains data that this version cannot read: written by a newer version of mayfly`,
     );
   }

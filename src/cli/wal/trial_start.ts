@@ -9,8 +9,6 @@ import type { DirectoryDisk } from "../../wal/disk/disk.ts";
 import type { RecoveryResult } from "../../wal/recovery/recovery.ts";
 import { createRingMemory, Ring } from "../../wal/ring.ts";
 import { fitReservation, storeOptions } from "../../startup/startup_reservation.ts";
-import { ToolFailure } from "../tool_failure.ts";
-import { EXIT_FAILED } from "./directory.ts";
 
 export interface TrialListener {
   onProgress(doneBytes: number): void;
@@ -27,7 +25,7 @@ export function tryStart(
   listener: TrialListener,
 ): RecoveryResult {
   const fitted = fitReservation({ ...requested, isPersistent: true, dataDir: disk.path });
-  if ("error" in fitted) throw new ToolFailure(EXIT_FAILED, fitted.error);
+  if ("error" in fitted) throw new Error(fitted.error);
   const { config, reservation } = fitted;
   const memory = createStoreMemory({ ...storeOptions(config, reservation), isServing: false });
   return load({

@@ -19,7 +19,6 @@ import {
   byteProgress,
   bytesOf,
   EXIT_CORRUPT,
-  EXIT_FAILED,
   EXIT_TORN,
   type LockedDirectory,
   openStopped,
@@ -55,9 +54,7 @@ export async function walVerify(
   progress(2 * fileBytes);
   for (const line of lines) output.print(`${line}\n`);
   if ("error" in result) {
-    if (newer !== null) {
-      throw new ToolFailure(EXIT_FAILED, `${newer}: written by a newer version of mayfly`);
-    }
+    if (newer !== null) throw new Error(`${newer}: written by a newer version of mayfly`);
     throw new ToolFailure(
       EXIT_CORRUPT,
       result.error.replace("run mayfly wal verify for details, or ", ""),
@@ -128,8 +125,7 @@ function checkWritable(
         "warning: the file system is read-only; copy the files to start a server\n",
       );
     }
-    throw new ToolFailure(
-      EXIT_FAILED,
+    throw new Error(
       `${disk.path} is intact, but cannot be written: ${why}; to check a read-only backup, add --no-load`,
     );
   }
