@@ -75,10 +75,9 @@ function statOf(path: string): Deno.FileInfo | null {
 }
 
 /** Returns the total size of the files. */
-export function bytesOf(disk: DirectoryDisk, names: readonly string[]): number {
-  let bytes = 0;
-  for (const name of names) bytes += Deno.statSync(`${disk.path}/${name}`).size;
-  return bytes;
+export function bytesOf({ disk, snapshots, segments }: LockedDirectory): number {
+  return [...snapshots, ...segments]
+    .reduce((bytes, name) => bytes + Deno.statSync(`${disk.path}/${name}`).size, 0);
 }
 
 const PROGRESS_MS = 200;

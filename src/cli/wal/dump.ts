@@ -13,12 +13,12 @@ const FLUSH_CHARS = 65_536;
 /** Prints all effects up to the first corruption. Fails on a torn write or corruption. */
 export function walDump(path: string, { progress }: ToolOutput): void {
   using directory = openStopped(path);
-  const { disk, snapshots, segments } = directory;
+  const { disk, snapshots } = directory;
   const from = snapshots.length === 0 ? 0 : sequenceOfName(snapshots.at(-1)!, "snapshot")!;
-  const allBytes = bytesOf(disk, [...snapshots, ...segments]);
+  const allBytes = bytesOf(directory);
   // If the output goes to the terminal, the output itself shows the progress.
   const show = byteProgress(Deno.stdout.isTerminal() ? null : progress, "dumping", allBytes);
-  const lines = new EffectLines(from, Deno.stdout);
+  const lines = new EffectLines(from);
   const result = recover(disk, lines, show);
   lines.flush();
   show(allBytes);
@@ -34,14 +34,12 @@ export function walDump(path: string, { progress }: ToolOutput): void {
 class EffectLines implements RecordTarget {
   isNewer = false;
   readonly #from: number;
-  readonly #out: { writeSync(bytes: Uint8Array): number };
   #text = "";
   #bytes: Uint8Array = new Uint8Array(0);
   #reader = new EffectReader(this.#bytes);
 
-  constructor(from: number, out: { writeSync(bytes: Uint8Array): number }) {
+  constructor(from: number) {
     this.#from = from;
-    this.#out = out;
   }
 
   take(
@@ -68,7 +66,7 @@ class EffectLines implements RecordTarget {
   flush(): void {
     let rest = new TextEncoder().encode(this.#text);
     this.#text = "";
-    while (rest.length > 0) rest = rest.subarray(this.#out.writeSync(rest));
+    while (rest.length > 0) rest = rest.subarray(Deno.stdout.writeSync(rest));
   }
 
   readonly #write = (text: string): void => {

@@ -27,7 +27,7 @@ import {
 export function walRepair(path: string, into: string, output: ToolOutput): void {
   using source = openStopped(path);
   using target = openEmpty(into);
-  const allBytes = bytesOf(source.disk, [...source.snapshots, ...source.segments]);
+  const allBytes = bytesOf(source);
   const progress = byteProgress(output.progress, "copying", allBytes);
   const writer = new DirectoryWriter({ disk: target.disk, serverId: serverIdOf(source) });
   try {
@@ -75,7 +75,7 @@ class Repair {
     if (snapshot !== undefined) {
       sequence = sequenceOfName(snapshot, "snapshot")!;
       this.#writer.beginSnapshot();
-      if ((this.#headerOf(snapshot)?.firstSequence ?? sequence) !== sequence) {
+      if ((headerOf(this.#source.disk, snapshot)?.firstSequence ?? sequence) !== sequence) {
         this.#skipMisnamed(snapshot);
       } else {
         const scan = this.#scan(
@@ -110,7 +110,7 @@ class Repair {
   /** Copies a segment's records from `snapshotSequence` on. Returns null if it is unusable. */
   #copySegment(name: string, beginAt: number, snapshotSequence: number): FileScan | null {
     const first = sequenceOfName(name, "wal")!;
-    const header = this.#headerOf(name);
+    const header = headerOf(this.#source.disk, name);
     if (header !== null && header.firstSequence !== first) return this.#skipMisnamed(name);
     if (header !== null && (header.flags & AFTER_FAILURE) !== 0 && first > snapshotSequence) {
       this.skipped.push(
@@ -124,17 +124,6 @@ class Repair {
     return this.#scan(name, (bytes, start, end) => {
       if (sequence++ >= snapshotSequence) this.#writer.record(bytes.subarray(start, end));
     });
-  }
-
-  /** Returns a file's header, or null if it is unreadable. The scan of the file reports why. */
-  #headerOf(name: string): FileHeader | null {
-    const file = this.#source.disk.openToRead(name), bytes = new Uint8Array(FILE_HEADER_BYTES);
-    try {
-      const decoded = decodeFileHeader(bytes.subarray(0, file.read(bytes, 0)));
-      return "ok" in decoded ? decoded.ok : null;
-    } finally {
-      file.close();
-    }
   }
 
   #skipMisnamed(name: string): null {
@@ -169,10 +158,19 @@ class Repair {
 /** Returns the server ID from any intact file header, or else a new ID. */
 function serverIdOf({ disk, snapshots, segments }: LockedDirectory): Uint8Array {
   for (const name of [...snapshots, ...segments].toReversed()) {
-    const file = disk.openToRead(name), bytes = new Uint8Array(FILE_HEADER_BYTES);
-    const decoded = decodeFileHeader(bytes.subarray(0, file.read(bytes, 0)));
-    file.close();
-    if ("ok" in decoded) return decoded.ok.serverId;
+    const header = headerOf(disk, name);
+    if (header !== null) return header.serverId;
   }
   return crypto.getRandomValues(new Uint8Array(16));
+}
+
+/** Returns a file's header, or null if it is unreadable. The scan of the file reports why. */
+function headerOf(disk: LockedDirectory["disk"], name: string): FileHeader | null {
+  const file = disk.openToRead(name), bytes = new Uint8Array(FILE_HEADER_BYTES);
+  try {
+    const decoded = decodeFileHeader(bytes.subarray(0, file.read(bytes, 0)));
+    return "ok" in decoded ? decoded.ok : null;
+  } finally {
+    file.close();
+  }
 }

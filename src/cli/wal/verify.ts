@@ -37,9 +37,9 @@ export async function walVerify(
   output: ToolOutput,
 ): Promise<void> {
   using directory = openStopped(path);
-  const { disk, snapshots, segments } = directory;
+  const { disk } = directory;
   // Each file is read twice: to describe it, and to recover from it.
-  const fileBytes = bytesOf(disk, [...snapshots, ...segments]);
+  const fileBytes = bytesOf(directory);
   const progress = byteProgress(output.progress, "verifying", 2 * fileBytes);
   const { lines, newer } = describeFiles(directory, progress);
   const onProgress = (doneBytes: number) => progress(fileBytes + doneBytes);
