@@ -7,7 +7,7 @@ import {
   endpointOf,
   integerParser,
 } from "./client/client_options.ts";
-import { Connection, withTimeout } from "./client/connection.ts";
+import { askOnce } from "./client/connection.ts";
 
 interface PingOptions extends ClientOptions {
   readonly timeout: number;
@@ -21,11 +21,7 @@ export function pingCommand(print: (text: string) => void): Command {
     .description(SUBCOMMANDS.ping)
     .option("--timeout <ms>", "time limit", integerParser(1, TIMEOUT_MS_MAX), 1000)
     .action(async (options: PingOptions) => {
-      using connection = new Connection(endpointOf(options));
-      const reply = await withTimeout(connection, options.timeout, async () => {
-        await connection.open();
-        return await connection.ask(["PING"]);
-      });
+      const reply = await askOnce(endpointOf(options), ["PING"], options.timeout);
       if (reply !== "PONG") throw new Error(`the server answered ${JSON.stringify(reply)}`);
       print("PONG\n");
     });

@@ -158,11 +158,15 @@ export class Connection implements Disposable {
   }
 }
 
-/** Sends one command on a new connection. */
-export async function askOnce(endpoint: Endpoint, command: readonly string[]): Promise<Reply> {
+/** Sends one command on a new connection. The time limit, if any, includes connecting. */
+export async function askOnce(
+  endpoint: Endpoint,
+  command: readonly string[],
+  timeoutMs?: number,
+): Promise<Reply> {
   using connection = new Connection(endpoint);
-  await connection.open();
-  return await connection.ask(command);
+  const ask = () => connection.open().then(() => connection.ask(command));
+  return await (timeoutMs === undefined ? ask() : withTimeout(connection, timeoutMs, ask));
 }
 
 /** Runs `work`, and closes the connection and throws if it takes longer than `timeoutMs`. */

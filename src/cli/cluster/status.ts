@@ -1,7 +1,7 @@
 // The text of `mayfly cluster status`.
 import { parseRanges, slotCount, SLOTS } from "../../bytes/slots.ts";
 import { counted } from "../../config/counted.ts";
-import { Connection, type Endpoint, withTimeout } from "../client/connection.ts";
+import { askOnce, type Endpoint } from "../client/connection.ts";
 import { type GroupLine, type NodeLine, Topology } from "./topology.ts";
 
 /** The timeout for a node's INFO, so that the status is shown even if a node hangs. */
@@ -45,12 +45,8 @@ function nodeLine({ host, port, isPrimary, health }: NodeLine, info: string): st
 }
 
 /** Returns a node's INFO, or "" on failure. It is needed because heartbeats carry no version. */
-async function infoOf(node: Endpoint): Promise<string> {
-  using connection = new Connection(node);
-  return await withTimeout(connection, INFO_MS_MAX, async () => {
-    await connection.open();
-    return String(await connection.ask(["INFO"]));
-  }).catch(() => "");
+function infoOf(node: Endpoint): Promise<string> {
+  return askOnce(node, ["INFO"], INFO_MS_MAX).then(String, () => "");
 }
 
 function versionOf(info: string): string {
