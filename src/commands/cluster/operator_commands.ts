@@ -5,6 +5,7 @@ import type { ClusterRequest, ClusterResponse, SlotState } from "../../process/c
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 /** A request may wait for the replication log, or for another group's primary. */
 const REQUEST_MS_MAX = 30_000;
@@ -73,14 +74,7 @@ export function recover(c: CommandContext): void {
 export function slotStates(c: CommandContext): void {
   request(c, { type: "slot-states" }, (reply, value) => {
     const states = value as readonly SlotState[];
-    reply.array(states.length);
-    for (const { state, slots, group, move } of states) {
-      reply.array(4);
-      reply.bulkText(state);
-      reply.bulkText(slots);
-      reply.integer(group);
-      reply.integer(move);
-    }
+    writeValue(reply, states.map(({ state, slots, group, move }) => [state, slots, group, move]));
   });
 }
 
@@ -95,8 +89,6 @@ export function backup(c: CommandContext): void {
     return request(c, { type: "backup-start" }, (reply, id) => reply.bulkText(id as string));
   }
   request(c, { type: "backup-read", id: c.argText(2) }, (reply, value) => {
-    const piece = value as Uint8Array | null;
-    if (piece === null) reply.nil();
-    else reply.bulk(piece, 0, piece.length);
+    writeValue(reply, value as Uint8Array | null);
   });
 }

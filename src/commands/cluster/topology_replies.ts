@@ -55,11 +55,7 @@ function writeSlots(reply: CommandContext["reply"], groups: readonly GroupOfSlot
     reply.integer(last);
     for (const { address, node } of members) {
       const [host, port] = hostAndPort(address);
-      reply.array(4);
-      reply.bulkText(host);
-      reply.integer(Number(port));
-      reply.bulkText(node);
-      reply.map(0);
+      writeValue(reply, [host, Number(port), node, {}]);
     }
   }
 }

@@ -2,6 +2,7 @@
 import { listedSlots } from "../context/listed_slots.ts";
 import { BY_FREQUENCY, NO_EVICTION } from "../../config/eviction_policies.ts";
 import { NO_LFU, NO_LRU, SYNTAX } from "../../protocol/error_replies.ts";
+import { writeValue } from "../context/reply_value.ts";
 import { type CommandRow, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { clockKind, idleS, useCount } from "./key_access.ts";
@@ -83,7 +84,6 @@ function stats(c: CommandContext): void {
   const { store, services } = c, totals = store.totals();
   const rss = services.residentBytes();
   let keys = 0;
-  const rows: [string, number, "double"?][] = [];
   for (let number = 0; number < 16; number++) {
     if (totals.usedDatabases & 1 << number) {
       keys += store.entryCounts(number, listedSlots(c)).entries;
@@ -91,30 +91,24 @@ function stats(c: CommandContext): void {
   }
   const dataset = Math.max(0, totals.usedBytes - totals.indexBytes);
   const { metrics } = services;
-  rows.push(
-    ["total.allocated", totals.usedBytes],
-    ["startup.allocated", 0],
-    ["clients.normal", metrics.counter("inputBytesNow") + metrics.counter("outputBytesNow")],
-    ["overhead.hashtable.main", totals.indexBytes],
-    ["overhead.total", totals.indexBytes],
-    ["keys.count", keys],
-    ["keys.bytes-per-key", keys === 0 ? 0 : Math.round(totals.usedBytes / keys)],
-    ["dataset.bytes", dataset],
-    ["dataset.percentage", percentage(dataset, totals.usedBytes), "double"],
-    ["free-pages.bytes", totals.freePageBytes],
-    ["free-slots.bytes", totals.freeSlotBytes],
-    ["log-waiting.bytes", totals.logWaitingBytes],
-    ["client-values.bytes", totals.clientValueBytes],
-    ["allocator.resident", rss],
-    ["fragmentation", percentage(totals.freeSlotBytes, totals.usedBytes), "double"],
-    ["rss-overhead.bytes", Math.max(0, rss - totals.usedBytes)],
-  );
-  c.reply.map(rows.length);
-  for (const [name, value, kind] of rows) {
-    c.reply.bulkText(name);
-    if (kind === "double") c.reply.double(value);
-    else c.reply.integer(value);
-  }
+  writeValue(c.reply, {
+    "total.allocated": totals.usedBytes,
+    "startup.allocated": 0,
+    "clients.normal": metrics.counter("inputBytesNow") + metrics.counter("outputBytesNow"),
+    "overhead.hashtable.main": totals.indexBytes,
+    "overhead.total": totals.indexBytes,
+    "keys.count": keys,
+    "keys.bytes-per-key": keys === 0 ? 0 : Math.round(totals.usedBytes / keys),
+    "dataset.bytes": dataset,
+    "dataset.percentage": () => c.reply.double(percentage(dataset, totals.usedBytes)),
+    "free-pages.bytes": totals.freePageBytes,
+    "free-slots.bytes": totals.freeSlotBytes,
+    "log-waiting.bytes": totals.logWaitingBytes,
+    "client-values.bytes": totals.clientValueBytes,
+    "allocator.resident": rss,
+    "fragmentation": () => c.reply.double(percentage(totals.freeSlotBytes, totals.usedBytes)),
+    "rss-overhead.bytes": Math.max(0, rss - totals.usedBytes),
+  });
 }
 
 function percentage(part: number, whole: number): number {

@@ -9,7 +9,7 @@ import {
   RANGE,
   STREAMS,
 } from "../define_command.ts";
-import { type ReplyMap, writeValue } from "../context/reply_value.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 /** The order in which a command's categories are listed. */
 const CATEGORY_ORDER: readonly Category[] = [
@@ -82,23 +82,14 @@ function legacyKeyRange(specs: readonly KeySpec[]): [number, number, number] {
 
 function writeKeySpec(reply: ReplyWriter, spec: KeySpec): void {
   const { search, keyword, first, last, step } = spec;
-  reply.map(3);
-  reply.bulkText("flags");
-  writeStatuses(reply, spec.flags.split(" "));
-  reply.bulkText("begin_search");
-  if (!spec.isPositionListed) writeSearch(reply, "unknown", {});
-  else if (keyword === "") writeSearch(reply, "index", { index: first });
-  else writeSearch(reply, "keyword", { keyword, startfrom: first });
-  reply.bulkText("find_keys");
-  if (!spec.isPositionListed) writeSearch(reply, "unknown", {});
-  else if (search === COUNTED) {
-    writeSearch(reply, "keynum", { keynumidx: 0, firstkey: 1, keystep: step });
-  } else {
-    const lastkey = search === RANGE && last >= 0 ? last - first : last;
-    writeSearch(reply, "range", { lastkey, keystep: step, limit: search === STREAMS ? 2 : 0 });
-  }
-}
-
-function writeSearch(reply: ReplyWriter, type: string, spec: ReplyMap): void {
-  writeValue(reply, { type, spec });
+  const unknown = spec.isPositionListed ? null : { type: "unknown", spec: {} };
+  const lastkey = search === RANGE && last >= 0 ? last - first : last;
+  const begin = keyword === ""
+    ? { type: "index", spec: { index: first } }
+    : { type: "keyword", spec: { keyword, startfrom: first } };
+  const find = search === COUNTED
+    ? { type: "keynum", spec: { keynumidx: 0, firstkey: 1, keystep: step } }
+    : { type: "range", spec: { lastkey, keystep: step, limit: search === STREAMS ? 2 : 0 } };
+  const flags = () => writeStatuses(reply, spec.flags.split(" "));
+  writeValue(reply, { flags, begin_search: unknown ?? begin, find_keys: unknown ?? find });
 }

@@ -1,6 +1,7 @@
 // DEBUG PROTOCOL, which sends a sample of each RESP type for testing client libraries.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
+import { writeValue } from "../context/reply_value.ts";
 
 /** Redis's samples, except `attrib` and `push`. */
 const KINDS: Readonly<Record<string, (reply: ReplyWriter) => void>> = {
@@ -9,14 +10,8 @@ const KINDS: Readonly<Record<string, (reply: ReplyWriter) => void>> = {
   double: (reply) => reply.double(3.141),
   bignum: (reply) => reply.bigNumber("1234567999999999999999999999999999999"),
   null: (reply) => reply.nil(),
-  array: (reply) => {
-    reply.array(3);
-    for (let i = 0; i < 3; i++) reply.integer(i);
-  },
-  set: (reply) => {
-    reply.set(3);
-    for (let i = 0; i < 3; i++) reply.integer(i);
-  },
+  array: (reply) => writeValue(reply, [0, 1, 2]),
+  set: (reply) => writeValue(reply, new Set([0, 1, 2])),
   map: (reply) => {
     reply.map(3);
     for (let i = 0; i < 3; i++) {

@@ -1,5 +1,6 @@
 // LATENCY and its subcommands: command latency histograms and latency spikes.
 import { toWallMs } from "../../clock.ts";
+import { writeValue } from "../context/reply_value.ts";
 import { type CommandRow, defineCommands } from "../define_command.ts";
 import { firstBucketFromPowerOfTwo, type Latency } from "../../telemetry/histogram.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -24,11 +25,7 @@ function latest(c: CommandContext): void {
     reply.array(events.length);
     for (const { event, maxMs, moments } of events) {
       const last = moments.at(-1)!;
-      reply.array(4);
-      reply.bulkText(event);
-      reply.integer(last.atS);
-      reply.integer(last.ms);
-      reply.integer(maxMs);
+      writeValue(reply, [event, last.atS, last.ms, maxMs]);
     }
   });
 }
@@ -38,12 +35,7 @@ function history(c: CommandContext): void {
   const name = c.argText(2).toLowerCase();
   queryWorkers(c, { resets: null }, (reply, events) => {
     const moments = events.find(({ event }) => event === name)?.moments ?? [];
-    reply.array(moments.length);
-    for (const { atS, ms } of moments) {
-      reply.array(2);
-      reply.integer(atS);
-      reply.integer(ms);
-    }
+    writeValue(reply, moments.map(({ atS, ms }) => [atS, ms]));
   });
 }
 

@@ -4,6 +4,7 @@ import { REQUEST_SYNC } from "../../wal/wal_state.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { waitForReplicas } from "../cluster/replica_wait.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { writeValue } from "../context/reply_value.ts";
 import { SYNC, Wait } from "../context/wait.ts";
 import { defineCommands } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -57,11 +58,7 @@ function waitaof(c: CommandContext): void {
 }
 
 function replySynced(isSynced: boolean): Finish {
-  return (reply) => {
-    reply.array(2);
-    reply.integer(isSynced ? 1 : 0);
-    reply.integer(0);
-  };
+  return (reply) => writeValue(reply, [isSynced ? 1 : 0, 0]);
 }
 
 /**
