@@ -1,12 +1,12 @@
 // What the JSON handlers share: reading a document, and replying for each match of a path.
 import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { JsonError, JsonNode, type JsonType } from "../../json/json_node.ts";
-import type { ParsedPath } from "../../json/path_parser.ts";
+import { type ParsedPath, parsePath } from "../../json/path_parser.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import {} from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { SizeLimit } from "../../json/json_output.ts";
-import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
+import { atomicReplyTooLarge, SYNTAX } from "../../protocol/error_replies.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 
 export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
@@ -130,4 +130,10 @@ export function integerArgument(c: CommandContext, index: number, fallback = NaN
   const value = index < c.argCount ? c.argInteger(index) : fallback;
   if (Number.isNaN(value)) throw new JsonError("ERR value is not an integer or out of range");
   return value;
+}
+
+/** Parses an optional path argument, which defaults to the root. */
+export function pathAt(c: CommandContext, index: number, argCountMax = Infinity): ParsedPath {
+  if (c.argCount > argCountMax) throw new JsonError(SYNTAX);
+  return parsePath(index < c.argCount ? c.argText(index) : ".");
 }

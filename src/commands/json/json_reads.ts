@@ -171,11 +171,6 @@ export function mgetOne(c: CommandContext, index: number): void {
   });
 }
 
-function optionalPath(c: CommandContext, index: number): ParsedPath {
-  if (c.argCount > index + 1) throw new JsonError(SYNTAX);
-  return parsePath(index < c.argCount ? c.argText(index) : ".");
-}
-
 /**
  * Replies with one result per match, or nil for a match of another type. A legacy path replies with
  * the result of its first match.
@@ -218,22 +213,22 @@ export function stringBytes(node: JsonNode): number {
 
 /** JSON.STRLEN key [path] */
 export function strlen(c: CommandContext): void {
-  replyForMatches(c, optionalPath(c, 2), "string", stringBytes);
+  replyForMatches(c, json.pathAt(c, 2, 3), "string", stringBytes);
 }
 
 /** JSON.ARRLEN key [path] */
 export function arrlen(c: CommandContext): void {
-  replyForMatches(c, optionalPath(c, 2), "array", (node) => node.length);
+  replyForMatches(c, json.pathAt(c, 2, 3), "array", (node) => node.length);
 }
 
 /** JSON.OBJLEN key [path] */
 export function objlen(c: CommandContext): void {
-  replyForMatches(c, optionalPath(c, 2), "object", (node) => node.length);
+  replyForMatches(c, json.pathAt(c, 2, 3), "object", (node) => node.length);
 }
 
 /** JSON.OBJKEYS key [path] */
 export function objkeys(c: CommandContext): void {
-  replyForMatches(c, optionalPath(c, 2), "object", namesOf, (names) => {
+  replyForMatches(c, json.pathAt(c, 2, 3), "object", namesOf, (names) => {
     c.reply.array(names.length);
     for (const name of names.children()) c.reply.bulkText(name.string);
   });
@@ -269,7 +264,7 @@ export function arrindex(c: CommandContext): void {
 
 /** JSON.TYPE key [path] */
 export function type(c: CommandContext): void {
-  const path = optionalPath(c, 2), ref = c.findOfType(1, TYPE_JSON);
+  const path = json.pathAt(c, 2, 3), ref = c.findOfType(1, TYPE_JSON);
   const reply = (result: json.Result) =>
     json.writeResult(c.reply, json.isResp3(c) ? [result] : result);
   if (ref === 0) reply(null);
@@ -282,7 +277,7 @@ export function type(c: CommandContext): void {
 
 /** JSON.RESP key [path] */
 export function resp(c: CommandContext): void {
-  const path = optionalPath(c, 2), ref = c.findOfType(1, TYPE_JSON);
+  const path = json.pathAt(c, 2, 3), ref = c.findOfType(1, TYPE_JSON);
   if (ref === 0) c.reply.nil();
   if (ref <= 0) return;
   json.withDocument(c, (root) => {
@@ -296,7 +291,7 @@ export function resp(c: CommandContext): void {
 
 /** JSON.DEBUG MEMORY key [path] */
 export function debugMemory(c: CommandContext): void {
-  const path = optionalPath(c, 3), ref = c.findOfType(2, TYPE_JSON);
+  const path = json.pathAt(c, 3, 4), ref = c.findOfType(2, TYPE_JSON);
   if (ref === 0) json.writeResult(c.reply, path.isLegacy ? 0 : []);
   if (ref <= 0) return;
   json.withDocument(c, (root) => {

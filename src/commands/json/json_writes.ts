@@ -28,11 +28,6 @@ function singleKeyUpdate(event: ChangeEvent, apply: Change["apply"], isBlind = f
   return { event, changes: [{ keyIndex: 1, isBlind, apply }] };
 }
 
-function pathAt(c: CommandContext, index: number, argCountMax = Infinity): ParsedPath {
-  if (c.argCount > argCountMax) throw new JsonError(SYNTAX);
-  return parsePath(index < c.argCount ? c.argText(index) : ".");
-}
-
 /** JSON.SET key path value [NX | XX] [FPHA type] */
 export function set(c: CommandContext): Update {
   let condition = "", round: ((value: number) => number) | undefined;
@@ -47,7 +42,7 @@ export function set(c: CommandContext): Update {
     } else if (condition === "" && (option === "NX" || option === "XX")) condition = option;
     else throw new JsonError(SYNTAX);
   }
-  const path = pathAt(c, 2), parsed = compactJson(c.argBytes(3));
+  const path = json.pathAt(c, 2), parsed = compactJson(c.argBytes(3));
   const value = round === undefined
     ? parsed
     : new CompactJson(operations.roundFloatArrays(parsed.root, round), parsed.depth);
@@ -106,7 +101,7 @@ export function mset(c: CommandContext): Update {
 
 /** JSON.MERGE key path value */
 export function merge(c: CommandContext): Update {
-  const path = pathAt(c, 2),
+  const path = json.pathAt(c, 2),
     patch = compactJson(c.argBytes(3)),
     deletes = patch.root.type === "null";
   const merged = (node: JsonNode | null) =>
@@ -145,7 +140,7 @@ export function merge(c: CommandContext): Update {
 
 /** JSON.DEL key [path]. The key is deleted if the root is deleted or becomes empty. */
 export function del(c: CommandContext): Update {
-  const path = pathAt(c, 2, 3);
+  const path = json.pathAt(c, 2, 3);
   return singleKeyUpdate("json.del", (draft) => {
     const matches = draft.root === null ? [] : outermost(path.select(draft.root));
     const isEmptied = matches.length > 0 &&
@@ -159,7 +154,7 @@ export function del(c: CommandContext): Update {
 
 /** JSON.CLEAR key [path] */
 export function clear(c: CommandContext): Update {
-  const path = pathAt(c, 2, 3);
+  const path = json.pathAt(c, 2, 3);
   return singleKeyUpdate("json.clear", ({ root, edits }) => {
     if (root === null) throw new JsonError(json.NO_KEY);
     const cleared = outermost(path.select(root)).filter((node) =>
@@ -202,7 +197,7 @@ function changeEach<Result extends json.Result>(
 function arithmetic(c: CommandContext, event: ChangeEvent, operator: operations.Operator): Update {
   const operand = compactJson(c.argBytes(3)).root, isResp3 = json.isResp3(c);
   if (!operand.isNumber) throw json.wrongType("number", operand);
-  return changeEach(event, pathAt(c, 2), "number", (node, edits) => {
+  return changeEach(event, json.pathAt(c, 2), "number", (node, edits) => {
     const text = operations.calculate(node, operator, operand);
     edits.replace(node, text);
     return text;
@@ -221,7 +216,7 @@ export const numpowby = (c: CommandContext): Update => arithmetic(c, "json.numpo
 
 /** JSON.TOGGLE key [path] */
 export function toggle(c: CommandContext): Update {
-  const path = pathAt(c, 2, 3);
+  const path = json.pathAt(c, 2, 3);
   return changeEach("json.toggle", path, "boolean", (node, edits) => {
     const value = node.source === "false";
     edits.replace(node, String(value));
@@ -231,7 +226,7 @@ export function toggle(c: CommandContext): Update {
 
 /** JSON.STRAPPEND key [path] string */
 export function strappend(c: CommandContext): Update {
-  const path = c.argCount === 3 ? parsePath(".") : pathAt(c, 2, 4);
+  const path = c.argCount === 3 ? parsePath(".") : json.pathAt(c, 2, 4);
   const added = compactJson(c.argBytes(c.argCount - 1)).root;
   if (!added.isString) throw json.wrongType("string", added);
   const addedBytes = stringBytes(added), content = added.bytes.subarray(1, -1);
@@ -252,7 +247,7 @@ function insertion(c: CommandContext, event: ChangeEvent, first: number, index?:
   );
   const depth = values.reduce((deepest, value) => Math.max(deepest, value.depth), 0);
   const list = new CompactJson(listOf(values.map(({ bytes }) => bytes)), depth);
-  return changeEach(event, pathAt(c, 2), "array", (node, edits) => {
+  return changeEach(event, json.pathAt(c, 2), "array", (node, edits) => {
     const { length } = node, at = index === undefined ? length : index < 0 ? index + length : index;
     if (at < 0 || at > length) throw new JsonError("ERR index out of bounds");
     if (at === length) edits.append(node, list.at(node.depth + 1));
@@ -276,7 +271,7 @@ export function arrpop(c: CommandContext): Update {
   const hasFormat = c.argCount > 3 && c.argIs(2, "FORMAT"), at = hasFormat ? 4 : 2;
   const expansion = hasFormat ? readFormat(c, 3, "STRINGS") : null;
   if (hasFormat && !json.isResp3(c)) throw new JsonError(NEEDS_RESP3);
-  const index = json.integerArgument(c, at + 1, -1), path = pathAt(c, at, at + 2);
+  const index = json.integerArgument(c, at + 1, -1), path = json.pathAt(c, at, at + 2);
   if (expansion !== null && path.isLegacy) {
     throw new JsonError("ERR Legacy paths are supported only with FORMAT STRINGS");
   }
@@ -305,7 +300,7 @@ export function arrpop(c: CommandContext): Update {
 /** JSON.ARRTRIM key path start stop */
 export function arrtrim(c: CommandContext): Update {
   const start = json.integerArgument(c, 3), stop = json.integerArgument(c, 4);
-  return changeEach("json.arrtrim", pathAt(c, 2), "array", (node, edits) => {
+  return changeEach("json.arrtrim", json.pathAt(c, 2), "array", (node, edits) => {
     const { length } = node;
     const [from, to] = [start, stop].map((index) =>
       index < 0 ? Math.max(0, length + index) : index

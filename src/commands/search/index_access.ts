@@ -70,10 +70,6 @@ export function respond(c: CommandContext, handle: () => Finish | Promise<Finish
   else outcome?.(c.reply);
 }
 
-export function isResp3({ session }: CommandContext): boolean {
-  return session.protocolVersion === 3 && !session.speaksJson;
-}
-
 /** Whether EXEC is running the command ahead of its locks, where it can wait. See `asks_nodes`. */
 export function isBeforeExec({ isInTransaction, session }: CommandContext): boolean {
   return !isInTransaction && session.transaction?.isOpen === true;

@@ -3,7 +3,8 @@
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { QueryBudget } from "../../search/query/query_budget.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { isBeforeExec, isResp3 } from "./index_access.ts";
+import { isResp3 } from "../json/json_access.ts";
+import { isBeforeExec } from "./index_access.ts";
 import { mapOf, type Tree, treeBytes, writeTree } from "./search_replies.ts";
 
 /**

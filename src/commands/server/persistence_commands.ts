@@ -24,8 +24,8 @@ export function requestSnapshot(c: CommandContext): Promise<string | null> {
   );
 }
 
-/** Replies once the snapshot is complete. */
-function parkForSnapshot(c: CommandContext): void {
+/** SAVE, COMPACT. Replies once the snapshot is complete. */
+function save(c: CommandContext): void {
   if (!isPersistenceOn(c)) return c.reply.error(PERSISTENCE_OFF);
   c.park(
     requestSnapshot(c).then((error): Finish => (reply) => {
@@ -33,11 +33,6 @@ function parkForSnapshot(c: CommandContext): void {
       else reply.error(`ERR ${error}`);
     }),
   );
-}
-
-/** SAVE, COMPACT */
-function save(c: CommandContext): void {
-  parkForSnapshot(c);
 }
 
 /** BGSAVE [SCHEDULE] */
