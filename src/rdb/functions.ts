@@ -1,6 +1,8 @@
 // The payload of FUNCTION DUMP and FUNCTION RESTORE: the code of all libraries, with the same
 // footer as DUMP.
-import { openPayload, RDB_VERSION, withFooter, WRONG_PAYLOAD } from "./payload.ts";
+import { dataViewOf } from "../bytes/pooled_arrays.ts";
+import { FOOTER_BYTES, isFooterValid } from "./footer.ts";
+import { RDB_VERSION, withFooter, WRONG_PAYLOAD } from "./payload.ts";
 import { RdbReader } from "./reader.ts";
 import { RdbWriter } from "./writer.ts";
 import { RESTORED_LIBRARIES_BYTES_MAX, RESTORED_LIBRARIES_MAX } from "../limits.ts";
@@ -26,15 +28,10 @@ export function readFunctions(
   payload: Uint8Array,
   unpackedBytesMax: number,
 ): readonly Uint8Array[] | string {
-  const opened = openPayload(payload);
-  if (opened === null) return WRONG_PAYLOAD;
-  const { view, end } = opened, codes: Uint8Array[] = [];
-  const reader = new RdbReader(
-    view,
-    0,
-    end,
-    Math.min(unpackedBytesMax, RESTORED_LIBRARIES_BYTES_MAX),
-  );
+  const end = payload.length - FOOTER_BYTES, codes: Uint8Array[] = [];
+  if (end < 0 || !isFooterValid(payload, 0, end)) return WRONG_PAYLOAD;
+  const bytesMax = Math.min(unpackedBytesMax, RESTORED_LIBRARIES_BYTES_MAX);
+  const reader = new RdbReader(dataViewOf(payload), 0, end, bytesMax);
   while (reader.at < end) {
     const type = payload[reader.at++];
     if (type === OLD_LIBRARY) return "Pre-release function format not supported";

@@ -84,11 +84,7 @@ export class RestoredElements {
   }
 
   /** A copy of each element. Iterating moves the cursor. */
-  get elements(): Iterable<Uint8Array> {
-    return this.#copies();
-  }
-
-  *#copies(): Generator<Uint8Array, void> {
+  *elements(): Generator<Uint8Array, void> {
     const { element } = this;
     for (this.rewind(); this.next();) yield pooledCopy(element.bytes, element.start, element.end);
   }

@@ -16,7 +16,14 @@ import {
   writeJson,
 } from "./module.ts";
 import { PayloadOverLimit, RdbReader } from "./reader.ts";
-import { isSetType, type MemberCursor, readSet, type SetMembers, writeSet } from "./set.ts";
+import {
+  beginSet,
+  isSetType,
+  type MemberCursor,
+  readSet,
+  type SetMembers,
+  writeMembers,
+} from "./set.ts";
 import { isSortedSetType, readSortedSet, type RestoredScores } from "./sorted_set.ts";
 import { isStreamType, readStream, type RestoredStream } from "./stream.ts";
 import { RdbWriter } from "./writer.ts";
@@ -101,7 +108,9 @@ export function hashPayload(fields: FieldCursor, initialBytes?: number): Uint8Ar
 /** Like `hashPayload()`, for a set. `count` is its number of members, and must be positive. */
 export function setPayload(members: MemberCursor, count: number): Uint8Array {
   const writer = payloadWriter();
-  writeSet(writer, members, count);
+  beginSet(writer, count);
+  members.rewind();
+  writeMembers(writer, members);
   return withFooter(writer, RDB_VERSION);
 }
 
@@ -162,13 +171,6 @@ function readValue(
     : type === TYPE_MODULE
     ? readModule(reader)
     : new UnknownType(type, foreignTypeName(type, version));
-}
-
-/** Verifies the checksum, and returns the offset of the footer. Returns null on a mismatch. */
-export function openPayload(payload: Uint8Array): { view: DataView; end: number } | null {
-  const end = payload.length - FOOTER_BYTES;
-  if (end < 0 || !isFooterValid(payload, 0, end)) return null;
-  return { view: new DataView(payload.buffer, payload.byteOffset, payload.length), end };
 }
 
 /** Returns the written bytes, followed by space for the footer. */

@@ -55,13 +55,6 @@ export function readSet(reader: RdbReader, type: number): SetMembers | null {
     : new SetMembers(members.length, null, members);
 }
 
-/** Writes the type byte and the members. */
-export function writeSet(writer: RdbWriter, members: MemberCursor, count: number): void {
-  beginSet(writer, count);
-  members.rewind();
-  writeMembers(writer, members);
-}
-
 /** Writes the header that precedes the members. */
 export function beginSet(writer: RdbWriter, count: number): void {
   writer.byte(TYPE_SET);

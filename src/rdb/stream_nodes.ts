@@ -65,8 +65,9 @@ export class NodeWriter {
     const ms = (id.msHigh - first.msHigh) * WORD_RANGE + (id.msLow - first.msLow);
     const seq = (id.seqHigh - first.seqHigh) * WORD_RANGE + (id.seqLow - first.seqLow);
     this.#estimatedBytes += entry.stringBytes + stringCount * 2 + 8;
+    const isSafe = Number.isSafeInteger(ms) && Number.isSafeInteger(seq);
     const isFull = this.#count === NODE_ENTRIES_MAX || this.#estimatedBytes > NODE_BYTES_MAX;
-    if (this.#count > 0 && (isFull || !isSafe(ms) || !isSafe(seq))) return false;
+    if (this.#count > 0 && (isFull || !isSafe)) return false;
     const isSame = this.#hasNamesOf(entry), fields = stringCount >> 1;
     listpack.integer(isSame ? SAME_FIELDS : 0);
     listpack.integer(ms);
@@ -105,10 +106,6 @@ function isEqual(
   if (end - start !== otherEnd - at) return false;
   while (start < end) if (bytes[start++] !== other[at++]) return false;
   return true;
-}
-
-function isSafe(number: number): boolean {
-  return Math.abs(number) <= Number.MAX_SAFE_INTEGER;
 }
 
 /** The entries of a payload. `next()` also returns false at a malformed node. */

@@ -68,7 +68,7 @@ export function digestOf(payload: Uint8Array, horizonMs: number): ValueDigest {
   let digest: ValueDigest;
   if (value instanceof RestoredElements) {
     digest = new ValueDigest("a list");
-    for (const element of value.elements) digest.add([String(digest.count), element]);
+    for (const element of value.elements()) digest.add([String(digest.count), element]);
   } else if (value instanceof SetMembers) {
     digest = new ValueDigest("a set");
     for (value.rewind(); value.next();) digest.add([value]);

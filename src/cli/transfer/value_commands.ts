@@ -41,7 +41,7 @@ export function commandsFor(
   const value = readPayload(payload, Infinity);
   if (value instanceof RestoredStream) return streamCommands(key, value);
   if (value instanceof RestoredElements) {
-    return joined(Iterator.from(value.elements).map((element) => ["RPUSH", key, element]));
+    return joined(value.elements().map((element) => ["RPUSH", key, element]));
   }
   if (value instanceof SetMembers) {
     return joined(each(value, () => ["SADD", key, copyOf(value)]));

@@ -10,7 +10,7 @@ const decoder = new TextDecoder();
 function read(payload: Uint8Array): unknown {
   const value = readPayload(payload, 100_000);
   return value instanceof RestoredElements
-    ? Array.from(value.elements, (element) => decoder.decode(element))
+    ? Array.from(value.elements(), (element) => decoder.decode(element))
     : value;
 }
 
