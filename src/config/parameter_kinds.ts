@@ -31,20 +31,11 @@ export function changeable(
   get: () => number,
   apply: (value: number) => string | void,
 ): Parameter {
-  return numeric(name, live, get, (value) => apply(Number(value)));
+  return exactlyChangeable(name, live, get, (value) => apply(Number(value)));
 }
 
-/** Creates a numeric parameter whose value is a bigint, so that it is exact above 2^53. */
+/** Like `changeable()`, but `apply` gets a bigint if a number would be rounded. */
 export function exactlyChangeable(
-  name: string,
-  live: LiveValue,
-  get: () => number | bigint,
-  apply: (value: bigint) => string | void,
-): Parameter {
-  return numeric(name, live, get, (value) => apply(BigInt(value)));
-}
-
-function numeric(
   name: string,
   { read, write }: LiveValue,
   get: () => number | bigint,

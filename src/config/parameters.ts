@@ -52,16 +52,10 @@ export function listParameters(
       ...flag === undefined ? {} : { flag },
     }))
   );
-  const own: Readonly<Record<string, Parameter>> = {
+  const own: Readonly<Record<string, Partial<Parameter>>> = {
     "maxmemory": maxmemory(settings, config, maxmemoryBytesCeiling),
     "maxclients": maxclients(settings, clientsAllowed),
     "notify-keyspace-events": {
-      ...changeable(
-        "notify-keyspace-events",
-        EVENT_CLASSES,
-        () => settings.eventClasses,
-        (classes) => void (settings.eventClasses = classes),
-      ),
       flagText: () => EVENT_CLASSES.write(settings.eventClasses) || "none",
     },
     // The store is sized for the limit at startup, so the limit cannot be raised above that.

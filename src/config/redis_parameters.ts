@@ -251,7 +251,7 @@ export function redisParameters(values: RememberedValues): readonly Parameter[] 
   return [
     ...ROWS.flatMap(({ names, live }, index) => {
       const aliases = names.split(" ");
-      const set = (value: bigint) => values.remember(index, value);
+      const set = (value: number | bigint) => values.remember(index, BigInt(value));
       return aliases.map((name) => ({
         ...exactlyChangeable(name, live, () => values.remembered(index), set),
         aliases,

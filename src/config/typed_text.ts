@@ -92,18 +92,12 @@ export function decodeText(
 
 /** Encodes `text` with the encoding and byte order mark of the file contents `before`. */
 export function encodeLike(before: Uint8Array, text: string): Uint8Array {
-  const { name, markBytes } = encodingOf(before), mark = before.subarray(0, markBytes);
-  if (name === "utf-8") return joined(mark, new TextEncoder().encode(text));
+  const { name, markBytes } = encodingOf(before);
+  if (markBytes > 0) text = `\ufeff${text}`;
+  if (name === "utf-8") return new TextEncoder().encode(text);
   const body = new DataView(new ArrayBuffer(text.length * 2));
   for (let i = 0; i < text.length; i++) {
     body.setUint16(i * 2, text.charCodeAt(i), name === "utf-16le");
   }
-  return joined(mark, new Uint8Array(body.buffer));
-}
-
-function joined(head: Uint8Array, tail: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(head.length + tail.length);
-  bytes.set(head);
-  bytes.set(tail, head.length);
-  return bytes;
+  return new Uint8Array(body.buffer);
 }
