@@ -28,7 +28,7 @@ export function hasScanner(): boolean {
 }
 
 function createScanner(): Scanner {
-  const code = Uint8Array.from(atob(CONTAINER_END_CODE), (char) => char.charCodeAt(0));
+  const code = Uint8Array.fromBase64(CONTAINER_END_CODE);
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code));
   const window = new Uint8Array((exports.memory as WebAssembly.Memory).buffer);
   return { ...exports as unknown as Scanner, window };

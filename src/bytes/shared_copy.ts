@@ -110,7 +110,7 @@ export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
  * thread's local memory.
  */
 export function instantiate(base64: string, memory?: WebAssembly.Memory): WebAssembly.Exports {
-  const code = Uint8Array.from(atob(base64), (each) => each.charCodeAt(0));
+  const code = Uint8Array.fromBase64(base64);
   const imports = { shared: { memory: memory! }, own: { memory: own ??= createLocalMemory() } };
   return new WebAssembly.Instance(new WebAssembly.Module(code), imports).exports;
 }

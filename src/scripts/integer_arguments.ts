@@ -60,9 +60,7 @@ let module: WebAssembly.Module | null = null;
 /** Replaces the functions in the open standard libraries with their wrappers. */
 export function wrapIntegerArguments(lua: LuaMachine): void {
   const { api, main } = lua, table = api.__indirect_function_table;
-  module ??= new WebAssembly.Module(
-    Uint8Array.from(atob(INTEGER_ARGUMENTS_CODE), (each) => each.charCodeAt(0)),
-  );
+  module ??= new WebAssembly.Module(Uint8Array.fromBase64(INTEGER_ARGUMENTS_CODE));
   for (const [path, wrapped] of Object.entries(WRAPPED)) {
     const { first = 0, last = 0, countMin = 0, isPosition = false, wide } = wrapped;
     const [name, library = "_G"] = path.split(".").reverse();

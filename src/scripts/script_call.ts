@@ -21,7 +21,7 @@ export type ScriptCall = (
 ) => number;
 
 export function createScriptCall(lua: LuaApi): ScriptCall {
-  const bytes = Uint8Array.from(atob(SCRIPT_CALL_CODE), (each) => each.charCodeAt(0));
+  const bytes = Uint8Array.fromBase64(SCRIPT_CALL_CODE);
   const module = new WebAssembly.Module(bytes);
   return new WebAssembly.Instance(module, { lua: { ...lua } }).exports.run as ScriptCall;
 }

@@ -47,7 +47,7 @@ export function createTextSearch(lua: LuaMachine, tableIndex: number): LuaFuncti
     return 1;
   };
   const [searchIndex] = lua.addFunctions([search]), table = api.__indirect_function_table;
-  const code = Uint8Array.from(atob(TEXT_SEARCH_CODE), (each) => each.charCodeAt(0));
+  const code = Uint8Array.fromBase64(TEXT_SEARCH_CODE);
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code), {
     lua: { ...api },
     host: { place: tableIndex, search: table.get(searchIndex)! },

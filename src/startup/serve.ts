@@ -101,7 +101,7 @@ export async function serve(
       clientCapacity: clients.capacity,
       maxmemoryBytesCeiling: maxmemoryCeiling(reservation),
       startedAtMs,
-      runId: createRunId(),
+      runId: crypto.getRandomValues(new Uint8Array(20)).toHex(),
     },
     settings,
     logger,
@@ -210,9 +210,4 @@ function logStartup(config: Config, settings: Settings, ring: Ring | null, logge
     lacksTracing: isTracingIgnored(),
   });
   for (const line of lines) logger.info(line);
-}
-
-function createRunId(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(20));
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

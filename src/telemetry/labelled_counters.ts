@@ -62,9 +62,8 @@ export class LabelledCounters<Name extends string = string> {
     const names = this.#names, copy = () => this.#copyCounted();
     const slots = readSequenced(this.#words, SEQUENCE, READ_TRIES_MAX, copy)?.value ?? [];
     for (const { value, cells } of slots) {
-      const sum = sums.get(value) ?? {} as Record<Name, number>;
+      const sum = sums.getOrInsert(value, {} as Record<Name, number>);
       names.forEach((name, i) => sum[name] = (sum[name] ?? 0) + cells[i]);
-      sums.set(value, sum);
     }
   }
 

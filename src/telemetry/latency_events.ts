@@ -50,8 +50,7 @@ export class LatencyEvents {
     const threshold = this.thresholdMs();
     if (threshold === 0 || ms < threshold) return;
     const whole = Math.floor(ms), atS = Math.floor(toWallMs(nowMs) / 1000);
-    let history = this.#histories.get(event);
-    if (history === undefined) this.#histories.set(event, history = { maxMs: 0, moments: [] });
+    const history = this.#histories.getOrInsert(event, { maxMs: 0, moments: [] });
     history.maxMs = Math.max(history.maxMs, whole);
     const last = history.moments.at(-1);
     if (last?.atS === atS) history.moments.pop();
@@ -83,8 +82,7 @@ export function mergeEvents(answers: readonly (readonly EventHistory[])[]): Even
   if (answers.every(({ length }) => length === 0)) return [];
   const merged = new Map<LatencyEvent, { maxMs: number; bySecond: Map<number, number> }>();
   for (const { event, maxMs, moments } of answers.flat()) {
-    let each = merged.get(event);
-    if (each === undefined) merged.set(event, each = { maxMs: 0, bySecond: new Map() });
+    const each = merged.getOrInsert(event, { maxMs: 0, bySecond: new Map() });
     each.maxMs = Math.max(each.maxMs, maxMs);
     for (const { atS, ms } of moments) {
       each.bySecond.set(atS, Math.max(ms, each.bySecond.get(atS) ?? 0));

@@ -69,8 +69,7 @@ export class ClusterTarget {
   }
 
   #targetOf(node: Endpoint): ImportTarget {
-    const target = this.#targets.get(node.name) ?? new ImportTarget(node, this.tally, this.options);
-    this.#targets.set(node.name, target);
-    return target;
+    const create = () => new ImportTarget(node, this.tally, this.options);
+    return this.#targets.getOrInsertComputed(node.name, create);
   }
 }

@@ -17,13 +17,12 @@ export class SkippedKeys {
     if (database !== 0) reason += ` (database ${database})`;
     if (!this.#reasons.has(reason) && this.#reasons.size >= REASONS_MAX) reason = "other errors";
     if (!this.#reasons.has(reason)) this.onNewReason(reason, key);
-    const known = this.#reasons.get(reason) ?? { count: 0, keys: [] };
+    const known = this.#reasons.getOrInsert(reason, { count: 0, keys: [] });
     this.count++;
     known.count++;
     if (known.keys.length < LISTED_KEYS_MAX && !known.keys.includes(JSON.stringify(key))) {
       known.keys.push(JSON.stringify(key));
     }
-    this.#reasons.set(reason, known);
   }
 
   /** Returns one line per reason. */

@@ -102,8 +102,7 @@ export class Heartbeats {
   /** Records a heartbeat. Returns whether the topology has changed. */
   onHeartbeat(heartbeat: Heartbeat, group: number, nowMs: number): boolean {
     if (group !== this.#options.group) {
-      const members = this.#otherGroups.get(group) ?? new Membership();
-      this.#otherGroups.set(group, members);
+      const members = this.#otherGroups.getOrInsertComputed(group, () => new Membership());
       return members.onHeartbeat(heartbeat, nowMs);
     }
     const hasChanged = this.members.onHeartbeat(heartbeat, nowMs);

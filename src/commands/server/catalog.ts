@@ -27,8 +27,7 @@ const ALL_INFO: Uint8Array[] = [], ALL_NAMES: Uint8Array[] = [];
 const descriptions = new Map<Command, Record<"info" | "docs", Uint8Array[]>>();
 
 function cachesOf(command: Command): Record<"info" | "docs", Uint8Array[]> {
-  if (!descriptions.has(command)) descriptions.set(command, { info: [], docs: [] });
-  return descriptions.get(command)!;
+  return descriptions.getOrInsertComputed(command, () => ({ info: [], docs: [] }));
 }
 
 function replyConstant(

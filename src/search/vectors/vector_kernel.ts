@@ -41,7 +41,7 @@ export class VectorKernel {
   private constructor(memory: IndexMemory) {
     const page = memory.takePages(1);
     if (page === 0) throw new SearchError("OOM the memory reserved for search indexes is full");
-    const code = Uint8Array.from(atob(VECTOR_KERNEL_CODE), (char) => char.charCodeAt(0));
+    const code = Uint8Array.fromBase64(VECTOR_KERNEL_CODE);
     const imports = { memory: { index: memory.memory } };
     const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code), imports);
     this.#exports = exports as unknown as Exports;

@@ -59,9 +59,7 @@ export function documentPage(openApi: object): string {
   for (const [path, methods] of Object.entries(document.paths ?? {})) {
     for (const [method, operation] of Object.entries(methods)) {
       const tag = operation.tags?.[0] ?? "";
-      const articles = byTag.get(tag) ?? [];
-      articles.push(operationPart(method.toUpperCase(), path, operation));
-      byTag.set(tag, articles);
+      byTag.getOrInsert(tag, []).push(operationPart(method.toUpperCase(), path, operation));
     }
   }
   const sections = [...byTag].map(([tag, articles]) =>

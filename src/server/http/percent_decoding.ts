@@ -1,4 +1,5 @@
 // The parts of a URL. Percent-encoded text is decoded to bytes, which need not be UTF-8.
+import { hexDigit } from "../../bytes/hexadecimal.ts";
 
 const PERCENT = 37;
 const PLUS = 43;
@@ -26,7 +27,7 @@ function decode(text: string, plusIsBlank: boolean, isStrict: boolean): Uint8Arr
   for (let i = 0; i < bytes.length; i++) {
     const byte = bytes[i];
     if (byte === PERCENT) {
-      const high = digit(bytes[i + 1]), low = digit(bytes[i + 2]);
+      const high = hexDigit(bytes[i + 1] ?? 0), low = hexDigit(bytes[i + 2] ?? 0);
       if (high >= 0 && low >= 0) {
         bytes[length++] = high * 16 + low;
         i += 2;
@@ -37,14 +38,6 @@ function decode(text: string, plusIsBlank: boolean, isStrict: boolean): Uint8Arr
     bytes[length++] = byte === PLUS && plusIsBlank ? SPACE : byte;
   }
   return bytes.subarray(0, length);
-}
-
-/** Returns the value of a hexadecimal digit, or −1. */
-function digit(code: number | undefined): number {
-  if (code === undefined) return -1;
-  if (code >= 48 && code <= 57) return code - 48;
-  const letter = code | 32;
-  return letter >= 97 && letter <= 102 ? letter - 87 : -1;
 }
 
 /** Returns the undecoded value of the first parameter with this name, or null. */
