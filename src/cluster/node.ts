@@ -46,7 +46,6 @@ export class Node implements StateActions {
   readonly switchOver: SwitchOver;
   readonly #options: NodeOptions;
   readonly #heartbeats: Heartbeats;
-  readonly #batcher: Batcher;
   readonly #sender: BatchSender;
   readonly #applier: Applier;
   readonly #catalog: Catalog;
@@ -86,7 +85,7 @@ export class Node implements StateActions {
       randomId: () => crypto.getRandomValues(new BigUint64Array(1))[0]!,
     });
     driver.attach(member);
-    const batcher = this.#batcher = new Batcher(ring, options.parts, options.recordBytesMax);
+    const batcher = new Batcher(ring, options.parts, options.recordBytesMax);
     const sender = this.#sender = new BatchSender({
       ...options,
       member,

@@ -13,7 +13,7 @@ export type Pieces = AsyncGenerator<Uint8Array<ArrayBuffer>, void, void>;
 
 interface Download {
   takenAtMs: number;
-  readonly end: (error: Error) => void;
+  end: (error: Error) => void;
 }
 
 export class Downloads {
@@ -46,22 +46,18 @@ export class Downloads {
   ): ReadableStream<Uint8Array<ArrayBuffer>> {
     const open = this.#open, counters = this.#counters, turns = this.#turns;
     const endHold = heldBytes > 0 ? this.budget.hold(heldBytes) : null;
-    let isOver = false;
     counters[COUNTER.outputBytesNow] += heldBytes;
     const finish = () => {
-      if (isOver) return;
-      isOver = true;
-      open.delete(download);
+      if (!open.delete(download)) return;
       counters[COUNTER.outputBytesNow] -= heldBytes;
       release();
       endHold?.();
     };
-    let end: (error: Error) => void = () => {};
-    const download: Download = { takenAtMs: performance.now(), end: (error) => end(error) };
+    const download: Download = { takenAtMs: performance.now(), end: () => {} };
     open.add(download);
     return new ReadableStream({
       start(controller) {
-        end = (error) => {
+        download.end = (error) => {
           controller.error(error);
           finish();
         };
@@ -69,7 +65,7 @@ export class Downloads {
       async pull(controller) {
         download.takenAtMs = performance.now();
         const { done, value } = await pieces.next();
-        if (isOver) return;
+        if (!open.has(download)) return;
         if (done) {
           finish();
           controller.close();
