@@ -1,11 +1,12 @@
 // The ReplyWriter that encodes replies as JSON.
+import { encodeLossless } from "../bytes/lossless_utf8.ts";
 import { joinPieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";
 import { quotedBytes } from "../bytes/json_text.ts";
 import { isPlain, lastSpecialBits, specialBits } from "../bytes/json_words.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
-import { clampLength, copyBytes, PIECE_BYTES_MAX, utf8 } from "./reply_copy.ts";
+import { clampLength, copyBytes, PIECE_BYTES_MAX } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
 /**
@@ -102,7 +103,7 @@ export class JsonWriter implements ReplyWriter {
 
   /** Appends ASCII JSON text that is not a reply. No array or map may be open. */
   raw(json: string): void {
-    this.#literal(utf8(json));
+    this.#literal(encodeLossless(json));
   }
 
   /** False if a command has failed in the middle of an array or map. */
@@ -148,11 +149,11 @@ export class JsonWriter implements ReplyWriter {
       this.#beginReply(1);
       this.errorText = text;
       this.isAscii = false;
-      this.#literal(utf8(JSON.stringify(text)));
+      this.#literal(encodeLossless(JSON.stringify(text)));
     } else {
       this.#beginUnquoted();
       this.isAscii = false;
-      this.#literal(utf8(`{"error":${JSON.stringify(text)}}`));
+      this.#literal(encodeLossless(`{"error":${JSON.stringify(text)}}`));
     }
     this.#end();
   }
@@ -184,7 +185,7 @@ export class JsonWriter implements ReplyWriter {
   }
 
   bulkText(text: string): void {
-    const bytes = utf8(text);
+    const bytes = encodeLossless(text);
     this.bulk(bytes, 0, bytes.length);
   }
 
@@ -275,7 +276,7 @@ export class JsonWriter implements ReplyWriter {
   /** Writes an unquoted token: a number or a boolean. */
   #word(json: string): void {
     this.#beginElement();
-    this.#literal(utf8(json));
+    this.#literal(encodeLossless(json));
     this.#end();
   }
 
@@ -312,7 +313,7 @@ export class JsonWriter implements ReplyWriter {
     if (done === 0) return;
     if (this.#isMap[depth] === SPLIT_ENTRY) {
       this.#isMap[depth] = 1;
-      return this.#literal(utf8(`,"value:${done >> 1}":`));
+      return this.#literal(encodeLossless(`,"value:${done >> 1}":`));
     }
     const out = this.out;
     out.ensure(1);
@@ -328,7 +329,7 @@ export class JsonWriter implements ReplyWriter {
     this.#beginElement();
     if (!this.#isName()) return;
     this.#isMap[this.#depth] = SPLIT_ENTRY;
-    this.#literal(utf8(`"key:${this.#written[this.#depth] >> 1}":`));
+    this.#literal(encodeLossless(`"key:${this.#written[this.#depth] >> 1}":`));
   }
 
   #beginReply(frameIndex: 0 | 1): void {
@@ -403,7 +404,7 @@ export class JsonWriter implements ReplyWriter {
     }
     this.isAscii = false;
     // Copy first, because TextDecoder does not accept shared memory.
-    this.#literal(utf8(quotedBytes(bytes.slice(start, start + length), this.#isName())));
+    this.#literal(encodeLossless(quotedBytes(bytes.slice(start, start + length), this.#isName())));
   }
 
   #literal(bytes: Uint8Array): void {
@@ -413,9 +414,9 @@ export class JsonWriter implements ReplyWriter {
   }
 }
 
-const NULL = utf8("null");
-const NULL_NAME = utf8('"null"');
+const NULL = encodeLossless("null");
+const NULL_NAME = encodeLossless('"null"');
 
 function frameBytes({ result, error, end }: JsonFrame): readonly Uint8Array[] {
-  return [utf8(result), utf8(error), utf8(end)];
+  return [encodeLossless(result), encodeLossless(error), encodeLossless(end)];
 }

@@ -1,8 +1,9 @@
 // The ReplyWriter for HTTP bodies that consist of one raw value.
+import { encodeLossless } from "../bytes/lossless_utf8.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { WORD_PADDING_BYTES } from "../limits.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
-import { clampLength, copyBytes, copyWords, PIECE_BYTES_MAX, utf8 } from "./reply_copy.ts";
+import { clampLength, copyBytes, copyWords, PIECE_BYTES_MAX } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
 /**
@@ -95,7 +96,7 @@ export class RawWriter implements ReplyWriter {
   }
 
   bulkText(text: string): void {
-    const bytes = utf8(text);
+    const bytes = encodeLossless(text);
     this.bulk(bytes, 0, bytes.length);
   }
 

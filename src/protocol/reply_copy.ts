@@ -109,8 +109,3 @@ export function copyLineText(out: ReplyBuffer, text: string, extra: number): voi
   out.write(encoded, 0, encoded.length);
   out.ensure(extra);
 }
-
-/** Encodes `text` as UTF-8, restoring any invalid bytes that `decodeLossless()` preserved. */
-export function utf8(text: string): Uint8Array {
-  return encodeLossless(text);
-}

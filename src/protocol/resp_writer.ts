@@ -2,6 +2,7 @@
 //
 // One class serves both. A second would make every reply call polymorphic, and the hot paths are
 // identical.
+import { encodeLossless } from "../bytes/lossless_utf8.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { DOUBLE_BYTES_MAX, writeDouble } from "../bytes/double_format.ts";
 import {
@@ -19,7 +20,6 @@ import {
   copyLineText,
   copyWords,
   PIECE_BYTES_MAX,
-  utf8,
 } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
@@ -139,7 +139,7 @@ export class RespWriter implements ReplyWriter {
       if (copyAscii(out, text)) return crlf(out, out.position);
       out.position = start;
     }
-    const bytes = utf8(text);
+    const bytes = encodeLossless(text);
     this.bulk(bytes, 0, bytes.length);
   }
 
@@ -272,7 +272,7 @@ export class RespWriter implements ReplyWriter {
 
   verbatim(text: string): void {
     if (!this.#isResp3) return this.bulkText(text);
-    const out = this.out, bytes = utf8(VERBATIM_FORMAT + text);
+    const out = this.out, bytes = encodeLossless(VERBATIM_FORMAT + text);
     out.ensure(FRAME_BYTES_MAX);
     header(out, EQUALS, bytes.length);
     out.write(bytes, 0, bytes.length);

@@ -1,16 +1,10 @@
 // The ReplyWriter for the plain text protocol, which is meant for nc and for people.
+import { encodeLossless } from "../bytes/lossless_utf8.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
-import {
-  clampLength,
-  copyBytes,
-  copyLineText,
-  copyWords,
-  PIECE_BYTES_MAX,
-  utf8,
-} from "./reply_copy.ts";
+import { clampLength, copyBytes, copyLineText, copyWords, PIECE_BYTES_MAX } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
 const SPACE = 32;
@@ -106,7 +100,7 @@ export class TextWriter implements ReplyWriter {
   }
 
   bulkText(text: string): void {
-    const bytes = utf8(text);
+    const bytes = encodeLossless(text);
     this.bulk(bytes, 0, bytes.length);
   }
 

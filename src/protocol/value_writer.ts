@@ -1,8 +1,9 @@
 // The ReplyWriter that collects replies as JavaScript values, for callers that inspect them.
+import { encodeLossless } from "../bytes/lossless_utf8.ts";
 import { joinPieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
-import { clampLength, utf8 } from "./reply_copy.ts";
+import { clampLength } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
 /** An error reply. The text starts with the error code. */
@@ -93,7 +94,7 @@ export class ValueWriter implements ReplyWriter {
   }
 
   bulkText(text: string): void {
-    this.values.push(utf8(text) as Uint8Array<ArrayBuffer>);
+    this.values.push(encodeLossless(text));
   }
 
   bulkWords(words: Int32Array, bytes: Uint8Array, start: number, lengthBytes: number): void {

@@ -1,11 +1,11 @@
 // Converts the output of a JsonWriter to a response body or a string, and quotes values that are
 // stored in blocks.
+import { encodeLossless } from "../../../bytes/lossless_utf8.ts";
 import { COMPARE_BYTES_MAX, LARGE_PIECE_BYTES } from "../../../limits.ts";
 import { joinBytes, joinPieces } from "../../../bytes/piecewise_bytes.ts";
 import { quotedBytes } from "../../../bytes/json_text.ts";
 import type { JsonWriter } from "../../../protocol/json_writer.ts";
 import type { ReplyBuffer, Segment, ValueSource } from "../../../protocol/reply_buffer.ts";
-import { utf8 } from "../../../protocol/reply_copy.ts";
 import { asciiText, utf8Text } from "../../../runtime/byte_text.ts";
 import { type Downloads, type Pieces, sourceBytes } from "../downloads.ts";
 import { sleep } from "../../../runtime/sleep.ts";
@@ -80,9 +80,9 @@ export function quotedSource(
     return `${head}${quotedBytes(sourceBytes(source), false)}${end}`;
   }
   const pieces = async function* (): Pieces {
-    yield encodeText(head);
+    yield encodeLossless(head);
     yield* quotedPieces(source);
-    yield encodeText(end);
+    yield encodeLossless(end);
   };
   return downloads.stream(pieces(), () => source.release());
 }
@@ -90,7 +90,7 @@ export function quotedSource(
 function joined(segments: readonly Segment[], out: ReplyBuffer): Uint8Array<ArrayBuffer> {
   const parts: Uint8Array[] = segments.map(({ chunk, endBytes, source }) =>
     chunk === null
-      ? utf8(quotedBytes(sourceBytes(source), false))
+      ? encodeLossless(quotedBytes(sourceBytes(source), false))
       : chunk.bytes.subarray(0, endBytes)
   );
   const bytes = joinBytes(parts);
@@ -116,24 +116,24 @@ async function* jsonPieces(segments: readonly Segment[], out: ReplyBuffer): Piec
 /** Quotes as JsonWriter does, without holding the whole value in memory. */
 async function* quotedPieces(source: ValueSource): Pieces {
   if (!await isUtf8(source)) {
-    yield encodeText('{"base64":"');
+    yield encodeLossless('{"base64":"');
     const pieceBytes = LARGE_PIECE_BYTES - LARGE_PIECE_BYTES % BASE64_GROUP_BYTES;
     for (let at = 0; at < source.lengthBytes; at += pieceBytes) {
       const count = Math.min(pieceBytes, source.lengthBytes - at);
-      yield encodeText(joinPieces(source, at, count).toBase64());
+      yield encodeLossless(joinPieces(source, at, count).toBase64());
     }
-    yield encodeText('"}');
+    yield encodeLossless('"}');
     return;
   }
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-  yield encodeText('"');
+  yield encodeLossless('"');
   for (let at = 0; at < source.lengthBytes;) {
     const piece = source.piece(at, LARGE_PIECE_BYTES).slice();
     at += piece.length;
     const text = decoder.decode(piece, { stream: at < source.lengthBytes });
-    if (text !== "") yield encodeText(JSON.stringify(text).slice(1, -1));
+    if (text !== "") yield encodeLossless(JSON.stringify(text).slice(1, -1));
   }
-  yield encodeText('"');
+  yield encodeLossless('"');
 }
 
 async function isUtf8(source: ValueSource): Promise<boolean> {
@@ -151,8 +151,4 @@ async function isUtf8(source: ValueSource): Promise<boolean> {
     await sleep(0);
   }
   return true;
-}
-
-function encodeText(text: string): Uint8Array<ArrayBuffer> {
-  return utf8(text) as Uint8Array<ArrayBuffer>;
 }
