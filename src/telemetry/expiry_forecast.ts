@@ -16,8 +16,10 @@ export interface HorizonForecast {
 
 /** Accumulates counts by horizon during a scan. */
 export class ForecastCounts {
-  readonly keys = new Float64Array(HORIZONS_S.length);
-  readonly bytes = new Float64Array(HORIZONS_S.length);
+  constructor(
+    readonly keys: Float64Array = new Float64Array(HORIZONS_S.length),
+    readonly bytes: Float64Array = new Float64Array(HORIZONS_S.length),
+  ) {}
 
   /** Counts a key that expires in `leftMs`, for the horizons `[first, last)`. */
   add(leftMs: number, bytes: number, first = 0, last = HORIZONS_S.length): void {
@@ -28,17 +30,13 @@ export class ForecastCounts {
   }
 
   byHorizon(): HorizonForecast[] {
-    return byHorizon(this.keys, this.bytes);
+    return HORIZONS_S.map((seconds, i) => ({
+      horizon: HORIZON_NAMES[i],
+      seconds,
+      keys: Math.round(this.keys[i]),
+      bytes: Math.round(this.bytes[i]),
+    }));
   }
-}
-
-function byHorizon(keys: Float64Array, bytes: Float64Array): HorizonForecast[] {
-  return HORIZONS_S.map((seconds, i) => ({
-    horizon: HORIZON_NAMES[i],
-    seconds,
-    keys: Math.round(keys[i]),
-    bytes: Math.round(bytes[i]),
-  }));
 }
 
 /** Allocates the forecast: the keys for each horizon, and then the bytes, as float64s. */
@@ -47,21 +45,14 @@ export function createForecastMemory(): SharedArrayBuffer {
 }
 
 /** The latest estimate. It has one writer, and a reader may see parts of two estimates. */
-export class SharedForecast {
-  readonly #keys: Float64Array;
-  readonly #bytes: Float64Array;
-
+export class SharedForecast extends ForecastCounts {
   constructor(memory: SharedArrayBuffer) {
-    this.#keys = new Float64Array(memory, 0, HORIZONS_S.length);
-    this.#bytes = new Float64Array(memory, this.#keys.byteLength);
+    const keys = new Float64Array(memory, 0, HORIZONS_S.length);
+    super(keys, new Float64Array(memory, keys.byteLength));
   }
 
   write({ keys, bytes }: ForecastCounts): void {
-    this.#keys.set(keys);
-    this.#bytes.set(bytes);
-  }
-
-  read(): HorizonForecast[] {
-    return byHorizon(this.#keys, this.#bytes);
+    this.keys.set(keys);
+    this.bytes.set(bytes);
   }
 }

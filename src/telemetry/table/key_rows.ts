@@ -4,7 +4,7 @@ import { namespaceNumbers } from "../namespace_numbers.ts";
 import { group, type MetricGroup, section, sumOf, total } from "./metric_group.ts";
 import { fixed, quoted } from "./metric_names.ts";
 
-const forecast = (s: MetricSource) => s.services.metrics.forecast.read();
+const forecast = (s: MetricSource) => s.services.metrics.forecast.byHorizon();
 const ttls = (s: MetricSource) => s.services.metrics.ttls;
 
 /**

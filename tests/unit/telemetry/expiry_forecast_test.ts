@@ -104,9 +104,9 @@ Deno.test("forecastInSteps() and countForecast() of a store without a TTL are ze
   assert.deepEqual(keysOf(await countForecast(access.store, NOW_MS)), [0, 0, 0, 0, 0]);
 });
 
-Deno.test("SharedForecast.read() returns what was written through another view", () => {
+Deno.test("SharedForecast.byHorizon() returns what was written through another view", () => {
   const { access } = filled(300), memory = createForecastMemory();
   const counts = sampleForecast(access.store, NOW_MS, 0);
   new SharedForecast(memory).write(counts);
-  assert.deepEqual(new SharedForecast(memory).read(), counts.byHorizon());
+  assert.deepEqual(new SharedForecast(memory).byHorizon(), counts.byHorizon());
 });
