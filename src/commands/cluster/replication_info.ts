@@ -5,10 +5,9 @@ import {
   isLeading,
   STARTING_FACTS,
 } from "../../process/shared_cluster_state.ts";
+import type { InfoLine } from "../../telemetry/info_lines.ts";
 import { type Client, clientView } from "./client_view.ts";
 import { shardIdOf } from "./topology_replies.ts";
-
-type InfoLine = readonly [name: string, value: string | number];
 
 export function nodeReplicationLines(client: Client): InfoLine[] {
   const { slots } = client.services.cluster!, facts = clientView(client) ?? STARTING_FACTS;

@@ -134,13 +134,13 @@ const LATENCY_SUBCOMMAND = {
   flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
   since: "2.8.13",
   complexity: "O(1)",
+  tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
 } as const;
 
 const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
   {
     ...LATENCY_SUBCOMMAND,
     name: "latency|doctor",
-    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return a readable report of latency events",
     run: doctor,
   },
@@ -148,17 +148,15 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
     ...LATENCY_SUBCOMMAND,
     name: "latency|graph",
     syntax: "event",
-    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return an ASCII graph of a latency event",
     run: graph,
   },
   {
+    ...LATENCY_SUBCOMMAND,
     name: "latency|histogram",
     syntax: "[command...]",
-    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     since: "7.0.0",
     complexity: "O(N)",
-    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the latency distribution of commands",
     run: histogram,
   },
@@ -166,14 +164,12 @@ const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
     ...LATENCY_SUBCOMMAND,
     name: "latency|history",
     syntax: "event",
-    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the samples of a latency event",
     run: history,
   },
   {
     ...LATENCY_SUBCOMMAND,
     name: "latency|latest",
-    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the latest and the worst sample of each latency event",
     run: latest,
   },

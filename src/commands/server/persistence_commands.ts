@@ -40,13 +40,10 @@ function bgsave(c: CommandContext): void {
   const isScheduled = c.argCount === 2 && c.argIs(1, "SCHEDULE");
   if (c.argCount > 2 || (c.argCount === 2 && !isScheduled)) return c.reply.error(SYNTAX);
   if (!isPersistenceOn(c)) return c.reply.error(PERSISTENCE_OFF);
-  if (isSnapshotRunning(c)) {
-    if (!isScheduled) return c.reply.error(SAVE_IN_PROGRESS);
-    void requestSnapshot(c);
-    return c.reply.status("Background saving scheduled");
-  }
+  const isRunning = isSnapshotRunning(c);
+  if (isRunning && !isScheduled) return c.reply.error(SAVE_IN_PROGRESS);
   void requestSnapshot(c);
-  c.reply.status(`Background saving ${c.isInTransaction ? "scheduled" : "started"}`);
+  c.reply.status(`Background saving ${isRunning || c.isInTransaction ? "scheduled" : "started"}`);
 }
 
 /** BGREWRITEAOF */
@@ -60,13 +57,9 @@ function bgrewriteaof(c: CommandContext): void {
 /**
  * LASTSAVE. Replies with the Unix time of the last snapshot, or of startup if there is none yet.
  */
-function lastsave(c: CommandContext): void {
-  c.reply.integer(lastSaveS(c));
-}
-
-export function lastSaveS({ services }: Pick<CommandContext, "services">): number {
+function lastsave({ reply, services }: CommandContext): void {
   const atMs = services.ring?.number("snapshotAtMs") || services.startedAtMs;
-  return Math.floor(atMs / 1000);
+  reply.integer(Math.floor(atMs / 1000));
 }
 
 function isSnapshotRunning(c: CommandContext): boolean {

@@ -126,14 +126,9 @@ export function consumerNames(
   group: number,
 ): (pending: Pending) => Uint8Array {
   const names = new Map<number, Uint8Array>();
-  return ({ consumer }) => {
-    let name = consumer === NO_CONSUMER ? NO_NAME : names.get(consumer);
-    if (name === undefined) {
-      name = stream.groups.numberedConsumer(group, consumer)!.name;
-      names.set(consumer, name);
-    }
-    return name;
-  };
+  const lookUp = (consumer: number) => stream.groups.numberedConsumer(group, consumer)!.name;
+  return ({ consumer }) =>
+    consumer === NO_CONSUMER ? NO_NAME : names.getOrInsertComputed(consumer, lookUp);
 }
 
 export const PENDING_COMMANDS = defineCommands("stream", [
