@@ -103,19 +103,13 @@ function intsetElements(packed: Uint8Array): Uint8Array[] | null {
   if (packed.length !== INTSET_HEADER_BYTES + count * size) return null;
   checkPackedCount(count);
   const numbers: Uint8Array[] = [];
-  let before = -Infinity, bigBefore: bigint | null = null;
+  let before: number | bigint = -Infinity;
   for (let at = INTSET_HEADER_BYTES; at < packed.length; at += size) {
-    if (size === 8) {
-      const number = view.getBigInt64(at, true);
-      if (bigBefore !== null && number <= bigBefore) return null;
-      bigBefore = number;
-      numbers.push(bigIntegerText(number));
-    } else {
-      const number = size === 2 ? view.getInt16(at, true) : view.getInt32(at, true);
-      if (number <= before) return null;
-      before = number;
-      numbers.push(integerText(number));
-    }
+    const small = size === 2 ? view.getInt16(at, true) : view.getInt32(at, true);
+    const number = size === 8 ? view.getBigInt64(at, true) : small;
+    if (number <= before) return null;
+    before = number;
+    numbers.push(typeof number === "bigint" ? bigIntegerText(number) : integerText(number));
   }
   return numbers;
 }

@@ -185,8 +185,7 @@ function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
     const own = byConsumer.get(i) ?? [];
     writer.verbatim(name);
     writer.time(seenAtMs);
-    if (type >= TYPE_ACTIVE && activeAtMs >= 0) writer.time(activeAtMs);
-    else if (type >= TYPE_ACTIVE) { for (let i = 0; i < 8; i++) writer.byte(0xff); }
+    if (type >= TYPE_ACTIVE) writer.time(activeAtMs >= 0 ? activeAtMs : -1);
     writer.length(own.length);
     for (const { id } of own) writeRawId(writer, id);
   }
