@@ -97,7 +97,7 @@ export async function runPacedLoad(
       let count = 0, atMs = performance.now() + Math.random() * 1000 / rate;;
       count++, atMs += 1000 / rate
     ) {
-      await sleepUntil(atMs);
+      await sleep(Math.max(0, atMs - performance.now()));
       if (isOver || !connections.has(connection)) return;
       await connection.send(requestOf(options, count), atMs);
     }
@@ -122,10 +122,6 @@ export async function runPacedLoad(
   recordInBoth((each) => each.errors += unanswered);
   for (const socket of sockets) socket.close();
   return all.end(seconds, reached);
-}
-
-function sleepUntil(atMs: number): Promise<void> {
-  return sleep(Math.max(0, atMs - performance.now()));
 }
 
 function requestOf({ keys, valueBytes, ttl }: PacedOptions, count: number): Uint8Array {

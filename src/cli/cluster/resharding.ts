@@ -3,11 +3,12 @@
 import { parseRanges, rangesText, slotCount, slotsOf } from "../../bytes/slots.ts";
 import { planMoves, type PlannedMove } from "../../cluster/migration/rebalance_plan.ts";
 import { counted } from "../../config/counted.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import type { Endpoint } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { clusterStatus } from "./status.ts";
 import { countStrayKeys } from "./stray_keys.ts";
-import { despiteFailover, pause, Topology } from "./topology.ts";
+import { despiteFailover, POLL_MS, Topology } from "./topology.ts";
 
 /**
  * A migration counts as stalled after this long without progress. A step takes less time, unless it
@@ -98,7 +99,7 @@ async function watch(
   const total = totalSlotsOf(moves), sources = [...new Set(moves.map(({ from }) => from))];
   let before = 0, movedAtMs = performance.now(), idleSinceMs = Infinity;
   try {
-    for (;; await pause()) {
+    for (;; await sleep(POLL_MS)) {
       const topology = await despiteFailover(() => Topology.read(seed));
       const owners = topology.ownerOfSlots;
       const moved = moves.reduce(

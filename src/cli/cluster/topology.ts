@@ -28,10 +28,6 @@ export interface GroupLine {
   readonly nodes: readonly NodeLine[];
 }
 
-export function pause(): Promise<void> {
-  return sleep(POLL_MS);
-}
-
 /** The errors of a node that is no longer primary, or that is reloading. */
 const CHANGE_OF_PRIMARY = /^(?:MOVED|READONLY|CLUSTERDOWN|LOADING|TRYAGAIN)\b|not the primary/;
 
@@ -43,7 +39,7 @@ class NoPrimary extends Error {
 
 /** Repeats `step` while it fails as it would during a change of primary, up to SETTLE_MS_MAX. */
 export async function despiteFailover<Result>(step: () => Promise<Result>): Promise<Result> {
-  for (const endMs = performance.now() + SETTLE_MS_MAX;; await pause()) {
+  for (const endMs = performance.now() + SETTLE_MS_MAX;; await sleep(POLL_MS)) {
     try {
       return await step();
     } catch (error) {
@@ -67,7 +63,7 @@ export class Topology {
    */
   static async settled(seed: Endpoint, needed: readonly number[] = []): Promise<Topology> {
     const endMs = performance.now() + SETTLE_MS_MAX;
-    for (;; await pause()) {
+    for (;; await sleep(POLL_MS)) {
       const topology = await Topology.read(seed);
       const unknown = topology.groups.reduce((count, { slots }) => count - slotCount(slots), SLOTS);
       const groupWithoutPrimary = [...topology.owners, ...needed].find((group) =>
