@@ -4,7 +4,7 @@ import type { Settings } from "../config/settings.ts";
 import type { EffectRecorder } from "../persistence/effect_recorder.ts";
 import type { EntryLoader } from "../persistence/entry_loader.ts";
 import type { Durability } from "../process/shared_cluster_state.ts";
-import type { PartSource } from "../wal/writer/log_writer.ts";
+import type { PartSource } from "../wal/writer/frame_appender.ts";
 import type { UserText } from "./catalog.ts";
 import type { GroupSnapshots, StorageUsage } from "./migration/group_snapshots.ts";
 import type { MigrationRequest, MigrationResponse } from "./migration/migration_messages.ts";

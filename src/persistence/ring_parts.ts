@@ -7,7 +7,7 @@
 // A carrier is a block that holds the parts and then the record's own bytes. The second form thus
 // takes the same few bytes of the ring for any record.
 import type { RingPart } from "../wal/ring.ts";
-import type { PartSource } from "../wal/writer/log_writer.ts";
+import type { PartSource } from "../wal/writer/frame_appender.ts";
 import { joinPieces, piecesOf, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import type { Block, Store } from "../store/store.ts";
 

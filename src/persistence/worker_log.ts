@@ -12,6 +12,7 @@ import type { Ring } from "../wal/ring.ts";
 import { InPlaceWriter } from "../wal/writer/in_place_writer.ts";
 import { EffectRecorder } from "./effect_recorder.ts";
 import { helpLoading } from "./load_helper.ts";
+import { StoreParts } from "./ring_parts.ts";
 
 export interface WorkerLog {
   /**
@@ -33,8 +34,9 @@ export function openWorkerLog(
   config: Config,
   workerIndex: number,
 ): WorkerLog {
+  const role = ROLE_FIRST_WORKER + workerIndex;
   const inPlace = isOnDisk
-    ? new InPlaceWriter(new DirectoryDisk(config.dataDir), ring, ROLE_FIRST_WORKER + workerIndex)
+    ? new InPlaceWriter(new DirectoryDisk(config.dataDir), ring, role, new StoreParts(store))
     : null;
   const recorder = new EffectRecorder(store, ring, () => inPlace?.isFast === true);
   return { inPlace, recorder };

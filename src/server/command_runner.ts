@@ -49,19 +49,16 @@ export interface RunnerSession extends Session {
   abortSignal(wait: Wait): AbortSignal | null;
 }
 
-/**
- * The part of `ReplyGate` that holds replies back until the WAL has synced the changes they depend
- * on.
- */
+/** The part of `ReplyGate` that holds replies back until the WAL has their changes. */
 export interface AnswerGate {
   begin(): void;
   /**
    * Returns the WAL position that the replies since `begin()` wait for: null if none, NaN if they
    * are lost.
    */
-  judge(session: Session): number | null;
+  judge(session: Session, hasWaited?: boolean): number | null;
   /**
-   * For a position from `judge()`: resolves to true once it is synced, or false if the WAL fails.
+   * For a position from `judge()`: resolves to true once it is reached, or false if the WAL fails.
    */
   until(cursor: number): Promise<boolean>;
 }
@@ -225,6 +222,7 @@ export class CommandRunner {
     commands: readonly Command[],
     from: number,
     writer: ReplyWriter,
+    hasWaited = false,
   ): Promise<void> | null {
     const { engine, gate } = this.#options, batch = this.#batch;
     const begun = from;
@@ -252,7 +250,7 @@ export class CommandRunner {
         return this.#continueAfter(wait, writeReply, session, commands, from, writer);
       }
     }
-    return this.#untilSynced(session);
+    return this.#untilSynced(session, hasWaited);
   }
 
   #limitReplies(session: Session, { out }: ReplyWriter): void {
@@ -260,8 +258,8 @@ export class CommandRunner {
   }
 
   /** Resolves when the changes that the replies depend on are on disk. Null if they already are. */
-  #untilSynced(session: Session): Promise<void> | null {
-    const { gate } = this.#options, cursor = gate === null ? null : gate.judge(session);
+  #untilSynced(session: Session, hasWaited = false): Promise<void> | null {
+    const { gate } = this.#options, cursor = gate === null ? null : gate.judge(session, hasWaited);
     if (cursor === null) return null;
     if (Number.isNaN(cursor)) return Promise.reject(new OutcomeUnknown());
     return gate!.until(cursor).then((isDurable) => {
@@ -305,7 +303,7 @@ export class CommandRunner {
       noteRuntimeWork();
       writeReply();
       this.#limitReplies(session, writer);
-      rest = this.#run(session, commands, from, writer);
+      rest = this.#run(session, commands, from, writer, true);
     } catch (error) {
       this.#options.fail(error);
       throw error;

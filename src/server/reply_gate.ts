@@ -3,7 +3,7 @@
 // Invariant under `always`: a reply is sent only when everything that was in the ring at the end of
 // its batch is synced. That covers the batch's own writes, and other clients' writes that the batch
 // may have read. One wait serves all connections. In a cluster, a batch that has only read keys
-// without uncommitted writes does not wait.
+// without uncommitted writes does not wait. The other fsync policies use the `WriteGate`.
 import {
   CONSISTENCY_ALL,
   CONSISTENCY_ONE,
@@ -16,6 +16,7 @@ import { FSYNC_ALWAYS } from "../wal/wal_state.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { ReplyHold } from "./tcp/output_queue.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
+import { isWriteTicket, WriteGate } from "./write_gate.ts";
 
 /** A pseudo WAL position for a batch during which the WAL failed. Its replies must not be sent. */
 const LOST = NaN;
@@ -27,6 +28,8 @@ interface LogInPlace {
   readonly isFast: boolean;
   /** Writes and syncs the ring's contents. Returns false if another thread is doing so. */
   write(): boolean;
+  /** Writes the ring's contents without a sync, or has the WAL thread do so. */
+  append(): void;
 }
 
 /** An offset that is added to a ring position to mark that all replicas must reach it too. */
@@ -68,6 +71,7 @@ export class ReplyGate implements ReplyHold {
   readonly #reads: ReadDependencies | null;
   readonly #ring: Ring;
   readonly #inPlace: LogInPlace | null;
+  readonly #writes: WriteGate;
   readonly #lease: Lease | null;
   /** The consistency level of sessions that have not chosen one. */
   readonly #defaultLevel: number;
@@ -97,6 +101,7 @@ export class ReplyGate implements ReplyHold {
     this.#lease = lease;
     this.#ring = ring;
     this.#inPlace = inPlace;
+    this.#writes = new WriteGate(ring, () => inPlace?.append());
     this.#published = published;
   }
 
@@ -111,8 +116,9 @@ export class ReplyGate implements ReplyHold {
   /**
    * Returns the WAL position that must be durable before the replies since `begin()` are sent.
    * Returns null if they need not wait, or LOST if their writes may have been lost.
+   * `hasWaited` is for a command that ended during a wait, where any thread may have logged it.
    */
-  judge(requester: Requester): number | null {
+  judge(requester: Requester, hasWaited = false): number | null {
     const ring = this.#ring, lease = this.#lease;
     if (lease !== null) {
       const level = requester.consistency?.take() ?? this.#defaultLevel;
@@ -120,12 +126,24 @@ export class ReplyGate implements ReplyHold {
       if (cursor !== null) lease.noteWaitingReply();
       return cursor;
     }
-    if (ring.fsync !== FSYNC_ALWAYS) return null;
+    if (ring.fsync !== FSYNC_ALWAYS) {
+      const mayHaveWritten = hasWaited || this.#published() !== this.#publishedAtBegin;
+      return mayHaveWritten && !ring.isEmpty ? this.#writes.ticket : null;
+    }
     if (ring.isFailed || ring.failures !== this.#failuresAtBegin) {
       return this.#published() === this.#publishedAtBegin ? null : LOST;
     }
     const tail = ring.tail;
     return ring.isSynced(tail) ? null : tail;
+  }
+
+  /** Judges a pushed message. It may interrupt another client's batch, whose writes still count. */
+  judgeMessage(requester: Requester): number | null {
+    const publishedAtBegin = this.#publishedAtBegin;
+    this.begin();
+    const cursor = this.judge(requester);
+    this.#publishedAtBegin = publishedAtBegin;
+    return cursor;
   }
 
   #judgeInGroup(lease: Lease, level: number, requester: Requester): number | null {
@@ -159,19 +177,21 @@ export class ReplyGate implements ReplyHold {
   }
 
   isReached(cursor: number): boolean {
+    if (isWriteTicket(cursor)) return this.#writes.isReached(cursor);
     return cursor < ALL_REPLICAS_POSITION_MIN
       ? this.#ring.isSynced(cursor)
       : this.#lease!.isOnAllReplicas(cursor | 0);
   }
 
   /** Registers a queue with held replies. Called while a batch's replies are being queued. */
-  wait(queue: Waiter): void {
+  wait(queue: Waiter, cursor: number): void {
+    if (isWriteTicket(cursor)) return this.#writes.wait(queue);
     if (!this.#waiting.has(queue)) this.#waiting.set(queue, this.#failuresAtBegin);
     if (!this.#isRunning) void this.#run();
   }
 
   /**
-   * Waits for a position from `judge()`. Resolves to true once it is synced, or false if the WAL
+   * Waits for a position from `judge()`. Resolves to true once it is reached, or false if the WAL
    * fails.
    */
   until(cursor: number): Promise<boolean> {
@@ -183,7 +203,7 @@ export class ReplyGate implements ReplyHold {
           return !isReached;
         },
         abandon: () => resolve(false),
-      });
+      }, cursor);
     });
   }
 

@@ -333,6 +333,16 @@ export class Ring extends WalState {
     await value;
   }
 
+  /** Whether everything before the cursor has left the ring. */
+  isConsumed(cursor: number): boolean {
+    return ((Atomics.load(this.words, HEAD) - cursor) | 0) >= 0;
+  }
+
+  /** Resolves when the head has moved past `seen`, or on timeout. */
+  async headChanged(seen: number, timeoutMs: number): Promise<void> {
+    await Atomics.waitAsync(this.words, HEAD, seen, timeoutMs).value;
+  }
+
   get synced(): number {
     return Atomics.load(this.words, SYNCED);
   }
@@ -421,6 +431,7 @@ export class Ring extends WalState {
     this.#units.fill(0, start, start + contiguous);
     if (contiguous < units) this.#units.fill(0, 0, units - contiguous);
     Atomics.store(this.words, HEAD, cursor);
+    Atomics.notify(this.words, HEAD);
     this.returnCredit(units);
   }
 

@@ -196,28 +196,30 @@ export class WalState {
   }
 
   // ---- the writer role --------------------------------------------------------------------------
-  // Only its holder may consume records, write and sync the segment, and open or close segments.
+  // Only its holder may consume records, write the segment, report a sync, and switch segments.
 
   get role(): number {
     return Atomics.load(this.words, ROLE);
   }
 
-  /** Tries to take the writer role. Returns false if another thread holds it. */
-  takeRole(role: number): boolean {
-    return Atomics.compareExchange(this.words, ROLE, ROLE_FREE, role) === ROLE_FREE;
+  /**
+   * Tries to take the writer role. Returns false if another thread holds it, after waiting up to
+   * `pauseMs` for its release.
+   */
+  takeRole(role: number, pauseMs = 0): boolean {
+    const holder = Atomics.compareExchange(this.words, ROLE, ROLE_FREE, role);
+    if (holder === ROLE_FREE || pauseMs === 0) return holder === ROLE_FREE;
+    // Wait on the value just seen. If we reloaded the word and the role had been released
+    // meanwhile, nobody would wake us.
+    Atomics.wait(this.words, ROLE, holder, pauseMs);
+    return this.takeRole(role);
   }
 
   /**
    * Blocks until this thread has the role. A holder keeps it only for the duration of its disk I/O.
    */
   waitForRole(role: number): void {
-    for (;;) {
-      const holder = Atomics.compareExchange(this.words, ROLE, ROLE_FREE, role);
-      if (holder === ROLE_FREE) return;
-      // Wait on the value just seen. If we reloaded the word and the role had been released
-      // meanwhile, nobody would wake us.
-      Atomics.wait(this.words, ROLE, holder, ROLE_WAIT_MS);
-    }
+    while (!this.takeRole(role, ROLE_WAIT_MS));
   }
 
   releaseRole(): void {
@@ -294,7 +296,7 @@ export class WalState {
   }
 
   /** Wakes the WAL thread unconditionally, even from a polling pause. */
-  protected forceWake(): void {
+  forceWake(): void {
     Atomics.add(this.words, WAKE, 1);
     Atomics.notify(this.words, WAKE);
   }

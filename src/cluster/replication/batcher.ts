@@ -1,7 +1,7 @@
 // Cuts the WAL records in a primary's ring into batches that fit the replication log.
 import { copyFromShared } from "../../bytes/shared_copy.ts";
 import { FRAME_RECORDS } from "../../wal/files/frame.ts";
-import type { PartSource } from "../../wal/writer/log_writer.ts";
+import type { PartSource } from "../../wal/writer/frame_appender.ts";
 import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../../wal/record.ts";
 import { type Ring, unitsOf } from "../../wal/ring.ts";
 import { BATCH_HEADER_BYTES, BATCH_PART } from "./batch.ts";

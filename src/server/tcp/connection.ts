@@ -353,7 +353,7 @@ export class Connection extends ClientSession
     this.#ahead?.stop();
     writeReply();
     if (kind === KEYS && isLongReply(this.#host.out)) this.#limiter.shareReply();
-    this.#flush();
+    this.#flush(true);
     if (kind.atInputEnd !== "retry" || !this.#ahead?.filled) return false;
     this.#neededBytes = this.#input.filled + 1;
     return true;
@@ -537,7 +537,7 @@ export class Connection extends ClientSession
     return wait;
   }
 
-  #flush(): void {
+  #flush(hasWaited = false): void {
     const { out } = this.#host;
     if (this.tracking !== null && this.#remainingKeys === null) {
       // Send invalidations in the same write as the replies, so that a client-side cache never
@@ -546,7 +546,7 @@ export class Connection extends ClientSession
       if (invalidations !== null) out.write(invalidations, 0, invalidations.length);
     }
     if (out.isEmpty) return;
-    const heldTo = this.#host.gate === null ? null : this.#host.gate.judge(this);
+    const heldTo = this.#host.gate === null ? null : this.#host.gate.judge(this, hasWaited);
     if (Number.isNaN(heldTo)) {
       this.#loseReplies();
       return;
@@ -659,9 +659,8 @@ export class Connection extends ClientSession
     if (this.#isClosed) return;
     let waitingBytes = 0;
     if (this.#remainingKeys === null) {
-      gate?.begin();
       counters[COUNTER.socketWrites]++;
-      const heldTo = gate?.judge(this) ?? null;
+      const heldTo = gate?.judgeMessage(this) ?? null;
       if (bytes.length < SHARED_MESSAGE_BYTES_MIN) output.takeShared(bytes, heldTo);
       else output.takeSource(budget.share(bytes), heldTo);
     } else {

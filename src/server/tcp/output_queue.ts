@@ -24,6 +24,7 @@ import {
 } from "../../protocol/reply_buffer.ts";
 import type { Turns } from "../loop_turns.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
+import { isWriteTicket } from "../write_gate.ts";
 import type { Sender, SendRound } from "./send_round.ts";
 
 type ByteSink = Pick<Socket, "write" | "send">;
@@ -42,11 +43,11 @@ export interface ReplyHold {
    * Calls the queue's `resume()` whenever the WAL advances, until it returns false. Calls the
    * queue's `abandon()` if the WAL fails.
    */
-  wait(queue: OutputQueue): void;
+  wait(queue: OutputQueue, cursor: number): void;
 }
 
 interface Queued {
-  /** The WAL position that must be synced before this is sent, or null. */
+  /** The position or ticket that the gate must reach before this is sent, or null. */
   heldTo: number | null;
   /** Either an owned chunk, or a value that is sent without a copy. */
   chunk: Chunk | null;
@@ -105,8 +106,8 @@ export class OutputQueue implements Sender {
   #queue: Queued[] | null = null;
   #queueHead = 0;
   /**
-   * The WAL position that the last held reply waits for. It cannot be taken from the last queued
-   * item, which may not be held at all if the fsync policy has changed.
+   * The last WAL position whose sync a reply waits for. It cannot be taken from the last queued
+   * item, which may need no sync if the fsync policy has changed.
    */
   #heldTo: number | null = null;
   #isClosed = false;
@@ -146,7 +147,7 @@ export class OutputQueue implements Sender {
 
   /**
    * Takes all replies from `out`, and starts sending unless a write is in flight. If `heldTo` is
-   * not null, they wait until the WAL is synced to that position.
+   * not null, they wait until the gate has reached it.
    */
   take(out: ReplyBuffer, heldTo: number | null = null): void {
     if (this.#isClosed) {
@@ -207,8 +208,8 @@ export class OutputQueue implements Sender {
 
   #sendOrHold(heldTo: number | null): void {
     if (heldTo !== null) {
-      this.#heldTo = heldTo;
-      this.#shared.gate!.wait(this);
+      if (!isWriteTicket(heldTo)) this.#heldTo = heldTo;
+      this.#shared.gate!.wait(this, heldTo);
     } else if (!this.isWriting) this.#next();
   }
 

@@ -6,6 +6,7 @@
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX } from "../../limits.ts";
 import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_HEADER_BYTES, FRAME_RECORDS, writeFrameHeader } from "../files/frame.ts";
+import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../record.ts";
 import { SYNC_MEAN_WEIGHT } from "../wal_state.ts";
 import { type Ring, unitsOf } from "../ring.ts";
 
@@ -14,6 +15,14 @@ import { type Ring, unitsOf } from "../ring.ts";
  * payload is written from the ring, because the copy would cost more than the second write.
  */
 const COPIED_PAYLOAD_BYTES_MAX = 65_536;
+
+/** Resolves the records that refer to large values in the store. */
+export interface PartSource {
+  /** Returns the complete bytes of the record's effects, in order. */
+  pieces(record: Uint8Array): Uint8Array[];
+  /** Unpins the record's values, once it has been written or discarded. */
+  release(record: Uint8Array): void;
+}
 
 export class FrameAppender {
   /** The current segment, or null if none is open. */
@@ -24,18 +33,19 @@ export class FrameAppender {
   /** The sequence number of the next record, and of the last one known to be synced. */
   protected nextSequence = 1;
   protected syncedSequence = 0;
-  protected unsynced = false;
-  /** The ring's head after the last write. The next sync makes everything before it durable. */
-  protected written: number;
   protected readonly buffer = new Uint8Array(FRAME_HEADER_BYTES + COPIED_PAYLOAD_BYTES_MAX);
 
   /** `role` is the value that identifies this writer as the holder of the writer role. */
   constructor(
     protected readonly ring: Ring,
     protected readonly role: number,
+    protected readonly parts: PartSource,
     protected readonly segmentBytesMax: number = SEGMENT_BYTES_MAX,
-  ) {
-    this.written = ring.head;
+  ) {}
+
+  /** Whether any thread has written frames that are not synced yet. */
+  get hasUnsynced(): boolean {
+    return this.ring.number("unsyncedBytes") > 0;
   }
 
   /**
@@ -56,8 +66,6 @@ export class FrameAppender {
     this.at = ring.number("segmentBytes");
     this.nextSequence = ring.number("sequence") + 1;
     this.syncedSequence = ring.number("syncedSequence");
-    this.written = ring.head;
-    if (ring.isSynced(this.written)) this.unsynced = false;
   }
 
   /**
@@ -85,15 +93,13 @@ export class FrameAppender {
         // An ordinary record may have been published since the loop above, so check again that the
         // record at the head has parts.
         if (ring.isEmpty || ring.recordAt(head) < 0 || !ring.hasParts(head)) break;
-        if (!this.writeParts(head)) break;
+        if (!this.consumeParts((pieces, bytes) => this.writeParts(pieces, bytes))) break;
       } else {
         if (!this.ensureSegmentSpace(FRAME_HEADER_BYTES + bytes)) break;
         this.writeFrame(records, this.#payloadOf(head, cursor, bytes));
         ring.consume(cursor);
       }
       wrote = true;
-      this.written = ring.head;
-      this.unsynced = true;
     }
     return wrote;
   }
@@ -108,30 +114,53 @@ export class FrameAppender {
    * Makes the written frames durable, and wakes the threads that wait for them. Throws on a disk
    * error.
    */
-  sync(): void {
+  sync(syncFile = (file: DiskFile): void => file.sync()): void {
     this.assertRole();
     const ring = this.ring, startMs = performance.now();
-    this.file!.sync();
+    const { head, synced } = ring, sequence = this.nextSequence - 1;
+    const bytes = ring.number("unsyncedBytes");
+    syncFile(this.file!);
     const tookMs = performance.now() - startMs, meanMs = ring.number("syncMsMean");
     ring.addNumber("syncs", 1);
     ring.addNumber("syncMsTotal", tookMs);
     ring.setNumber("syncMsLast", tookMs);
     ring.setNumber("syncMsMean", meanMs + (tookMs - meanMs) * SYNC_MEAN_WEIGHT);
     ring.noteSyncTime(tookMs);
-    this.syncedSequence = this.nextSequence - 1;
-    ring.setNumber("syncedSequence", this.syncedSequence);
-    ring.setNumber("unsyncedBytes", 0);
+    // A worker may have synced more during `syncFile`, if the policy has changed to `always`.
+    if (ring.synced !== synced) return;
+    this.syncedSequence = sequence;
+    ring.setNumber("syncedSequence", sequence);
+    ring.addNumber("unsyncedBytes", -bytes);
     ring.setNumber("unsyncedSinceMs", 0);
-    this.unsynced = false;
-    ring.setSynced(this.written);
+    ring.setSynced(head);
   }
 
   /**
-   * Writes the record at `cursor`, which refers to blocks. Returns false if this writer leaves such
-   * records to the WAL thread.
+   * Consumes the record at the head, which refers to large values, if `use` accepts the pieces of
+   * its effects. Returns whether it did.
    */
-  protected writeParts(_cursor: number): boolean {
-    return false;
+  protected consumeParts(use: (pieces: Uint8Array[], bytes: number) => boolean): boolean {
+    const ring = this.ring, lengthBytes = ring.recordAt(ring.head), units = unitsOf(lengthBytes);
+    const end = (ring.head + units) | 0, copy = new Uint8Array(units * 8);
+    ring.copy(ring.head, end, copy, 0);
+    const record = copy.subarray(RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + lengthBytes);
+    const pieces = this.parts.pieces(record);
+    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    if (!use(pieces, bytes)) return false;
+    ring.consume(end);
+    ring.addReferred(-bytes);
+    this.parts.release(record);
+    return true;
+  }
+
+  /** Writes a record that refers to large values as its own frame, if there is space for it. */
+  protected writeParts(pieces: Uint8Array[], bytes: number): boolean {
+    const header = new Uint8Array(RECORD_HEADER_BYTES), view = new DataView(header.buffer);
+    view.setInt32(0, recordFirstWord(bytes, false), true);
+    view.setInt32(4, recordSecondWord(bytes), true);
+    if (!this.ensureSegmentSpace(FRAME_HEADER_BYTES + unitsOf(bytes) * 8)) return false;
+    this.writeFrame(1, [header, ...pieces, new Uint8Array(-bytes & 7).fill(NIL)]);
+    return true;
   }
 
   /** Returns whether a frame of `bytes` fits in the segment. A subclass may start a new segment. */

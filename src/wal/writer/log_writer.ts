@@ -3,10 +3,9 @@
 // A failed write or sync is never retried, because the state of the disk is then unknown. The WAL
 // stays failed until a new segment and a new snapshot are durable.
 import type { Disk } from "../disk/disk_interface.ts";
-import { FRAME_CLOSED, FRAME_HEADER_BYTES } from "../files/frame.ts";
-import { FrameAppender } from "./frame_appender.ts";
+import { FRAME_CLOSED } from "../files/frame.ts";
+import { FrameAppender, type PartSource } from "./frame_appender.ts";
 import { ROLE_WAL_THREAD } from "../wal_state.ts";
-import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../record.ts";
 import { LOG_WORKING, type Ring, unitsOf } from "../ring.ts";
 import {
   AFTER_FAILURE,
@@ -17,14 +16,6 @@ import {
 } from "../files/segment.ts";
 import { writeZeros } from "../disk/zeros.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
-
-/** Resolves the records that refer to large values in the store. */
-export interface PartSource {
-  /** Returns the complete bytes of the record's effects, in order. */
-  pieces(record: Uint8Array): Uint8Array[];
-  /** Unpins the record's values, once it has been written or discarded. */
-  release(record: Uint8Array): void;
-}
 
 interface LogWriterOptions {
   readonly disk: Disk;
@@ -44,16 +35,14 @@ const SPARE_NAME = "spare.tmp";
 
 export class LogWriter extends FrameAppender {
   readonly #disk: Disk;
-  readonly #parts: PartSource;
   readonly #serverId: Uint8Array;
   #segmentFirstSequence = 0;
   #isPrefilled = false;
   #hasSpare = false;
 
   constructor(options: LogWriterOptions) {
-    super(options.ring, ROLE_WAL_THREAD, options.segmentBytesMax);
+    super(options.ring, ROLE_WAL_THREAD, options.parts, options.segmentBytesMax);
     this.#disk = options.disk;
-    this.#parts = options.parts;
     this.#serverId = options.serverId;
     this.nextSequence = options.firstSequence;
     this.syncedSequence = options.firstSequence - 1;
@@ -69,8 +58,23 @@ export class LogWriter extends FrameAppender {
     this.resume();
     if (!ring.hasFailedInPlace) return true;
     this.abandon();
-    ring.clearFailedInPlace();
     return false;
+  }
+
+  /**
+   * Like `sync()`, but lends the writer role to the workers meanwhile, whose replies wait for their
+   * writes. The caller must then call `takeOver()`.
+   */
+  syncBesideWorkers(): void {
+    this.sync((file) => {
+      this.ring.releaseRole();
+      try {
+        file.sync();
+      } finally {
+        this.ring.waitForRole(this.role);
+        this.resume();
+      }
+    });
   }
 
   /** The sequence number of the next record. */
@@ -78,8 +82,9 @@ export class LogWriter extends FrameAppender {
     return this.nextSequence;
   }
 
-  get hasUnsynced(): boolean {
-    return this.unsynced;
+  /** Whether the segment has less than `bytes` left. */
+  endsWithin(bytes: number): boolean {
+    return !super.ensureSegmentSpace(bytes);
   }
 
   get isPrefilled(): boolean {
@@ -180,17 +185,10 @@ export class LogWriter extends FrameAppender {
     while (!ring.isEmpty) {
       const lengthBytes = ring.recordAt(ring.head);
       if (lengthBytes < 0) return;
-      const cursor = (ring.head + unitsOf(lengthBytes)) | 0;
-      if (ring.hasParts(ring.head)) {
-        const record = this.#copyRecord(ring.head, lengthBytes);
-        ring.addReferred(-bytesOf(this.#parts.pieces(record)));
-        this.#parts.release(record);
-      }
       this.nextSequence++;
-      ring.consume(cursor);
+      if (ring.hasParts(ring.head)) this.consumeParts(() => true);
+      else ring.consume((ring.head + unitsOf(lengthBytes)) | 0);
     }
-    this.unsynced = false;
-    this.written = ring.head;
   }
 
   /** Gives up the segment after a failed write or sync. */
@@ -202,6 +200,8 @@ export class LogWriter extends FrameAppender {
     this.ring.setNumber("isReopened", 0);
     closeQuietly(file);
     this.ring.setNumber("unsyncedSinceMs", 0);
+    this.ring.setNumber("unsyncedBytes", 0);
+    this.ring.clearFailedInPlace();
     this.discard();
   }
 
@@ -266,38 +266,11 @@ export class LogWriter extends FrameAppender {
     file.close();
   }
 
-  /** Writes a record that refers to large values as its own frame, piece by piece. */
-  protected override writeParts(cursor: number): boolean {
-    const ring = this.ring, lengthBytes = ring.recordAt(cursor);
-    const record = this.#copyRecord(cursor, lengthBytes);
-    const pieces = this.#parts.pieces(record), bytes = bytesOf(pieces);
-    const header = new Uint8Array(RECORD_HEADER_BYTES), view = new DataView(header.buffer);
-    view.setInt32(0, recordFirstWord(bytes, false), true);
-    view.setInt32(4, recordSecondWord(bytes), true);
-    const padding = new Uint8Array(-bytes & 7).fill(NIL);
-    this.ensureSegmentSpace(FRAME_HEADER_BYTES + RECORD_HEADER_BYTES + bytes + padding.length);
-    this.writeFrame(1, [header, ...pieces, padding]);
-    ring.consume((cursor + unitsOf(lengthBytes)) | 0);
-    ring.addReferred(-bytes);
-    this.#parts.release(record);
-    return true;
-  }
-
   /** Starts a new segment if the frame does not fit in the current one. */
   protected override ensureSegmentSpace(bytes: number): boolean {
     if (!super.ensureSegmentSpace(bytes) && this.at > FILE_HEADER_BYTES) this.rotate();
     return true;
   }
-
-  #copyRecord(cursor: number, lengthBytes: number): Uint8Array {
-    const units = unitsOf(lengthBytes), bytes = new Uint8Array(units * 8);
-    this.ring.copy(cursor, (cursor + units) | 0, bytes, 0);
-    return bytes.subarray(RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + lengthBytes);
-  }
-}
-
-function bytesOf(pieces: readonly Uint8Array[]): number {
-  return pieces.reduce((bytes, piece) => bytes + piece.length, 0);
 }
 
 /**

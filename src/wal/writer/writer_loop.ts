@@ -6,6 +6,7 @@ import { isProgramError } from "../disk/disk_errors.ts";
 import {
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
+  FSYNC_NEVER,
   REQUEST_RESUME,
   REQUEST_ROTATE,
   REQUEST_SPARE,
@@ -22,8 +23,10 @@ import { LOG_WORKING, type Ring } from "../ring.ts";
 const WAL_POLL_MS = 4;
 /** Empty polls before the WAL writer sleeps until woken. */
 const WAL_IDLE_ROUNDS = 25;
-/** Ends an fsync interval early. During a long sync the ring would fill, and stall all writes. */
+/** Ends an fsync interval early, because the writes that are left to this thread wait for a sync. */
 const EARLY_SYNC_BYTES = 2 * 2 ** 20;
+/** All writes wait for the sync that ends a segment, so even `never` syncs this far before it. */
+const SEGMENT_END_BYTES = 8 * 2 ** 20;
 /** The interval between attempts to use a disk that has failed. */
 const HEAL_TRY_MS = 500;
 /**
@@ -58,6 +61,7 @@ interface WriterLoopOptions {
 export class WriterLoop {
   readonly #options: WriterLoopOptions;
   #idleRounds = 0;
+  #lastHead = 0;
   #syncedAtMs = -Infinity;
   #inFlightUnits = 0;
   /** The fsync policy in the previous iteration. */
@@ -122,8 +126,8 @@ export class WriterLoop {
     }
     this.#lastFsync = fsync;
     const nowMs = this.#options.nowMs();
-    const wrote = writer.drain();
-    if (wrote && ring.number("unsyncedSinceMs") === 0) {
+    writer.drain();
+    if (writer.hasUnsynced && ring.number("unsyncedSinceMs") === 0) {
       ring.setNumber("unsyncedSinceMs", clock.nowMs());
     }
     const stop = ring.pendingRequest(REQUEST_STOP);
@@ -132,18 +136,21 @@ export class WriterLoop {
       writer.close();
       return this.#end(stop);
     }
-    const hadRequests = this.#serveRequests();
-    const endsInterval = nowMs - this.#syncedAtMs >= ring.intervalMs ||
-      ring.number("unsyncedBytes") >= EARLY_SYNC_BYTES;
+    const hasMuch = ring.number("unsyncedBytes") >= EARLY_SYNC_BYTES;
     const isDue = fsync === FSYNC_ALWAYS || this.#isSyncOwed ||
-      fsync === FSYNC_INTERVAL && endsInterval;
+      fsync === FSYNC_INTERVAL && (hasMuch || nowMs - this.#syncedAtMs >= ring.intervalMs) ||
+      hasMuch && (ring.hasRequests || writer.endsWithin(SEGMENT_END_BYTES));
     if (writer.hasUnsynced && isDue) {
       this.#inFlightUnits += (ring.inFlightUnits - this.#inFlightUnits) * GATHER_LEARN;
-      writer.sync();
+      if (fsync === FSYNC_ALWAYS) writer.sync();
+      else writer.syncBesideWorkers();
       this.#syncedAtMs = nowMs;
+      if (!writer.takeOver()) return this.#logFailure();
     }
+    const hadRequests = this.#serveRequests();
     if (this.#isSyncOwed && ring.isSynced(this.#syncOwedTo)) this.#isSyncOwed = false;
-    this.#idleRounds = wrote || hadRequests ? 0 : this.#idleRounds + 1;
+    this.#idleRounds = ring.head !== this.#lastHead || hadRequests ? 0 : this.#idleRounds + 1;
+    this.#lastHead = ring.head;
   }
 
   /** Serves pending requests, and returns true if there were any. Throws on a disk error. */
@@ -194,14 +201,15 @@ export class WriterLoop {
 
   #wait(): void {
     const { ring, writer, waiting } = this.#options, { fsync } = ring;
-    const isNeeded = () => !ring.isEmpty || ring.hasRequests;
+    const needsSync = () => writer.hasUnsynced && ring.fsync !== FSYNC_NEVER;
+    const isNeeded = () => !ring.isEmpty || ring.hasRequests || needsSync();
     if (fsync === FSYNC_ALWAYS) {
       // Clients wait for each write, so each write wakes this thread immediately.
       waiting.sleep(SLEEP_MS_MAX, isNeeded);
     } else if (
-      this.#idleRounds < WAL_IDLE_ROUNDS || writer.hasUnsynced && fsync === FSYNC_INTERVAL
+      this.#idleRounds < WAL_IDLE_ROUNDS || needsSync()
     ) {
-      // No client is waiting. Polling collects larger frames, and saves the workers a wake-up call.
+      // Workers write what their clients wait for. Polling saves them a wake-up call.
       if (!ring.hasRequests) waiting.rest(WAL_POLL_MS);
     } else waiting.sleep(SLEEP_MS_MAX, isNeeded);
   }

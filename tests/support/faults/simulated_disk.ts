@@ -77,6 +77,8 @@ export class SimulatedDisk implements Disk {
   /** Returns an error to inject, or null. `doneBytes` of a write succeed before it. */
   fault: (operation: Operation, name: string) => { error: Error; doneBytes?: number } | null = () =>
     null;
+  /** Runs what other threads do during a file's sync. That sync does not cover their writes. */
+  duringSync = (): void => {};
   #names = new Map<string, Inode>();
   #syncedNames = new Map<string, Inode>();
   #nameChanges: NameChange[] = [];
@@ -129,6 +131,7 @@ export class SimulatedDisk implements Disk {
     this.stopAt = Infinity;
     this.operations = 0;
     this.fault = () => null;
+    this.duringSync = () => {};
   }
 
   /**
@@ -225,6 +228,7 @@ class SimulatedFile implements DiskFile {
     this.disk.begin("sync", this.name);
     this.inode.synced = this.inode.current.slice();
     this.inode.unsynced = [];
+    this.disk.duringSync();
   }
 
   close(): void {

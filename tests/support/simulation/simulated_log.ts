@@ -17,6 +17,7 @@ import {
   REQUEST_STOP,
   REQUEST_SYNC,
   ROLE_FIRST_WORKER,
+  ROLE_FREE,
   ROLE_WAL_THREAD,
 } from "../../../src/wal/wal_state.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS, SET_FIELDS } from "../../../src/wal/effect_kinds.ts";
@@ -72,6 +73,7 @@ export class SimulatedLog {
   /** Records that are not known to be synced: their sequences, and their ends in the ring. */
   #open: { sequence: number; cursor: number }[] = [];
   #count = 0;
+  #isInTurn = false;
   #nowMs = 0;
   /** An assertion failure inside a loop, which might mistake it for a disk error. */
   #wrong: unknown = null;
@@ -83,14 +85,14 @@ export class SimulatedLog {
     readonly promises: Promises,
     firstSequence: number,
   ) {
-    const { store, memory } = access, { ring } = this;
+    const { store, memory } = access, { ring } = this, parts = new StoreParts(store);
     this.#recorder = new EffectRecorder(store, ring);
     this.#hashes = new StoreHashes(access);
     ring.intervalMs = INTERVAL_MS;
     const writer = this.#writer = new LogWriter({
       disk,
       ring,
-      parts: new StoreParts(store),
+      parts,
       serverId: SERVER_ID,
       firstSequence,
       segmentBytesMax: SEGMENT_BYTES_MAX,
@@ -103,7 +105,13 @@ export class SimulatedLog {
     const clock = new Clock(memory.clock, nowMs), log = () => {};
     const waiting = { gather: () => {}, rest: pass, sleep: pass };
     this.#loop = new WriterLoop({ ring, writer, waiting, clock, nowMs, log });
-    this.#inPlace = new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER, SEGMENT_BYTES_MAX);
+    this.#inPlace = new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER, parts, SEGMENT_BYTES_MAX);
+    disk.duringSync = () => {
+      if (!this.#isInTurn || ring.role !== ROLE_FREE) return;
+      this.#noting(() => this.command());
+      if (random.below(4) === 0) ring.fsync = FSYNC_ALWAYS;
+      this.#writeInPlace();
+    };
     this.#compactor = new WalCompactor({
       disk,
       // Too little for a spare of full size: `#prefill()` makes small ones.
@@ -188,7 +196,9 @@ export class SimulatedLog {
   /** One iteration of the WAL thread. */
   #turn(): void {
     const { ring, promises } = this, wasWorking = ring.state === LOG_WORKING;
+    this.#isInTurn = true;
     this.#loop.step();
+    this.#isInTurn = false;
     this.noteSynced();
     this.#noting(() => {
       if (ring.state !== LOG_WORKING) {
@@ -216,6 +226,7 @@ export class SimulatedLog {
   /** Writes the WAL as a worker does while its replies wait. */
   #writeInPlace(): void {
     if (this.random.below(4) === 0) this.#inPlace.closeOldSegment();
+    if (this.ring.fsync !== FSYNC_ALWAYS) this.#inPlace.append();
     const before = this.ring.head, isWritten = this.#inPlace.write();
     this.noteSynced();
     const { head } = this.ring;

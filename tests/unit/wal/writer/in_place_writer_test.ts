@@ -7,7 +7,12 @@ import {
   ROLE_FIRST_WORKER,
   ROLE_WAL_THREAD,
 } from "../../../../src/wal/wal_state.ts";
-import { IN_PLACE_SYNC_MS_MAX, InPlaceWriter } from "../../../../src/wal/writer/in_place_writer.ts";
+import {
+  IN_PLACE_BYTES_MAX,
+  IN_PLACE_SYNC_MS_MAX,
+  InPlaceWriter,
+  STALL_MS,
+} from "../../../../src/wal/writer/in_place_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { LOG_FAILED, LOG_WORKING } from "../../../../src/wal/ring.ts";
 import { LogMaker, put, StateModel } from "../../../support/engine/log_maker.ts";
@@ -15,13 +20,14 @@ import { SimulatedDisk } from "../../../support/faults/simulated_disk.ts";
 
 const SEGMENT_BYTES_MAX = 4000;
 
-function start() {
-  const disk = new SimulatedDisk(), maker = new LogMaker(disk, 1, SEGMENT_BYTES_MAX);
+function start(segmentBytesMax = SEGMENT_BYTES_MAX) {
+  const disk = new SimulatedDisk(), maker = new LogMaker(disk, 1, segmentBytesMax);
+  const parts = { pieces: () => [new Uint8Array(IN_PLACE_BYTES_MAX * 0.75)], release: () => {} };
   const { ring } = maker;
   ring.releaseRole();
   ring.fsync = FSYNC_ALWAYS;
   const inPlace = [0, 1].map((i) =>
-    new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER + i, SEGMENT_BYTES_MAX)
+    new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER + i, parts, segmentBytesMax)
   );
   return { disk, maker, ring, inPlace };
 }
@@ -76,7 +82,7 @@ Deno.test("InPlaceWriter does not write if the role is taken, the policy is not 
 });
 
 Deno.test("InPlaceWriter leaves large values, and the records after them, to the WAL thread", () => {
-  const { maker, ring, inPlace: [inPlace] } = start();
+  const { maker, ring, inPlace: [inPlace] } = start(2 ** 24);
   maker.group(put("a", "1"));
   const before = ring.tail, group = new Uint8Array(16);
   assert.ok(ring.takeCredit(2));
@@ -148,4 +154,47 @@ Deno.test("InPlaceWriter leaves a full disk to the WAL thread, and removes its p
   const found = new StateModel();
   assert.ok("ok" in recover(disk, found, () => {}));
   assert.equal(found.toString(), maker.states.at(-1));
+});
+
+Deno.test("InPlaceWriter appends during a sync, which does not cover those records", () => {
+  const { disk, maker, ring, inPlace: [inPlace] } = start();
+  ring.fsync = FSYNC_INTERVAL;
+  maker.group(put("a", "1"));
+  asLog(maker, () => maker.write());
+  const before = ring.tail;
+  disk.duringSync = () => {
+    maker.group(put("a", "2"));
+    inPlace.append();
+  };
+  asLog(maker, () => maker.writer.syncBesideWorkers());
+  assert.ok(ring.isEmpty && maker.writer.hasUnsynced);
+  assert.deepEqual([ring.synced, ring.number("syncedSequence")], [before, 1]);
+});
+
+Deno.test("InPlaceWriter appends large values, but only a bounded amount at a time", () => {
+  const { ring, inPlace: [inPlace] } = start(2 ** 24), record = new Uint8Array(16);
+  ring.fsync = FSYNC_INTERVAL;
+  assert.ok(ring.takeCredit(4));
+  for (let i = 0; i < 2; i++) ring.append(record, new DataView(record.buffer), 8, true);
+  inPlace.append();
+  assert.equal(ring.number("sequence"), 1);
+});
+
+Deno.test("InPlaceWriter stops appending for a while after a write has stalled", () => {
+  const { disk, maker, ring, inPlace: [inPlace] } = start();
+  ring.fsync = FSYNC_INTERVAL;
+  let nowMs = 0;
+  using stack = new DisposableStack();
+  performance.now = () => nowMs;
+  stack.defer(() => void Reflect.deleteProperty(performance, "now"));
+  disk.fault = () => (nowMs += STALL_MS, null);
+  const isAppended = () => {
+    maker.group(put("a", "1"));
+    inPlace.append();
+    return ring.isEmpty;
+  };
+  assert.ok(isAppended());
+  assert.ok(!isAppended());
+  nowMs += 100 * STALL_MS;
+  assert.ok(isAppended());
 });

@@ -99,3 +99,9 @@ Deno.test("a record from before a change away from fsync always is still synced 
     assert.equal(step(), 2, "later records follow the new policy");
   }
 });
+
+Deno.test("without fsync, a segment is synced shortly before its end", () => {
+  const { ring, publish, step } = open(FSYNC_NEVER);
+  while (step() === 0) publish("v".repeat(900_000));
+  assert.deepEqual([ring.number("segmentFirst"), ring.number("syncedSequence")], [1, 10]);
+});
