@@ -17,7 +17,7 @@ export const FRAME_RECORDS = 0;
 export const FRAME_CLOSED = 1;
 export const FRAME_SNAPSHOT_END = 2;
 const CRC_AT = 8;
-const CRC_END = 12;
+const CRC_BYTES = 4;
 
 export interface FrameHeader {
   payloadBytes: number;
@@ -59,7 +59,7 @@ export function writeFrameHeader(
   view.setUint16(40, header.origin ?? 0, true);
   view.setUint16(42, header.kind, true);
   view.setUint32(44, header.epoch ?? 0, true);
-  let crc = headerCrc(bytes);
+  let crc = frameCrc(bytes, 0, FRAME_HEADER_BYTES);
   for (const piece of pieces) crc = crc32(piece, crc);
   view.setUint32(CRC_AT, crc, true);
 }
@@ -70,8 +70,8 @@ export function writeFrameHeader(
 export function readFrameHeader(view: DataView, at: number): FrameHeader | null {
   if (view.getUint32(at, true) !== FRAME_MAGIC) return null;
   const payloadBytes = view.getUint32(at + 4, true);
-  const firstSequence = Number(view.getBigUint64(at + 16, true));
-  const syncedSequence = Number(view.getBigUint64(at + 24, true));
+  const firstSequence = readSequence(view, at + 16);
+  const syncedSequence = readSequence(view, at + 24);
   const records = view.getUint32(at + 12, true);
   if (payloadBytes % 8 !== 0 || records > payloadBytes / 8) return null;
   if (!Number.isSafeInteger(firstSequence + records) || !Number.isSafeInteger(syncedSequence)) {
@@ -93,11 +93,27 @@ export function readFrameHeader(view: DataView, at: number): FrameHeader | null 
 /** Verifies the checksum of the frame at `at`, which must be completely in `bytes`. */
 export function isFrameValid(bytes: Uint8Array, at: number, header: FrameHeader): boolean {
   const end = at + FRAME_HEADER_BYTES + header.payloadBytes;
-  let crc = headerCrc(bytes.subarray(at, at + FRAME_HEADER_BYTES));
-  crc = crc32(bytes.subarray(at + FRAME_HEADER_BYTES, end), crc);
-  return crc === header.crc;
+  return frameCrc(bytes, at, end) === header.crc;
 }
 
-function headerCrc(bytes: Uint8Array): number {
-  return crc32(bytes.subarray(CRC_END, FRAME_HEADER_BYTES), crc32(bytes.subarray(0, CRC_AT)));
+/**
+ * Returns the CRC of `bytes[at..end)` without the CRC field. Each call of `crc32()` costs more than
+ * a short frame's bytes, so the field is moved to the front for a moment, which leaves one range.
+ */
+function frameCrc(bytes: Uint8Array, at: number, end: number): number {
+  for (let i = at + CRC_AT - 1; i >= at; i--) swap(bytes, i, i + CRC_BYTES);
+  const crc = crc32(bytes.subarray(at + CRC_BYTES, end));
+  for (let i = at; i < at + CRC_AT; i++) swap(bytes, i, i + CRC_BYTES);
+  return crc;
+}
+
+function swap(bytes: Uint8Array, i: number, j: number): void {
+  const first = bytes[i];
+  bytes[i] = bytes[j];
+  bytes[j] = first;
+}
+
+/** Reads a u64 without allocating a BigInt. */
+function readSequence(view: DataView, at: number): number {
+  return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 }
