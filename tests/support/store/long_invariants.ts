@@ -7,6 +7,7 @@ import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import { valueOf } from "../../../src/store/memory/outside_value.ts";
 import * as L from "../../../src/store/layout.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
+import { dataViewOf, pooledBytes } from "../../../src/bytes/pooled_arrays.ts";
 
 const PART_BYTES = L.PAGE_BYTES / 8;
 const HEAD_BYTES = 24;
@@ -70,9 +71,9 @@ export function readStub(store: Store, shard: Shard, stub: number, where: string
 }
 
 export function hashOf(store: Store, name: Uint8Array): number {
-  const view = new DataView(new ArrayBuffer(name.length + 8));
-  new Uint8Array(view.buffer).set(name);
-  return store.hash(view, 0, name.length, 0);
+  const padded = pooledBytes(name.length + 8);
+  padded.set(name);
+  return store.hash(dataViewOf(padded), 0, name.length, 0);
 }
 
 export function slotUnits(shard: Shard, ref: number): number {

@@ -2,6 +2,7 @@
 //
 // It decodes the layout itself, and compares its own counts with the store's counters. It shares
 // only the size classes and the hash function with the code that it checks.
+import { Buffer } from "node:buffer";
 import { DATABASE_COUNT } from "../../../src/limits.ts";
 import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import { DISK_REFERENCE_BYTES } from "../../../src/store/string/disk_reference.ts";
@@ -181,6 +182,8 @@ class PageCheck {
     return (perBank - 1) * count * L.PAGE_BYTES;
   }
 }
+
+const ZERO_WORDS = 16_384, ZEROS = new Uint8Array(ZERO_WORDS * 4);
 
 class ShardCheck {
   readonly #words: Int32Array;
@@ -499,12 +502,7 @@ class ShardCheck {
       this.#checkEmpty(at);
       at = buckets[base + L.BUCKET_OVERFLOW];
     }
-    const unused = L.BUCKET_BASE + low * L.BUCKET_WORDS;
-    for (let word = L.BUCKET_BASE + primary * L.BUCKET_WORDS; word < unused; word++) {
-      if (buckets[word] !== 0 && !isClock(word)) {
-        this.#fail(`word ${word} of the index is not in use, yet not zero`);
-      }
-    }
+    this.#checkUnused(primary, low);
     this.#same("overflow buckets used and free", bucketCount - low, used + free);
     this.#same("overflow buckets used", words[L.OVERFLOW_USED], used);
     this.#checkCounts(entries, expiring);
@@ -513,6 +511,21 @@ class ShardCheck {
       (words[L.BOUNDS_USED] === 0 ? 0 : Math.ceil(Math.ceil(primary / 256) * 0.508));
     this.#same("index units", words[L.INDEX_UNITS], units);
     this.census.indexBytes += units * L.ACCOUNT_UNIT_BYTES;
+  }
+
+  /** Checks the buckets `[from, to)`. They are most of the index, so zeros are skipped natively. */
+  #checkUnused(from: number, to: number): void {
+    const { buckets } = this.shard, end = L.BUCKET_BASE + to * L.BUCKET_WORDS;
+    for (let start = L.BUCKET_BASE + from * L.BUCKET_WORDS; start < end; start += ZERO_WORDS) {
+      const count = Math.min(ZERO_WORDS, end - start);
+      const bytes = new Uint8Array(buckets.buffer, buckets.byteOffset + start * 4, count * 4);
+      if (Buffer.compare(bytes, ZEROS.subarray(0, bytes.length)) === 0) continue;
+      for (let word = start; word < start + count; word++) {
+        if (buckets[word] !== 0 && !isClock(word)) {
+          this.#fail(`word ${word} of the index is not in use, yet not zero`);
+        }
+      }
+    }
   }
 
   #checkEmpty(bucket: number): void {

@@ -235,7 +235,7 @@ Deno.test("reclaim() frees expired keys when memory has run out", () => {
 Deno.test("find() and an overwrite in place both update the access clock", () => {
   const access = openStore({ shardCount: 1 }), key = access.key("k"), shard = access.shardOf(key);
   access.put("k", new Uint8Array(8), { clock: 7 });
-  const clocks = () => [...shard.clocks].filter((clock, at) => clock !== 0 && isClock(at >> 1));
+  const clocks = () => [...shard.clocks.filter((clock, at) => clock !== 0 && isClock(at >> 1))];
   assert.deepEqual(clocks(), [7]);
   access.getKey(key, 0, 9);
   assert.deepEqual(clocks(), [9]);
