@@ -1,6 +1,7 @@
 // Generators of random commands with valid and invalid arguments over few keys, for comparison
 // tests.
 import fc from "../support/seeded_fast_check.ts";
+import { latin1Bytes } from "../support/data/latin1_bytes.ts";
 
 const key = fc.constantFrom("a", "b", "c", "d", "");
 const odd = fc.constantFrom(
@@ -354,7 +355,7 @@ const COMMANDS: readonly Words[] = [
   words("UNWATCH"),
 ];
 
-const latin1 = (text: string) => Uint8Array.from(text, (each) => each.charCodeAt(0));
+const latin1 = (text: string) => latin1Bytes(text);
 const TEXT = latin1(Array.from({ length: 240_000 }, (_, i) => i.toString(36)).join("\xfe"));
 
 /** Returns an argument's bytes, expanding the placeholder for a long value. */

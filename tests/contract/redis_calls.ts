@@ -14,6 +14,7 @@ import { STRING_EDGE_GROUPS } from "./calls_string_edges.ts";
 import { STRING_CALL_GROUPS, STRING_DIFFERENCES } from "./calls_strings.ts";
 import { VALUE_EDGE_GROUPS } from "./calls_value_edges.ts";
 import { REDIS_8_CALL_GROUPS } from "./calls_redis_8.ts";
+import { latin1Bytes } from "../support/data/latin1_bytes.ts";
 
 /**
  * One call, with arguments separated by spaces. `""` is an empty argument, and `\xHH` a byte. A
@@ -554,6 +555,6 @@ export function wordsOf(call: Call): Uint8Array[] {
       (escape, hex) =>
         hex !== undefined ? String.fromCharCode(parseInt(hex, 16)) : escape === "\\r" ? "\r" : "\n",
     );
-    return Uint8Array.from(latin1, (char) => char.charCodeAt(0));
+    return latin1Bytes(latin1);
   });
 }

@@ -214,7 +214,9 @@ Deno.test("long field values survive a kill, from the WAL and from a snapshot", 
 
 /** Bytes that depend on their offset, so that misplaced ones are detected. */
 function pattern(length: number, seed: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, i) => (i * 31 + (i >> 8) * 7 + seed) & 255);
+  const bytes = new Uint8Array(length);
+  for (let i = 0; i < length; i++) bytes[i] = i * 31 + (i >> 8) * 7 + seed;
+  return bytes;
 }
 
 /** Throws unless the hash has exactly the fields from number `from` on, plus `others`. */

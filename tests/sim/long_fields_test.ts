@@ -1,7 +1,6 @@
 // suite: long
 // Hash field values of any length: replies, memory, and what the WAL and snapshots restore.
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
 import { createStoreMemory } from "../../src/store/store.ts";
@@ -13,6 +12,7 @@ import { type Random, randomFrom, StoreAccess } from "../support/store/store_acc
 import { checkInvariants } from "../support/store/store_invariants.ts";
 import { stateOf } from "../support/store/store_state.ts";
 import { SEED } from "../support/seed.ts";
+import { latin1Bytes } from "../support/data/latin1_bytes.ts";
 
 const RING_BYTES = 2 ** 20;
 const COMMANDS = 500;
@@ -76,7 +76,7 @@ function requestOf(commands: readonly (readonly Word[])[]): Uint8Array {
   const text = commands.map((words) =>
     `*${words.length}\r\n${words.map((word) => bulk(String(word))).join("")}`
   ).join("");
-  return Buffer.from(text, "latin1");
+  return latin1Bytes(text);
 }
 
 function bulk(text: string | undefined): string {

@@ -4,13 +4,13 @@
 // The reference is a second engine that runs the same commands with short aliases, which sort like
 // the names.
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { RECORDS_MOVED } from "../../src/store/layout.ts";
 import { EnginePath } from "../support/engine/engine_path.ts";
 import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
 import { SEED } from "../support/seed.ts";
 import { type Random, randomFrom } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
+import { latin1Bytes } from "../support/data/latin1_bytes.ts";
 
 type Words = readonly (string | number)[];
 
@@ -33,7 +33,7 @@ const ALIASES = NAMES.map((_, i) => `@${String(i).padStart(2, "0")}`);
 
 function send(path: EnginePath, ...commands: readonly Words[]): Promise<string> {
   return path.allReplies(
-    Buffer.from(commands.map((words) => command(...words)).join(""), "latin1"),
+    latin1Bytes(commands.map((words) => command(...words)).join("")),
   );
 }
 

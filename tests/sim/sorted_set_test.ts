@@ -12,13 +12,14 @@ import {
 import { compareBytes } from "../support/store/sorted_set_invariants.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
 import { SEED } from "../support/seed.ts";
+import { latin1Bytes } from "../support/data/latin1_bytes.ts";
 
 const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 
 type Scored = readonly [member: string, score: number];
 
 /** Members are Latin-1. */
-const encode = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
+const encode = (text: string) => latin1Bytes(text);
 const decode = (bytes: Uint8Array) => String.fromCharCode(...bytes);
 
 class SetUnderTest {

@@ -57,6 +57,9 @@ const BULK_BYTES_MAX = 1 << 30;
 const DEPTH_MAX = 10_000;
 /** The `txt:` of a verbatim string. */
 const FORMAT_BYTES = 4;
+/** Up to this length a loop is faster than a call of the decoder. */
+const LOOP_BYTES_MAX = 16;
+const decoder = new TextDecoder("utf-8", { fatal: true });
 
 /** Takes replies off the front of a queue; a half-received reply is kept and never parsed twice. */
 export class ReplyParser {
@@ -219,10 +222,20 @@ export type PlainReply = string | number | bigint | boolean | null | PlainReply[
 export function plain(reply: Reply): PlainReply {
   if (reply instanceof Status) return `+${reply.text}`;
   if (reply instanceof ErrorReply) return `-${reply.text}`;
-  if (reply instanceof Uint8Array) return new TextDecoder("utf-8", { fatal: true }).decode(reply);
+  if (reply instanceof Uint8Array) return textOf(reply);
   if (reply instanceof VerbatimReply) return plain(reply.bytes);
   if (reply instanceof DoubleReply) return reply.text;
   if (reply instanceof SetReply || reply instanceof MapReply) return reply.items.map(plain);
   if (Array.isArray(reply)) return reply.map(plain);
   return reply;
+}
+
+function textOf(bytes: Uint8Array): string {
+  if (bytes.length > LOOP_BYTES_MAX) return decoder.decode(bytes);
+  let text = "";
+  for (const byte of bytes) {
+    if (byte > 127) return decoder.decode(bytes);
+    text += String.fromCharCode(byte);
+  }
+  return text;
 }

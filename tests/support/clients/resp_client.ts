@@ -26,8 +26,8 @@ export function encodeCommand(args: readonly Argument[]): Uint8Array {
   return encodeCommands([args]);
 }
 
-/** Encodes adjacent texts in one call, because each call of the encoder takes microseconds. */
-function encodeCommands(commands: readonly (readonly Argument[])[]): Uint8Array {
+/** Encodes a pipeline. Adjacent texts are joined, because each encoder call takes microseconds. */
+export function encodeCommands(commands: readonly (readonly Argument[])[]): Uint8Array {
   const parts: Uint8Array[] = [];
   let text = "";
   for (const args of commands) {

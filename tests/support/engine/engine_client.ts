@@ -15,8 +15,8 @@ import { ClientSession } from "../../../src/engine/client_session.ts";
 import { ErrorReply, type Reply, ReplyParser } from "../clients/reply_parser.ts";
 import type { ReplyWriter } from "../../../src/protocol/reply_writer.ts";
 import { takeJsonText } from "../../../src/server/http/json/json_body.ts";
+import { latin1Bytes } from "../data/latin1_bytes.ts";
 
-const encoder = new TextEncoder();
 const LIMITS: ParseLimits = {
   bulkBytesMax: 2 ** 29,
   argumentsMax: ARGUMENTS_MAX,
@@ -50,14 +50,6 @@ export function encodeCommands(commands: readonly (readonly string[])[]): string
   return commands.map((words) =>
     `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`
   ).join("");
-}
-
-function latin1WithSlack(text: string): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(text.length + WORD_PADDING_BYTES),
-    { read, written } = encoder.encodeInto(text, bytes);
-  const isAscii = read === text.length && written === read;
-  for (let i = 0; !isAscii && i < text.length; i++) bytes[i] = text.charCodeAt(i);
-  return bytes;
 }
 
 /** Throws unless the bytes are complete replies and nothing else. */
@@ -117,7 +109,7 @@ export class EngineClient {
 
   async #run(request: string, writer: ReplyWriter): Promise<void> {
     const engine = this.#engine, batch = this.#batch, { session } = this;
-    const bytes = latin1WithSlack(request);
+    const bytes = latin1Bytes(request, WORD_PADDING_BYTES);
     for (let at = 0; at < request.length && !session.isClosing;) {
       batch.reset(bytes, new DataView(bytes.buffer));
       at = parseRequests(batch, at, request.length, LIMITS);

@@ -1,6 +1,5 @@
 // Clients of in-process cluster nodes, and loads that cause expiry and eviction.
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { ByteQueue } from "../clients/byte_queue.ts";
 import { stateBy } from "../servers/data_directory.ts";
 import type { LocalNode } from "./local_node.ts";
@@ -8,6 +7,7 @@ import { type Reply, ReplyParser } from "../clients/reply_parser.ts";
 import { type Argument, encodeCommand } from "../clients/resp_client.ts";
 import type { Random } from "../store/store_access.ts";
 import type { StoppedClock } from "../stopped_clock.ts";
+import { latin1Bytes } from "../data/latin1_bytes.ts";
 
 const CHANGES = 1500;
 const KEYS = 700;
@@ -19,7 +19,7 @@ const LOOK_MS = 20;
 /** Anything that runs commands. */
 export type Commander = Pick<LocalClient, "command">;
 
-export const latin1 = (text: string): Uint8Array => Buffer.from(text, "latin1");
+export const latin1 = (text: string): Uint8Array => latin1Bytes(text);
 
 /** A client of the node, in this thread. */
 export class LocalClient {

@@ -69,7 +69,8 @@ async function fieldLines(
 }
 
 function text(bytes: Uint8Array): string {
-  return bytes.length > 400
-    ? `${bytes.length} bytes, ${bytes.reduce((sum, byte) => (sum * 31 + byte) | 0, 7)}`
-    : Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
+  if (bytes.length <= 400) return String.fromCharCode(...bytes);
+  let sum = 7;
+  for (let i = 0; i < bytes.length; i++) sum = (Math.imul(sum, 31) + bytes[i]) | 0;
+  return `${bytes.length} bytes, ${sum}`;
 }

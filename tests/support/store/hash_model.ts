@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { joinPieces } from "../../../src/bytes/piecewise_bytes.ts";
 import { entries, type Hash, record, TYPE_HASH } from "../../../src/store/store.ts";
 import { type Name, type StoreAccess, valueRange } from "./store_access.ts";
+import { latin1Bytes } from "../data/latin1_bytes.ts";
 
 interface ModelField {
   value: Uint8Array;
@@ -193,5 +194,5 @@ export function latin1(bytes: Uint8Array): string {
 }
 
 export function bytesOf(text: string): Uint8Array {
-  return Uint8Array.from(text, (each) => each.charCodeAt(0));
+  return latin1Bytes(text);
 }

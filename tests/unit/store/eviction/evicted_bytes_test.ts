@@ -1,9 +1,9 @@
 // suite: long
 // A write into a full cache evicts about as many bytes as it stores, whatever the cache holds.
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { command } from "../../../support/engine/replayed_path.ts";
+import { latin1Bytes } from "../../../support/data/latin1_bytes.ts";
 
 const VECTOR = "v".repeat(1536), COUNT = 1000, WRITTEN_BYTES = COUNT * VECTOR.length;
 const keysOf = (key: string) => Array.from({ length: COUNT }, (_, i) => `${key}:${i}`);
@@ -33,7 +33,7 @@ for (const [contents, sizes, policy] of CONTENTS) {
   Deno.test(`writes evict about their own size from ${contents} under ${policy}`, async () => {
     const path = new EnginePath(null, ["--maxmemory", "64mb", "--maxmemory-policy", policy]);
     const { engine } = path, { store } = engine, values = sizes.map((size) => "o".repeat(size));
-    const send = (request: string) => path.allReplies(Buffer.from(request, "latin1"));
+    const send = (request: string) => path.allReplies(latin1Bytes(request));
     await send(WRITES.HSET("source", ""));
     const dump = await send(command("DUMP", "source"));
     await send(command("DEL", "source"));
