@@ -11,12 +11,13 @@ import {
   VerbatimReply,
 } from "../support/clients/reply_parser.ts";
 import { ReplyParser } from "../support/clients/reply_parser.ts";
-import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";
+import { connect, encodeCommands, type RespClient } from "../support/clients/resp_client.ts";
 import { needsReference, startReference } from "../support/servers/redis_server.ts";
 import { startServer } from "../support/servers/server.ts";
 import { NOT_IN_TRANSACTIONS, type Transaction, TRANSACTIONS } from "./calls_transactions.ts";
 import { type Call, CALL_GROUPS, DIFFERENCES, wordsOf } from "./redis_calls.ts";
 import { hasSameTimes, startStopwatch } from "./timed_replies.ts";
+import { latin1Bytes } from "../support/data/latin1_bytes.ts";
 
 const END_MARK = "end-of-reply-5b7c";
 const END_BYTES = `$${END_MARK.length}\r\n${END_MARK}\r\n`;
@@ -28,15 +29,14 @@ function differsByElapsed(call: Call, a: Reply, b: Reply, elapsedMs: number): bo
 
 /** Returns the raw reply as Latin-1. An ECHO sent after the call marks its end. */
 async function rawReply(client: RespClient, call: Call): Promise<string> {
-  await client.send(encodeCommand(wordsOf(call)));
-  await client.send(encodeCommand(["ECHO", END_MARK]));
+  await client.send(encodeCommands([wordsOf(call), ["ECHO", END_MARK]]));
   const bytes = await client.readRaw(END_BYTES);
   return new TextDecoder("latin1").decode(bytes.subarray(0, bytes.length - END_BYTES.length));
 }
 
 function parsed(raw: string): Reply {
   const parser = new ReplyParser();
-  parser.push(Uint8Array.from(raw, (char) => char.charCodeAt(0)));
+  parser.push(latin1Bytes(raw));
   const reply = parser.next();
   assert.notEqual(reply, undefined, `half a reply: ${JSON.stringify(raw)}`);
   return reply!;
@@ -89,17 +89,19 @@ async function compareTransactions(
   mayflyPort: number,
   version: string,
   transactions: readonly Transaction[],
+  { isPipelined = false } = {},
 ): Promise<void> {
-  const wrong = await differences(redisPort, mayflyPort, version, transactions);
+  const wrong = await differences(redisPort, mayflyPort, version, transactions, isPipelined);
   assert.equal(wrong.length, 0, `${wrong.length} differ\n${wrong.join("\n")}`);
 }
 
-/** Sends each transaction to both servers, command by command. Returns the differences. */
+/** Sends each transaction to both servers, whole or command by command. Returns the differences. */
 async function differences(
   redisPort: number,
   mayflyPort: number,
   version: string,
   transactions: readonly Transaction[],
+  isPipelined: boolean,
 ): Promise<string[]> {
   using redis = await connect(redisPort);
   using redisOther = await connect(redisPort);
@@ -115,9 +117,12 @@ async function differences(
     for (const client of [redis, mayfly]) await client.command("SAVE");
   }
   for (const transaction of transactions) {
+    const whole = isPipelined
+      ? await Promise.all([redis, mayfly].map((each) => each.pipeline(transaction.map(wordsOf))))
+      : null;
     for (const [step, call] of transaction.entries()) {
       const isOther = call.startsWith("@ "), words = wordsOf(call.replace(/^@ /, ""));
-      const [expected, actual] = await Promise.all([
+      const [expected, actual] = whole?.map((replies) => replies[step]) ?? await Promise.all([
         (isOther ? redisOther : redis).command(...words),
         (isOther ? mayflyOther : mayfly).command(...words),
       ]);
@@ -139,6 +144,7 @@ async function differences(
 }
 
 function isSameReply(call: Call, actual: Reply, expected: Reply, elapsedMs: number): boolean {
+  if (isDeepStrictEqual(actual, expected)) return true;
   if (call.startsWith("?")) return isAlike(actual, expected);
   return isSame(actual, expected) || differsByElapsed(call, actual, expected, elapsedMs);
 }
@@ -254,7 +260,9 @@ Deno.test({
       for (const [group, calls] of Object.entries(CALL_GROUPS)) {
         await t.step(`${group} within MULTI in RESP${version}`, async () => {
           const transactions = calls.filter(mayBeQueued).map((call) => ["MULTI", call, "EXEC"]);
-          await compareTransactions(redis.port, mayfly.port, version, transactions);
+          await compareTransactions(redis.port, mayfly.port, version, transactions, {
+            isPipelined: true,
+          });
         });
       }
     }
