@@ -122,29 +122,44 @@ async function makeLargeLog(data: DataDirectory): Promise<number> {
   return extended;
 }
 
-Deno.test("an expired key is kept during loading, because a later effect may remove its TTL", async () => {
-  using data = new DataDirectory();
-  const extended = await makeLargeLog(data);
-  await using server = await startServer({ workers: 1, flags: data.flags("never") });
-  using client = await connect(server.port);
-  assert.equal(plain(await client.command("DBSIZE")), extended + 400_000);
-  const keys = Array.from({ length: extended }, (_, i) => `old:${i}`);
-  assert.equal(plain(await client.command("EXISTS", ...keys)), extended);
+Deno.test("loading a large WAL", async (t) => {
+  using original = new DataDirectory();
+  const extended = await makeLargeLog(original);
+
+  await t.step(
+    "an expired key is kept during loading, because a later effect may remove its TTL",
+    async () => {
+      using data = copyOf(original);
+      await using server = await startServer({ workers: 1, flags: data.flags("never") });
+      using client = await connect(server.port);
+      assert.equal(plain(await client.command("DBSIZE")), extended + 400_000);
+      const keys = Array.from({ length: extended }, (_, i) => `old:${i}`);
+      assert.equal(plain(await client.command("EXISTS", ...keys)), extended);
+    },
+  );
+
+  await t.step("HTTP reports loading, and serves nothing from partly loaded data", async () => {
+    // Loading may end before this process is scheduled. Only such a start is repeated.
+    await until(
+      "requests arrive during loading",
+      () => checkWhileLoading(original),
+      Boolean,
+      180_000,
+    );
+  });
 });
 
-Deno.test("HTTP reports loading, and serves nothing from partly loaded data", async () => {
-  using data = new DataDirectory();
-  await makeLargeLog(data);
-  // Loading may end before this process is scheduled. Only such a start is repeated.
-  await until("requests arrive during loading", () => checkWhileLoading(data), Boolean, 180_000);
-});
-
-/** Starts a server on a copy of `original`. Returns whether any requests arrived during loading. */
-async function checkWhileLoading(original: DataDirectory): Promise<boolean> {
-  using data = new DataDirectory();
+function copyOf(original: DataDirectory): DataDirectory {
+  const data = new DataDirectory();
   for (const { name } of Deno.readDirSync(original.path)) {
     Deno.copyFileSync(`${original.path}/${name}`, `${data.path}/${name}`);
   }
+  return data;
+}
+
+/** Starts a server on a copy of `original`. Returns whether any requests arrived during loading. */
+async function checkWhileLoading(original: DataDirectory): Promise<boolean> {
+  using data = copyOf(original);
   const httpPort = freePort(), base = `http://127.0.0.1:${httpPort}`;
   // The limit is below the data's size. Loading must still keep all of it until the end, whatever
   // clients request.

@@ -5,7 +5,7 @@ import fc from "../support/seeded_fast_check.ts";
 import { commandSequences, inFull } from "../contract/random_commands.ts";
 import { CALL_GROUPS, wordsOf } from "../contract/redis_calls.ts";
 import { DataDirectory, wholeState } from "../support/servers/data_directory.ts";
-import { connect, encodeCommand } from "../support/clients/resp_client.ts";
+import { connect, encodeCommands } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
 import { infoNumber } from "../support/servers/server_numbers.ts";
 import { SEED } from "../support/seed.ts";
@@ -34,9 +34,8 @@ async function send(port: number, commands: readonly Uint8Array[][]): Promise<vo
     const name = new TextDecoder().decode(words[0]).toUpperCase();
 
     if (LEFT_OUT.includes(name)) continue;
-    await client.send(encodeCommand(words));
     // Everything before the reply to ECHO belongs to the command.
-    await client.send(encodeCommand(["ECHO", END]));
+    await client.send(encodeCommands([words, ["ECHO", END]]));
     await client.readRaw(END_BYTES).catch((error) => {
       const text = words.map((word) => new TextDecoder().decode(word.subarray(0, 100))).join(" ");
       throw new Error(`${text}: ${error.message}`);
@@ -95,10 +94,11 @@ Deno.test("a restart after kill -9 restores the state that the contract's calls 
   const flags = [...data.flags("never"), "--max-clients", "10000"];
   const groups = Object.entries(CALL_GROUPS), rounds = 8;
   let compared = 0;
+  await using servers = new AsyncDisposableStack();
+  let server = servers.use(await startServer({ workers: 2, flags }));
   for (let round = 0; round < rounds; round++) {
     const chosen = groups.filter((_, i) => i % rounds === round);
     const calls = chosen.flatMap(([, calls]) => calls);
-    const server = await startServer({ workers: 2, flags });
     // The last reply waits until all earlier writes are on disk.
     const last = ["CONFIG SET appendfsync always", "SET last 1"];
     await send(server.port, [...calls, ...last].map(wordsOf));
@@ -106,9 +106,9 @@ Deno.test("a restart after kill -9 restores the state that the contract's calls 
     const before = lasting(await wholeState(server.port), untilMs);
     compared += before.length;
     await server.kill();
-    await using again = await startServer({ workers: 2, flags });
+    server = servers.use(await startServer({ workers: 2, flags }));
     assert.deepEqual(
-      lasting(await wholeState(again.port), untilMs),
+      lasting(await wholeState(server.port), untilMs),
       before,
       chosen.map(([group]) => group).join(),
     );
@@ -121,8 +121,9 @@ Deno.test("a restart after kill -9 restores the state that random commands left,
   console.log(`seed ${seed}`);
   const flags = data.flags("always");
   const rounds = 6, sequences = fc.sample(commandSequences, { seed, numRuns: SEQUENCES });
+  await using servers = new AsyncDisposableStack();
+  let server = servers.use(await startServer({ workers: 1, flags }));
   for (let round = 0; round < rounds; round++) {
-    const server = await startServer({ workers: 1 + round % 2, flags });
     using client = await connect(server.port);
     for (let i = round; i < sequences.length; i += rounds) {
       await send(server.port, sequences[i].map((words) => words.map(inFull)));
@@ -131,9 +132,9 @@ Deno.test("a restart after kill -9 restores the state that random commands left,
     const untilMs = Date.now() + FAR_MS;
     const before = lasting(await wholeState(server.port), untilMs);
     await server.kill();
-    await using again = await startServer({ workers: 1, flags });
+    server = servers.use(await startServer({ workers: 2 - round % 2, flags }));
     assert.deepEqual(
-      lasting(await wholeState(again.port), untilMs),
+      lasting(await wholeState(server.port), untilMs),
       before,
       `seed ${seed}, round ${round}`,
     );

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { freePort } from "../../support/servers/free_port.ts";
 import { needs } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
+import { currentBundle } from "../../../tools/build/server_bundle.ts";
 
 async function run(program: string, args: string[], cwd: string, more = {}): Promise<string> {
   const env = { NO_COLOR: "1", ...more };
@@ -27,7 +28,15 @@ async function withCopy(paths: string[], use: (folder: string) => Promise<void>)
   }
 }
 
-for (const [how, tools] of Object.entries({ "as a bundle": ["tools"], "without its tools": [] })) {
+// The bundle is copied, because serve_task_test.ts builds one in such a path.
+const BUNDLE = await currentBundle(ROOT);
+
+for (
+  const [how, tools] of Object.entries({
+    "as a bundle": ["tools", BUNDLE],
+    "without its tools": [],
+  })
+) {
   Deno.test(`the serve task keeps its data in a path with spaces and non-ASCII letters, ${how}`, () =>
     withCopy(["deno.json", "deno.lock", "package.json", "src", ...tools], async (folder) => {
       const ports = { MAYFLY_PORT: `${freePort()}`, MAYFLY_HTTP_PORT: `${freePort()}` };
