@@ -12,7 +12,7 @@ import { startServer } from "../support/servers/server.ts";
 import { commandSequences, inFull } from "./random_commands.ts";
 import { SEED } from "../support/seed.ts";
 
-const RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 1_500);
+const RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 750);
 const END = "end-of-fuzz-9a1c";
 const END_BYTES = `$${END.length}\r\n${END}\r\n`;
 

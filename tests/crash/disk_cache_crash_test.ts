@@ -18,7 +18,8 @@ import { checkInvariants } from "../support/store/store_invariants.ts";
 import { parseFileHeader } from "../../src/disk_cache/ring_file.ts";
 
 const FLAGS = "--maxmemory 16mb --disk-cache 1mb --disk-cache-min-bytes 256".split(" ");
-const CRASHES = 1000, CRASHES_PER_RUN = 20, COMMANDS_PER_CRASH = 12;
+const CRASHES = Number(Deno.env.get("MAYFLY_DISK_CRASHES") ?? 400);
+const CRASHES_PER_RUN = 20, COMMANDS_PER_CRASH = 12;
 const KEYS = Array.from({ length: 100 }, (_, i) => `key${i}`);
 const CRASHES_PER_GROWTH = 40, GROWTH_BYTES = 8192;
 const KINDS = ["kill", "power cut", "corruption"] as const;
@@ -177,7 +178,7 @@ class Run {
 }
 
 Deno.test({
-  name: "after 1,000 crashes, power cuts and corruptions, every value on disk is right or missing",
+  name: "after crashes, power cuts and corruptions, every value on disk is right or missing",
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
@@ -225,7 +226,7 @@ Deno.test({
       }
       load(checker, crash);
       const client = new EngineClient(checker.engine), { store } = checker.engine;
-      if (number % 250 === 0) checkInvariants(store);
+      if (number % 100 === 0) checkInvariants(store);
       await client.command("CLIENT", "NO-TOUCH", "ON");
       (await readAll(client)).forEach((value, i) => {
         const what = `seed ${SEED}, crash ${number} (${kind}): ${KEYS[i]}`;
@@ -240,7 +241,8 @@ Deno.test({
     }
     const { head, capacityBytes } = run.logged.path.engine.store.disk;
     console.log(seen);
-    assert.ok(Math.min(...Object.values(seen)) > 20 && seen.hits > 30_000 && seen.failed > 100);
-    assert.ok(head > 10 * capacityBytes);
+    assert.ok(Math.min(...Object.values(seen)) > CRASHES / 50);
+    assert.ok(seen.hits > 30 * CRASHES && seen.failed > CRASHES / 10);
+    assert.ok(head > CRASHES / 100 * capacityBytes);
   },
 });

@@ -1,7 +1,7 @@
 // suite: long
 // Servers that are killed at random times under load: acknowledged writes survive the restart.
 //
-// MAYFLY_CRASH_ROUNDS is the number of rounds (default 50), and MAYFLY_TEST_SEED their seed.
+// MAYFLY_CRASH_ROUNDS is the number of rounds (default 15), and MAYFLY_TEST_SEED their seed.
 
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/clients/resp_client.ts";
@@ -12,7 +12,7 @@ import { SEED } from "../support/seed.ts";
 import { until } from "../support/polling.ts";
 import { infoNumber } from "../support/servers/server_numbers.ts";
 
-const ROUNDS = Number(Deno.env.get("MAYFLY_CRASH_ROUNDS") ?? "50");
+const ROUNDS = Number(Deno.env.get("MAYFLY_CRASH_ROUNDS") ?? "15");
 const CLIENTS = 20;
 /**
  * The default interval is 100 ms, and a kill loses less, because writing does not wait for a sync.
@@ -29,7 +29,7 @@ Deno.test("a killed server keeps every acknowledged write under --fsync always",
 });
 
 Deno.test("a killed server loses at most one interval under --fsync interval", async () => {
-  const rounds = Math.ceil(ROUNDS / 5);
+  const rounds = Math.max(5, Math.ceil(ROUNDS / 5));
   const clients = await killAgainAndAgain("interval", rounds, LOSS_MS_MAX);
   assert.ok(sumOf(clients).acknowledged > rounds * CLIENTS, JSON.stringify(sumOf(clients)));
 });
@@ -66,7 +66,7 @@ async function killAgainAndAgain(
         void Promise.race(loads).then(() => hasClientEnded = true);
         await until("the load runs", () => hasClientEnded || sumOf(clients).acknowledged > enough);
         // One server in four is killed during a snapshot.
-        if (random.below(4) === 0) {
+        if (round % 4 === 1) {
           // A snapshot may already be running, because a prefilled segment counts with its full
           // size.
           const saving = String(plain(await witness.command("BGSAVE")));

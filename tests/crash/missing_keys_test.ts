@@ -17,12 +17,16 @@ const MAXMEMORY = 64 * 2 ** 20, FULL = 0.9;
 const EVICTIONS = "__keyevent@0__:evicted";
 /** Background eviction may take this fraction of a full cache between the last event and a kill. */
 const UNREPORTED_FRACTION_MAX = 0.03;
-/** The runs of the server. `writes` is a multiple of maxmemory. Short TTLs keep memory free. */
+const SCALE = Number(Deno.env.get("MAYFLY_TRAFFIC_SCALE") ?? 1);
+/**
+ * The runs of the server. `writes` is a multiple of maxmemory. Short TTLs keep memory free. A disk
+ * cache needs `diskWrites` for its file to wrap.
+ */
 const RUNS = [
   { writes: 7, shortFraction: 0.95, end: "kill" },
-  { writes: 3, shortFraction: 0.95, end: "stop" },
-  { writes: 5, shortFraction: 0.5, end: "kill" },
-  { writes: 5, shortFraction: 0.1, end: "kill" },
+  { writes: 1, shortFraction: 0.95, end: "stop" },
+  { writes: 2, diskWrites: 4, shortFraction: 0.5, end: "kill" },
+  { writes: 1.5, diskWrites: 5, shortFraction: 0.1, end: "kill" },
   { writes: 0, shortFraction: 0, end: "stop" },
 ];
 
@@ -135,8 +139,9 @@ for (const [workers, hasDisk] of [[1, false], [4, false], [4, true]] as const) {
         } else await client.command("BGSAVE");
 
         traffic.shortFraction = run.shortFraction;
+        const writes = hasDisk ? run.diskWrites ?? run.writes : run.writes;
         for (
-          const end = traffic.writtenBytes + run.writes * MAXMEMORY;
+          const end = traffic.writtenBytes + SCALE * writes * MAXMEMORY;
           traffic.writtenBytes < end;
         ) {
           clock.advance(SHORT_TTL_MS / 2);

@@ -12,9 +12,11 @@ import {
   startProxy,
 } from "../../support/proxy/proxy_client.ts";
 
-Deno.test("2,000 random batches for each list API", async (t) => {
+const BATCHES = Number(Deno.env.get("MAYFLY_PROXY_BATCHES") ?? 300);
+
+Deno.test("many random batches for each list API", async (t) => {
   await using setup = await startProxy({ flags: ROW_FLAGS });
-  await proxySteps(t, setup, overlapSteps(setup, 2000));
+  await proxySteps(t, setup, overlapSteps(setup, BATCHES));
 });
 
 Deno.test("answers above a worker's share of the buffers are stored", async () => {

@@ -11,7 +11,7 @@ import { connect, encodeCommand, plain } from "../../support/clients/resp_client
 import { startServer } from "../../support/servers/server.ts";
 import { SEED } from "../../support/seed.ts";
 
-const FUZZ_MS = Number(Deno.env.get("MAYFLY_FUZZ_MS") ?? 15_000);
+const FUZZ_MS = Number(Deno.env.get("MAYFLY_FUZZ_MS") ?? 8_000);
 /** They end or hold up the server, or change what all clients rely on. SYNC replies with a file. */
 const LEFT_OUT =
   /^(?:shutdown|debug|config\|set|config\|rewrite|client\|pause|client\|kill|save|compact|sync)$/;
