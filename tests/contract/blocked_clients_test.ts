@@ -1,3 +1,4 @@
+// suite: long
 // What a blocked client receives when its key is deleted, expires, changes type or is replaced,
 // compared with Redis 8.8.
 import assert from "node:assert/strict";

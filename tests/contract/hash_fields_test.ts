@@ -1,3 +1,4 @@
+// suite: long
 // The order of a hash's fields and the events for single fields, compared with Redis 8.8.
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/clients/resp_client.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // Generated scripts that pass integers of every size to Lua's libraries: the results and errors are
 // redis-server's.
 import assert from "node:assert/strict";

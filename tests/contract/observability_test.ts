@@ -1,3 +1,4 @@
+// suite: long
 // SLOWLOG, LATENCY, MONITOR and INFO's command sections, compared with redis-server.
 
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // BullMQ, a Node job queue, against a real server: retries, delays, priorities and child jobs.
 //
 // Its scripts keep jobs in hashes, lists and sorted sets, its workers wait in BZPOPMIN, and events are a stream.

@@ -1,3 +1,4 @@
+// suite: long
 // Request coalescing with unmodified client libraries: a connection pool, and multiplexed connections.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,3 +1,4 @@
+// suite: long
 // The client-side caches of redis-py and node-redis serve reads locally and are invalidated.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";

@@ -1,3 +1,4 @@
+// suite: long
 // A real node whose link to NATS stalls under bulk data: other commands are answered meanwhile.
 import assert from "node:assert/strict";
 import { sleep } from "../../../src/runtime/sleep.ts";

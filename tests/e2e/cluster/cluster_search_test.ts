@@ -1,3 +1,4 @@
+// suite: long
 // Search indexes in a real shard group: every node finds the primary's writes, before and after a
 // failover.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // A real cluster whose log holds keys of another group's slots: they are reported, exported and dropped.
 import assert from "node:assert/strict";
 import {

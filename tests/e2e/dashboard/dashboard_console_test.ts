@@ -1,3 +1,4 @@
+// suite: long
 // The dashboard's console in a real browser.
 import assert from "node:assert/strict";
 import { TestBrowser } from "../../support/clients/browser.ts";

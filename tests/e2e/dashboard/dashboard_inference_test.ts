@@ -1,3 +1,4 @@
+// suite: long
 // The figures per prefix and per index: on the Inference page, in INFO and in /metrics.
 import assert from "node:assert/strict";
 import { TestBrowser } from "../../support/clients/browser.ts";

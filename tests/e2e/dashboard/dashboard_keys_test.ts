@@ -1,3 +1,4 @@
+// suite: long
 // The dashboard's Keys page in a real browser.
 import assert from "node:assert/strict";
 import { TestBrowser } from "../../support/clients/browser.ts";

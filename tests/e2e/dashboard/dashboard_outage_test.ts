@@ -1,3 +1,4 @@
+// suite: long
 // An outage of the proxy's upstream: on the Inference page, in INFO, in /metrics and in the log.
 import assert from "node:assert/strict";
 import { TestBrowser } from "../../support/clients/browser.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // Code that could not be loaded for lack of file descriptors is loaded once they are free.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // Feeds, indexes and patterns follow the user's current permissions, and secrets appear nowhere.
 import assert from "node:assert/strict";
 import { SocketPeer } from "../../support/clients/http_client.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // Runs the server with the arguments and environment of the Dockerfile and of each file in
 // `deploy/`. Only ports, paths, other servers' addresses and the disk cache's size are replaced.
 import assert from "node:assert/strict";

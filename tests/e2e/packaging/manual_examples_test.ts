@@ -1,3 +1,4 @@
+// suite: long
 // The manual's examples, run verbatim against servers on other ports.
 import assert from "node:assert/strict";
 import { type Example, examples, PAGES, readPage } from "../../support/manual.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // Config files, ACL files and data files that Redis 8.8 and Valkey 9.1 write are accepted and mean the same.
 import assert from "node:assert/strict";
 import { needsTmpfs } from "../../support/needs.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // A server that is asked to stop first lets the proxy's running answers finish.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,3 +1,4 @@
+// suite: long
 // Model calls keep to their share of the file descriptors.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";

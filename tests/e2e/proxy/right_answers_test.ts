@@ -1,3 +1,4 @@
+// suite: long
 // The model proxy replays only answers that a new call could have given.
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";

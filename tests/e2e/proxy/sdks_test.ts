@@ -1,3 +1,4 @@
+// suite: long
 // The official JavaScript SDKs and LangChain use the model proxy with their default settings.
 import assert from "node:assert/strict";
 import Anthropic from "@anthropic-ai/sdk";
