@@ -20,7 +20,6 @@ import {
   type ValueRange,
 } from "../../../src/store/store.ts";
 import type { StoreOptions } from "../../../src/store/store_memory.ts";
-import { latin1Bytes } from "../data/latin1_bytes.ts";
 
 export type Name = string | Uint8Array;
 
@@ -34,11 +33,6 @@ export interface PutOptions {
 /** Tries of `append()` before it gives up on a value that others keep changing. */
 const APPEND_TRIES_MAX = 100;
 
-/** Avoids the encoder for ASCII, because it takes longer than most operations of the store. */
-function utf8Bytes(text: string): Uint8Array {
-  return /^[ -~]*$/.test(text) ? latin1Bytes(text) : new TextEncoder().encode(text);
-}
-
 export class StoreAccess {
   readonly store: Store;
 
@@ -47,7 +41,7 @@ export class StoreAccess {
   }
 
   key(name: Name, database = 0): KeyRange {
-    const bytes = typeof name === "string" ? utf8Bytes(name) : name;
+    const bytes = typeof name === "string" ? new TextEncoder().encode(name) : name;
     const view = new DataView(new ArrayBuffer(bytes.length + 8));
     new Uint8Array(view.buffer).set(bytes, 2);
     // In a real request, the bytes after a key are not zero.
