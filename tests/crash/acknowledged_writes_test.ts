@@ -64,6 +64,11 @@ for (const [fsync, workers] of [["interval", 2], ["never", 1]] as const) {
       }
     }
 
+    if (fsync === "interval") {
+      const unsynced = () => infoNumber(client, "aof_buffer_length");
+      await until("the workers' writes are synced", unsynced, (bytes) => bytes === 0);
+    }
+
     const state = await wholeState(server.port);
     await client.command("SET", "last", "kept");
     await server.kill();

@@ -23,10 +23,9 @@ interface Step {
   check(reply: PlainReply, before: Entries): void;
 }
 
-/** A sent command, and the `performance.now()` time of its reply. */
 interface Sent {
   readonly step: Step;
-  answeredAtMs: number;
+  isAnswered: boolean;
 }
 
 /** Far enough that nothing expires while a test runs. */
@@ -76,7 +75,7 @@ export class RecordedClient {
         step.apply(planned);
         batch.push(step);
       }
-      this.#sent.push(...batch.map((step) => ({ step, answeredAtMs: Infinity })));
+      this.#sent.push(...batch.map((step) => ({ step, isAnswered: false })));
       exists = await this.#send(client, batch);
     }
     client.close();
@@ -84,15 +83,12 @@ export class RecordedClient {
 
   /**
    * Reads all keys, and throws unless they match a prefix of the sent commands that includes all
-   * those answered before `mustHoldUntilMs`. The state found becomes the new baseline.
+   * those answered. The state found becomes the new baseline.
    */
-  async verify(client: RespClient, mustHoldUntilMs = Infinity): Promise<void> {
+  async verify(client: RespClient): Promise<void> {
     await client.command("SELECT", String(this.database));
     const seen = await this.#read(client);
-    const must =
-      this.#sent.findLastIndex((each) =>
-        each.answeredAtMs < Math.min(mustHoldUntilMs, Number.MAX_VALUE)
-      ) + 1;
+    const must = this.#sent.findLastIndex((each) => each.isAnswered) + 1;
     const entries = new Map(this.#found);
     let taken = -1, lines: string[] = [];
     for (let count = 0; count <= this.#sent.length; count++) {
@@ -139,7 +135,7 @@ export class RecordedClient {
     const sent = this.#sent[this.#answered++];
     if (reply !== undefined) sent.step.check(reply, this.#entries);
     sent.step.apply(this.#entries);
-    sent.answeredAtMs = performance.now();
+    sent.isAnswered = true;
     this.acknowledged++;
   }
 
