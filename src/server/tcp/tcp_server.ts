@@ -369,6 +369,8 @@ export class TcpServer {
     this.#host.readBuffers.trim();
     const nowMs = this.#options.engine.clock.nowMs();
     const idleMs = settings.idleTimeoutS * 1000, writeMs = settings.writeTimeoutS * 1000;
+    // Update the total first, or replies that were sent long ago would get clients evicted.
+    for (const connection of this.#connections) connection.measureBacklog();
     let inputMax = 0, outputMax = 0;
     for (const connection of this.#connections) {
       connection.sweep(nowMs, idleMs, writeMs);
