@@ -21,7 +21,7 @@ export class WriteGate {
   /** The ticket of the round that new replies join. */
   ticket = FIRST_TICKET;
   #writtenTicket = FIRST_TICKET + 1;
-  #waiters: { resume(): void }[] = [];
+  #waiters = new Set<{ resume(): void }>();
   #isRunning = false;
   readonly #ring: Ring;
   readonly #append: () => void;
@@ -41,17 +41,17 @@ export class WriteGate {
    * ends the wait too: those writes remain in memory, and reach the disk with the next snapshot.
    */
   wait(waiter: { resume(): void }): void {
-    if (this.#waiters.at(-1) !== waiter) this.#waiters.push(waiter);
+    this.#waiters.add(waiter);
     if (!this.#isRunning) void this.#run();
   }
 
   async #run(): Promise<void> {
     this.#isRunning = true;
-    while (this.#waiters.length > 0) {
+    while (this.#waiters.size > 0) {
       // The other clients that are ready join the round meanwhile.
       await RESOLVED;
       const ring = this.#ring, tail = ring.tail, ticket = this.ticket--, waiters = this.#waiters;
-      this.#waiters = [];
+      this.#waiters = new Set();
       while (!ring.isConsumed(tail)) {
         this.#append();
         const { head } = ring;

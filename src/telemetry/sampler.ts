@@ -63,9 +63,9 @@ export function startSampling(
   // Waiting for a long script's locks would keep this worker from answering SCRIPT KILL.
   const hasLongScript = () => store.longScripts.list(services.config.workerCount).length > 0;
   const pause = async () => {
-    do await new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS)); while (
-      hasLongScript()
-    );
+    do {
+      await new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS));
+    } while (hasLongScript());
   };
   const timer = setInterval(async () => {
     history.add(sampler.take(nowMs()));

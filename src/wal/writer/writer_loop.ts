@@ -206,9 +206,7 @@ export class WriterLoop {
     if (fsync === FSYNC_ALWAYS) {
       // Clients wait for each write, so each write wakes this thread immediately.
       waiting.sleep(SLEEP_MS_MAX, isNeeded);
-    } else if (
-      this.#idleRounds < WAL_IDLE_ROUNDS || needsSync()
-    ) {
+    } else if (this.#idleRounds < WAL_IDLE_ROUNDS || needsSync()) {
       // Workers write what their clients wait for. Polling saves them a wake-up call.
       if (!ring.hasRequests) waiting.rest(WAL_POLL_MS);
     } else waiting.sleep(SLEEP_MS_MAX, isNeeded);
