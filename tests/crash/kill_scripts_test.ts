@@ -19,8 +19,6 @@ Deno.test("after a kill, all keys that a script writes have the value of the sam
   try {
     for (let round = 0; round < ROUNDS; round++) {
       using client = await connect(current.port);
-      // A kill may lose all runs that were not synced.
-      await client.pipeline([["EVAL", SCRIPT, "0", `${round}:first`], ["WAITAOF", "1", "0", "0"]]);
       let run = 0;
       const writing = (async () => {
         for (;; run++) await client.command("EVAL", SCRIPT, "0", `${round}:${run}`);
@@ -34,6 +32,7 @@ Deno.test("after a kill, all keys that a script writes have the value of the sam
       const values = plain(await reader.command("MGET", ...names)) as string[];
       assert.equal(new Set(values).size, 1, JSON.stringify(values));
       assert.match(values[0], new RegExp(`^${round}:`));
+      assert.ok(Number(values[0].split(":")[1]) >= run - 1, "an acknowledged run is lost");
     }
   } finally {
     await current.kill();

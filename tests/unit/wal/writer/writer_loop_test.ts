@@ -9,6 +9,7 @@ import {
   REQUEST_ROTATE,
   REQUEST_STOP,
   REQUEST_SYNC,
+  ROLE_FREE,
 } from "../../../../src/wal/wal_state.ts";
 import { WriterLoop } from "../../../../src/wal/writer/writer_loop.ts";
 import { LogMaker, put, StateModel } from "../../../support/engine/log_maker.ts";
@@ -39,7 +40,7 @@ function open(fsync: number) {
     const result = recover(disk.afterPowerCut(randomFrom(SEED), 0), new StateModel());
     return "ok" in result ? result.ok.records : assert.fail(result.error);
   };
-  return { ring, time, publish, step };
+  return { disk, ring, time, publish, step };
 }
 
 Deno.test("under fsync always each record is durable at once, also in a new segment", () => {
@@ -104,4 +105,12 @@ Deno.test("without fsync, a segment is synced shortly before its end", () => {
   const { ring, publish, step } = open(FSYNC_NEVER);
   while (step() === 0) publish("v".repeat(900_000));
   assert.deepEqual([ring.number("segmentFirst"), ring.number("syncedSequence")], [1, 10]);
+});
+
+Deno.test("workers can take the writer role during a periodic sync", () => {
+  const { disk, ring, publish, step } = open(FSYNC_INTERVAL), holders: number[] = [];
+  disk.duringSync = () => void holders.push(ring.role);
+  publish();
+  assert.equal(step(), 1);
+  assert.deepEqual(holders, [ROLE_FREE]);
 });
