@@ -40,8 +40,6 @@ const CHANGES = [
   "XGROUP DESTROY k g",
   "XADD k 2 f w",
 ];
-/** Time for a wrong wake-up to show. No condition says that a client will stay blocked. */
-const SETTLE_MS = 3;
 
 async function run(client: RespClient, script: string): Promise<void> {
   for (const line of script.split("; ")) {
@@ -69,7 +67,8 @@ async function outcome(
   await block(waiter, other, call);
   await run(other, change);
   if (!isServed) {
-    await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
+    // Every worker answers this after its earlier messages, so a wrong wake-up comes first.
+    await other.command("CLIENT", "LIST");
     await other.command("CLIENT", "UNBLOCK", id, "ERROR");
   }
   return plain(await waiter.reply().catch(() => null));

@@ -25,7 +25,7 @@ import { TimerDeadlines } from "./timer_deadlines.ts";
  * The longest that the native event loop blocks, which bounds the delay of runtime work that it
  * does not know about.
  */
-const SLICE_MS_MAX = 100;
+export const SLICE_MS_MAX = 100;
 
 const RUNTIME = 0, ENTERING = 1, DRAINING = 2, BLOCKING = 3;
 

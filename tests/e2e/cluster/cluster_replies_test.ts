@@ -1,8 +1,8 @@
 // suite: long, alone
 // Compares the replies that describe a cluster with those of a real Redis Cluster, before and after a restart.
 import assert from "node:assert/strict";
-import { HEARTBEAT_MS } from "../../../src/limits.ts";
 import { needs, needsAll } from "../../support/needs.ts";
+import { assertOvertakesHeartbeats } from "../../support/servers/heartbeat_order.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { startRedisCluster } from "../../support/servers/redis_cluster.ts";
 import { locate, needsReference } from "../../support/servers/redis_server.ts";
@@ -81,14 +81,9 @@ Deno.test({
     await assertAlike([second, restarted], redis.nodes);
 
     using client = await connect(second.port);
-    const times = [];
-    for (let i = 0; i < 21; i++) {
-      const beganMs = performance.now();
-      const replies = await client.pipeline([["SET", "a", `${i}`], ["WAIT", "1", "0"]]);
-      times.push(performance.now() - beganMs);
+    await assertOvertakesHeartbeats(group, async () => {
+      const replies = await client.pipeline([["SET", "a", "c"], ["WAIT", "1", "0"]]);
       assert.deepEqual(replies.map(plain), ["+OK", 1]);
-    }
-    const medianMs = times.sort((a, b) => a - b)[10];
-    assert.ok(medianMs < HEARTBEAT_MS / 2, `WAIT seems to wait for a heartbeat: ${medianMs} ms`);
+    });
   },
 });

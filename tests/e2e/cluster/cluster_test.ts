@@ -15,14 +15,13 @@ import {
 } from "../../support/clients/cluster_writers.ts";
 import { needs, needsPythonModule } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
+import { assertOvertakesHeartbeats } from "../../support/servers/heartbeat_order.ts";
 import { ask, groupsOf, NodeGroup, untilReply, WAIT_MS } from "../../support/servers/node_group.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
 const NEEDS = [needs("nats-server", "redis-cli", "redis-benchmark"), needsPythonModule("redis")];
 const ROUNDS = 20;
-/** Without being asked a replica says twice a second how far it is. */
-const SLOW_MS = 200;
 const PAIRS_SEEN = 8;
 const KEYS = 500;
 /** Keys with this tag stay in the first group. */
@@ -48,19 +47,20 @@ async function beginGroup(group: NodeGroup, directory: string) {
 }
 
 /** A reply at ALL means that the replica shows the change, too. */
-async function writeAtAll(first: RunningServer, second: RunningServer): Promise<void> {
+async function writeAtAll(
+  group: NodeGroup,
+  first: RunningServer,
+  second: RunningServer,
+): Promise<void> {
   const writer = await connect(first.port), reader = await connect(second.port);
   assert.equal(plain(await writer.command("CLIENT", "CONSISTENCY", "ALL")), "+OK");
-  const roundsMs: number[] = [];
-  for (let i = 0; i < ROUNDS; i++) {
-    const beganMs = performance.now();
-    assert.equal(plain(await writer.command("SET", "text", String(i))), "+OK");
-    roundsMs.push(performance.now() - beganMs);
-    assert.equal(plain(await reader.command("GET", "text")), String(i));
-  }
-  // The lower quartile: a busy machine slows down some rounds, a missing request slows down all.
-  const tookMs = roundsMs.sort((a, b) => a - b)[ROUNDS >> 2];
-  assert.ok(tookMs < SLOW_MS, `a write at ALL takes ${tookMs} ms: nobody asks the replica`);
+  let count = 0;
+  const writeAndRead = async (): Promise<void> => {
+    assert.equal(plain(await writer.command("SET", "text", String(++count))), "+OK");
+    assert.equal(plain(await reader.command("GET", "text")), String(count));
+  };
+  await assertOvertakesHeartbeats(group, writeAndRead);
+  while (count < ROUNDS) await writeAndRead();
   writer.close();
   reader.close();
 }
@@ -110,7 +110,7 @@ Deno.test({
         const info = String(await ask(second, "INFO", "replication"));
         return info.includes(`master_port:${first.port}\r`);
       });
-      await writeAtAll(first, second);
+      await writeAtAll(group, first, second);
       const slot = String(await ask(first, "CLUSTER", "KEYSLOT", "hash"));
       assert.equal(await ask(first, "CLUSTER", "COUNTKEYSINSLOT", slot), 1);
       assert.deepEqual(await ask(first, "CLUSTER", "GETKEYSINSLOT", slot, "9"), ["hash"]);

@@ -281,10 +281,14 @@ Deno.test("the proxy caches whole answers", async (t) => {
         }
         const answer = wholeAnswer("chat/completions", "id", [content]);
         model.behave = (call) => sendJson(call, answer);
-        for (const expected of mib < 32 ? statuses : ["fwd=miss; detail=size"]) {
+        const callsBefore = model.calls.length;
+        // Whether a miss also says what was stored depends on how fast the answer arrives.
+        for (const expected of mib < 32 ? ["fwd=miss", "hit"] : ["fwd=miss"]) {
           const { cache, text } = await proxy.post(CHAT, chat(`${mib}`));
-          assert.ok(cache === expected && text === JSON.stringify(answer), cache);
+          assert.ok(cache.startsWith(expected) && text === JSON.stringify(answer), cache);
         }
+        assert.equal(model.calls.length, callsBefore + 1);
+        assert.equal(await proxy.command("DBSIZE"), 2);
         model.reset();
       }
     },

@@ -205,13 +205,25 @@ Deno.test("server keeps all clients' replies below their limit and drops none th
       assertSameBytes(bytes.subarray(-10_002, -2), payload(10_000, 1));
     }
     assert.equal(await infoNumber(other, "client_output_buffer_limit_disconnections"), 0);
-    await Promise.allSettled(clients.slice(0, 100).map((c) => askMuch(c, "k", 10_000, 12 * MIB)));
-    // Their next commands wait, and who is still above its share is dropped.
-    await until(
-      "what they leave unread is below 4 MiB",
-      () => infoNumber(other, "clients_output_buffer_bytes"),
-      (bytes) => bytes > MIB && bytes <= 4 * MIB,
+    const slow = clients.slice(0, 100);
+    await Promise.all(slow.map((client) => client.command("CLIENT", "SETNAME", "slow")));
+    await Promise.allSettled(slow.map((client) => askMuch(client, "k", 10_000, 12 * MIB)));
+    // How many are dropped, and how much the others keep, depends on when the server checks them.
+    const { keptCount } = await until(
+      "all are held back or dropped, within 4 MiB",
+      async () => {
+        const list = String(plain(await other.command("CLIENT", "LIST")));
+        const info = await readInfo(other);
+        return {
+          keptCount: list.match(/name=slow .* omem=[1-9]/g)?.length ?? 0,
+          droppedCount: info.number("client_output_buffer_limit_disconnections"),
+          bytes: info.number("clients_output_buffer_bytes"),
+        };
+      },
+      ({ keptCount, droppedCount, bytes }) =>
+        keptCount + droppedCount === slow.length && bytes > 0 && bytes <= 4 * MIB,
     );
+    assert.ok(keptCount >= late.length, `only ${keptCount} were kept, although more fit`);
     const readers = await Promise.all(clients.slice(100).map((client) => client.command("PING")));
     assert.ok(readers.every((reply) => plain(reply) === "+PONG"));
   } finally {

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import { alignedBytes } from "../../../src/disk_cache/ring_file.ts";
 import { REPLY_CHUNKS_KEPT_MAX } from "../../../src/limits.ts";
 import { EpollPoller } from "../../../src/runtime/io/epoll_poller.ts";
-import { EventLoop } from "../../../src/runtime/io/event_loop.ts";
+import { EventLoop, SLICE_MS_MAX } from "../../../src/runtime/io/event_loop.ts";
 import { FileReads } from "../../../src/runtime/io/file_reads.ts";
 import { NativeListener } from "../../../src/runtime/io/native_listener.ts";
 import { RuntimeLink } from "../../../src/runtime/io/runtime_link.ts";
@@ -33,6 +33,7 @@ interface Pair {
 
 /** Counts the rounds that were allowed to wait, and those that were not. */
 const rounds = { waiting: 0, other: 0 };
+const slices = { isCounting: false, exhausted: 0 };
 /** Calls of `io_uring_enter()` that wait without IORING_ENTER_NO_IOWAIT. */
 let iowaits = 0;
 let listener: Deno.TcpListener;
@@ -75,19 +76,30 @@ function startThread(code: string): Worker {
   return new Worker(url, { type: "module" });
 }
 
-/**
- * The median of how much longer than `expectedMs` an action takes while the loop blocks. One slice
- * is 100 ms.
- */
-async function medianDelayMs(each: Pair, expectedMs: number, action: () => Promise<unknown>) {
-  const delays: number[] = [];
-  for (let i = 0; i < 9; i++) {
-    await makeBlocking(each);
-    const startMs = performance.now();
-    await action();
-    delays.push(performance.now() - startMs - expectedMs);
-  }
-  return delays.sort((a, b) => a - b)[4];
+/** Wraps the timer that ends the loop's waits, to count the slices that nothing has ended early. */
+function countingSlices(libc: Libc): Libc {
+  const left = new BigInt64Array(4);
+  let isWhole = false;
+  const timerfd_settime: Libc["timerfd_settime"] = (fd, flags, time) => {
+    const next = (time as BigInt64Array).slice(), wasWhole = isWhole;
+    isWhole = slices.isCounting && Math.round(Number(next[3]) / 1e6) === SLICE_MS_MAX;
+    // A slice is a second longer, so that it does not run out while a thread waits for a core.
+    if (isWhole) next[2] = 1n;
+    const result = libc.timerfd_settime(fd, flags, next, left);
+    if (wasWhole && left[2] + left[3] === 0n) slices.exhausted++;
+    return result;
+  };
+  return { ...libc, timerfd_settime };
+}
+
+/** Runs an action while the loop blocks, and returns whether it waited for the end of a slice. */
+async function exhaustsSlice(each: Pair, action: () => Promise<unknown>): Promise<boolean> {
+  await makeBlocking(each);
+  slices.exhausted = 0;
+  slices.isCounting = true;
+  await action();
+  slices.isCounting = false;
+  return slices.exhausted > 0;
 }
 
 export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<void>>> = {
@@ -279,8 +291,10 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
       },
     };
     for (const [name, action] of Object.entries(actions)) {
-      const delayMs = await medianDelayMs(each, 10, action);
-      assert.ok(delayMs < 60, `${name}: ${delayMs} ms late`);
+      let count = 0;
+      for (let i = 0; i < 9; i++) if (await exhaustsSlice(each, action)) count++;
+      // The loop misses a timer if its thread is preempted from before the deadline until it blocks.
+      assert.ok(count < 5, `${name}: ${count} of 9 waited for the end of a slice`);
     }
     waker.terminate();
     for (const conn of [each.socket, each.client, other, accepted]) conn.close();
@@ -357,7 +371,7 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
 function openLoop(backend: string): EventLoop {
   const reason = bindLibc();
   if (reason !== null) throw new Error(reason);
-  const link = new RuntimeLink(boundLibc()!);
+  const link = new RuntimeLink(countingSlices(boundLibc()!));
   const enter: Libc["io_uring_enter"] = (...args) => {
     if (args[3] > 0 && (args[4] & 128) === 0) iowaits++;
     return boundLibc()!.io_uring_enter(...args);

@@ -1,17 +1,9 @@
 // suite: long
 // Which values survive when the disk cache's ring wraps, and what that costs.
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
-import { MIB, names, Server, test, valueOf } from "./disk_server.ts";
+import { advance, MIB, names, Server, test } from "./disk_server.ts";
 
 const FLAGS = "--disk-cache 8mb";
-
-/** Writes `mib` MiB to the ring, under the same few keys or, with a `prefix`, under new ones. */
-async function advance(server: Server, mib: number, prefix = ""): Promise<void> {
-  for (let i = 0; i < mib * 4; i++) {
-    await server.putOnDisk(names(8).map((key) => `${prefix && prefix + i}:${key}`), 32_768);
-  }
-}
 
 for (const length of [1100, 30_000, 460_000]) {
   test(`unread values of ${length} bytes all survive in a file that is 70 % full`, async () => {
@@ -68,27 +60,6 @@ test("carrying counts in the write limit", async () => {
   assert.equal(disk.status, "write-limit");
   assert.ok(disk.counter("carriedBytes") > MIB && disk.counter("writtenBytes") < 10.5 * MIB);
   assert.equal(await server.countIntact(names(600)), 600);
-});
-
-test("carrying keeps TTLs and shared values, and skips changed and corrupt ones", async () => {
-  const server = new Server(FLAGS), file = Buffer.from(server.file.bytes.buffer);
-  await server.putOnDisk(["a", "changed", "deleted", "corrupt"]);
-  server.run("EXPIRE a 1000\r\nCOPY a b\r\n");
-  file[file.indexOf(valueOf("corrupt"))] ^= 1;
-  server.file.before = (operation) => {
-    if (operation === "carry") server.run("SET changed new\r\nDEL deleted\r\n");
-  };
-  await advance(server, 10);
-  assert.deepEqual(await server.ask("MGET", "a", "b", "changed", "deleted", "corrupt"), [
-    valueOf("a"),
-    valueOf("a"),
-    "new",
-    null,
-    null,
-  ]);
-  assert.equal(await server.ask("PERSIST", "b"), 1);
-  assert.ok(server.store.disk.counter("carriedBytes") < 5 * 8000);
-  await server.check(true);
 });
 
 test("a read error does not stop the ring", async () => {

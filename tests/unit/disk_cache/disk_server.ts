@@ -84,3 +84,10 @@ export function test(name: string, fn: () => Promise<void>): void {
 }
 
 export const names = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
+
+/** Writes `mib` MiB to the ring, under the same few keys or, with a `prefix`, under new ones. */
+export async function advance(server: Server, mib: number, prefix = ""): Promise<void> {
+  for (let i = 0; i < mib * 4; i++) {
+    await server.putOnDisk(names(8).map((key) => `${prefix && prefix + i}:${key}`), 32_768);
+  }
+}

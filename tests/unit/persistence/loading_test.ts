@@ -1,19 +1,14 @@
 // suite: long
 // Loading at startup: what clients see after a restart from the WAL.
 import assert from "node:assert/strict";
-import { load } from "../../../src/persistence/loading.ts";
-import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
-import { EnginePath } from "../../support/engine/engine_path.ts";
+import type { EnginePath } from "../../support/engine/engine_path.ts";
 import { LoggedPath } from "../../support/engine/logged_path.ts";
 import { command } from "../../support/engine/replayed_path.ts";
-import { Store } from "../../../src/store/store.ts";
 import { seededRandom } from "../../support/data/synthetic_vectors.ts";
 import { SEED } from "../../support/seed.ts";
 import { stateOf } from "../../support/store/store_state.ts";
 import { StoreAccess } from "../../support/store/store_access.ts";
-
-const FLAGS = ["--maxmemory", "16mb"];
-const RING_BYTES = 2 ** 20;
+import { advance, FLAGS, restart, RING_BYTES, run, VALUE } from "./restarts.ts";
 
 /** Runs the commands, and returns a new server that has loaded their WAL. */
 async function restartAfter(...commands: string[]): Promise<EnginePath> {
@@ -22,28 +17,6 @@ async function restartAfter(...commands: string[]): Promise<EnginePath> {
     assert.equal(await before.path.lateReplies(command(...each.split(" "))), "+OK\r\n");
   }
   return restart(before);
-}
-
-/** Returns a new server that has loaded the WAL. Calls `onWrite` whenever its store may have grown. */
-function restart(before: LoggedPath, onWrite: (store: Store) => void = () => {}): EnginePath {
-  before.sync();
-  const after = new EnginePath(null, FLAGS, { clock: before.path.clock });
-  const { store, clock, services: { settings } } = after.engine;
-  store.unlockWrite = (shard) => {
-    Store.prototype.unlockWrite.call(store, shard);
-    onWrite(store);
-  };
-  const result = load({
-    disk: before.disk,
-    walState: new Ring(createRingMemory(RING_BYTES)),
-    store,
-    settings,
-    keyBytesMax: 1024,
-    clock,
-    onProgress: () => {},
-    log: () => {},
-  });
-  return "ok" in result ? after : assert.fail(result.error);
 }
 
 Deno.test("load() keeps databases as SWAPDB has left them", async () => {
@@ -60,25 +33,6 @@ Deno.test("load() leaves maxmemory in force", async () => {
   const { store, services } = (await restartAfter("SET k a")).engine;
   assert.equal(store.account.limitBytes, services.settings.maxmemoryBytes);
 });
-
-const VALUE = "v".repeat(900);
-
-/** Runs commands in which `$` stands for a value, as one frame of the WAL. */
-function run(server: LoggedPath, lines: readonly string[]): void {
-  for (const line of lines) {
-    assert.doesNotMatch(
-      server.path.replies(command(...line.replaceAll("$", VALUE).split(" "))),
-      /^-/,
-      line,
-    );
-  }
-  server.sync();
-}
-
-function advance({ path: { clock, engine: { store } } }: LoggedPath, ms: number): void {
-  clock.advance(ms);
-  for (const shard of store.shards) store.sweepAll(shard, clock.nowMs);
-}
 
 const EXPIRING_WRITES: Record<string, (id: number) => string[]> = {
   "strings": (id) => [`SET ${id} $ EX 2`],
