@@ -116,6 +116,6 @@ export class HashChanges {
       return;
     }
     const at = hash.location.valueWord * 4, to = at + hash.location.valueBytes;
-    this.c.effects!.field(view, start, end, expiresAtMs, hash.shard.view, at, to);
+    this.c.effects!.field(view, start, end, expiresAtMs, hash.bank.view, at, to);
   }
 }

@@ -28,10 +28,10 @@ export class HashReader {
   /** Whether the first `set()` has created the hash, which `commit()` then links. */
   protected isNew = false;
   /**
-   * Five numbers per scanned field: the word offset and length of its name, the same for its value,
-   * and 1 if the value is stored outside the segment.
+   * For each scanned field: the word offset and length of its name, the same for its value, 1 if
+   * the value is stored outside the segment, and its bank.
    */
-  #scanned = new Int32Array(5 * 16);
+  #scanned = new Int32Array(SCANNED_WORDS * 16);
   readonly #scannedExpiry: number[] = [];
   /**
    * The reader behind `readName()`. Its `start` and `end` locate the name in the returned buffer.
@@ -83,8 +83,8 @@ export class HashReader {
 
   /** The name if it is stored outside its segment, and therefore not in `bytes`. Otherwise null. */
   get outsideName(): LongBytes | null {
-    const { shard, location } = this.hash;
-    return isOutsideName(location.nameBytes) ? outsideName(shard, location.nameWord) : null;
+    const { bank, location } = this.hash;
+    return isOutsideName(location.nameBytes) ? outsideName(bank, location.nameWord) : null;
   }
 
   /**
@@ -92,8 +92,8 @@ export class HashReader {
    * the next call.
    */
   readName(): Uint8Array {
-    const { shard, location } = this.hash;
-    return this.names.read(shard, location.nameWord, location.nameBytes).u8;
+    const { bank, location } = this.hash;
+    return this.names.read(bank, location.nameWord, location.nameBytes).u8;
   }
 
   /** The offset of the current value in `bytes`. Valid only for a value that is stored inline. */
@@ -121,9 +121,15 @@ export class HashReader {
     return this.hash.location.expiresAtMs;
   }
 
+  /** The position of the current name among all banks. */
+  get nameAddress(): number {
+    const { number, u8 } = this.hash.bank;
+    return number * u8.length + this.nameStart;
+  }
+
   /** The memory that `nameStart` and `valueStart` refer to. May be torn without the lock. */
   get bytes(): Uint8Array {
-    return this.hash.shard.u8;
+    return this.hash.bank.u8;
   }
 
   /** Whether a hash was found or created. */
@@ -214,25 +220,27 @@ export class HashReader {
     return this.hash.scan(cursor, countMin, this.#onScanned);
   }
 
-  #addScanned({ location }: Hash): void {
-    const at = this.scannedCount * 5;
-    if (at + 5 > this.#scanned.length) this.#scanned = grown(this.#scanned);
+  #addScanned({ bank, location }: Hash): void {
+    const at = this.scannedCount * SCANNED_WORDS;
+    if (at + SCANNED_WORDS > this.#scanned.length) this.#scanned = grown(this.#scanned);
     this.#scanned[at] = location.nameWord;
     this.#scanned[at + 1] = location.nameBytes;
     this.#scanned[at + 2] = location.valueWord;
     this.#scanned[at + 3] = location.valueBytes;
     this.#scanned[at + 4] = location.isOutside ? 1 : 0;
+    this.#scanned[at + 5] = bank.number;
     this.#scannedExpiry[this.scannedCount++] = location.expiresAtMs;
   }
 
   /** Moves to scanned field `i`. */
   openScanned(i: number): void {
-    const { location } = this.hash, scanned = this.#scanned;
-    location.nameWord = scanned[i * 5];
-    location.nameBytes = scanned[i * 5 + 1];
-    location.valueWord = scanned[i * 5 + 2];
-    location.valueBytes = scanned[i * 5 + 3];
-    location.isOutside = scanned[i * 5 + 4] !== 0;
+    const { shard, location } = this.hash, scanned = this.#scanned, at = i * SCANNED_WORDS;
+    location.nameWord = scanned[at];
+    location.nameBytes = scanned[at + 1];
+    location.valueWord = scanned[at + 2];
+    location.valueBytes = scanned[at + 3];
+    location.isOutside = scanned[at + 4] !== 0;
+    this.hash.bank = shard.bankAt(scanned[at + 5]);
     location.expiresAtMs = this.#scannedExpiry[i];
   }
 
@@ -245,14 +253,14 @@ export class HashReader {
   }
 
   replyName(): void {
-    const { shard, location } = this.hash;
-    replyName(this.c, shard, location.nameWord, location.nameBytes);
+    const { bank, location } = this.hash;
+    replyName(this.c, bank, location.nameWord, location.nameBytes);
   }
 
   replyValue(): void {
-    const { shard, location } = this.hash;
+    const { bank, location } = this.hash;
     if (location.isOutside) return this.#replyOutside();
-    this.c.reply.bulkWords(shard.i32, shard.u8, location.valueWord * 4, location.valueBytes);
+    this.c.reply.bulkWords(bank.i32, bank.u8, location.valueWord * 4, location.valueBytes);
   }
 
   /**
@@ -275,8 +283,8 @@ export class HashReader {
     const at = first + argIndex;
     // Clients usually read fields in insertion order.
     if (hash.findPredicted(view, argStart[at], argEnd[at])) {
-      const { shard, location: { valueWord, valueBytes } } = hash;
-      reply.bulkWords(shard.i32, shard.u8, valueWord * 4, valueBytes);
+      const { bank, location: { valueWord, valueBytes } } = hash;
+      reply.bulkWords(bank.i32, bank.u8, valueWord * 4, valueBytes);
       return true;
     }
     if (!this.findField(argIndex)) return false;
@@ -312,10 +320,10 @@ export class HashReader {
 
   /** Parses the current value as an integer. Returns NaN unless it is a safe integer. */
   valueInteger(): number {
-    const { shard, location: { valueWord }, lengthBytes: valueBytes } = this.hash;
+    const { bank, location: { valueWord }, lengthBytes: valueBytes } = this.hash;
     if (valueBytes === 0 || valueBytes > INTEGER_BYTES_MAX) return NaN;
     if (this.hash.location.isOutside) return parseInteger(this.valueCopy(), 0, valueBytes);
-    return parseInteger(shard.u8, valueWord * 4, valueWord * 4 + valueBytes);
+    return parseInteger(bank.u8, valueWord * 4, valueWord * 4 + valueBytes);
   }
 
   /**
@@ -323,8 +331,8 @@ export class HashReader {
    * returns an empty array.
    */
   valueCopy(): Uint8Array<ArrayBuffer> {
-    const { shard, location } = this.hash;
-    if (!location.isOutside) return copyOf(shard.u8, location.valueWord * 4, location.valueBytes);
+    const { bank, location } = this.hash;
+    if (!location.isOutside) return copyOf(bank.u8, location.valueWord * 4, location.valueBytes);
     const value = this.hash.longValue() ?? this.outsideValue!;
     return joinPieces(value, 0, value.lengthBytes);
   }
@@ -350,6 +358,7 @@ export class HashReader {
   }
 }
 
+const SCANNED_WORDS = 6;
 const EMPTY_VALUE: LongBytes = { lengthBytes: 0, piece: () => new Uint8Array(0) };
 
 function copyOf(bytes: Uint8Array, start: number, count: number): Uint8Array<ArrayBuffer> {

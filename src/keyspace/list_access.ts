@@ -61,7 +61,7 @@ export class ListAccess {
   /** Replies with the current element. */
   replyElement(): void {
     const { c, list } = this, { reply } = c;
-    if (!list.isOutside) return reply.bulk(list.shard.u8, list.start, list.start + list.bytes);
+    if (!list.isOutside) return reply.bulk(list.memory.u8, list.start, list.start + list.bytes);
     if (!list.isBlock) {
       const value = list.outsideValue;
       reply.bulkPieces(value, 0, value.lengthBytes);
@@ -83,7 +83,7 @@ export class ListAccess {
       return false;
     }
     if (list.bytes !== end - from) return false;
-    const { bytes } = batch, { u8 } = list.shard;
+    const { bytes } = batch, { u8 } = list.memory;
     for (let i = list.start; from < end; i++, from++) if (u8[i] !== bytes[from]) return false;
     return true;
   }
@@ -92,12 +92,12 @@ export class ListAccess {
   copyElement(): ElementCopy {
     const { list } = this, length = list.lengthBytes;
     if (!list.isOutside && length <= SHORT_COPY_BYTES_MAX) {
-      copyShort(list.shard.view, list.start, list.start + length, shortCopyView, 0);
+      copyShort(list.memory.view, list.start, list.start + length, shortCopyView, 0);
       return { bytes: shortCopy, view: shortCopyView, length };
     }
     const bytes = pooledBytes(length + WORD_PADDING_BYTES), view = dataViewOf(bytes);
     if (list.isOutside) readPieces(list.outsideValue, 0, length, bytes);
-    else copyOut(list.shard.u8, list.start, length, bytes, 0);
+    else copyOut(list.memory.u8, list.start, length, bytes, 0);
     return { bytes, view, length };
   }
 

@@ -5,7 +5,7 @@ import {
   LONG_VALUE_BYTES_MAX,
   outsideName,
   pinAt,
-  type Shard,
+  type ShardBank,
 } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
 
@@ -15,12 +15,12 @@ const LOG_BYTES_PER_ARGUMENT = 32;
 const LOG_BYTES_PER_COMMAND = 8192;
 
 /** Replies with a stored name. A name in a block is sent without copying, which needs the lock. */
-export function replyName(c: KeyAccess, shard: Shard, word: number, bytes: number): void {
-  if (!isOutsideName(bytes)) c.reply.bulkWords(shard.i32, shard.u8, word * 4, bytes);
+export function replyName(c: KeyAccess, bank: ShardBank, word: number, bytes: number): void {
+  if (!isOutsideName(bytes)) c.reply.bulkWords(bank.i32, bank.u8, word * 4, bytes);
   else if (!isBlockLength(bytes)) {
-    const name = outsideName(shard, word);
+    const name = outsideName(bank, word);
     c.reply.bulkPieces(name, 0, name.lengthBytes);
-  } else if (c.isLocked) c.reply.bulkSource(pinAt(shard, word));
+  } else if (c.isLocked) c.reply.bulkSource(pinAt(bank, word));
   else c.needsLock = true;
 }
 

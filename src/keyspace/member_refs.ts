@@ -12,7 +12,7 @@ import {
   type MemberSet,
   NameReader,
   outsideName,
-  type Shard,
+  type ShardBank,
   type SortedSet,
   type Store,
   stubHash,
@@ -77,14 +77,14 @@ export class MemberRefs {
   // ---- building ---------------------------------------------------------------------------------
 
   /** Appends the current member of a sorted set. */
-  addFound({ shard, location }: SortedSet, score: number): void {
-    this.#push(shard, location.word, location.bytes, score);
+  addFound({ bank, location }: SortedSet, score: number): void {
+    this.#push(bank, location.word, location.bytes, score);
   }
 
   /** Appends the current member of a set. */
   addMember(set: MemberSet, score = 0): void {
     const bytes = set.end - set.start;
-    if (!set.isIntegerSet) return this.#push(set.shard, set.nameWord, bytes, score);
+    if (!set.isIntegerSet) return this.#push(set.bank, set.nameWord, bytes, score);
     const words = (bytes + 3) >>> 2, from = set.memory.i32;
     if (this.#textWords + words >= this.#text.i32.length) {
       this.#text = pooledWordMemory(TEXT_CHUNK_WORDS);
@@ -219,7 +219,7 @@ export class MemberRefs {
   #piecesOf(number: number): PiecewiseBytes & { readonly lengthBytes: number } {
     const memory = this.#memoryOf(number), word = this.#refs[number * REF_WORDS + WORD];
     const lengthBytes = this.#refs[number * REF_WORDS + BYTES];
-    if (isOutsideName(lengthBytes)) return outsideName(memory as Shard, word);
+    if (isOutsideName(lengthBytes)) return outsideName(memory as ShardBank, word);
     const bytes = memory.u8.subarray(word * 4, word * 4 + lengthBytes);
     return { lengthBytes, piece: (offset, count) => bytes.subarray(offset, offset + count) };
   }
@@ -250,7 +250,7 @@ export class MemberRefs {
   reply(c: KeyAccess, index: number): void {
     const number = this.#numberAt(index), at = number * REF_WORDS, memory = this.#memoryOf(number);
     const word = this.#refs[at + WORD], bytes = this.#refs[at + BYTES];
-    if (isOutsideName(bytes)) replyName(c, memory as Shard, word, bytes);
+    if (isOutsideName(bytes)) replyName(c, memory as ShardBank, word, bytes);
     else c.reply.bulkWords(memory.i32, memory.u8, word * 4, bytes);
   }
 
@@ -273,7 +273,7 @@ export class MemberRefs {
     const number = this.#numberAt(index), at = number * REF_WORDS, memory = this.#memoryOf(number);
     const bytes = this.#refs[at + BYTES];
     if (!isOutsideName(bytes)) return memory;
-    return this.#names.read(memory as Shard, this.#refs[at + WORD], bytes);
+    return this.#names.read(memory as ShardBank, this.#refs[at + WORD], bytes);
   }
 
   #numberAt(index: number): number {
@@ -282,7 +282,7 @@ export class MemberRefs {
 
   /**
    * Returns the memory that holds a member. For a member that is stored outside its segment, this
-   * is always the member's shard.
+   * is always the bank of its stub.
    */
   #memoryOf(number: number): WordMemory {
     return this.#memories[this.#refs[number * REF_WORDS + MEMORY]];

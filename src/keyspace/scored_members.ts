@@ -19,8 +19,8 @@ export class ScoredMembers extends PackedStrings {
   }
 
   /** Adds the current member of a sorted set. */
-  addFound({ shard, location, score }: SortedSet): void {
-    const { u8 } = names.read(shard, location.word, location.bytes);
+  addFound({ bank, location, score }: SortedSet): void {
+    const { u8 } = names.read(bank, location.word, location.bytes);
     this.add(u8, names.start, names.end, score);
   }
 

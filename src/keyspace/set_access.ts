@@ -423,7 +423,7 @@ export class SetAccess {
 /** Replies with the current member of a set. */
 export function replyMember(c: KeyAccess, set: MemberSet): void {
   const { start, end } = set;
-  if (set.outside !== null) return replyName(c, set.shard, set.nameWord, end - start);
+  if (set.outside !== null) return replyName(c, set.bank, set.nameWord, end - start);
   const { memory } = set;
   c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
 }

@@ -105,10 +105,10 @@ export class SortedSetAccess {
 
   /** Replies with the current member. */
   replyMember(): void {
-    const { shard, location } = this.set;
+    const { bank, location } = this.set;
     if (location.bytes > INLINE_NAME_BYTES_MAX) {
-      replyName(this.c, shard, location.word, location.bytes);
-    } else this.c.reply.bulkWords(shard.i32, shard.u8, location.word * 4, location.bytes);
+      replyName(this.c, bank, location.word, location.bytes);
+    } else this.c.reply.bulkWords(bank.i32, bank.u8, location.word * 4, location.bytes);
   }
 
   /** Returns an upper bound on the WAL size of the sorted set at `c.ref`. Needs the lock. */

@@ -87,7 +87,7 @@ export class HashEffects {
   }
 
   #addField(hash: Hash): void {
-    const { shard: { i32 }, location } = hash;
+    const { bank: { i32 }, location } = hash;
     if (location.isOutside) return this.#addLong(hash);
     const writer = this.#writer, { nameWord, nameBytes, valueWord, valueBytes } = location;
     writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + valueBytes);
@@ -131,9 +131,9 @@ export class HashEffects {
 
 /** Writes the current field except for its value, and reserves `moreBytes` after it. */
 function writeFieldHeader(writer: EffectWriter, hash: Hash, moreBytes: number): void {
-  const { shard, location: { nameWord, nameBytes, expiresAtMs }, lengthBytes } = hash;
+  const { bank, location: { nameWord, nameBytes, expiresAtMs }, lengthBytes } = hash;
   writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + moreBytes);
-  writeName(writer, shard, nameWord, nameBytes);
+  writeName(writer, bank, nameWord, nameBytes);
   writer.time(expiresAtMs);
   writer.binHeader(lengthBytes);
 }

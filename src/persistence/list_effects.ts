@@ -60,7 +60,7 @@ export class ListEffects {
     const { list } = this, { lengthBytes, shard } = list, isBlock = list.isBlock;
     writer.reserve(FIELD_OVERHEAD_BYTES + (isBlock ? 0 : lengthBytes));
     writer.number(number, implied);
-    if (!list.isOutside) return writer.bin(shard.view, list.start, list.start + lengthBytes);
+    if (!list.isOutside) return writer.bin(list.memory.view, list.start, list.start + lengthBytes);
     writer.binHeader(lengthBytes);
     if (!isBlock) return writeShared(writer, list.outsideValue, 0, lengthBytes);
     this.#referredBytes += lengthBytes;

@@ -1,6 +1,6 @@
 // Copying of bytes from the store's shared memory into effects.
 import { copyPiece, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { isOutsideName, outsideName, type Shard } from "../store/store.ts";
+import { isOutsideName, outsideName, type ShardBank } from "../store/store.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
 
 /** Appends bytes `[from, to)` of a value. The caller must have reserved the space. */
@@ -18,8 +18,13 @@ export function writeShared(
 }
 
 /** Appends a stored field name or member as `bin`. The caller must have reserved the space. */
-export function writeName(writer: EffectWriter, shard: Shard, word: number, bytes: number): void {
-  if (!isOutsideName(bytes)) return writer.binWords(shard.i32, word, bytes);
+export function writeName(
+  writer: EffectWriter,
+  bank: ShardBank,
+  word: number,
+  bytes: number,
+): void {
+  if (!isOutsideName(bytes)) return writer.binWords(bank.i32, word, bytes);
   writer.binHeader(bytes);
-  writeShared(writer, outsideName(shard, word), 0, bytes);
+  writeShared(writer, outsideName(bank, word), 0, bytes);
 }

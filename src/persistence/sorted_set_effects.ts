@@ -74,9 +74,9 @@ export class SortedSetEffects {
    * member's bytes end.
    */
   #add(writer: EffectWriter): number {
-    const { shard, location, score } = this.set;
+    const { bank, location, score } = this.set;
     writer.reserve(FIELD_OVERHEAD_BYTES + location.bytes);
-    writeName(writer, shard, location.word, location.bytes);
+    writeName(writer, bank, location.word, location.bytes);
     const memberEnd = writer.length;
     writer.score(score);
     return memberEnd;

@@ -56,7 +56,7 @@ export const FREE_SLOT_UNITS = 20;
 export const EVACUATING = 21;
 /** The offset in the page EVACUATING at which evacuation continues, in 8-byte units. */
 export const EVACUATE_AT = 22;
-/** The size class at which the search for a sparse page resumes. */
+/** The list of pages at which the search for a sparse page resumes. */
 export const EVACUATE_SEARCH = 23;
 /**
  * The number of expiry index leaves in use: one above the highest bucket that has had a key with a
@@ -78,8 +78,10 @@ export const DB_EXPIRING = DB_ENTRIES + DATABASE_COUNT;
 /** For each size class, the head of its list of pages with free slots, as page number + 1. */
 export const CLASS_HEADS = 64;
 export const CLASSES_MAX = 96;
+/** Likewise for the shard's slab pages in other banks. See `remote_slot.ts`. */
+export const REMOTE_CLASS_HEADS = CLASS_HEADS + CLASSES_MAX;
 /** Which databases have keys in each part of the index. See `database_groups.ts`. */
-export const DATABASE_GROUPS = CLASS_HEADS + CLASSES_MAX;
+export const DATABASE_GROUPS = REMOTE_CLASS_HEADS + CLASSES_MAX;
 export const GROUP_COUNT = 256;
 /** The number of expired keys that the background sweep has removed. */
 export const EXPIRED_ACTIVELY = DATABASE_GROUPS + GROUP_COUNT;

@@ -3,7 +3,7 @@ import { MAPPED_BYTES_MIN } from "../bytes/mapped_bytes.ts";
 import { type AccessClock, ADDED_PER_REPORT } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
 import { windowWords } from "./eviction/admission_window.ts";
-import type { Banks } from "./memory/bank.ts";
+import type { Banks, ShardBank } from "./memory/bank.ts";
 import type { ChangeListeners } from "./change_listeners.ts";
 import { sketchBlocksMax, sketchEnd } from "./eviction/frequency_sketch.ts";
 import * as L from "./layout.ts";
@@ -116,10 +116,10 @@ export class Shard {
   readonly unitMask: number;
   /** The mask that keeps a torn page number in range. */
   readonly pageMask: number;
-  /** The number of the bank (shared pool of pages) that holds this shard's slots. */
-  readonly bank: number;
-  /** The number of that bank's first page. */
-  readonly firstPage: number;
+  /** The bank (shared pool of pages) that holds this shard's records. */
+  readonly home: ShardBank;
+  /** The results of `bankAt()`. Most shards only ever use their home bank. */
+  readonly #openedBanks: (ShardBank | undefined)[] = [];
 
   /**
    * Set by a lookup: the word index of the key's index slot. On a miss it is the empty slot where
@@ -168,13 +168,12 @@ export class Shard {
     this.words = this.buckets;
     this.clocks = new Uint16Array(buffer, start, this.buckets.length * 2);
     this.bounds = new Float64Array(buffer, start + regions.bounds + L.ALIGN_BYTES, levels[3]);
-    this.bank = number % banks.homeCount;
-    this.firstPage = this.bank << banks.pageShift;
+    this.home = this.bankAt(number % banks.homeCount);
     this.pages = banks.pages;
-    this.i32 = banks.i32[this.bank];
-    this.f64 = banks.f64[this.bank];
-    this.u8 = banks.u8[this.bank];
-    this.view = banks.views[this.bank];
+    this.i32 = this.home.i32;
+    this.f64 = banks.f64[this.home.number];
+    this.u8 = this.home.u8;
+    this.view = this.home.view;
     this.watches = new Int32Array(buffer, start + regions.watches, L.WATCH_TABLE_BYTES / 4);
     this.bucketMask = bucketCount - 1;
     [this.boundsFirst, this.boundsSecond, this.boundsThird] = levels;
@@ -187,5 +186,19 @@ export class Shard {
     );
     this.unitMask = (1 << banks.pageShift) * L.PAGE_UNITS - 1;
     this.pageMask = (banks.u8.length << banks.pageShift) - 1;
+  }
+
+  /** Returns this shard's view of a bank. A torn number is masked. */
+  bankAt(number: number): ShardBank {
+    const { i32, u8, views, pageShift } = this.banks;
+    number &= i32.length - 1;
+    return this.#openedBanks[number] ??= {
+      i32: i32[number],
+      u8: u8[number],
+      view: views[number],
+      shard: this,
+      number,
+      firstPage: number << pageShift,
+    };
   }
 }

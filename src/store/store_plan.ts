@@ -1,6 +1,12 @@
 // Store sizing: the number of shards and of banks (shared pools of pages, see `bank.ts`), and the
 // address space that each reserves.
 import { GATHERED_VALUE_BYTES_MIN } from "../limits.ts";
+import { readVariable } from "../runtime/environment.ts";
+
+/** Tests set this variable to a power of two, so that a few megabytes fill a bank. */
+export const BANK_BYTES_VARIABLE = "MAYFLY_TEST_BANK_BYTES";
+/** With `yes`, the payloads of parts are remote even in a small store. See `remote_slot.ts`. */
+export const REMOTE_PARTS_VARIABLE = "MAYFLY_TEST_REMOTE_PARTS";
 
 export interface StoreSizing {
   readonly maxmemoryBytes: number;
@@ -62,11 +68,8 @@ const SHARD_LIMIT_BYTES_MIN = 2 ** 25;
 const CONTENDED_SHARD_LIMIT_BYTES_MIN = 2 ** 23;
 const BANK_BYTES_MAX = 2 ** 30;
 const BANK_BYTES_MIN = 2 ** 22;
-/**
- * The share of the memory limit that one bank serves. It is half a bank, so that the limit can be
- * doubled later.
- */
-const LIMIT_BYTES_PER_BANK = 2 ** 29;
+/** The fraction of a bank that its share of the limit fills. The limit can thus be doubled. */
+const BANK_FILL = 1 / 2;
 /**
  * The worst ratio of memory to file size when loading. The smallest keys take twice as much in
  * memory as on disk.
@@ -136,8 +139,8 @@ function growablePlan(sizing: StoreSizing): StorePlan {
   const { maxmemoryBytes, loadBytes = 0 } = sizing, loadedBytes = loadBytes * LOADED_SIZE_FACTOR;
   const shardCount = sizing.shardCount ?? shardCountFor(sizing);
   const banksWanted = Math.max(
-    maxmemoryBytes / LIMIT_BYTES_PER_BANK,
-    loadedBytes / BANK_BYTES_MAX,
+    maxmemoryBytes / (bankBytesMax() * BANK_FILL),
+    loadedBytes / bankBytesMax(),
     1,
   );
   const homeCount = Math.min(shardCount, powerOfTwo(banksWanted));
@@ -148,7 +151,7 @@ function growablePlan(sizing: StoreSizing): StorePlan {
     homeCount,
     Math.max(1, Math.ceil(wanted / bankBytes) - homeCount),
   );
-  const bankCount = homeCount + (bankBytes === BANK_BYTES_MAX ? forLargeValues : 0);
+  const bankCount = homeCount + (bankBytes === bankBytesMax() ? forLargeValues : 0);
   const share = bankBytes * homeCount * INDEX_SHARE_FACTOR / shardCount;
   const reachBytes = Math.min(bankBytes, bankBytesFor(share));
   return { shardCount, bankBytes, bankCount, homeCount, reachBytes };
@@ -174,9 +177,9 @@ function shardCountFor({ maxmemoryBytes, loadBytes = 0, workerCount = 4 }: Store
   );
   const forData = Math.max(
     maxmemoryBytes / SHARD_LIMIT_BYTES_MIN,
-    loadBytes * LOADED_SIZE_FACTOR / BANK_BYTES_MAX,
+    loadBytes * LOADED_SIZE_FACTOR / bankBytesMax(),
   );
-  const forBanks = Math.floor(maxmemoryBytes / LIMIT_BYTES_PER_BANK) + 1;
+  const forBanks = Math.floor(maxmemoryBytes / (bankBytesMax() * BANK_FILL)) + 1;
   return powerOfTwo(Math.max(forWorkers, Math.min(BASE_SHARDS, forData), forBanks));
 }
 
@@ -185,8 +188,12 @@ function largestValueBytes({ maxValueBytes, maxmemoryBytes }: StoreSizing): numb
   return Math.min(maxValueBytes, Math.max(maxmemoryBytes, GATHERED_VALUE_BYTES_MIN));
 }
 
+export function bankBytesMax(): number {
+  return Number(readVariable(BANK_BYTES_VARIABLE)) || BANK_BYTES_MAX;
+}
+
 function bankBytesFor(wantedBytes: number): number {
-  return Math.min(BANK_BYTES_MAX, Math.max(BANK_BYTES_MIN, powerOfTwo(wantedBytes)));
+  return Math.min(bankBytesMax(), Math.max(BANK_BYTES_MIN, powerOfTwo(wantedBytes)));
 }
 
 export function powerOfTwo(atLeast: number): number {

@@ -229,7 +229,9 @@ export class HashLoad {
       let met = 0;
       for (hash.rewind(); hash.next(); met++) {
         const { nameWord, nameBytes } = hash.location;
-        const name = String.fromCharCode(...shard.u8.slice(nameWord * 4, nameWord * 4 + nameBytes));
+        const name = String.fromCharCode(
+          ...hash.bank.u8.slice(nameWord * 4, nameWord * 4 + nameBytes),
+        );
         const pair = Number(name.slice(6)) & ~1;
         const lengthBytes = copyValue(hash, this.#first);
         const found = readValue(this.#first, number * 100_000 + pair, lengthBytes);
@@ -277,7 +279,7 @@ export class HashLoad {
 
 /** Copies the current value and returns its length. Without a lock, both may be torn. */
 function copyValue(hash: Hash, target: Uint8Array): number {
-  const { shard: { u8 }, location: { isOutside, valueWord, valueBytes } } = hash;
+  const { bank: { u8 }, location: { isOutside, valueWord, valueBytes } } = hash;
   const value = isOutside ? hash.longValue() : null;
   const lengthBytes = Math.min(isOutside ? value?.lengthBytes ?? 0 : valueBytes, target.length);
   target.set(

@@ -119,10 +119,10 @@ function give(list: List, text: string): void {
 }
 
 function textOf(list: List): string {
-  const { shard, start, lengthBytes } = list;
+  const { start, lengthBytes } = list;
   const bytes = list.isOutside
     ? joinPieces(list.outsideValue, 0, lengthBytes)
-    : shard.u8.slice(start, start + lengthBytes);
+    : list.memory.u8.slice(start, start + lengthBytes);
   return new TextDecoder().decode(bytes);
 }
 

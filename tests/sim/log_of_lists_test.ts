@@ -75,7 +75,7 @@ function listsOf(store: Store): string {
         do {
           const bytes = list.isOutside
             ? joinPieces(list.outsideValue, 0, list.lengthBytes)
-            : shard.u8.slice(list.start, list.start + list.bytes);
+            : list.memory.u8.slice(list.start, list.start + list.bytes);
           elements.push(decoder.decode(bytes));
         } while (list.next());
         const moment = record.expiresAtMsOf(shard, ref), database = record.databaseOf(shard, ref);

@@ -82,7 +82,7 @@ class SetUnderTest {
     set.seekRank(0);
     do {
       const start = set.location.word * 4;
-      found.push([decode(shard.u8.slice(start, start + set.location.bytes)), set.score]);
+      found.push([decode(set.bank.u8.slice(start, start + set.location.bytes)), set.score]);
     } while (set.next());
     return found;
   }

@@ -138,7 +138,7 @@ function replyDistinct(c: CommandContext, count: number, hasValues: boolean): vo
     if (!hash.openRandom()) break;
     // Identify a field by the address of its name. An empty name may share its address with the
     // next field, so it gets −1.
-    const address = hash.nameBytes === 0 ? -1 : hash.nameStart;
+    const address = hash.nameBytes === 0 ? -1 : hash.nameAddress;
     if (drawn.has(address)) continue;
     drawn.set(address, { name: hash.nameCopy(), value: hasValues ? hash.valueCopy() : EMPTY });
   }

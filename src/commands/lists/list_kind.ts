@@ -52,7 +52,7 @@ function writeElements(writer: RdbWriter, list: List, from: number, end: number)
   if (end > from) list.seek(from);
   for (let left = end - from; left > 0; left--) {
     if (list.isOutside) writer.pieces(list.outsideValue, list.lengthBytes);
-    else writer.string(list.shard.u8, list.start, list.start + list.bytes);
+    else writer.string(list.memory.u8, list.start, list.start + list.bytes);
     if (left > 1) list.next();
   }
 }

@@ -68,8 +68,8 @@ class SortedSource implements ScoreSource {
   }
 
   scoreIn(other: ScoreSource): number {
-    const { shard, location } = this.set, names = this.#names;
-    return other.scoreOf(names.read(shard, location.word, location.bytes), names.start, names.end);
+    const { bank, location } = this.set, names = this.#names;
+    return other.scoreOf(names.read(bank, location.word, location.bytes), names.start, names.end);
   }
 
   scoreOf({ view }: Memory, start: number, end: number): number {

@@ -61,7 +61,7 @@ function writeMembers(writer: RdbWriter, set: SortedSet, from: number, end: numb
   if (from === 0) beginSortedSet(writer, set.count);
   if (end > from) set.seekRank(from);
   for (let left = end - from; left > 0; left--) {
-    const { u8 } = names.read(set.shard, set.location.word, set.location.bytes);
+    const { u8 } = names.read(set.bank, set.location.word, set.location.bytes);
     writeScored(writer, u8, names.start, names.end, set.score);
     set.next();
   }

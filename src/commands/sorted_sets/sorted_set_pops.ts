@@ -169,7 +169,7 @@ function zscan(c: CommandContext): void {
   if (scan === null || !c.mayIterate(set.isLarge ? Infinity : 0)) return;
   const members = takeScoredMembers();
   const collect = () => {
-    const { u8 } = names.read(set.shard, set.location.word, set.location.bytes);
+    const { u8 } = names.read(set.bank, set.location.word, set.location.bytes);
     if (matchesPattern(scan, u8, names.start, names.end)) {
       members.add(u8, names.start, names.end, set.score);
     }

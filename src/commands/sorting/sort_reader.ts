@@ -206,7 +206,7 @@ export class SortReader {
     list.seek(at);
     for (;;) {
       if (list.isOutside) elements.addPieces(list.outsideValue, list.lengthBytes);
-      else elements.append(list.shard.u8, list.start, list.start + list.bytes);
+      else elements.append(list.memory.u8, list.start, list.start + list.bytes);
       if (elements.count === end || elements.lengthBytes > bytesMax) return;
       if (isBackwards) list.previous();
       else list.next();
@@ -221,7 +221,7 @@ export class SortReader {
     set.seekRank(at);
     for (;;) {
       elements.append(
-        names.read(set.shard, location.word, location.bytes).u8,
+        names.read(set.bank, location.word, location.bytes).u8,
         names.start,
         names.end,
       );

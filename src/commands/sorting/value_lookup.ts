@@ -97,7 +97,7 @@ export class ValueLookup {
         found.addPieces(values.outsideValue(), values.lengthBytes);
       } else {
         const start = values.location.valueWord * 4;
-        found.append(shard.u8, start, start + values.lengthBytes);
+        found.append(values.bank.u8, start, start + values.lengthBytes);
       }
     } else if (ref === 0 || type !== TYPE_STRING) found.addAbsent();
     else {

@@ -2,16 +2,18 @@
 //
 // A split or merge builds the new chain first and then swaps it in, so running out of memory leaves
 // the hash unchanged.
-import { freeSlot } from "../memory/arena.ts";
 import type { Shard } from "../shard.ts";
 import {
-  allocatePart,
+  allocateDataPart,
+  freePart,
   nextPart,
   PART_WORDS_MAX,
-  partBase,
   partWords,
+  payloadBank,
+  payloadBase,
   setNextPart,
 } from "../memory/part.ts";
+import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 
 /** A new part gets an eighth more space than its contents need, because it will soon grow. */
@@ -28,6 +30,7 @@ export class ChainBuilder {
   earliestMs = 0;
   #number = 0;
   #wordsLeft = 0;
+  #i32!: Int32Array;
   #base = 0;
   #capacity = 0;
 
@@ -44,11 +47,12 @@ export class ChainBuilder {
   }
 
   /**
-   * Adds a copy of the entry at `location`, whose `slotBits()` are `bits`. Returns false if out of
-   * memory.
+   * Adds a copy of the entry at `location` of `from`, whose `slotBits()` are `bits`. Returns false
+   * if out of memory.
    */
-  add(shard: Shard, ownerHash: number, bits: number, location: S.FieldLocation): boolean {
-    const i32 = shard.i32, words = location.entryWords;
+  add(from: ShardBank, ownerHash: number, bits: number, location: S.FieldLocation): boolean {
+    const { shard } = from, words = location.entryWords;
+    let i32 = this.#i32;
     if (
       this.head === 0 ||
       S.freeWords(i32, this.#base, this.#capacity) < this.#wordsNeeded(i32, location)
@@ -56,7 +60,7 @@ export class ChainBuilder {
       const wanted = this.#wordsLeft + (this.#wordsLeft >>> SLACK_SHIFT) + S.HEADER_WORDS +
         S.EXPIRY_WORDS;
       const wordsMin = words + 1 + S.HEADER_WORDS + S.EXPIRY_WORDS;
-      const created = allocatePart(
+      const created = allocateDataPart(
         shard,
         ownerHash,
         this.#number,
@@ -66,7 +70,8 @@ export class ChainBuilder {
       if (created === 0) return false;
       setNextPart(shard, created, this.head);
       this.head = created;
-      this.#base = partBase(shard, created);
+      i32 = this.#i32 = payloadBank(shard, created).i32;
+      this.#base = payloadBase(shard, created);
       this.#capacity = partWords(shard, created);
       S.clearSegment(i32, this.#base);
     }
@@ -76,7 +81,7 @@ export class ChainBuilder {
       S.lowerEarliest(i32, this.#base, expiresAtMs);
       if (this.earliestMs === 0 || expiresAtMs < this.earliestMs) this.earliestMs = expiresAtMs;
     }
-    S.addCopy(i32, this.#base, this.#capacity, bits, i32, location.entryWord, words);
+    S.addCopy(i32, this.#base, this.#capacity, bits, from.i32, location.entryWord, words);
     this.fields++;
     this.words += words + 1;
     this.#wordsLeft -= words + 1;
@@ -87,7 +92,7 @@ export class ChainBuilder {
   discard(shard: Shard): void {
     while (this.head !== 0) {
       const next = nextPart(shard, this.head);
-      freeSlot(shard, this.head);
+      freePart(shard, this.head);
       this.head = next;
     }
   }

@@ -7,7 +7,7 @@
 //   word 0      number of fields
 //   word 1      number of segments
 //   word 2      size of all parts, in 8-byte units
-//   word 3      size of all entries and their slots, in words
+//   word 3      size of all entries and their slots, in words (unsigned)
 //   words 4, 5  lower bound of the fields' expiry times, or 0
 //   word 6      the segment at which the current expiry pass resumes
 //   words 7, 8  the earliest expiry time that this pass has seen
@@ -18,12 +18,19 @@
 // A leaf is a part with references to 64 segments, which are 0 for empty ones. A segment's parts
 // carry its number, and leaf n has the number −1 − n. Each leaf links to the previous leaf, so that
 // all of them can be queued for lazy freeing in constant time.
-import { freeSlot, slotUnits } from "../memory/arena.ts";
 import { TYPE_HASH } from "../layout.ts";
 import { valueStartOf } from "../record.ts";
 import { freeChainLazily } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
-import { allocatePart, nextPart, partBase, partNumber, setNextPart } from "../memory/part.ts";
+import {
+  allocatePart,
+  freePart,
+  nextPart,
+  partBase,
+  partNumber,
+  partUnits,
+  setNextPart,
+} from "../memory/part.ts";
 import { readTime, writeTime } from "./segment.ts";
 
 export const FIELDS = 0;
@@ -126,7 +133,7 @@ export function addLeaf(shard: Shard, header: number, ownerHash: number, number:
   shard.i32.fill(0, base, base + LEAF_REFS);
   if (leaf > 0) setNextPart(shard, ref, shard.i32[header + LEAVES_AT + leaf - 1]);
   shard.i32[header + LEAVES_AT + leaf] = ref;
-  shard.i32[header + UNITS] += slotUnits(shard, ref);
+  shard.i32[header + UNITS] += partUnits(shard, ref);
   return true;
 }
 
@@ -138,9 +145,9 @@ export function needsLeaf(number: number): boolean {
 /** Frees the leaf that started with segment `number`, after that segment was removed. */
 export function dropLeaf(shard: Shard, header: number, number: number): void {
   const word = header + LEAVES_AT + (number >>> LEAF_SHIFT), ref = shard.i32[word];
-  shard.i32[header + UNITS] -= slotUnits(shard, ref);
+  shard.i32[header + UNITS] -= partUnits(shard, ref);
   shard.i32[word] = 0;
-  freeSlot(shard, ref);
+  freePart(shard, ref);
 }
 
 /** Prepends a part to a segment's chain. */
@@ -148,7 +155,7 @@ export function addPart(shard: Shard, header: number, number: number, ref: numbe
   const word = segmentWord(shard, header, number);
   setNextPart(shard, ref, shard.i32[word]);
   shard.i32[word] = ref;
-  shard.i32[header + UNITS] += slotUnits(shard, ref);
+  shard.i32[header + UNITS] += partUnits(shard, ref);
 }
 
 /**
@@ -164,11 +171,11 @@ export function replacePart(
   const next = nextPart(shard, old);
   if (created !== 0) {
     setNextPart(shard, created, next);
-    shard.i32[header + UNITS] += slotUnits(shard, created);
+    shard.i32[header + UNITS] += partUnits(shard, created);
   }
   replaceReference(shard, header, number, old, created !== 0 ? created : next);
-  shard.i32[header + UNITS] -= slotUnits(shard, old);
-  freeSlot(shard, old);
+  shard.i32[header + UNITS] -= partUnits(shard, old);
+  freePart(shard, old);
 }
 
 /** Frees all parts of a segment, leaving it empty. */
@@ -178,8 +185,8 @@ export function dropChain(shard: Shard, header: number, number: number): void {
   shard.i32[word] = 0;
   while (ref !== 0) {
     const next = nextPart(shard, ref);
-    shard.i32[header + UNITS] -= slotUnits(shard, ref);
-    freeSlot(shard, ref);
+    shard.i32[header + UNITS] -= partUnits(shard, ref);
+    freePart(shard, ref);
     ref = next;
   }
 }
@@ -188,7 +195,7 @@ export function dropChain(shard: Shard, header: number, number: number): void {
 export function linkChain(shard: Shard, header: number, number: number, head: number): void {
   shard.i32[segmentWord(shard, header, number)] = head;
   for (let part = head; part !== 0; part = nextPart(shard, part)) {
-    shard.i32[header + UNITS] += slotUnits(shard, part);
+    shard.i32[header + UNITS] += partUnits(shard, part);
   }
 }
 

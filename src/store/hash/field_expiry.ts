@@ -7,8 +7,9 @@ import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as D from "./directory.ts";
 import { isSparse, merge } from "./large_hash.ts";
 import { isOutsideName, outsideName } from "../memory/outside_name.ts";
-import { nextPart, partBase, partWords } from "../memory/part.ts";
+import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { dropField } from "./outside_fields.ts";
+import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 
 /** Segments of a large hash per sweep: about 100 µs if all their fields have expired. */
@@ -27,13 +28,13 @@ let reapedUnits = 0;
 
 /** Deletes a segment's expired fields and recomputes its expiry bound. Returns how many. */
 export function reapSegment(
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
   nowMs: number,
   isKept?: FieldTest,
 ): number {
-  const { i32 } = shard;
+  const { i32, shard } = bank;
   const reportsNames = shard.words[LISTENERS] !== 0 && shard.listeners.wantsSubkeys();
   let removed = 0, earliestMs = 0;
   reapedWords = reapedUnits = 0;
@@ -41,11 +42,11 @@ export function reapSegment(
     S.readEntry(i32, base, capacity, index, location);
     const { expiresAtMs, nameBytes } = location, start = location.nameWord * 4;
     if (
-      expiresAtMs !== 0 && expiresAtMs <= nowMs && !isKept?.(shard.view, start, start + nameBytes)
+      expiresAtMs !== 0 && expiresAtMs <= nowMs && !isKept?.(bank.view, start, start + nameBytes)
     ) {
       reapedWords += location.entryWords + 1;
-      if (reportsNames) shard.listeners.subkeys.push(copyName(shard));
-      reapedUnits += dropField(shard, location);
+      if (reportsNames) shard.listeners.subkeys.push(copyName(bank));
+      reapedUnits += dropField(bank, location);
       S.removeField(i32, base, capacity, index, location);
       removed++;
       continue;
@@ -60,11 +61,11 @@ export function reapSegment(
   return removed;
 }
 
-function copyName(shard: Shard): Uint8Array {
+function copyName(bank: ShardBank): Uint8Array {
   const { nameWord, nameBytes } = location;
   return isOutsideName(nameBytes)
-    ? joinPieces(outsideName(shard, nameWord), 0, nameBytes)
-    : shard.u8.slice(nameWord * 4, nameWord * 4 + nameBytes);
+    ? joinPieces(outsideName(bank, nameWord), 0, nameBytes)
+    : bank.u8.slice(nameWord * 4, nameWord * 4 + nameBytes);
 }
 
 /**
@@ -85,16 +86,17 @@ export function reapLarge(
   if (number === 0) S.writeTime(i32, header + D.REAP_EARLIEST, 0);
   for (let seen = 0; seen < segmentsMax && number < segments; seen++, number++) {
     for (let part = D.firstPart(shard, header, number); part !== 0;) {
-      const base = partBase(shard, part), next = nextPart(shard, part);
-      let earliestMs = S.earliestOf(i32, base);
+      const bank = payloadBank(shard, part), base = payloadBase(shard, part);
+      const next = nextPart(shard, part);
+      let earliestMs = S.earliestOf(bank.i32, base);
       if (earliestMs !== 0 && earliestMs <= nowMs) {
-        const count = reapSegment(shard, base, partWords(shard, part), nowMs, isKept);
+        const count = reapSegment(bank, base, partWords(shard, part), nowMs, isKept);
         i32[header + D.FIELDS] -= count;
         i32[header + D.WORDS] -= reapedWords;
         i32[header + D.OUTSIDE] -= reapedUnits;
         removed += count;
-        earliestMs = S.earliestOf(i32, base);
-        if (S.countOf(i32, base) === 0) D.replacePart(shard, header, number, part, 0);
+        earliestMs = S.earliestOf(bank.i32, base);
+        if (S.countOf(bank.i32, base) === 0) D.replacePart(shard, header, number, part, 0);
       }
       if (earliestMs !== 0) D.lowerPassBound(shard, header, earliestMs);
       part = next;
@@ -130,7 +132,7 @@ export function sweepFields(
 ): number {
   const header = valueStartOf(shard, ref) >>> 2;
   if (!hasParts(shard, ref)) {
-    return reapSegment(shard, header, valueBytesOf(shard, ref) >>> 2, nowMs, isKept);
+    return reapSegment(shard.home, header, valueBytesOf(shard, ref) >>> 2, nowMs, isKept);
   }
   const segmentsMax = isKept === undefined ? SEGMENTS_PER_SWEEP : Infinity;
   const removed = reapLarge(shard, header, nowMs, segmentsMax, isKept);

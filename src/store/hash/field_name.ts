@@ -1,6 +1,6 @@
 // The field name of a lookup, with the tag and length bits that its slot must match.
 import { compareOutside, referenceOf, stubHash } from "../memory/outside_name.ts";
-import type { Shard } from "../shard.ts";
+import type { ShardBank } from "../memory/bank.ts";
 
 /** The bit positions of the name's tag and length in a slot. */
 export const TAG_SHIFT = 12;
@@ -24,8 +24,8 @@ export class FieldName {
   longPattern = 0;
   /** The keyed hash, set by a lookup in a large hash and by any lookup of an outside name. */
   hash = 0;
-  /** For a name that is stored outside its segment: the shard that is being searched. */
-  shard: Shard | null = null;
+  /** For a name that is stored outside its segment: the bank that is being searched. */
+  bank: ShardBank | null = null;
   /** For such a name: the reference to its bytes, once they have been found or stored. */
   reference = 0;
 
@@ -34,9 +34,9 @@ export class FieldName {
    * this name. If so, sets `reference`.
    */
   matchesStub(stub: number): boolean {
-    const shard = this.shard!, { i32 } = shard;
+    const bank = this.bank!, { i32 } = bank;
     if (i32[stub] !== this.bytes || stubHash(i32, stub) !== this.hash) return false;
-    if (compareOutside(shard, stub, this.view, this.start, this.end) !== 0) return false;
+    if (compareOutside(bank, stub, this.view, this.start, this.end) !== 0) return false;
     this.reference = referenceOf(i32, stub);
     return true;
   }

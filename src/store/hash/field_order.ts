@@ -5,7 +5,7 @@
 // position in the order is the last occurrence of its name's hash in the list. Stale positions are
 // dropped when the list is full.
 import { storedNameHash } from "../memory/outside_name.ts";
-import { nextPart, partBase, partWords } from "../memory/part.ts";
+import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import * as S from "./segment.ts";
@@ -95,10 +95,11 @@ export function listFields(
   let end = positions * FIELD_NUMBERS;
   for (let number = 0; number < i32[header + D.SEGMENTS]; number++) {
     for (let part = D.firstPart(shard, header, number); part !== 0; part = nextPart(shard, part)) {
-      const base = partBase(shard, part), capacity = partWords(shard, part);
-      for (let index = 0, count = S.countOf(i32, base); index < count; index++) {
-        S.readEntry(i32, base, capacity, index, location);
-        const hash = storedNameHash(i32, location.nameWord, location.nameBytes, k0, k1) | 0;
+      const fields = payloadBank(shard, part).i32;
+      const base = payloadBase(shard, part), capacity = partWords(shard, part);
+      for (let index = 0, count = S.countOf(fields, base); index < count; index++) {
+        S.readEntry(fields, base, capacity, index, location);
+        const hash = storedNameHash(fields, location.nameWord, location.nameBytes, k0, k1) | 0;
         let at = (table[tableSlotOf(i32, list, hash)] - 1) * FIELD_NUMBERS;
         if (at < 0 || orderedFields[at] !== 0) at = (end += FIELD_NUMBERS) - FIELD_NUMBERS;
         orderedFields[at] = part;

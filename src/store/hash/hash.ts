@@ -185,7 +185,7 @@ export class Hash extends HashReader {
     expiresAtMs: number,
     created: number | StagedBlock = 0,
   ): number {
-    const { shard, location } = this, i32 = shard.i32, valueBytes = valueEnd - valueStart;
+    const { location } = this, valueBytes = valueEnd - valueStart;
     this.name.set(view, start, end);
     const exists = this.locate();
     if (expiresAtMs === KEEP_EXPIRY) expiresAtMs = exists ? location.expiresAtMs : 0;
@@ -195,9 +195,10 @@ export class Hash extends HashReader {
       if (!this.#setOutside(exists, oldWord, value, expiresAtMs, created)) return -1;
     } else {
       if (!this.#createOrResizeEntry(exists, valueBytes, expiresAtMs)) return -1;
+      const { i32, u8 } = this.bank;
       let word = location.valueWord;
       if (valueBytes > WORD_COPY_BYTES_MAX) {
-        shard.u8.set(bytes.subarray(valueStart, valueEnd), word * 4);
+        u8.set(bytes.subarray(valueStart, valueEnd), word * 4);
       } else {
         for (let at = valueStart; at < valueEnd; at += 4) {
           i32[word++] = valueView.getInt32(at, true);
@@ -213,7 +214,7 @@ export class Hash extends HashReader {
   setName(view: DataView, start: number, end: number): number {
     this.name.set(view, start, end);
     if (this.seek()) {
-      if (S.isShortSlot(this.shard.i32, this.base, this.index)) return 0;
+      if (S.isShortSlot(this.bank.i32, this.base, this.index)) return 0;
       return this.set(view, start, end, NO_VALUE, view, 0, 0, 0);
     }
     if (!this.#createOrResizeEntry(false, 0, 0)) return -1;
@@ -226,10 +227,10 @@ export class Hash extends HashReader {
    * changes nothing if out of memory.
    */
   #createOrResizeEntry(exists: boolean, valueBytes: number, expiresAtMs: number): boolean {
-    const { shard, location } = this, i32 = shard.i32;
+    const { shard, bank, location } = this, i32 = shard.i32;
     if (exists) {
       const before = location.entryWords;
-      if (!S.rewriteInPlace(i32, this.base, this.index, valueBytes, expiresAtMs, location)) {
+      if (!S.rewriteInPlace(bank.i32, this.base, this.index, valueBytes, expiresAtMs, location)) {
         if (!this.#replace(valueBytes, expiresAtMs)) return false;
       }
       if (this.isInParts) i32[this.header + D.WORDS] += location.entryWords - before;
@@ -280,7 +281,7 @@ export class Hash extends HashReader {
     expiresAtMs: number,
     preallocated: number | StagedBlock,
   ): boolean {
-    const { shard, name, location } = this, i32 = shard.i32, lengthBytes = value.length;
+    const { shard, name, location } = this, { i32 } = this.bank, lengthBytes = value.length;
     const oldBytes = oldWord === 0 ? 0 : i32[oldWord], old = oldWord === 0 ? 0 : i32[oldWord + 1];
     const isOutside = S.isOutside(name.bytes, lengthBytes);
     const isInPlace = isOutside && old !== 0 && preallocated === 0 &&
@@ -299,13 +300,13 @@ export class Hash extends HashReader {
       if (isOutside && !isInPlace && preallocated === 0) freeValue(shard, lengthBytes, created);
       return false;
     }
-    const word = location.valueWord;
-    if (!isOutside) shard.u8.set(value, word * 4);
+    const { bank } = this, word = location.valueWord;
+    if (!isOutside) bank.u8.set(value, word * 4);
     else {
-      i32[word] = lengthBytes;
-      i32[word + 1] = created;
+      bank.i32[word] = lengthBytes;
+      bank.i32[word + 1] = created;
       if (typeof preallocated !== "number") linkBlock(preallocated);
-      else fillPieces(valueAt(shard, word), 0, value);
+      else fillPieces(valueAt(bank, word), 0, value);
     }
     if (old !== 0 && !isInPlace) freeValue(shard, oldBytes, old);
     this.#addOutsideUnits(
@@ -374,17 +375,17 @@ export class Hash extends HashReader {
 
   /** Like `setExpiry()`, for the field that `find()` found. */
   setFoundExpiry(expiresAtMs: number): number {
-    const { shard, location, name: { view, start, end } } = this,
+    const { bank, location, name: { view, start, end } } = this,
       { valueWord, valueBytes } = location;
     if (expiresAtMs === 0 && location.expiresAtMs === 0) return 1;
     if (location.isOutside) return this.#setOutsideExpiry(expiresAtMs);
     if (location.hasExpiry) {
-      S.rewriteInPlace(shard.i32, this.base, this.index, valueBytes, expiresAtMs, location);
+      S.rewriteInPlace(bank.i32, this.base, this.index, valueBytes, expiresAtMs, location);
       if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
       return 1;
     }
     // The entry has no space for an expiry time, so it is rewritten.
-    scratchValue.set(shard.u8.subarray(valueWord * 4, valueWord * 4 + valueBytes));
+    scratchValue.set(bank.u8.subarray(valueWord * 4, valueWord * 4 + valueBytes));
     const result = this.set(
       view,
       start,
@@ -399,11 +400,11 @@ export class Hash extends HashReader {
   }
 
   #setOutsideExpiry(expiresAtMs: number): number {
-    const { shard: { i32 }, location } = this, lengthBytes = i32[location.valueWord];
+    const { bank: { i32 }, location } = this, lengthBytes = i32[location.valueWord];
     const value = i32[location.valueWord + 1];
     if (!this.#createOrResizeEntry(true, lengthBytes, expiresAtMs)) return -1;
-    i32[location.valueWord] = lengthBytes;
-    i32[location.valueWord + 1] = value;
+    this.bank.i32[location.valueWord] = lengthBytes;
+    this.bank.i32[location.valueWord + 1] = value;
     if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
     if (this.isInParts) this.#splitWhileCrowded();
     return 1;
@@ -412,13 +413,13 @@ export class Hash extends HashReader {
   /** Deletes a field, or returns false if it is missing. The caller deletes an emptied hash. */
   remove(view: DataView, start: number, end: number): boolean {
     if (!this.find(view, start, end)) return false;
-    const { shard, location } = this, i32 = shard.i32;
-    if (location.isLong) this.#addOutsideUnits(-dropField(shard, location));
-    S.removeField(i32, this.base, this.capacity, this.index, location);
+    const { shard, bank, location } = this, i32 = shard.i32;
+    if (location.isLong) this.#addOutsideUnits(-dropField(bank, location));
+    S.removeField(bank.i32, this.base, this.capacity, this.index, location);
     if (this.isInParts) {
       i32[this.header + D.FIELDS]--;
       i32[this.header + D.WORDS] -= location.entryWords + 1;
-      if (S.countOf(i32, this.base) === 0) {
+      if (S.countOf(bank.i32, this.base) === 0) {
         D.replacePart(shard, this.header, this.number, this.part, 0);
       }
     }
@@ -433,7 +434,7 @@ export class Hash extends HashReader {
     const { shard } = this;
     const removed = this.isInParts
       ? reapLarge(shard, this.header, this.nowMs, Infinity)
-      : reapSegment(shard, this.base, this.capacity, this.nowMs);
+      : reapSegment(shard.home, this.base, this.capacity, this.nowMs);
     if (removed > 0) this.shrink();
     this.openRecord();
     return removed;
@@ -542,7 +543,7 @@ export class Hash extends HashReader {
 
   /** The fast path of `#add()`, for a short entry that fits in the current segment as it is. */
   #addShort(valueBytes: number): boolean {
-    const { shard: { i32 }, base } = this, count = S.countOf(i32, base);
+    const { bank: { i32 }, base } = this, count = S.countOf(i32, base);
     if (this.isInParts ? this.part === 0 : count >= SMALL_FIELDS_MAX) return false;
     if (!S.addShortField(i32, base, this.capacity, this.name, valueBytes, this.location)) {
       return false;
@@ -554,7 +555,7 @@ export class Hash extends HashReader {
 
   /** Adds the entry for a new field, after `seek()` has failed to find it. */
   #add(valueBytes: number, expiresAtMs: number): boolean {
-    const { shard, name, location, isInParts } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
+    const { name, location, isInParts } = this, { i32 } = this.bank, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires) + 1;
     if (!this.isInParts) {
       const need = words + S.extraHeaderWords(i32, this.base, expires);
@@ -570,8 +571,8 @@ export class Hash extends HashReader {
     } else if (this.part === 0 || expires || S.freeWords(i32, this.base, this.capacity) < words) {
       if (!this.#enterPartWithSpace(words, expires)) return false;
     }
-    S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, location);
-    this.index = S.countOf(i32, this.base) - 1;
+    S.addField(this.bank.i32, this.base, this.capacity, name, valueBytes, expiresAtMs, location);
+    this.index = S.countOf(this.bank.i32, this.base) - 1;
     this.predicted = this.index + 1;
     return true;
   }
@@ -596,7 +597,7 @@ export class Hash extends HashReader {
 
   /** Replaces the current field's entry with a new one. */
   #replace(valueBytes: number, expiresAtMs: number): boolean {
-    const { shard, name, location } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
+    const { name, location } = this, { i32 } = this.bank, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires);
     const need = words + S.extraHeaderWords(i32, this.base, expires);
     if (S.freeWords(i32, this.base, this.capacity) >= need) {
@@ -608,9 +609,9 @@ export class Hash extends HashReader {
     } else if (!this.#ensurePartSpace(words, need, expires)) {
       return this.#moveToNewPart(valueBytes, expiresAtMs);
     }
-    if (expires) S.addExpiryWords(i32, this.base);
+    if (expires) S.addExpiryWords(this.bank.i32, this.base);
     S.writeEntry(
-      i32,
+      this.bank.i32,
       this.base,
       this.capacity,
       this.index,
@@ -627,7 +628,7 @@ export class Hash extends HashReader {
    * false and changes nothing if it cannot.
    */
   #ensurePartSpace(words: number, need: number, expires: boolean): boolean {
-    const { shard, location } = this, i32 = shard.i32;
+    const { shard, location } = this, { i32 } = this.bank;
     const free = S.freeWords(i32, this.base, this.capacity);
     if (free + S.deadWords(i32, this.base) + location.entryWords >= need) {
       compactSegment(i32, this.base, this.capacity, this.base, this.capacity, this.index);
@@ -652,7 +653,7 @@ export class Hash extends HashReader {
 
   /** Moves the current field to a new part of its segment, because its own part is full. */
   #moveToNewPart(valueBytes: number, expiresAtMs: number): boolean {
-    const { shard, name, location } = this, i32 = shard.i32;
+    const { shard, name, location } = this, { i32 } = this.bank;
     const part = this.part, index = this.index, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires) + 1;
     const created = large.prependPart(
@@ -668,8 +669,8 @@ export class Hash extends HashReader {
     S.removeField(i32, base, capacity, index, location);
     if (S.countOf(i32, base) === 0) D.replacePart(shard, this.header, this.number, part, 0);
     this.enter(this.number, created);
-    S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, location);
-    this.index = S.countOf(i32, this.base) - 1;
+    S.addField(this.bank.i32, this.base, this.capacity, name, valueBytes, expiresAtMs, location);
+    this.index = S.countOf(this.bank.i32, this.base) - 1;
     return true;
   }
 
@@ -763,7 +764,7 @@ export class Hash extends HashReader {
   /** Lowers the expiry bounds of the segment, the hash and the shard for the field just written. */
   #noteExpiry(expiresAtMs: number): void {
     const { shard } = this;
-    S.lowerEarliest(shard.i32, this.base, expiresAtMs);
+    S.lowerEarliest(this.bank.i32, this.base, expiresAtMs);
     if (this.isInParts) D.lowerExpiryBound(shard, this.header, expiresAtMs);
     if (this.isLinked) entries.noteExpiry(shard, this.#ownerHash, expiresAtMs);
   }

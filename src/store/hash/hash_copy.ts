@@ -6,17 +6,19 @@ import { hasParts, typeOf, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import {
-  allocatePart,
+  allocateDataPart,
   nextPart,
   PART_WORDS_MAX,
-  partBase,
   partWords,
+  payloadBank,
+  payloadBase,
   setNextPart,
 } from "../memory/part.ts";
 import { copyWords } from "../memory/word_ranges.ts";
 import { copyOrder } from "./field_order.ts";
 import { dropParts } from "./hash_parts.ts";
 import { copyValues } from "./outside_fields.ts";
+import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 
 /** Creates an unlinked copy. Returns its record, or 0 if out of memory. */
@@ -45,8 +47,8 @@ function copySmall(
   if (created === 0) return 0;
   const to = valueStartOf(target, created) >>> 2;
   const toCapacity = valueBytesOf(target, created) >>> 2;
-  copySegment(shard, base, capacity, target, to, toCapacity);
-  if (copyValues(shard, target, key.hash, to, toCapacity)) return created;
+  copySegment(shard.home, base, capacity, target.home, to, toCapacity);
+  if (copyValues(shard, target.home, key.hash, to, toCapacity)) return created;
   freeSlot(target, created);
   return 0;
 }
@@ -91,19 +93,21 @@ function copyChain(
 ): boolean {
   let head = 0;
   for (let part = D.firstPart(shard, from, number); part !== 0; part = nextPart(shard, part)) {
-    const base = partBase(shard, part), words = usedWords(shard.i32, base);
+    const bank = payloadBank(shard, part);
+    const base = payloadBase(shard, part), words = usedWords(bank.i32, base);
     // Leave space for a few more fields.
     const wanted = Math.min(PART_WORDS_MAX, words + (words >>> 3));
-    const created = allocatePart(target, ownerHash, number, wanted, words);
+    const created = allocateDataPart(target, ownerHash, number, wanted, words);
     if (created === 0) {
       D.linkChain(target, header, number, head);
       return false;
     }
-    const to = partBase(target, created), toCapacity = partWords(target, created);
-    copySegment(shard, base, partWords(shard, part), target, to, toCapacity);
+    const toBank = payloadBank(target, created);
+    const to = payloadBase(target, created), toCapacity = partWords(target, created);
+    copySegment(bank, base, partWords(shard, part), toBank, to, toCapacity);
     setNextPart(target, created, head);
     head = created;
-    if (!copyValues(shard, target, ownerHash, to, toCapacity)) {
+    if (!copyValues(shard, toBank, ownerHash, to, toCapacity)) {
       D.linkChain(target, header, number, head);
       return false;
     }
@@ -122,15 +126,15 @@ function usedWords(i32: Int32Array, base: number): number {
  * end, so they stay valid.
  */
 function copySegment(
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
-  to: Shard,
+  to: ShardBank,
   toBase: number,
   toCapacity: number,
 ): void {
-  const { i32 } = shard;
+  const { i32 } = bank;
   const front = S.slotsAt(i32, base) - base + S.countOf(i32, base), heap = S.heapWords(i32, base);
-  copyWords(shard, base, front, to, toBase);
-  copyWords(shard, base + capacity - heap, heap, to, toBase + toCapacity - heap);
+  copyWords(bank, base, front, to, toBase);
+  copyWords(bank, base + capacity - heap, heap, to, toBase + toCapacity - heap);
 }

@@ -12,7 +12,7 @@ import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import * as O from "./field_order.ts";
 import { partWithSpace, segmentsFor } from "./large_hash.ts";
-import { nextPart, partBase, partWords } from "../memory/part.ts";
+import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { fieldUnits } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
@@ -46,8 +46,14 @@ export function convertToLarge(
     isComplete = part !== 0;
     if (isComplete) {
       const bits = S.slotBits(i32, base, index);
-      addCopy(i32, partBase(shard, part), partWords(shard, part), bits);
-      units += fieldUnits(shard, location);
+      addCopy(
+        i32,
+        payloadBank(shard, part).i32,
+        payloadBase(shard, part),
+        partWords(shard, part),
+        bits,
+      );
+      units += fieldUnits(shard.home, location);
       if (isOrdered) O.appendToOrder(shard, header, hash);
     }
   }
@@ -73,9 +79,9 @@ export function convertToSmall(shard: Shard, ref: number, k0: number, k1: number
   const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
   S.clearSegment(i32, to);
   const copy = (part: number, index: number) => {
-    const base = partBase(shard, part);
-    S.readEntry(i32, base, partWords(shard, part), index, location);
-    addCopy(i32, to, toCapacity, S.slotBits(i32, base, index));
+    const from = payloadBank(shard, part).i32, base = payloadBase(shard, part);
+    S.readEntry(from, base, partWords(shard, part), index, location);
+    addCopy(from, i32, to, toCapacity, S.slotBits(from, base, index));
   };
   if (O.hasOrder(shard, header)) {
     const fields = new Int32Array(i32[header + D.FIELDS] * O.FIELD_NUMBERS);
@@ -85,16 +91,22 @@ export function convertToSmall(shard: Shard, ref: number, k0: number, k1: number
   }
   for (let number = 0; number < segments; number++) {
     for (let part = D.firstPart(shard, header, number); part !== 0; part = nextPart(shard, part)) {
-      const count = S.countOf(i32, partBase(shard, part));
+      const count = S.countOf(payloadBank(shard, part).i32, payloadBase(shard, part));
       for (let index = 0; index < count; index++) copy(part, index);
     }
   }
   return created;
 }
 
-/** Copies the entry at `location` into a segment that has space for it. */
-function addCopy(i32: Int32Array, to: number, capacity: number, bits: number): void {
+/** Copies the entry at `location` of `from` into a segment that has space for it. */
+function addCopy(
+  from: Int32Array,
+  i32: Int32Array,
+  to: number,
+  capacity: number,
+  bits: number,
+): void {
   if (location.hasExpiry) S.addExpiryWords(i32, to);
   if (location.expiresAtMs !== 0) S.lowerEarliest(i32, to, location.expiresAtMs);
-  S.addCopy(i32, to, capacity, bits, i32, location.entryWord, location.entryWords);
+  S.addCopy(i32, to, capacity, bits, from, location.entryWord, location.entryWords);
 }

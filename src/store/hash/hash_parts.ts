@@ -2,13 +2,19 @@
 // large hash, and outside names and values.
 //
 // The caller holds the shard's write lock unless stated otherwise.
-import { freeSlot } from "../memory/arena.ts";
 import { isValuePart } from "../memory/long_value.ts";
-import { nextPart, partBase, partNumber, partWords } from "../memory/part.ts";
+import {
+  freePart,
+  nextPart,
+  partNumber,
+  partWords,
+  payloadBank,
+  payloadBase,
+} from "../memory/part.ts";
 import { hasParts, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
-import { dropValues, unitsOutside, wordOfPart } from "./outside_fields.ts";
+import { dropValues, replaceChain, unitsOutside } from "./outside_fields.ts";
 
 /**
  * The limits for freeing a hash immediately instead of lazily. Freeing this many segments, or 1 MiB
@@ -22,7 +28,7 @@ const UNITS_PER_PART_SHIFT = 10;
 /** Frees everything outside the record, or queues it for lazy freeing. The record is freed next. */
 export function dropParts(shard: Shard, ref: number): void {
   const header = D.headerOf(shard, ref);
-  if (!hasParts(shard, ref)) return dropValues(shard, header, valueBytesOf(shard, ref) >>> 2);
+  if (!hasParts(shard, ref)) return dropValues(shard.home, header, valueBytesOf(shard, ref) >>> 2);
   const isSmall = shard.i32[header + D.SEGMENTS] <= SYNC_FREE_SEGMENTS_MAX &&
     shard.i32[header + D.OUTSIDE] <= SYNC_FREE_OUTSIDE_UNITS_MAX;
   if (!isSmall) return D.freeLeavesLazily(shard, ref);
@@ -34,7 +40,7 @@ export function dropParts(shard: Shard, ref: number): void {
         part !== 0;
         part = nextPart(shard, part)
       ) {
-        dropValues(shard, partBase(shard, part), partWords(shard, part));
+        dropValues(payloadBank(shard, part), payloadBase(shard, part), partWords(shard, part));
       }
     }
   }
@@ -48,10 +54,11 @@ export function dropParts(shard: Shard, ref: number): void {
 export function freeDescendants(shard: Shard, leaf: number, partsMax: number): number {
   let freed = 0;
   D.drainLeaf(shard, leaf, (part) => {
-    const base = partBase(shard, part), words = partWords(shard, part);
-    freed += 1 + (unitsOutside(shard, base, words) >>> UNITS_PER_PART_SHIFT);
-    dropValues(shard, base, words);
-    freeSlot(shard, part);
+    const bank = payloadBank(shard, part);
+    const base = payloadBase(shard, part), words = partWords(shard, part);
+    freed += 1 + (unitsOutside(bank, base, words) >>> UNITS_PER_PART_SHIFT);
+    dropValues(bank, base, words);
+    freePart(shard, part);
     return freed < partsMax;
   });
   return freed;
@@ -62,7 +69,7 @@ export function partBytes(shard: Shard, ref: number): number {
   const header = D.headerOf(shard, ref);
   return hasParts(shard, ref)
     ? D.segmentBytes(shard, ref) + shard.i32[header + D.OUTSIDE] * 8
-    : unitsOutside(shard, header, valueBytesOf(shard, ref) >>> 2) * 8;
+    : unitsOutside(shard.home, header, valueBytesOf(shard, ref) >>> 2) * 8;
 }
 
 /**
@@ -70,27 +77,35 @@ export function partBytes(shard: Shard, ref: number): number {
  * from `part` while it is being moved.
  */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
-  if (isValuePart(shard, at)) return valueWord(shard, ref, part, at) !== 0;
+  if (isValuePart(shard, at)) return replaceValuePart(shard, ref, part, at, part);
   return hasParts(shard, ref) && D.ownsPart(shard, ref, part, at);
 }
 
 /** Updates the reference to a part that has moved from `from` to `to`. */
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
-  if (isValuePart(shard, to)) shard.i32[valueWord(shard, ref, from, to)] = to;
+  if (isValuePart(shard, to)) replaceValuePart(shard, ref, from, to, to);
   else D.relinkPart(shard, ref, from, to);
 }
 
 /**
- * Returns the word that refers to `part`, the first part of an outside value, or 0 if there is
- * none.
+ * Replaces the reference to `part`, the first part of an outside value, with `to`. Returns false if
+ * the hash has no such reference.
  */
-function valueWord(shard: Shard, ref: number, part: number, at: number): number {
+function replaceValuePart(
+  shard: Shard,
+  ref: number,
+  part: number,
+  at: number,
+  to: number,
+): boolean {
   const header = D.headerOf(shard, ref);
-  if (!hasParts(shard, ref)) return wordOfPart(shard, header, valueBytesOf(shard, ref) >>> 2, part);
+  if (!hasParts(shard, ref)) {
+    return replaceChain(shard.home, header, valueBytesOf(shard, ref) >>> 2, part, to);
+  }
   const number = D.segmentNumber(partNumber(shard, at), shard.i32[header + D.SEGMENTS]);
   for (let each = D.firstPart(shard, header, number); each !== 0; each = nextPart(shard, each)) {
-    const word = wordOfPart(shard, partBase(shard, each), partWords(shard, each), part);
-    if (word !== 0) return word;
+    const bank = payloadBank(shard, each), base = payloadBase(shard, each);
+    if (replaceChain(bank, base, partWords(shard, each), part, to)) return true;
   }
-  return 0;
+  return false;
 }

@@ -9,7 +9,7 @@ import { hashKey } from "../key_hash.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
-import { nextPart, partBase, partWords } from "../memory/part.ts";
+import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import * as O from "./field_order.ts";
 import { FieldName } from "./field_name.ts";
 import {
@@ -26,18 +26,23 @@ import { unitsOutside } from "./outside_fields.ts";
 import * as plain from "./plain_slots.ts";
 import * as S from "./segment.ts";
 import { TagFilter } from "./tag_filter.ts";
+import type { ShardBank } from "../memory/bank.ts";
 
 /**
  * A random field is drawn from this many slots of a segment, and redrawn if the slot is unused.
  * That makes the choice uniform although segments differ in size.
  */
-const RANDOM_SLOTS = 128;
+const RANDOM_SLOTS_MIN = 128;
+/** Segments grow once the directory is full, so the slots are also a multiple of their mean size. */
+const RANDOM_SLOTS_PER_FIELD = 4;
 const RANDOM_TRIES_MAX = 10_000;
 
 export class HashReader {
   /** The hash's record. */
   ref = 0;
   shard!: Shard;
+  /** The bank of the current segment, which `location` refers to. */
+  bank!: ShardBank;
   /** The current field. */
   readonly location = new S.FieldLocation();
   readonly name = new FieldName();
@@ -90,6 +95,7 @@ export class HashReader {
   protected openRecord(): void {
     const { shard, ref } = this;
     this.isInParts = hasParts(shard, ref);
+    this.bank = shard.home;
     this.base = this.header = valueStartOf(shard, ref) >>> 2;
     this.capacity = Math.min(valueBytesOf(shard, ref) >>> 2, S.SEGMENT_WORDS_MAX);
     this.part = 0;
@@ -143,7 +149,7 @@ export class HashReader {
    */
   bytesBound(overhead: number): number {
     const i32 = this.shard.i32, count = this.fieldCount;
-    const words = this.isInParts ? i32[this.header + D.WORDS] : S.liveWords(i32, this.header);
+    const words = this.isInParts ? i32[this.header + D.WORDS] >>> 0 : S.liveWords(i32, this.header);
     return words * 4 + count * overhead + this.unitsOutside * 8;
   }
 
@@ -152,13 +158,13 @@ export class HashReader {
     const { shard, header } = this;
     return this.isInParts
       ? shard.i32[header + D.OUTSIDE]
-      : unitsOutside(shard, header, this.capacity);
+      : unitsOutside(shard.home, header, this.capacity);
   }
 
   /** The length of the current field's value, wherever it is stored. */
   get lengthBytes(): number {
     const { location } = this;
-    return location.isOutside ? lengthAt(this.shard, location.valueWord) : location.valueBytes;
+    return location.isOutside ? lengthAt(this.bank, location.valueWord) : location.valueBytes;
   }
 
   /** Whether the current value is a block, which must be read or pinned under the lock. */
@@ -171,7 +177,7 @@ export class HashReader {
    * the next change. Requires the lock.
    */
   outsideValue(): OutsideValue {
-    return valueAt(this.shard, this.location.valueWord);
+    return valueAt(this.bank, this.location.valueWord);
   }
 
   /**
@@ -179,20 +185,18 @@ export class HashReader {
    * block.
    */
   longValue(): OutsideValue | null {
-    const { shard, location: { valueWord } } = this, lengthBytes = lengthAt(shard, valueWord);
-    return isBlockLength(lengthBytes)
-      ? null
-      : valueOf(shard, lengthBytes, shard.i32[valueWord + 1]);
+    const { shard, bank, location: { valueWord } } = this, lengthBytes = lengthAt(bank, valueWord);
+    return isBlockLength(lengthBytes) ? null : valueOf(shard, lengthBytes, bank.i32[valueWord + 1]);
   }
 
   /** Pins the current value, which must be a block. */
   pinValue(): PinnedBlock {
-    return pinAt(this.shard, this.location.valueWord);
+    return pinAt(this.bank, this.location.valueWord);
   }
 
   /** Pins the current value's block for the WAL, and returns its first page. */
   pinForWal(): number {
-    const firstPage = blockPageAt(this.shard, this.location.valueWord);
+    const firstPage = blockPageAt(this.bank, this.location.valueWord);
     pinForWal(this.shard, firstPage);
     return firstPage;
   }
@@ -209,7 +213,7 @@ export class HashReader {
   has(view: DataView, start: number, end: number): boolean {
     this.name.set(view, start, end);
     if (!this.seek()) return false;
-    const { shard: { i32 }, base, capacity, index, location } = this;
+    const { bank: { i32 }, base, capacity, index, location } = this;
     if (S.isShortSlot(i32, base, index)) return true;
     S.readEntry(i32, base, capacity, index, location);
     return location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs;
@@ -226,7 +230,7 @@ export class HashReader {
       this.#filteredNumber = other.number;
       filter.load(this.shard, this.header, other.number, other.segmentCount);
     }
-    return filter.passes(S.tagAt(other.shard.i32, other.base, other.index));
+    return filter.passes(S.tagAt(other.bank.i32, other.base, other.index));
   }
 
   /**
@@ -284,7 +288,7 @@ export class HashReader {
   /** Moves to the field `name`, even if expired, and reads its entry. Returns false if missing. */
   protected locate(): boolean {
     if (!this.seek()) return false;
-    S.readEntry(this.shard.i32, this.base, this.capacity, this.index, this.location);
+    S.readEntry(this.bank.i32, this.base, this.capacity, this.index, this.location);
     return true;
   }
 
@@ -296,7 +300,7 @@ export class HashReader {
     const { shard, name } = this, i32 = shard.i32;
     let index = -1;
     const isOutside = isOutsideName(name.bytes);
-    if (isOutside) name.shard = shard;
+    if (isOutside) name.bank = shard.home;
     if (isOutside || this.isInParts) {
       name.hash = hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0);
     }
@@ -314,10 +318,12 @@ export class HashReader {
       this.part = 0;
       let part = D.firstPart(shard, this.header, number);
       for (let parts = 0; part !== 0 && D.isWithinChainLimit(parts); parts++) {
-        const base = this.base = partBase(shard, part),
+        const bank = this.bank = payloadBank(shard, part);
+        if (isOutside) name.bank = bank;
+        const base = this.base = payloadBase(shard, part),
           capacity = this.capacity = partWords(shard, part);
         this.part = part;
-        index = S.findSlot(i32, base, capacity, name, 0);
+        index = S.findSlot(bank.i32, base, capacity, name, 0);
         if (index >= 0) break;
         part = nextPart(shard, part);
       }
@@ -355,8 +361,9 @@ export class HashReader {
   /** Moves to the next unexpired field, or returns false at the end. */
   next(): boolean {
     if (this.#orderedEnd >= 0) return this.#nextInOrder();
-    const { shard, location } = this, i32 = shard.i32;
+    const { location } = this;
     for (;;) {
+      const { i32 } = this.bank;
       const count = this.part === 0 && this.isInParts
         ? 0
         : Math.min(S.countOf(i32, this.base), this.capacity);
@@ -369,12 +376,12 @@ export class HashReader {
   }
 
   #nextInOrder(): boolean {
-    const { shard, location } = this, listed = this.#orderedFields;
+    const { location } = this, listed = this.#orderedFields;
     while (this.#orderedAt < this.#orderedEnd) {
       this.enter(0, listed[this.#orderedAt]);
       this.index = listed[this.#orderedAt + 1];
       this.#orderedAt += O.FIELD_NUMBERS;
-      S.readEntry(shard.i32, this.base, this.capacity, this.index, location);
+      S.readEntry(this.bank.i32, this.base, this.capacity, this.index, location);
       if (location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs) return true;
     }
     return false;
@@ -386,7 +393,8 @@ export class HashReader {
     this.part = part;
     this.index = -1;
     if (part === 0) return;
-    this.base = partBase(this.shard, part);
+    this.bank = payloadBank(this.shard, part);
+    this.base = payloadBase(this.shard, part);
     this.capacity = partWords(this.shard, part);
   }
 
@@ -446,7 +454,7 @@ export class HashReader {
     const mask = 2 ** Math.ceil(Math.log2(steps)) - 1, part = cursor & mask;
     const visitPart = (hash: this) => {
       const nameHash = storedNameHash(
-        shard.i32,
+        this.bank.i32,
         location.nameWord,
         location.nameBytes,
         this.k0,
@@ -460,11 +468,11 @@ export class HashReader {
   }
 
   #visitSegment(number: number, visit: (hash: this) => void): number {
-    const { shard, location } = this, i32 = shard.i32;
+    const { shard, location } = this;
     let visited = 0;
     for (let part = D.firstPart(shard, this.header, number); part !== 0;) {
       this.enter(number, part);
-      const count = S.countOf(i32, this.base);
+      const { i32 } = this.bank, count = S.countOf(i32, this.base);
       for (let index = 0; index < count; index++, visited++) {
         this.index = index;
         S.readEntry(i32, this.base, this.capacity, index, location);
@@ -488,24 +496,28 @@ export class HashReader {
 
   /** Like `random()`, but safe without a lock. It gives up after trying `triesMax` slots. */
   draw(triesMax: number): boolean {
-    const { shard, location } = this, i32 = shard.i32, count = this.fieldCount;
+    const { shard, location } = this, count = this.fieldCount;
     this.openRecord();
-    const slots = this.isInParts ? this.segmentCount * RANDOM_SLOTS : count;
+    const segments = this.isInParts ? Math.max(1, this.segmentCount) : 1;
+    const slotsEach = this.isInParts
+      ? Math.max(RANDOM_SLOTS_MIN, Math.ceil(count / segments) * RANDOM_SLOTS_PER_FIELD)
+      : count;
     for (let tries = 0; count > 0 && tries < triesMax; tries++) {
-      let index = Math.random() * slots & 0x7fffffff;
+      let index = Math.random() * slotsEach & 0x7fffffff;
       if (this.isInParts) {
-        const number = index / RANDOM_SLOTS | 0;
+        const number = Math.random() * segments | 0;
         let part = D.firstPart(shard, this.header, number), parts = 0;
-        index %= RANDOM_SLOTS;
-        while (part !== 0 && index >= S.countOf(i32, partBase(shard, part))) {
-          index -= S.countOf(i32, partBase(shard, part));
+        while (part !== 0) {
+          this.enter(number, part);
+          const fields = S.countOf(this.bank.i32, this.base);
+          if (index < fields) break;
+          index -= fields;
           part = D.isWithinChainLimit(++parts) ? nextPart(shard, part) : 0;
         }
         if (part === 0) continue;
-        this.enter(number, part);
       } else if (index >= this.capacity) return false;
       this.index = index;
-      S.readEntry(i32, this.base, this.capacity, index, location);
+      S.readEntry(this.bank.i32, this.base, this.capacity, index, location);
       if (location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs) return true;
     }
     return false;

@@ -8,11 +8,12 @@ import { ChainBuilder } from "./chain_builder.ts";
 import { compactSegment } from "./segment_compaction.ts";
 import * as D from "./directory.ts";
 import {
-  allocatePart,
+  allocateDataPart,
   nextPart,
   PART_WORDS_MAX,
-  partBase,
   partWords,
+  payloadBank,
+  payloadBase,
   setPartNumber,
 } from "../memory/part.ts";
 import * as S from "./segment.ts";
@@ -45,13 +46,13 @@ export function segmentsFor(fields: number, words: number): number {
 export function isCrowded(shard: Shard, header: number): boolean {
   const i32 = shard.i32, segments = i32[header + D.SEGMENTS];
   return segments < D.SEGMENTS_MAX && (i32[header + D.FIELDS] > segments * FIELDS_PER_SEGMENT ||
-    i32[header + D.WORDS] > segments * WORDS_PER_SEGMENT);
+    i32[header + D.WORDS] >>> 0 > segments * WORDS_PER_SEGMENT);
 }
 
 export function isSparse(shard: Shard, header: number): boolean {
   const i32 = shard.i32, segments = i32[header + D.SEGMENTS] * (1 / MERGE_DIVISOR);
   return i32[header + D.SEGMENTS] > 1 && i32[header + D.FIELDS] < segments * FIELDS_PER_SEGMENT &&
-    i32[header + D.WORDS] < segments * WORDS_PER_SEGMENT;
+    i32[header + D.WORDS] >>> 0 < segments * WORDS_PER_SEGMENT;
 }
 
 /**
@@ -68,10 +69,11 @@ export function partWithSpace(
   expires: boolean,
   firstWords = 0,
 ): number {
-  const i32 = shard.i32, first = D.firstPart(shard, header, number);
+  const first = D.firstPart(shard, header, number);
   let parts = 0;
   for (let part = first; part !== 0; part = nextPart(shard, part), parts++) {
-    const base = partBase(shard, part), capacity = partWords(shard, part);
+    const { i32 } = payloadBank(shard, part);
+    const base = payloadBase(shard, part), capacity = partWords(shard, part);
     const need = words + S.extraHeaderWords(i32, base, expires);
     const free = S.freeWords(i32, base, capacity);
     if (free < need) {
@@ -112,11 +114,11 @@ export function prependPart(
 ): number {
   const wordsMin = words + S.HEADER_WORDS + S.EXPIRY_WORDS;
   const wantedWords = Math.min(PART_WORDS_MAX, Math.max(wordsMin, wanted));
-  const created = allocatePart(shard, ownerHash, number, wantedWords, wordsMin);
+  const created = allocateDataPart(shard, ownerHash, number, wantedWords, wordsMin);
   if (created === 0) return 0;
-  const base = partBase(shard, created);
-  S.clearSegment(shard.i32, base);
-  if (expires) S.addExpiryWords(shard.i32, base);
+  const { i32 } = payloadBank(shard, created), base = payloadBase(shard, created);
+  S.clearSegment(i32, base);
+  if (expires) S.addExpiryWords(i32, base);
   D.addPart(shard, header, number, created);
   return created;
 }
@@ -135,7 +137,8 @@ export function growPart(
   omitSlot: number,
   expires: boolean,
 ): number {
-  const i32 = shard.i32, base = partBase(shard, part), capacity = partWords(shard, part);
+  const { i32 } = payloadBank(shard, part);
+  const base = payloadBase(shard, part), capacity = partWords(shard, part);
   let droppedWords = 0;
   if (omitSlot >= 0) {
     S.readEntry(i32, base, capacity, omitSlot, location);
@@ -145,11 +148,11 @@ export function growPart(
   const wordsMin = used - droppedWords + words + S.extraHeaderWords(i32, base, expires);
   if (wordsMin > PART_WORDS_MAX) return 0;
   const wanted = Math.min(PART_WORDS_MAX, Math.max(wordsMin, used + (used >>> 2)));
-  const created = allocatePart(shard, ownerHash, number, wanted, wordsMin);
+  const created = allocateDataPart(shard, ownerHash, number, wanted, wordsMin);
   if (created === 0) return 0;
-  const to = partBase(shard, created);
-  compactSegment(i32, base, capacity, to, partWords(shard, created), omitSlot);
-  if (expires) S.addExpiryWords(i32, to);
+  const into = payloadBank(shard, created).i32, to = payloadBase(shard, created);
+  compactSegment(i32, base, capacity, to, partWords(shard, created), omitSlot, into);
+  if (expires) S.addExpiryWords(into, to);
   D.replacePart(shard, header, number, part, created);
   return created;
 }
@@ -165,7 +168,7 @@ export function split(
   k0: number,
   k1: number,
 ): boolean {
-  const i32 = shard.i32, added = i32[header + D.SEGMENTS];
+  const added = shard.i32[header + D.SEGMENTS];
   const from = added - (1 << (31 - Math.clz32(added)));
   const first = D.firstPart(shard, header, from);
   partitionFields(shard, first, added, k0, k1);
@@ -173,12 +176,13 @@ export function split(
   movedChain.begin(added, movedWords);
   let isComplete = true, at = 0;
   for (let part = first; part !== 0 && isComplete; part = nextPart(shard, part)) {
-    const base = partBase(shard, part), capacity = partWords(shard, part);
+    const bank = payloadBank(shard, part), { i32 } = bank;
+    const base = payloadBase(shard, part), capacity = partWords(shard, part);
     const count = S.countOf(i32, base);
     for (let index = 0; index < count && isComplete; index++) {
       S.readEntry(i32, base, capacity, index, location);
       const chain = splitChains[isMoving[at++]];
-      isComplete = chain.add(shard, ownerHash, S.slotBits(i32, base, index), location);
+      isComplete = chain.add(bank, ownerHash, S.slotBits(i32, base, index), location);
     }
   }
   if (isComplete && D.needsLeaf(added)) isComplete = D.addLeaf(shard, header, ownerHash, added);
@@ -188,7 +192,7 @@ export function split(
     return false;
   }
   D.dropChain(shard, header, from);
-  i32[header + D.SEGMENTS] = added + 1;
+  shard.i32[header + D.SEGMENTS] = added + 1;
   D.linkChain(shard, header, from, keptChain.head);
   D.linkChain(shard, header, added, movedChain.head);
   return true;
@@ -201,11 +205,12 @@ let keptWords = 0;
 let movedWords = 0;
 
 function partitionFields(shard: Shard, first: number, added: number, k0: number, k1: number): void {
-  const i32 = shard.i32, level = 31 - Math.clz32(added);
+  const level = 31 - Math.clz32(added);
   let at = 0;
   keptWords = movedWords = 0;
   for (let part = first; part !== 0; part = nextPart(shard, part)) {
-    const base = partBase(shard, part), capacity = partWords(shard, part);
+    const { i32 } = payloadBank(shard, part);
+    const base = payloadBase(shard, part), capacity = partWords(shard, part);
     const count = S.countOf(i32, base);
     if (at + count > isMoving.length) isMoving = grown(isMoving, (at + count) * 2);
     for (let index = 0; index < count; index++) {
@@ -229,7 +234,7 @@ export function merge(shard: Shard, header: number, ownerHash: number): void {
     last = part;
     // Lower the expiry bound now, because the running expiry pass may already have visited the
     // target segment, and would miss these fields.
-    const earliestMs = S.earliestOf(i32, partBase(shard, part));
+    const earliestMs = S.earliestOf(payloadBank(shard, part).i32, payloadBase(shard, part));
     if (earliestMs !== 0) D.lowerExpiryBound(shard, header, earliestMs);
   }
   D.moveChain(shard, header, removed, into, last);
@@ -240,17 +245,18 @@ export function merge(shard: Shard, header: number, ownerHash: number): void {
 
 /** Combines a segment's parts into one, if they fit and memory is available. */
 function coalesceParts(shard: Shard, header: number, ownerHash: number, number: number): void {
-  const i32 = shard.i32, first = D.firstPart(shard, header, number);
+  const first = D.firstPart(shard, header, number);
   if (first === 0 || nextPart(shard, first) === 0) return;
   const words = chainWords(shard, first);
   if (words > PART_WORDS_MAX - S.HEADER_WORDS - 2) return;
   keptChain.begin(number, words);
   for (let part = first; part !== 0; part = nextPart(shard, part)) {
-    const base = partBase(shard, part), capacity = partWords(shard, part);
+    const bank = payloadBank(shard, part), { i32 } = bank;
+    const base = payloadBase(shard, part), capacity = partWords(shard, part);
     const count = S.countOf(i32, base);
     for (let index = 0; index < count; index++) {
       S.readEntry(i32, base, capacity, index, location);
-      if (!keptChain.add(shard, ownerHash, S.slotBits(i32, base, index), location)) {
+      if (!keptChain.add(bank, ownerHash, S.slotBits(i32, base, index), location)) {
         return keptChain.discard(shard);
       }
     }
@@ -263,8 +269,8 @@ function coalesceParts(shard: Shard, header: number, ownerHash: number, number: 
 function chainWords(shard: Shard, first: number): number {
   let words = 0;
   for (let part = first; part !== 0; part = nextPart(shard, part)) {
-    const base = partBase(shard, part);
-    words += S.countOf(shard.i32, base) + S.liveWords(shard.i32, base);
+    const { i32 } = payloadBank(shard, part), base = payloadBase(shard, part);
+    words += S.countOf(i32, base) + S.liveWords(i32, base);
   }
   return words;
 }

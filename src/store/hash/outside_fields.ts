@@ -15,6 +15,7 @@ import {
 } from "../memory/outside_value.ts";
 import { partNumber } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
+import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 
 const location = new S.FieldLocation();
@@ -24,8 +25,8 @@ const NO_WORDS: readonly number[] = [];
  * Returns the word index of each outside name and value in a segment. That word holds the length,
  * and the next one the reference.
  */
-function outsideWords(shard: Shard, base: number, capacity: number): readonly number[] {
-  const { i32 } = shard;
+function outsideWords(bank: ShardBank, base: number, capacity: number): readonly number[] {
+  const { i32 } = bank;
   if (!S.hasOutside(i32, base)) return NO_WORDS;
   const words: number[] = [], count = Math.min(S.countOf(i32, base), capacity);
   for (let index = 0; index < count; index++) {
@@ -37,46 +38,55 @@ function outsideWords(shard: Shard, base: number, capacity: number): readonly nu
 }
 
 /** Returns the 8-byte units that a field takes outside its segment. */
-export function fieldUnits(shard: Shard, field: S.FieldLocation): number {
+export function fieldUnits(bank: ShardBank, field: S.FieldLocation): number {
   return (isOutsideName(field.nameBytes) ? valueUnits(field.nameBytes) : 0) +
-    (field.isOutside ? valueUnits(lengthAt(shard, field.valueWord)) : 0);
+    (field.isOutside ? valueUnits(lengthAt(bank, field.valueWord)) : 0);
 }
 
 /**
  * Frees a field's outside name and value, before the field is removed. Returns their size in 8-byte
  * units.
  */
-export function dropField(shard: Shard, field: S.FieldLocation): number {
-  const units = fieldUnits(shard, field);
-  if (isOutsideName(field.nameBytes)) dropAt(shard, field.nameWord);
-  if (field.isOutside) dropAt(shard, field.valueWord);
+export function dropField(bank: ShardBank, field: S.FieldLocation): number {
+  const units = fieldUnits(bank, field);
+  if (isOutsideName(field.nameBytes)) dropAt(bank, field.nameWord);
+  if (field.isOutside) dropAt(bank, field.valueWord);
   return units;
 }
 
-function dropAt(shard: Shard, word: number): void {
-  freeValue(shard, shard.i32[word], shard.i32[word + 1]);
+function dropAt(bank: ShardBank, word: number): void {
+  freeValue(bank.shard, bank.i32[word], bank.i32[word + 1]);
 }
 
 /** Returns the 8-byte units that a segment's fields take outside it. Safe without a lock. */
-export function unitsOutside(shard: Shard, base: number, capacity: number): number {
+export function unitsOutside(bank: ShardBank, base: number, capacity: number): number {
   let units = 0;
-  for (const word of outsideWords(shard, base, capacity)) {
-    units += valueUnits(lengthAt(shard, word));
+  for (const word of outsideWords(bank, base, capacity)) {
+    units += valueUnits(lengthAt(bank, word));
   }
   return units;
 }
 
 /** Frees everything outside a segment that is about to be freed. */
-export function dropValues(shard: Shard, base: number, capacity: number): void {
-  for (const word of outsideWords(shard, base, capacity)) dropAt(shard, word);
+export function dropValues(bank: ShardBank, base: number, capacity: number): void {
+  for (const word of outsideWords(bank, base, capacity)) dropAt(bank, word);
 }
 
-/** Returns the segment's word that refers to `part`, the first part of a chain, or 0. */
-export function wordOfPart(shard: Shard, base: number, capacity: number, part: number): number {
-  for (const word of outsideWords(shard, base, capacity)) {
-    if (shard.i32[word + 1] === part && !isBlockLength(shard.i32[word])) return word + 1;
+/** Makes the segment refer to the chain at `to` instead of `part`. Returns false if it did not. */
+export function replaceChain(
+  bank: ShardBank,
+  base: number,
+  capacity: number,
+  part: number,
+  to: number,
+): boolean {
+  const { i32 } = bank;
+  for (const word of outsideWords(bank, base, capacity)) {
+    if (i32[word + 1] !== part || isBlockLength(i32[word])) continue;
+    i32[word + 1] = to;
+    return true;
   }
-  return 0;
+  return false;
 }
 
 /**
@@ -85,22 +95,26 @@ export function wordOfPart(shard: Shard, base: number, capacity: number, part: n
  */
 export function copyValues(
   from: Shard,
-  shard: Shard,
+  bank: ShardBank,
   ownerHash: number,
   base: number,
   capacity: number,
 ): boolean {
-  const { i32 } = shard, words = outsideWords(shard, base, capacity);
+  const { i32 } = bank, words = outsideWords(bank, base, capacity);
   for (let i = 0; i < words.length; i++) {
     const word = words[i], lengthBytes = i32[word], old = i32[word + 1];
     const nameHash = isBlockLength(lengthBytes) ? 0 : partNumber(from, old);
-    const value = allocateValue(shard, ownerHash, nameHash, lengthBytes);
+    const value = allocateValue(bank.shard, ownerHash, nameHash, lengthBytes);
     if (value === 0) {
-      for (const copied of words.slice(0, i)) dropAt(shard, copied);
+      for (const copied of words.slice(0, i)) dropAt(bank, copied);
       S.clearSegment(i32, base);
       return false;
     }
-    copyPieces(valueOf(from, lengthBytes, old), valueOf(shard, lengthBytes, value), lengthBytes);
+    copyPieces(
+      valueOf(from, lengthBytes, old),
+      valueOf(bank.shard, lengthBytes, value),
+      lengthBytes,
+    );
     i32[word + 1] = value;
   }
   return true;

@@ -5,8 +5,13 @@ import * as S from "./segment.ts";
 const scratch = new Int32Array(S.SEGMENT_WORDS_MAX);
 const scratchLocation = new S.FieldLocation();
 
+function move(into: Int32Array, to: number, from: Int32Array, start: number, end: number): void {
+  if (into === from) moveWords(from, to, start, end);
+  else into.set(from.subarray(start, end), to);
+}
+
 /**
- * Rewrites a segment at `to`, which may equal `base`, with its live entries packed.
+ * Rewrites a segment at word `to` of `into`, which may be in place, with its live entries packed.
  * The entry of slot `omitSlot` (−1 for none) is dropped; the caller refills it with `writeEntry()`.
  */
 export function compactSegment(
@@ -16,15 +21,16 @@ export function compactSegment(
   to: number,
   toCapacity: number,
   omitSlot: number,
+  into: Int32Array = i32,
 ): void {
   const count = S.countOf(i32, base),
     slots = S.slotsAt(i32, base),
     slotWords = slots - base + count;
-  if (to !== base) moveWords(i32, to, base, base + slotWords);
+  if (to !== base || into !== i32) move(into, to, i32, base, base + slotWords);
   if (omitSlot < 0 && S.deadWords(i32, base) === 0) {
     // Offsets count from the end, so a heap without gaps moves as a whole.
     const words = S.heapWords(i32, base);
-    return moveWords(i32, to + toCapacity - words, base + capacity - words, base + capacity);
+    return move(into, to + toCapacity - words, i32, base + capacity - words, base + capacity);
   }
   let heap = 0;
   const toSlots = to + slots - base;
@@ -38,10 +44,10 @@ export function compactSegment(
       scratch[at] = i32[entryWord + i];
     }
     // This is safe in place: later slots still refer to the old heap, which is not overwritten yet.
-    i32[toSlots + index] = (slot & ~S.OFFSET_MASK) | heap;
+    into[toSlots + index] = (slot & ~S.OFFSET_MASK) | heap;
   }
   const from = S.SEGMENT_WORDS_MAX - heap, target = to + toCapacity - heap;
-  for (let i = 0; i < heap; i++) i32[target + i] = scratch[from + i];
-  i32[to] = count | (heap << S.HEAP_SHIFT);
-  i32[to + 1] &= ~S.COUNT_MASK;
+  for (let i = 0; i < heap; i++) into[target + i] = scratch[from + i];
+  into[to] = count | (heap << S.HEAP_SHIFT);
+  into[to + 1] &= ~S.COUNT_MASK;
 }

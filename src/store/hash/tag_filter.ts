@@ -2,7 +2,7 @@
 //
 // All hashes use the same hash function, so the names of one segment can only be in those segments
 // of another hash whose numbers have the same low bits. The filter is the set of their tags.
-import { nextPart, partBase } from "../memory/part.ts";
+import { nextPart, payloadBank, payloadBase } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import { countOf, tagAt } from "./segment.ts";
@@ -18,7 +18,7 @@ export class TagFilter {
    * segments. Requires the lock.
    */
   load(shard: Shard, header: number, number: number, segments: number): void {
-    const { i32 } = shard, bits = this.#bits, end = i32[header + D.SEGMENTS];
+    const bits = this.#bits, end = shard.i32[header + D.SEGMENTS];
     const step = 1 << D.segmentBits(number, segments), passesAll = end > step * SEGMENTS_MAX;
     for (let i = 0; i < bits.length; i++) bits[i] = passesAll ? -1 : 0;
     if (passesAll) return;
@@ -29,7 +29,7 @@ export class TagFilter {
         part !== 0 && D.isWithinChainLimit(parts++);
         part = nextPart(shard, part)
       ) {
-        const base = partBase(shard, part);
+        const { i32 } = payloadBank(shard, part), base = payloadBase(shard, part);
         for (let index = countOf(i32, base) - 1; index >= 0; index--) {
           const tag = tagAt(i32, base, index);
           bits[tag >>> 5] |= 1 << tag;

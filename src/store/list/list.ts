@@ -59,7 +59,7 @@ export class List extends ListLayout {
     const record = entries.prepareRecord(shard, key, L.TYPE_LIST, capacity, expiresAtMs);
     if (record === 0) return false;
     const segment = this.segment;
-    segment.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+    segment.open(shard.home, valueStartOf(shard, record), valueBytesOf(shard, record));
     segment.clear(isFirst);
     this.openForWrite(shard, record, 0, key.hash);
     return true;
@@ -72,7 +72,7 @@ export class List extends ListLayout {
     const bytes = this.segment.bytesWith(0, 0, this.segment.isNumbered);
     const record = entries.prepareRecord(shard, key, L.TYPE_LIST, bytes, expiresAtMs);
     if (record === 0) return false;
-    copyTarget.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+    copyTarget.open(shard.home, valueStartOf(shard, record), valueBytesOf(shard, record));
     copyTarget.copyFrom(this.segment, 0, this.segment.count, this.segment.isNumbered);
     this.openForWrite(shard, record, 0, key.hash);
     return true;
@@ -152,7 +152,7 @@ export class List extends ListLayout {
   ): boolean {
     const segment = this.segment, tree = this.tree, count = end - start;
     if (count > INLINE_BYTES_MAX || !segment.mayAppend(isFirst, count)) return false;
-    writeElement(this.shard, segment.append(count), bytes, view, start, end);
+    writeElement(segment, segment.append(count), bytes, view, start, end);
     if (this.isLarge) tree.changeCount(1);
     return true;
   }
@@ -247,7 +247,7 @@ export class List extends ListLayout {
 
   #writeInline(at: number): void {
     const start = this.#elementStart, end = this.#elementEnd;
-    writeElement(this.shard, at, this.#element, this.#elementView, start, end);
+    writeElement(this.segment, at, this.#element, this.#elementView, start, end);
   }
 
   /** Writes the reference to an outside element at byte offset `at` of the leaf. */

@@ -182,7 +182,7 @@ export class ListLayout extends ListReader {
     }
     const record = entries.reallocateRecord(shard, this.ref, 0, wanted);
     if (record === 0) return false;
-    target.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+    target.open(shard.home, valueStartOf(shard, record), valueBytesOf(shard, record));
     this.#repackInto(need, isNumbered, prependBytes);
     this.replaceRecord(record);
     return true;
@@ -285,7 +285,7 @@ export class ListLayout extends ListReader {
       const start = sourceSegment.startOf(index), end = start + sourceSegment.bytesOf(index);
       const isOutside = sourceSegment.isOutside(index), { u8, view } = sourceSegment;
       const at = target.insert(target.count, sourceSegment.numberOf(index), end - start, isOutside);
-      writeElement(shard, at, u8, view, start, end);
+      writeElement(target, at, u8, view, start, end);
     }
     tree.replaceLeaf(leaf);
     tree.mergeNeighbour();
@@ -303,7 +303,7 @@ export class ListLayout extends ListReader {
       if (used * SHRINK_FACTOR > capacity) return;
       const record = entries.reallocateRecord(shard, this.ref, 0, used + (used >>> 1));
       if (record === 0) return;
-      target.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+      target.open(shard.home, valueStartOf(shard, record), valueBytesOf(shard, record));
       target.copyFrom(segment, 0, segment.count, segment.isNumbered);
       return this.replaceRecord(record);
     }
@@ -314,7 +314,7 @@ export class ListLayout extends ListReader {
     if (segment.count !== count || segment.hasOutside || bytes > TO_SMALL_BYTES) return;
     const record = entries.reallocateRecord(shard, this.ref, 0, bytes + (bytes >>> 1));
     if (record === 0) return;
-    target.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+    target.open(shard.home, valueStartOf(shard, record), valueBytesOf(shard, record));
     target.copyFrom(segment, 0, count, segment.isNumbered);
     P.dropParts(shard, this.ref);
     this.replaceRecord(record);

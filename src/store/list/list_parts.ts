@@ -19,9 +19,10 @@ import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.
 import {
   copyPayload,
   ownerHashOf,
-  partBase,
   partNumber,
   partWords,
+  payloadBank,
+  payloadBase,
   setPartNumber,
 } from "../memory/part.ts";
 import { hasParts, typeOf, valueStartOf } from "../record.ts";
@@ -52,7 +53,7 @@ export function clearLarge(shard: Shard, ref: number): void {
 
 /** Opens a leaf as a segment. Safe without a lock. */
 export function openLeaf(into: ListSegment, shard: Shard, leaf: number): void {
-  into.open(shard, partBase(shard, leaf) * 4, partWords(shard, leaf) * 4);
+  into.open(payloadBank(shard, leaf), payloadBase(shard, leaf) * 4, partWords(shard, leaf) * 4);
 }
 
 // ---- outside elements ---------------------------------------------------------------------------
@@ -160,7 +161,8 @@ export function ownsPart(shard: Shard, ref: number, part: number, at: number): b
 
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
   if (isValuePart(shard, to)) {
-    shard.view.setInt32(referenceOffsetOf(shard, partNumber(shard, to), from), to, true);
+    const leaf = partNumber(shard, to);
+    payloadBank(shard, leaf).view.setInt32(referenceOffsetOf(shard, leaf, from), to, true);
     return;
   }
   T.relinkPart(shard, headerOf(shard, ref), from, to);

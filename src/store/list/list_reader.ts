@@ -20,7 +20,7 @@ import { AFTER, OrderedTree } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as P from "./list_parts.ts";
-import { ListSegment } from "./segment.ts";
+import { ListSegment, type SegmentMemory } from "./segment.ts";
 
 export class ListReader {
   shard!: Shard;
@@ -29,7 +29,7 @@ export class ListReader {
   /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
   /**
-   * The current element's byte range in the arena. If `isOutside`, that range holds its reference.
+   * The current element's byte range in `memory`. If `isOutside`, that range holds its reference.
    */
   start = 0;
   bytes = 0;
@@ -58,7 +58,7 @@ export class ListReader {
       return;
     }
     const bytes = valueBytesOf(shard, ref);
-    this.segment.open(shard, start, Math.min(bytes, L.INLINE_VALUE_BYTES_MAX));
+    this.segment.open(shard.home, start, Math.min(bytes, L.INLINE_VALUE_BYTES_MAX));
   }
 
   /** Opens a list for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
@@ -66,6 +66,11 @@ export class ListReader {
     this.slot = slot;
     this.ownerHash = ownerHash;
     this.open(shard, ref);
+  }
+
+  /** The memory that holds the current element. */
+  get memory(): SegmentMemory {
+    return this.segment;
   }
 
   /** The number of elements. */

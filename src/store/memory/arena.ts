@@ -3,12 +3,15 @@
 // A page holds slots of one size class, and returns to its bank when its last slot is freed. Each
 // class has a list of its pages with free slots. When deletions leave too many free slots, a sparse
 // page is evacuated: after each write, a few of its records move to other pages of the class, until
-// it is empty. The caller holds the shard's write lock.
+// it is empty. Pages outside the home bank hold remote slots (`remote_slot.ts`), and have their own
+// lists. The caller holds the shard's write lock.
 import * as L from "../layout.ts";
 import { addToList, dropBlock, freeSlabPage, removeFromList, takeSlabPage } from "./page.ts";
 import type { Shard } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
-import { clearWords } from "./word_ranges.ts";
+import { ANCHOR_UNITS, anchorOf, linkRemoteSlot } from "./remote_slot.ts";
+import { clearWords, copyWords } from "./word_ranges.ts";
+import type { ShardBank } from "./bank.ts";
 
 /**
  * Slot sizes in 8-byte units. They are 8 bytes apart up to 128 bytes, then 8 to 13 % apart. The
@@ -31,6 +34,8 @@ export const ANY_FILL = 1;
 /** Pages examined when choosing one to evacuate. Each costs a cache miss. */
 const PAGES_SEARCHED_MAX = 64;
 const PAGES_RANKED_MAX = 1024;
+/** The lists of pages with free slots: one for each size class at home, then the remote ones. */
+const LIST_COUNT = 2 * L.CLASSES_MAX;
 
 export function classOfUnits(units: number): number {
   return CLASS_OF_UNITS[units];
@@ -52,29 +57,40 @@ export function allocateSlot(shard: Shard, units: number, isForced = false): num
 }
 
 function takeSlot(shard: Shard, units: number, isForced: boolean): number {
-  const sizeClass = CLASS_OF_UNITS[units], size = CLASS_UNITS[sizeClass];
-  const words = shard.words, pages = shard.pages;
+  const sizeClass = CLASS_OF_UNITS[units], { words, home } = shard;
   let page = words[L.CLASS_HEADS + sizeClass] - 1;
   if (page < 0) {
     if (words[L.SLAB_PAGES] < SMALL_SHARD_PAGES) {
       const nearby = allocateNearbySlot(shard, sizeClass);
       if (nearby !== 0) return nearby;
     }
-    evacuateIfFragmented(shard);
-    page = takeSlabPage(shard, isForced);
+    page = addPage(home, sizeClass, isForced);
     if (page < 0) return 0;
-    const meta = page * L.PAGE_WORDS;
-    pages[meta + L.PAGE_KIND] = sizeClass + 1;
-    pages[meta + L.PAGE_LIVE] = 0;
-    pages[meta + L.PAGE_SLOTS] = 0;
-    pages[meta + L.PAGE_FILLED] = 0;
-    words[L.SLAB_PAGES]++;
-    link(shard, page, sizeClass);
   }
-  const meta = page * L.PAGE_WORDS;
+  return takeFromPage(home, page, sizeClass);
+}
+
+/** Adds an empty slab page to its list, and returns it, or −1 if out of memory. */
+function addPage({ shard, number }: ShardBank, sizeClass: number, isForced: boolean): number {
+  evacuateIfFragmented(shard);
+  const page = takeSlabPage(shard, number, isForced);
+  if (page < 0) return -1;
+  const { words, pages } = shard, meta = page * L.PAGE_WORDS;
+  pages[meta + L.PAGE_KIND] = sizeClass + 1;
+  pages[meta + L.PAGE_LIVE] = 0;
+  pages[meta + L.PAGE_SLOTS] = 0;
+  pages[meta + L.PAGE_FILLED] = 0;
+  words[L.SLAB_PAGES]++;
+  link(shard, page, sizeClass);
+  return page;
+}
+
+function takeFromPage(bank: ShardBank, page: number, sizeClass: number): number {
+  const { shard } = bank, { words, pages } = shard;
+  const meta = page * L.PAGE_WORDS, size = CLASS_UNITS[sizeClass];
   let ref = pages[meta + L.PAGE_SLOTS];
   if (ref !== 0) {
-    pages[meta + L.PAGE_SLOTS] = shard.i32[ref * 2 + 1];
+    pages[meta + L.PAGE_SLOTS] = bank.i32[ref * 2 + 1];
     words[L.FREE_SLOT_UNITS] -= size;
   } else {
     ref = startOfPage(shard, page) + pages[meta + L.PAGE_FILLED];
@@ -83,6 +99,32 @@ function takeSlot(shard: Shard, units: number, isForced: boolean): number {
   pages[meta + L.PAGE_LIVE]++;
   if (isFull(pages, meta, size)) unlink(shard, page, sizeClass);
   return ref;
+}
+
+/**
+ * Allocates a remote slot of at least `units`, and returns its anchor. Returns 0 if the home bank is
+ * the better choice, or if out of memory.
+ */
+export function allocateRemoteSlot(shard: Shard, units: number): number {
+  const { words, banks, home } = shard, sizeClass = CLASS_OF_UNITS[units];
+  if (units <= 2 * ANCHOR_UNITS || words[L.CLASS_HEADS + sizeClass] !== 0) return 0;
+  let page = words[L.REMOTE_CLASS_HEADS + sizeClass] - 1, anchor = 0;
+  const bank = page < 0 ? shard.bankAt(banks.bankForPayloads(home.number)) : bankOf(shard, page);
+  if (bank === home) return 0;
+  beginMutation();
+  if (page < 0) page = addPage(bank, sizeClass, false);
+  if (page >= 0) {
+    const slot = takeFromPage(bank, page, sizeClass);
+    // Forced, because a write reserves pages only for its payloads.
+    anchor = takeSlot(shard, ANCHOR_UNITS, true);
+    if (anchor === 0) freeSlotIn(bank, slot);
+    else {
+      shard.i32[anchor * 2] = L.TYPE_PART;
+      linkRemoteSlot(anchor, bank, slot);
+    }
+  }
+  endMutation();
+  return anchor;
 }
 
 /** Allocates a free slot of a slightly larger class. Returns 0 if there is none. */
@@ -132,17 +174,26 @@ export function countFreeSlots(
 
 /** Returns the size of an allocated slot. */
 export function slotUnits(shard: Shard, ref: number): number {
-  return CLASS_UNITS[shard.pages[pageOf(shard, ref) * L.PAGE_WORDS + L.PAGE_KIND] - 1];
+  return slotUnitsIn(shard.home, ref);
 }
 
+export function slotUnitsIn(bank: ShardBank, ref: number): number {
+  return CLASS_UNITS[bank.shard.pages[pageOf(bank, ref) * L.PAGE_WORDS + L.PAGE_KIND] - 1];
+}
+
+/** Frees a record's slot. A part needs `freePart()`. */
 export function freeSlot(shard: Shard, ref: number): void {
+  freeSlotIn(shard.home, ref);
+}
+
+export function freeSlotIn(bank: ShardBank, ref: number): void {
   beginMutation();
-  const page = pageOf(shard, ref), meta = page * L.PAGE_WORDS;
+  const { shard, i32 } = bank, page = pageOf(bank, ref), meta = page * L.PAGE_WORDS;
   const words = shard.words, pages = shard.pages;
   const sizeClass = pages[meta + L.PAGE_KIND] - 1, size = CLASS_UNITS[sizeClass];
   const isListed = !isFull(pages, meta, size) && words[L.EVACUATING] !== page + 1;
-  shard.i32[ref * 2] = 0;
-  shard.i32[ref * 2 + 1] = pages[meta + L.PAGE_SLOTS];
+  i32[ref * 2] = 0;
+  i32[ref * 2 + 1] = pages[meta + L.PAGE_SLOTS];
   pages[meta + L.PAGE_SLOTS] = ref;
   pages[meta + L.PAGE_LIVE]--;
   words[L.FREE_SLOT_UNITS] += size;
@@ -157,13 +208,21 @@ export function freeSlot(shard: Shard, ref: number): void {
 }
 
 /** Returns the page that contains a slot. */
-function pageOf(shard: Shard, ref: number): number {
-  return shard.firstPage + ((ref - L.ARENA_BASE_UNITS) >>> 13);
+function pageOf(bank: ShardBank, ref: number): number {
+  return bank.firstPage + ((ref - L.ARENA_BASE_UNITS) >>> 13);
 }
 
-/** Returns the reference to the start of a page in the shard's bank. */
+function bankOf(shard: Shard, page: number): ShardBank {
+  return shard.bankAt(page >>> shard.banks.pageShift);
+}
+
+function isAtHome(shard: Shard, page: number): boolean {
+  return page >>> shard.banks.pageShift === shard.home.number;
+}
+
+/** Returns the reference to the start of a page in its bank. */
 export function startOfPage(shard: Shard, page: number): number {
-  return L.ARENA_BASE_UNITS + (page - shard.firstPage) * L.PAGE_UNITS;
+  return L.ARENA_BASE_UNITS + (page & shard.banks.pageMask) * L.PAGE_UNITS;
 }
 
 /** Starts evacuating a page if the shard is fragmented. Called before a new page is taken. */
@@ -180,13 +239,13 @@ export function evacuate(
   movesMax: number,
   relink: (shard: Shard, from: number, to: number) => void,
 ): number {
-  const words = shard.words, pages = shard.pages, i32 = shard.i32;
+  const words = shard.words, pages = shard.pages;
   let seen = 0;
   for (let moves = 0; moves < movesMax && words[L.EVACUATING] !== 0;) {
     const page = words[L.EVACUATING] - 1, meta = page * L.PAGE_WORDS;
     const sizeClass = pages[meta + L.PAGE_KIND] - 1, size = CLASS_UNITS[sizeClass];
-    const at = words[L.EVACUATE_AT];
-    if (at >= pages[meta + L.PAGE_FILLED] || words[L.CLASS_HEADS + sizeClass] === 0) {
+    const at = words[L.EVACUATE_AT], target = words[listOf(shard, page, sizeClass)] - 1;
+    if (at >= pages[meta + L.PAGE_FILLED] || target < 0) {
       // Give up: a slot before the cursor is in use, or the class has no other free slots.
       words[L.EVACUATING] = 0;
       if (!isFull(pages, meta, size)) link(shard, page, sizeClass);
@@ -194,12 +253,15 @@ export function evacuate(
     }
     if (++seen > movesMax * 8) break;
     words[L.EVACUATE_AT] = at + size;
-    const from = startOfPage(shard, page) + at;
-    if (i32[from * 2] === 0) continue;
-    const to = allocateSlot(shard, size);
-    i32.copyWithin(to * 2, from * 2, (from + size) * 2);
-    relink(shard, from, to);
-    freeSlot(shard, from);
+    const bank = bankOf(shard, page), from = startOfPage(shard, page) + at;
+    if (bank.i32[from * 2] === 0) continue;
+    beginMutation();
+    const toBank = bankOf(shard, target), to = takeFromPage(toBank, target, sizeClass);
+    copyWords(bank, from * 2, size * 2, toBank, to * 2);
+    if (bank === shard.home) relink(shard, from, to);
+    else linkRemoteSlot(anchorOf(bank, from), toBank, to);
+    freeSlotIn(bank, from);
+    endMutation();
     words[L.RECORDS_MOVED]++;
     moves++;
   }
@@ -212,13 +274,14 @@ export function evacuate(
  * less full than `fillMax` qualifies.
  */
 export function beginEvacuation(shard: Shard, fillMax = 0.8): boolean {
-  const { words, pages } = shard, classCount = CLASS_UNITS.length;
-  let best = -1, bestFill = fillMax, seen = 0, sizeClass = words[L.EVACUATE_SEARCH];
-  for (let i = 0; i < classCount && seen < PAGES_SEARCHED_MAX; i++) {
-    if (++sizeClass >= classCount) sizeClass = 0;
-    const head = words[L.CLASS_HEADS + sizeClass], size = CLASS_UNITS[sizeClass];
+  const { words, pages } = shard;
+  let best = -1, bestFill = fillMax, seen = 0, list = words[L.EVACUATE_SEARCH];
+  for (let i = 0; i < LIST_COUNT && seen < PAGES_SEARCHED_MAX; i++) {
+    if (++list >= LIST_COUNT) list = 0;
+    const head = words[L.CLASS_HEADS + list];
     // Skip a class unless it has two pages with free slots: one to empty, and one to move into.
     if (head === 0 || pages[(head - 1) * L.PAGE_WORDS + L.PAGE_NEXT] === 0) continue;
+    const size = CLASS_UNITS[list % L.CLASSES_MAX];
     let last = 0;
     for (let page = head; page !== 0 && seen < PAGES_SEARCHED_MAX; seen++) {
       const meta = (page - 1) * L.PAGE_WORDS;
@@ -228,9 +291,9 @@ export function beginEvacuation(shard: Shard, fillMax = 0.8): boolean {
       page = pages[meta + L.PAGE_NEXT];
     }
     // Rotate the examined pages to the end of the list.
-    rotateListAfter(shard, last - 1, sizeClass);
+    rotateListAfter(shard, last - 1, list);
   }
-  words[L.EVACUATE_SEARCH] = sizeClass;
+  words[L.EVACUATE_SEARCH] = list;
   if (best < 0) return false;
   unlink(shard, best, pages[best * L.PAGE_WORDS + L.PAGE_KIND] - 1);
   words[L.EVACUATING] = best + 1;
@@ -238,7 +301,7 @@ export function beginEvacuation(shard: Shard, fillMax = 0.8): boolean {
   return true;
 }
 
-/** Returns up to `count` of the emptiest slab pages, examining at most `PAGES_RANKED_MAX`. */
+/** Returns up to `count` of the emptiest pages at home, examining at most `PAGES_RANKED_MAX`. */
 export function emptiestPages({ words, pages }: Shard, count: number): number[] {
   const found: number[] = [];
   for (let sizeClass = 0; sizeClass < CLASS_UNITS.length; sizeClass++) {
@@ -254,12 +317,13 @@ export function emptiestPages({ words, pages }: Shard, count: number): number[] 
   return found.sort((a, b) => used(a) - used(b)).slice(0, count);
 }
 
-/** Returns up to `count` of the shard's oldest slab pages, examining at most `PAGES_RANKED_MAX`. */
-export function oldestPages({ words, pages }: Shard, count: number): number[] {
-  const found: number[] = [], first = words[L.OWN_PAGES];
+/** Returns up to `count` of the oldest slab pages at home, examining at most `PAGES_RANKED_MAX`. */
+export function oldestPages(shard: Shard, count: number): number[] {
+  const { words, pages } = shard, found: number[] = [], first = words[L.OWN_PAGES];
   for (let page = first, seen = 0; page !== 0 && seen < PAGES_RANKED_MAX; seen++) {
     page = pages[(page - 1) * L.PAGE_WORDS + L.PAGE_OWN_PREVIOUS];
-    if (pages[(page - 1) * L.PAGE_WORDS + L.PAGE_KIND] > 0) found.push(page - 1);
+    const isSlab = pages[(page - 1) * L.PAGE_WORDS + L.PAGE_KIND] > 0;
+    if (isSlab && isAtHome(shard, page - 1)) found.push(page - 1);
     if (page === first || found.length === count) break;
   }
   return found;
@@ -268,7 +332,7 @@ export function oldestPages({ words, pages }: Shard, count: number): number[] {
 /** Frees all slab pages and linked blocks. Pinned and staged blocks stay with their holders. */
 export function clearArena(shard: Shard): void {
   const { words, pages } = shard;
-  clearWords(words, L.CLASS_HEADS, L.CLASS_HEADS + CLASS_UNITS.length);
+  clearWords(words, L.CLASS_HEADS, L.CLASS_HEADS + LIST_COUNT);
   words[L.FREE_SLOT_UNITS] = 0;
   words[L.SLAB_PAGES] = 0;
   words[L.EVACUATING] = 0;
@@ -300,22 +364,27 @@ function nextOf(pages: Int32Array, page: number): number {
   return pages[(page - 1) * L.PAGE_WORDS + L.PAGE_NEXT];
 }
 
+/** Returns the header word with the head of the list that a page belongs in. */
+function listOf(shard: Shard, page: number, sizeClass: number): number {
+  return (isAtHome(shard, page) ? L.CLASS_HEADS : L.REMOTE_CLASS_HEADS) + sizeClass;
+}
+
 function link(shard: Shard, page: number, sizeClass: number): void {
-  addToList(shard, L.CLASS_HEADS + sizeClass, L.PAGE_NEXT, page);
+  addToList(shard, listOf(shard, page, sizeClass), L.PAGE_NEXT, page);
 }
 
 function unlink(shard: Shard, page: number, sizeClass: number): void {
-  removeFromList(shard, L.CLASS_HEADS + sizeClass, L.PAGE_NEXT, page);
+  removeFromList(shard, listOf(shard, page, sizeClass), L.PAGE_NEXT, page);
 }
 
-/** Rotates the class's list so that `page` becomes its last page. */
-function rotateListAfter({ words, pages }: Shard, page: number, sizeClass: number): void {
-  const head = words[L.CLASS_HEADS + sizeClass], next = pages[page * L.PAGE_WORDS + L.PAGE_NEXT];
+/** Rotates a list so that `page` becomes its last page. */
+function rotateListAfter({ words, pages }: Shard, page: number, list: number): void {
+  const head = words[L.CLASS_HEADS + list], next = pages[page * L.PAGE_WORDS + L.PAGE_NEXT];
   if (next === 0) return;
   const last = pages[(head - 1) * L.PAGE_WORDS + L.PAGE_PREVIOUS];
   pages[(last - 1) * L.PAGE_WORDS + L.PAGE_NEXT] = head;
   pages[page * L.PAGE_WORDS + L.PAGE_NEXT] = 0;
-  words[L.CLASS_HEADS + sizeClass] = next;
+  words[L.CLASS_HEADS + list] = next;
 }
 
 /**

@@ -7,11 +7,24 @@
 // validation fails.
 //
 // Page numbers run through all banks. The first banks are home banks, and each shard keeps its
-// slots in one of them. The others hold only blocks, and are used once the home banks are nearly
-// full, as when `maxmemory` was raised and clients and the WAL hold many values.
+// records in one of them. Blocks and remote slots (`remote_slot.ts`) go to the emptiest home bank,
+// so the banks fill evenly however large a key is. The other banks are used once the home banks are
+// nearly full, as when `maxmemory` was raised and clients and the WAL hold many values.
 import { createSharedBytes, openSharedMemory, type SharedBytes } from "../../bytes/shared_copy.ts";
 import * as L from "../layout.ts";
-import { powerOfTwo } from "../store_plan.ts";
+import { readVariable } from "../../runtime/environment.ts";
+import type { Shard } from "../shard.ts";
+import { powerOfTwo, REMOTE_PARTS_VARIABLE } from "../store_plan.ts";
+
+/** One shard's view of a bank. References that are stored in it lead to the shard's home bank. */
+export interface ShardBank {
+  readonly i32: Int32Array<SharedArrayBuffer>;
+  readonly u8: Uint8Array<SharedArrayBuffer>;
+  readonly view: DataView<SharedArrayBuffer>;
+  readonly shard: Shard;
+  readonly number: number;
+  readonly firstPage: number;
+}
 
 /** The shared memory of all banks. It can be posted to another thread. */
 export interface BankMemory {
@@ -20,8 +33,10 @@ export interface BankMemory {
   readonly pages: SharedArrayBuffer;
   /** For each bank, three counters and a bitmap of allocated pages. */
   readonly taken: SharedArrayBuffer;
-  /** The number of home banks, which hold the shards' slots. */
+  /** The number of home banks, which hold the shards' records. */
   readonly homeCount: number;
+  /** For tests: whether all payloads go to the last two banks. */
+  readonly forcesRemote: boolean;
 }
 
 // Word offsets in a bank's part of `taken`. The bitmap starts in a separate cache line.
@@ -34,10 +49,15 @@ const RELEASED_PAGES_AT = 2;
 const LINE_WORDS = 16;
 const BITMAP_AT = LINE_WORDS;
 /**
- * The fill level of a home bank above which blocks go to other banks. The rest is left for slots,
+ * The fill level of a home bank above which blocks go to other banks. The rest is left for records,
  * which cannot use another bank.
  */
 const HOME_BLOCKS_FRACTION = 3 / 4;
+/**
+ * Payloads are remote while the home bank exceeds the emptiest by this fraction of a bank. A remote
+ * payload costs another cache miss, which only keys of tens of megabytes should cause.
+ */
+const IMBALANCE_FRACTION_MAX = 1 / 16;
 
 /**
  * Reserves `bankCount` banks of `bankBytes`, a power of two of at most 1 GiB. `isQuick` is passed
@@ -49,6 +69,8 @@ export function createBankMemory(
   homeCount: number,
   isQuick = false,
 ): BankMemory {
+  const forcesRemote = readVariable(REMOTE_PARTS_VARIABLE) === "yes";
+  if (forcesRemote) bankCount += 2;
   const pageCount = bankBytes / L.PAGE_BYTES, words = takenWords(pageCount);
   const taken = new SharedArrayBuffer(L.ALIGN_BYTES + words * bankCount * 4);
   // Mark the last page of each bank as taken, so that it is never used. References start at 6
@@ -69,6 +91,7 @@ export function createBankMemory(
     ),
     taken,
     homeCount,
+    forcesRemote,
   };
 }
 
@@ -96,6 +119,7 @@ export class Banks {
   readonly pageMask: number;
   readonly #taken: Int32Array<SharedArrayBuffer>;
   readonly #words: number;
+  readonly #forcesRemote: boolean;
 
   constructor(memory: BankMemory) {
     const arenas = Array.from({ length: powerOfTwo(memory.arenas.length) }, (_, bank) => {
@@ -104,6 +128,7 @@ export class Banks {
     });
     this.count = memory.arenas.length;
     this.homeCount = memory.homeCount;
+    this.#forcesRemote = memory.forcesRemote;
     this.i32 = arenas.map(({ buffer, start, length }) => new Int32Array(buffer, start, length / 4));
     this.f64 = arenas.map(({ buffer, start, length }) =>
       new Float64Array(buffer, start, length / 8)
@@ -205,6 +230,15 @@ export class Banks {
     return this.usedOf(other) < this.usedOf(home) ? other : home;
   }
 
+  /** Chooses the bank for a page of payloads, for a shard with this home bank. */
+  bankForPayloads(home: number): number {
+    if (this.#forcesRemote) return this.#emptiest(this.count - 2, this.count);
+    const other = this.bankForBlock(), margin = (1 << this.pageShift) * IMBALANCE_FRACTION_MAX;
+    return this.usedOf(home) > this.usedOf(other) + margin || this.freeOf(home) < margin
+      ? other
+      : home;
+  }
+
   #emptiest(from: number, end: number): number {
     let emptiest = from;
     for (let bank = from + 1; bank < end; bank++) {
@@ -216,6 +250,11 @@ export class Banks {
   /** Returns the number of allocated pages. */
   usedOf(bank: number): number {
     return this.#taken[bank * this.#words + USED_PAGES_AT];
+  }
+
+  /** Returns the number of pages that can still be allocated. */
+  freeOf(bank: number): number {
+    return this.pageMask - this.usedOf(bank);
   }
 
   /** Returns the number of pages that have ever been allocated. */

@@ -5,17 +5,22 @@
 // part's reference. Parts can move, so they are copied and never sent in place. A lock-free copy
 // may be torn, and the caller validates the seqlock. Changes require the shard's write lock.
 import type { PieceLocator, PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
-import { CLASS_UNITS, classOfUnits, freeSlot, slotUnits } from "./arena.ts";
+import { CLASS_UNITS, classOfUnits } from "./arena.ts";
 import * as L from "../layout.ts";
 import {
-  allocatePart,
+  allocateDataPart,
+  freePart,
   nextPart,
   ownerHashOf,
   PART_HEADER_BYTES,
   partNumber,
+  partUnits,
+  payloadBank,
+  payloadBase,
   setNextPart,
 } from "./part.ts";
 import type { Shard } from "../shard.ts";
+import { copyWords } from "./word_ranges.ts";
 
 /** The parts of a long value have one more header word: the previous part, or 0 in the first. */
 const PREVIOUS_BYTES = 4;
@@ -42,7 +47,7 @@ export class LongValue implements PiecewiseBytes, PieceLocator {
   }
 
   get memory(): Uint8Array<SharedArrayBuffer> {
-    return this.shard.u8;
+    return payloadBank(this.shard, this.#part).u8;
   }
 
   /**
@@ -51,7 +56,7 @@ export class LongValue implements PiecewiseBytes, PieceLocator {
    */
   piece(offset: number, bytesMax: number): Uint8Array<SharedArrayBuffer> {
     const count = this.seek(offset, bytesMax);
-    return this.shard.u8.subarray(this.start, this.start + count);
+    return this.memory.subarray(this.start, this.start + count);
   }
 
   seek(offset: number, bytesMax: number): number {
@@ -61,7 +66,7 @@ export class LongValue implements PiecewiseBytes, PieceLocator {
       this.#partStart += PART_VALUE_BYTES;
     }
     const inPart = offset - this.#partStart;
-    this.start = this.#part * 8 + HEADER_BYTES + inPart;
+    this.start = firstValueWord(this.shard, this.#part) * 4 + inPart;
     return Math.min(bytesMax, this.lengthBytes - offset, PART_VALUE_BYTES - inPart);
   }
 }
@@ -80,7 +85,7 @@ export function allocateLong(
   let first = 0, last = 0;
   for (let left = lengthBytes; left > 0; left -= PART_VALUE_BYTES) {
     const words = (Math.min(left, PART_VALUE_BYTES) + PREVIOUS_BYTES + 3) >>> 2;
-    const part = allocatePart(shard, ownerHash, number, words, words);
+    const part = allocateDataPart(shard, ownerHash, number, words, words);
     if (part === 0) {
       if (first !== 0) dropLong(shard, first);
       return 0;
@@ -107,7 +112,7 @@ export function growLong(
   let last = firstPart;
   for (let next = nextPart(shard, last); next !== 0; next = nextPart(shard, last)) last = next;
   const fullPartsBytes = Math.floor((oldBytes - 1) / PART_VALUE_BYTES) * PART_VALUE_BYTES;
-  const slotBytes = slotUnits(shard, last) * 8 - HEADER_BYTES;
+  const slotBytes = partUnits(shard, last) * 8 - HEADER_BYTES;
   const capacity = Math.min(slotBytes, PART_VALUE_BYTES), wanted = newBytes - fullPartsBytes;
   const keepsLastPart = wanted <= capacity || capacity === PART_VALUE_BYTES;
   const keptBytes = keepsLastPart ? fullPartsBytes + capacity : fullPartsBytes;
@@ -117,13 +122,10 @@ export function growLong(
   if (tail === 0) return 0;
   const before = keepsLastPart ? last : previousOf(shard, last);
   if (!keepsLastPart) {
-    const from = last * 2, to = tail * 2, header = HEADER_BYTES / 4;
-    shard.i32.copyWithin(
-      to + header,
-      from + header,
-      from + header + ((oldBytes - fullPartsBytes + 3) >>> 2),
-    );
-    freeSlot(shard, last);
+    const from = firstValueWord(shard, last), to = firstValueWord(shard, tail);
+    const words = (oldBytes - fullPartsBytes + 3) >>> 2;
+    copyWords(payloadBank(shard, last), from, words, payloadBank(shard, tail), to);
+    freePart(shard, last);
   }
   if (before === 0) return tail;
   setNextPart(shard, before, tail);
@@ -135,7 +137,7 @@ export function growLong(
 export function dropLong(shard: Shard, firstPart: number): void {
   for (let part = firstPart; part !== 0;) {
     const next = nextPart(shard, part);
-    freeSlot(shard, part);
+    freePart(shard, part);
     part = next;
   }
 }
@@ -174,10 +176,14 @@ export function relinkNeighbours(shard: Shard, to: number): boolean {
   return false;
 }
 
+function firstValueWord(shard: Shard, part: number): number {
+  return payloadBase(shard, part) + PREVIOUS_BYTES / 4;
+}
+
 function previousOf(shard: Shard, part: number): number {
-  return shard.i32[part * 2 + PART_HEADER_BYTES / 4];
+  return payloadBank(shard, part).i32[payloadBase(shard, part)];
 }
 
 function setPrevious(shard: Shard, part: number, previous: number): void {
-  shard.i32[part * 2 + PART_HEADER_BYTES / 4] = previous;
+  payloadBank(shard, part).i32[payloadBase(shard, part)] = previous;
 }

@@ -24,6 +24,7 @@ import {
   valueOf,
   valueUnits,
 } from "./outside_value.ts";
+import type { ShardBank } from "./bank.ts";
 
 export const STUB_WORDS = 3;
 const REFERENCE_AT = 1;
@@ -78,9 +79,9 @@ export function stubHash(i32: Int32Array, stub: number): number {
 }
 
 /** Frees the bytes of a stub that is about to be removed. Returns the 8-byte units they took. */
-export function freeName(shard: Shard, stub: number): number {
-  const nameBytes = lengthAt(shard, stub);
-  freeValue(shard, nameBytes, referenceOf(shard.i32, stub));
+export function freeName(bank: ShardBank, stub: number): number {
+  const nameBytes = lengthAt(bank, stub);
+  freeValue(bank.shard, nameBytes, referenceOf(bank.i32, stub));
   return valueUnits(nameBytes);
 }
 
@@ -101,8 +102,8 @@ export function storedNameHash(
  * Returns the name that a stub refers to. If a torn stub's length does not match its block, the
  * result is empty, so that a lock-free reader never copies an arbitrary amount.
  */
-export function outsideName(shard: Shard, stub: number): OutsideValue {
-  const nameBytes = lengthAt(shard, stub), reference = referenceOf(shard.i32, stub);
+export function outsideName(bank: ShardBank, stub: number): OutsideValue {
+  const { shard } = bank, nameBytes = lengthAt(bank, stub), reference = referenceOf(bank.i32, stub);
   if (isBlockLength(nameBytes)) {
     const { pages } = shard, meta = ((reference - 1) & shard.pageMask) * L.PAGE_WORDS;
     const isBlock = pages[meta + L.PAGE_KIND] === L.KIND_BLOCK &&
@@ -117,13 +118,13 @@ export function outsideName(shard: Shard, stub: number): OutsideValue {
  * first.
  */
 export function compareOutside(
-  shard: Shard,
+  bank: ShardBank,
   stub: number,
   view: DataView,
   start: number,
   end: number,
 ): number {
-  const name = outsideName(shard, stub), shared = Math.min(name.lengthBytes, end - start);
+  const name = outsideName(bank, stub), shared = Math.min(name.lengthBytes, end - start);
   for (let offset = 0; offset < shared;) {
     const piece = name.piece(offset, shared - offset), count = piece.length, at = start + offset;
     const order = Buffer.compare(piece, new Uint8Array(view.buffer, view.byteOffset + at, count));
@@ -149,11 +150,11 @@ export class NameReader {
   #copied: OutsideValue | null = null;
 
   /** Returns the memory that holds the name, valid until the next call. */
-  read(shard: Shard, word: number, nameBytes: number): WordMemory {
-    if (nameBytes > INLINE_NAME_BYTES_MAX) return this.copy(outsideName(shard, word));
+  read(bank: ShardBank, word: number, nameBytes: number): WordMemory {
+    if (nameBytes > INLINE_NAME_BYTES_MAX) return this.copy(outsideName(bank, word));
     this.start = word * 4;
     this.end = word * 4 + nameBytes;
-    return shard;
+    return bank;
   }
 
   /**

@@ -12,6 +12,7 @@ import * as L from "../layout.ts";
 import { allocateLong, dropLong, longBytes, LongValue, PART_VALUE_BYTES } from "./long_value.ts";
 import type { Shard } from "../shard.ts";
 import { withReentrantLock } from "../shard_lock.ts";
+import type { ShardBank } from "./bank.ts";
 
 export interface OutsideValue extends PiecewiseBytes {
   readonly lengthBytes: number;
@@ -61,13 +62,13 @@ export function fitsInPlace(oldBytes: number, lengthBytes: number): boolean {
 }
 
 /** Returns the length of the value whose two words are at `word`. Safe without a lock. */
-export function lengthAt(shard: Shard, word: number): number {
-  return shard.i32[word] & 0x7fffffff;
+export function lengthAt(bank: ShardBank, word: number): number {
+  return bank.i32[word] & 0x7fffffff;
 }
 
 /** Returns the value whose two words are at `word`. Without a lock, its bytes may be torn. */
-export function valueAt(shard: Shard, word: number): OutsideValue {
-  return valueOf(shard, lengthAt(shard, word), shard.i32[word + 1]);
+export function valueAt(bank: ShardBank, word: number): OutsideValue {
+  return valueOf(bank.shard, lengthAt(bank, word), bank.i32[word + 1]);
 }
 
 export function valueOf(shard: Shard, lengthBytes: number, value: number): OutsideValue {
@@ -77,11 +78,11 @@ export function valueOf(shard: Shard, lengthBytes: number, value: number): Outsi
 }
 
 /** Returns the first page of the block whose two words are at `word`. */
-export function blockPageAt(shard: Shard, word: number): number {
-  return shard.i32[word + 1] - 1;
+export function blockPageAt(bank: ShardBank, word: number): number {
+  return bank.i32[word + 1] - 1;
 }
 
 /** Pins the block whose two words are at `word`. Requires the read or write lock. */
-export function pinAt(shard: Shard, word: number): PinnedBlock {
-  return pinBlock(shard, blockPageAt(shard, word), lengthAt(shard, word));
+export function pinAt(bank: ShardBank, word: number): PinnedBlock {
+  return pinBlock(bank.shard, blockPageAt(bank, word), lengthAt(bank, word));
 }

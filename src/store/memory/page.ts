@@ -5,13 +5,11 @@ import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
 
-/**
- * Allocates a slab page in the shard's home bank. Returns −1 if the account or the bank is full.
- */
-export function takeSlabPage(shard: Shard, isForced: boolean): number {
+/** Allocates a slab page in `bank`. Returns −1 if the account or the bank is full. */
+export function takeSlabPage(shard: Shard, bank: number, isForced: boolean): number {
   if (isForced) shard.account.force(L.PAGE_ACCOUNT_UNITS);
   else if (!charge(shard)) return -1;
-  const page = recordChargedPage(shard, shard.banks.take(shard.bank));
+  const page = recordChargedPage(shard, shard.banks.take(bank));
   if (page >= 0) addOwnPage(shard, page);
   return page;
 }

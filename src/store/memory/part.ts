@@ -6,12 +6,25 @@
 //   word 2   the next part, or 0
 //   payload
 //
+// A data part holds elements or bytes, and its payload may be in another bank (`remote_slot.ts`).
+// The other parts, tree nodes and directory leaves, are always in the home bank.
+//
 // The caller holds the shard's write lock unless stated otherwise.
-import { allocateSlot, countFreeSlots, reuseSlot, slotUnits } from "./arena.ts";
+import { isAnchor, remoteBankOf, remoteSlotOf } from "./remote_slot.ts";
+import {
+  allocateRemoteSlot,
+  allocateSlot,
+  countFreeSlots,
+  freeSlot,
+  freeSlotIn,
+  reuseSlot,
+  slotUnitsIn,
+} from "./arena.ts";
 import * as L from "../layout.ts";
-import { recordUnits, valueBytesOf, valueStartOf } from "../record.ts";
+import { recordUnits, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { copyWords } from "./word_ranges.ts";
+import type { ShardBank } from "./bank.ts";
 
 const OWNER_HASH_AT = 0;
 const NUMBER_AT = 1;
@@ -41,15 +54,41 @@ export function allocatePart(
   let ref = allocateSlot(shard, units);
   if (ref === 0) ref = reuseSlot(shard, units, unitsFor(leastWords), PART_UNITS_MAX);
   if (ref === 0) return 0;
-  const i32 = shard.i32;
-  i32[ref * 2] = L.TYPE_PART;
-  const start = valueStartOf(shard, ref), slotEnd = (ref + slotUnits(shard, ref)) * 8;
-  i32[ref * 2 + 1] = Math.min(slotEnd - start, L.INLINE_VALUE_BYTES_MAX);
-  const at = start >>> 2;
+  shard.i32[ref * 2] = L.TYPE_PART;
+  return writeHeader(shard, ref, ownerHash, number);
+}
+
+/** Like `allocatePart()`, for a data part. `payloadBank()` and `payloadBase()` find its payload. */
+export function allocateDataPart(
+  shard: Shard,
+  ownerHash: number,
+  number: number,
+  words: number,
+  leastWords: number,
+): number {
+  const anchor = allocateRemoteSlot(shard, unitsFor(words));
+  return anchor === 0
+    ? allocatePart(shard, ownerHash, number, words, leastWords)
+    : writeHeader(shard, anchor, ownerHash, number);
+}
+
+function writeHeader(shard: Shard, ref: number, ownerHash: number, number: number): number {
+  const { i32 } = shard, at = headerOf(ref);
+  i32[ref * 2 + 1] = Math.min(partUnits(shard, ref), PART_UNITS_MAX) * 8 - L.RECORD_HEADER_BYTES;
   i32[at + OWNER_HASH_AT] = ownerHash;
   i32[at + NUMBER_AT] = number;
   i32[at + NEXT_AT] = 0;
   return ref;
+}
+
+export function freePart(shard: Shard, ref: number): void {
+  if (isAnchor(shard, ref)) freeSlotIn(remoteBankOf(shard, ref), remoteSlotOf(shard, ref));
+  freeSlot(shard, ref);
+}
+
+/** Returns the size of the slot that holds a part's payload. */
+export function partUnits(shard: Shard, ref: number): number {
+  return slotUnitsIn(payloadBank(shard, ref), payloadSlot(shard, ref));
 }
 
 function unitsFor(words: number): number {
@@ -61,7 +100,21 @@ export function hasFreeParts(shard: Shard, words: number, count: number): boolea
   return countFreeSlots(shard, unitsFor(words), PART_UNITS_MAX, count) >= count;
 }
 
-/** Returns the word index of a part's payload. Safe without a lock. */
+/** Returns the bank of a data part's payload. Safe without a lock. */
+export function payloadBank(shard: Shard, ref: number): ShardBank {
+  return isAnchor(shard, ref) ? remoteBankOf(shard, ref) : shard.home;
+}
+
+/** Returns the word index of a data part's payload in its bank. Safe without a lock. */
+export function payloadBase(shard: Shard, ref: number): number {
+  return partBase(shard, payloadSlot(shard, ref));
+}
+
+function payloadSlot(shard: Shard, ref: number): number {
+  return isAnchor(shard, ref) ? remoteSlotOf(shard, ref) : ref;
+}
+
+/** Returns the word index of the payload of a part that is not a data part. Safe without a lock. */
 export function partBase(_shard: Shard, ref: number): number {
   return headerOf(ref) + PART_HEADER_WORDS;
 }
@@ -81,7 +134,8 @@ export function partWords(shard: Shard, ref: number): number {
 export function copyPayload(shard: Shard, part: number, target: Shard, created: number): boolean {
   const words = partWords(shard, part);
   if (words !== partWords(target, created)) return false;
-  copyWords(shard, partBase(shard, part), words, target, partBase(target, created));
+  const from = payloadBank(shard, part), to = payloadBank(target, created);
+  copyWords(from, payloadBase(shard, part), words, to, payloadBase(target, created));
   return true;
 }
 

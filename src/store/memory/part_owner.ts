@@ -5,6 +5,7 @@ import { bucketWord, nextBucketWord } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
 import { firstValuePart, isValuePart, relinkNeighbours } from "./long_value.ts";
 import { ownerHashOf } from "./part.ts";
+import { isAnchor, linkRemoteSlot, remoteBankOf, remoteSlotOf } from "./remote_slot.ts";
 import { mayHaveParts } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
@@ -37,6 +38,7 @@ export function ownerSlot(shard: Shard, part: number, at: number): number {
 
 /** Updates the references to a part that has moved from one arena slot to another. */
 export function relinkPart(shard: Shard, from: number, to: number): void {
+  if (isAnchor(shard, to)) linkRemoteSlot(to, remoteBankOf(shard, to), remoteSlotOf(shard, to));
   if (isValuePart(shard, to) && !relinkNeighbours(shard, to)) return;
   const slot = ownerSlot(shard, from, to);
   if (slot === 0) throw new Error(`shard ${shard.number}: no value refers to part ${from}`);

@@ -1,5 +1,5 @@
 // Freeing and measuring a value's memory, for every form in which it can be stored.
-import { CLASS_UNITS, classOfUnits, freeSlot } from "./arena.ts";
+import { CLASS_UNITS, classOfUnits } from "./arena.ts";
 import { countCompressed } from "../string/compressed.ts";
 import { countOnDisk } from "../string/disk_reference.ts";
 import * as L from "../layout.ts";
@@ -20,6 +20,7 @@ import {
 import { dequeueLazyFree, queuedTypeOf } from "./lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import { VALUE_TYPES, valueTypeOf } from "../value_types.ts";
+import { freePart } from "./part.ts";
 
 /**
  * Frees what a value stores outside its record, before the record is freed. Requires the write
@@ -49,7 +50,7 @@ export function lazyFreeStep(shard: Shard, partsMax: number): number {
     freed += type.freeDescendants(shard, part, partsMax - freed);
     if (freed >= partsMax || words[L.LAZY_FREE_HEAD] !== part) continue;
     dequeueLazyFree(shard);
-    freeSlot(shard, part);
+    freePart(shard, part);
     freed++;
   }
   return freed;

@@ -9,8 +9,7 @@
 // Every loop here is bounded even then, but iterating with `next()` may take very long, so the
 // caller must bound it or take the lock. Changes require the write lock. If memory runs out, they
 // return false and the tree keeps the same leaves.
-import { freeSlot, slotUnits } from "../memory/arena.ts";
-import { allocatePart } from "../memory/part.ts";
+import { allocateDataPart, allocatePart, freePart, partUnits } from "../memory/part.ts";
 import { freePartLazily } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import * as N from "./node.ts";
@@ -291,11 +290,11 @@ export class OrderedTree {
    * to `addLeaf()`, `replaceLeaf()` or `discardLeaf()`. Returns 0 if out of memory.
    */
   allocateLeaf(words: number, leastWords: number): number {
-    return allocatePart(this.shard, this.#ownerHash, this.number * 2, words, leastWords);
+    return allocateDataPart(this.shard, this.#ownerHash, this.number * 2, words, leastWords);
   }
 
   discardLeaf(created: number): void {
-    freeSlot(this.shard, created);
+    freePart(this.shard, created);
   }
 
   /**
@@ -319,7 +318,7 @@ export class OrderedTree {
       this.leaf = created;
       if (index === 0) this.changeKey(key);
     }
-    i32[header + T.UNITS] += slotUnits(shard, created);
+    i32[header + T.UNITS] += partUnits(shard, created);
     this.changeCount(elements);
     return true;
   }
@@ -330,7 +329,7 @@ export class OrderedTree {
     if (this.#height === 0) i32[this.#header + T.ROOT] = created;
     else N.setPartAt(shard, this.#pathWord(0), created);
     T.setParent(shard, created, T.parentOf(shard, old));
-    i32[this.#header + T.UNITS] += slotUnits(shard, created);
+    i32[this.#header + T.UNITS] += partUnits(shard, created);
     this.leaf = created;
     this.#free(old);
   }
@@ -362,7 +361,7 @@ export class OrderedTree {
     }
     i32[header + T.COUNT] -= elements;
     i32[header + T.UNITS] -= T.unitsBelow(shard, part, level);
-    if (level === 0) freeSlot(shard, part);
+    if (level === 0) freePart(shard, part);
     else freePartLazily(shard, type, part);
     this.#removeChild(level);
     return elements;
@@ -415,8 +414,8 @@ export class OrderedTree {
   }
 
   #free(part: number): void {
-    this.shard.i32[this.#header + T.UNITS] -= slotUnits(this.shard, part);
-    freeSlot(this.shard, part);
+    this.shard.i32[this.#header + T.UNITS] -= partUnits(this.shard, part);
+    freePart(this.shard, part);
   }
 
   #setHeight(height: number): void {
@@ -430,7 +429,7 @@ export class OrderedTree {
     const created = allocatePart(shard, this.#ownerHash, number, words, least);
     if (created === 0) return 0;
     N.clearNode(shard, created);
-    shard.i32[this.#header + T.UNITS] += slotUnits(shard, created);
+    shard.i32[this.#header + T.UNITS] += partUnits(shard, created);
     return created;
   }
 

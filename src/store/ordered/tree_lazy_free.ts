@@ -1,6 +1,5 @@
 // Lazy freeing of a deleted value's tree; see `lazy_free.ts`. The caller holds the write lock.
-import { freeSlot } from "../memory/arena.ts";
-import { partBase } from "../memory/part.ts";
+import { freePart, partBase } from "../memory/part.ts";
 import { freePartLazily } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import * as N from "./node.ts";
@@ -47,7 +46,7 @@ export function freeNodeDescendants(
       return freed;
     }
     if (dropLeaf !== null) freed += dropLeaf(shard, child) >>> UNITS_PER_PART_SHIFT;
-    freeSlot(shard, child);
+    freePart(shard, child);
   }
   return freed;
 }

@@ -12,8 +12,16 @@
 // part can thus be relinked without knowing the format of the leaves. A value may have two trees,
 // so a leaf of tree n has the part number 2n, and a node 2n + 1. The caller holds the shard's write
 // lock unless stated otherwise.
-import { freeSlot, slotUnits } from "../memory/arena.ts";
-import { allocatePart, nextPart, partNumber, partWords, setNextPart } from "../memory/part.ts";
+import {
+  allocateDataPart,
+  allocatePart,
+  freePart,
+  nextPart,
+  partNumber,
+  partUnits,
+  partWords,
+  setNextPart,
+} from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import * as N from "./node.ts";
 
@@ -54,7 +62,7 @@ export function treeBytes(shard: Shard, header: number): number {
 
 /** Returns the size of the subtree at `part`, which has `height` levels above its leaves. */
 export function unitsBelow(shard: Shard, part: number, height: number): number {
-  let units = slotUnits(shard, part);
+  let units = partUnits(shard, part);
   if (height === 0) return units;
   const count = N.childCount(shard, part);
   for (let index = 0, word = N.childWord(shard, part, 0); index < count; index++, word += 4) {
@@ -85,7 +93,7 @@ function dropSubtree(
       dropSubtree(shard, N.partAt(shard, word), height - 1, dropLeaf);
     }
   } else if (dropLeaf !== null) dropLeaf(shard, part);
-  freeSlot(shard, part);
+  freePart(shard, part);
 }
 
 /**
@@ -164,12 +172,13 @@ class TreeCopier {
   /** Copies a subtree and returns its root, or 0 if even that could not be allocated. */
   copy(part: number, height: number): number {
     const { from, to } = this, words = partWords(from, part);
-    const created = allocatePart(to, this.ownerHash, partNumber(from, part), words, words);
+    const allocate = height === 0 ? allocateDataPart : allocatePart;
+    const created = allocate(to, this.ownerHash, partNumber(from, part), words, words);
     if (created === 0) {
       this.isComplete = false;
       return 0;
     }
-    to.i32[this.toHeader + UNITS] += slotUnits(to, created);
+    to.i32[this.toHeader + UNITS] += partUnits(to, created);
     if (height === 0) {
       if (!this.copyLeaf(from, part, to, created)) this.isComplete = false;
       return created;

@@ -13,6 +13,7 @@ import { isOutsideName, NameReader, outsideName } from "../memory/outside_name.t
 import type { OutsideValue } from "../memory/outside_value.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
+import type { ShardBank } from "../memory/bank.ts";
 import * as N from "./integer_set.ts";
 
 /** Redis's default for `set-max-intset-entries`. */
@@ -85,6 +86,11 @@ export class MemberSet {
 
   get view(): DataView {
     return this.memory.view;
+  }
+
+  /** The bank that `nameWord` refers to. */
+  get bank(): ShardBank {
+    return this.#hash.bank;
   }
 
   /** The word index of the current member, or of its stub. Not valid for an integer array. */
@@ -311,16 +317,16 @@ export class MemberSet {
   }
 
   #loadName(): void {
-    const { shard, location } = this.#hash;
+    const { bank, location } = this.#hash;
     if (isOutsideName(location.nameBytes)) {
-      this.outside = outsideName(shard, location.nameWord);
+      this.outside = outsideName(bank, location.nameWord);
       this.#memory = null;
       this.start = 0;
       this.end = this.outside.lengthBytes;
       return;
     }
     this.outside = null;
-    this.#memory = shard;
+    this.#memory = bank;
     this.start = location.nameWord * 4;
     this.end = this.start + location.nameBytes;
   }

@@ -3,7 +3,7 @@ import { SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { hashKey, hashKeyWords } from "../key_hash.ts";
 import { compareOutside, referenceOf } from "../memory/outside_name.ts";
-import type { Shard } from "../shard.ts";
+import type { ShardBank } from "../memory/bank.ts";
 
 /**
  * The longest member that fits in the initial buffer. The buffer starts small, because a command
@@ -17,8 +17,6 @@ export class Member {
   bytes = 0;
   /** The member's hash. Valid only after `keyedHash()`. */
   hash = 0;
-  /** The shard of the sorted set that is being searched. */
-  shard: Shard | null = null;
   /** For an outside member: the reference to its stored bytes, 0 while there are none. */
   reference = 0;
   /** The complete bytes: in `words`, or in the caller's buffer for an outside member. */
@@ -92,10 +90,10 @@ export class Member {
   /**
    * Compares the outside member at `stub` with this one. Negative if the stored one sorts first.
    */
-  compareStub(stub: number): number {
-    const shard = this.shard!, reference = referenceOf(shard.i32, stub);
+  compareStub(bank: ShardBank, stub: number): number {
+    const reference = referenceOf(bank.i32, stub);
     if (reference === this.#equalReference) return 0;
-    const order = compareOutside(shard, stub, this.view, this.start, this.start + this.bytes);
+    const order = compareOutside(bank, stub, this.view, this.start, this.start + this.bytes);
     if (order === 0) this.#equalReference = reference;
     return order;
   }

@@ -10,10 +10,12 @@
 // counts are clamped.
 import { moveWords } from "../../bytes/shared_copy.ts";
 import { OrderedTree } from "../ordered/tree.ts";
-import { PART_WORDS_MAX, partBase, partWords } from "../memory/part.ts";
+import { PART_WORDS_MAX, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import { HashFilter } from "./hash_filter.ts";
 import { FLOAT_WIDTH, type OrderedMembers, storedScoreOf, widthFor } from "./segment.ts";
+import type { ShardBank } from "../memory/bank.ts";
+import { copyWords } from "../memory/word_ranges.ts";
 
 /** A leaf is split when it has this many entries. */
 const SPLIT_ENTRIES = 128;
@@ -36,7 +38,8 @@ export class ScoreTable {
   readonly #tree = new OrderedTree(1);
   #shard!: Shard;
   #hash = 0;
-  /** The current leaf's first word, and the current entry's index in it. */
+  /** The current leaf's bank and first word, and the current entry's index in it. */
+  #bank!: ShardBank;
   #base = 0;
   #index = 0;
   /** Whether the cursor is still where `find()` left it for `#hash`. */
@@ -53,14 +56,14 @@ export class ScoreTable {
     this.#hash = hash;
     this.#isAtHash = this.#tree.seekHash(hash);
     if (!this.#isAtHash) return false;
-    this.#base = partBase(this.#shard, this.#tree.leaf);
+    this.#enter(this.#tree.leaf);
     this.#index = this.#indexOf(hash) - 1;
     return this.next();
   }
 
   /** Moves to the next entry with the same hash. Returns false if there is none. */
   next(): boolean {
-    const { i32 } = this.#shard, base = this.#base, index = ++this.#index;
+    const { i32 } = this.#bank, base = this.#base, index = ++this.#index;
     if (index >= this.#count()) return false;
     const word = base + 1 + index * this.#entryWords();
     if (i32[word] !== this.#hash) return false;
@@ -73,15 +76,15 @@ export class ScoreTable {
    * hash. Returns the hash at which to resume, or 0 at the end.
    */
   walk(from: number, countMin: number, visit: (hash: number, score: number) => void): number {
-    const tree = this.#tree, shard = this.#shard;
+    const tree = this.#tree;
     this.#isAtHash = false;
     if (!tree.seekHash(from)) return 0;
     let seen = 0, last = from - 1;
     do {
-      this.#base = partBase(shard, tree.leaf);
+      this.#enter(tree.leaf);
       const count = this.#count(), step = this.#entryWords();
       for (let index = this.#indexOf(from); index < count; index++) {
-        const word = this.#base + 1 + index * step, hash = shard.i32[word] >>> 0;
+        const word = this.#base + 1 + index * step, hash = this.#bank.i32[word] >>> 0;
         if (seen >= countMin && hash !== last) return last + 1;
         visit(hash, this.#scoreAt(word));
         last = hash;
@@ -93,31 +96,34 @@ export class ScoreTable {
 
   /** Returns a filter of all hashes. Requires the lock. */
   createFilter(): HashFilter {
-    const tree = this.#tree,
-      shard = this.#shard,
-      { i32 } = shard,
-      filter = new HashFilter(tree.count);
+    const tree = this.#tree, filter = new HashFilter(tree.count);
     this.#isAtHash = false;
     for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
-      this.#base = partBase(shard, tree.leaf);
+      this.#enter(tree.leaf);
+      const { i32 } = this.#bank;
       const step = this.#entryWords(), end = this.#base + 1 + this.#count() * step;
       for (let word = this.#base + 1; word < end; word += step) filter.add(i32[word]);
     }
     return filter;
   }
 
+  #enter(leaf: number): void {
+    this.#bank = payloadBank(this.#shard, leaf);
+    this.#base = payloadBase(this.#shard, leaf);
+  }
+
   #count(): number {
-    const count = this.#shard.i32[this.#base] & COUNT_MASK;
+    const count = this.#bank.i32[this.#base] & COUNT_MASK;
     return count > ENTRIES_MAX ? ENTRIES_MAX : count;
   }
 
   /** Returns the size of an entry in the current leaf, in words. */
   #entryWords(): number {
-    return (this.#shard.i32[this.#base] & FLAG_FLOAT_SCORES) === 0 ? 2 : 3;
+    return (this.#bank.i32[this.#base] & FLAG_FLOAT_SCORES) === 0 ? 2 : 3;
   }
 
   #scoreAt(word: number): number {
-    const { i32, view } = this.#shard;
+    const { i32, view } = this.#bank;
     if ((i32[this.#base] & FLAG_FLOAT_SCORES) === 0) return i32[word + 1];
     return view.getFloat64((word + 1) * 4, true);
   }
@@ -127,7 +133,7 @@ export class ScoreTable {
    * misses by only a few entries, and mispredicts fewer branches than a binary search.
    */
   #indexOf(hash: number): number {
-    const { i32 } = this.#shard, first = this.#base + 1, step = this.#entryWords();
+    const { i32 } = this.#bank, first = this.#base + 1, step = this.#entryWords();
     const last = this.#count() - 1, key = hash >>> 0, low = i32[first] >>> 0;
     if (last < 0 || key <= low) return 0;
     const high = i32[first + last * step] >>> 0;
@@ -140,24 +146,25 @@ export class ScoreTable {
 
   /** Adds an entry. Returns false if out of memory. */
   add(hash: number, score: number): boolean {
-    const tree = this.#tree, shard = this.#shard, key = hash >>> 0;
+    const tree = this.#tree, key = hash >>> 0;
     const isFloat = widthFor(score) === FLOAT_WIDTH;
     let isPositioned = this.#isAtHash && this.#hash === hash;
     this.#isAtHash = false;
     if (!isPositioned && !tree.seekHash(hash)) {
       const created = tree.allocateLeaf(4, 4);
       if (created === 0) return false;
-      shard.i32[partBase(shard, created)] = isFloat ? FLAG_FLOAT_SCORES : 0;
+      this.#enter(created);
+      this.#bank.i32[this.#base] = isFloat ? FLAG_FLOAT_SCORES : 0;
       if (!tree.addLeaf(created, key, 0)) return false;
     }
-    this.#base = partBase(shard, tree.leaf);
+    this.#enter(tree.leaf);
     if (this.#count() >= SPLIT_ENTRIES && this.#split()) {
       tree.seekHash(hash);
-      this.#base = partBase(shard, tree.leaf);
+      this.#enter(tree.leaf);
       isPositioned = false;
     }
     if (!this.#ensureSpace(isFloat)) return false;
-    const { i32 } = shard, base = this.#base, step = this.#entryWords(), count = this.#count();
+    const { i32 } = this.#bank, base = this.#base, step = this.#entryWords(), count = this.#count();
     const index = isPositioned ? this.#index : this.#indexOf(hash), word = base + 1 + index * step;
     moveWords(i32, word + step, word, base + 1 + count * step);
     i32[base]++;
@@ -173,7 +180,7 @@ export class ScoreTable {
    * out of memory, leaving a valid partial table.
    */
   fill(order: Int32Array, hashes: Int32Array, members: OrderedMembers): boolean {
-    const tree = this.#tree, shard = this.#shard, { i32 } = shard;
+    const tree = this.#tree;
     this.#isAtHash = false;
     for (let from = 0, end = 0; from < order.length; from = end) {
       let isFloat = false;
@@ -183,7 +190,8 @@ export class ScoreTable {
       }
       const words = 1 + (end - from) * (isFloat ? 3 : 2), leaf = tree.allocateLeaf(words, words);
       if (leaf === 0) return false;
-      const base = this.#base = partBase(shard, leaf), step = isFloat ? 3 : 2;
+      this.#enter(leaf);
+      const { i32 } = this.#bank, base = this.#base, step = isFloat ? 3 : 2;
       i32[base] = (end - from) | (isFloat ? FLAG_FLOAT_SCORES : 0);
       for (let i = from, word = base + 1; i < end; i++, word += step) {
         i32[word] = hashes[order[i]];
@@ -198,7 +206,7 @@ export class ScoreTable {
   }
 
   #write(word: number, score: number): void {
-    const { i32 } = this.#shard;
+    const { i32 } = this.#bank;
     if ((i32[this.#base] & FLAG_FLOAT_SCORES) === 0) i32[word + 1] = score;
     else {
       float[0] = score;
@@ -218,30 +226,31 @@ export class ScoreTable {
     if (created === 0) return false;
     this.#copy(0, count, created, isFloat);
     tree.replaceLeaf(created);
-    this.#base = partBase(shard, created);
+    this.#enter(created);
     return true;
   }
 
   /** Fills the leaf `created` with the entries `[from, end)` of the current leaf. */
   #copy(from: number, end: number, created: number, isFloat: boolean): void {
-    const to = partBase(this.#shard, created), isWide = isFloat || this.#entryWords() === 3;
-    this.#shard.i32[to] = (end - from) | (isWide ? FLAG_FLOAT_SCORES : 0);
-    this.#copyEntries(from, end, to + 1, isWide);
+    const bank = payloadBank(this.#shard, created), to = payloadBase(this.#shard, created);
+    const isWide = isFloat || this.#entryWords() === 3;
+    bank.i32[to] = (end - from) | (isWide ? FLAG_FLOAT_SCORES : 0);
+    this.#copyEntries(from, end, bank, to + 1, isWide);
   }
 
-  /** Copies the entries `[from, end)` to word `to`, and returns the word after them. */
-  #copyEntries(from: number, end: number, to: number, isWide: boolean): number {
-    const { i32 } = this.#shard, step = this.#entryWords(), last = this.#base + 1 + end * step;
+  /** Copies the entries `[from, end)` to word `to` of `bank`, and returns the word after them. */
+  #copyEntries(from: number, end: number, bank: ShardBank, to: number, isWide: boolean): number {
+    const { i32 } = this.#bank, step = this.#entryWords(), last = this.#base + 1 + end * step;
     const first = this.#base + 1 + from * step;
     if (isWide === (step === 3)) {
-      moveWords(i32, to, first, last);
+      copyWords(this.#bank, first, last - first, bank, to);
       return to + last - first;
     }
     for (let word = first; word < last; word += 2) {
       float[0] = i32[word + 1];
-      i32[to++] = i32[word];
-      i32[to++] = floatWords[0];
-      i32[to++] = floatWords[1];
+      bank.i32[to++] = i32[word];
+      bank.i32[to++] = floatWords[0];
+      bank.i32[to++] = floatWords[1];
     }
     return to;
   }
@@ -251,7 +260,7 @@ export class ScoreTable {
    * cannot.
    */
   #split(): boolean {
-    const tree = this.#tree, shard = this.#shard, { i32 } = shard, step = this.#entryWords();
+    const tree = this.#tree, { i32 } = this.#bank, step = this.#entryWords();
     const count = this.#count(), first = this.#base + 1;
     let half = count >>> 1;
     while (half < count && i32[first + half * step] === i32[first + (half - 1) * step]) half++;
@@ -279,7 +288,7 @@ export class ScoreTable {
   /** Removes the current entry. */
   removeFound(): void {
     if (!this.#isAtHash) throw new Error("no entry of a member was found");
-    const tree = this.#tree, { i32 } = this.#shard, base = this.#base, step = this.#entryWords();
+    const tree = this.#tree, { i32 } = this.#bank, base = this.#base, step = this.#entryWords();
     const count = this.#count(), index = this.#index;
     this.#isAtHash = false;
     if (count === 1) return tree.removeLeaf();
@@ -293,22 +302,23 @@ export class ScoreTable {
 
   /** Removes all entries whose score is above `low` and below `high`, in one pass. */
   removeBetween(low: number, high: number): void {
-    const tree = this.#tree, shard = this.#shard;
+    const tree = this.#tree;
     this.#isAtHash = false;
     // Removals move the cursor, so each leaf is found by its first hash.
     for (let hash = 0, hasNext = true; hasNext && tree.seekHash(hash);) {
       hasNext = tree.next();
       if (hasNext) {
-        hash = shard.i32[partBase(shard, tree.leaf) + 1];
+        this.#enter(tree.leaf);
+        hash = this.#bank.i32[this.#base + 1];
         tree.previous();
       }
-      this.#base = partBase(shard, tree.leaf);
+      this.#enter(tree.leaf);
       this.#removeFromLeaf(low, high);
     }
   }
 
   #removeFromLeaf(low: number, high: number): void {
-    const tree = this.#tree, { i32 } = this.#shard, first = this.#base + 1;
+    const tree = this.#tree, { i32 } = this.#bank, first = this.#base + 1;
     const step = this.#entryWords(), count = this.#count();
     let kept = 0;
     for (let word = first; word < first + count * step; word += step) {
@@ -333,21 +343,23 @@ export class ScoreTable {
 
   /** Merges the leaf with a neighbour if both are sparse. */
   #merge(): void {
-    const tree = this.#tree, shard = this.#shard, { i32 } = shard;
+    const tree = this.#tree, shard = this.#shard;
     if (tree.neighbour === 0 && !tree.toLeftNeighbour()) return;
-    const left = partBase(shard, tree.leaf), right = partBase(shard, tree.neighbour);
-    const leftCount = i32[left] & COUNT_MASK, rightCount = i32[right] & COUNT_MASK;
+    this.#enter(tree.neighbour);
+    const rightHeader = this.#bank.i32[this.#base];
+    this.#enter(tree.leaf);
+    const leftHeader = this.#bank.i32[this.#base];
+    const leftCount = leftHeader & COUNT_MASK, rightCount = rightHeader & COUNT_MASK;
     if (leftCount + rightCount > MERGED_ENTRIES_MAX) return;
-    const isFloat = ((i32[left] | i32[right]) & FLAG_FLOAT_SCORES) !== 0, step = isFloat ? 3 : 2;
+    const isFloat = ((leftHeader | rightHeader) & FLAG_FLOAT_SCORES) !== 0, step = isFloat ? 3 : 2;
     const words = 1 + (leftCount + rightCount) * step;
     const created = tree.allocateLeaf(words + (words >>> SLACK_SHIFT), words);
     if (created === 0) return;
-    const to = partBase(shard, created);
-    i32[to] = (leftCount + rightCount) | (isFloat ? FLAG_FLOAT_SCORES : 0);
-    this.#base = left;
-    const rightStart = this.#copyEntries(0, leftCount, to + 1, isFloat);
-    this.#base = right;
-    this.#copyEntries(0, rightCount, rightStart, isFloat);
+    const bank = payloadBank(shard, created), to = payloadBase(shard, created);
+    bank.i32[to] = (leftCount + rightCount) | (isFloat ? FLAG_FLOAT_SCORES : 0);
+    const rightStart = this.#copyEntries(0, leftCount, bank, to + 1, isFloat);
+    this.#enter(tree.neighbour);
+    this.#copyEntries(0, rightCount, bank, rightStart, isFloat);
     tree.replaceLeaf(created);
     tree.mergeNeighbour();
   }

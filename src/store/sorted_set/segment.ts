@@ -19,8 +19,8 @@ import { moveWords } from "../../bytes/shared_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
 import { copyWords as copyWordRange } from "../memory/word_ranges.ts";
-import type { Shard } from "../shard.ts";
 import type { Member } from "./member.ts";
+import type { ShardBank } from "../memory/bank.ts";
 
 /** The most members in one segment. */
 export const MEMBERS_MAX = 128;
@@ -166,7 +166,7 @@ export function hasRoom(
 
 // ---- reading ------------------------------------------------------------------------------------
 
-export function scoreAt({ i32, view }: Shard, base: number, index: number): number {
+export function scoreAt({ i32, view }: ShardBank, base: number, index: number): number {
   const width = widthOf(i32, base), word = base + HEADER_WORDS + index * (width + 1);
   if (width === INT16_WIDTH) return i32[word] >> 16;
   if (width === INT32_WIDTH) return i32[word + 1];
@@ -213,18 +213,19 @@ function entryWord(base: number, capacity: number, width: number, slot: number):
 
 /** Compares the member at `index` with `member`. Negative if the stored one sorts first. */
 export function compareMember(
-  i32: Int32Array,
+  bank: ShardBank,
   base: number,
   capacity: number,
   index: number,
   member: Member,
 ): number {
+  const { i32 } = bank;
   const width = widthOf(i32, base), slot = i32[base + HEADER_WORDS + index * (width + 1)];
   let word = entryWord(base, capacity, width, slot);
   let bytes = (slot >>> LENGTH_SHIFT) & LENGTH_MASK;
   if (bytes === LONG) {
     bytes = i32[word];
-    if (bytes > INLINE_NAME_BYTES_MAX) return member.compareStub(word);
+    if (bytes > INLINE_NAME_BYTES_MAX) return member.compareStub(bank, word);
     word++;
   }
   const { words } = member, shorter = bytes < member.bytes ? bytes : member.bytes;
@@ -245,21 +246,21 @@ function toBigEndian(word: number): number {
  * none of the members with that score, or 1 to count all of them.
  */
 export function rankOf(
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
   score: number,
   member: Member | -1 | 1,
 ): number {
-  const { i32 } = shard;
+  const { i32 } = bank;
   let low = 0, high = Math.min(countOf(i32, base), MEMBERS_MAX);
   while (low < high) {
-    const middle = (low + high) >>> 1, each = scoreAt(shard, base, middle);
+    const middle = (low + high) >>> 1, each = scoreAt(bank, base, middle);
     let isBefore = each < score;
     if (each === score) {
       const order = typeof member === "number"
         ? -member
-        : compareMember(i32, base, capacity, middle, member);
+        : compareMember(bank, base, capacity, middle, member);
       if (order === 0) return middle;
       isBefore = order < 0;
     }
@@ -271,34 +272,34 @@ export function rankOf(
 
 /** Returns whether `rankOf()` is `index`. Always false after a member with the same score. */
 export function isRank(
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
   index: number,
   score: number,
   member: Member,
 ): boolean {
-  const { i32 } = shard;
+  const { i32 } = bank;
   const count = countOf(i32, base);
-  if (index > count || index > 0 && scoreAt(shard, base, index - 1) >= score) return false;
+  if (index > count || index > 0 && scoreAt(bank, base, index - 1) >= score) return false;
   if (index === count) return true;
-  const next = scoreAt(shard, base, index);
-  return next > score || next === score && compareMember(i32, base, capacity, index, member) >= 0;
+  const next = scoreAt(bank, base, index);
+  return next > score || next === score && compareMember(bank, base, capacity, index, member) >= 0;
 }
 
 /** Returns how many members sort before `member`, or equal it if `isInclusive`, ignoring scores. */
 export function rankByName(
-  i32: Int32Array,
+  bank: ShardBank,
   base: number,
   capacity: number,
   member: Member,
   isInclusive: boolean,
 ): number {
   const bound = isInclusive ? 1 : 0;
-  let low = 0, high = Math.min(countOf(i32, base), MEMBERS_MAX);
+  let low = 0, high = Math.min(countOf(bank.i32, base), MEMBERS_MAX);
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (compareMember(i32, base, capacity, middle, member) < bound) low = middle + 1;
+    if (compareMember(bank, base, capacity, middle, member) < bound) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -306,16 +307,17 @@ export function rankByName(
 
 /** Returns the index of a member by linear search, or −1. */
 export function indexOf(
-  i32: Int32Array,
+  bank: ShardBank,
   base: number,
   capacity: number,
   member: Member,
 ): number {
+  const { i32 } = bank;
   const { words, bytes } = member, width = widthOf(i32, base), step = width + 1;
   const count = Math.min(countOf(i32, base), MEMBERS_MAX), first = words[0];
   if (bytes >= LONG || bytes === 0) {
     for (let index = 0; index < count; index++) {
-      if (compareMember(i32, base, capacity, index, member) === 0) return index;
+      if (compareMember(bank, base, capacity, index, member) === 0) return index;
     }
     return -1;
   }
@@ -471,26 +473,26 @@ const scratch = new Int32Array(SEGMENT_WORDS_MAX);
  * same one. Scores get the narrowest width that holds them all, but at least `widthMin`.
  */
 export function copyMembers(
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
   from: number,
   end: number,
-  target: Shard,
+  target: ShardBank,
   to: number,
   toCapacity: number,
   widthMin: number,
 ): void {
-  const { i32 } = shard, into = target.i32;
+  const { i32 } = bank, into = target.i32;
   const width = widthOf(i32, base), step = width + 1;
   let newWidth = widthMin;
   for (let index = from; index < end && newWidth < width; index++) {
-    newWidth = Math.max(newWidth, widthFor(scoreAt(shard, base, index)));
+    newWidth = Math.max(newWidth, widthFor(scoreAt(bank, base, index)));
   }
-  if (holdsOversized(i32, base)) return copyOversized(shard, base, into, to, newWidth);
+  if (holdsOversized(i32, base)) return copyOversized(bank, base, into, to, newWidth);
   const toStep = newWidth + 1, count = end - from;
   const isPacked = newWidth === width && count === countOf(i32, base) && deadWords(i32, base) === 0;
-  if (isPacked && copyWords(shard, base, capacity, target, to, toCapacity)) return;
+  if (isPacked && copyWords(bank, base, capacity, target, to, toCapacity)) return;
   let heap = 0;
   for (let index = from; index < end; index++) {
     const slot = i32[base + HEADER_WORDS + index * step], length = (slot >>> LENGTH_SHIFT) & 31;
@@ -498,7 +500,7 @@ export function copyMembers(
     const words = heapWordsFor(length === LONG ? i32[word] : length);
     heap += words;
     for (let i = 0, at = SEGMENT_WORDS_MAX - heap; i < words; i++) scratch[at + i] = i32[word + i];
-    const score = scoreAt(shard, base, index), at = HEADER_WORDS + (index - from) * toStep;
+    const score = scoreAt(bank, base, index), at = HEADER_WORDS + (index - from) * toStep;
     writeScore(scratch, at, newWidth, heap | (length << LENGTH_SHIFT), score);
   }
   const slots = count * toStep, shift = to + toCapacity - SEGMENT_WORDS_MAX;
@@ -512,21 +514,21 @@ export function copyMembers(
  * Returns false and does nothing if it does not fit, or if its member needs a segment of its own.
  */
 export function copyWords(
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
-  target: Shard,
+  target: ShardBank,
   to: number,
   toCapacity: number,
 ): boolean {
-  const { i32 } = shard, into = target.i32;
+  const { i32 } = bank, into = target.i32;
   const front = HEADER_WORDS + countOf(i32, base) * (widthOf(i32, base) + 1);
   const heap = heapWords(i32, base);
   if (front + heap > toCapacity || holdsOversized(i32, base)) return false;
   const heapEnd = base + capacity, toHeap = to + toCapacity - heap;
   if (into !== i32) {
-    copyWordRange(shard, base, front, target, to);
-    copyWordRange(shard, heapEnd - heap, heap, target, toHeap);
+    copyWordRange(bank, base, front, target, to);
+    copyWordRange(bank, heapEnd - heap, heap, target, toHeap);
   } else if (to !== base || toCapacity !== capacity) {
     moveWords(i32, to, base, base + front);
     moveWords(i32, toHeap, heapEnd - heap, heapEnd);
@@ -535,14 +537,14 @@ export function copyWords(
 }
 
 function copyOversized(
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   into: Int32Array,
   to: number,
   width: number,
 ): void {
-  const { i32 } = shard;
-  const score = scoreAt(shard, base, 0), from = base + HEADER_WORDS + widthOf(i32, base) + 1;
+  const { i32 } = bank;
+  const score = scoreAt(bank, base, 0), from = base + HEADER_WORDS + widthOf(i32, base) + 1;
   const words = heapWordsFor(i32[from]);
   for (let i = 0; i < words; i++) scratch[i] = i32[from + i];
   into[to] = headerOf(1, width, 0, 0);

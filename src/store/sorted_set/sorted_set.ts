@@ -128,13 +128,13 @@ export class SortedSet extends SortedSetLayout {
     S.beginSegment(i32, base, width);
     for (let index = 0, count = 0; index < members.count; index++) {
       member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
-      if (mayRepeat && S.indexOf(i32, base, capacity, member) >= 0) continue;
+      if (mayRepeat && S.indexOf(this.bank, base, capacity, member) >= 0) continue;
       S.insertAt(i32, base, capacity, count++, member, S.storedScoreOf(members, index));
     }
   }
 
   #insert(score: number): void {
-    const { i32 } = this.shard;
+    const { i32 } = this.bank;
     S.insertAt(i32, this.base, this.capacity, this.index, this.member, score);
     this.score = score;
   }
@@ -146,7 +146,7 @@ export class SortedSet extends SortedSetLayout {
 
   /** Inserts the member at the position that `seekScore()` found. */
   #addAtCursor(score: number, width: number): boolean {
-    const tree = this.tree, { i32 } = this.shard, { bytes } = this.member;
+    const tree = this.tree, { i32 } = this.bank, { bytes } = this.member;
     if (!S.canTake(i32, this.base, bytes)) {
       const count = S.countOf(i32, this.base), index = this.index;
       // At either end, start a new leaf instead of splitting, so that sorted input fills its
@@ -168,7 +168,7 @@ export class SortedSet extends SortedSetLayout {
    */
   setScore(score: number): boolean {
     score += 0;
-    const before = this.score, { i32 } = this.shard, width = S.widthFor(score);
+    const before = this.score, { i32 } = this.bank, width = S.widthFor(score);
     if (before === score) return true;
     const index = this.index;
     if (!this.isLarge) {
@@ -183,7 +183,7 @@ export class SortedSet extends SortedSetLayout {
       this.#moveWithin(index, score);
       return true;
     }
-    const tree = this.tree, { leaf } = tree, base = this.base, capacity = this.capacity;
+    const tree = this.tree, { leaf } = tree, { bank, base, capacity } = this;
     if (!this.table.changeFound(score)) return false;
     const stub = S.stubOf(i32, base);
     if (stub !== 0) this.member.reference = referenceOf(i32, stub);
@@ -193,13 +193,13 @@ export class SortedSet extends SortedSetLayout {
     this.seekScore(score);
     if (this.tree.leaf === leaf && width <= S.widthOf(i32, this.base)) {
       this.#moveWithin(index, score);
-      this.tree.changeKey(S.scoreAt(this.shard, this.base, 0));
+      this.tree.changeKey(S.scoreAt(this.bank, this.base, 0));
       return true;
     }
     // The cursor at the old position stays valid if the member fits in another leaf as it is.
     const isOldPathValid = this.tree.leaf !== leaf &&
-      S.canTake(i32, this.base, this.member.bytes) &&
-      S.hasRoom(i32, this.base, this.capacity, this.member.bytes, width);
+      S.canTake(this.bank.i32, this.base, this.member.bytes) &&
+      S.hasRoom(this.bank.i32, this.base, this.capacity, this.member.bytes, width);
     if (!this.#addAtCursor(score, width)) {
       this.table.changeFound(before);
       return false;
@@ -207,6 +207,7 @@ export class SortedSet extends SortedSetLayout {
     if (isOldPathValid) {
       this.#otherTree = this.tree;
       this.tree = tree;
+      this.bank = bank;
       this.base = base;
       this.capacity = capacity;
       this.index = index;
@@ -221,7 +222,7 @@ export class SortedSet extends SortedSetLayout {
    */
   #moveWithin(from: number, score: number): void {
     const to = this.index > from ? this.index - 1 : this.index;
-    S.moveMember(this.shard.i32, this.base, from, to, score);
+    S.moveMember(this.bank.i32, this.base, from, to, score);
     this.index = to;
     this.score = score;
   }
@@ -238,7 +239,6 @@ export class SortedSet extends SortedSetLayout {
 
   /** Removes `count` existing members, starting at rank `from`. */
   removeRange(from: number, count: number): void {
-    const { i32 } = this.shard;
     // The entries between these scores are removed from the score table without lookups.
     let low = 0, high = 0;
     if (this.isLarge && count * SCANNED_PER_LOOKUP > this.count) {
@@ -254,7 +254,7 @@ export class SortedSet extends SortedSetLayout {
         index = this.tree.seekIndex(from);
         this.enterLeaf();
       }
-      const end = Math.min(index + count, S.countOf(i32, this.base));
+      const end = Math.min(index + count, S.countOf(this.bank.i32, this.base));
       if (this.isLarge) this.#removeScores(index, end, low, high);
       this.#removeFromLeaf(index, end);
       count -= end - index;
@@ -267,9 +267,9 @@ export class SortedSet extends SortedSetLayout {
    * `low` and `high`, and frees an outside member.
    */
   #removeScores(from: number, end: number, low: number, high: number): void {
-    const { i32 } = this.shard, { location } = this;
+    const { i32 } = this.bank, { location } = this;
     for (let index = from; index < end; index++) {
-      const score = S.scoreAt(this.shard, this.base, index);
+      const score = S.scoreAt(this.bank, this.base, index);
       if (score > low && score < high) continue;
       S.readMember(i32, this.base, this.capacity, index, location);
       const hash = storedNameHash(i32, location.word, location.bytes, this.k0, this.k1);
@@ -283,18 +283,18 @@ export class SortedSet extends SortedSetLayout {
    * next.
    */
   #dropOutside(): void {
-    const { shard } = this, stub = S.stubOf(shard.i32, this.base);
-    if (stub !== 0) shard.i32[this.header + P.OUTSIDE_UNITS] -= freeName(shard, stub);
+    const { shard, bank } = this, stub = S.stubOf(bank.i32, this.base);
+    if (stub !== 0) shard.i32[this.header + P.OUTSIDE_UNITS] -= freeName(bank, stub);
   }
 
   #removeFromLeaf(from: number, end: number): void {
-    const { i32 } = this.shard, tree = this.tree, base = this.base;
+    const { i32 } = this.bank, tree = this.tree, base = this.base;
     if (this.isLarge && end - from === S.countOf(i32, base)) return tree.removeLeaf();
     S.removeRange(i32, base, this.capacity, from, end);
     if (!this.isLarge) return;
     tree.changeCount(from - end);
-    if (from === 0) tree.changeKey(S.scoreAt(this.shard, base, 0));
+    if (from === 0) tree.changeKey(S.scoreAt(this.bank, base, 0));
     this.shrinkLeaf();
-    if (S.countOf(i32, this.base) < MERGED_MEMBERS_MAX >>> 1) this.merge();
+    if (S.countOf(this.bank.i32, this.base) < MERGED_MEMBERS_MAX >>> 1) this.merge();
   }
 }

@@ -5,9 +5,10 @@ import * as L from "../layout.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { outsideName, setReference } from "../memory/outside_name.ts";
 import { allocateValue, valueOf } from "../memory/outside_value.ts";
-import { ownerHashOf, partBase, partWords } from "../memory/part.ts";
+import { ownerHashOf, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { hasParts, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
+import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 
@@ -26,7 +27,7 @@ export function prepareCopy(
     if (created === 0) return 0;
     const capacity = valueBytesOf(shard, ref) >>> 2,
       toCapacity = valueBytesOf(target, created) >>> 2;
-    copySegment(shard, from, capacity, target, P.headerOf(target, created), toCapacity);
+    copySegment(shard.home, from, capacity, target.home, P.headerOf(target, created), toCapacity);
     return created;
   }
   const kind = L.TYPE_SORTED_SET | L.FLAG_PARTS;
@@ -44,36 +45,37 @@ export function prepareCopy(
 }
 
 function copyMembers(shard: Shard, leaf: number, target: Shard, created: number): boolean {
-  const base = partBase(shard, leaf), to = partBase(target, created);
-  copySegment(shard, base, partWords(shard, leaf), target, to, partWords(target, created));
-  const stub = S.stubOf(target.i32, to);
+  const bank = payloadBank(shard, leaf), toBank = payloadBank(target, created);
+  const base = payloadBase(shard, leaf), to = payloadBase(target, created);
+  copySegment(bank, base, partWords(shard, leaf), toBank, to, partWords(target, created));
+  const stub = S.stubOf(toBank.i32, to);
   if (stub === 0) return true;
-  const name = outsideName(shard, S.stubOf(shard.i32, base)), { lengthBytes } = name;
+  const name = outsideName(bank, S.stubOf(bank.i32, base)), { lengthBytes } = name;
   const reference = allocateValue(target, ownerHashOf(target, created), created, lengthBytes);
   if (reference === 0) {
-    S.clearSegment(target.i32, to);
+    S.clearSegment(toBank.i32, to);
     return false;
   }
   copyPieces(name, valueOf(target, lengthBytes, reference), lengthBytes);
-  setReference(target.i32, stub, reference);
+  setReference(toBank.i32, stub, reference);
   return true;
 }
 
 function copySegment(
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
-  target: Shard,
+  target: ShardBank,
   to: number,
   toCapacity: number,
 ): void {
-  if (S.copyWords(shard, base, capacity, target, to, toCapacity)) return;
-  S.copyMembers(shard, base, capacity, 0, S.countOf(shard.i32, base), target, to, toCapacity, 0);
+  if (S.copyWords(bank, base, capacity, target, to, toCapacity)) return;
+  S.copyMembers(bank, base, capacity, 0, S.countOf(bank.i32, base), target, to, toCapacity, 0);
 }
 
 function copyScores(shard: Shard, leaf: number, target: Shard, created: number): boolean {
-  const base = partBase(shard, leaf),
-    words = shard.i32.subarray(base, base + partWords(shard, leaf));
-  target.i32.set(words, partBase(target, created));
+  const base = payloadBase(shard, leaf),
+    words = payloadBank(shard, leaf).i32.subarray(base, base + partWords(shard, leaf));
+  payloadBank(target, created).i32.set(words, payloadBase(target, created));
   return true;
 }

@@ -2,7 +2,7 @@
 //
 // Leaves are built in order, each at its final size. Adding members one by one would search for
 // each position, and reallocate a leaf each time it grows. The caller holds the write lock.
-import { partBase, partWords } from "../memory/part.ts";
+import { partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import type { OrderedTree } from "../ordered/tree.ts";
 import type { Shard } from "../shard.ts";
 import { Member } from "./member.ts";
@@ -59,7 +59,6 @@ function addLeaf(
   from: number,
   end: number,
 ): boolean {
-  const { i32 } = shard;
   let width = 0, words = S.HEADER_WORDS;
   for (let index = from; index < end; index++) {
     width = Math.max(width, S.widthFor(S.storedScoreOf(members, index)));
@@ -68,7 +67,8 @@ function addLeaf(
   words += (end - from) * (width + 1);
   const leaf = tree.allocateLeaf(words, words);
   if (leaf === 0) return false;
-  const base = partBase(shard, leaf), capacity = partWords(shard, leaf);
+  const { i32 } = payloadBank(shard, leaf);
+  const base = payloadBase(shard, leaf), capacity = partWords(shard, leaf);
   S.beginSegment(i32, base, width);
   for (let index = from; index < end; index++) {
     member.set(members.viewOf(index), members.startOf(index), members.endOf(index));

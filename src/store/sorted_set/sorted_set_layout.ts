@@ -8,7 +8,7 @@ import * as L from "../layout.ts";
 import { isOutsideName, storeName } from "../memory/outside_name.ts";
 import { freeValue, valueUnits } from "../memory/outside_value.ts";
 import { endGrant, grantPages } from "../memory/page.ts";
-import { partBase, partWords } from "../memory/part.ts";
+import { partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import { Member } from "./member.ts";
 import * as S from "./segment.ts";
@@ -62,7 +62,7 @@ export class SortedSetLayout extends SortedSetReader {
    * memory.
    */
   protected ensureSmallSpace(memberBytes: number, width: number): boolean {
-    const { i32 } = this.shard, base = this.base;
+    const { i32 } = this.bank, base = this.base;
     if (S.hasRoom(i32, base, this.capacity, memberBytes, width)) {
       return S.countOf(i32, base) < S.MEMBERS_MAX;
     }
@@ -76,16 +76,16 @@ export class SortedSetLayout extends SortedSetReader {
 
   /** Resizes a small set's record to `words`, or compacts it in place if that is enough. */
   protected resize(words: number, width: number): boolean {
-    const { shard, ref } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
+    const { shard, bank, ref } = this, { i32 } = bank, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
     if (words <= capacity && words > capacity * SHRINK_FRACTION) {
-      S.copyMembers(shard, base, capacity, 0, count, shard, base, capacity, width);
+      S.copyMembers(bank, base, capacity, 0, count, bank, base, capacity, width);
       return true;
     }
     const created = entries.reallocateRecord(shard, ref, 0, words * 4);
     if (created === 0) return false;
     const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
-    S.copyMembers(shard, base, capacity, 0, count, shard, to, toCapacity, width);
+    S.copyMembers(bank, base, capacity, 0, count, bank, to, toCapacity, width);
     this.#replaceRecord(created);
     return true;
   }
@@ -120,7 +120,8 @@ export class SortedSetLayout extends SortedSetReader {
     const words = S.wordsForOne(member.bytes, S.widthFor(score));
     const created = tree.allocateLeaf(words, words);
     if (created === 0) return false;
-    S.writeOne(shard.i32, partBase(shard, created), partWords(shard, created), member, score);
+    const { i32 } = payloadBank(shard, created);
+    S.writeOne(i32, payloadBase(shard, created), partWords(shard, created), member, score);
     if (!tree.addLeaf(created, score, 1, isAfter)) {
       tree.discardLeaf(created);
       return false;
@@ -131,16 +132,22 @@ export class SortedSetLayout extends SortedSetReader {
     return true;
   }
 
+  /** Fills a new leaf with the members `[from, end)` of the current segment. */
+  #copyToLeaf(leaf: number, from: number, end: number, widthMin: number): void {
+    const { shard, bank, base, capacity } = this, toBank = payloadBank(shard, leaf);
+    const to = payloadBase(shard, leaf), toCapacity = partWords(shard, leaf);
+    S.copyMembers(bank, base, capacity, from, end, toBank, to, toCapacity, widthMin);
+  }
+
   /** Moves the leaf's members from `cut` on to a new leaf. */
   protected split(cut: number): boolean {
-    const { shard } = this, { i32 } = shard, tree = this.tree;
+    const { bank } = this, { i32 } = bank, tree = this.tree;
     const base = this.base, capacity = this.capacity, count = S.countOf(i32, base);
     const words = S.rangeWords(i32, base, capacity, cut, count);
     const created = tree.allocateLeaf(words + (words >>> SLACK_SHIFT), words);
     if (created === 0) return false;
-    const to = partBase(shard, created), toCapacity = partWords(shard, created);
-    S.copyMembers(shard, base, capacity, cut, count, shard, to, toCapacity, 0);
-    const key = S.scoreAt(shard, base, cut);
+    this.#copyToLeaf(created, cut, count, 0);
+    const key = S.scoreAt(bank, base, cut);
     tree.changeCount(cut - count);
     if (!tree.addLeaf(created, key, count - cut)) {
       tree.changeCount(count - cut);
@@ -156,7 +163,7 @@ export class SortedSetLayout extends SortedSetReader {
 
   /** Makes space in the leaf for another member. `canTake()` must be true. */
   protected ensureLeafSpace(memberBytes: number, width: number): boolean {
-    const { i32 } = this.shard, base = this.base;
+    const { i32 } = this.bank, base = this.base;
     if (S.hasRoom(i32, base, this.capacity, memberBytes, width)) return true;
     const newWidth = Math.max(width, S.widthOf(i32, base));
     const wanted = S.usedWordsAtWidth(i32, base, newWidth) + newWidth + 1 +
@@ -169,16 +176,15 @@ export class SortedSetLayout extends SortedSetReader {
    * if that is enough.
    */
   #resizeLeaf(least: number, wanted: number, width: number): boolean {
-    const { shard } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
+    const { bank } = this, { i32 } = bank, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
     if (least <= capacity && wanted > capacity * SHRINK_FRACTION) {
-      S.copyMembers(shard, base, capacity, 0, count, shard, base, capacity, width);
+      S.copyMembers(bank, base, capacity, 0, count, bank, base, capacity, width);
       return true;
     }
     const created = this.tree.allocateLeaf(wanted, least);
     if (created === 0) return false;
-    const to = partBase(shard, created), toCapacity = partWords(shard, created);
-    S.copyMembers(shard, base, capacity, 0, count, shard, to, toCapacity, width);
+    this.#copyToLeaf(created, 0, count, width);
     this.tree.replaceLeaf(created);
     this.enterLeaf();
     return true;
@@ -186,7 +192,7 @@ export class SortedSetLayout extends SortedSetReader {
 
   /** Shrinks a leaf that removals have left too large, if memory is available. */
   protected shrinkLeaf(): void {
-    const used = S.usedWords(this.shard.i32, this.base);
+    const used = S.usedWords(this.bank.i32, this.base);
     if (this.capacity <= SHRINK_WORDS_MIN || used >= this.capacity * SHRINK_FRACTION) return;
     this.#resizeLeaf(used, used + (used >>> SLACK_SHIFT), 0);
   }
@@ -196,28 +202,29 @@ export class SortedSetLayout extends SortedSetReader {
    * and MERGED_WORDS_MAX. Leaves them apart if out of memory. The cursor may move either way.
    */
   protected merge(): void {
-    const { shard } = this, { i32 } = shard, tree = this.tree;
+    const { shard } = this, tree = this.tree;
     if (tree.neighbour === 0 && !tree.toLeftNeighbour()) return;
     this.enterLeaf();
-    const { neighbour } = tree, right = partBase(shard, neighbour), left = this.base;
-    const rightWords = partWords(shard, neighbour), count = S.countOf(i32, right);
+    const { neighbour } = tree, right = payloadBase(shard, neighbour), left = this.base;
+    const { i32 } = this.bank, rightBank = payloadBank(shard, neighbour), from = rightBank.i32;
+    const rightWords = partWords(shard, neighbour), count = S.countOf(from, right);
     if (S.countOf(i32, left) + count > MERGED_MEMBERS_MAX) return;
-    if (S.holdsOversized(i32, left) || S.holdsOversized(i32, right)) return;
-    const width = Math.max(S.widthOf(i32, left), S.widthOf(i32, right));
-    const words = S.usedWordsAtWidth(i32, left, width) + S.usedWordsAtWidth(i32, right, width);
+    if (S.holdsOversized(i32, left) || S.holdsOversized(from, right)) return;
+    const width = Math.max(S.widthOf(i32, left), S.widthOf(from, right));
+    const words = S.usedWordsAtWidth(i32, left, width) + S.usedWordsAtWidth(from, right, width);
     if (words > MERGED_WORDS_MAX || !this.#resizeLeaf(words, words, width)) return;
     for (let index = 0; index < count; index++) {
-      S.readMember(i32, right, rightWords, index, this.location);
-      movedMember.copy(i32, this.location.word, this.location.bytes);
-      const score = S.scoreAt(shard, right, index), at = S.countOf(i32, this.base);
-      S.insertAt(i32, this.base, this.capacity, at, movedMember, score);
+      S.readMember(from, right, rightWords, index, this.location);
+      movedMember.copy(from, this.location.word, this.location.bytes);
+      const score = S.scoreAt(rightBank, right, index), at = S.countOf(this.bank.i32, this.base);
+      S.insertAt(this.bank.i32, this.base, this.capacity, at, movedMember, score);
     }
     tree.mergeNeighbour();
   }
 
   /** Shrinks the set after removals, if possible. */
   protected shrink(): void {
-    const { i32 } = this.shard;
+    const { i32 } = this.bank;
     if (this.isLarge) {
       const { count } = this;
       if (count < TO_SMALL_MEMBERS && count > 0) this.#convertToSmall();
@@ -243,15 +250,14 @@ export class SortedSetLayout extends SortedSetReader {
       const words = S.usedWords(i32, base), leaf = tree.allocateLeaf(words, words);
       isComplete = leaf !== 0;
       if (isComplete) {
-        const to = partBase(shard, leaf), toCapacity = partWords(shard, leaf);
-        S.copyMembers(shard, base, capacity, 0, count, shard, to, toCapacity, 0);
-        tree.addLeaf(leaf, S.scoreAt(shard, base, 0), count);
+        this.#copyToLeaf(leaf, 0, count, 0);
+        tree.addLeaf(leaf, S.scoreAt(shard.home, base, 0), count);
       }
       for (let index = 0; index < count && isComplete; index++) {
         S.readMember(i32, base, capacity, index, this.location);
         const { word, bytes } = this.location;
         const hash = hashKeyWords(i32, word, bytes, this.k0, this.k1, 0);
-        isComplete = table.add(hash, S.scoreAt(shard, base, index));
+        isComplete = table.add(hash, S.scoreAt(shard.home, base, index));
       }
     }
     if (isComplete) this.#replaceRecord(created);
@@ -261,10 +267,10 @@ export class SortedSetLayout extends SortedSetReader {
 
   /** Converts a large set back to a small one, if its members are short enough. */
   #convertToSmall(): void {
-    const { shard, ref } = this, { i32 } = shard, tree = this.tree;
+    const { shard, ref } = this, { home } = shard, tree = this.tree;
     let words = S.HEADER_WORDS, width = 0;
     for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
-      const base = partBase(shard, tree.leaf);
+      const { i32 } = payloadBank(shard, tree.leaf), base = payloadBase(shard, tree.leaf);
       if (S.holdsOversized(i32, base)) return;
       width = Math.max(width, S.widthOf(i32, base));
       words += S.usedWordsAtWidth(i32, base, S.FLOAT_WIDTH);
@@ -273,16 +279,17 @@ export class SortedSetLayout extends SortedSetReader {
     const created = entries.reallocateRecord(shard, ref, 0, words * 4);
     if (created === 0) return;
     const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
-    S.clearSegment(i32, to);
-    S.copyMembers(shard, to, toCapacity, 0, 0, shard, to, toCapacity, width);
+    S.clearSegment(home.i32, to);
+    S.copyMembers(home, to, toCapacity, 0, 0, home, to, toCapacity, width);
     let count = 0;
     for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
       this.enterLeaf();
+      const { i32 } = this.bank;
       for (let index = 0; index < S.countOf(i32, this.base); index++) {
         S.readMember(i32, this.base, this.capacity, index, this.location);
         movedMember.copy(i32, this.location.word, this.location.bytes);
-        const score = S.scoreAt(shard, this.base, index);
-        S.insertAt(i32, to, toCapacity, count++, movedMember, score);
+        const score = S.scoreAt(this.bank, this.base, index);
+        S.insertAt(home.i32, to, toCapacity, count++, movedMember, score);
       }
     }
     P.dropParts(shard, ref);

@@ -8,7 +8,13 @@ import { TYPE_PART, TYPE_SORTED_SET } from "../layout.ts";
 import { isValuePart } from "../memory/long_value.ts";
 import { freeName, referenceOf, setReference } from "../memory/outside_name.ts";
 import { isBlockLength } from "../memory/outside_value.ts";
-import { ownerHashOf, partBase, partNumber, setPartNumber } from "../memory/part.ts";
+import {
+  ownerHashOf,
+  partNumber,
+  payloadBank,
+  payloadBase,
+  setPartNumber,
+} from "../memory/part.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
 import { hasParts, typeOf, valueStartOf } from "../record.ts";
@@ -54,18 +60,18 @@ export function dropParts(shard: Shard, ref: number): void {
  */
 function stubIn(shard: Shard, part: number): number {
   const isMemberLeaf = T.treeNumber(shard, part) === 0 && !T.isNode(shard, part);
-  return isMemberLeaf ? stubOf(shard.i32, partBase(shard, part)) : 0;
+  return isMemberLeaf ? stubOf(payloadBank(shard, part).i32, payloadBase(shard, part)) : 0;
 }
 
 /** Frees a leaf's outside member and returns the units it took. */
 function dropLeaf(shard: Shard, leaf: number): number {
   const stub = stubIn(shard, leaf);
-  return stub === 0 ? 0 : freeName(shard, stub);
+  return stub === 0 ? 0 : freeName(payloadBank(shard, leaf), stub);
 }
 
 /** Returns the first part of a leaf's outside member, or 0 if there is none or it is a block. */
 function chainOf(shard: Shard, leaf: number): number {
-  const { i32 } = shard, stub = stubIn(shard, leaf);
+  const { i32 } = payloadBank(shard, leaf), stub = stubIn(shard, leaf);
   return stub === 0 || isBlockLength(i32[stub]) ? 0 : referenceOf(i32, stub);
 }
 
@@ -106,7 +112,8 @@ export function ownsPart(shard: Shard, ref: number, part: number, at: number): b
 
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
   if (isValuePart(shard, to)) {
-    return setReference(shard.i32, stubIn(shard, partNumber(shard, to)), to);
+    const leaf = partNumber(shard, to);
+    return setReference(payloadBank(shard, leaf).i32, stubIn(shard, leaf), to);
   }
   T.relinkPart(shard, treeHeaderOf(shard, ref, to), from, to);
   adoptOutside(shard, to);

@@ -6,13 +6,14 @@
 // the seqlock.
 import * as L from "../layout.ts";
 import { storedNameHash } from "../memory/outside_name.ts";
-import { partBase, partWords } from "../memory/part.ts";
+import { partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { AFTER, BEFORE, OrderedTree, type TieBreaker } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import type { HashFilter } from "./hash_filter.ts";
 import { Member } from "./member.ts";
 import { ScoreTable } from "./score_table.ts";
+import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 
@@ -29,6 +30,8 @@ export class SortedSetReader implements TieBreaker {
   ref = 0;
   /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
+  /** The bank of the current segment, which `location` refers to. */
+  bank!: ShardBank;
   /** The current member's location and score. */
   readonly location = new S.MemberLocation();
   score = 0;
@@ -54,7 +57,7 @@ export class SortedSetReader implements TieBreaker {
   constructor(protected readonly k0: number, protected readonly k1: number) {}
 
   open(shard: Shard, ref: number): void {
-    this.shard = this.member.shard = shard;
+    this.shard = shard;
     this.ref = ref;
     this.openRecord();
   }
@@ -62,6 +65,7 @@ export class SortedSetReader implements TieBreaker {
   protected openRecord(): void {
     const { shard, ref } = this, header = valueStartOf(shard, ref) >>> 2;
     this.isLarge = hasParts(shard, ref);
+    this.bank = shard.home;
     this.base = this.header = header;
     this.index = -1;
     if (this.isLarge) {
@@ -98,12 +102,12 @@ export class SortedSetReader implements TieBreaker {
   }
 
   protected findMember(): boolean {
-    const { shard } = this, member = this.member;
+    const { bank } = this, member = this.member;
     if (!this.isLarge) {
-      const index = S.indexOf(shard.i32, this.base, this.capacity, member);
+      const index = S.indexOf(bank, this.base, this.capacity, member);
       if (index < 0) return false;
       this.index = index;
-      this.score = S.scoreAt(shard, this.base, index);
+      this.score = S.scoreAt(bank, this.base, index);
       return true;
     }
     const table = this.table;
@@ -122,29 +126,29 @@ export class SortedSetReader implements TieBreaker {
 
   /** Moves to where `member` belongs with this score. Returns false if the tree is empty. */
   protected seekScore(score: number): boolean {
-    const { shard } = this;
     if (this.isLarge) {
       this.#soughtScore = score;
       if (!this.tree.seek(score, this)) return false;
       this.enterLeaf();
     }
     // The members of one command are often in order, so try the next position first.
-    const { base, capacity, member } = this, next = Math.max(0, this.index + 1);
-    this.index = S.isRank(shard, base, capacity, next, score, member)
+    const { bank, base, capacity, member } = this, next = Math.max(0, this.index + 1);
+    this.index = S.isRank(bank, base, capacity, next, score, member)
       ? next
-      : S.rankOf(shard, base, capacity, score, member);
+      : S.rankOf(bank, base, capacity, score, member);
     return true;
   }
 
   #isAtMember(score: number): boolean {
-    const { i32 } = this.shard, base = this.base, index = this.index;
-    return index < S.countOf(i32, base) && S.scoreAt(this.shard, base, index) === score &&
-      S.compareMember(i32, base, this.capacity, index, this.member) === 0;
+    const { i32 } = this.bank, base = this.base, index = this.index;
+    return index < S.countOf(i32, base) && S.scoreAt(this.bank, base, index) === score &&
+      S.compareMember(this.bank, base, this.capacity, index, this.member) === 0;
   }
 
   protected enterLeaf(): void {
     const { shard } = this, { leaf } = this.tree;
-    this.base = partBase(shard, leaf);
+    this.bank = payloadBank(shard, leaf);
+    this.base = payloadBase(shard, leaf);
     this.capacity = partWords(shard, leaf);
   }
 
@@ -153,12 +157,12 @@ export class SortedSetReader implements TieBreaker {
 
   /** Returns whether a leaf starts at or before the score and member being sought. */
   isReached(leaf: number): boolean {
-    const { shard } = this, { i32 } = shard, base = partBase(shard, leaf);
+    const { shard } = this, bank = payloadBank(shard, leaf), base = payloadBase(shard, leaf);
     if (!this.#isByName) {
-      const first = S.scoreAt(shard, base, 0), sought = this.#soughtScore;
+      const first = S.scoreAt(bank, base, 0), sought = this.#soughtScore;
       if (first !== sought) return first < sought;
     }
-    return S.compareMember(i32, base, partWords(shard, leaf), 0, this.member) <= 0;
+    return S.compareMember(bank, base, partWords(shard, leaf), 0, this.member) <= 0;
   }
 
   /** The current member's rank, starting at 0. */
@@ -172,7 +176,7 @@ export class SortedSetReader implements TieBreaker {
       if (!this.tree.seek(score, isInclusive ? AFTER : BEFORE)) return 0;
       this.enterLeaf();
     }
-    this.index = S.rankOf(this.shard, this.base, this.capacity, score, isInclusive ? 1 : -1);
+    this.index = S.rankOf(this.bank, this.base, this.capacity, score, isInclusive ? 1 : -1);
     return this.rank;
   }
 
@@ -189,8 +193,7 @@ export class SortedSetReader implements TieBreaker {
       if (!exists) return 0;
       this.enterLeaf();
     }
-    const { i32 } = this.shard;
-    this.index = S.rankByName(i32, this.base, this.capacity, this.member, isInclusive);
+    this.index = S.rankByName(this.bank, this.base, this.capacity, this.member, isInclusive);
     return this.rank;
   }
 
@@ -202,7 +205,7 @@ export class SortedSetReader implements TieBreaker {
       this.enterLeaf();
     }
     // Without a lock, the tree's counts may disagree with the leaf.
-    const count = S.countOf(this.shard.i32, this.base);
+    const count = S.countOf(this.bank.i32, this.base);
     if (this.index >= count) this.index = Math.max(0, count - 1);
     this.#read();
   }
@@ -226,7 +229,7 @@ export class SortedSetReader implements TieBreaker {
   }
 
   #advance(): boolean {
-    const { i32 } = this.shard;
+    const { i32 } = this.bank;
     if (this.index + 1 < S.countOf(i32, this.base)) this.index++;
     else {
       if (!this.isLarge || !this.tree.next()) return false;
@@ -243,11 +246,12 @@ export class SortedSetReader implements TieBreaker {
 
   /** Like `next()`, but skips the members that the filter rules out. Requires the lock. */
   nextPassing(filter: HashFilter): boolean {
-    const { shard: { i32 }, location, k0, k1 } = this;
+    const { location, k0, k1 } = this;
     while (this.#advance()) {
+      const { i32 } = this.bank;
       S.readMember(i32, this.base, this.capacity, this.index, location);
       if (!filter.passes(storedNameHash(i32, location.word, location.bytes, k0, k1))) continue;
-      this.score = S.scoreAt(this.shard, this.base, this.index);
+      this.score = S.scoreAt(this.bank, this.base, this.index);
       return true;
     }
     return false;
@@ -259,16 +263,16 @@ export class SortedSetReader implements TieBreaker {
     else {
       if (!this.isLarge || !this.tree.previous()) return false;
       this.enterLeaf();
-      this.index = Math.max(0, S.countOf(this.shard.i32, this.base) - 1);
+      this.index = Math.max(0, S.countOf(this.bank.i32, this.base) - 1);
     }
     this.#read();
     return true;
   }
 
   #read(): void {
-    const { i32 } = this.shard;
+    const { i32 } = this.bank;
     S.readMember(i32, this.base, this.capacity, this.index, this.location);
-    this.score = S.scoreAt(this.shard, this.base, this.index);
+    this.score = S.scoreAt(this.bank, this.base, this.index);
   }
 
   /**
@@ -306,14 +310,14 @@ export class SortedSetReader implements TieBreaker {
    * element per member, so a hash appears twice if two members collide.
    */
   #visitScore(score: number, hashes: readonly number[], visit: () => void): void {
-    const { i32 } = this.shard, from = this.countTo(score, false);
+    const from = this.countTo(score, false);
     if (from === this.count) return;
     // Avoid building a Set for a single hash, the usual case because most scores are distinct.
     const wanted = hashes.length === 1 ? null : new Set(hashes);
     this.seekRank(from);
     for (let left = hashes.length; left > 0 && this.score === score;) {
-      const hash =
-        storedNameHash(i32, this.location.word, this.location.bytes, this.k0, this.k1) >>> 0;
+      const { bank, location } = this;
+      const hash = storedNameHash(bank.i32, location.word, location.bytes, this.k0, this.k1) >>> 0;
       if (wanted === null ? hash === hashes[0] : wanted.has(hash)) {
         visit();
         left--;

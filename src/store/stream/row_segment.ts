@@ -214,7 +214,7 @@ export class RowSegment {
   }
 
   /**
-   * Copies a whole leaf of the same shard that has no dead words, with one copy for its slots and
+   * Copies a whole leaf of the same bank that has no dead words, with one copy for its slots and
    * one for its contents. This is the usual case when a leaf grows.
    */
   #copyAll(source: RowSegment, used: number): void {

@@ -7,10 +7,12 @@
 import * as L from "../layout.ts";
 import { OrderedTree, type TieBreaker } from "../ordered/tree.ts";
 import { HEIGHT_MAX } from "../ordered/tree_parts.ts";
-import { PART_HEADER_BYTES, partBase, partWords } from "../memory/part.ts";
+import { PART_HEADER_BYTES } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import { RowKey } from "./row_key.ts";
 import { RowSegment, segmentWords } from "./row_segment.ts";
+import { openLeaf } from "./stream_parts.ts";
+import type { ShardBank } from "../memory/bank.ts";
 
 /** The largest leaf. Eight of them fill a page. */
 const LEAF_WORDS_MAX = (L.PAGE_BYTES / 8 - PART_HEADER_BYTES) >>> 2;
@@ -41,14 +43,11 @@ const sourceLeaf = new RowSegment();
 const target = new RowSegment();
 const first = new RowSegment();
 
-function openLeaf(into: RowSegment, shard: Shard, leaf: number): void {
-  into.open(shard.i32, partBase(shard, leaf), partWords(shard, leaf));
-}
-
 export class RowTree implements TieBreaker {
   /** The current row's key. */
   readonly key: RowKey = new RowKey();
-  /** The word index and length of the current row's content. */
+  /** The bank, word index and length of the current row's content. */
+  bank!: ShardBank;
   word = 0;
   bytes = 0;
 
@@ -91,7 +90,7 @@ export class RowTree implements TieBreaker {
   }
 
   #enterLeaf(): void {
-    openLeaf(this.#segment, this.shard, this.#tree.leaf);
+    this.bank = openLeaf(this.#segment, this.shard, this.#tree.leaf);
   }
 
   #loadRow(index: number): void {

@@ -78,7 +78,6 @@ export class Stream {
     this.#header = headerOf(shard, ref);
     this.#rows.open(shard, this.#header, ownerHash);
     this.groups.open(shard, this.#header);
-    this.dedup.open(shard);
   }
 
   /** Opens a stream for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
@@ -314,15 +313,15 @@ export class Stream {
    * Loads the current entry's content into `bytes`, joining its pieces. Does not move the cursor.
    */
   readEntry(): void {
-    const rows = this.#rows, { shard } = this;
-    this.bytes = shard.u8;
+    const rows = this.#rows;
+    this.bytes = rows.bank.u8;
     this.start = rows.word * 4;
     this.end = this.start + rows.bytes;
     if (rows.bytes < ROW_BYTES_MAX) return;
-    const pieces = [shard.u8.slice(this.start, this.end)];
+    const pieces = [rows.bank.u8.slice(this.start, this.end)];
     let length = rows.bytes, isMore = rows.next();
     for (; isMore && rows.key.piece === pieces.length; isMore = rows.next()) {
-      pieces.push(shard.u8.slice(rows.word * 4, rows.word * 4 + rows.bytes));
+      pieces.push(rows.bank.u8.slice(rows.word * 4, rows.word * 4 + rows.bytes));
       length += rows.bytes;
     }
     if (isMore) rows.previous();
@@ -360,8 +359,8 @@ export class Stream {
         return false;
       }
       if (words === null || end > WORD_COPY_BYTES_MAX) {
-        shard.u8.set(content.subarray(at, at + bytes), rows.word * 4);
-      } else for (let i = 0; i * 4 < end; i++) shard.i32[rows.word + i] = words[i];
+        rows.bank.u8.set(content.subarray(at, at + bytes), rows.word * 4);
+      } else for (let i = 0; i * 4 < end; i++) rows.bank.i32[rows.word + i] = words[i];
       at += bytes;
       to.piece++;
     } while (at < end);

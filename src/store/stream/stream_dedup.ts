@@ -12,7 +12,6 @@ import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import { hashKey } from "../key_hash.ts";
-import type { Shard } from "../shard.ts";
 import type { DedupRecord, DedupState } from "./group_state.ts";
 import { readId, RowKey, writeId } from "./row_key.ts";
 import { dedupRecordRow, dedupStateRow, type StreamRow } from "./row_text.ts";
@@ -40,14 +39,8 @@ let joined = new Uint8Array(0), joinedView = new DataView(joined.buffer);
 const NAMES_AT = 8, NO_BYTES = new Uint8Array(0);
 
 export class StreamDedup {
-  #shard!: Shard;
-
   /** `k0` and `k1` are the key of the store's hash function. */
   constructor(readonly rows: RowTree, private readonly k0: number, private readonly k1: number) {}
-
-  open(shard: Shard): void {
-    this.#shard = shard;
-  }
 
   get state(): DedupState {
     return this.rows.find(STATE_KEY) ? this.#readState() : UNUSED;
@@ -59,7 +52,7 @@ export class StreamDedup {
    */
   putState({ durationS, recordsMax, added, duplicates }: DedupState): boolean {
     if (!this.rows.put(STATE_KEY, STATE_BYTES)) return false;
-    const { i32, view } = this.#shard, { word } = this.rows;
+    const { i32, view } = this.rows.bank, { word } = this.rows;
     i32[word] = durationS;
     i32[word + 1] = recordsMax;
     view.setFloat64(word * 4 + 8, added, true);
@@ -68,7 +61,7 @@ export class StreamDedup {
   }
 
   #readState(): DedupState {
-    const { i32, view } = this.#shard, { word } = this.rows;
+    const { i32, view } = this.rows.bank, { word } = this.rows;
     const added = view.getFloat64(word * 4 + 8, true);
     const duplicates = view.getFloat64(word * 4 + 16, true);
     return { durationS: i32[word], recordsMax: i32[word + 1], added, duplicates };
@@ -98,7 +91,7 @@ export class StreamDedup {
     const { rows } = this, found: DedupRecord[] = [], id = new StreamId();
     for (let exists = rows.seek(FIRST_RECORD); exists && countMax-- > 0; exists = rows.next()) {
       if (rows.key.space !== SPACE || rows.key.msHigh !== RECORDS) break;
-      if (accepts(readId(id, this.#shard.i32, rows.word))) found.push(this.#readRecord());
+      if (accepts(readId(id, rows.bank.i32, rows.word))) found.push(this.#readRecord());
     }
     return found;
   }
@@ -134,16 +127,17 @@ export class StreamDedup {
 
   /** Stores a record and its two index rows. Returns false and changes nothing if out of memory. */
   put({ sequence, producer, message, id }: DedupRecord): boolean {
-    const { rows } = this, { i32, u8, view } = this.#shard;
+    const { rows } = this;
     const recordKey = keyOf(RECORDS, 0, sequence),
       byProducer = this.#producerKey(producer, sequence);
     if (!rows.put(recordKey, RECORD_WORDS * 4 + producer.length + message.length)) return false;
+    const { i32, u8 } = rows.bank;
     writeId(id, i32, rows.word);
     i32[rows.word + 4] = producer.length;
     u8.set(producer, (rows.word + RECORD_WORDS) * 4);
     u8.set(message, (rows.word + RECORD_WORDS) * 4 + producer.length);
     if (rows.put(byProducer, 0) && rows.put(this.#messageKey(producer, message), 8)) {
-      view.setFloat64(rows.word * 4, sequence, true);
+      rows.bank.view.setFloat64(rows.word * 4, sequence, true);
       return true;
     }
     rows.removeOne(byProducer);
@@ -200,11 +194,11 @@ export class StreamDedup {
   }
 
   #readSequence(): number {
-    return this.#shard.view.getFloat64(this.rows.word * 4, true);
+    return this.rows.bank.view.getFloat64(this.rows.word * 4, true);
   }
 
   #readRecord(): DedupRecord {
-    const { word, bytes, key } = this.rows, { i32, u8 } = this.#shard;
+    const { word, bytes, key } = this.rows, { i32, u8 } = this.rows.bank;
     const start = (word + RECORD_WORDS) * 4, middle = start + i32[word + 4];
     return {
       sequence: sequenceOf(key),

@@ -109,7 +109,7 @@ export class StreamGroups {
   numberedConsumer(group: number, number: number): Consumer | null {
     const { rows } = this;
     if (!rows.find(numberRow(number))) return null;
-    const hash = this.#shard.i32[rows.word] >>> 0;
+    const hash = rows.bank.i32[rows.word] >>> 0;
     return rows.find(setNamedKey(from, CONSUMERS, group, hash, number))
       ? this.#readConsumer()
       : null;
@@ -117,8 +117,8 @@ export class StreamGroups {
 
   /** Updates the times of the consumer that was just found or stored. */
   setTimes({ seenAtMs, activeAtMs }: Consumer): void {
-    this.#shard.view.setFloat64(this.rows.word * 4, seenAtMs, true);
-    this.#shard.view.setFloat64(this.rows.word * 4 + 8, activeAtMs, true);
+    this.rows.bank.view.setFloat64(this.rows.word * 4, seenAtMs, true);
+    this.rows.bank.view.setFloat64(this.rows.word * 4 + 8, activeAtMs, true);
   }
 
   #find(
@@ -134,13 +134,13 @@ export class StreamGroups {
     for (; exists; exists = rows.next()) {
       if (key.space !== space || key.msHigh !== group || key.msLow !== hash) return false;
       if (rows.bytes !== words * 4 + end - start) continue;
-      if (bytesEqual(this.#shard.u8, (rows.word + words) * 4, bytes, start, end)) return true;
+      if (bytesEqual(rows.bank.u8, (rows.word + words) * 4, bytes, start, end)) return true;
     }
     return false;
   }
 
   #readGroup(): Group {
-    const { word, key } = this.rows, { i32, view } = this.#shard;
+    const { word, key } = this.rows, { i32, view } = this.rows.bank;
     return {
       number: key.seqLow,
       name: this.#readName(GROUP_WORDS),
@@ -150,14 +150,14 @@ export class StreamGroups {
   }
 
   #readConsumer(): Consumer {
-    const { word, key } = this.rows, seenAtMs = this.#shard.view.getFloat64(word * 4, true);
-    const activeAtMs = this.#shard.view.getFloat64(word * 4 + 8, true);
+    const { word, key } = this.rows, seenAtMs = this.rows.bank.view.getFloat64(word * 4, true);
+    const activeAtMs = this.rows.bank.view.getFloat64(word * 4 + 8, true);
     return { number: key.seqLow, name: this.#readName(CONSUMER_WORDS), seenAtMs, activeAtMs };
   }
 
   #readName(words: number): Uint8Array {
     const { word, bytes } = this.rows;
-    return pooledCopy(this.#shard.u8, (word + words) * 4, word * 4 + bytes);
+    return pooledCopy(this.rows.bank.u8, (word + words) * 4, word * 4 + bytes);
   }
 
   /** Returns all groups, sorted by name. */
@@ -195,7 +195,7 @@ export class StreamGroups {
   /** Inserts or updates a group. Returns false if out of memory. */
   put({ number, name, lastId, entriesRead }: Group): boolean {
     if (!this.#put(GROUPS, 0, number, name, GROUP_WORDS)) return false;
-    const { word } = this.rows, { i32, view } = this.#shard;
+    const { word } = this.rows, { i32, view } = this.rows.bank;
     writeId(lastId, i32, word);
     view.setFloat64((word + 4) * 4, entriesRead, true);
     return true;
@@ -205,7 +205,7 @@ export class StreamGroups {
   putConsumer(group: number, consumer: Consumer): boolean {
     const { rows } = this, { number, name } = consumer, isNew = !rows.find(numberRow(number));
     if (isNew && !rows.put(numberRow(number), 4)) return false;
-    this.#shard.i32[rows.word] = hashName(name, 0, name.length);
+    rows.bank.i32[rows.word] = hashName(name, 0, name.length);
     if (!this.#put(CONSUMERS, group, number, name, CONSUMER_WORDS)) {
       if (isNew) rows.removeOne(numberRow(number));
       return false;
@@ -219,7 +219,7 @@ export class StreamGroups {
     if (!rows.put(setNamedKey(to, space, group, hash, number), words * 4 + name.length)) {
       return false;
     }
-    this.#shard.u8.set(name, (rows.word + words) * 4);
+    rows.bank.u8.set(name, (rows.word + words) * 4);
     return true;
   }
 
@@ -313,8 +313,8 @@ export class StreamGroups {
     return rows.find(from.at(PENDING + group, id)) ? this.#readPending(rows) : null;
   }
 
-  #readPending({ word, key }: RowTree): Pending {
-    const { i32, view } = this.#shard;
+  #readPending({ bank, word, key }: RowTree): Pending {
+    const { i32, view } = bank;
     return {
       id: key.clone(),
       consumer: i32[word] >>> 0,
@@ -336,7 +336,7 @@ export class StreamGroups {
     for (; exists; exists = rows.next()) {
       if (key.space !== space || key.compare(last) > 0) break;
       if (consumer !== 0 && !details.find(from.at(PENDING + group, key))) continue;
-      const at = consumer === 0 ? rows : details, { i32, view } = this.#shard;
+      const at = consumer === 0 ? rows : details, { i32, view } = at.bank;
       const isRecent = view.getFloat64((at.word + 2) * 4, true) > untilMs;
       if (isRecent && i32[at.word] !== NO_CONSUMER) continue;
       if (found.push(this.#readPending(at)) >= countMax) break;
@@ -388,7 +388,7 @@ export class StreamGroups {
       if (isOwned) rows.removeOne(from.at(PENDING + consumer, id));
       return false;
     }
-    const { i32, view } = this.#shard, { word } = rows;
+    const { i32, view } = rows.bank, { word } = rows;
     i32[word] = consumer;
     i32[word + 1] = Math.min(deliveries, DELIVERIES_MAX);
     view.setFloat64((word + 2) * 4, deliveredAtMs, true);

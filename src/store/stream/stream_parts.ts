@@ -5,10 +5,11 @@
 import * as L from "../layout.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
-import { copyPayload, partBase, partWords } from "../memory/part.ts";
+import { copyPayload, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { RowSegment } from "./row_segment.ts";
+import type { ShardBank } from "../memory/bank.ts";
 
 const segment = new RowSegment();
 const copied = new RowSegment();
@@ -16,6 +17,13 @@ const copied = new RowSegment();
 /** Returns the word index of a record's value. */
 export function headerOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
+}
+
+/** Opens a leaf as a segment, and returns its bank. Safe without a lock. */
+export function openLeaf(into: RowSegment, shard: Shard, leaf: number): ShardBank {
+  const bank = payloadBank(shard, leaf);
+  into.open(bank.i32, payloadBase(shard, leaf), partWords(shard, leaf));
+  return bank;
 }
 
 export function dropParts(shard: Shard, ref: number): void {
@@ -42,8 +50,8 @@ export function relinkPart(shard: Shard, ref: number, from: number, to: number):
 
 export function copyLeaf(shard: Shard, leaf: number, target: Shard, created: number): boolean {
   if (copyPayload(shard, leaf, target, created)) return true;
-  segment.open(shard.i32, partBase(shard, leaf), partWords(shard, leaf));
-  copied.open(target.i32, partBase(target, created), partWords(target, created));
+  openLeaf(segment, shard, leaf);
+  openLeaf(copied, target, created);
   copied.copyFrom(segment, 0, segment.count);
   return true;
 }

@@ -39,6 +39,13 @@ export function guard(shard: Shard): void {
     f64: guarded(shard.f64, "f64", false),
     u8: guarded(shard.u8, "u8", false),
   });
+  for (let number = 0; number < shard.banks.i32.length; number++) {
+    const bank = shard.bankAt(number);
+    Object.assign(bank, {
+      i32: guarded(bank.i32, "i32", false),
+      u8: guarded(bank.u8, "u8", false),
+    });
+  }
 }
 
 /**

@@ -12,6 +12,8 @@ import {
   readStub,
   slotUnits,
 } from "./long_invariants.ts";
+import { payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
+import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 /** Receives a name or value outside its segment: the field's name, the length and the reference. */
 type Outside = (name: Uint8Array, lengthBytes: number, value: number) => void;
@@ -29,14 +31,14 @@ export interface HashCensus {
  */
 export function checkSegment(
   store: Store,
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
   where: string,
   name: (bytes: Uint8Array) => void,
   outside: Outside,
 ): HashCensus {
-  const i32 = shard.i32, count = i32[base] & 0xffff, heap = i32[base] >>> 16;
+  const i32 = bank.i32, count = i32[base] & 0xffff, heap = i32[base] >>> 16;
   const dead = i32[base + 1] & 0xffff, expires = (i32[base + 1] & 0x10000) !== 0;
   const bound = expires ? moment(i32, base + 2) : 0;
   const slots = base + (expires ? 4 : 2);
@@ -76,15 +78,15 @@ export function checkSegment(
     if (isStub) nameBytes = 12;
     if (nameBytes > INLINE_NAME_BYTES) throw new Error(`${at}: a name of ${nameBytes} bytes`);
     const bytes = isStub
-      ? readStub(store, shard, word, at)
-      : shard.u8.slice(word * 4, word * 4 + nameBytes);
+      ? readStub(store, bank, word, at)
+      : bank.u8.slice(word * 4, word * 4 + nameBytes);
     if ((isStub || isOutside) && (i32[base + 1] & 0x20000) === 0) {
       throw new Error(`${at}: the segment knows of none outside`);
     }
     if (isStub) outside(bytes, bytes.length, i32[word + 1]);
     const padded = (nameBytes + 3) & ~3;
     for (let i = nameBytes; i < padded; i++) {
-      if (shard.u8[word * 4 + i] !== 0) throw new Error(`${at}: name not padded with zeros`);
+      if (bank.u8[word * 4 + i] !== 0) throw new Error(`${at}: name not padded with zeros`);
     }
     name(bytes);
     if (isOutside) {
@@ -143,7 +145,7 @@ export function checkHash(
     outsideUnits += checkLongValue(shard, value, lengthBytes, keyHash, hash, where, claim);
   };
   if ((i32[ref * 2] & L.FLAG_PARTS) === 0) {
-    return checkSegment(store, shard, top, i32[ref * 2 + 1] >>> 2, where, nameOnce, outside);
+    return checkSegment(store, shard.home, top, i32[ref * 2 + 1] >>> 2, where, nameOnce, outside);
   }
   const segments = i32[top + 1], capacity = (i32[ref * 2 + 1] >>> 2) - 11;
   if (segments < 1 || Math.ceil(segments / 64) > capacity) {
@@ -175,8 +177,8 @@ export function checkHash(
       const words = (i32[at * 2 + 1] >>> 2) - 3;
       const census = checkSegment(
         store,
-        shard,
-        at * 2 + 5,
+        payloadBank(shard, at),
+        payloadBase(shard, at),
         words,
         `${where}: part ${at}`,
         (bytes) => {

@@ -163,8 +163,8 @@ export class HashModel {
   }
 
   #nameHere(): string {
-    const { shard, location: { nameWord, nameBytes } } = this.hash;
-    return latin1(shard.u8.subarray(nameWord * 4, nameWord * 4 + nameBytes));
+    const { bank, location: { nameWord, nameBytes } } = this.hash;
+    return latin1(bank.u8.subarray(nameWord * 4, nameWord * 4 + nameBytes));
   }
 
   #samePlace(text: string, value: Uint8Array, expiresAtMs: number): void {
@@ -181,7 +181,7 @@ export class HashModel {
 
 /** A copy of the value of the field found. */
 export function valueOf(hash: Hash): Uint8Array {
-  const { location, shard: { u8 } } = hash, start = location.valueWord * 4;
+  const { location, bank: { u8 } } = hash, start = location.valueWord * 4;
   return location.isOutside
     ? joinPieces(hash.outsideValue(), 0, hash.lengthBytes)
     : u8.slice(start, start + location.valueBytes);

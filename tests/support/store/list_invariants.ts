@@ -3,11 +3,12 @@ import { fail } from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import * as N from "../../../src/store/ordered/node.ts";
 import * as T from "../../../src/store/ordered/tree_parts.ts";
-import { partBase, partWords } from "../../../src/store/memory/part.ts";
+import { partWords, payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
 import type { HashCensus } from "./hash_invariants.ts";
 import { checkLongValue } from "./long_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
+import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 const HEAD_BYTES = 16;
 
@@ -16,7 +17,7 @@ type Outside = (lengthBytes: number, value: number) => void;
 
 /** Returns the element numbers of the segment at byte `base`, in order. Throws if it is corrupt. */
 function readNumbers(
-  { view }: Shard,
+  { view }: ShardBank,
   base: number,
   capacity: number,
   where: string,
@@ -63,12 +64,13 @@ export function checkList(
   const { i32 } = shard, where = `shard ${shard.number}: list ${ref}`, numbers: number[] = [];
   if ((i32[ref * 2] & L.FLAG_PARTS) === 0) {
     const none = () => fail(`${where}: a small one has elements outside`);
-    numbers.push(...readNumbers(shard, valueStart, i32[ref * 2 + 1], where, none));
+    numbers.push(...readNumbers(shard.home, valueStart, i32[ref * 2 + 1], where, none));
   } else {
     let units = 0;
     checkTree(shard, valueStart / 4, keyHash, claim, (leaf) => {
-      const base = partBase(shard, leaf) * 4, capacity = partWords(shard, leaf) * 4;
-      const found = readNumbers(shard, base, capacity, `${where}: leaf ${leaf}`, (bytes, value) => {
+      const bank = payloadBank(shard, leaf);
+      const base = payloadBase(shard, leaf) * 4, capacity = partWords(shard, leaf) * 4;
+      const found = readNumbers(bank, base, capacity, `${where}: leaf ${leaf}`, (bytes, value) => {
         if (bytes <= 1024) fail(`${where}: ${bytes} bytes outside`);
         if (bytes > L.LONG_VALUE_BYTES_MAX) {
           claimBlock(value - 1, bytes);

@@ -8,6 +8,8 @@ import { valueOf } from "../../../src/store/memory/outside_value.ts";
 import * as L from "../../../src/store/layout.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
 import { dataViewOf, pooledBytes } from "../../../src/bytes/pooled_arrays.ts";
+import { payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
+import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 const PART_BYTES = L.PAGE_BYTES / 8;
 const HEAD_BYTES = 24;
@@ -32,7 +34,7 @@ export function checkLongValue(
       throw new Error(`${where}: part ${part} of a value of ${lengthBytes} bytes: ${what}`);
     };
     claim(part);
-    if (i32[part * 2] !== (L.TYPE_PART | L.FLAG_VALUE_PART)) {
+    if ((i32[part * 2] & 0xffff) !== (L.TYPE_PART | L.FLAG_VALUE_PART)) {
       fail(`its first word is ${i32[part * 2]}`);
     }
     if (i32[part * 2 + 2] !== keyHash) fail("another key's");
@@ -40,7 +42,8 @@ export function checkLongValue(
     if (before === 0 && i32[part * 2 + 3] !== number) {
       fail(`says ${i32[part * 2 + 3]}, it is ${number}`);
     }
-    if (i32[part * 2 + 5] !== before) fail(`${i32[part * 2 + 5]} is before it, not ${before}`);
+    const previous = payloadBank(shard, part).i32[payloadBase(shard, part)];
+    if (previous !== before) fail(`${previous} is before it, not ${before}`);
     const bytes = Math.min(left, PART_BYTES - HEAD_BYTES),
       need = Math.ceil((bytes + HEAD_BYTES) / 8);
     if (bytes <= 0) fail("behind the last");
@@ -60,12 +63,12 @@ export const INLINE_NAME_BYTES = 15_360;
  * Returns the bytes of the outside name with this stub. Throws if the stub's length or hash is
  * wrong.
  */
-export function readStub(store: Store, shard: Shard, stub: number, where: string): Uint8Array {
-  const [length, reference, hash] = shard.i32.subarray(stub, stub + 3);
+export function readStub(store: Store, bank: ShardBank, stub: number, where: string): Uint8Array {
+  const [length, reference, hash] = bank.i32.subarray(stub, stub + 3);
   if (length <= INLINE_NAME_BYTES) {
     throw new Error(`${where}: a name of ${length} bytes is outside`);
   }
-  const bytes = joinPieces(valueOf(shard, length, reference), 0, length);
+  const bytes = joinPieces(valueOf(bank.shard, length, reference), 0, length);
   if (hash !== hashOf(store, bytes)) throw new Error(`${where}: a stub has the wrong hash`);
   return bytes;
 }
@@ -76,7 +79,10 @@ export function hashOf(store: Store, name: Uint8Array): number {
   return store.hash(dataViewOf(padded), 0, name.length, 0);
 }
 
+/** Returns the size of the slot with a part's payload. */
 export function slotUnits(shard: Shard, ref: number): number {
-  const page = shard.firstPage + Math.floor((ref - L.ARENA_BASE_UNITS) / L.PAGE_UNITS);
+  const slot = (payloadBase(shard, ref) - 5) / 2;
+  const page = payloadBank(shard, ref).firstPage +
+    Math.floor((slot - L.ARENA_BASE_UNITS) / L.PAGE_UNITS);
   return CLASS_UNITS[shard.pages[page * L.PAGE_WORDS + L.PAGE_KIND] - 1];
 }

@@ -3,10 +3,11 @@
 import { fail } from "node:assert/strict";
 import type { Shard, Store } from "../../../src/store/store.ts";
 import * as L from "../../../src/store/layout.ts";
-import { partBase, partWords } from "../../../src/store/memory/part.ts";
+import { partWords, payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
 import type { HashCensus } from "./hash_invariants.ts";
 import { checkLongValue, hashOf, INLINE_NAME_BYTES, readStub } from "./long_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
+import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 /** A member with its score, as a segment has it. */
 interface Scored {
@@ -24,12 +25,12 @@ const HEAP_MASK = 0x7ff;
  */
 export function readSegment(
   store: Store,
-  shard: Shard,
+  bank: ShardBank,
   base: number,
   capacity: number,
   where: string,
 ): Scored[] {
-  const { i32, view, u8 } = shard, head = i32[base], found: Scored[] = [];
+  const { i32, view, u8 } = bank, head = i32[base], found: Scored[] = [];
   const count = head & 0xff, width = (head >>> 8) & 3, heap = (head >>> 10) & HEAP_MASK;
   const dead = head >>> 21, taken = new Set<number>();
   if (width > 2) fail(`${where}: scores of width ${width}`);
@@ -61,7 +62,7 @@ export function readSegment(
       : width === 1
       ? i32[word + 1]
       : view.getFloat64(word * 4 + 4, true);
-    const member = isStub ? readStub(store, shard, first, where) : u8.slice(at * 4, at * 4 + bytes);
+    const member = isStub ? readStub(store, bank, first, where) : u8.slice(at * 4, at * 4 + bytes);
     found.push({ bytes: member, score, reference: isStub ? i32[at] : 0 });
   }
   if (live + dead !== heap) fail(`${where}: ${live} live and ${dead} dead words of ${heap}`);
@@ -80,12 +81,18 @@ export function checkSortedSet(
   const { i32 } = shard, top = valueStart / 4, where = `shard ${shard.number}: sorted set ${ref}`;
   const members: Scored[] = [];
   if ((i32[ref * 2] & L.FLAG_PARTS) === 0) {
-    members.push(...readSegment(store, shard, top, i32[ref * 2 + 1] >>> 2, where));
+    members.push(...readSegment(store, shard.home, top, i32[ref * 2 + 1] >>> 2, where));
     if (members.some(({ reference }) => reference !== 0)) fail(`${where}: a stub in its record`);
   } else {
     let outsideUnits = 0;
     checkTree(shard, top, keyHash, claim, (leaf) => {
-      const found = readSegment(store, shard, partBase(shard, leaf), partWords(shard, leaf), where);
+      const found = readSegment(
+        store,
+        payloadBank(shard, leaf),
+        payloadBase(shard, leaf),
+        partWords(shard, leaf),
+        where,
+      );
       members.push(...found);
       const [{ reference, bytes: { length } }] = found;
       if (length > L.LONG_VALUE_BYTES_MAX) {
@@ -102,10 +109,11 @@ export function checkSortedSet(
     const expected = members.map(({ bytes, score }) => `${hashOf(store, bytes)} ${score}`).sort();
     const entries: string[] = [], hashes: number[] = [];
     checkTree(shard, top + 6, keyHash, claim, (leaf) => {
-      const base = partBase(shard, leaf), count = i32[base] & 0xffff, isFloat = i32[base] >> 16;
+      const { i32, view } = payloadBank(shard, leaf);
+      const base = payloadBase(shard, leaf), count = i32[base] & 0xffff, isFloat = i32[base] >> 16;
       for (let index = 0; index < count; index++) {
         const word = base + 1 + index * (isFloat ? 3 : 2);
-        const score = isFloat ? shard.view.getFloat64(word * 4 + 4, true) : i32[word + 1];
+        const score = isFloat ? view.getFloat64(word * 4 + 4, true) : i32[word + 1];
         entries.push(`${i32[word]} ${score}`);
         hashes.push(i32[word] >>> 0);
       }

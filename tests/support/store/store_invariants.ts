@@ -7,7 +7,7 @@ import { DATABASE_COUNT } from "../../../src/limits.ts";
 import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import { DISK_REFERENCE_BYTES } from "../../../src/store/string/disk_reference.ts";
 import * as L from "../../../src/store/layout.ts";
-import type { Banks } from "../../../src/store/memory/bank.ts";
+import type { Banks, ShardBank } from "../../../src/store/memory/bank.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
 import { lazyFreeStep } from "../../../src/store/memory/value_memory.ts";
 import { checkHash, earlier } from "./hash_invariants.ts";
@@ -31,6 +31,7 @@ export interface StoreCensus {
   freePageBytes: number;
   untouchedBytes: number;
   slabPages: number;
+  remoteSlots: number;
   stagedBlocks: number;
   deadBlocks: number;
   /** Blocks that only the WAL holds, and those that only clients hold. */
@@ -68,6 +69,7 @@ export function checkInvariants(store: Store): StoreCensus {
     freePageBytes: 0,
     untouchedBytes: 0,
     slabPages: 0,
+    remoteSlots: 0,
     stagedBlocks: 0,
     deadBlocks: 0,
     logBytes: 0,
@@ -193,6 +195,8 @@ class ShardCheck {
   readonly #slabs: number[] = [];
   /** Linked blocks, and whether a record refers to them. */
   readonly #blocks = new Map<number, boolean>();
+  #anchors = 0;
+  #remoteSlots = 0;
   #onDisk = 0;
   #onDiskBytes = 0;
   #compressed = 0;
@@ -208,7 +212,7 @@ class ShardCheck {
     this.#words = shard.words;
     this.#pages = shard.pages;
     this.#kinds = pages.kinds;
-    this.#records = pages.records[shard.firstPage >>> shard.banks.pageShift];
+    this.#records = pages.records[shard.home.number];
     this.#view = shard.view;
   }
 
@@ -216,12 +220,15 @@ class ShardCheck {
     this.#same("lock", this.#words[L.LOCK] & 3, 0);
     this.#same("waiters", this.#words[L.WAITERS], 0);
     this.#checkPages();
+    this.#same("anchors of remote slots", this.#anchors, this.#remoteSlots);
+    this.census.remoteSlots += this.#remoteSlots;
     this.#checkClassLists();
     this.#checkIndex();
     for (const [page, isReferred] of this.#blocks) {
       if (!isReferred) this.#fail(`no record refers to the linked block of page ${page}`);
     }
     for (const page of this.#slabs) {
+      if (this.#bankOf(page) !== this.shard.home) continue;
       const start = this.#startOf(page), end = start + L.PAGE_UNITS;
       const unit = this.#records.subarray(start, end).indexOf(1);
       if (unit >= 0) this.#fail(`no index entry refers to record ${start + unit}`);
@@ -244,9 +251,13 @@ class ShardCheck {
     this.pages.own(page, kind, this.shard.number, where);
   }
 
-  /** First unit of a page of the shard's bank. */
+  #bankOf(page: number): ShardBank {
+    return this.shard.bankAt(page >>> this.shard.banks.pageShift);
+  }
+
+  /** First unit of a page in its bank. */
   #startOf(page: number): number {
-    return L.ARENA_BASE_UNITS + (page - this.shard.firstPage) * L.PAGE_UNITS;
+    return L.ARENA_BASE_UNITS + (page & this.shard.banks.pageMask) * L.PAGE_UNITS;
   }
 
   /** Follows the shard's list of slab pages and blocks. */
@@ -295,21 +306,23 @@ class ShardCheck {
     if (filled % size !== 0 || filled < size || filled > L.PAGE_UNITS) {
       this.#fail(`${where}: ${filled} units filled with slots of ${size}`);
     }
-    const isFree = new Uint8Array(filled);
+    const isFree = new Uint8Array(filled), bank = this.#bankOf(page);
     let freeCount = 0;
     for (let ref = this.#meta(page, L.PAGE_SLOTS); ref !== 0; freeCount++) {
       const at = ref - start;
       if (at < 0 || at >= filled || at % size !== 0) this.#fail(`${where}: free slot ${ref}`);
       if (isFree[at] !== 0) this.#fail(`${where}: slot ${ref} is free twice`);
       isFree[at] = 1;
-      this.#same(`first word of free slot ${ref}`, this.shard.i32[ref * 2], 0);
-      ref = this.shard.i32[ref * 2 + 1];
+      this.#same(`first word of free slot ${ref}`, bank.i32[ref * 2], 0);
+      ref = bank.i32[ref * 2 + 1];
     }
     const live = filled / size - freeCount;
     this.#same(`${where}: live slots`, this.#meta(page, L.PAGE_LIVE), live);
     if (live === 0) this.#fail(`${where}: empty, yet not free`);
     for (let at = 0; at < filled; at += size) {
-      if (isFree[at] === 0) this.#checkRecord(start + at, sizeClass);
+      if (isFree[at] !== 0) continue;
+      if (bank === this.shard.home) this.#checkRecord(start + at, sizeClass);
+      else this.#checkRemoteSlot(bank, start + at, size);
     }
     this.census.liveSlotBytes += live * size * 8;
     this.census.freeSlotBytes += freeCount * size * 8;
@@ -317,12 +330,26 @@ class ShardCheck {
     return freeCount * size;
   }
 
+  #checkRemoteSlot(bank: ShardBank, slot: number, units: number): void {
+    const { i32 } = this.shard, anchor = bank.i32[slot * 2 + 1];
+    const where = `remote slot ${slot} of bank ${bank.number}`;
+    this.#same(`${where}: its anchor's bank`, (i32[anchor * 2] >>> L.KEY_SHIFT) - 1, bank.number);
+    this.#same(`${where}: its anchor's slot`, i32[anchor * 2 + 5], slot);
+    if (i32[anchor * 2 + 1] > (units - 1) * 8) this.#fail(`${where}: too short`);
+    this.#remoteSlots++;
+  }
+
   #checkRecord(ref: number, sizeClass: number): void {
     const i32 = this.shard.i32, word = i32[ref * 2], valueBytes = i32[ref * 2 + 1];
     const where = `record ${ref}`, keyBytes = word >>> L.KEY_SHIFT, type = word & L.TYPE_MASK;
     if (type !== L.TYPE_PART && !VALUE_CHECKS.has(type)) this.#fail(`${where}: type ${type}`);
-    if (type === L.TYPE_PART && (word & ~L.FLAG_VALUE_PART) !== L.TYPE_PART) {
+    if (type === L.TYPE_PART && (word & 0xffff & ~L.FLAG_VALUE_PART) !== L.TYPE_PART) {
       this.#fail(`${where}: a part with ${word}`);
+    }
+    if (type === L.TYPE_PART && keyBytes !== 0) {
+      this.#anchors++;
+      this.#records[ref] = 1;
+      return;
     }
     const isString = type === L.TYPE_STRING || type === L.TYPE_JSON;
     const deadlineBytes = deadlineBytesOf(word);
@@ -423,13 +450,15 @@ class ShardCheck {
     if (evacuating >= 0 && !this.#slabs.includes(evacuating)) {
       this.#fail(`page ${evacuating} is being emptied and none of its slab pages`);
     }
-    for (let sizeClass = 0; sizeClass < CLASS_UNITS.length; sizeClass++) {
-      const head = this.#words[L.CLASS_HEADS + sizeClass] - 1;
+    for (let list = 0; list < 2 * L.CLASSES_MAX; list++) {
+      const head = this.#words[L.CLASS_HEADS + list] - 1, sizeClass = list % L.CLASSES_MAX;
       let previous = -1;
       for (let page = head; page >= 0; page = this.#meta(page, L.PAGE_NEXT) - 1) {
         const where = `list of class ${sizeClass}: page ${page}`;
         if (listed.has(page)) this.#fail(`${where} twice`);
         listed.add(page);
+        const isAtHome = this.#bankOf(page) === this.shard.home;
+        if (isAtHome !== (list === sizeClass)) this.#fail(`${where} is in the wrong bank`);
         this.#same(`${where}: kind`, this.#meta(page, L.PAGE_KIND), sizeClass + 1);
         if (page !== head) {
           this.#same(`${where}: previous`, this.#meta(page, L.PAGE_PREVIOUS) - 1, previous);

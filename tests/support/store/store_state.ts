@@ -55,7 +55,7 @@ const ELEMENTS: Readonly<
       const { start, bytes, isOutside, lengthBytes } = list;
       const element = isOutside
         ? joinPieces(list.outsideValue, 0, lengthBytes)
-        : shard.u8.slice(start, start + bytes);
+        : list.memory.u8.slice(start, start + bytes);
       elements.push(element.toBase64());
     }
     return elements;
@@ -65,7 +65,7 @@ const ELEMENTS: Readonly<
     set.open(shard, ref);
     for (let rank = 0; rank < set.count; rank++) {
       set.seekRank(rank);
-      const { u8 } = names.read(shard, set.location.word, set.location.bytes);
+      const { u8 } = names.read(set.bank, set.location.word, set.location.bytes);
       const member = u8.slice(names.start, names.end);
       members.push(`${member.toBase64()}=${set.score}`);
     }

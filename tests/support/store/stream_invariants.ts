@@ -2,11 +2,12 @@
 import { fail } from "node:assert/strict";
 import { StreamId } from "../../../src/bytes/stream_id.ts";
 import * as L from "../../../src/store/layout.ts";
-import { partBase, partWords } from "../../../src/store/memory/part.ts";
+import { partWords, payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
 import { RowKey } from "../../../src/store/stream/row_key.ts";
 import type { HashCensus } from "./hash_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
+import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 const HEAD_WORDS = 7;
 const SLOT_WORDS = 3;
@@ -20,7 +21,7 @@ interface Row {
   readonly content: Int32Array;
 }
 
-function readRows({ i32 }: Shard, base: number, words: number, where: string): Row[] {
+function readRows({ i32 }: ShardBank, base: number, words: number, where: string): Row[] {
   const [count, low, used, space, msHigh, seqHigh, piece] = i32.subarray(base, base + HEAD_WORDS);
   const slotsEnd = HEAD_WORDS + count * SLOT_WORDS, rows: Row[] = [];
   if (count < 1 || slotsEnd > low || low > words) {
@@ -67,7 +68,12 @@ export function checkStream(
   if ((i32[ref * 2] & L.FLAG_PARTS) === 0) fail(`${where}: has no parts`);
   const rows: Row[] = [];
   checkTree(shard, top, keyHash, claim, (leaf) => {
-    const found = readRows(shard, partBase(shard, leaf), partWords(shard, leaf), where);
+    const found = readRows(
+      payloadBank(shard, leaf),
+      payloadBase(shard, leaf),
+      partWords(shard, leaf),
+      where,
+    );
     const [space, ms] = found[0].key;
     rows.push(...found);
     const id = new StreamId().set(Number(ms >> 32n), Number(ms & 0xffffffffn), 0, 0);

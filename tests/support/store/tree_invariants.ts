@@ -1,6 +1,6 @@
 // The invariants of an ordered tree in shared memory, for any kind of leaf.
 import { fail } from "node:assert/strict";
-import { slotUnits } from "../../../src/store/memory/arena.ts";
+import { slotUnits } from "./long_invariants.ts";
 import * as N from "../../../src/store/ordered/node.ts";
 import * as T from "../../../src/store/ordered/tree_parts.ts";
 import type { Shard } from "../../../src/store/store.ts";

@@ -31,7 +31,7 @@ Deno.test("scan() visits every member although two have the same score and hash"
     const visited: string[] = [];
     const visit = () => {
       const start = set.location.word * 4;
-      visited.push(decoder.decode(shard.u8.slice(start, start + set.location.bytes)));
+      visited.push(decoder.decode(set.bank.u8.slice(start, start + set.location.bytes)));
     };
     let cursor = 0;
     do cursor = set.scan(cursor, countMin, visit); while (cursor !== 0);

@@ -120,7 +120,7 @@ Deno.test("reading a torn sorted set terminates, stays in bounds and writes noth
     set.seekRank(random.below(Math.min(count, ELEMENTS * 2)));
     const isBackwards = random.below(2) === 0;
     for (let i = 0; i < WALK_MAX; i++) {
-      const { u8 } = names.read(shard, set.location.word, set.location.bytes),
+      const { u8 } = names.read(set.bank, set.location.word, set.location.bytes),
         { start, end } = names;
       assert.ok(
         start >= 0 && end <= u8.length && end - start < 2 ** 20,
