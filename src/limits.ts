@@ -645,3 +645,11 @@ export const SEARCH_CURSORS_MAX = 128;
 
 /** Concurrent reads of the disk cache per worker. Each takes a descriptor and a buffer. */
 export const DISK_READS_MAX = 16;
+
+/**
+ * The size of one collection, in banks of 1 GiB. Its sizes are counted in 32 bits, and its tree
+ * nodes and anchors, up to a twentieth of it, share the home bank with other keys.
+ */
+export const COLLECTION_BANKS_MAX = 8;
+/** Ranks are 32-bit integers. Only a list has elements small enough to get near that. */
+export const LIST_ELEMENTS_MAX = 2_000_000_000;

@@ -323,10 +323,10 @@ export class ChangeRunner {
    */
   #endRetries(): boolean {
     const { retry } = this.#context, hasFailed = retry.isRequested;
+    if (hasFailed) this.#reservation.refuse();
     retry.clear();
     this.#cannotFit = false;
     this.#reservation.endChange();
-    if (hasFailed) this.#reservation.refuse();
     return !hasFailed;
   }
 

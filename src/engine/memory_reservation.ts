@@ -271,8 +271,10 @@ export class MemoryReservation {
 
   /** Replaces the reply with the OOM error. */
   refuse(): void {
-    this.#context.reply.rewind();
-    this.#context.reply.error(errors.OUT_OF_MEMORY);
+    const { reply, retry } = this.#context;
+    const isTooLarge = retry.needsLogSpace && retry.bytes + this.logBytes > WAL_RECORD_BYTES_MAX;
+    reply.rewind();
+    reply.error(isTooLarge ? errors.walRecordTooLarge(WAL_RECORD_BYTES_MAX) : errors.OUT_OF_MEMORY);
     this.#metrics.counters[COUNTER.outOfMemory]++;
   }
 }

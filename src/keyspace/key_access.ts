@@ -4,7 +4,7 @@
 // Throughout this folder, a method that cannot finish returns false (or −1, or null). It has then
 // either written an error reply or requested a retry, and the handler must return without replying.
 import type { Settings } from "../config/settings.ts";
-import { OUT_OF_MEMORY, WRONG_TYPE } from "../protocol/error_replies.ts";
+import { collectionFull, OUT_OF_MEMORY, WRONG_TYPE } from "../protocol/error_replies.ts";
 import type { EffectSink } from "../wal/effects.ts";
 import {
   type ChangeEvent,
@@ -163,6 +163,13 @@ export class KeyAccess extends KeyReader {
   findOfTypeForWrite(index: number, type: number): number {
     const ref = this.findForWrite(index);
     return ref === 0 || this.type === type ? ref : this.fail(WRONG_TYPE, -1);
+  }
+
+  /** Returns whether the collection found last may grow. If not, it replies with an error. */
+  mayGrow(): boolean {
+    const { store, shard, ref } = this;
+    return ref === 0 || !store.isCollectionFull(shard, ref) ||
+      this.fail(collectionFull(`${store.collectionBytesMax} bytes`), false);
   }
 
   /**

@@ -4,13 +4,14 @@ import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
 import { copyOut } from "../bytes/shared_copy.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
 import { readPieces, startsWith } from "../bytes/piecewise_bytes.ts";
-import { WORD_PADDING_BYTES } from "../limits.ts";
+import { LIST_ELEMENTS_MAX, WORD_PADDING_BYTES } from "../limits.ts";
 import { type ChangeEvent, INLINE_VALUE_BYTES_MAX, type List, TYPE_LIST } from "../store/store.ts";
 import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
 import { isStaged } from "./large_arguments.ts";
 import type { Staging } from "./staging.ts";
 import type { RestoredElements } from "../rdb/list.ts";
+import { collectionFull } from "../protocol/error_replies.ts";
 
 /** The maximum WAL overhead of an element, in addition to its size in memory. */
 const LOG_BYTES_PER_ELEMENT = 16;
@@ -117,6 +118,12 @@ export class ListAccess {
       this.list.openForWrite(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
     }
     return ref;
+  }
+
+  /** Like `c.mayGrow()`, and also checks the number of elements. */
+  mayGrow(): boolean {
+    if (!this.exists || this.list.count < LIST_ELEMENTS_MAX) return this.c.mayGrow();
+    return this.c.fail(collectionFull(`${LIST_ELEMENTS_MAX} elements`), false);
   }
 
   /**

@@ -308,3 +308,12 @@ export const INTERNAL_ERROR = "ERR internal error while running the command; see
 
 export const DISK_VALUES_TOO_LARGE =
   "TOOLARGE the command reads more than 128 MiB of values from the disk cache: use fewer keys";
+
+/** `limit` includes its unit. */
+export function collectionFull(limit: string): string {
+  return `ERR the key has reached the limit of ${limit} for one collection: use several keys`;
+}
+
+export function walRecordTooLarge(bytesMax: number): string {
+  return `OOM the command would log more than the limit of ${bytesMax} bytes for one WAL record`;
+}

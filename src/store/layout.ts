@@ -65,12 +65,9 @@ export const EVACUATE_SEARCH = 23;
 export const BOUNDS_USED = 24;
 /** The number of pins on the shard's blocks. */
 export const PINNED = 25;
-export const EXPIRED_COUNT = 26;
-export const RECORDS_MOVED = 27;
-export const LONG_CHAINS = 28;
-/** Counts of lock waits and of retried lock-free reads. They are updated atomically, and wrap. */
-export const LOCK_WAITS = 29;
-export const READ_RETRIES = 30;
+/** Counts of lock waits and of retried lock-free reads, two words each. See `atomic_count.ts`. */
+export const LOCK_WAITS = 26;
+export const READ_RETRIES = 28;
 /** Wrapping count of insertions, which advances the access clock in batches. */
 export const ADDED = 31;
 export const DB_ENTRIES = 32;
@@ -83,32 +80,20 @@ export const REMOTE_CLASS_HEADS = CLASS_HEADS + CLASSES_MAX;
 /** Which databases have keys in each part of the index. See `database_groups.ts`. */
 export const DATABASE_GROUPS = REMOTE_CLASS_HEADS + CLASSES_MAX;
 export const GROUP_COUNT = 256;
-/** The number of expired keys that the background sweep has removed. */
-export const EXPIRED_ACTIVELY = DATABASE_GROUPS + GROUP_COUNT;
-/** The number of expired hash fields that have been removed. */
-export const EXPIRED_FIELDS = EXPIRED_ACTIVELY + 1;
-/** The number of expired hash fields that the background sweep has removed. */
-export const EXPIRED_FIELDS_ACTIVELY = EXPIRED_ACTIVELY + 2;
-export const WATCHED_KEYS = EXPIRED_ACTIVELY + 3;
-/** The number of values ever queued for lazy freeing. */
-export const LAZY_VALUES = EXPIRED_ACTIVELY + 4;
-/**
- * The value that LAZY_VALUES had when the queue was last empty. That many values are fully freed.
- */
-export const LAZY_VALUES_FREED = EXPIRED_ACTIVELY + 5;
+export const WATCHED_KEYS = DATABASE_GROUPS + GROUP_COUNT;
 /** The number of values in the disk cache. */
-export const DISK_VALUES = EXPIRED_ACTIVELY + 6;
+export const DISK_VALUES = WATCHED_KEYS + 1;
 /** The total size of the values in the disk cache, in KiB. */
-export const DISK_VALUE_KIB = EXPIRED_ACTIVELY + 7;
+export const DISK_VALUE_KIB = WATCHED_KEYS + 2;
 /** The estimated memory of the keys whose values are in the disk cache, in 8-byte units. */
-export const DISK_KEY_UNITS = EXPIRED_ACTIVELY + 8;
+export const DISK_KEY_UNITS = WATCHED_KEYS + 3;
 /** The bytes beyond DISK_VALUE_KIB: 0 to 1,023. */
-export const DISK_VALUE_REST = EXPIRED_ACTIVELY + 9;
+export const DISK_VALUE_REST = WATCHED_KEYS + 4;
 /**
  * The ID of the cache rules for which the next two counts are valid, or 0 if no rule protects keys
  * from eviction. See `protected_keys.ts`.
  */
-export const PROTECTION_ID = EXPIRED_ACTIVELY + 16;
+export const PROTECTION_ID = WATCHED_KEYS + 16;
 /** The number of keys that cache rules protect from eviction. */
 export const PROTECTED_KEYS = PROTECTION_ID + 1;
 /** The number of protected keys that have a TTL. */
@@ -120,7 +105,27 @@ export const PROTECTED_EXPIRING = PROTECTION_ID + 2;
 export const BUCKETS = PROTECTION_ID + 12;
 /** The lowest power of two above the number of primary buckets, minus one. */
 export const HIGH_MASK = BUCKETS + 1;
-export const HEADER_WORDS = PROTECTION_ID + 16;
+/** The first word of the counts. */
+export const COUNTS = BUCKETS + 16;
+export const HEADER_WORDS = PROTECTION_ID + 48;
+
+// ---- counts: indexes of float64s, which do not wrap. They change under the write lock -----------
+export const EXPIRED_COUNT = 0;
+/** The number of expired keys that the background sweep has removed. */
+export const EXPIRED_ACTIVELY = 1;
+/** The number of expired hash fields that have been removed. */
+export const EXPIRED_FIELDS = 2;
+/** The number of expired hash fields that the background sweep has removed. */
+export const EXPIRED_FIELDS_ACTIVELY = 3;
+export const RECORDS_MOVED = 4;
+export const LONG_CHAINS = 5;
+/** The number of values ever queued for lazy freeing. */
+export const LAZY_VALUES = 6;
+/**
+ * The value that LAZY_VALUES had when the queue was last empty. That many values are fully freed.
+ */
+export const LAZY_VALUES_FREED = 7;
+export const COUNTS_LENGTH = 8;
 
 // ---- buckets -----------------------------------------------------------------------------------
 // A bucket is one cache line of 16 words: 6 hashes, the overflow bucket's number, 6 record

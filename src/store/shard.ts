@@ -87,6 +87,8 @@ export class Shard {
   /** The header. It is the same view as `buckets`, so that a lookup touches one object fewer. */
   readonly words: Int32Array<SharedArrayBuffer>;
   readonly buckets: Int32Array<SharedArrayBuffer>;
+  /** The statistics in the header that only grow. */
+  readonly counts: Float64Array<SharedArrayBuffer>;
   /** The access clocks in the buckets, which are the only data that a lock-free reader writes. */
   readonly clocks: Uint16Array<SharedArrayBuffer>;
   /**
@@ -166,6 +168,7 @@ export class Shard {
     const regions = regionsOf(bucketCount), levels = L.boundLevels(bucketCount);
     this.buckets = new Int32Array(buffer, start, L.BUCKET_BASE + bucketCount * L.BUCKET_WORDS);
     this.words = this.buckets;
+    this.counts = new Float64Array(buffer, start + L.COUNTS * 4, L.COUNTS_LENGTH);
     this.clocks = new Uint16Array(buffer, start, this.buckets.length * 2);
     this.bounds = new Float64Array(buffer, start + regions.bounds + L.ALIGN_BYTES, levels[3]);
     this.home = this.bankAt(number % banks.homeCount);

@@ -6,6 +6,7 @@
 import { afterMark, loadAcquire, loadAfterReads } from "../runtime/seqlock.ts";
 import { LOCK, LOCK_WAITS, WAITERS } from "./layout.ts";
 import { beginMutation, endMutation } from "./mutation.ts";
+import { incrementCount } from "./atomic_count.ts";
 
 const WRITE_LOCKED = 1;
 const READ_LOCKED = 2;
@@ -191,7 +192,7 @@ function acquire(words: Int32Array, bit: number): void {
         (value & (WRITE_LOCKED | READ_LOCKED)) === 0 &&
         Atomics.compareExchange(words, LOCK, value, value | bit) === value
       ) return;
-      if (!isCounted) Atomics.add(words, LOCK_WAITS, 1);
+      if (!isCounted) incrementCount(words, LOCK_WAITS);
       isCounted = true;
       pause();
     }

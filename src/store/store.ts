@@ -12,7 +12,7 @@
 //   lock-free readers.
 //
 // Methods that take a lock themselves say so. No method waits for anything but a lock.
-import { DATABASE_COUNT } from "../limits.ts";
+import { COLLECTION_BANKS_MAX, DATABASE_COUNT } from "../limits.ts";
 import { noteAccess } from "./eviction/access.ts";
 import { AccessClock } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
@@ -70,6 +70,7 @@ import { RuleState } from "./tables/rule_state.ts";
 import { DiskState } from "./tables/disk_state.ts";
 import { protectionOf } from "./eviction/protected_keys.ts";
 import { CacheRules } from "../config/cache_rules.ts";
+import { incrementCount } from "./atomic_count.ts";
 
 export type { ChangeEvent, ChangeListener, KeyPrefetcher, KeyRange, Shard, ValueRange };
 export type { AwaitedKey, WaitEntry, WaitTable } from "./tables/wait_table.ts";
@@ -355,7 +356,7 @@ export class Store {
 
   /** Counts a lock-free read that has to be retried. */
   noteRetry(shard: Shard): void {
-    Atomics.add(shard.words, L.READ_RETRIES, 1);
+    incrementCount(shard.words, L.READ_RETRIES);
   }
 
   // ---- recovery from exceptions; see `mutation.ts` ----------------------------------------------
@@ -434,7 +435,7 @@ export class Store {
     if (this.isObserved(shard)) notifyRecordChange(shard, "expired", ref);
     entries.removeFound(shard, ref);
     endMutation();
-    shard.words[L.EXPIRED_COUNT]++;
+    shard.counts[L.EXPIRED_COUNT]++;
     return 0;
   }
 
@@ -694,9 +695,9 @@ export class Store {
     const { words } = shard;
     if (words[L.FREE_SLOT_UNITS] < L.PAGE_UNITS) return false;
     lock.lockWrite(words);
-    const moved = words[L.RECORDS_MOVED];
+    const moved = shard.counts[L.RECORDS_MOVED];
     this.#compact(shard, LONG_MOVES);
-    const isMore = words[L.RECORDS_MOVED] !== moved;
+    const isMore = shard.counts[L.RECORDS_MOVED] !== moved;
     lock.unlockWrite(words);
     return isMore;
   }
@@ -888,6 +889,17 @@ export class Store {
     const index = shard.words[L.INDEX_UNITS] * L.ACCOUNT_UNIT_BYTES /
       Math.max(1, shard.words[L.ENTRIES]);
     return entryBytes(shard, ref) + Math.round(Math.min(index, L.BUCKET_WORDS * 4));
+  }
+
+  /** The size from which a collection may not grow. */
+  get collectionBytesMax(): number {
+    return (COLLECTION_BANKS_MAX << this.shards[0].banks.pageShift) * L.PAGE_BYTES;
+  }
+
+  /** Returns whether the collection at `ref` has reached `collectionBytesMax`. */
+  isCollectionFull(shard: Shard, ref: number): boolean {
+    return shard.words[L.PAGES_USED] >= COLLECTION_BANKS_MAX << shard.banks.pageShift &&
+      entryBytes(shard, ref) >= this.collectionBytesMax;
   }
 
   // ---- statistics -------------------------------------------------------------------------------

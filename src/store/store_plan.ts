@@ -188,7 +188,7 @@ function largestValueBytes({ maxValueBytes, maxmemoryBytes }: StoreSizing): numb
   return Math.min(maxValueBytes, Math.max(maxmemoryBytes, GATHERED_VALUE_BYTES_MIN));
 }
 
-export function bankBytesMax(): number {
+function bankBytesMax(): number {
   return Number(readVariable(BANK_BYTES_VARIABLE)) || BANK_BYTES_MAX;
 }
 

@@ -10,6 +10,7 @@ import * as L from "./layout.ts";
 import type { EvictionState } from "./eviction/eviction_state.ts";
 import type { Shard } from "./shard.ts";
 import { type SlotMask, sumSlotCounts } from "./slot_counts.ts";
+import { readCount } from "./atomic_count.ts";
 
 export interface ShardStats {
   entries: number;
@@ -83,8 +84,8 @@ export function shardStats(shards: readonly Shard[]): ShardStats[] {
   return shards.map(({ words }) => ({
     entries: Atomics.load(words, L.ENTRIES),
     pageBytes: Atomics.load(words, L.PAGES_USED) * L.PAGE_BYTES,
-    lockWaits: Atomics.load(words, L.LOCK_WAITS) >>> 0,
-    readRetries: Atomics.load(words, L.READ_RETRIES) >>> 0,
+    lockWaits: readCount(words, L.LOCK_WAITS),
+    readRetries: readCount(words, L.READ_RETRIES),
   }));
 }
 
@@ -135,26 +136,26 @@ export function totals(
   return sums;
 }
 
-function addShard(sums: StoreTotals, { words, sketch }: Shard): void {
+function addShard(sums: StoreTotals, { words, counts, sketch }: Shard): void {
   sums.indexBytes += loadAcquire(words, L.INDEX_UNITS) * L.ACCOUNT_UNIT_BYTES;
   sums.pageBytes += loadAcquire(words, L.PAGES_USED) * L.PAGE_BYTES;
   sums.freeSlotBytes += loadAcquire(words, L.FREE_SLOT_UNITS) * 8;
   sums.pinnedBlocks += loadAcquire(words, L.PINNED);
-  sums.expired += loadAcquire(words, L.EXPIRED_COUNT);
-  sums.expiredActively += loadAcquire(words, L.EXPIRED_ACTIVELY);
-  sums.expiredFields += loadAcquire(words, L.EXPIRED_FIELDS);
-  sums.expiredFieldsActively += loadAcquire(words, L.EXPIRED_FIELDS_ACTIVELY);
+  sums.expired += counts[L.EXPIRED_COUNT];
+  sums.expiredActively += counts[L.EXPIRED_ACTIVELY];
+  sums.expiredFields += counts[L.EXPIRED_FIELDS];
+  sums.expiredFieldsActively += counts[L.EXPIRED_FIELDS_ACTIVELY];
   sums.watchedKeys += loadAcquire(words, L.WATCHED_KEYS);
-  sums.recordsMoved += loadAcquire(words, L.RECORDS_MOVED);
-  sums.longChains += loadAcquire(words, L.LONG_CHAINS);
+  sums.recordsMoved += counts[L.RECORDS_MOVED];
+  sums.longChains += counts[L.LONG_CHAINS];
   sums.compressedValues += loadAcquire(words, L.COMPRESSED);
   sums.compressedSavedBytes += loadAcquire(words, L.COMPRESSED_UNITS) * 8;
   sums.freePageBytes -= loadAcquire(words, L.PAGES_UNKEYED) * L.PAGE_BYTES;
-  sums.lockWaits += loadAcquire(words, L.LOCK_WAITS) >>> 0;
+  sums.lockWaits += readCount(words, L.LOCK_WAITS);
   sums.admissionBytes += sketchBytes(sketch);
-  const lazyFreed = words[words[L.LAZY_FREE_HEAD] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED];
+  const lazyFreed = counts[words[L.LAZY_FREE_HEAD] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED];
   sums.lazyFreed += lazyFreed;
-  sums.lazyFreePending += loadAcquire(words, L.LAZY_VALUES) - lazyFreed;
+  sums.lazyFreePending += counts[L.LAZY_VALUES] - lazyFreed;
   for (let database = 0; database < DATABASE_COUNT; database++) {
     if (loadAcquire(words, L.DB_ENTRIES + database) !== 0) sums.usedDatabases |= 1 << database;
   }

@@ -94,7 +94,7 @@ for (
       }
       compare();
     }
-    assert.ok(shard.words[L.RECORDS_MOVED] > 0, `${LABEL}: nothing was moved`);
+    assert.ok(shard.counts[L.RECORDS_MOVED] > 0, `${LABEL}: nothing was moved`);
 
     function compare(): void {
       assert.equal(checkInvariants(store).fields, model.elements.length, LABEL);
@@ -201,5 +201,5 @@ Deno.test("lock-free readers see consistent ordered trees", async () => {
   for (const worker of workers) worker.terminate();
   checkInvariants(store);
   keys.forEach((key, i) => assert.deepEqual(trees.list(key), models[i].elements, LABEL));
-  assert.ok(shard.words[L.RECORDS_MOVED] > 0, `${LABEL}: nothing was moved`);
+  assert.ok(shard.counts[L.RECORDS_MOVED] > 0, `${LABEL}: nothing was moved`);
 });

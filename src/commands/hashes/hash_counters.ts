@@ -38,7 +38,7 @@ function hincrby(c: CommandContext): void {
     : parseBigInteger(c.bytes, c.argStart(3), c.argEnd(3));
   if (increment !== increment && bigIncrement === null) return c.failNotInteger();
   const { hash } = c, found = hash.findForWrite(1);
-  if (found < 0) return;
+  if (found < 0 || !c.mayGrow()) return;
   const exists = found !== 0 && hash.findField(2);
   const sum = (exists ? hash.valueInteger() : 0) + increment;
   // The slow path handles numbers beyond 2^53 and values that are not integers.
@@ -65,7 +65,7 @@ function hincrbyfloat(c: CommandContext): void {
   if (increment === null) return c.reply.error(NOT_A_FLOAT);
   if (increment === INFINITE) return c.reply.error(INFINITE_INCREMENT);
   const { hash } = c, found = hash.findForWrite(1);
-  if (found < 0) return;
+  if (found < 0 || !c.mayGrow()) return;
   const text = found !== 0 && hash.findField(2) ? hash.valueCopy() : null;
   if (isPlain && (text === null || floatSum.add(text))) {
     return storeFloat(c, floatSum.write(hash.computed.bytes));

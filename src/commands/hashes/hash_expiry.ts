@@ -165,7 +165,7 @@ function hsetex(c: CommandContext): void {
   if (options === null) return;
   const { needsKey, needsFields, expiresAtMs, from, end } = options;
   const { hash, reply } = c, found = hash.findForWrite(1, true);
-  if (found < 0) return;
+  if (found < 0 || !c.mayGrow()) return;
   if (needsKey !== null && (found !== 0) !== needsKey) return reply.integer(0);
   for (let i = from; i < end && needsFields !== null; i += 2) {
     if ((found !== 0 && hash.findField(i)) !== needsFields) return reply.integer(0);

@@ -21,7 +21,7 @@ function setPairs(c: CommandContext, name: string): number {
   if ((c.argCount & 1) !== 0) return c.fail(wrongArity(name), -1);
   if (c.argCount === 4 && overwriteHintedField(c, 1, 2, 3)) return 0;
   const { hash } = c;
-  if (hash.findForWrite(1, true) < 0) return -1;
+  if (hash.findForWrite(1, true) < 0 || !c.mayGrow()) return -1;
   const pairs = (c.argCount - 2) >> 1;
   if (pairs > 1 && hash.overwritePairs(2, pairs)) {
     hash.commit("hset", 1);
@@ -55,7 +55,7 @@ function hmset(c: CommandContext): void {
 /** HSETNX key field value */
 function hsetnx(c: CommandContext): void {
   const { hash } = c, found = hash.findForWrite(1, true);
-  if (found < 0) return;
+  if (found < 0 || !c.mayGrow()) return;
   if (found !== 0 && hash.findField(2)) return c.reply.integer(0);
   const created = hash.set(1, 2, 3, KEEP_EXPIRY);
   hash.commit("hset", 1);

@@ -27,7 +27,7 @@ export function moveElement(c: CommandContext, fromHead: boolean, toHead: boolea
   if (found <= 0) return found === 0 ? NOTHING : STOPPED;
   list.list.seekEnd(fromHead);
   const element = list.copyElement();
-  if (list.findForWrite(2) < 0) return STOPPED;
+  if (list.findForWrite(2) < 0 || !list.mayGrow()) return STOPPED;
   if (element.length > RESERVED_ELEMENT_BYTES_MAX && !c.hasLogSpace(element.length)) return STOPPED;
   // Push before popping, so that rotating a one-element list keeps the key and its TTL.
   if (!list.pushCopy(2, element, toHead)) return STOPPED;

@@ -15,7 +15,7 @@ function linsert(c: CommandContext): void {
   const { list, reply } = c, isAfter = c.argIs(2, "AFTER");
   if (!isAfter && !c.argIs(2, "BEFORE")) return reply.error(SYNTAX);
   const found = list.findForWrite(1);
-  if (found < 0) return;
+  if (found < 0 || !list.mayGrow()) return;
   if (found === 0) return reply.integer(0);
   const position = findElement(c, 3, list.list.count);
   if (position < 0) return reply.integer(-1);

@@ -15,7 +15,7 @@ import { argPosition } from "../strings/string_ranges.ts";
 function pushCommand(isHead: boolean, createsKey: boolean) {
   return (c: CommandContext): void => {
     const { list } = c, found = list.findForWrite(1);
-    if (found < 0) return;
+    if (found < 0 || !list.mayGrow()) return;
     if (found === 0 && !createsKey) return c.reply.integer(0);
     if (list.push(1, 2, isHead)) c.reply.integer(list.list.count);
   };
@@ -84,7 +84,7 @@ function lindex(c: CommandContext): void {
 /** LSET key index element */
 function lset(c: CommandContext): void {
   const { list, reply } = c, found = list.findForWrite(1);
-  if (found < 0) return;
+  if (found < 0 || !c.mayGrow()) return;
   if (found === 0) return reply.error(NO_SUCH_KEY);
   const index = argPosition(c, 2), { count } = list.list;
   if (index !== index) return c.failNotInteger();

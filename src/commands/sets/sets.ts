@@ -10,7 +10,7 @@ import { replyMember } from "../../keyspace/set_access.ts";
 /** SADD key member [member ...] */
 function sadd(c: CommandContext): void {
   const { members } = c;
-  if (members.findForWrite(1) < 0 || !hasLogSpaceForNames(c)) return;
+  if (members.findForWrite(1) < 0 || !c.mayGrow() || !hasLogSpaceForNames(c)) return;
   const added = members.add(1, 2, c.argCount);
   members.commit("sadd", 1);
   if (added >= 0) c.reply.integer(added);
@@ -36,7 +36,7 @@ function smove(c: CommandContext): void {
     if (c.peek(2) !== 0 && c.type !== TYPE_SET) return c.reply.error(WRONG_TYPE);
     return c.reply.integer(isMember ? 1 : 0);
   }
-  if (members.findForWrite(2) < 0 || !hasLogSpaceForMove(c, 3)) return;
+  if (members.findForWrite(2) < 0 || !c.mayGrow() || !hasLogSpaceForMove(c, 3)) return;
   // Add before removing, because only adding can run out of memory.
   const added = members.add(2, 3, 4);
   members.commit(null, 2);

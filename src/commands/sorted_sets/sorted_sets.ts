@@ -82,7 +82,7 @@ export function changeScores(
   step: number,
 ): void {
   const { sortedSet } = c, found = sortedSet.findForWrite(1);
-  if (found < 0) return;
+  if (found < 0 || !c.mayGrow()) return;
   const increments = (options & INCREMENTS) !== 0;
   if (found === 0 && (options & XX) !== 0) {
     return increments ? c.reply.nil() : c.reply.integer(0);

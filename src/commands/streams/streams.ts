@@ -58,7 +58,7 @@ function xadd(c: CommandContext): void {
   }
   if (idKind !== 0 && idKind !== ANY_SEQ && id.isZero) return reply.error(errors.ID_ZERO);
   const found = access.findForWrite(1), { stream, content } = access;
-  if (found < 0) return;
+  if (found < 0 || !c.mayGrow()) return;
   if (found === 0 && noMkStream) return reply.nil();
   let name: MessageName | null = null;
   if (producerIndex !== 0) {

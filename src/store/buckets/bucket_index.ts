@@ -304,7 +304,7 @@ function drainChain(shard: Shard, bucket: number): number {
     if (base !== first) freeOverflow(shard, base);
     base = next;
   }
-  if (length > LONG_CHAIN_BUCKETS) shard.words[L.LONG_CHAINS]++;
+  if (length > LONG_CHAIN_BUCKETS) shard.counts[L.LONG_CHAINS]++;
   return count;
 }
 

@@ -65,9 +65,9 @@ export function sweepExpired(
     dueRef[due++] = ref;
   }
   // INFO and DBSIZE take no lock. Count first, so that a key that is gone has been counted.
-  shard.words[L.EXPIRED_COUNT] += due;
-  shard.words[L.EXPIRED_ACTIVELY] += due;
-  shard.words[L.EXPIRED_FIELDS_ACTIVELY] += elements;
+  shard.counts[L.EXPIRED_COUNT] += due;
+  shard.counts[L.EXPIRED_ACTIVELY] += due;
+  shard.counts[L.EXPIRED_FIELDS_ACTIVELY] += elements;
   const isObserved = shard.words[L.INTERESTS] !== 0;
   for (let i = 0; i < due; i++) {
     // A key whose last field has expired is reported as deleted, not as expired.

@@ -290,6 +290,8 @@ export class Evictor {
   #makeRoom(shard: Shard, tries: number, units: number): boolean {
     if (lazyFreeStep(shard, PARTS_PER_LOCK) > 0) return true;
     if (this.#choice.policy === NO_EVICTION || this.#isDiskReady) return false;
+    // Pages that are freed here would go to the backlog, and not to this write.
+    if (tries > 0 && this.#store.account.backlogUnits > 0) return false;
     if (hasFewCandidates(this.#store.shards, this.#choice.policy)) return false;
     if (
       this.#prefersOldestShard(shard) && this.#ages.isYoung(shard, this.#store.accessClock.tick)
@@ -354,11 +356,17 @@ export class Evictor {
     if (this.#choice.policy === NO_EVICTION || (isInTransaction && !this.#mayHoldExtra)) {
       return false;
     }
-    const pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
+    const { account, disk } = this.#store, pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
     // Evict nothing for a value that can never fit.
-    if (pages * L.PAGE_BYTES > this.#store.account.limitBytes) return false;
-    if (this.#store.disk.isOn) return this.#reclaimWithDisk(pages, isReserved, isInTransaction);
-    return this.#reclaimSparedLast(pages, isReserved, isInTransaction);
+    if (pages * L.PAGE_BYTES > account.limitBytes) return false;
+    account.toleratedUnits = account.backlogUnits;
+    try {
+      return disk.isOn
+        ? this.#reclaimWithDisk(pages, isReserved, isInTransaction)
+        : this.#reclaimSparedLast(pages, isReserved, isInTransaction);
+    } finally {
+      account.toleratedUnits = 0;
+    }
   }
 
   #reclaimWithDisk(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
@@ -416,7 +424,11 @@ export class Evictor {
   }
 
   #reclaim(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
-    const hasFew = hasFewCandidates(this.#store.shards, this.#choice.policy);
+    const { account, shards } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
+    // Within the limit, eviction can help only if all banks together lack the pages.
+    const hasPages = shards[0].banks.freePages >= pages;
+    if (hasPages && (isReserved ? account.reserve(units) : account.hasRoom(units))) return true;
+    const hasFew = hasFewCandidates(shards, this.#choice.policy);
     return mutating(() =>
       this.#reclaimFreeSlots(pages, isReserved, isInTransaction) ||
       (hasFew && this.#reclaimAcrossShards(pages, isReserved, isInTransaction)) ||
@@ -574,7 +586,7 @@ export class Evictor {
     for (let round = 0; round < rounds; round++) {
       const before = removed;
       let candidates = 0;
-      // Evict no more than is missing. If the account lacks nothing, the write's bank is full.
+      // Evict no more than is missing. If the account lacks nothing, the banks are full.
       const missingPages = Math.ceil(account.missingBytes(units) / L.PAGE_BYTES);
       let left = (missingPages > 0 ? Math.min(missingPages, pages) : pages) * L.PAGE_UNITS;
       for (let i = 0; i < shards.length && left > 0; i++) {
@@ -840,7 +852,7 @@ export class Evictor {
       }
       sink.removing(shard, ref, shard.buckets[slot]);
     }
-    if (hasExpired) shard.words[L.EXPIRED_COUNT]++;
+    if (hasExpired) shard.counts[L.EXPIRED_COUNT]++;
     else {
       this.#store.eviction[shard.number].noteEvicted();
       if (disk.isOn) cause ??= evictionCause(disk, shard, ref);

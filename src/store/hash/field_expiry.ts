@@ -57,7 +57,7 @@ export function reapSegment(
     index++;
   }
   S.setEarliest(i32, base, earliestMs);
-  shard.words[EXPIRED_FIELDS] += removed;
+  shard.counts[EXPIRED_FIELDS] += removed;
   return removed;
 }
 

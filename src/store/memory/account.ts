@@ -75,6 +75,8 @@ export class Account {
   overdraft: number = NO_OVERDRAFT;
   /** The client memory that does not lower this thread's limit, in units. */
   ignoredClientUnits = 0;
+  /** How far this thread may exceed the limit while it evicts for a write. See `backlogUnits`. */
+  toleratedUnits = 0;
   readonly #words: Int32Array<SharedArrayBuffer>;
   /**
    * This thread's reservation, in units. It already counts as used, so no other thread can take it.
@@ -232,6 +234,16 @@ export class Account {
     return Math.max(0, units) * ACCOUNT_UNIT_BYTES;
   }
 
+  /**
+   * The excess that is left from lowering the limit, or from loading. It may be gigabytes, so it is
+   * evicted in the background, and a write frees only what it needs itself.
+   */
+  get backlogUnits(): number {
+    const words = this.#words;
+    const units = Math.min(loadAcquire(words, ACCOUNT_USED), loadAcquire(words, ACCOUNT_PLANNED));
+    return Math.max(0, units - loadAcquire(words, ACCOUNT_LIMIT));
+  }
+
   /** The ceiling on used memory for a script or transaction. */
   get atomicLimitBytes(): number {
     return this.#overdrawnLimit(ATOMIC_OVERDRAFT) * ACCOUNT_UNIT_BYTES;
@@ -261,7 +273,7 @@ export class Account {
   }
 
   #threadLimit(): number {
-    const limit = this.#limit() + loadAcquire(this.#words, ACCOUNT_LENT);
+    const limit = this.#limit() + loadAcquire(this.#words, ACCOUNT_LENT) + this.toleratedUnits;
     if (this.overdraft === NO_OVERDRAFT) return limit;
     return Math.max(limit - Math.max(0, this.#lentUnits), this.#overdrawnLimit(this.overdraft));
   }

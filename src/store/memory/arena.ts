@@ -262,7 +262,7 @@ export function evacuate(
     else linkRemoteSlot(anchorOf(bank, from), toBank, to);
     freeSlotIn(bank, from);
     endMutation();
-    words[L.RECORDS_MOVED]++;
+    shard.counts[L.RECORDS_MOVED]++;
     moves++;
   }
   return seen;

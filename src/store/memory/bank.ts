@@ -257,6 +257,13 @@ export class Banks {
     return this.pageMask - this.usedOf(bank);
   }
 
+  /** The sum of `freeOf()` over all banks. */
+  get freePages(): number {
+    let pages = 0;
+    for (let bank = 0; bank < this.count; bank++) pages += this.freeOf(bank);
+    return pages;
+  }
+
   /** Returns the number of pages that have ever been allocated. */
   touchedOf(bank: number): number {
     return this.#taken[bank * this.#words + HIGH_WATER_AT];

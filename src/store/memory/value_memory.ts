@@ -37,8 +37,8 @@ function dropParts(shard: Shard, ref: number): void {
   const { words } = shard, first = words[L.LAZY_FREE_HEAD];
   valueTypeOf(shard, ref).dropParts(shard, ref);
   if (words[L.LAZY_FREE_HEAD] === first) return;
-  if (first === 0) words[L.LAZY_VALUES_FREED] = words[L.LAZY_VALUES];
-  words[L.LAZY_VALUES]++;
+  if (first === 0) shard.counts[L.LAZY_VALUES_FREED] = shard.counts[L.LAZY_VALUES];
+  shard.counts[L.LAZY_VALUES]++;
 }
 
 /** Lazily frees about `partsMax` parts, and returns how many. Requires the write lock. */
