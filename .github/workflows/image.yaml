@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: docker build --tag mayfly .
 
       - name: The server answers in a container
@@ -29,7 +29,7 @@ jobs:
           test "$(docker inspect --format '{{.State.ExitCode}}' mayfly)" = 0
 
       - name: Scan the image for known vulnerabilities
-        uses: aquasecurity/trivy-action@57a97c7e7821a5776cebc9bb87c984fa69cba8f1 # v0.35.0
+        uses: aquasecurity/trivy-action@ed142fd0673e97e23eac54620cfb913e5ce36c25 # v0.36.0
         with:
           image-ref: mayfly
           severity: CRITICAL,HIGH
@@ -37,7 +37,7 @@ jobs:
           exit-code: "1"
 
       - name: Create a temporary cluster
-        uses: helm/kind-action@v1.12.0
+        uses: helm/kind-action@v1.14.0
 
       - name: The manifests work there
         run: |

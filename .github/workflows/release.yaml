@@ -8,6 +8,9 @@ permissions:
   contents: read
 
 jobs:
+  tests:
+    uses: ./.github/workflows/everything.yaml
+
   executables:
     strategy:
       matrix:
@@ -20,7 +23,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: npx --yes deno@2.9.6 task compile
       - name: The executable runs with default settings
         run: npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts dist/mayfly serve
@@ -28,20 +31,20 @@ jobs:
         shell: bash
         env:
           NAME: ${{ matrix.name }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.name }}
           path: ${{ matrix.name }}
 
   release:
-    needs: executables
+    needs: [tests, executables]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v8
         with:
           path: executables
           merge-multiple: true
@@ -52,15 +55,15 @@ jobs:
           GH_TOKEN: ${{ github.token }}
 
   npm:
-    needs: executables
+    needs: [tests, executables]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: read
       id-token: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
         with:
           node-version: 22
       - run: |

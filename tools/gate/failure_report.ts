@@ -10,6 +10,20 @@ export function failureReport(output: string): string {
   return errors === -1 ? output : output.slice(errors);
 }
 
+/** Returns the titles of the test and steps that had started last, and not ended, or "". */
+export function unfinishedTest(output: string): string {
+  let titles: string[] = [];
+  for (
+    const [, indent, title, result] of output.matchAll(
+      /^( *)(.+?) \.\.\.( ok| FAILED| ignored|$)/gm,
+    )
+  ) {
+    titles = titles.slice(0, indent.length / 2);
+    if (result === "") titles.push(title);
+  }
+  return titles.join(" > ");
+}
+
 const SUMMARY_TESTS_MAX = 3;
 const SUMMARY_LINE_LENGTH_MAX = 200;
 

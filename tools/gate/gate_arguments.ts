@@ -2,6 +2,7 @@
 
 import { parseArgs } from "node:util";
 import { MODES, type Selection } from "./gate_steps.ts";
+import { SHARE_COUNT, shareOfCommit } from "./long_shares.ts";
 
 const HELP = `usage: deno task ${MODES.join("|")} [PATH...] [OPTIONS]
 
@@ -15,6 +16,9 @@ const HELP = `usage: deno task ${MODES.join("|")} [PATH...] [OPTIONS]
   PATH                run only the test files whose path contains this text
   --filter TEXT       run only the tests whose title contains TEXT, or matches /REGEX/
   --jobs N            run N steps at a time, except those that run alone
+  --share N|commit    run only the core of test:long, and share 1 to ${SHARE_COUNT} of the rest
+  --thorough          lengthen the random loops and the time limits
+  --record            save the time of each step, for later runs to plan with; needs sh
   --list              print the selected steps without running them
   --verbose           print a line for every step
   --require-programs  fail, instead of skipping, when a test needs a missing program
@@ -23,6 +27,7 @@ MAYFLY_TEST_SEED=random draws a fresh seed for the randomized tests; a number re
 
 export interface GateArguments extends Selection {
   readonly jobs: number | undefined;
+  readonly record: boolean;
   readonly list: boolean;
   readonly verbose: boolean;
   readonly requirePrograms: boolean;
@@ -47,6 +52,9 @@ function parse(args: readonly string[]): GateArguments {
     options: {
       filter: { type: "string" },
       jobs: { type: "string" },
+      share: { type: "string" },
+      thorough: { type: "boolean", default: false },
+      record: { type: "boolean", default: false },
       list: { type: "boolean", default: false },
       verbose: { type: "boolean", default: false },
       "require-programs": { type: "boolean", default: false },
@@ -57,13 +65,28 @@ function parse(args: readonly string[]): GateArguments {
   if (values.jobs !== undefined && !/^[1-9]\d*$/.test(values.jobs)) {
     throw new Error(`--jobs takes a positive integer: received ${values.jobs}`);
   }
+  if (values.share !== undefined && (mode !== "test:long" || paths.length > 0)) {
+    throw new Error("--share applies only to test:long, without paths");
+  }
+  if (values.record && (values.thorough || values.filter !== undefined)) {
+    throw new Error("--record needs whole files at their usual length");
+  }
   return {
     mode,
     paths: paths.map((path) => path.replaceAll("\\", "/").replace(/^\.\//, "")),
     title: values.filter,
     jobs: values.jobs === undefined ? undefined : Number(values.jobs),
+    share: values.share === undefined ? undefined : parseShare(values.share),
+    isThorough: values.thorough,
+    record: values.record,
     list: values.list,
     verbose: values.verbose,
     requirePrograms: values["require-programs"],
   };
+}
+
+function parseShare(text: string): number {
+  if (text === "commit") return shareOfCommit();
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= SHARE_COUNT) return Number(text);
+  throw new Error(`--share takes "commit" or 1 to ${SHARE_COUNT}: received ${text}`);
 }

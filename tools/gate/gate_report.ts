@@ -1,12 +1,12 @@
 // Collects the results of the test runner's steps and formats its closing report.
 
-import { failureReport, failureSummary } from "./failure_report.ts";
+import { failureReport, failureSummary, unfinishedTest } from "./failure_report.ts";
 import type { Step } from "./gate_steps.ts";
 import { junitTotals } from "./junit_totals.ts";
 import type { StepOutcome } from "./step_process.ts";
 import { installAdvice } from "./test_programs.ts";
 
-const SLOWEST_COUNT = 5;
+const SLOWEST_COUNT = 10;
 const LAST_LINES_COUNT = 8;
 
 export interface ReportOptions {
@@ -80,7 +80,12 @@ export class GateReport {
     if (totals.failed > 0) {
       const lastLines = timedOut ? output.trimEnd().split("\n").slice(-LAST_LINES_COUNT) : [];
       const details = [...totals.problems, ...timedOut ? lastLines : [failureReport(output)]];
-      this.fail(name, details.join("\n"), totals.failed);
+      const hung = timedOut ? unfinishedTest(output) : "";
+      this.fail(
+        hung === "" ? name : `${name}: timed out in "${hung}"`,
+        details.join("\n"),
+        totals.failed,
+      );
     }
     const count = totals.skipped.length;
     if (count === 0) return;

@@ -1,7 +1,9 @@
 // The steps of each test task: static checks, tests and benchmarks.
 
+import { selectShare } from "./long_shares.ts";
+import { type StepTime, type StepTimes, UNKNOWN_TIME } from "./step_times.ts";
 import type { Suite, TestFile } from "./test_suites.ts";
-import { testVariants } from "./test_variants.ts";
+import { testVariants, THOROUGH_LOOPS } from "./test_variants.ts";
 
 export const MODES = ["check", "quick", "test", "test:long", "test:all", "ok"] as const;
 export type Mode = (typeof MODES)[number];
@@ -14,6 +16,9 @@ export interface Selection {
   readonly title: string | undefined;
   /** The I/O back ends that work on this machine, other than the default. */
   readonly otherBackends?: readonly string[];
+  /** Limits the long suite to its core and this share of the rest. */
+  readonly share?: number | undefined;
+  readonly isThorough?: boolean;
 }
 
 /** One Deno process. A `tests` step is counted test by test, any other step as one test. */
@@ -23,9 +28,12 @@ export interface Step {
   readonly tests: boolean;
   /** True if no other step may run at the same time. */
   readonly isAlone: boolean;
+  readonly time: StepTime;
   readonly timeoutMs: number;
   readonly env: Readonly<Record<string, string>>;
 }
+
+type UntimedStep = Omit<Step, "time" | "timeoutMs">;
 
 interface Task {
   readonly hasChecks: boolean;
@@ -45,11 +53,11 @@ const TASKS: Readonly<Record<Mode, Task>> = {
   ok: { hasChecks: true, suites: ["test", "long"] },
 };
 
-/**
- * A step's time limit, to catch hangs. It is several times what the slowest step takes on two busy
- * cores.
- */
-const TIMEOUT_MS = 900_000;
+/** A step hangs if it takes this many times its recorded time, within the next two limits. */
+const TIMEOUT_FACTOR = 10;
+const TIMEOUT_MS_MIN = 240_000;
+const TIMEOUT_MS_MAX = 900_000;
+const THOROUGH_TIMEOUT_MS = 2_700_000;
 
 /**
  * End-to-end tests and benchmarks have their own dependency list, so that the server does not
@@ -70,15 +78,40 @@ const BENCHMARKS = [
   plainStep("bench:peers", ["run", "-A", CONFIG, "bench/peers/main.ts"], TOY_ENV),
   plainStep("bench:growth", ["run", "-A", CONFIG, "bench/growth/main.ts"], TOY_ENV),
   plainStep("bench:commands", ["run", "-A", CONFIG, "bench/commands/main.ts"], TOY_ENV),
+  plainStep("bench:large", ["run", "-A", CONFIG, "bench/large/main.ts"], TOY_ENV),
   plainStep("bench:threads", ["run", "-A", CONFIG, "bench/threads/main.ts"], TOY_ENV),
 ];
 
 /**
- * Returns the selected steps in starting order. A path or title filter skips the static checks and
+ * Returns the selected steps, longest first. A path or title filter skips the static checks and
  * the benchmarks. Throws if a path matches no file of the task, because a typo must not look like a
  * pass.
  */
-export function gateSteps(selection: Selection, files: readonly TestFile[]): Step[] {
+export function gateSteps(
+  selection: Selection,
+  files: readonly TestFile[],
+  times: StepTimes = new Map(),
+): Step[] {
+  const { mode, share, isThorough } = selection;
+  const steps = selectSteps(selection, files).map((step): Step => {
+    const time = times.get(step.name) ?? UNKNOWN_TIME;
+    if (isThorough) {
+      const env = { ...step.env, ...THOROUGH_LOOPS[step.name] };
+      return { ...step, time, env, timeoutMs: THOROUGH_TIMEOUT_MS };
+    }
+    const timeoutMs = Math.max(TIMEOUT_MS_MIN, time.seconds * 1000 * TIMEOUT_FACTOR);
+    return { ...step, time, timeoutMs: Math.min(TIMEOUT_MS_MAX, timeoutMs) };
+  }).sort((a, b) => b.time.seconds - a.time.seconds);
+  // In a fresh clone, unit tests can run while the other tests' packages are downloaded.
+  if (mode === "test") steps.sort((a, b) => Number(needsServers(a)) - Number(needsServers(b)));
+  return share === undefined ? steps : selectShare(steps, share);
+}
+
+export function needsServers({ args }: Step): boolean {
+  return args.includes(CONFIG);
+}
+
+function selectSteps(selection: Selection, files: readonly TestFile[]): UntimedStep[] {
   const { mode, paths, title, otherBackends = [] } = selection;
   const { hasChecks, suites, folder = "" } = TASKS[mode];
   const selected = files.filter(({ path }) =>
@@ -99,10 +132,8 @@ export function gateSteps(selection: Selection, files: readonly TestFile[]): Ste
     const hint = other === undefined ? "" : `; \`deno task test:all ${part}\` runs ${other.path}`;
     throw new Error(`no test file of \`${mode}\` matches "${part}"${hint}`);
   }
-  // Unit tests come first, because they can run while the other tests' packages are downloaded.
-  const ordered = inTask.toSorted((a, b) => Number(isUnit(b)) - Number(isUnit(a)));
   const tests = [
-    ...Map.groupBy(ordered, groupOf).values().map((group) => testStep(group, title)),
+    ...Map.groupBy(inTask, groupOf).values().map((group) => testStep(group, title)),
     ...repeated.map(({ variant: { name, env }, ...file }) => ({
       ...testStep([file], title),
       name: `${file.path} (${name})`,
@@ -123,7 +154,7 @@ function groupOf(file: TestFile): string {
   return isShared ? file.path.split("/", 3).join("/") : file.path;
 }
 
-function testStep(files: readonly TestFile[], title: string | undefined): Step {
+function testStep(files: readonly TestFile[], title: string | undefined): UntimedStep {
   const [first] = files, isGroup = files.length > 1;
   const args = [
     ...["test", "-A", "--no-check"],
@@ -136,6 +167,6 @@ function testStep(files: readonly TestFile[], title: string | undefined): Step {
   return { ...plainStep(name, args), tests: true, isAlone: first.isAlone };
 }
 
-function plainStep(name: string, args: readonly string[], env: Step["env"] = {}): Step {
-  return { name, args, tests: false, isAlone: false, timeoutMs: TIMEOUT_MS, env };
+function plainStep(name: string, args: readonly string[], env: Step["env"] = {}): UntimedStep {
+  return { name, args, tests: false, isAlone: false, env };
 }

@@ -4,12 +4,13 @@
 import { parseSeed, SEED_VARIABLE } from "./seed_variable.ts";
 import { type GateArguments, readGateArguments } from "./gate_arguments.ts";
 import { GateReport } from "./gate_report.ts";
-import { CONFIG, gateSteps, type Step } from "./gate_steps.ts";
+import { CONFIG, gateSteps, needsServers, type Step } from "./gate_steps.ts";
 import { ROOT } from "../build/runtime_flags.ts";
 import { serverEntry, TEST_ENTRY_VARIABLE } from "../build/server_entry.ts";
 import { findOtherBackends } from "./other_backends.ts";
-import { killRunningSteps, runStep } from "./step_process.ts";
+import { cpuSecondsOf, killRunningSteps, runStep } from "./step_process.ts";
 import { runScheduled } from "./step_schedule.ts";
+import { readStepTimes, writeStepTimes } from "./step_times.ts";
 import { HASH_SEED_VARIABLE } from "../../src/runtime/hash_seed.ts";
 import { findTestFiles } from "./test_suites.ts";
 
@@ -20,6 +21,8 @@ const INSTALL_TIMEOUT_MS = 3_600_000;
 const IS_TERMINAL = Deno.stdout.isTerminal();
 const PROGRESS_INTERVAL_MS = IS_TERMINAL ? 500 : 10_000;
 const ERASE_LINE = IS_TERMINAL ? "\r\x1b[K" : "";
+
+const times = readStepTimes();
 
 function print(line: string): void {
   console.log("%s", ERASE_LINE + line);
@@ -55,6 +58,9 @@ async function runSteps(
   const seed = String(parseSeed(Deno.env.get(SEED_VARIABLE)));
   const jobs = options.jobs ?? DEFAULT_JOBS, running = new Set<string>();
   print(`${options.mode}: ${steps.length} steps, ${jobs} at a time, ${SEED_VARIABLE}=${seed}`);
+  if (options.share !== undefined) {
+    print(`repeat with: ${SEED_VARIABLE}=${seed} deno task test:long --share ${options.share}`);
+  }
   const startedAtMs = performance.now();
   const secondsSince = (atMs: number) => (performance.now() - atMs) / 1000;
   let done = 0;
@@ -64,7 +70,6 @@ async function runSteps(
     printProgress(`[${done}/${steps.length}] ${elapsed} s, ${report.failed} failed: ${names}`);
   }, PROGRESS_INTERVAL_MS);
 
-  const needsServers = ({ args }: Step) => args.includes(CONFIG);
   let prepared: Promise<string | null> | null = null;
   if (steps.some(needsServers)) {
     const name = "packages and bundle";
@@ -81,12 +86,15 @@ async function runSteps(
     const junitPath = `${folder}/${steps.indexOf(step)}.xml`, stepStartedAtMs = performance.now();
     const args = step.tests ? step.args.toSpliced(1, 0, `--junit-path=${junitPath}`) : step.args;
     running.add(step.name);
-    const outcome = await runStep(args, { ...step.env, ...env }, step.timeoutMs);
+    const outcome = await runStep(args, { ...step.env, ...env }, step.timeoutMs, options.record);
     running.delete(step.name);
     done++;
     const junit = await Deno.readTextFile(junitPath).catch(() => null);
     const seconds = secondsSince(stepStartedAtMs);
     const passed = report.add(step, { ...outcome, junit, seconds });
+    if (passed && options.record) {
+      times.set(step.name, { seconds, cpuSeconds: cpuSecondsOf(outcome) });
+    }
     if (passed && !options.verbose) return;
     print(`${passed ? "ok    " : "FAILED"} ${step.name} (${seconds.toFixed(1)} s)`);
   });
@@ -101,10 +109,11 @@ async function main(): Promise<never> {
     Deno.exit(options.isHelp ? 0 : 2);
   }
   Deno.chdir(ROOT);
+  const otherBackends = findOtherBackends();
   let steps: Step[];
   try {
     parseSeed(Deno.env.get(SEED_VARIABLE));
-    steps = gateSteps({ ...options, otherBackends: findOtherBackends() }, findTestFiles(ROOT));
+    steps = gateSteps({ ...options, otherBackends }, findTestFiles(ROOT), times);
   } catch (error) {
     console.log(`cannot run the tests: ${(error as Error).message}`);
     Deno.exit(2);
@@ -134,6 +143,10 @@ async function main(): Promise<never> {
   }
   try {
     await runSteps(steps, options, report, folder);
+    if (options.record) {
+      const all = { mode: "ok", paths: [], title: undefined, otherBackends } as const;
+      writeStepTimes(times, gateSteps(all, findTestFiles(ROOT)).map(({ name }) => name));
+    }
   } catch (error) {
     report.fail("the test runner", Deno.inspect(error));
   }

@@ -12,19 +12,29 @@ const OUTPUT_BYTES_MAX = 8 << 20;
 
 const IS_WINDOWS = Deno.build.os === "windows";
 
+/** Runs its arguments, and then prints their CPU time, which includes that of their children. */
+const TIMED_SHELL = [
+  "sh",
+  "-c",
+  '"$@"; status=$?; echo; echo CPU time:; times; exit $status',
+  "sh",
+];
+
 const running = new Set<number>();
 
 /**
  * Runs Deno with `args` and the extra variables in `env`. After `timeoutMs`, kills it and all its
- * children. A failing step does not throw.
+ * children. A failing step does not throw. With `isTimed`, `cpuSecondsOf()` accepts the outcome.
  */
 export async function runStep(
   args: readonly string[],
   env: Readonly<Record<string, string>>,
   timeoutMs: number,
+  isTimed = false,
 ): Promise<StepOutcome> {
-  const child = new Deno.Command(Deno.execPath(), {
-    args: [...args],
+  const [program, ...rest] = [...isTimed ? TIMED_SHELL : [], Deno.execPath(), ...args];
+  const child = new Deno.Command(program, {
+    args: rest,
     env: { ...env, NO_COLOR: "1" },
     stdin: "null",
     stdout: "piped",
@@ -54,6 +64,14 @@ export async function runStep(
   const text = await new Blob(collected as BlobPart[]).text();
   const cut = budget.bytes <= 0 ? `\n[output cut after ${OUTPUT_BYTES_MAX} bytes]\n` : "";
   return { exitCode: status.code, output: text + cut, timedOut };
+}
+
+export function cpuSecondsOf({ output }: StepOutcome): number {
+  const times = output.slice(output.lastIndexOf("CPU time:")).matchAll(/(\d+)m([\d.]+)s/g);
+  return times.reduce(
+    (sum, [, minutes, seconds]) => sum + Number(minutes) * 60 + Number(seconds),
+    0,
+  );
 }
 
 /** Kills every running step, for the runner's signal handlers. */

@@ -1,4 +1,4 @@
-// The test files that `test:long` repeats in another environment.
+// The test files that `test:long` repeats in another environment, or lengthens on request.
 
 export interface Variant {
   readonly name: string;
@@ -51,12 +51,31 @@ const BARRIER_TESTS = testsIn("sim", [
   "waiting",
 ]);
 
+/** Repeated with all elements outside their home bank, as otherwise only those of huge keys are. */
+const REMOTE_PART_TESTS = [
+  ...testsIn("contract", ["commands", "generated_calls", "hash_fields"]),
+  ...testsIn("fuzz", ["command_fuzz"]),
+  ...testsIn("sim", ["hash", "lazy_free", "log_of_lists", "log_of_sorted_sets", "log_of_streams"]),
+  ...testsIn("sim", ["long_fields", "long_names", "set", "sorted_set", "stream"]),
+];
+
+/** The length of each random loop that is longer with `--thorough`. */
+export const THOROUGH_LOOPS: Readonly<Record<string, Variant["env"]>> = {
+  "tests/contract/fuzz_test.ts": { MAYFLY_FUZZ_RUNS: "1500" },
+  "tests/crash/disk_cache_crash_test.ts": { MAYFLY_DISK_CRASHES: "1000" },
+  "tests/crash/kill_test.ts": { MAYFLY_CRASH_ROUNDS: "50" },
+  "tests/crash/missing_keys_test.ts": { MAYFLY_TRAFFIC_SCALE: "3" },
+  "tests/e2e/proxy/overlapping_batches_test.ts": { MAYFLY_PROXY_BATCHES: "2000" },
+  "tests/e2e/tcp/protocol_fuzz_test.ts": { MAYFLY_FUZZ_MS: "15000" },
+};
+
 /** `otherBackends` are the I/O back ends that work on this machine, other than the default. */
 export function testVariants(otherBackends: readonly string[]): Variant[] {
   const platform = `${Deno.build.os}-aarch64`;
   return [
     { name: "public runtime", env: { MAYFLY_PUBLIC_RUNTIME: "yes" }, paths: PUBLIC_RUNTIME_TESTS },
     { name: "arm64 barriers", env: { MAYFLY_TEST_PLATFORM: platform }, paths: BARRIER_TESTS },
+    { name: "remote parts", env: { MAYFLY_TEST_REMOTE_PARTS: "yes" }, paths: REMOTE_PART_TESTS },
     {
       name: "more batches",
       env: { MAYFLY_PROXY_BATCHES: "1000" },

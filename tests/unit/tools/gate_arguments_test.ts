@@ -8,6 +8,9 @@ const DEFAULTS = {
   paths: [],
   title: undefined,
   jobs: undefined,
+  share: undefined,
+  isThorough: false,
+  record: false,
   list: false,
   verbose: false,
   requirePrograms: false,
@@ -20,6 +23,7 @@ Deno.test("readGateArguments() takes a task without options", () => {
 Deno.test("readGateArguments() takes paths, a title filter and options in any order", () => {
   const args = ["test", ".\\tests\\e2e", "--filter", "GET", "tls", "--jobs=2", "--verbose"];
   assert.deepEqual(readGateArguments([...args, "--require-programs"]), {
+    ...DEFAULTS,
     mode: "test",
     paths: ["tests/e2e", "tls"],
     title: "GET",
@@ -42,6 +46,9 @@ Deno.test("readGateArguments() names a bad argument instead of running everythin
   const cases = [
     [["test", "--fast"], "--fast"],
     [["test", "--jobs", "0"], "received 0"],
+    [["test:long", "--share", "99"], "received 99"],
+    [["test", "--share", "1"], "only to test:long"],
+    [["test", "--record", "--thorough"], "usual length"],
     [["fast"], "received fast"],
     [[], "received nothing"],
   ] as const;

@@ -8,7 +8,15 @@ import {
 } from "../../../tools/gate/gate_report.ts";
 import { installAdvice } from "../../../tools/gate/test_programs.ts";
 
-const STEP = { name: "a_test.ts", args: [], tests: true, isAlone: false, timeoutMs: 1, env: {} };
+const STEP = {
+  name: "a_test.ts",
+  args: [],
+  tests: true,
+  isAlone: false,
+  time: { seconds: 1, cpuSeconds: 1 },
+  timeoutMs: 1,
+  env: {},
+};
 
 function result(bodies: string[], rest: Partial<StepResult> = {}): StepResult {
   const cases = bodies.map((body, i) => `<testcase name="t${i}" classname="a">${body}</testcase>`);

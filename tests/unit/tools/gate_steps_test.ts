@@ -3,8 +3,10 @@
 import assert from "node:assert/strict";
 import { gateSteps, type Mode } from "../../../tools/gate/gate_steps.ts";
 import { ROOT } from "../../../tools/build/runtime_flags.ts";
+import { CORE, SHARE_COUNT, shareOfCommit } from "../../../tools/gate/long_shares.ts";
+import { readStepTimes, UNKNOWN_TIME } from "../../../tools/gate/step_times.ts";
 import { runScheduled } from "../../../tools/gate/step_schedule.ts";
-import { testVariants } from "../../../tools/gate/test_variants.ts";
+import { testVariants, THOROUGH_LOOPS } from "../../../tools/gate/test_variants.ts";
 import { findTestFiles, type TestFile, testFile } from "../../../tools/gate/test_suites.ts";
 
 const UNIT = "tests/unit/a_test.ts", E2E = "tests/e2e/b_test.ts", SIM = "tests/sim/c_test.ts";
@@ -19,18 +21,25 @@ function names(mode: Mode, paths: string[] = [], title?: string): string[] {
   return gateSteps({ mode, paths, title }, FILES).map(({ name }) => name);
 }
 
-Deno.test("gateSteps() gives each task its suites, unit tests first", () => {
+Deno.test("gateSteps() gives each task its suites", () => {
   assert.deepEqual(names("check"), CHECKS);
   assert.deepEqual(names("quick"), [...CHECKS, UNIT]);
   assert.deepEqual(names("test"), [UNIT, E2E]);
   assert.deepEqual(names("test:long"), [SIM]);
-  assert.deepEqual(names("test:all"), [UNIT, E2E, SIM]);
-  const benchmarks = ["bench", "bench:peers", "bench:growth", "bench:commands", "bench:threads"];
-  assert.deepEqual(names("ok"), [...CHECKS, UNIT, E2E, SIM, ...benchmarks]);
+  assert.deepEqual(names("test:all"), [E2E, SIM, UNIT]);
+  const benchmarks = [
+    "bench",
+    "bench:peers",
+    "bench:growth",
+    "bench:commands",
+    "bench:large",
+    "bench:threads",
+  ];
+  assert.deepEqual(names("ok"), [...CHECKS, E2E, SIM, UNIT, ...benchmarks]);
 });
 
 Deno.test("gateSteps() runs only tests under a filter", () => {
-  assert.deepEqual(names("ok", ["e2e", "a_test"]), [UNIT, E2E]);
+  assert.deepEqual(names("ok", ["e2e", "a_test"]), [E2E, UNIT]);
   const [step, ...others] = gateSteps({ mode: "quick", paths: [], title: "GET" }, FILES);
   assert.ok(step.args.includes("--filter=GET"));
   assert.deepEqual(others, []);
@@ -99,7 +108,7 @@ Deno.test("gateSteps() runs a folder's unit tests in one process, unless they ar
 });
 
 Deno.test("runScheduled() runs each step once, and nothing beside a step that runs alone", async () => {
-  const steps = [..."aBcdEf"].map((name) => ({ name, isAlone: name < "a" }));
+  const steps = [..."aBcdEf"].map((name) => ({ name, isAlone: name < "a", time: UNKNOWN_TIME }));
   const running = new Set<string>(), seen: string[] = [];
   await runScheduled(steps, 2, async ({ name }) => {
     seen.push([...running.add(name)].join(""));
@@ -128,4 +137,50 @@ Deno.test("gateSteps() type-checks only the source, and lints everything", () =>
   const argsOf = (step: string) => steps.find(({ name }) => name === step)!.args;
   assert.deepEqual(argsOf("types"), ["check", "--quiet", "src"]);
   assert.deepEqual(argsOf("lint"), ["lint"]);
+});
+
+const LONG = { mode: "test:long", paths: [], title: undefined } as const;
+
+Deno.test("every share has the core, and the shares have each other long step once", () => {
+  const files = findTestFiles(ROOT), times = readStepTimes(), seen = [...CORE];
+  for (let hash = 0; hash < SHARE_COUNT; hash++) {
+    const steps = gateSteps({ ...LONG, share: shareOfCommit(`abcdef${hash}`) }, files, times);
+    const rest = steps.map(({ name }) => name).filter((name) => !CORE.includes(name));
+    assert.equal(steps.length - rest.length, CORE.length);
+    const seconds = steps.map(({ time }) => time.seconds);
+    assert.deepEqual(seconds, seconds.toSorted((a, b) => b - a), "longest first");
+    seen.push(...rest);
+  }
+  assert.deepEqual(seen.sort(), gateSteps(LONG, files).map(({ name }) => name).sort());
+});
+
+Deno.test("a thorough run sets variables that its files read", () => {
+  const steps = gateSteps({ ...LONG, isThorough: true }, findTestFiles(ROOT));
+  for (const [path, env] of Object.entries(THOROUGH_LOOPS)) {
+    assert.deepEqual(steps.find(({ name }) => name === path)?.env, env);
+    assert.ok(Deno.readTextFileSync(ROOT + path).includes(`"${Object.keys(env)}"`), path);
+  }
+});
+
+Deno.test("runScheduled() overlaps more steps if they mostly wait", async () => {
+  const steps = Array(9).fill({ isAlone: false, time: { seconds: 10, cpuSeconds: 1 } });
+  let running = 0, runningMax = 0;
+  await runScheduled(steps, 2, async () => {
+    runningMax = Math.max(runningMax, ++running);
+    await new Promise((resolve) => setTimeout(resolve));
+    running--;
+  });
+  assert.equal(runningMax, 4);
+});
+
+Deno.test("the contributor's guide has long tests for every folder of the source", () => {
+  const guide = Deno.readTextFileSync(`${ROOT}.github/CONTRIBUTING.md`);
+  const rows = [...guide.matchAll(/^\| (`.+`) \| `(.+)` \|/gm)];
+  const folders = [...Deno.readDirSync(`${ROOT}src`)].filter(({ isDirectory }) => isDirectory);
+  assert.deepEqual(
+    rows.flatMap((row) => row[1].match(/\w+/g)).sort(),
+    folders.map(({ name }) => name).sort(),
+  );
+  const paths = rows.flatMap((row) => row[2].split(" "));
+  assert.doesNotThrow(() => gateSteps({ ...LONG, paths }, findTestFiles(ROOT)));
 });
