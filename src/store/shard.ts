@@ -3,7 +3,7 @@ import { MAPPED_BYTES_MIN } from "../bytes/mapped_bytes.ts";
 import { type AccessClock, ADDED_PER_REPORT } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
 import { windowWords } from "./eviction/admission_window.ts";
-import type { Banks, ShardBank } from "./memory/bank.ts";
+import type { Banks } from "./memory/bank.ts";
 import type { ChangeListeners } from "./change_listeners.ts";
 import { sketchBlocksMax, sketchEnd } from "./eviction/frequency_sketch.ts";
 import * as L from "./layout.ts";
@@ -72,6 +72,16 @@ export function createShardMemories(count: number, reachBytes: number): ShardMem
     }
   }
   return shards;
+}
+
+/** One shard's view of a bank. References that are stored in it lead to the shard's home bank. */
+export interface ShardBank {
+  readonly i32: Int32Array<SharedArrayBuffer>;
+  readonly u8: Uint8Array<SharedArrayBuffer>;
+  readonly view: DataView<SharedArrayBuffer>;
+  readonly shard: Shard;
+  readonly number: number;
+  readonly firstPage: number;
 }
 
 /** The keys that one version of the cache rules protects from eviction. */

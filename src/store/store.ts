@@ -110,7 +110,7 @@ export {
   outsideName,
   stubHash,
 } from "./memory/outside_name.ts";
-export type { ShardBank } from "./memory/bank.ts";
+export type { ShardBank } from "./shard.ts";
 export { isBlockLength, pinAt } from "./memory/outside_value.ts";
 export { mutating };
 export { setDeadlines, setTransient } from "./deadlines.ts";

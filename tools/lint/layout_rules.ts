@@ -147,6 +147,7 @@ const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "
  * may import them, even ROOT_LEAVES.
  */
 const PORTABILITY_FILES: readonly string[] = [
+  "environment.ts",
   "hash_seed.ts",
   "file_table.ts",
   "late_import.ts",

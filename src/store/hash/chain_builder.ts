@@ -2,7 +2,7 @@
 //
 // A split or merge builds the new chain first and then swaps it in, so running out of memory leaves
 // the hash unchanged.
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import {
   allocateDataPart,
   freePart,
@@ -13,7 +13,6 @@ import {
   payloadBase,
   setNextPart,
 } from "../memory/part.ts";
-import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 
 /** A new part gets an eighth more space than its contents need, because it will soon grow. */

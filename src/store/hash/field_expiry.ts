@@ -2,14 +2,13 @@
 // becomes empty.
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { EXPIRED_FIELDS, LISTENERS } from "../layout.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as D from "./directory.ts";
 import { isSparse, merge } from "./large_hash.ts";
 import { isOutsideName, outsideName } from "../memory/outside_name.ts";
 import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { dropField } from "./outside_fields.ts";
-import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 
 /** Segments of a large hash per sweep: about 100 µs if all their fields have expired. */

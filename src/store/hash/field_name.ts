@@ -1,6 +1,6 @@
 // The field name of a lookup, with the tag and length bits that its slot must match.
 import { compareOutside, referenceOf, stubHash } from "../memory/outside_name.ts";
-import type { ShardBank } from "../memory/bank.ts";
+import type { ShardBank } from "../shard.ts";
 
 /** The bit positions of the name's tag and length in a slot. */
 export const TAG_SHIFT = 12;

@@ -3,7 +3,7 @@ import { freeSlot } from "../memory/arena.ts";
 import { type KeyRange, prepareRecord } from "../entries.ts";
 import * as L from "../layout.ts";
 import { hasParts, typeOf, valueBytesOf, valueStartOf } from "../record.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import * as D from "./directory.ts";
 import {
   allocateDataPart,
@@ -18,7 +18,6 @@ import { copyWords } from "../memory/word_ranges.ts";
 import { copyOrder } from "./field_order.ts";
 import { dropParts } from "./hash_parts.ts";
 import { copyValues } from "./outside_fields.ts";
-import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 
 /** Creates an unlinked copy. Returns its record, or 0 if out of memory. */

@@ -7,7 +7,7 @@ import { pinForWal, type PinnedBlock } from "../memory/block.ts";
 import { cursorAfter } from "../buckets/bucket_index.ts";
 import { hashKey } from "../key_hash.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import * as D from "./directory.ts";
 import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import * as O from "./field_order.ts";
@@ -26,7 +26,6 @@ import { unitsOutside } from "./outside_fields.ts";
 import * as plain from "./plain_slots.ts";
 import * as S from "./segment.ts";
 import { TagFilter } from "./tag_filter.ts";
-import type { ShardBank } from "../memory/bank.ts";
 
 /**
  * A random field is drawn from this many slots of a segment, and redrawn if the slot is unused.

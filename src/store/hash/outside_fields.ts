@@ -14,8 +14,7 @@ import {
   valueUnits,
 } from "../memory/outside_value.ts";
 import { partNumber } from "../memory/part.ts";
-import type { Shard } from "../shard.ts";
-import type { ShardBank } from "../memory/bank.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import * as S from "./segment.ts";
 
 const location = new S.FieldLocation();

@@ -7,11 +7,10 @@
 // lists. The caller holds the shard's write lock.
 import * as L from "../layout.ts";
 import { addToList, dropBlock, freeSlabPage, removeFromList, takeSlabPage } from "./page.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
 import { ANCHOR_UNITS, anchorOf, linkRemoteSlot } from "./remote_slot.ts";
 import { clearWords, copyWords } from "./word_ranges.ts";
-import type { ShardBank } from "./bank.ts";
 
 /**
  * Slot sizes in 8-byte units. They are 8 bytes apart up to 128 bytes, then 8 to 13 % apart. The

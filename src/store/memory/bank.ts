@@ -13,18 +13,7 @@
 import { createSharedBytes, openSharedMemory, type SharedBytes } from "../../bytes/shared_copy.ts";
 import * as L from "../layout.ts";
 import { readVariable } from "../../runtime/environment.ts";
-import type { Shard } from "../shard.ts";
 import { powerOfTwo, REMOTE_PARTS_VARIABLE } from "../store_plan.ts";
-
-/** One shard's view of a bank. References that are stored in it lead to the shard's home bank. */
-export interface ShardBank {
-  readonly i32: Int32Array<SharedArrayBuffer>;
-  readonly u8: Uint8Array<SharedArrayBuffer>;
-  readonly view: DataView<SharedArrayBuffer>;
-  readonly shard: Shard;
-  readonly number: number;
-  readonly firstPage: number;
-}
 
 /** The shared memory of all banks. It can be posted to another thread. */
 export interface BankMemory {

@@ -13,7 +13,7 @@ import { createWordMemory, type WordMemory } from "../../bytes/word_memory.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import { CLASS_UNITS } from "./arena.ts";
 import {
   allocateValue,
@@ -24,7 +24,6 @@ import {
   valueOf,
   valueUnits,
 } from "./outside_value.ts";
-import type { ShardBank } from "./bank.ts";
 
 export const STUB_WORDS = 3;
 const REFERENCE_AT = 1;

@@ -10,9 +10,8 @@ import { dropBlock } from "./page.ts";
 import { Block, linkBlock, pinBlock, type PinnedBlock, stageBlock } from "./block.ts";
 import * as L from "../layout.ts";
 import { allocateLong, dropLong, longBytes, LongValue, PART_VALUE_BYTES } from "./long_value.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import { withReentrantLock } from "../shard_lock.ts";
-import type { ShardBank } from "./bank.ts";
 
 export interface OutsideValue extends PiecewiseBytes {
   readonly lengthBytes: number;

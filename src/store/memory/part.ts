@@ -22,9 +22,8 @@ import {
 } from "./arena.ts";
 import * as L from "../layout.ts";
 import { recordUnits, valueBytesOf } from "../record.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import { copyWords } from "./word_ranges.ts";
-import type { ShardBank } from "./bank.ts";
 
 const OWNER_HASH_AT = 0;
 const NUMBER_AT = 1;

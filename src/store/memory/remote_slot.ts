@@ -11,8 +11,7 @@
 //                 word 1       the anchor
 //                 payload      at the same offset as in any part
 import * as L from "../layout.ts";
-import type { Shard } from "../shard.ts";
-import type { ShardBank } from "./bank.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 
 export const ANCHOR_UNITS = 3;
 const SLOT_AT = 5;

@@ -12,8 +12,7 @@ import * as L from "../layout.ts";
 import { isOutsideName, NameReader, outsideName } from "../memory/outside_name.ts";
 import type { OutsideValue } from "../memory/outside_value.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
-import type { Shard } from "../shard.ts";
-import type { ShardBank } from "../memory/bank.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import * as N from "./integer_set.ts";
 
 /** Redis's default for `set-max-intset-entries`. */

@@ -3,7 +3,7 @@ import { SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { hashKey, hashKeyWords } from "../key_hash.ts";
 import { compareOutside, referenceOf } from "../memory/outside_name.ts";
-import type { ShardBank } from "../memory/bank.ts";
+import type { ShardBank } from "../shard.ts";
 
 /**
  * The longest member that fits in the initial buffer. The buffer starts small, because a command

@@ -11,10 +11,9 @@
 import { moveWords } from "../../bytes/shared_copy.ts";
 import { OrderedTree } from "../ordered/tree.ts";
 import { PART_WORDS_MAX, partWords, payloadBank, payloadBase } from "../memory/part.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import { HashFilter } from "./hash_filter.ts";
 import { FLOAT_WIDTH, type OrderedMembers, storedScoreOf, widthFor } from "./segment.ts";
-import type { ShardBank } from "../memory/bank.ts";
 import { copyWords } from "../memory/word_ranges.ts";
 
 /** A leaf is split when it has this many entries. */

@@ -20,7 +20,7 @@ import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
 import { copyWords as copyWordRange } from "../memory/word_ranges.ts";
 import type { Member } from "./member.ts";
-import type { ShardBank } from "../memory/bank.ts";
+import type { ShardBank } from "../shard.ts";
 
 /** The most members in one segment. */
 export const MEMBERS_MAX = 128;

@@ -7,8 +7,7 @@ import { outsideName, setReference } from "../memory/outside_name.ts";
 import { allocateValue, valueOf } from "../memory/outside_value.ts";
 import { ownerHashOf, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { hasParts, valueBytesOf } from "../record.ts";
-import type { Shard } from "../shard.ts";
-import type { ShardBank } from "../memory/bank.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 

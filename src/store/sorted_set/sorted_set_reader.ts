@@ -9,11 +9,10 @@ import { storedNameHash } from "../memory/outside_name.ts";
 import { partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { AFTER, BEFORE, OrderedTree, type TieBreaker } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import type { HashFilter } from "./hash_filter.ts";
 import { Member } from "./member.ts";
 import { ScoreTable } from "./score_table.ts";
-import type { ShardBank } from "../memory/bank.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 

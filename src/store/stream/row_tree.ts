@@ -8,11 +8,10 @@ import * as L from "../layout.ts";
 import { OrderedTree, type TieBreaker } from "../ordered/tree.ts";
 import { HEIGHT_MAX } from "../ordered/tree_parts.ts";
 import { PART_HEADER_BYTES } from "../memory/part.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import { RowKey } from "./row_key.ts";
 import { RowSegment, segmentWords } from "./row_segment.ts";
 import { openLeaf } from "./stream_parts.ts";
-import type { ShardBank } from "../memory/bank.ts";
 
 /** The largest leaf. Eight of them fill a page. */
 const LEAF_WORDS_MAX = (L.PAGE_BYTES / 8 - PART_HEADER_BYTES) >>> 2;

@@ -7,9 +7,8 @@ import * as T from "../ordered/tree_parts.ts";
 import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
 import { copyPayload, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { valueStartOf } from "../record.ts";
-import type { Shard } from "../shard.ts";
+import type { Shard, ShardBank } from "../shard.ts";
 import { RowSegment } from "./row_segment.ts";
-import type { ShardBank } from "../memory/bank.ts";
 
 const segment = new RowSegment();
 const copied = new RowSegment();

@@ -4,7 +4,7 @@
 // classes with the store.
 import { Buffer } from "node:buffer";
 import * as L from "../../../src/store/layout.ts";
-import type { Shard, Store } from "../../../src/store/store.ts";
+import type { Shard, ShardBank, Store } from "../../../src/store/store.ts";
 import {
   checkLongValue,
   hashOf,
@@ -13,7 +13,6 @@ import {
   slotUnits,
 } from "./long_invariants.ts";
 import { payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
-import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 /** Receives a name or value outside its segment: the field's name, the length and the reference. */
 type Outside = (name: Uint8Array, lengthBytes: number, value: number) => void;

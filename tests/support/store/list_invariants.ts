@@ -4,11 +4,10 @@ import * as L from "../../../src/store/layout.ts";
 import * as N from "../../../src/store/ordered/node.ts";
 import * as T from "../../../src/store/ordered/tree_parts.ts";
 import { partWords, payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
-import type { Shard, Store } from "../../../src/store/store.ts";
+import type { Shard, ShardBank, Store } from "../../../src/store/store.ts";
 import type { HashCensus } from "./hash_invariants.ts";
 import { checkLongValue } from "./long_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
-import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 const HEAD_BYTES = 16;
 

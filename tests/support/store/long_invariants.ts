@@ -6,10 +6,9 @@ import { joinPieces } from "../../../src/bytes/piecewise_bytes.ts";
 import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import { valueOf } from "../../../src/store/memory/outside_value.ts";
 import * as L from "../../../src/store/layout.ts";
-import type { Shard, Store } from "../../../src/store/store.ts";
+import type { Shard, ShardBank, Store } from "../../../src/store/store.ts";
 import { dataViewOf, pooledBytes } from "../../../src/bytes/pooled_arrays.ts";
 import { payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
-import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 const PART_BYTES = L.PAGE_BYTES / 8;
 const HEAD_BYTES = 24;

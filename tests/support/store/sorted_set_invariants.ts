@@ -1,13 +1,12 @@
 // The invariants of a sorted set in shared memory: its segments, and the agreement of its two
 // trees.
 import { fail } from "node:assert/strict";
-import type { Shard, Store } from "../../../src/store/store.ts";
+import type { Shard, ShardBank, Store } from "../../../src/store/store.ts";
 import * as L from "../../../src/store/layout.ts";
 import { partWords, payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
 import type { HashCensus } from "./hash_invariants.ts";
 import { checkLongValue, hashOf, INLINE_NAME_BYTES, readStub } from "./long_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
-import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 /** A member with its score, as a segment has it. */
 interface Scored {

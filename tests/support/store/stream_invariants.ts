@@ -3,11 +3,10 @@ import { fail } from "node:assert/strict";
 import { StreamId } from "../../../src/bytes/stream_id.ts";
 import * as L from "../../../src/store/layout.ts";
 import { partWords, payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
-import type { Shard, Store } from "../../../src/store/store.ts";
+import type { Shard, ShardBank, Store } from "../../../src/store/store.ts";
 import { RowKey } from "../../../src/store/stream/row_key.ts";
 import type { HashCensus } from "./hash_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
-import type { ShardBank } from "../../../src/store/memory/bank.ts";
 
 const HEAD_WORDS = 7;
 const SLOT_WORDS = 3;
