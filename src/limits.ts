@@ -303,9 +303,9 @@ export const FRAME_PAYLOAD_BYTES_MAX = 1_048_576;
 export const SEGMENT_BYTES_MAX = 67_108_864;
 /**
  * Descriptors that the WAL and snapshot threads reserve for later files, which they use one at a
- * time.
+ * time. A segment takes two.
  */
-export const SPARE_FILES = 4;
+export const SPARE_FILES = 6;
 /** The most disk space that is reserved for the WAL during a snapshot, and for that snapshot. */
 export const LOG_RESERVE_BYTES_MAX = 8_388_608;
 export const SNAPSHOT_RESERVE_BYTES_MAX = 67_108_864;

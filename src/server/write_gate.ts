@@ -10,7 +10,7 @@ import type { Ring } from "../wal/ring.ts";
 
 /** Tickets count down from here, so that none equals a position in the ring, which is an int32. */
 const FIRST_TICKET = -(2 ** 32);
-/** The interval between attempts to write, because the WAL thread may be busy with a sync. */
+/** The interval between attempts to write, because another thread may have held the writer role. */
 const RETRY_MS = 4;
 
 export function isWriteTicket(cursor: number): boolean {

@@ -1,9 +1,9 @@
 // The WAL thread: loads the data directory, evicts down to maxmemory, and then writes the ring to
 // disk.
 //
-// Once running, it blocks between batches and never returns to its event loop, so other threads
-// signal it only through words in the ring. It reports to the main thread by messages. Any error
-// other than a disk error ends the process.
+// Once running, it blocks between batches and returns to its event loop only during a sync, so other
+// threads signal it only through words in the ring. It reports to the main thread by messages. Any
+// error other than a disk error ends the process.
 import { Clock } from "../clock.ts";
 import { Settings } from "../config/settings.ts";
 import { sweepShard } from "../disk_cache/reference_eviction.ts";
@@ -26,24 +26,24 @@ import { ROLE_WAL_THREAD } from "../wal/wal_state.ts";
 import { LogWriter } from "../wal/writer/log_writer.ts";
 import type { RecoveryResult } from "../wal/recovery/recovery.ts";
 import { ReservingDisk } from "../wal/disk/reserving_disk.ts";
-import { Ring } from "../wal/ring.ts";
+import { LOG_WORKING, Ring } from "../wal/ring.ts";
 import { WriterLoop } from "../wal/writer/writer_loop.ts";
 import { needsCompactor } from "../persistence/compactor_need.ts";
 
 const GARBAGE_BYTES_MAX = 32 * 2 ** 20;
 const scope = self as unknown as WorkerScope<LogThreadStart, MessageFromLog>;
 
-scope.onmessage = ({ data }) => {
+scope.onmessage = async ({ data }) => {
   try {
-    run(data);
+    await run(data);
   } catch (error) {
     scope.postMessage({ type: "failed", error: failureText(error), environment: false });
   }
 };
 
-function run(
+async function run(
   { config, ringMemory, storeMemory, settingsMemory, hasDiskValues }: LogThreadStart,
-): void {
+): Promise<void> {
   const ring = new Ring(ringMemory), memory = storeMemory as StoreMemory, store = new Store(memory);
   const settings = new Settings(settingsMemory), clock = new Clock(memory.clock);
   const disk = new ReservingDisk(new DirectoryDisk(config.dataDir, SPARE_FILES));
@@ -92,13 +92,13 @@ function run(
   const nowMs = () => performance.now();
   const loop = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log });
   const isShort = () => isNew && !loop.hasEnded && !needsCompactor(ring, clock);
-  while (isShort() && nowMs() < STARTUP_COMPACTION_MS) loop.step();
+  await loop.run(() => isShort() && nowMs() < STARTUP_COMPACTION_MS);
   if (isShort() && ring.tail === 0) threadHeap.compact();
-  while (isShort()) loop.step();
+  await loop.run(isShort);
   if (!loop.hasEnded) scope.postMessage({ type: "needsSnapshots" });
-  const isWhole = loop.run();
+  await loop.run();
   disk.releaseAll();
-  scope.postMessage({ type: "stopped", isWhole });
+  scope.postMessage({ type: "stopped", isWhole: ring.state === LOG_WORKING });
 }
 
 function refuse(what: string, error: unknown): void {

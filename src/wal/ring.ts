@@ -482,6 +482,11 @@ export class Ring extends WalState {
     Atomics.wait(this.words, WAKE, Atomics.load(this.words, WAKE), timeoutMs);
   }
 
+  /** Like `rest()`, but lets the thread's event loop run. */
+  async restAsync(timeoutMs: number): Promise<void> {
+    await Atomics.waitAsync(this.words, WAKE, Atomics.load(this.words, WAKE), timeoutMs).value;
+  }
+
   /** Waits until the ring holds `units` of 8 bytes, so that one sync covers more, or times out. */
   gather(units: number, timeoutMs: number): void {
     const words = this.words, wanted = (words[HEAD] + units) | 0;

@@ -112,6 +112,10 @@ class RealFile implements DiskFile {
     this.#file.syncDataSync();
   }
 
+  startSync(onEnd: (error: Error | null) => void): void {
+    this.#file.syncData().then(() => onEnd(null), onEnd);
+  }
+
   close(): void {
     this.#spares.close(this.#file);
   }

@@ -1,7 +1,7 @@
 // The WAL's interface to the data directory. Tests implement it with disks that fail, stall or lose
 // unsynced data.
 
-/** An open file. All methods are synchronous, and throw system errors unchanged. */
+/** An open file. Its methods report system errors unchanged. */
 export interface DiskFile {
   /** Writes all of `bytes` at offset `at`, or throws. */
   write(bytes: Uint8Array, at: number): void;
@@ -11,6 +11,11 @@ export interface DiskFile {
   sizeBytes(): number;
   /** Makes all previous writes durable. */
   sync(): void;
+  /**
+   * Syncs on another thread, which also covers previous writes through other handles of the file.
+   * Until the event loop calls `onEnd`, this handle may only be closed.
+   */
+  startSync(onEnd: (error: Error | null) => void): void;
   close(): void;
 }
 

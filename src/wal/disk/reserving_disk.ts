@@ -179,6 +179,10 @@ class ReservingFile implements DiskFile {
     this.#file.sync();
   }
 
+  startSync(onEnd: (error: Error | null) => void): void {
+    this.#file.startSync(onEnd);
+  }
+
   close(): void {
     this.#file.close();
   }

@@ -24,6 +24,17 @@ export interface PartSource {
   release(record: Uint8Array): void;
 }
 
+/** The state of the WAL when a sync started. */
+export interface SyncStart {
+  readonly startedAtMs: number;
+  /** The ring's cursors. */
+  readonly head: number;
+  readonly synced: number;
+  /** The last record that the sync covers, and the unsynced bytes up to its end. */
+  readonly sequence: number;
+  readonly bytes: number;
+}
+
 export class FrameAppender {
   /** The current segment, or null if none is open. */
   protected file: DiskFile | null = null;
@@ -114,19 +125,29 @@ export class FrameAppender {
    * Makes the written frames durable, and wakes the threads that wait for them. Throws on a disk
    * error.
    */
-  sync(syncFile = (file: DiskFile): void => file.sync()): void {
+  sync(): void {
+    const start = this.noteSyncStart();
+    this.file!.sync();
+    this.noteSyncEnd(start);
+  }
+
+  protected noteSyncStart(): SyncStart {
     this.assertRole();
-    const ring = this.ring, startMs = performance.now();
-    const { head, synced } = ring, sequence = this.nextSequence - 1;
-    const bytes = ring.number("unsyncedBytes");
-    syncFile(this.file!);
-    const tookMs = performance.now() - startMs, meanMs = ring.number("syncMsMean");
+    const { head, synced } = this.ring, bytes = this.ring.number("unsyncedBytes");
+    return { startedAtMs: performance.now(), head, synced, sequence: this.nextSequence - 1, bytes };
+  }
+
+  /** Marks the frames from before the start of a successful sync as durable. */
+  protected noteSyncEnd({ startedAtMs, head, synced, sequence, bytes }: SyncStart): void {
+    this.assertRole();
+    const ring = this.ring;
+    const tookMs = performance.now() - startedAtMs, meanMs = ring.number("syncMsMean");
     ring.addNumber("syncs", 1);
     ring.addNumber("syncMsTotal", tookMs);
     ring.setNumber("syncMsLast", tookMs);
     ring.setNumber("syncMsMean", meanMs + (tookMs - meanMs) * SYNC_MEAN_WEIGHT);
     ring.noteSyncTime(tookMs);
-    // A worker may have synced more during `syncFile`, if the policy has changed to `always`.
+    // The end of a segment, or a change to `always`, may have overtaken a background sync.
     if (ring.synced !== synced) return;
     this.syncedSequence = sequence;
     ring.setNumber("syncedSequence", sequence);

@@ -2,9 +2,9 @@
 //
 // A failed write or sync is never retried, because the state of the disk is then unknown. The WAL
 // stays failed until a new segment and a new snapshot are durable.
-import type { Disk } from "../disk/disk_interface.ts";
+import type { Disk, DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_CLOSED } from "../files/frame.ts";
-import { FrameAppender, type PartSource } from "./frame_appender.ts";
+import { FrameAppender, type PartSource, type SyncStart } from "./frame_appender.ts";
 import { ROLE_WAL_THREAD } from "../wal_state.ts";
 import { LOG_WORKING, type Ring, unitsOf } from "../ring.ts";
 import {
@@ -39,6 +39,11 @@ export class LogWriter extends FrameAppender {
   #segmentFirstSequence = 0;
   #isPrefilled = false;
   #hasSpare = false;
+  /** A second handle of the segment, because a background sync occupies one. */
+  #syncFile: DiskFile | null = null;
+  #isSyncing = false;
+  /** The background sync whose outcome has yet to be applied. */
+  #background: { readonly start: SyncStart; error: Error | null } | null = null;
 
   constructor(options: LogWriterOptions) {
     super(options.ring, ROLE_WAL_THREAD, options.parts, options.segmentBytesMax);
@@ -61,20 +66,31 @@ export class LogWriter extends FrameAppender {
     return false;
   }
 
-  /**
-   * Like `sync()`, but lends the writer role to the workers meanwhile, whose replies wait for their
-   * writes. The caller must then call `takeOver()`.
-   */
-  syncBesideWorkers(): void {
-    this.sync((file) => {
-      this.ring.releaseRole();
-      try {
-        file.sync();
-      } finally {
-        this.ring.waitForRole(this.role);
-        this.resume();
-      }
+  /** Whether a background sync is running. Only the event loop can end it. */
+  get isSyncing(): boolean {
+    return this.#isSyncing;
+  }
+
+  /** Starts a sync during which all threads can write. Returns false if one is unfinished. */
+  startSync(): boolean {
+    if (this.#isSyncing || this.#background !== null) return false;
+    this.#background = { start: this.noteSyncStart(), error: null };
+    this.#isSyncing = true;
+    this.#syncFile!.startSync((error) => {
+      if (this.#background !== null) this.#background.error = error;
+      this.#isSyncing = false;
+      this.ring.forceWake();
     });
+    return true;
+  }
+
+  /** Applies the outcome of a background sync that has ended. Throws its disk error. */
+  finishSync(): void {
+    if (this.#isSyncing || this.#background === null) return;
+    const { start, error } = this.#background;
+    this.#background = null;
+    if (error !== null) throw error;
+    this.noteSyncEnd(start);
   }
 
   /** The sequence number of the next record. */
@@ -130,6 +146,7 @@ export class LogWriter extends FrameAppender {
       }
       this.#disk.rename(temporary, name);
       this.#disk.syncDirectory();
+      this.#syncFile = this.#disk.open(name);
       this.segmentId = segmentId;
     } catch (error) {
       file.close();
@@ -161,9 +178,7 @@ export class LogWriter extends FrameAppender {
     // A segment with the AFTER_FAILURE flag must not be replaced until its snapshot is durable.
     if (this.ring.state !== LOG_WORKING) return;
     if (this.nextSequence !== this.#segmentFirstSequence) return this.rotate();
-    this.ring.endSegment();
-    this.file!.close();
-    this.file = null;
+    this.#detachFile()!.close();
     this.open();
   }
 
@@ -193,9 +208,8 @@ export class LogWriter extends FrameAppender {
 
   /** Gives up the segment after a failed write or sync. */
   abandon(): void {
-    const file = this.file;
-    this.file = null;
-    this.ring.endSegment();
+    const file = this.#detachFile();
+    this.#background = null;
     this.#dropSpare();
     this.ring.setNumber("isReopened", 0);
     closeQuietly(file);
@@ -230,16 +244,6 @@ export class LogWriter extends FrameAppender {
   }
 
   /**
-   * Writes all records that have a position in the ring. Returns false if one is not yet published.
-   * The records after it are then not written either, although their changes are in memory.
-   */
-  drainAll(): boolean {
-    const { ring } = this, end = ring.tail;
-    this.drain();
-    return ((ring.head - end) | 0) >= 0;
-  }
-
-  /**
    * Removes a file if possible. Each attempt to reopen on a failing disk uses a new name, so
    * leftover files would accumulate.
    */
@@ -257,13 +261,19 @@ export class LogWriter extends FrameAppender {
   }
 
   #endSegment(): void {
-    const file = this.file!;
-    if (this.#isPrefilled) file.truncate(this.at);
+    if (this.#isPrefilled) this.file!.truncate(this.at);
     this.sync();
-    this.file = null;
-    this.ring.endSegment();
     this.ring.addNumber("sizeBytes", this.at);
-    file.close();
+    this.#detachFile()!.close();
+  }
+
+  /** Stops all use of the segment, and returns its file for the caller to close. */
+  #detachFile(): DiskFile | null {
+    const file = this.file;
+    this.ring.endSegment();
+    closeQuietly(this.#syncFile);
+    this.file = this.#syncFile = null;
+    return file;
   }
 
   /** Starts a new segment if the frame does not fit in the current one. */

@@ -1,6 +1,8 @@
 // The main loop of the WAL thread. It writes the records in the ring, syncs them according to the
 // fsync policy, serves requests from other threads, and recovers from disk failures. Disk, clock
 // and waiting are injected for tests.
+//
+// Except under `always`, syncs run in the background, because replies wait for this thread's writes.
 import type { Clock } from "../../clock.ts";
 import { isProgramError } from "../disk/disk_errors.ts";
 import {
@@ -23,7 +25,7 @@ import { LOG_WORKING, type Ring } from "../ring.ts";
 const WAL_POLL_MS = 4;
 /** Empty polls before the WAL writer sleeps until woken. */
 const WAL_IDLE_ROUNDS = 25;
-/** Ends an fsync interval early, because the writes that are left to this thread wait for a sync. */
+/** Ends an fsync interval early, which leaves little for the sync that ends a segment. */
 const EARLY_SYNC_BYTES = 2 * 2 ** 20;
 /** All writes wait for the sync that ends a segment, so even `never` syncs this far before it. */
 const SEGMENT_END_BYTES = 8 * 2 ** 20;
@@ -72,6 +74,8 @@ export class WriterLoop {
    */
   #isSyncOwed = false;
   #syncOwedTo = 0;
+  /** The REQUEST_SYNC that is being served, and the position that it needs to be durable. */
+  #syncRequest: { readonly ticket: number; readonly cursor: number } | null = null;
   #reopenAfterMs = -Infinity;
   #hasEnded = false;
 
@@ -81,12 +85,15 @@ export class WriterLoop {
   }
 
   /**
-   * Runs until REQUEST_STOP, and returns whether the WAL was closed cleanly. It throws only for
-   * bugs, never for disk errors.
+   * Runs until REQUEST_STOP, or until `isWanted` returns false. It rejects only for bugs, never for
+   * disk errors.
    */
-  run(): boolean {
-    while (!this.#hasEnded) this.step();
-    return this.#options.ring.state === LOG_WORKING;
+  async run(isWanted: () => boolean = () => true): Promise<void> {
+    const { ring, writer } = this.#options;
+    while (!this.#hasEnded && isWanted()) {
+      this.step();
+      if (writer.isSyncing) await ring.restAsync(WAL_POLL_MS);
+    }
   }
 
   /** Whether the loop has stopped after REQUEST_STOP. */
@@ -96,6 +103,7 @@ export class WriterLoop {
 
   /**
    * Runs one iteration: writes the pending records, syncs and serves requests if due, and waits.
+   * During a background sync the caller waits instead, in the event loop.
    */
   step(): void {
     const { ring, writer, waiting } = this.#options;
@@ -115,7 +123,7 @@ export class WriterLoop {
     } finally {
       ring.releaseRole();
     }
-    if (!this.#hasEnded) this.#wait();
+    if (!this.#hasEnded && !writer.isSyncing) this.#wait();
   }
 
   #serve(): void {
@@ -125,29 +133,32 @@ export class WriterLoop {
       this.#syncOwedTo = ring.tail;
     }
     this.#lastFsync = fsync;
-    const nowMs = this.#options.nowMs();
+    const nowMs = this.#options.nowMs(), ticket = ring.pendingRequest(REQUEST_SYNC);
+    if (ticket >= 0) this.#syncRequest ??= { ticket, cursor: ring.tail };
     writer.drain();
     if (writer.hasUnsynced && ring.number("unsyncedSinceMs") === 0) {
       ring.setNumber("unsyncedSinceMs", clock.nowMs());
     }
     const stop = ring.pendingRequest(REQUEST_STOP);
-    if (stop >= 0) {
+    if (stop >= 0 && !writer.isSyncing) {
+      writer.finishSync();
       if (writer.drain() || writer.hasUnsynced) writer.sync();
       writer.close();
       return this.#end(stop);
     }
     const hasMuch = ring.number("unsyncedBytes") >= EARLY_SYNC_BYTES;
-    const isDue = fsync === FSYNC_ALWAYS || this.#isSyncOwed ||
+    const isDue = fsync === FSYNC_ALWAYS || this.#isSyncOwed || ticket >= 0 ||
       fsync === FSYNC_INTERVAL && (hasMuch || nowMs - this.#syncedAtMs >= ring.intervalMs) ||
       hasMuch && (ring.hasRequests || writer.endsWithin(SEGMENT_END_BYTES));
     if (writer.hasUnsynced && isDue) {
-      this.#inFlightUnits += (ring.inFlightUnits - this.#inFlightUnits) * GATHER_LEARN;
-      if (fsync === FSYNC_ALWAYS) writer.sync();
-      else writer.syncBesideWorkers();
-      this.#syncedAtMs = nowMs;
-      if (!writer.takeOver()) return this.#logFailure();
+      if (fsync === FSYNC_ALWAYS) {
+        this.#inFlightUnits += (ring.inFlightUnits - this.#inFlightUnits) * GATHER_LEARN;
+        writer.sync();
+        this.#syncedAtMs = nowMs;
+      } else if (writer.startSync()) this.#syncedAtMs = nowMs;
     }
-    const hadRequests = this.#serveRequests();
+    writer.finishSync();
+    const hadRequests = !writer.isSyncing && this.#serveRequests();
     if (this.#isSyncOwed && ring.isSynced(this.#syncOwedTo)) this.#isSyncOwed = false;
     this.#idleRounds = ring.head !== this.#lastHead || hadRequests ? 0 : this.#idleRounds + 1;
     this.#lastHead = ring.head;
@@ -172,14 +183,14 @@ export class WriterLoop {
       writer.rotate();
       ring.complete(REQUEST_ROTATE, rotate);
     }
-    const sync = ring.pendingRequest(REQUEST_SYNC);
-    if (sync >= 0) {
+    if (this.#syncRequest !== null) {
       hadRequests = true;
-      // `drainAll()` fails if it stops at a record that is not yet published. The requester may
-      // depend on a later record, so the request is then left for the next iteration.
-      if (writer.drainAll()) {
-        if (writer.hasUnsynced) writer.sync();
-        ring.complete(REQUEST_SYNC, sync);
+      // Writing stops at a record that is not yet published, and the requester may depend on a
+      // later one. Records that a failure has discarded need no sync.
+      const { ticket, cursor } = this.#syncRequest;
+      if (writer.hasUnsynced ? ring.isSynced(cursor) : ring.isConsumed(cursor)) {
+        this.#syncRequest = null;
+        ring.complete(REQUEST_SYNC, ticket);
       }
     }
     const resume = ring.pendingRequest(REQUEST_RESUME);
@@ -221,6 +232,7 @@ export class WriterLoop {
     ring.waitForRole(ROLE_WAL_THREAD);
     try {
       writer.discard();
+      this.#syncRequest = null;
       const stop = ring.pendingRequest(REQUEST_STOP);
       if (stop >= 0) return this.#end(stop);
       for (const what of [REQUEST_SYNC, REQUEST_ROTATE, REQUEST_SPARE, REQUEST_RESUME]) {

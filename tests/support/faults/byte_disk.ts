@@ -81,6 +81,10 @@ class ByteFile implements DiskFile {
 
   sync(): void {}
 
+  startSync(onEnd: (error: Error | null) => void): void {
+    onEnd(null);
+  }
+
   close(): void {}
 
   #resize(sizeBytes: number): void {

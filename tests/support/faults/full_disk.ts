@@ -37,6 +37,7 @@ export class FullDisk implements Disk {
       },
       sizeBytes: () => file.bytes,
       sync() {},
+      startSync: (onEnd) => onEnd(null),
       close() {},
     };
   }

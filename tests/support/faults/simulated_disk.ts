@@ -77,8 +77,8 @@ export class SimulatedDisk implements Disk {
   /** Returns an error to inject, or null. `doneBytes` of a write succeed before it. */
   fault: (operation: Operation, name: string) => { error: Error; doneBytes?: number } | null = () =>
     null;
-  /** Runs what other threads do during a file's sync. That sync does not cover their writes. */
-  duringSync = (): void => {};
+  /** Decides when a background sync ends. It covers only the writes from before its start. */
+  onSyncStart = (end: () => void): void => end();
   #names = new Map<string, Inode>();
   #syncedNames = new Map<string, Inode>();
   #nameChanges: NameChange[] = [];
@@ -131,7 +131,7 @@ export class SimulatedDisk implements Disk {
     this.stopAt = Infinity;
     this.operations = 0;
     this.fault = () => null;
-    this.duringSync = () => {};
+    this.onSyncStart = (end) => end();
   }
 
   /**
@@ -228,7 +228,26 @@ class SimulatedFile implements DiskFile {
     this.disk.begin("sync", this.name);
     this.inode.synced = this.inode.current.slice();
     this.inode.unsynced = [];
-    this.disk.duringSync();
+  }
+
+  startSync(onEnd: (error: Error | null) => void): void {
+    this.#check();
+    const { disk, inode } = this, { unsynced } = inode;
+    const count = unsynced.length, bytes = inode.current.slice();
+    disk.onSyncStart(() => {
+      try {
+        disk.begin("sync", this.name);
+      } catch (error) {
+        if (error instanceof Stopped) throw error;
+        return onEnd(error as Error);
+      }
+      // A later sync may have ended first.
+      if (inode.unsynced === unsynced) {
+        inode.synced = bytes;
+        inode.unsynced = unsynced.slice(count);
+      }
+      onEnd(null);
+    });
   }
 
   close(): void {

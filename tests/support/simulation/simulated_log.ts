@@ -17,7 +17,6 @@ import {
   REQUEST_STOP,
   REQUEST_SYNC,
   ROLE_FIRST_WORKER,
-  ROLE_FREE,
   ROLE_WAL_THREAD,
 } from "../../../src/wal/wal_state.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS, SET_FIELDS } from "../../../src/wal/effect_kinds.ts";
@@ -73,7 +72,8 @@ export class SimulatedLog {
   /** Records that are not known to be synced: their sequences, and their ends in the ring. */
   #open: { sequence: number; cursor: number }[] = [];
   #count = 0;
-  #isInTurn = false;
+  /** Ends the background sync, if one is running. */
+  readonly #syncEnds: (() => void)[] = [];
   #nowMs = 0;
   /** An assertion failure inside a loop, which might mistake it for a disk error. */
   #wrong: unknown = null;
@@ -106,12 +106,7 @@ export class SimulatedLog {
     const waiting = { gather: () => {}, rest: pass, sleep: pass };
     this.#loop = new WriterLoop({ ring, writer, waiting, clock, nowMs, log });
     this.#inPlace = new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER, parts, SEGMENT_BYTES_MAX);
-    disk.duringSync = () => {
-      if (!this.#isInTurn || ring.role !== ROLE_FREE) return;
-      this.#noting(() => this.command());
-      if (random.below(4) === 0) ring.fsync = FSYNC_ALWAYS;
-      this.#writeInPlace();
-    };
+    disk.onSyncStart = (end) => void this.#syncEnds.push(end);
     this.#compactor = new WalCompactor({
       disk,
       // Too little for a spare of full size: `#prefill()` makes small ones.
@@ -196,9 +191,8 @@ export class SimulatedLog {
   /** One iteration of the WAL thread. */
   #turn(): void {
     const { ring, promises } = this, wasWorking = ring.state === LOG_WORKING;
-    this.#isInTurn = true;
+    if (this.random.below(2) === 0) this.#syncEnds.pop()?.();
     this.#loop.step();
-    this.#isInTurn = false;
     this.noteSynced();
     this.#noting(() => {
       if (ring.state !== LOG_WORKING) {

@@ -157,16 +157,15 @@ Deno.test("InPlaceWriter leaves a full disk to the WAL thread, and removes its p
 });
 
 Deno.test("InPlaceWriter appends during a sync, which does not cover those records", () => {
-  const { disk, maker, ring, inPlace: [inPlace] } = start();
+  const { maker, ring, inPlace: [inPlace] } = start();
   ring.fsync = FSYNC_INTERVAL;
   maker.group(put("a", "1"));
   asLog(maker, () => maker.write());
   const before = ring.tail;
-  disk.duringSync = () => {
-    maker.group(put("a", "2"));
-    inPlace.append();
-  };
-  asLog(maker, () => maker.writer.syncBesideWorkers());
+  asLog(maker, () => maker.writer.startSync());
+  maker.group(put("a", "2"));
+  inPlace.append();
+  asLog(maker, () => maker.writer.finishSync());
   assert.ok(ring.isEmpty && maker.writer.hasUnsynced);
   assert.deepEqual([ring.synced, ring.number("syncedSequence")], [before, 1]);
 });

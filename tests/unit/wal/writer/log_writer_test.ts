@@ -48,27 +48,17 @@ function open(ringBytes = 65_536) {
   };
 }
 
-Deno.test("drainAll() reports that a record after an unpublished one was not written", () => {
+Deno.test("drain() does not write a record after an unpublished one", () => {
   const { ring, writer, reserve } = open();
   const early = reserve(), late = reserve();
   late();
-  assert.equal(writer.drainAll(), false);
+  assert.equal(writer.drain(), false);
   assert.equal(writer.sequence, 1);
   assert.equal(ring.isEmpty, false);
   early();
-  assert.equal(writer.drainAll(), true);
+  assert.equal(writer.drain(), true);
   assert.equal(writer.sequence, 3);
   assert.ok(writer.hasUnsynced);
-});
-
-Deno.test("drainAll() covers every position that was reserved before the call", () => {
-  const { writer, reserve } = open();
-  reserve()();
-  assert.equal(writer.drainAll(), true);
-  const later = reserve();
-  assert.equal(writer.drainAll(), false);
-  later();
-  assert.equal(writer.drainAll(), true);
 });
 
 Deno.test("drain() writes valid short and long frames, also across the end of the ring", () => {

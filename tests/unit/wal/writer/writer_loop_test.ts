@@ -19,8 +19,10 @@ import { randomFrom } from "../../../support/store/store_access.ts";
 
 const INTERVAL_MS = 1000;
 
-function open(fsync: number) {
-  const disk = new SimulatedDisk(), log = new LogMaker(disk, 1, 2 ** 24), { ring, writer } = log;
+function open(fsync: number, segmentBytesMax = 2 ** 24) {
+  const disk = new SimulatedDisk(),
+    log = new LogMaker(disk, 1, segmentBytesMax),
+    { ring, writer } = log;
   ring.releaseRole();
   ring.fsync = fsync;
   ring.intervalMs = INTERVAL_MS;
@@ -41,6 +43,16 @@ function open(fsync: number) {
     return "ok" in result ? result.ok.records : assert.fail(result.error);
   };
   return { disk, ring, time, publish, step };
+}
+
+/** Starts a requested sync of one record. Each background sync lasts until `endSync()`. */
+function openDuringSync(fsync: number, segmentBytesMax?: number) {
+  const wal = open(fsync, segmentBytesMax), ends: (() => void)[] = [];
+  wal.disk.onSyncStart = (end) => assert.equal(ends.push(end), 1, "one sync at a time");
+  wal.publish();
+  const ticket = wal.ring.request(REQUEST_SYNC);
+  assert.equal(wal.step(), 0);
+  return { ...wal, ticket, endSync: (): void => ends.pop()!() };
 }
 
 Deno.test("under fsync always each record is durable at once, also in a new segment", () => {
@@ -87,6 +99,18 @@ Deno.test("without fsync, a request to sync, rotate or stop makes earlier record
   }
 });
 
+Deno.test("a request to sync covers every position that was reserved before it", () => {
+  const { ring, publish, step } = open(FSYNC_NEVER), bytes = new Uint8Array(8);
+  publish();
+  assert.ok(ring.takeCredit(1));
+  const unpublished = ring.reserve(1);
+  publish();
+  const ticket = ring.request(REQUEST_SYNC);
+  assert.deepEqual([step(), ring.isDone(REQUEST_SYNC, ticket)], [1, false]);
+  ring.fill(unpublished, bytes, new DataView(bytes.buffer), 0, false);
+  assert.deepEqual([step(), ring.isDone(REQUEST_SYNC, ticket)], [3, true]);
+});
+
 Deno.test("a record from before a change away from fsync always is still synced at once", () => {
   for (const fsync of [FSYNC_NEVER, FSYNC_INTERVAL]) {
     const { ring, publish, step } = open(FSYNC_ALWAYS);
@@ -107,10 +131,61 @@ Deno.test("without fsync, a segment is synced shortly before its end", () => {
   assert.deepEqual([ring.number("segmentFirst"), ring.number("syncedSequence")], [1, 10]);
 });
 
-Deno.test("workers can take the writer role during a periodic sync", () => {
-  const { disk, ring, publish, step } = open(FSYNC_INTERVAL), holders: number[] = [];
-  disk.duringSync = () => void holders.push(ring.role);
-  publish();
-  assert.equal(step(), 1);
-  assert.deepEqual(holders, [ROLE_FREE]);
+Deno.test("records of any size are written during a sync, which does not cover them", () => {
+  for (const fsync of [FSYNC_INTERVAL, FSYNC_NEVER]) {
+    const { ring, publish, step, ticket, endSync } = openDuringSync(fsync), cursor = ring.tail;
+    for (let i = 0; i < 3; i++) {
+      publish("v".repeat(900_000));
+      assert.deepEqual([step(), ring.isEmpty, ring.role], [0, true, ROLE_FREE]);
+    }
+    const tickets = [ticket, ring.request(REQUEST_SYNC)];
+    const progress = () => [step(), ...tickets.map((each) => ring.isDone(REQUEST_SYNC, each))];
+    assert.deepEqual(progress(), [0, false, false]);
+    endSync();
+    assert.deepEqual(progress(), [1, true, false]);
+    assert.deepEqual(progress(), [1, true, false]);
+    assert.equal(ring.synced, cursor);
+    endSync();
+    assert.deepEqual(progress(), [4, true, true]);
+  }
+});
+
+Deno.test("a sync that a new segment or fsync always has overtaken changes nothing", () => {
+  for (const [fsync, durableCount] of [[FSYNC_NEVER, 2], [FSYNC_ALWAYS, 3]]) {
+    const { ring, publish, step, endSync } = openDuringSync(FSYNC_NEVER, 4000);
+    const state = () => [step(), ring.number("syncedSequence"), ring.number("unsyncedBytes")];
+    ring.fsync = fsync;
+    publish();
+    step();
+    publish("v".repeat(4000));
+    const [, , unsyncedBytes] = state();
+    endSync();
+    assert.deepEqual(state(), [durableCount, durableCount, unsyncedBytes]);
+  }
+});
+
+Deno.test("a request to rotate or stop is served after the running sync, despite new records", () => {
+  for (const request of [REQUEST_ROTATE, REQUEST_STOP]) {
+    const { ring, time, publish, step, endSync } = openDuringSync(FSYNC_INTERVAL);
+    const ticket = ring.request(request);
+    assert.equal(step(), 0);
+    publish();
+    time.nowMs += INTERVAL_MS;
+    endSync();
+    assert.deepEqual([step(), ring.isDone(request, ticket)], [2, true]);
+  }
+});
+
+Deno.test("a write or sync that fails during a sync fails the WAL, with nothing reported as synced", () => {
+  for (const failing of ["write", "sync"]) {
+    const { disk, ring, publish, step, endSync } = openDuringSync(FSYNC_INTERVAL);
+    disk.fault = (operation) => operation === failing ? { error: new Error("I/O error") } : null;
+    publish();
+    if (failing === "sync") endSync();
+    assert.throws(step, /cannot write the WAL.*I\/O error/);
+    disk.fault = () => null;
+    if (failing === "write") endSync();
+    for (let i = 0; i < 2; i++) step();
+    assert.deepEqual([ring.isFailed, ring.number("syncedSequence")], [true, 0]);
+  }
 });
