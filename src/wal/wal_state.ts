@@ -22,6 +22,8 @@ const FSYNC = 64;
 const INTERVAL_MS = 65;
 const REQUEST_COUNTS_AT = 66;
 const DONE_COUNTS_AT = 72;
+/** The number of snapshots that clients have requested, and that have not ended. */
+const SNAPSHOT_REQUESTS = 79;
 /** The index of the first of the words that coordinate the parallel loading of a snapshot. */
 const PARALLEL_LOAD_AT = 80;
 // The float64 index of the LOG_NUMBER values, which start at word 96.
@@ -250,6 +252,16 @@ export class WalState {
   get segmentId(): bigint {
     const low = this.words[SEGMENT_ID], high = this.words[SEGMENT_ID + 1];
     return BigInt.asUintN(64, (BigInt(high) << 32n) | BigInt(low >>> 0));
+  }
+
+  countSnapshotRequest(change: 1 | -1): void {
+    Atomics.add(this.words, SNAPSHOT_REQUESTS, change);
+  }
+
+  /** Whether a snapshot runs, or has been requested. Backup scripts poll this after BGSAVE. */
+  get isSnapshotPending(): boolean {
+    return Atomics.load(this.words, SNAPSHOT_REQUESTS) > 0 ||
+      this.number("snapshotRunningSinceMs") !== 0;
   }
 
   // ---- requests to the WAL thread ---------------------------------------------------------------

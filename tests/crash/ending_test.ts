@@ -138,14 +138,11 @@ Deno.test("a directory copied after BGSAVE during writes starts with all earlier
   const writing = (async () => {
     for (; !isOver; writes++) await writer.command("SET", `during:${writes % 500}`, `${writes}`);
   })();
-  assert.equal(plain(await client.command("BGSAVE")), "+Background saving started");
+  const [started, info] = (await client.pipeline([["BGSAVE"], ["INFO", "persistence"]])).map(plain);
+  assert.equal(started, "+Background saving started");
+  assert.match(String(info), /rdb_bgsave_in_progress:1|rdb_last_bgsave_time_sec:\d/);
   await until(
-    "the snapshot stands",
-    () => infoNumber(client, "rdb_last_bgsave_time_sec"),
-    (seconds) => seconds >= 0,
-  );
-  await until(
-    "what it covers is dropped",
+    "the snapshot has ended",
     () => infoNumber(client, "rdb_bgsave_in_progress"),
     (running) => running === 0,
   );

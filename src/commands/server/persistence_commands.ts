@@ -18,10 +18,12 @@ export function isPersistenceOn({ services }: CommandContext): boolean {
  * Requests a snapshot. Resolves with null once it is complete, or with the reason for its failure.
  */
 export function requestSnapshot(c: CommandContext): Promise<string | null> {
-  return c.services.bus.ask<string | null>("snapshot", null, SNAPSHOT_MS_MAX).then(
+  const { bus, ring } = c.services;
+  ring?.countSnapshotRequest(1);
+  return bus.ask<string | null>("snapshot", null, SNAPSHOT_MS_MAX).then(
     ([error]) => error,
     (error: Error) => error.message,
-  );
+  ).finally(() => ring?.countSnapshotRequest(-1));
 }
 
 /** SAVE, COMPACT. Replies once the snapshot is complete. */

@@ -46,7 +46,7 @@ export const PERSISTENCE_GROUPS: readonly MetricGroup[] = [
     { read: (s) => isLoading(s) ? s.wal("loadPercent") : null, info: { loading_loaded_perc: fixed(2) } },
     // A snapshot covers the records before its sequence.
     { read: (s) => Math.max(0, s.wal("sequence") - Math.max(0, s.wal("snapshotSequence") - 1)), info: "rdb_changes_since_last_save" },
-    { read: (s) => s.wal("snapshotRunningSinceMs") === 0 ? 0 : 1, info: { rdb_bgsave_in_progress: plain, aof_rewrite_in_progress: plain } },
+    { read: (s) => s.services.ring?.isSnapshotPending ? 1 : 0, info: { rdb_bgsave_in_progress: plain, aof_rewrite_in_progress: plain } },
     { read: (s) => Math.floor((s.wal("snapshotAtMs") || s.services.startedAtMs) / 1000), info: "rdb_last_save_time" },
     { help: "`err` after a snapshot that failed or could not start.", read: (s) => s.wal("snapshotOk") >= 0 ? 1 : 0,
       info: { rdb_last_bgsave_status: status, aof_last_bgrewrite_status: status } },
