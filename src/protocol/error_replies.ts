@@ -317,3 +317,7 @@ export function collectionFull(limit: string): string {
 export function walRecordTooLarge(bytesMax: number): string {
   return `OOM the command would log more than the limit of ${bytesMax} bytes for one WAL record`;
 }
+
+export function dumpTooLarge(bytesMax: number): string {
+  return `TOOLARGE the key exceeds the limit of ${bytesMax} bytes for DUMP: use mayfly export`;
+}

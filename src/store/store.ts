@@ -891,9 +891,13 @@ export class Store {
     return entryBytes(shard, ref) + Math.round(Math.min(index, L.BUCKET_WORDS * 4));
   }
 
+  get bankBytes(): number {
+    return L.PAGE_BYTES << this.shards[0].banks.pageShift;
+  }
+
   /** The size from which a collection may not grow. */
   get collectionBytesMax(): number {
-    return (COLLECTION_BANKS_MAX << this.shards[0].banks.pageShift) * L.PAGE_BYTES;
+    return COLLECTION_BANKS_MAX * this.bankBytes;
   }
 
   /** Returns whether the collection at `ref` has reached `collectionBytesMax`. */

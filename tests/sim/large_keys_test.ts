@@ -22,7 +22,12 @@ const REMOVALS: Record<string, string[][]> = {
 
 async function startWithOtherKeys(maxmemory: string) {
   using _ = useSmallBanks();
-  const { engine } = new EnginePath(null, ["--maxmemory", maxmemory]);
+  const { engine } = new EnginePath(null, [
+    "--maxmemory",
+    maxmemory,
+    "--client-output-bytes-max",
+    "8mb",
+  ]);
   const client = new EngineClient(engine);
   await client.pipeline(Array.from({ length: OTHER_KEYS }, (_, i) => ["SET", `other:${i}`, "1"]));
   return { client, store: engine.store };
@@ -51,6 +56,7 @@ for (const type of Object.keys(WRITES)) {
       assert.ok(
         String(plain((await client.pipeline([["MULTI"], add, ["EXEC"]]))[2])).includes(FULL),
       );
+      assert.match(await firstError(client, [[["DUMP", "large"]]]), /^TOOLARGE .* for DUMP/);
       assert.equal(await client.command("DBSIZE"), OTHER_KEYS + 1);
       assert.ok(checkInvariants(store).remoteSlots > 0);
 

@@ -4,6 +4,7 @@ import {
   BAD_FORMAT,
   BAD_PAYLOAD,
   BUSY_KEY,
+  dumpTooLarge,
   NOT_AN_INTEGER,
   SYNTAX,
 } from "../../protocol/error_replies.ts";
@@ -15,13 +16,20 @@ import { replyPayload } from "../context/long_dump.ts";
 import { accessStampFor } from "./key_access.ts";
 import { kindOf, VALUE_KINDS } from "../value_kinds.ts";
 import { PayloadOverLimit } from "../../rdb/reader.ts";
+import { TYPE_STREAM } from "../../store/store.ts";
 
 const FREQUENCY_MAX = 255;
+/** Serializing a stream takes this many times its size. */
+const STREAM_COPIES = 3;
 const KINDS = Object.values(VALUE_KINDS);
 
 /** DUMP key */
 function dump(c: CommandContext): void {
   if (c.peek(1) === 0) return c.reply.nil();
+  // The engine would check the reply only once it has been built, which can exhaust the memory.
+  const { store, services: { settings } } = c, copies = c.type === TYPE_STREAM ? STREAM_COPIES : 1;
+  const bytesMax = Math.max(store.bankBytes, Math.floor(settings.atomicReplyBytesMax / copies));
+  if (store.bytesOf(c.shard, c.ref) > bytesMax) return c.reply.error(dumpTooLarge(bytesMax));
   const payload = kindOf(c).dump(c);
   if (payload === undefined) return;
   if (payload === null) return c.reply.nil();
