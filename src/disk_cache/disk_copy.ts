@@ -20,10 +20,10 @@ export class DiskCopy implements KeyOnDisk {
   readonly reference: DiskReference;
   /** The value, or null until it has been read and checked. */
   value: StringValue | null = null;
-  /** Why the read failed, or null. */
+  /** Why the value is lost, or null. */
   problem: string | null = null;
-  /** Whether the read was refused, because the command's other copies take too much memory. */
-  isOverLimit = false;
+  /** The error reply if this command cannot get the value although it may be intact, or null. */
+  refusal: string | null = null;
   /** Whether a command has used this copy. */
   isUsed = false;
   /** Whether that use may bring the value back into memory. */
@@ -43,11 +43,11 @@ export class DiskCopy implements KeyOnDisk {
     return this.reference.lengthBytes > COPIED_RANGE_BYTES_MAX;
   }
 
-  /** Returns the memory to read into. No lock may be held. */
-  allocate(): StringValue {
+  /** Returns the memory to read into. Without `mayLock`, neither this nor `release()` locks. */
+  allocate(mayLock: boolean): StringValue {
     const store = this.#store, { lengthBytes } = this.reference;
     const shard = store.shardOf(this.key.hash), units = Math.ceil(lengthBytes / UNIT_BYTES);
-    const block = this.isLong ? store.stageReceived(shard, lengthBytes) : null;
+    const block = mayLock && this.isLong ? store.stageReceived(shard, lengthBytes) : null;
     if (block !== null) return this.#memory = block;
     const pooled = pool[units]?.pop();
     pooledBytes -= pooled?.length ?? 0;

@@ -16,6 +16,8 @@ import type { DiskReference } from "../store/store.ts";
 /** Direct I/O needs addresses, offsets and lengths that are multiples of this. */
 export const SECTOR_BYTES = 4096;
 export const ITEM_HEADER_BYTES = 24;
+/** The most bytes in one read. */
+export const CHUNK_BYTES = 262_144;
 const WASM_PAGE_BYTES = 65_536;
 
 /** Access to the disk cache's file, by file offset. Each method may throw or reject. */

@@ -1,4 +1,4 @@
-// Reads values from the disk cache without blocking, and checks each against its reference.
+// Reads values from the disk cache, and checks each against its reference.
 //
 // A value is read in chunks of whole sectors, through a few aligned buffers. Long values take turns
 // with the others, so that a short one never waits for all of a long one.
@@ -10,6 +10,7 @@ import type { WaitingWork } from "../runtime/pacing.ts";
 import type { DiskReference, DiskState } from "../store/store.ts";
 import { bucketOf } from "../telemetry/histogram.ts";
 import {
+  CHUNK_BYTES,
   ioBytes,
   ITEM_HEADER_BYTES,
   itemHeader,
@@ -19,7 +20,6 @@ import {
   wholeSectors,
 } from "./ring_file.ts";
 
-const CHUNK_BYTES = 262_144;
 /**
  * If no read completes during this many timer checks, all pending reads fail. Counting checks
  * instead of elapsed time keeps a busy thread from mistaking its own delay for a stalled disk.
@@ -27,20 +27,31 @@ const CHUNK_BYTES = 262_144;
 const QUIET_CHECKS_MAX = 8;
 const CHECK_MS = 250;
 
-interface Job {
+const TOO_SHORT = "the file is too short";
+
+export interface ReadFailure {
+  readonly reason: string;
+  /** Whether the value is known to be unreadable. Otherwise a later read may succeed. */
+  readonly isLost: boolean;
+}
+
+interface Read {
   readonly reference: DiskReference;
   readonly target: PiecewiseBytes;
-  readonly resolve: (problem: string | null) => void;
   readonly startedAtMs: number;
   /** The ring position of the next chunk to read. */
   next: number;
   /** The ring position at which the last chunk ends. */
   readonly end: number;
+}
+
+interface Job extends Read {
+  readonly resolve: (failure: ReadFailure | null) => void;
   running: number;
 }
 
 interface Outcome {
-  bytes: Uint8Array | null | undefined;
+  failure: ReadFailure | null | undefined;
 }
 
 /** Reads values from the disk cache. Each worker has one reader. */
@@ -52,9 +63,16 @@ export class ValueReader {
   #queue: Job[] = [];
   #timer: ReturnType<typeof setInterval> | undefined;
   #quietChecks = 0;
+  readonly #blockingBuffer: Uint8Array;
 
-  constructor(readonly file: RingFile, readonly state: DiskState, readonly checkMs = CHECK_MS) {
-    const bytes = ioBytes(DISK_READS_MAX * CHUNK_BYTES);
+  /** `file.readSync()` must limit how long it blocks. */
+  constructor(
+    readonly file: Pick<RingFile, "read" | "readSync">,
+    readonly state: DiskState,
+    readonly checkMs = CHECK_MS,
+  ) {
+    const bytes = ioBytes((DISK_READS_MAX + 1) * CHUNK_BYTES);
+    this.#blockingBuffer = bytes.subarray(-CHUNK_BYTES);
     this.#buffers = Array.from(
       { length: DISK_READS_MAX },
       (_, i) => bytes.subarray(i * CHUNK_BYTES, (i + 1) * CHUNK_BYTES),
@@ -65,16 +83,13 @@ export class ValueReader {
    * Fills `target` with the value. Resolves to null, or to the reason why the contents are invalid.
    * Nothing is written to `target` afterwards.
    */
-  read(reference: DiskReference, target: PiecewiseBytes): Promise<string | null> {
-    const { position, lengthBytes } = reference;
-    const next = position - position % SECTOR_BYTES;
-    const end = wholeSectors(position + ITEM_HEADER_BYTES + lengthBytes);
+  read(reference: DiskReference, target: PiecewiseBytes): Promise<ReadFailure | null> {
+    const { startedAtMs, next, end } = beginRead(reference, target);
     return new Promise((resolve) => {
-      const startedAtMs = performance.now();
       const job = { reference, target, resolve, startedAtMs, next, end, running: 0 };
       this.#jobs.add(job);
       if (this.#quietChecks >= QUIET_CHECKS_MAX && this.#buffers.length === 0) {
-        return this.#finishJob(job, "earlier reads have not ended");
+        return this.#finishJob(job, { reason: "earlier reads have not ended", isLost: false });
       }
       if (this.#jobs.size === 1) this.#quietChecks = 0;
       this.#timer ??= setInterval(() => this.#failIfStalled(), this.checkMs);
@@ -83,20 +98,44 @@ export class ValueReader {
     });
   }
 
+  /** Like `read()`, but blocks the thread. */
+  readNow(reference: DiskReference, target: PiecewiseBytes): ReadFailure | null {
+    const read = beginRead(reference, target);
+    let failure: ReadFailure | null = null;
+    while (failure === null && read.next < read.end) {
+      const wanted = Math.min(CHUNK_BYTES, read.end - read.next);
+      const { offset, count } = locate(read.next, wanted, this.state);
+      const chunk = this.#blockingBuffer.subarray(0, count);
+      try {
+        if (this.file.readSync(chunk, offset) < count) failure = lossOf(TOO_SHORT);
+      } catch (error) {
+        failure = { reason: (error as Error).message, isLost: false };
+      }
+      failure ??= lossOf(copyChunk(read, read.next, chunk));
+      read.next += count;
+    }
+    failure ??= lossOf(checkValue(read));
+    this.#countRead(read, failure);
+    return failure;
+  }
+
   /**
-   * Starts reading a value for a long-running task. Returns a generator whose result is the value's
-   * bytes, or null if they cannot be read.
+   * Starts reading a value for a long-running task, and returns a generator with the result of
+   * `read()`. Unless `mayWait` is set, it blocks instead, and the generator never yields.
    */
   readForWork(
     reference: DiskReference,
-    into = new Uint8Array(reference.lengthBytes),
-  ): WaitingWork<Uint8Array | null> {
-    const outcome: Outcome = { bytes: undefined };
-    const reading = this.read(reference, new FlatBytes(into)).then((problem) => {
-      if (problem === null) this.state.count("hits");
-      outcome.bytes = problem === null ? into : null;
-    });
-    return untilRead(reading, outcome);
+    into: Uint8Array,
+    mayWait: boolean,
+  ): WaitingWork<ReadFailure | null> {
+    const outcome: Outcome = { failure: undefined }, target = new FlatBytes(into);
+    const finish = (failure: ReadFailure | null): void => {
+      if (failure === null) this.state.count("hits");
+      outcome.failure = failure;
+    };
+    if (mayWait) return untilRead(this.read(reference, target).then(finish), outcome);
+    finish(this.readNow(reference, target));
+    return untilRead(null, outcome);
   }
 
   #startChunks(): void {
@@ -116,7 +155,7 @@ export class ValueReader {
     let problem: string | null = null;
     job.running++;
     try {
-      if (await this.file.read(chunk, offset) < count) problem = "the file is too short";
+      if (await this.file.read(chunk, offset) < count) problem = TOO_SHORT;
     } catch (error) {
       problem = (error as Error).message;
     }
@@ -124,28 +163,34 @@ export class ValueReader {
     this.#quietChecks = 0;
     if (this.#jobs.has(job)) {
       problem ??= copyChunk(job, position, chunk);
-      if (problem !== null) this.#finishJob(job, problem);
-      else if (job.running === 0 && job.next === job.end) this.#finishJob(job, checkValue(job));
+      if (problem !== null) this.#finishJob(job, lossOf(problem));
+      else if (job.running === 0 && job.next === job.end) {
+        this.#finishJob(job, lossOf(checkValue(job)));
+      }
     }
     this.#buffers.push(buffer);
     this.#startChunks();
   }
 
-  #finishJob(job: Job, problem: string | null): void {
-    const { state } = this, tookNs = Math.round((performance.now() - job.startedAtMs) * 1e6);
+  #finishJob(job: Job, failure: ReadFailure | null): void {
     this.#jobs.delete(job);
+    this.#countRead(job, failure);
+    job.resolve(failure);
+  }
+
+  #countRead({ startedAtMs, reference }: Read, failure: ReadFailure | null): void {
+    const { state } = this, tookNs = Math.round((performance.now() - startedAtMs) * 1e6);
     Atomics.add(state.latency, bucketOf(tookNs), 1n);
     state.count("readNs", tookNs);
-    if (problem === null) state.count("readBytes", job.reference.lengthBytes);
-    job.resolve(problem);
+    if (failure === null) state.count("readBytes", reference.lengthBytes);
   }
 
   #failIfStalled(): void {
     if (this.#jobs.size === 0) return this.close();
     if (++this.#quietChecks < QUIET_CHECKS_MAX) return;
     this.#queue = [];
-    const problem = `no read has ended for ${QUIET_CHECKS_MAX * this.checkMs} ms`;
-    for (const job of this.#jobs) this.#finishJob(job, problem);
+    const reason = `no read has ended for ${QUIET_CHECKS_MAX * this.checkMs} ms`;
+    for (const job of this.#jobs) this.#finishJob(job, { reason, isLost: false });
   }
 
   /** Stops the timer, until the next read. */
@@ -155,16 +200,33 @@ export class ValueReader {
   }
 }
 
-function* untilRead(reading: Promise<void>, outcome: Outcome): WaitingWork<Uint8Array | null> {
-  while (outcome.bytes === undefined) yield reading;
-  return outcome.bytes;
+function beginRead(reference: DiskReference, target: PiecewiseBytes): Read {
+  const { position, lengthBytes } = reference, next = position - position % SECTOR_BYTES;
+  const end = wholeSectors(position + ITEM_HEADER_BYTES + lengthBytes);
+  return { reference, target, startedAtMs: performance.now(), next, end };
+}
+
+function lossOf(reason: string | null): ReadFailure | null {
+  return reason === null ? null : { reason, isLost: true };
+}
+
+function* untilRead(
+  reading: Promise<void> | null,
+  outcome: Outcome,
+): WaitingWork<ReadFailure | null> {
+  while (outcome.failure === undefined) yield reading;
+  return outcome.failure;
 }
 
 /**
- * Copies the value's bytes from a chunk to the job's target, after checking any header bytes in
+ * Copies the value's bytes from a chunk to the read's target, after checking any header bytes in
  * that chunk. Returns an error message, or null.
  */
-function copyChunk({ reference, target }: Job, position: number, chunk: Uint8Array): string | null {
+function copyChunk(
+  { reference, target }: Read,
+  position: number,
+  chunk: Uint8Array,
+): string | null {
   const itemAt = reference.position - position, valueAt = itemAt + ITEM_HEADER_BYTES;
   if (valueAt > 0) {
     const header = itemHeader(reference);
@@ -177,7 +239,7 @@ function copyChunk({ reference, target }: Job, position: number, chunk: Uint8Arr
   return null;
 }
 
-function checkValue({ reference, target }: Job): string | null {
+function checkValue({ reference, target }: Read): string | null {
   let checksum = 0;
   for (const piece of piecesOf(target, 0, reference.lengthBytes)) checksum = crc32(piece, checksum);
   return (checksum | 0) === reference.checksum ? null : "its checksum is wrong";

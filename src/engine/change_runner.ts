@@ -286,7 +286,7 @@ export class ChangeRunner {
   #prepareRetry(command: Command): boolean {
     const { retry, staging } = this.#context;
     if (retry.needsLogSpace) return this.#reservation.admitMore();
-    if (retry.needsDisk) return this.disk!.evictRequested();
+    if (retry.needsDisk) return this.disk!.loadRequested();
     // Keep the staged block of a single-key command, because it may hold an argument. That of a
     // multi-key command holds a result, which the retry computes again.
     if (command.kind !== CHANGE) staging.discard();

@@ -779,7 +779,8 @@ export class Engine implements Runners {
           }
           // The command cannot wait for the disk: part of its reply has been written, or it is
           // EXISTS and has found a key that is about to be evicted.
-          this.disk!.evictRequested(readsDisk ? "not_loaded" : "disk_full");
+          if (readsDisk) this.disk!.loadRequested();
+          else this.disk!.evictRequested();
         }
       }
       // Only MGET replies before its last key, so only it can fill the output buffer here.

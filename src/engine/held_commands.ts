@@ -1,5 +1,5 @@
 // Runs one admitted command whose shards are already held: in EXEC, in a script, or for a blocked
-// client. It takes no lock and waits for nothing.
+// client. It takes no lock, and blocks only to read an undeclared value from the disk cache.
 import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
@@ -53,16 +53,8 @@ export class HeldCommands {
     c.needsLock = false;
     c.retry.clear();
     const { disk } = this;
-    if (disk !== null && !command.needsLua) {
-      // The command cannot wait here, so keys whose values were not loaded beforehand are evicted.
-      disk.requestValues(command, true);
-      // Nothing may change during CLIENT PAUSE, so a read then only sees them as missing.
-      if (
-        c.diskValues.isRequested && !command.mayWrite && c.services.settings.pauseEndsAtMs > c.nowMs
-      ) {
-        return this.#runHiding(command, finish, outputBytesMax);
-      }
-      if (!disk.evictRequested()) return c.reply.error(OUT_OF_MEMORY), false;
+    if (disk !== null && !command.needsLua && !disk.loadValues(command)) {
+      return c.fail(OUT_OF_MEMORY, false);
     }
     if (c.session.tracking !== null) noteReads(c, command);
     if (this.#changes.rules.isActive && !command.mayWrite) this.#noteSeen(command);
@@ -86,11 +78,6 @@ export class HeldCommands {
       default:
         return command.prepare?.(c) === false || this.#changes.runHeld(command);
     }
-  }
-
-  /** Separate from `#run()`, where the closure would cost an allocation for every command. */
-  #runHiding(command: Command, finish: Finish | null, outputBytesMax: number): boolean {
-    return this.disk!.hidingRequested(() => this.#run(command, finish, outputBytesMax));
   }
 
   /** The disk cache, or null if it is off. */

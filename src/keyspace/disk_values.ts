@@ -14,6 +14,9 @@ export class CommandCopies extends Map<number, DiskCopy> {
   /** How often the command has requested each key, by the key's hash. */
   readonly requestCounts = new Map<number, number>();
   bytes = 0;
+  /** The copies that were added without a wait, and their total size. */
+  readonly immediate: DiskCopy[] = [];
+  immediateBytes = 0;
 }
 
 /**
@@ -21,8 +24,11 @@ export class CommandCopies extends Map<number, DiskCopy> {
  * a transaction's.
  */
 export interface DiskActions {
-  /** Evicts the requested keys. Returns false if the evictions cannot be logged. */
-  evictRequested(): boolean;
+  /**
+   * Reads the requested values while the thread blocks, and evicts the keys of corrupt ones. Returns
+   * false if such an eviction cannot be logged.
+   */
+  loadRequested(): boolean;
   /** Stores the copy as the key's value. Returns false if out of memory. */
   promote(copy: DiskCopy, key: KeyRange): boolean;
   /** Lets a backed value change, by logging it. Returns false if the WAL has no space. */

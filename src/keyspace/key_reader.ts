@@ -4,7 +4,7 @@
 // again.
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
 import {
-  DISK_VALUES_TOO_LARGE,
+  DISK_UNAVAILABLE,
   OUT_OF_MEMORY,
   VALUE_CORRUPT,
   WRONG_TYPE,
@@ -199,12 +199,21 @@ export class KeyReader extends CommandArguments {
   diskCopy(): DiskCopy | null {
     const { diskValues, shard, ref } = this, copy = diskValues.copyOf(this.session, shard, ref);
     if (copy?.value != null) return copy;
-    if (copy?.isOverLimit) return this.fail(DISK_VALUES_TOO_LARGE, null);
+    if (copy?.refusal != null) return this.fail(copy.refusal, null);
     diskValues.request(shard, ref);
     if (!this.isLocked) this.needsLock = true;
-    if (this.isInTransaction) this.retry.after(() => diskValues.actions!.evictRequested());
+    if (this.isInTransaction) this.retry.after(() => diskValues.actions!.loadRequested());
     else this.retry.forDisk();
     return null;
+  }
+
+  /**
+   * Whether a plain read should report the value found as a miss, because the disk has stalled. A
+   * transaction or script gets an error instead, since it could act on the miss.
+   */
+  get isValueLate(): boolean {
+    return this.isOnDisk && !this.isInTransaction &&
+      this.diskValues.copyOf(this.session, this.shard, this.ref)?.refusal === DISK_UNAVAILABLE;
   }
 
   /** Like `diskCopy()`, and counts the read. */

@@ -167,7 +167,7 @@ function serverFiles(
   { workerCount, isPersistent, diskCacheBytes, hosts, unixSocket, ...ports }: FileConfig,
 ): number {
   const threads = workerCount + (isPersistent ? 2 : 0) + (diskCacheBytes > 0 ? 1 : 0);
-  const cacheFiles = diskCacheBytes > 0 ? workerCount * DISK_READS_MAX + 2 : 0;
+  const cacheFiles = diskCacheBytes > 0 ? workerCount * (DISK_READS_MAX + 1) + 2 : 0;
   const { port, httpPort, tlsPort, httpsPort, proxyPort } = ports;
   const open =
     [port, httpPort, tlsPort, httpsPort, proxyPort].filter((each) => each !== null).length;

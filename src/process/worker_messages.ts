@@ -38,6 +38,8 @@ export interface StartMessage {
   readonly clusterMemory: SharedArrayBuffer | null;
   /** The file of the disk cache. Absent if it is off. */
   readonly cacheFile?: unknown;
+  /** With a disk cache, the memory of each worker's `ReadMailbox`. */
+  readonly readMailboxes?: readonly SharedArrayBuffer[] | undefined;
   /** The inboxes shared with the cluster thread. Empty without a cluster. */
   readonly nodeInboxes: readonly SharedArrayBuffer[];
   /** The most that CONFIG SET maxmemory may ask for. */

@@ -306,6 +306,7 @@ export function nameTooLong(label: string, bytes: number, bytesMax: number): str
 /** The error for a handler that threw an exception. */
 export const INTERNAL_ERROR = "ERR internal error while running the command; see the server log";
 
+export const DISK_UNAVAILABLE = "TRYAGAIN the value could not be read from the disk cache in time";
 export const DISK_VALUES_TOO_LARGE =
   "TOOLARGE the command reads more than 128 MiB of values from the disk cache: use fewer keys";
 

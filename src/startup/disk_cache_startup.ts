@@ -12,6 +12,7 @@ export interface OpenedDiskCache {
   /** The cache's file, or undefined if the disk cache is off or its disk cannot be used. */
   readonly file?: CacheFile;
   readonly options?: StoreOptions["disk"];
+  readonly readMailboxes?: readonly SharedArrayBuffer[];
 }
 
 /**
@@ -43,7 +44,8 @@ export async function openDiskCache(
     logger.info(`disk cache: ${formatMemorySize(capacityBytes)} in ${path}, ${through}`);
     for (const text of diskCacheWarnings(config, file, placeOf(config, path))) logger.warning(text);
     const driveBytes = Number.isFinite(totalBytes) ? totalBytes : 0;
-    return { file, options: { capacityBytes, growth, valueBytesMin, driveBytes } };
+    const readMailboxes = await serveBlockingReads(file, config.workerCount);
+    return { file, readMailboxes, options: { capacityBytes, growth, valueBytesMin, driveBytes } };
   } catch (error) {
     // The runtime denies access below /dev, and its message would suggest lifting all restrictions.
     const reason = error instanceof Deno.errors.NotCapable
@@ -55,6 +57,16 @@ export async function openDiskCache(
     );
     return { options: { capacityBytes: 0, valueBytesMin, driveBytes: 0 } };
   }
+}
+
+/** Starts to serve a mailbox for each worker, and returns their memory. */
+async function serveBlockingReads(file: CacheFile, count: number): Promise<SharedArrayBuffer[]> {
+  const { OpenCacheFile } = await import("../disk_cache/cache_file.ts");
+  const { createMailboxMemory, ReadMailbox } = await import("../disk_cache/read_mailbox.ts");
+  const opened = new OpenCacheFile(file, count);
+  const mailboxes = Array.from({ length: count }, createMailboxMemory);
+  for (const memory of mailboxes) void new ReadMailbox(memory).serve(opened);
+  return mailboxes;
 }
 
 /**

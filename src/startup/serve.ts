@@ -96,6 +96,7 @@ export async function serve(
       usersMemory,
       ringMemory: ring?.memory ?? null,
       cacheFile: diskCache.file,
+      readMailboxes: diskCache.readMailboxes,
       clusterMemory,
       nodeInboxes,
       clientCapacity: clients.capacity,

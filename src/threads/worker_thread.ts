@@ -342,14 +342,19 @@ async function linkNodes(
 }
 
 async function openDiskReader(
-  { cacheFile }: StartMessage,
+  { cacheFile, readMailboxes, workerIndex }: StartMessage,
   { io, store }: Parts,
 ): Promise<ValueReader | undefined> {
   if (cacheFile === undefined) return undefined;
   const { OpenCacheFile } = await import("../disk_cache/cache_file.ts");
   const { ValueReader } = await import("../disk_cache/value_reader.ts");
+  const { ReadMailbox } = await import("../disk_cache/read_mailbox.ts");
+  const mailbox = new ReadMailbox(readMailboxes![workerIndex]);
   const file = new OpenCacheFile(cacheFile as CacheFile, DISK_READS_MAX, io.loop);
-  return new ValueReader(file, store.disk);
+  return new ValueReader({
+    read: (into, offset) => file.read(into, offset),
+    readSync: (into, offset) => mailbox.readSync(into, offset),
+  }, store.disk);
 }
 
 /** Creates the services that commands use, and registers this worker's handlers on the bus. */

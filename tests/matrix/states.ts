@@ -211,8 +211,8 @@ export const STATES: readonly State[] = [
     ...USUAL,
     name: "value on disk",
     flags: ["--disk-cache", "64mb", "--disk-cache-min-bytes", "256"],
-    // No value that is long enough is a number, and a script's undeclared key is evicted.
-    handlerErrors: /not an integer|not a valid float|no such key/,
+    // No value that is long enough is a number.
+    handlerErrors: /not an integer|not a valid float/,
     calls: (each) =>
       [callOf(each, "runs")].filter(({ keys }) =>
         keys.some(({ type }) => type === "string" || type === "hll")

@@ -117,6 +117,8 @@ function replyFresh(c: CommandContext): void {
 }
 
 function replyFound(c: CommandContext, state: Uint8Array, token: number): void {
+  // An error must replace the whole reply, not only its value.
+  if (c.isOnDisk && c.diskCopy() === null) return;
   const { reply } = c;
   reply.array(4);
   reply.bulk(state, 0, state.length);

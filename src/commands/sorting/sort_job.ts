@@ -3,7 +3,7 @@
 import { pooledFloats } from "../../bytes/pooled_arrays.ts";
 import { parseDouble } from "../../bytes/double_text.ts";
 import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
-import { NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
+import { DISK_UNAVAILABLE, NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { KeyPattern } from "./key_pattern.ts";
@@ -33,7 +33,7 @@ export class SortJob {
   readonly lookup: ValueLookup;
   readonly #valuesBytesMax: number;
 
-  /** Prepares the sort. If `mayWait` is false, values in the disk cache count as missing. */
+  /** Prepares the sort. If `mayWait` is false, reads of the disk cache block the thread. */
   constructor(c: CommandContext, readonly request: SortRequest, mayWait = true) {
     const { maxmemoryBytes } = c.services.settings;
     this.#valuesBytesMax = Math.min(
@@ -46,13 +46,15 @@ export class SortJob {
       c.session.database,
       c.nowMs,
       c.readClock,
-      mayWait && !c.isInTransaction ? c.services.diskReader ?? null : null,
+      c.services.diskReader,
+      mayWait && !c.isInTransaction,
     );
   }
 
   *#run(): WaitingWork {
     const source = yield* this.reader.read();
     this.result = typeof source === "string" ? source : yield* this.#sort(source);
+    if (this.lookup.hasDiskStalled) this.result = DISK_UNAVAILABLE;
   }
 
   *#sort(source: SortSource): WaitingWork<Sorted | string> {

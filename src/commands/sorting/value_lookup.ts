@@ -23,6 +23,8 @@ const NO_BYTES = new Uint8Array(0), NO_VIEW = dataViewOf(NO_BYTES);
 export class ValueLookup {
   hits = 0;
   misses = 0;
+  /** Whether the disk cache has failed to deliver a value that may be intact. */
+  hasDiskStalled = false;
   #hash: Hash | null = null;
   #onDisk: DiskReference | null = null;
   #bytes = NO_BYTES;
@@ -34,8 +36,9 @@ export class ValueLookup {
     readonly database: number,
     readonly nowMs: number,
     readonly stamp: number,
-    /** The disk cache's reader. If it is null, values on disk count as missing. */
-    readonly diskReader: ValueReader | null,
+    readonly diskReader: ValueReader | undefined,
+    /** If false, reads of the disk cache block the thread. */
+    readonly mayWait: boolean,
   ) {}
 
   /** Appends the pattern's value for element `index` to `found`, or a missing value. */
@@ -64,9 +67,13 @@ export class ValueLookup {
   }
 
   *addFromDisk(found: ValueTexts): WaitingWork {
-    const reading = this.diskReader?.readForWork(this.#onDisk!);
+    const reference = this.#onDisk!;
     this.#onDisk = null;
-    addBytes(found, reading === undefined ? null : yield* reading);
+    if (this.hasDiskStalled) return found.addAbsent();
+    const bytes = new Uint8Array(reference.lengthBytes);
+    const failure = yield* this.diskReader!.readForWork(reference, bytes, this.mayWait);
+    this.hasDiskStalled = failure?.isLost === false;
+    addBytes(found, failure === null ? bytes : null);
   }
 
   #ensureCapacity(bytes: number): void {

@@ -88,7 +88,7 @@ function mgetxOne(c: CommandContext, index: number): void {
     c.replyHintedString();
     return replyTtl(c, 1);
   }
-  if (c.find(index) !== 0 && c.type === TYPE_STRING) {
+  if (c.find(index) !== 0 && c.type === TYPE_STRING && !c.isValueLate) {
     c.replyValue();
     if (!c.needsLock) replyTtl(c, 1);
     return;

@@ -33,7 +33,7 @@ const options: SetOptions = {
 /** GET key */
 export function get(c: CommandContext): void {
   if (c.replyHinted(1)) return;
-  if (c.find(1) === 0) c.reply.nil();
+  if (c.find(1) === 0 || c.isValueLate) c.reply.nil();
   else if (c.requireString()) c.replyValue();
 }
 
@@ -44,7 +44,7 @@ function beginMget(c: CommandContext, keys: number): void {
 
 function mgetOne(c: CommandContext, index: number): void {
   if (c.replyHinted(index)) return;
-  if (c.find(index) === 0 || c.type !== TYPE_STRING) c.reply.nil();
+  if (c.find(index) === 0 || c.type !== TYPE_STRING || c.isValueLate) c.reply.nil();
   else c.replyValue();
 }
 

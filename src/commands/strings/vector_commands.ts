@@ -1,6 +1,7 @@
 // VECGET: reads the vectors of many numbered keys into one string, which a client can use directly
 // as a matrix.
 import {
+  DISK_UNAVAILABLE,
   NOT_AN_INTEGER,
   replyTooLarge,
   SYNTAX,
@@ -53,7 +54,10 @@ function* readVectors(
 ): WaitingWork<Finish> {
   for (;; yield null) {
     const isDone = reader.step();
-    if (services.diskReader && !isInTransaction) yield* reader.readFromDisk(services.diskReader);
+    if (services.diskReader !== undefined) {
+      const isComplete = yield* reader.readFromDisk(services.diskReader, !isInTransaction);
+      if (!isComplete && isInTransaction) return (reply) => reply.error(DISK_UNAVAILABLE);
+    }
     // Check the slot after reading. A migrated slot's keys are deleted only after it has moved, so
     // the keys were complete if the slot is still here.
     const rejection = movedAwayError({ services, session }, slot);

@@ -110,19 +110,30 @@ export class VectorReader {
     return this.#next === this.#count;
   }
 
-  /** Reads the vectors listed in `onDisk` from the disk cache, concurrently. */
-  *readFromDisk(diskReader: ValueReader): WaitingWork {
+  /**
+   * Reads the vectors listed in `onDisk` from the disk cache, concurrently if `mayWait` is set.
+   * Returns false if one is missing only because the disk has stalled.
+   */
+  *readFromDisk(diskReader: ValueReader, mayWait: boolean): WaitingWork<boolean> {
     const reads = this.onDisk.splice(0).map(({ index, reference }) => {
       const vector = this.vectors.subarray(
         index * this.#vectorBytes,
         (index + 1) * this.#vectorBytes,
       );
-      return { index, vector, reading: diskReader.readForWork(reference, vector) };
+      return { index, vector, reading: diskReader.readForWork(reference, vector, mayWait) };
     });
+    let isComplete = true;
     for (const { index, vector, reading } of reads) {
-      if ((yield* reading) === null) vector.fill(0);
-      else this.states[index] = FOUND, this.hits++;
+      const failure = yield* reading;
+      if (failure === null) {
+        this.states[index] = FOUND;
+        this.hits++;
+      } else {
+        vector.fill(0);
+        isComplete &&= failure.isLost;
+      }
     }
+    return isComplete;
   }
 
   /**

@@ -3,8 +3,10 @@
 
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { DiskCopy } from "../../disk_cache/disk_copy.ts";
-import type { ValueReader } from "../../disk_cache/value_reader.ts";
+import type { ReadFailure, ValueReader } from "../../disk_cache/value_reader.ts";
 import type { CommandCopies } from "../../keyspace/disk_values.ts";
+import { DISK_UNAVAILABLE } from "../../protocol/error_replies.ts";
+import type { StringValue } from "../../store/store.ts";
 
 /**
  * The fraction of `maxmemory` that the values read from disk for all waiting commands may take. A
@@ -43,6 +45,20 @@ export class CopyLoader {
     });
   }
 
+  /** Reads a new copy while the thread blocks. Takes no lock. */
+  loadNow(command: CommandCopies, copy: DiskCopy): void {
+    const target = copy.allocate(false);
+    this.#addHeld(command, copy.reference.lengthBytes);
+    this.context.services.reportAlive();
+    this.#complete(copy, target, this.reader.readNow(copy.reference, target));
+  }
+
+  /** Frees one copy from `loadNow()` before its command ends. Takes no lock. */
+  freeEarly(command: CommandCopies, copy: DiskCopy): void {
+    copy.release();
+    this.#addHeld(command, -copy.reference.lengthBytes);
+  }
+
   /**
    * Frees the command's copies, and starts the commands that waited for their memory. No lock may
    * be held.
@@ -54,6 +70,11 @@ export class CopyLoader {
     this.#waiting.get(command)?.resolve(null);
     this.#waiting.delete(command);
     this.#startWaiting();
+  }
+
+  #addHeld(command: CommandCopies, bytes: number): void {
+    this.#held.set(command, (this.#held.get(command) ?? 0) + bytes);
+    this.#setHeldBytes(this.#heldBytes + bytes);
   }
 
   #setHeldBytes(bytes: number): void {
@@ -89,20 +110,31 @@ export class CopyLoader {
   }
 
   #start(command: CommandCopies, copies: readonly DiskCopy[]): Promise<unknown> {
-    const bytes = lengthOf(copies);
-    this.#held.set(command, (this.#held.get(command) ?? 0) + bytes);
-    this.#setHeldBytes(this.#heldBytes + bytes);
+    this.#addHeld(command, lengthOf(copies));
     const reads = copies.map((copy) => this.#read(copy));
     return reads.length === 1 ? reads[0] : Promise.all(reads);
   }
 
   async #read(copy: DiskCopy): Promise<void> {
-    const target = copy.allocate();
+    const target = copy.allocate(true);
     // The client may disconnect during the read, so keep the copy alive.
     copy.hold();
-    copy.problem = await this.reader.read(copy.reference, target);
-    if (copy.problem === null) copy.value = target;
+    this.#complete(copy, target, await this.reader.read(copy.reference, target));
     copy.release();
+  }
+
+  #complete(copy: DiskCopy, target: StringValue, failure: ReadFailure | null): void {
+    if (failure === null) copy.value = target;
+    else if (failure.isLost) copy.problem = failure.reason;
+    else {
+      const { store, services, nowMs } = this.context;
+      copy.refusal = DISK_UNAVAILABLE;
+      if (!store.disk.takeLogTurn("read", nowMs)) return;
+      services.log(
+        "warning",
+        `a value in the disk cache cannot be read (${failure.reason}): its key is kept`,
+      );
+    }
   }
 }
 

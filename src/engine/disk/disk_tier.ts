@@ -1,31 +1,25 @@
 // The engine's side of the disk cache: commands wait for their values, and then run again.
 //
 // A command that holds locks for a transaction cannot wait. Its declared keys are loaded
-// beforehand, and any other key whose value it needs is evicted, so that it sees a miss. A key
-// whose value cannot be read is evicted too.
+// beforehand, and any other value is read while the thread blocks. A key is evicted only if its
+// value is lost, not if the disk is slow.
 
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { DISK, Wait } from "../../commands/context/wait.ts";
 import { DiskCopy } from "../../disk_cache/disk_copy.ts";
-import {
-  evictOnDisk,
-  findOnDisk,
-  type KeyOnDisk,
-  sweepShard,
-} from "../../disk_cache/reference_eviction.ts";
+import { evictOnDisk, type KeyOnDisk, sweepShard } from "../../disk_cache/reference_eviction.ts";
 import type { ValueReader } from "../../disk_cache/value_reader.ts";
 import { CommandCopies, type DiskActions } from "../../keyspace/disk_values.ts";
 import { PLAIN_BYTES_PER_COMMAND } from "../../limits.ts";
+import { DISK_UNAVAILABLE, DISK_VALUES_TOO_LARGE } from "../../protocol/error_replies.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { Session } from "../../session.ts";
 import {
   type DiskEvictionCause,
   diskReferences,
-  entries,
   type KeyRange,
   record,
-  type Shard,
 } from "../../store/store.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
@@ -36,7 +30,7 @@ import { sleep } from "../../runtime/sleep.ts";
 
 /**
  * The most times that one command waits for the same key. A key may be rewritten and move to disk
- * again during each wait, so after that it is evicted, and the command sees a miss.
+ * again during each wait, so after that the disk counts as too slow.
  */
 const DISK_WAITS_MAX = 8;
 /**
@@ -44,6 +38,8 @@ const DISK_WAITS_MAX = 8;
  * this total size.
  */
 const READ_AHEAD_BYTES = 262_144;
+/** A script keeps this much of the undeclared values that its earlier commands have read. */
+const KEPT_BYTES_MAX = 262_144;
 
 const SWEEP_SLICE_MS = 1;
 const PAUSED_SWEEP_POLL_MS = 100;
@@ -158,22 +154,22 @@ export class DiskTier implements DiskActions {
   wait(): Wait {
     const c = this.#context, { session, diskValues } = c;
     if (c.first !== this.#resumedAt) this.release(session);
-    const copies = diskValues.copies.get(session) ?? new CommandCopies(), added: DiskCopy[] = [];
-    diskValues.copies.set(session, copies);
+    const copies = this.#sessionCopies(), added: DiskCopy[] = [];
     for (const found of diskValues.takeRequests()) {
       const known = copies.get(found.reference.position);
       if (known !== undefined && known.problem === null && isSame(known, found)) continue;
       const count = (copies.requestCounts.get(found.key.hash) ?? 0) + 1;
       copies.requestCounts.set(found.key.hash, count);
-      if (known !== undefined || count > DISK_WAITS_MAX) this.#evict(found, "not_loaded");
-      else this.#addCopy(copies, found, added);
+      if (known !== undefined) this.#evict(found, "read_failed");
+      else added.push(this.#addCopy(copies, found, count > DISK_WAITS_MAX));
     }
     for (const found of diskValues.upcoming.splice(0)) {
       if (copies.has(found.reference.position)) continue;
       if (copies.bytes + found.reference.lengthBytes > READ_AHEAD_BYTES) break;
-      this.#addCopy(copies, found, added);
+      added.push(this.#addCopy(copies, found));
     }
-    return this.#lastWait = Wait.toRetry(DISK, this.#loader.load(copies, added));
+    const wanted = added.filter(({ refusal }) => refusal === null);
+    return this.#lastWait = Wait.toRetry(DISK, this.#loader.load(copies, wanted));
   }
 
   /**
@@ -185,39 +181,68 @@ export class DiskTier implements DiskActions {
     return this.wait();
   }
 
-  #addCopy(copies: CommandCopies, found: KeyOnDisk, added: DiskCopy[]): void {
+  /** Like `loadRequested()`, for the values that the next command of a transaction may need. */
+  loadValues(command: Command): boolean {
+    const { diskValues } = this.#context;
+    this.requestValues(command, true);
+    if (!diskValues.isRequested) return true;
+    const copies = this.#sessionCopies();
+    if (copies.immediateBytes > KEPT_BYTES_MAX) {
+      this.#freeImmediate(copies);
+      this.requestValues(command, true);
+    }
+    return this.loadRequested();
+  }
+
+  loadRequested(): boolean {
+    const copies = this.#sessionCopies();
+    return this.#context.diskValues.takeRequests().every((found) => {
+      let copy = copies.get(found.reference.position);
+      if (copy === undefined) {
+        copy = this.#addCopy(copies, found);
+        copies.immediate.push(copy);
+        copies.immediateBytes += found.reference.lengthBytes;
+        if (copy.refusal === null) this.#loader.loadNow(copies, copy);
+      }
+      return copy.problem === null && isSame(copy, found) || this.#evict(found, "read_failed");
+    });
+  }
+
+  #freeImmediate(copies: CommandCopies): void {
+    for (const copy of copies.immediate.splice(0)) {
+      copies.delete(copy.reference.position);
+      if (copy.refusal === DISK_VALUES_TOO_LARGE) continue;
+      if (copy.isUsed) this.#context.store.disk.count("hits");
+      copies.bytes -= copy.reference.lengthBytes;
+      this.#loader.freeEarly(copies, copy);
+    }
+    copies.immediateBytes = 0;
+  }
+
+  #sessionCopies(): CommandCopies {
+    const { session, diskValues } = this.#context;
+    const copies = diskValues.copies.get(session) ?? new CommandCopies();
+    diskValues.copies.set(session, copies);
+    return copies;
+  }
+
+  /** Adds a copy, which the caller must load unless it has a refusal. */
+  #addCopy(copies: CommandCopies, found: KeyOnDisk, isTooLate = false): DiskCopy {
     const copy = new DiskCopy(this.#context.store, found),
       { position, lengthBytes } = found.reference;
     copies.set(position, copy);
-    copy.isOverLimit = copies.size > 2 && copies.bytes + lengthBytes > PLAIN_BYTES_PER_COMMAND;
-    if (copy.isOverLimit) return;
-    copies.bytes += lengthBytes;
-    added.push(copy);
+    if (isTooLate) copy.refusal = DISK_UNAVAILABLE;
+    else if (copies.size > 2 && copies.bytes + lengthBytes > PLAIN_BYTES_PER_COMMAND) {
+      copy.refusal = DISK_VALUES_TOO_LARGE;
+    } else copies.bytes += lengthBytes;
+    return copy;
   }
 
   // ---- eviction ---------------------------------------------------------------------------------
 
-  evictRequested(cause: DiskEvictionCause = "not_loaded"): boolean {
-    return this.#context.diskValues.takeRequests().every((found) => this.#evict(found, cause));
-  }
-
-  /**
-   * Runs a read that sees the requested keys as missing, without evicting them. A transaction or
-   * script must hold their shards.
-   */
-  hidingRequested(read: () => boolean): boolean {
-    const { store, diskValues } = this.#context, hidden: [Shard, KeyRange][] = [];
-    for (const found of diskValues.takeRequests()) {
-      const shard = store.shardOf(found.key.hash);
-      if (findOnDisk(shard, found) !== 0) {
-        hidden.push([shard, entries.toggleHidden(shard, found.key)]);
-      }
-    }
-    try {
-      return read();
-    } finally {
-      for (const [shard, key] of hidden) entries.toggleHidden(shard, key);
-    }
+  /** Evicts the requested keys, whose values the ring has left behind. */
+  evictRequested(): void {
+    for (const found of this.#context.diskValues.takeRequests()) this.#evict(found, "disk_full");
   }
 
   /** Evicts a key whose value is on disk. Returns false if a transaction lacks the WAL space. */

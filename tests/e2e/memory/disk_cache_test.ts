@@ -15,6 +15,11 @@ Deno.test("values that exceed the memory are served from disk, also after kill -
     using client = await connect(server.port, PATIENT);
     if (!isRestarted) await client.pipeline(sets);
     assert.ok(await infoNumber(client, "disk_cache_keys") > 50);
+    const script = "return redis.call('mget', unpack(ARGV))", first = KEYS.slice(0, 5);
+    assert.deepEqual(
+      plain(await client.command("EVAL", script, "0", ...first)),
+      first.map((key) => valueOf(key, 60_000)),
+    );
     for (const [, key, value] of sets) {
       assert.ok(plain(await client.command("GET", key)) === value, key);
     }

@@ -44,17 +44,6 @@ test("moving a value to disk does not trigger WATCH", async () => {
   assert.deepEqual(plain(replies[2]), [8001]);
 });
 
-test("a script's undeclared key is evicted when its value is needed", async () => {
-  const server = new Server();
-  await server.putOnDisk(["a", "b"]);
-  const script =
-    "return {redis.call('strlen', 'b'), redis.call('get', KEYS[1]), redis.call('get', 'b')}";
-  assert.deepEqual(await server.ask("EVAL", script, "1", "a"), [8000, valueOf("a"), null]);
-  assert.deepEqual(await server.ask("KEYS", "*"), ["a"]);
-  assert.equal(server.store.disk.counter("not_loaded"), 1);
-  await server.check();
-});
-
 test("VECGET and the patterns of SORT read values on disk", async () => {
   const server = new Server();
   await server.putOnDisk(["v1", "v2"], 4096);
@@ -74,12 +63,12 @@ test("reads from a stalled disk fail, and succeed again once it answers", async 
   const read = () => reader.read({ position: 0, lengthBytes: 10, checksum: 0, runId: 1 }, target);
   file.before = () => stall.promise;
   for (const problem of await Promise.all(Array.from({ length: 40 }, read))) {
-    assert.match(problem!, /no read has ended/);
+    assert.match(problem!.reason, /no read has ended/);
   }
-  assert.match((await read())!, /earlier reads/);
+  assert.match((await read())!.reason, /earlier reads/);
   stall.resolve();
   await new Promise((resolve) => setTimeout(resolve, 0));
-  assert.match((await read())!, /other data/);
+  assert.match((await read())!.reason, /other data/);
 });
 
 test("a client that leaves while its value is read holds no memory", async () => {
@@ -159,7 +148,10 @@ test("scripts and EXISTS evict nothing during CLIENT PAUSE", async () => {
   await server.putOnDisk(["a"]);
   await server.ask("CLIENT", "PAUSE", "600000", "WRITE");
   const script = "return {redis.call('get', 'a'), redis.call('mget', 'a', 'a')}";
-  assert.deepEqual(await server.ask("EVAL_RO", script, "0"), [null, [null, null]]);
+  assert.deepEqual(await server.ask("EVAL_RO", script, "0"), [valueOf("a"), [
+    valueOf("a"),
+    valueOf("a"),
+  ]]);
   disk.raiseTail(disk.head);
   assert.equal(await server.ask("EXISTS", "a"), 1);
   assert.equal(await server.ask("GET", "a"), valueOf("a"));
