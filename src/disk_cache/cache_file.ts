@@ -9,12 +9,15 @@ import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import {
   alignedBytes,
   fileHeader,
+  type OldRing,
   parseFileHeader,
   type RingFile,
   SECTOR_BYTES,
 } from "./ring_file.ts";
 
 export const CACHE_FILE_NAME = "disk-cache.mfc";
+/** Appended to the name of a file while its values move to a smaller one. */
+export const OLD_SUFFIX = ".old";
 const ENOSPC = 28, EFBIG = 27;
 /** How often a file can grow. Its header has room for that many steps. */
 const GROWTH_STEPS_MAX = 100;
@@ -32,6 +35,8 @@ export interface CacheFile {
    * Whether the file was created at this start, so that references from earlier runs are invalid.
    */
   readonly isNew: boolean;
+  /** The larger ring that still has the values, if `shrinkRing()` must run. */
+  readonly old?: OldRing;
 }
 
 /**
@@ -40,13 +45,15 @@ export interface CacheFile {
 const locks: Deno.FsFile[] = [];
 
 /**
- * Locks the file, and creates or extends it. A larger file is emptied. Reads only its header.
- * Returns null if another server uses it. Throws on a disk error.
+ * Locks the file, and creates or extends it. A larger file is set aside if `keepsValues` is true,
+ * and otherwise emptied. Reads only its header. Returns null if another server uses it. Throws on a
+ * disk error.
  */
 export function prepareCacheFile(
   directory: string,
   sizeBytes: number,
   freeBytesNow: () => number,
+  keepsValues = true,
 ): CacheFile | null {
   Deno.mkdirSync(directory, { recursive: true, mode: 0o700 });
   const path = join(directory, CACHE_FILE_NAME);
@@ -56,14 +63,16 @@ export function prepareCacheFile(
   locks.push(lock);
 
   const capacityBytes = sizeBytes - sizeBytes % SECTOR_BYTES;
-  const header = new Uint8Array(SECTOR_BYTES);
+  const shrinking = keepsValues ? beginShrinking(path, capacityBytes) : null;
+  if (shrinking !== null) return shrinking;
+  fs.rmSync(path + OLD_SUFFIX, { force: true });
+  const old = readRing(path);
   const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
   try {
-    fs.readSync(fd, header, 0, SECTOR_BYTES, 0);
-    const old = parseFileHeader(header);
-    const isNew = old === null || old.capacityBytes > capacityBytes ||
-      fs.fstatSync(fd).size < SECTOR_BYTES + old.capacityBytes;
-    let layout = isNew ? { capacityBytes, growth: [] } : { ...old, growth: [...old.growth] };
+    const isNew = old === null || old.capacityBytes > capacityBytes || !isWhole(old);
+    let layout = isNew
+      ? { capacityBytes, growth: [] }
+      : { capacityBytes: old.capacityBytes, growth: old.growth };
     let growthError: string | null = null;
     // This also removes space that an earlier start added but never used.
     fs.ftruncateSync(fd, isNew ? 0 : SECTOR_BYTES + old.capacityBytes);
@@ -86,6 +95,56 @@ export function prepareCacheFile(
   } finally {
     fs.closeSync(fd);
   }
+}
+
+/** Returns null if the file is missing or has no valid header. */
+function readRing(path: string): OldRing | null {
+  if (!fs.existsSync(path)) return null;
+  using file = Deno.openSync(path);
+  const header = new Uint8Array(SECTOR_BYTES);
+  file.readSync(header);
+  const layout = parseFileHeader(header);
+  return layout && { ...layout, growth: [...layout.growth], fileBytes: file.statSync().size };
+}
+
+function isWhole({ fileBytes, capacityBytes }: OldRing): boolean {
+  return fileBytes >= SECTOR_BYTES + capacityBytes;
+}
+
+/**
+ * Sets a larger file aside and creates the smaller one, or returns null if there is no larger file.
+ * Once values have left the old file, the move must end at the size with which it began.
+ */
+function beginShrinking(path: string, capacityBytes: number): CacheFile | null {
+  const oldPath = path + OLD_SUFFIX;
+  let old = readRing(oldPath);
+  if (old === null || isWhole(old)) {
+    if (old !== null) fs.renameSync(oldPath, path);
+    old = readRing(path);
+    if (old === null || !isWhole(old) || old.capacityBytes <= capacityBytes) return null;
+    fs.renameSync(path, oldPath);
+    using file = Deno.openSync(path, { write: true, create: true, mode: 0o600 });
+    file.writeSync(fileHeader({ capacityBytes, growth: [] }));
+    file.syncSync();
+  }
+  // `endShrinking()` runs after the FFI permission has been revoked.
+  bindLibc();
+  const ring = readRing(path);
+  return ring &&
+    { path, ...ring, growthError: null, isDirect: allowsDirectIo(path), isNew: false, old };
+}
+
+/** Reserves the rest of the smaller file if possible, and deletes the emptied one. */
+export function endShrinking({ path, capacityBytes }: CacheFile): void {
+  const fd = fs.openSync(path, fs.constants.O_RDWR), fileBytes = SECTOR_BYTES + capacityBytes;
+  try {
+    boundLibc()?.fallocate(fd, 0, 0n, BigInt(fileBytes));
+    fs.ftruncateSync(fd, fileBytes);
+    fs.fsyncSync(fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+  fs.rmSync(path + OLD_SUFFIX);
 }
 
 /**
@@ -182,6 +241,15 @@ export class OpenCacheFile implements RingFile {
       if (count === 0) throw new Error("nothing was written");
       at += count;
     }
+  }
+
+  truncate(sizeBytes: number): void {
+    fs.ftruncateSync(this.#idleDescriptors[0], sizeBytes);
+  }
+
+  /** Closes a file that has no `loop` and no reads in flight. */
+  close(): void {
+    for (const fd of this.#idleDescriptors.splice(0)) fs.closeSync(fd);
   }
 
   sync(): void {

@@ -21,7 +21,7 @@ import {
 } from "../store/store.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { BATCH_BYTES_MAX, BatchWriter, BUFFER_BYTES } from "./batch_writer.ts";
-import { itemBytes, type RingFile, wholeSectors } from "./ring_file.ts";
+import { itemBytes, loadedHead, type RingFile, wholeSectors } from "./ring_file.ts";
 import { ValueMover } from "./value_move.ts";
 import { ValueCarrier } from "./value_carrier.ts";
 import { EvictionWarnings } from "./eviction_warnings.ts";
@@ -109,7 +109,7 @@ export class Demoter {
     this.#mover = new ValueMover(store, writer, effects, nowMs);
     this.#allowedBytes = options.bytesPerDayMax * BURST_FRACTION;
     this.#allowedAtMs = nowMs();
-    state.head = wholeSectors(itemBytes(Math.max(...state.loadedEnds)));
+    state.head = loadedHead(state.loadedEnds);
     state.raiseTail(state.head - state.capacityBytes);
     this.#carrier = new ValueCarrier(store, writer, effects, nowMs);
   }

@@ -15,5 +15,7 @@ export interface DiskThreadStart {
 
 export type MessageFromDisk =
   | { readonly type: "log"; readonly level: "info" | "warning" | "error"; readonly text: string }
+  /** The values have moved to a smaller file, unless there is an `error`. */
+  | { readonly type: "shrunk"; readonly error: string | null }
   /** The disk thread has found a broken invariant. */
   | { readonly type: "failed"; readonly error: string };

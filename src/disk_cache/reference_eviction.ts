@@ -58,24 +58,29 @@ export function evictOnDisk(
   return isEvicted;
 }
 
+export type RecordTest = (shard: Shard, ref: number) => boolean;
+
+export function isBelow(position: number): RecordTest {
+  return (shard, ref) => diskReferences.positionOf(shard, ref) < position;
+}
+
 /**
- * Evicts the shard's keys whose values are on disk below `position`. Between steps it yields
+ * Evicts the shard's keys whose values are on disk and pass `isDue`. Between steps it yields
  * whether the WAL lacks space. Backed values go to `detach`, which returns false in that case.
  */
 export function* sweepShard(
   store: Store,
   evictor: Evictor,
   shard: Shard,
-  position: number,
+  isDue: RecordTest,
   cause: DiskEvictionCause,
   detach: (found: KeyOnDisk) => boolean = () => true,
 ): Generator<boolean, void> {
   const due: KeyOnDisk[] = [];
   const visit = (_: Shard, ref: number) => {
-    if (!record.hasDiskReference(shard, ref) || diskReferences.positionOf(shard, ref) >= position) {
-      return;
+    if (record.hasDiskReference(shard, ref) && isDue(shard, ref)) {
+      due.push(keyOnDisk(store, shard, ref));
     }
-    due.push(keyOnDisk(store, shard, ref));
   };
   let cursor = 0;
   do {

@@ -43,6 +43,18 @@ export interface RingLayout {
   readonly growth: readonly number[] | Float64Array;
 }
 
+/** A ring whose values are moving to a smaller file. */
+export interface OldRing extends RingLayout {
+  readonly growth: readonly number[];
+  /** The size of its file, which is truncated as the values move. */
+  readonly fileBytes: number;
+}
+
+/** Returns the ring's head after a start, from `DiskState.loadedEnds`. */
+export function loadedHead(loadedEnds: Float64Array): number {
+  return wholeSectors(itemBytes(Math.max(...loadedEnds)));
+}
+
 /** Returns where `position` is in the file, and how many of `count` bytes are contiguous there. */
 export function locate(
   position: number,

@@ -49,8 +49,9 @@ export class ValueCarrier {
     readonly writer: BatchWriter,
     readonly effects: EffectLog | null,
     readonly nowMs: () => number,
+    planner: CarryPlanner = new CarryPlanner(store, nowMs),
   ) {
-    this.#planner = new CarryPlanner(store, nowMs);
+    this.#planner = planner;
     this.#headAtBatch = store.disk.head;
     // Learn the size of the largest loaded value.
     if (store.diskTotals().values > 0) {

@@ -5,6 +5,7 @@ import type { Config } from "../config/config.ts";
 import { formatMemorySize } from "../config/memory_size.ts";
 import type { CacheFile } from "../disk_cache/cache_file.ts";
 import type { DiskThreadStart, MessageFromDisk } from "../disk_cache/disk_messages.ts";
+import { SECTOR_BYTES } from "../disk_cache/ring_file.ts";
 import type { Logger } from "../process/logger.ts";
 import type { StoreOptions } from "../store/store_memory.ts";
 
@@ -32,7 +33,12 @@ export async function openDiskCache(
   const valueBytesMin = config.diskCacheValueBytesMin;
   try {
     const freeBytesNow = () => diskSpaceOf(directory).freeBytes;
-    const file = prepareCacheFile(directory, config.diskCacheBytes, freeBytesNow);
+    const file = prepareCacheFile(
+      directory,
+      config.diskCacheBytes,
+      freeBytesNow,
+      config.isPersistent,
+    );
     if (file === null) {
       return {
         error: `the disk cache in ${directory} is in use by another server: ` +
@@ -42,6 +48,18 @@ export async function openDiskCache(
     const { capacityBytes, growth, path, isDirect } = file, { totalBytes } = diskSpaceOf(directory);
     const through = isDirect ? "with direct I/O" : "through the page cache";
     logger.info(`disk cache: ${formatMemorySize(capacityBytes)} in ${path}, ${through}`);
+    if (file.old !== undefined) {
+      logger.info(
+        `the disk cache shrinks from ${
+          formatMemorySize(file.old.capacityBytes)
+        }: its values move after loading`,
+      );
+      if (Math.abs(capacityBytes - config.diskCacheBytes) >= SECTOR_BYTES) {
+        logger.warning(
+          "the disk cache first completes an interrupted resize: restart to apply --disk-cache",
+        );
+      }
+    }
     for (const text of diskCacheWarnings(config, file, placeOf(config, path))) logger.warning(text);
     const driveBytes = Number.isFinite(totalBytes) ? totalBytes : 0;
     const readMailboxes = await serveBlockingReads(file, config.workerCount);
@@ -71,21 +89,39 @@ async function serveBlockingReads(file: CacheFile, count: number): Promise<Share
 
 /**
  * Forwards the disk thread's log lines and failures. Returns a function that starts its work, which
- * must be called once the data is loaded.
+ * must be called once the data is loaded. That calls `onReady` when the values can be read.
  */
 export function superviseDiskThread(
   thread: Worker,
   start: DiskThreadStart,
   logger: Logger,
-  fail: (text: string) => void,
-): () => void {
-  thread.onmessage = ({ data }: MessageEvent<MessageFromDisk>) => {
-    if (data.type === "log") logger[data.level](data.text);
-    else fail(`the disk thread failed: ${data.error}`);
+  fail: (text: string, isEnvironment?: boolean) => void,
+): (onReady?: () => void) => void {
+  const shrunk = Promise.withResolvers<void>();
+  thread.onmessage = async ({ data }: MessageEvent<MessageFromDisk>) => {
+    if (data.type === "log") return logger[data.level](data.text);
+    if (data.type === "failed") return fail(`the disk thread failed: ${data.error}`);
+    const { endShrinking, OLD_SUFFIX } = await import("../disk_cache/cache_file.ts");
+    try {
+      if (data.error !== null) throw new Error(data.error);
+      endShrinking(start.file);
+      shrunk.resolve();
+    } catch (error) {
+      const { path } = start.file;
+      fail(
+        `the disk cache cannot shrink (${(error as Error).message}): start again to continue, ` +
+          `or delete ${path} and ${path}${OLD_SUFFIX} to evict their values`,
+        true,
+      );
+    }
   };
   thread.onerror = (event) => {
     event.preventDefault();
     fail(`the disk thread failed: ${errorEventText(event)}`);
   };
-  return () => thread.postMessage(start);
+  return (onReady) => {
+    thread.postMessage(start);
+    if (start.file.old === undefined) onReady?.();
+    else void shrunk.promise.then(onReady);
+  };
 }

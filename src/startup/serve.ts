@@ -138,7 +138,13 @@ export async function serve(
     end: Deno.exit,
     logger,
   });
-  const startDiskThread = diskCache.file === undefined ? () => {} : superviseDiskThread(
+  const fail = (text: string, isEnvironment = false): void =>
+    supervisor.fail(text, isEnvironment ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT);
+  const finishLoading = (): void => {
+    if (dump === null) supervisor.loaded();
+    else void runImport(dump, config, supervisor, log!, logger);
+  };
+  const startDiskThread = diskCache.file === undefined ? null : superviseDiskThread(
     spawnThread("disk_thread", "disk"),
     {
       config,
@@ -148,9 +154,9 @@ export async function serve(
       ringMemory: ring?.memory ?? null,
     },
     logger,
-    (text) => supervisor.fail(text, EXIT_BROKEN_INVARIANT),
+    fail,
   );
-  if (ring === null) startDiskThread();
+  if (ring === null) startDiskThread?.();
   else {
     log = new LogThreads({
       hasDiskValues: diskCache.file?.isNew === false,
@@ -171,13 +177,8 @@ export async function serve(
           : spawnThread(name === "log" ? "wal_thread" : "snapshot_thread", name),
       canSpawn: hasFilesForThread,
       logger,
-      onLoaded: () => {
-        startDiskThread();
-        if (dump === null) supervisor.loaded();
-        else void runImport(dump, config, supervisor, log!, logger);
-      },
-      onFailed: (text, environment) =>
-        supervisor.fail(text, environment ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT),
+      onLoaded: () => startDiskThread === null ? finishLoading() : startDiskThread(finishLoading),
+      onFailed: fail,
       showProgress: isTerminal() && config.logFormat !== "json"
         ? (line) => logStream.write(`\r\x1b[K${line}`)
         : null,

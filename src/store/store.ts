@@ -129,6 +129,7 @@ export {
 } from "./eviction/disk_candidates.ts";
 export {
   ANY_IN_MEMORY,
+  createDiskMemory,
   DISK_EVICTION_CAUSES,
   type DiskCounter,
   type DiskEvictionCause,

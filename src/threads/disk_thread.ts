@@ -4,15 +4,20 @@
 // through shared memory. Workers read values themselves. Any error other than a disk error ends the
 // process.
 
+import { dirname } from "node:path";
 import { Clock } from "../clock.ts";
 import { Settings } from "../config/settings.ts";
-import { OpenCacheFile } from "../disk_cache/cache_file.ts";
+import { OLD_SUFFIX, OpenCacheFile } from "../disk_cache/cache_file.ts";
 import { Demoter, IDLE_MS } from "../disk_cache/demoter.ts";
 import type { DiskThreadStart, MessageFromDisk } from "../disk_cache/disk_messages.ts";
+import { sweepShard } from "../disk_cache/reference_eviction.ts";
+import { shrinkRing } from "../disk_cache/ring_shrinking.ts";
+import { EvictionLog } from "../engine/eviction_log.ts";
 import { EffectRecorder } from "../persistence/effect_recorder.ts";
-import { failureText } from "../process/thread_failure.ts";
+import { failureText, isBug } from "../process/thread_failure.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
-import { Store } from "../store/store.ts";
+import { Evictor, Store } from "../store/store.ts";
+import { DirectoryDisk } from "../wal/disk/disk.ts";
 import { Ring } from "../wal/ring.ts";
 import { REQUEST_SYNC } from "../wal/wal_state.ts";
 import { threadHeap } from "../runtime/heap_release.ts";
@@ -25,11 +30,57 @@ const scope = self as unknown as WorkerScope<DiskThreadStart, MessageFromDisk>;
 
 scope.onmessage = ({ data }) => {
   try {
-    run(data);
+    if (data.file.old === undefined || shrink(data)) run(data);
   } catch (error) {
     scope.postMessage({ type: "failed", error: failureText(error) });
   }
 };
+
+/** Moves the values to the smaller file, and reports the result. Returns whether it succeeded. */
+function shrink({ file, storeMemory, ringMemory }: DiskThreadStart): boolean {
+  const store = new Store(storeMemory), clock = new Clock(storeMemory.clock);
+  const ring = new Ring(ringMemory!), effects = new EffectRecorder(store, ring);
+  const evictionLog = new EvictionLog(effects), evictor = new Evictor(store, evictionLog);
+  try {
+    new DirectoryDisk(dirname(file.path)).syncDirectory();
+    const oldFile = new OpenCacheFile({ ...file, path: file.path + OLD_SUFFIX }, 1);
+    const newFile = new OpenCacheFile(file, 1);
+    shrinkRing({
+      storeMemory,
+      old: file.old!,
+      oldFile,
+      file: newFile,
+      effects,
+      nowMs: () => clock.nowMs(),
+      evict(isDue) {
+        for (const shard of store.shards) {
+          for (const isStarved of sweepShard(store, evictor, shard, isDue, "startup")) {
+            effects.settle();
+            if (isStarved) evictionLog.awaitRoom();
+          }
+        }
+      },
+      syncWal() {
+        ring.waitDone(REQUEST_SYNC, ring.request(REQUEST_SYNC), Infinity);
+        if (ring.failures > 0) throw new Error(`the WAL has failed: ${ring.reason}`);
+      },
+    });
+    oldFile.close();
+    newFile.close();
+  } catch (error) {
+    if (isBug(error)) throw error;
+    scope.postMessage({ type: "shrunk", error: (error as Error).message });
+    return false;
+  }
+  effects.close();
+  const evicted = store.disk.counter("startup");
+  const text =
+    `the disk cache has shrunk: ${store.diskTotals().values} keys kept, ${evicted} evicted`;
+  scope.postMessage({ type: "log", level: evicted > 0 ? "warning" : "info", text });
+  scope.postMessage({ type: "shrunk", error: null });
+  threadHeap.collect();
+  return true;
+}
 
 function run({ config, file, storeMemory, settingsMemory, ringMemory }: DiskThreadStart): never {
   const store = new Store(storeMemory), clock = new Clock(storeMemory.clock);

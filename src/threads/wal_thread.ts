@@ -121,13 +121,13 @@ function evictValuesOnDisk(ring: Ring, store: Store, writer: LogWriter): void {
   const recorder = new EffectRecorder(store, ring);
   const evictor = new Evictor(store, new EvictionLog(recorder));
   for (const shard of store.shards) {
-    for (const isStarved of sweepShard(store, evictor, shard, Infinity, "startup")) {
+    for (const isStarved of sweepShard(store, evictor, shard, () => true, "startup")) {
       if (isStarved) writer.drain();
     }
   }
   writer.drain();
   recorder.close();
-  const cause = store.disk.isOn ? "its file was missing, damaged or made smaller" : "it is off";
+  const cause = store.disk.isOn ? "its file was missing or corrupt" : "it is off";
   log("warning", `evicted: ${values} keys whose values were in the disk cache, because ${cause}`);
 }
 

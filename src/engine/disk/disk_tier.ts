@@ -8,7 +8,12 @@ import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { DISK, Wait } from "../../commands/context/wait.ts";
 import { DiskCopy } from "../../disk_cache/disk_copy.ts";
-import { evictOnDisk, type KeyOnDisk, sweepShard } from "../../disk_cache/reference_eviction.ts";
+import {
+  evictOnDisk,
+  isBelow,
+  type KeyOnDisk,
+  sweepShard,
+} from "../../disk_cache/reference_eviction.ts";
 import type { ValueReader } from "../../disk_cache/value_reader.ts";
 import { CommandCopies, type DiskActions } from "../../keyspace/disk_values.ts";
 import { PLAIN_BYTES_PER_COMMAND } from "../../limits.ts";
@@ -293,7 +298,7 @@ export class DiskTier implements DiskActions {
         store,
         this.#reservation.evictor,
         shard,
-        tail,
+        isBelow(tail),
         cause,
         (found) => this.#promotion.tryDetach(found),
       );
