@@ -32,6 +32,8 @@ import { SwitchOver } from "./switch_over.ts";
 const REPLICA_LIMIT_BYTES = 2 ** 42;
 /** A replica above this multiple of `maxmemory` holds keys that its primary has deleted. */
 const BEHIND_RATIO = 17 / 16;
+/** The time for compacting the store after a replayed batch, and on becoming primary. */
+const BATCH_COMPACTION_MS = 2, PROMOTION_COMPACTION_MS = 100;
 /** A larger skew than this suggests that the nodes' clocks are not synchronized. */
 const CLOCK_SKEW_WARNING_MS = 1000;
 /** A primary announces its slot table this often, and after each change. */
@@ -229,6 +231,7 @@ export class Node implements StateActions {
     this.#health.committedAtMs = nowMs();
     clusterState.expiryBoundMs = fromWallMs(batch.oldestMs);
     this.#expireIfBehind();
+    if (!this.#clients.isServing) this.#compactStore(BATCH_COMPACTION_MS);
     // Deferred, so that progress is reported once the member has finished with this batch.
     if (this.#heartbeats.isPolled) queueMicrotask(() => this.#heartbeats.report());
   }
@@ -272,6 +275,8 @@ export class Node implements StateActions {
     this.#heartbeats.becomePrimary();
     clusterState.leaseEndsAtMs = this.member.leaseEndsAtMs;
     clusterState.role = states.NODE_PRIMARY;
+    this.#compactStore(PROMOTION_COMPACTION_MS);
+    store.account.isAsLoaded = true;
     // After the role, so that a concurrent CONFIG SET maxmemory is applied here or by its worker.
     store.account.limitBytes = settings.maxmemoryBytes;
     ring.setWorking();
@@ -394,6 +399,20 @@ export class Node implements StateActions {
     ) return;
     if (store.shards.some((shard) => store.isDue(shard, expiryBoundMs))) {
       store.reclaim(expiryBoundMs);
+    }
+  }
+
+  /**
+   * Frees pages while `maxmemory` is exceeded. Replay has no limit, so the slots of evicted keys
+   * stay scattered, and a new primary would evict further keys to make up for them.
+   */
+  #compactStore(durationMs: number): void {
+    const { store, settings } = this.#options, endMs = nowMs() + durationMs;
+    let { shards } = store;
+    while (
+      shards.length > 0 && store.account.usedBytes > settings.maxmemoryBytes && nowMs() < endMs
+    ) {
+      shards = shards.filter((shard) => store.compactBriefly(shard));
     }
   }
 

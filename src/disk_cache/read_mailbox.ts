@@ -21,7 +21,9 @@ export function createMailboxMemory(): SharedArrayBuffer {
 /** One worker's mailbox. The worker calls `readSync()`, and the main thread `serve()`. */
 export class ReadMailbox {
   readonly #state: Int32Array;
-  /** The file offset, and the byte count of the request and then of the result (−1 for an error). */
+  /**
+   * The file offset, and the byte count of the request and then of the result (−1 for an error).
+   */
   readonly #numbers: Float64Array;
   readonly #bytes: Uint8Array;
   #budgetMs = 0;

@@ -25,8 +25,8 @@ export class CommandCopies extends Map<number, DiskCopy> {
  */
 export interface DiskActions {
   /**
-   * Reads the requested values while the thread blocks, and evicts the keys of corrupt ones. Returns
-   * false if such an eviction cannot be logged.
+   * Reads the requested values while the thread blocks, and evicts the keys of corrupt ones.
+   * Returns false if such an eviction cannot be logged.
    */
   loadRequested(): boolean;
   /** Stores the copy as the key's value. Returns false if out of memory. */

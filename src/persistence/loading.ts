@@ -10,6 +10,8 @@ import type { Disk } from "../wal/disk/disk_interface.ts";
 import { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import type { WalState } from "../wal/wal_state.ts";
 import { recover, type Recovered, type RecoveryResult } from "../wal/recovery/recovery.ts";
+import type { RecordTarget } from "../wal/files/frame_records.ts";
+import { accessFileSequence, restoreAccess } from "./access_file.ts";
 import { EntryLoader } from "./entry_loader.ts";
 import { ExpiringReplay } from "./expiring_replay.ts";
 
@@ -54,7 +56,15 @@ export function load(options: LoadingOptions): RecoveryResult {
   store.account.limitBytes = LOAD_LIMIT_BYTES;
   const parallel = new ParallelLoad(walState.parallelLoadWords);
   let reportedAtMs = startMs;
-  const result = recover(disk, replay, (doneBytes, allBytes) => {
+  // Access data is restored at the record at which it was saved, so that later writes count as
+  // uses.
+  const source = { store, settings, nowMs: () => clock.nowMs() };
+  const restoring = restoreAccess(disk, source, (text) => options.log("warning", text));
+  const restore = (): void => {
+    while (!restoring.next().done);
+  };
+  const target = interruptedAfter(accessFileSequence(disk), replay, restore);
+  const result = recover(disk, target, (doneBytes, allBytes) => {
     const nowMs = performance.now();
     if (nowMs - reportedAtMs < PROGRESS_MS) return;
     reportedAtMs = nowMs;
@@ -65,6 +75,7 @@ export function load(options: LoadingOptions): RecoveryResult {
   parallel.close();
   if ("error" in result) return result;
   const expired = replay.finish(clock.nowMs());
+  restore();
   store.account.isAsLoaded = true;
   // Only now, because workers evict as soon as the limit is exceeded.
   store.account.limitBytes = settings.maxmemoryBytes;
@@ -83,6 +94,28 @@ export function load(options: LoadingOptions): RecoveryResult {
       (loader.ignored > 0 ? `, ${loader.ignored} effects on missing keys were skipped` : ""),
   );
   return result;
+}
+
+/** Returns a target that calls `action` before the first WAL record after `lastSequence`. */
+function interruptedAfter(
+  lastSequence: number,
+  replay: ExpiringReplay,
+  action: () => void,
+): RecordTarget {
+  // The records of a snapshot have sequence 0.
+  let bound = Math.max(0, lastSequence);
+  return {
+    take(bytes, view, start, end, sequence) {
+      if (sequence > bound) {
+        bound = Infinity;
+        const problem = replay.loader.endFrame();
+        if (problem !== null) return problem;
+        action();
+      }
+      return replay.take(bytes, view, start, end, sequence);
+    },
+    endFrame: () => replay.endFrame(),
+  };
 }
 
 /** Logs a torn write or an unclean shutdown, if there was one. */

@@ -51,6 +51,8 @@ interface WalCompactorOptions {
   readonly waitDone: (kind: number, number: number) => boolean;
   /** Called between two holds of a shard's lock. */
   readonly pause: () => void;
+  /** Called after each successful snapshot. */
+  readonly onSnapshot?: () => void;
   readonly log: (level: "info" | "error", text: string) => void;
 }
 
@@ -150,6 +152,7 @@ export class WalCompactor {
       const reason = this.#snapshots.snapshot(failures);
       if (reason !== null) return this.#reportFailure(reason);
       this.#setBackMs = steppedBackMs;
+      this.#options.onSnapshot?.();
       return null;
     } catch (error) {
       const why = (error as Error).message;

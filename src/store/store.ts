@@ -81,6 +81,7 @@ export type { Block, PinnedBlock, StagedBlock } from "./memory/block.ts";
 export { blockIdOf, slotValue, type StringValue, stringValue } from "./string/string_value.ts";
 export * from "./string/string_copy.ts";
 export { accessStamp, countAt, NOT_NOTED, setCounting, stampWithCount } from "./eviction/access.ts";
+export { AccessHistory, collectEntries, HAND_WORDS } from "./eviction/access_history.ts";
 export { Evictor, NONE_SPARED, type VictimSink } from "./eviction/evictor.ts";
 export {
   RUNNING_FUNCTION,
@@ -231,6 +232,10 @@ export class Store {
   }
 
   // ---- keys -------------------------------------------------------------------------------------
+
+  get hashKey(): readonly [number, number] {
+    return [this.#k0, this.#k1];
+  }
 
   /** Returns the hash of a key. `view` must be readable for 3 bytes past `end`. */
   hash(view: DataView, start: number, end: number, database: number): number {

@@ -2,6 +2,7 @@
 import { slotMask, type SlotRange } from "../bytes/slots.ts";
 import { Clock } from "../clock.ts";
 import { Settings } from "../config/settings.ts";
+import { type AccessSaver, createAccessSaver } from "../persistence/access_saver.ts";
 import { type SnapshotPart, writeSnapshot } from "../persistence/snapshot_writer.ts";
 import type { LogThreadStart } from "../process/wal_messages.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
@@ -18,15 +19,30 @@ export interface WalkMessage {
   /** Restricts the snapshot to the keys of these slots; null for everything. */
   readonly slots: readonly SlotRange[] | null;
 }
+/** Requests a save of the access file, if that is due or forced. It has no answer. */
+export interface AccessMessage {
+  readonly type: "access";
+  readonly start: LogThreadStart;
+  readonly isForced: boolean;
+}
 /** The snapshot thread's answer: the file's name, or an error message. */
 export type WalkAnswer = { readonly file: string } | { readonly error: string };
 
-const scope = self as unknown as WorkerScope<WalkMessage, WalkAnswer>;
+const scope = self as unknown as WorkerScope<WalkMessage | AccessMessage, WalkAnswer>;
 /** The scan sleeps briefly after each slice of work, to leave CPU for other threads. */
 const WORK_MS = 2;
 const REST_MS = 0.5;
 
+let accessSaver: AccessSaver | null = null;
+
 scope.onmessage = ({ data }) => {
+  if (data.type === "access") {
+    const isFirst = accessSaver === null;
+    accessSaver ??= createAccessSaver(data.start, "running");
+    if (data.isForced || isFirst) accessSaver.save();
+    else accessSaver.check();
+    return;
+  }
   try {
     scope.postMessage({ file: writeSnapshotFile(data) });
   } catch (error) {

@@ -19,14 +19,17 @@ import { Node } from "../cluster/node.ts";
 import { answerRequest } from "../cluster/node_requests.ts";
 import { BlockedKeyNotifier } from "../cluster/replication/blocked_key_notifier.ts";
 import { ReplicaStore } from "../cluster/replication/replica_store.ts";
+import { runSlice } from "../runtime/pacing.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { TrackingInvalidator } from "../cluster/replication/tracking_invalidator.ts";
-import type { WalkAnswer, WalkMessage } from "./cluster_snapshot_thread.ts";
+import type { AccessMessage, WalkAnswer, WalkMessage } from "./cluster_snapshot_thread.ts";
 import type { Config } from "../config/config.ts";
 import { clockKindOf } from "../config/eviction_policies.ts";
 import { Settings } from "../config/settings.ts";
 import { NODE_DELIVERY_MS } from "../limits.ts";
 import { createTrackerCheck, type MessagesMemory } from "../pubsub/messages_memory.ts";
+import { restoreAccess } from "../persistence/access_file.ts";
+import { ACCESS_INTERVAL_MS_MIN, createAccessSaver } from "../persistence/access_saver.ts";
 import { EffectRecorder } from "../persistence/effect_recorder.ts";
 import type { EntryLoader } from "../persistence/entry_loader.ts";
 import { ReplicaLoader } from "../persistence/replica_loader.ts";
@@ -34,6 +37,7 @@ import { StoreParts } from "../persistence/ring_parts.ts";
 import { hostAndPort, SharedClusterState } from "../process/shared_cluster_state.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
 import { NODE_TOPIC, NodeInboxes } from "../process/node_inboxes.ts";
+import { hasFilesForThread } from "../process/open_files.ts";
 import { captureConsole } from "../process/logger.ts";
 import { errorEventText, reportFailures } from "../process/thread_failure.ts";
 import type {
@@ -58,6 +62,9 @@ const scope = self as unknown as WorkerScope<MessageToSnapshotThread, MessageFro
 // The C library is needed to wake the workers' event loops.
 bindLibc();
 const POLL_MS = 20;
+const RESTORE_SLICE_MS = 20;
+/** A node that uses less of `maxmemory` does not start a thread just to save its access data. */
+const ACCESS_USED_FRACTION_MIN = 1 / 4;
 /** `.ts` in the source tree, `.js` in the npm package. */
 const EXTENSION = import.meta.url.slice(import.meta.url.lastIndexOf("."));
 const NO_SERVER_ID = new Uint8Array(16);
@@ -158,12 +165,23 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
   clusterState.redirectsWrites = reply === "auto" ? !streams.isLegacy : reply === "moved";
   const loader = createLoader(start, store, settings, inboxes);
   const disk = openScratchDirectory(`${dataDir}/cluster`),
-    walk = createSnapshotWriter(start, disk.path);
+    { walk, saveAccess } = createSnapshotWriter(start, disk.path);
+  const clock = new Clock(memory.clock);
+  let isRestored = false;
+  // A store that is loading has no access data yet, and must not replace the file's.
+  const hasAccessData = (): boolean => isRestored && node.member.role !== "loading";
+  setInterval(() => {
+    const isFilling = store.account.usedBytes >= settings.maxmemoryBytes * ACCESS_USED_FRACTION_MIN;
+    if (isFilling && hasAccessData()) saveAccess(false);
+  }, ACCESS_INTERVAL_MS_MIN);
   const snapshots = new JetStreamSnapshots({
     snapshotStore: streams.snapshots,
     disk,
     loader,
-    walk: () => walk(null),
+    walk: () => {
+      if (hasAccessData()) saveAccess(true);
+      return walk(null);
+    },
     loadDirectory: () => {
       const manifest = loadDirectory(config, store, loader);
       if (loader.table !== null) settings.setDatabaseTable(loader.table);
@@ -171,7 +189,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     },
   });
   const id = crypto.getRandomValues(new Uint8Array(NODE_ID_BYTES)).toHex();
-  const node = new Node({
+  const node: Node = new Node({
     node: id,
     id: createHash("sha1").update(`${name} ${group} ${address}`).digest("hex"),
     address,
@@ -185,7 +203,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     effects: new EffectRecorder(store, ring),
     loader,
     settings,
-    clock: new Clock(memory.clock),
+    clock,
     clusterState,
     users: { read: () => users.read().text, change: (edit) => void users.change(edit) },
     onUsersChanged: () => notifyUsersChanged(false),
@@ -222,10 +240,18 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     announceSlots: (entries) => bus.announceSlots(entries),
     beat: (heartbeat) => bus.sendHeartbeat(heartbeat),
     onPrimary: (isPrimary) => bus.setPrimary(isPrimary),
-    onReady: () => {
+    onReady: async () => {
       if (!snapshots.hasSeeded && logBytesOf(dataDir) > 0) {
         serverLog("warning", `the WAL in ${dataDir} is ignored: the shard group has its own data`);
       }
+      const source = { store, settings, nowMs: () => clock.nowMs() };
+      const restoring = restoreAccess(
+        new DirectoryDisk(dataDir),
+        source,
+        (text) => serverLog("warning", text),
+      );
+      while (!runSlice(restoring, RESTORE_SLICE_MS).done) await sleep(0);
+      isRestored = true;
       scope.postMessage({ type: "loaded", serverId: NO_SERVER_ID });
     },
     onBroken: (why) => fail(why, false),
@@ -249,11 +275,18 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
   });
   void inboxes.reader.run();
   node.start();
-  stopOnRequest(ring, node, connection);
+  stopOnRequest(ring, node, connection, () => {
+    if (hasAccessData()) createAccessSaver(start, "stopping").save();
+  });
   return node;
 }
 
-function stopOnRequest(ring: Ring, node: Node, connection: NatsConnection): void {
+function stopOnRequest(
+  ring: Ring,
+  node: Node,
+  connection: NatsConnection,
+  beforeEnd: () => void,
+): void {
   const timer = setInterval(async () => {
     const request = ring.pendingRequest(REQUEST_STOP);
     if (request < 0) return;
@@ -261,6 +294,7 @@ function stopOnRequest(ring: Ring, node: Node, connection: NatsConnection): void
     const isWhole = await node.leave(RESIGN_MS_MAX);
     ring.complete(REQUEST_STOP, request);
     await connection.close();
+    beforeEnd();
     scope.postMessage({ type: "stopped", isWhole });
   }, POLL_MS);
 }
@@ -342,34 +376,42 @@ function openScratchDirectory(path: string): DirectoryDisk {
   return disk;
 }
 
-/**
- * Returns a function that asks the snapshot thread to write a file, and resolves to the file's
- * name. Files are written one at a time.
- */
-function createSnapshotWriter(
-  start: LogThreadStart,
-  directory: string,
-): (slots: readonly SlotRange[] | null) => Promise<string> {
+interface SnapshotWriter {
+  /** Writes a snapshot file, and resolves to its name. Files are written one at a time. */
+  walk(slots: readonly SlotRange[] | null): Promise<string>;
+  saveAccess(isForced: boolean): void;
+}
+
+/** Returns the requests to the snapshot thread, which starts with the first. */
+function createSnapshotWriter(start: LogThreadStart, directory: string): SnapshotWriter {
   let sequence = 0, thread: Worker | null = null, last: Promise<unknown> = Promise.resolve();
-  const walk = (slots: readonly SlotRange[] | null) =>
-    new Promise<string>((resolve, reject) => {
-      thread ??= new Worker(new URL(`./cluster_snapshot_thread${EXTENSION}`, import.meta.url), {
-        type: "module",
-        name: "keeper",
-      });
-      thread.onmessage = ({ data }: MessageEvent<WalkAnswer>) =>
-        "error" in data ? reject(new Error(data.error)) : resolve(data.file);
-      thread.onerror = (event) => {
-        event.preventDefault();
-        thread = null;
-        reject(new Error(errorEventText(event)));
-      };
-      const message: WalkMessage = { type: "walk", start, directory, sequence: ++sequence, slots };
-      thread.postMessage(message);
+  let answer: PromiseWithResolvers<string> | null = null;
+  const send = (message: WalkMessage | AccessMessage): void => {
+    thread ??= new Worker(new URL(`./cluster_snapshot_thread${EXTENSION}`, import.meta.url), {
+      type: "module",
+      name: "keeper",
     });
-  return (slots) => {
-    const file = last.then(() => walk(slots));
-    last = file.catch(() => {});
-    return file;
+    thread.onmessage = ({ data }: MessageEvent<WalkAnswer>) =>
+      "error" in data ? answer?.reject(new Error(data.error)) : answer?.resolve(data.file);
+    thread.onerror = (event) => {
+      event.preventDefault();
+      thread = null;
+      answer?.reject(new Error(errorEventText(event)));
+    };
+    thread.postMessage(message);
+  };
+  return {
+    walk(slots) {
+      const file = last.then(() => {
+        answer = Promise.withResolvers();
+        send({ type: "walk", start, directory, sequence: ++sequence, slots });
+        return answer.promise;
+      });
+      last = file.catch(() => {});
+      return file;
+    },
+    saveAccess(isForced) {
+      if (thread !== null || hasFilesForThread()) send({ type: "access", start, isForced });
+    },
   };
 }

@@ -5,6 +5,7 @@
 import { Clock } from "../clock.ts";
 import { Settings } from "../config/settings.ts";
 import { SPARE_FILES } from "../limits.ts";
+import { createAccessSaver } from "../persistence/access_saver.ts";
 import { WalCompactor } from "../persistence/wal_compactor.ts";
 import { reportFailures } from "../process/thread_failure.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
@@ -42,7 +43,9 @@ scope.onmessage = ({ data }) => {
   }
 };
 
-function start({ config, ringMemory, storeMemory, settingsMemory, serverId }: LogThreadStart) {
+function start(message: LogThreadStart): WalCompactor {
+  const { config, ringMemory, storeMemory, settingsMemory, serverId } = message;
+  const accessSaver = createAccessSaver(message, "running");
   const memory = storeMemory as StoreMemory, settings = new Settings(settingsMemory);
   const ring = new Ring(ringMemory), disk = new DirectoryDisk(config.dataDir, SPARE_FILES);
   const compactor = new WalCompactor({
@@ -56,11 +59,13 @@ function start({ config, ringMemory, storeMemory, settingsMemory, serverId }: Lo
     nowMs: () => performance.now(),
     waitDone: (what, number) => ring.waitDone(what, number, LOG_WAIT_MS),
     pause: pauses(),
+    onSnapshot: () => accessSaver.save(),
     log: (level, text) => scope.postMessage({ type: "log", level, text }),
   });
   let tail = ring.tail, idlePolls = 0;
   setTimeout(function poll(): void {
     compactor.check();
+    if (!ring.isFailed) accessSaver.check();
     idlePolls = ring.tail === tail && !ring.isFailed ? idlePolls + 1 : 0;
     tail = ring.tail;
     setTimeout(poll, idlePolls < POLLS_UNTIL_IDLE ? POLL_MS : IDLE_POLL_MS);

@@ -9,6 +9,7 @@ import { Settings } from "../config/settings.ts";
 import { sweepShard } from "../disk_cache/reference_eviction.ts";
 import { EvictionLog } from "../engine/eviction_log.ts";
 import { SPARE_FILES } from "../limits.ts";
+import { createAccessSaver } from "../persistence/access_saver.ts";
 import { EffectRecorder } from "../persistence/effect_recorder.ts";
 import { countEntries, load, type LoadProgress, reportEnd } from "../persistence/loading.ts";
 import { STARTUP_COMPACTION_MS, threadHeap } from "../runtime/heap_release.ts";
@@ -41,9 +42,8 @@ scope.onmessage = async ({ data }) => {
   }
 };
 
-async function run(
-  { config, ringMemory, storeMemory, settingsMemory, hasDiskValues }: LogThreadStart,
-): Promise<void> {
+async function run(start: LogThreadStart): Promise<void> {
+  const { config, ringMemory, storeMemory, settingsMemory, hasDiskValues } = start;
   const ring = new Ring(ringMemory), memory = storeMemory as StoreMemory, store = new Store(memory);
   const settings = new Settings(settingsMemory), clock = new Clock(memory.clock);
   const disk = new ReservingDisk(new DirectoryDisk(config.dataDir, SPARE_FILES));
@@ -98,7 +98,9 @@ async function run(
   if (!loop.hasEnded) scope.postMessage({ type: "needsSnapshots" });
   await loop.run();
   disk.releaseAll();
-  scope.postMessage({ type: "stopped", isWhole: ring.state === LOG_WORKING });
+  const isWhole = ring.state === LOG_WORKING;
+  if (isWhole) createAccessSaver(start, "stopping").save();
+  scope.postMessage({ type: "stopped", isWhole });
 }
 
 function refuse(what: string, error: unknown): void {
@@ -142,8 +144,7 @@ function evictLoaded(
   const { account } = store, before = countEntries(store);
   const recorder = new EffectRecorder(store, ring);
   const evictor = new Evictor(store, new EvictionLog(recorder));
-  // Access frequencies are unknown after loading, so admission is off.
-  evictor.begin(settings.evictionPolicy, nowMs, false);
+  evictor.begin(settings.evictionPolicy, nowMs, settings.isAdmitting);
   evictor.useRules(settings.cacheRules);
   for (let isMore = true; isMore && !account.hasRoom(0);) {
     isMore = false;

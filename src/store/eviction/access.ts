@@ -140,7 +140,7 @@ function noteCounted(shard: Shard, slot: number, at: number, clock: number, stam
   countUse(shard, shard.buckets[slot]);
 }
 
-function kindOf(stamp: number): number {
+export function kindOf(stamp: number): number {
   return (stamp >>> KIND_SHIFT) & KIND_MASK;
 }
 

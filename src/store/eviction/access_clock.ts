@@ -80,6 +80,22 @@ export class AccessClock {
     return (now - ago) & (TICK_RANGE - 1);
   }
 
+  /** Returns for each tick the seconds between the previous tick's start and its own. */
+  intervals(): Int32Array {
+    const table = this.#words.slice(TABLE_AT);
+    for (let i = TICK_RANGE - 1; i > 0; i--) table[i] -= table[i - 1];
+    return table;
+  }
+
+  /** Continues the clock of an earlier run. All access clocks must be replaced afterwards. */
+  resume(tick: number, intervals: Int32Array): void {
+    for (let i = 0, second = 0; i < TICK_RANGE; i++) {
+      this.#words[TABLE_AT + i] = second += intervals[i];
+    }
+    Atomics.store(this.#words, TICK_AT, tick);
+    this.#advanceTick();
+  }
+
   #advanceToSecond(second: number): void {
     const words = this.#words, before = words[SECOND_AT];
     // Only one of the threads that see a new second advances the clock.

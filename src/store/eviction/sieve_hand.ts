@@ -17,11 +17,11 @@ import type { Shard } from "../shard.ts";
 const SWEEP_BUCKET_AT = 4;
 const SWEEP_SEEN_AT = 5;
 /** The first stamp of the current band. */
-const BAND_FIRST_AT = 6;
+export const BAND_FIRST_AT = 6;
 /** The width of the current band, in stamps. */
 const BAND_WIDTH_AT = 7;
 /** The stamp at which the current band was chosen. */
-const BAND_CHOICE_STAMP_AT = 8;
+export const BAND_CHOICE_STAMP_AT = 8;
 /**
  * The start of the histogram, which counts the sweep's keys by their stamp. An unvisited key counts
  * four times as much as a visited one, because only unvisited keys will be evicted.

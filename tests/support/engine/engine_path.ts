@@ -81,6 +81,7 @@ export interface PathOptions {
   readonly shared?: SharedMemories | null;
   /** Makes this a worker of a cluster node. */
   readonly cluster?: SharedClusterState | null;
+  readonly hashKey?: [number, number];
   readonly hasIndexMemory?: boolean;
   /** The layout of a disk cache's file that has grown. */
   readonly diskLayout?: Pick<DiskOptions, "capacityBytes" | "growth">;
@@ -118,8 +119,14 @@ export class EnginePath {
   constructor(
     effects: EffectLog | ((store: Store) => EffectLog) | null = null,
     flags: readonly string[] = [],
-    { shared = null, cluster = null, hasIndexMemory = false, diskLayout, clock: time }:
-      PathOptions = {},
+    {
+      shared = null,
+      cluster = null,
+      hasIndexMemory = false,
+      hashKey = [11, 7],
+      diskLayout,
+      clock: time,
+    }: PathOptions = {},
   ) {
     const stopped = this.#clock = time === "system" ? null : time ?? new StoppedClock();
     const readMs = stopped === null ? Date.now : () => stopped.nowMs;
@@ -132,7 +139,7 @@ export class EnginePath {
     const memory = this.memory = shared?.store ?? createStoreMemory({
       maxmemoryBytes: config.maxmemoryBytes,
       maxValueBytes: config.valueBytesMax,
-      hashKey: [11, 7],
+      hashKey,
       countsSlots: cluster !== null,
       disk: config.diskCacheBytes === 0 ? undefined : {
         capacityBytes: config.diskCacheBytes,
