@@ -451,6 +451,7 @@ export class Unblocker implements ChangeListener, Waits {
     if (rejection === null) this.#held.run(command, null, Infinity);
     else reply.error(rejection);
     this.#held.end();
+    this.#held.disk?.releaseImmediate();
     const sharedBytes = this.#deliver(ticket, worker, reply.out);
     if (command.deniesOom) this.#movedAgainBytes += sharedBytes;
     reply.out.errors.length = 0;

@@ -57,6 +57,7 @@ export class CopyLoader {
   freeEarly(command: CommandCopies, copy: DiskCopy): void {
     copy.release();
     this.#addHeld(command, -copy.reference.lengthBytes);
+    if (this.#held.get(command) === 0) this.#held.delete(command);
   }
 
   /**

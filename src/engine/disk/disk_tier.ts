@@ -131,6 +131,14 @@ export class DiskTier implements DiskActions {
     this.#loader.free(copies);
   }
 
+  /** Frees the values that were read for a blocked client, which has no batch. Takes no lock. */
+  releaseImmediate(): void {
+    const { diskValues, session } = this.#context, copies = diskValues.copies.get(session);
+    if (copies === undefined) return;
+    this.#freeImmediate(copies);
+    if (copies.size === 0) diskValues.copies.delete(session);
+  }
+
   // ---- loading ----------------------------------------------------------------------------------
 
   /** Requests the values on disk that the loaded command may need. Its keys must be hashed. */

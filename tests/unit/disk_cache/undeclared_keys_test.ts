@@ -120,6 +120,16 @@ test("a key that moves to disk again during every wait is not evicted", async ()
   assert.equal(await server.ask("DBSIZE"), 1);
 });
 
+test("a blocked client gets a value that RENAME leaves on disk, and holds no memory", async () => {
+  const server = new Server();
+  await server.putOnDisk(["a"]);
+  await server.ask("GETLEASE", "b");
+  const waiting = server.connect().command("GETLEASE", "b", "WAIT", "60000");
+  await server.ask("RENAME", "a", "b");
+  assert.equal((plain(await waiting) as unknown[])[1], valueOf("a"));
+  await server.check();
+});
+
 test("ReadMailbox times out, and then fails at once until that read has ended", async () => {
   const mailbox = new ReadMailbox(createMailboxMemory(), 1);
   const read = (): number => mailbox.readSync(new Uint8Array(4096), 4096);
