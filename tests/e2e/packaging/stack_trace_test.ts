@@ -7,7 +7,7 @@ import { connect, plain } from "../../support/clients/resp_client.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 import { freePort, runMayfly, startServer } from "../../support/servers/server.ts";
 
-const START_OF_RUN = /^function run\(.*?\{\n(?= {2}const)/ms;
+const START_OF_RUN = /^(?:async )?function run\(.*?\{\n(?= {2}const)/ms;
 const START_OF_ONMESSAGE = /^scope\.onmessage = .*\n/m;
 const END_OF_FILE = /$/;
 
