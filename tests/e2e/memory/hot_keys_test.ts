@@ -50,17 +50,19 @@ Deno.test("a full cluster node keeps its keys and LFU counters at a cold start",
 }, async () => {
   using data = new DataDirectory();
   await using group = await NodeGroup.start();
-  const start = async (): Promise<RunningServer> =>
-    group.primary([await group.add("--data-dir", data.path, "--maxmemory", "16mb", ...LFU)]);
-  let node = await start();
-  for (const bytes of [3000, 500, 1200, 2000, 800]) await fill(node, `k${bytes}`, 4000, bytes);
+  const start = async (maxmemory: string): Promise<RunningServer> =>
+    group.primary([await group.add("--data-dir", data.path, "--maxmemory", maxmemory, ...LFU)]);
+  let node = await start("16mb");
+  await use(node);
+  await fill(node, "key", 8000, 3000);
   for (const isKilled of [true, false]) {
     const frequency = await use(node);
     if (isKilled) await untilSaved(node, data);
     else await ask(node, "SAVE");
     const count = await ask(node, "DBSIZE");
     await (isKilled ? group.kill(node) : group.stop(node));
-    node = await start();
+    // The slightly lower limit stands for keys that happen to take more pages than before.
+    node = await start("16128kb");
     assert.equal(await ask(node, "OBJECT", "FREQ", "hot"), frequency);
     // Background eviction has had many turns by the first periodic save.
     Deno.removeSync(`${data.path}/access.mfa`);
