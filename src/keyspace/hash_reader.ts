@@ -152,7 +152,7 @@ export class HashReader {
     return this.hash.earliestMs === 0 ? this.hash.fieldCount : -1;
   }
 
-  /** Whether the hash is one segment: up to 128 fields and 8 KiB. */
+  /** Whether the hash is one segment: up to 512 fields and 10 KiB. */
   get isSmall(): boolean {
     return !this.hash.isLarge;
   }

@@ -36,6 +36,7 @@ import { countCompressed } from "./string/compressed.ts";
 import { clearDatabaseBit, setDatabaseBit, skipToDatabase } from "./buckets/database_groups.ts";
 import { lowerBound } from "./buckets/expiry_index.ts";
 import { hashKeyWords } from "./key_hash.ts";
+import { shrinkSegment } from "./hash/segment_compaction.ts";
 import * as L from "./layout.ts";
 import { allocateLong, dropLong, growLong, longBytes } from "./memory/long_value.ts";
 import { relinkPart } from "./memory/part_owner.ts";
@@ -451,13 +452,19 @@ export function setExpiry(shard: Shard, ref: number, expiresAtMs: number): numbe
 
 /** Adds an expiry field to the record found last. Returns 0 if the address space is exhausted. */
 function addExpiryField(shard: Shard, ref: number): number {
+  // A small hash spans its whole slot, so the field would always move it to a larger size class.
+  if ((shard.i32[ref * 2] & (L.TYPE_MASK | L.FLAG_PARTS)) === L.TYPE_HASH) {
+    const base = valueStartOf(shard, ref) >>> 2, capacity = shard.i32[ref * 2 + 1] >>> 2;
+    if (shrinkSegment(shard.i32, base, capacity, L.EXPIRY_BYTES / 4)) {
+      shard.i32[ref * 2 + 1] -= L.EXPIRY_BYTES;
+    }
+  }
   const header = shard.i32[ref * 2], keyBytes = keyBytesOf(shard, ref);
   const inlineBytes = inlineBytesOf(shard, ref),
     restBytes = deadlineBytesOf(shard, ref) + inlineBytes;
   const units = recordUnits(keyBytes, restBytes, true);
-  const isSameClass = classOfUnits(units) === classOfUnits(recordUnits(keyBytes, restBytes, false));
   // Ignore `maxmemory`: when the key expires, it frees more memory than the expiry field takes.
-  const created = isSameClass ? ref : allocateSlot(shard, units, true);
+  const created = units <= slotUnits(shard, ref) ? ref : allocateSlot(shard, units, true);
   if (created === 0) return 0;
   const from = keyStartOf(shard, ref), contentBytes = valueStartOf(shard, ref) - from + inlineBytes;
   shard.i32[created * 2 + 1] = shard.i32[ref * 2 + 1];

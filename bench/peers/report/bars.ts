@@ -109,6 +109,24 @@ export const BARS: readonly Bar[] = [
       { atMost: Number(atMost) },
     )
   ),
+  ...[[10, 384], [50, 1200], [200, 4000]].flatMap(([features, atMost]) => [
+    absoluteBar(
+      "features",
+      `features memory ${features}`,
+      `bytes per row of ${features} features`,
+      "bytesPerKey",
+      atMost,
+    ),
+    ...["hset", "hmget"].map((command) =>
+      ratioToRedis(
+        "features",
+        `features ${command} ${features}`,
+        `CPU per ${command.toUpperCase()} of ${features} features to Redis's`,
+        "cpuUsPerOp",
+        { atMost: 1 },
+      )
+    ),
+  ]),
   ratioToRedis(
     "hashes",
     "hashes memory",

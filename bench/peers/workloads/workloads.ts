@@ -3,6 +3,7 @@ import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload
 import { CONNECTION_GROUP } from "./connection_workload.ts";
 import { EXPIRY_GROUP } from "./expiry_workload.ts";
 import { FRESH_SERVER_GROUPS } from "./fresh_server_workload.ts";
+import { FEATURE_GROUP } from "./feature_workload.ts";
 import { HASH_GROUP } from "./hash_workload.ts";
 import { HEADLINE_GROUP, LIFECYCLE_GROUP } from "./headline_workload.ts";
 import { INFERENCE_GROUP } from "./inference_workload.ts";
@@ -21,6 +22,7 @@ export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   ...FRESH_SERVER_GROUPS,
   ...THROUGHPUT_GROUPS,
   HASH_GROUP,
+  FEATURE_GROUP,
   MEMORY_GROUP,
   CONNECTION_GROUP,
   LARGE_GROUP,

@@ -8,6 +8,8 @@ const NAME_LENGTH_SHIFT = 20;
 /** The name length in a slot that marks a long entry, whose real lengths are in its header. */
 const LONG_ENTRY_MARKER = 31;
 const LONG_BITS = LONG_ENTRY_MARKER << NAME_LENGTH_SHIFT;
+/** A name's tag depends on this many leading bytes, and on its last word. */
+const TAGGED_BYTES_MAX = 64;
 // Exported as copies, because an exported constant is loaded at each use, even in its own module.
 export const NAME_SHIFT = NAME_LENGTH_SHIFT;
 export const LONG = LONG_ENTRY_MARKER;
@@ -53,8 +55,12 @@ export class FieldName {
       const lastWord = left === 4
         ? view.getInt32(last, true)
         : view.getInt32(last, true) & ((1 << (left << 3)) - 1);
-      const firstWord = last === start ? lastWord : view.getInt32(start, true);
-      mixed = Math.imul(firstWord ^ Math.imul(lastWord + bytes, 0x85ebca6b), 0x9e3779b1);
+      let head = last === start ? lastWord : view.getInt32(start, true);
+      // Names such as `feature_12_mean` differ only in the middle.
+      for (let at = start + 4; at < last && at < start + TAGGED_BYTES_MAX; at += 4) {
+        head = Math.imul(head ^ head >>> 15, 0xc2b2ae35) ^ view.getInt32(at, true);
+      }
+      mixed = Math.imul(head ^ Math.imul(lastWord + bytes, 0x85ebca6b), 0x9e3779b1);
     }
     const tag = (mixed >>> 24) << TAG_SHIFT;
     this.longPattern = tag | LONG_BITS;

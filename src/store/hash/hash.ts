@@ -3,6 +3,7 @@
 // A thread reuses one `Hash` object for all hashes. Every change requires the shard's write lock,
 // and either completes or, if memory runs out, changes nothing.
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
+import { CLASS_UNITS, classOfUnits, freeSlot, slotUnits } from "../memory/arena.ts";
 import { linkBlock, type StagedBlock } from "../memory/block.ts";
 import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
@@ -33,11 +34,12 @@ import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
 /**
- * The limits of a small hash, which is one segment in its record. Scanning more slots would take
- * longer than a lookup in a large hash.
+ * The limits of a small hash or set, which is one segment in its record. The counts are Redis's. A
+ * hash has the higher one because its fields are usually read in order, which needs no search.
  */
-const SMALL_FIELDS_MAX = 128;
-const SMALL_WORDS_MAX = 2048;
+const SMALL_FIELDS_MAX = 512;
+const SMALL_MEMBERS_MAX = 128;
+const SMALL_WORDS_MAX = 2560;
 /** Below both of these limits, a large hash is converted back to a small one. */
 const TO_SMALL_FIELDS = 48;
 const TO_SMALL_WORDS = 768;
@@ -66,8 +68,10 @@ export class Hash extends HashReader {
   /** `type` is the type of the records it creates. A set is a hash whose fields have no values. */
   constructor(k0: number, k1: number, readonly type: number = L.TYPE_HASH) {
     super(k0, k1);
+    this.#smallCountMax = type === L.TYPE_HASH ? SMALL_FIELDS_MAX : SMALL_MEMBERS_MAX;
   }
 
+  readonly #smallCountMax: number;
   /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
   /** The key's hash. Valid only while the hash is open for writing. */
@@ -98,7 +102,7 @@ export class Hash extends HashReader {
     nowMs: number,
     fields = 0,
   ): boolean {
-    if (fields > SMALL_FIELDS_MAX || fields > 1 && words > SMALL_WORDS_MAX) {
+    if (fields > this.#smallCountMax || fields > 1 && words > SMALL_WORDS_MAX) {
       return this.#prepareLarge(shard, key, words, expiresAtMs, nowMs, fields);
     }
     const bytes = (Math.min(words, SMALL_WORDS_MAX) + S.HEADER_WORDS) * 4;
@@ -488,7 +492,7 @@ export class Hash extends HashReader {
       const need = words + S.EXPIRY_WORDS, free = S.freeWords(i32, this.base, this.capacity);
       if (free + S.deadWords(i32, this.base) >= need) return true;
       const wanted = this.#usedWords() + need;
-      if (this.fieldCount + fields <= SMALL_FIELDS_MAX && wanted <= SMALL_WORDS_MAX) {
+      if (this.fieldCount + fields <= this.#smallCountMax && wanted <= SMALL_WORDS_MAX) {
         return this.#resize(wanted, -1);
       }
     }
@@ -506,7 +510,23 @@ export class Hash extends HashReader {
 
   /** Releases what is left of the reservation of `reserve()`. */
   endReservation(): void {
+    if (this.type === L.TYPE_HASH && !this.isInParts) this.#trim();
     endGrant(this.shard);
+  }
+
+  /**
+   * Moves a small hash to a smaller slot if it fits there. `reserve()` allows for the old and the
+   * new entry of each field that grows, and a rewritten hash would keep that space.
+   */
+  #trim(): void {
+    const { shard, ref } = this, used = this.#usedWords();
+    const units = (this.base + used + 1 >>> 1) - ref;
+    if (CLASS_UNITS[classOfUnits(units)] >= slotUnits(shard, ref)) return;
+    const created = entries.reallocateRecord(shard, ref, 0, used * 4);
+    if (created === 0) return;
+    // The allocator may offer a larger slot instead of taking a page.
+    if (slotUnits(shard, created) < slotUnits(shard, ref)) this.#moveTo(created, -1);
+    else freeSlot(shard, created);
   }
 
   /** Shrinks the hash after deletions, if possible. */
@@ -544,7 +564,7 @@ export class Hash extends HashReader {
   /** The fast path of `#add()`, for a short entry that fits in the current segment as it is. */
   #addShort(valueBytes: number): boolean {
     const { bank: { i32 }, base } = this, count = S.countOf(i32, base);
-    if (this.isInParts ? this.part === 0 : count >= SMALL_FIELDS_MAX) return false;
+    if (this.isInParts ? this.part === 0 : count >= this.#smallCountMax) return false;
     if (!S.addShortField(i32, base, this.capacity, this.name, valueBytes, this.location)) {
       return false;
     }
@@ -559,7 +579,7 @@ export class Hash extends HashReader {
     const words = S.entryWordsFor(name.bytes, valueBytes, expires) + 1;
     if (!this.isInParts) {
       const need = words + S.extraHeaderWords(i32, this.base, expires);
-      if (S.countOf(i32, this.base) >= SMALL_FIELDS_MAX) {
+      if (S.countOf(i32, this.base) >= this.#smallCountMax) {
         if (!this.#convertToLarge()) return false;
       } else if (!this.#ensureSmallSpace(need, -1)) return false;
     }
@@ -701,16 +721,20 @@ export class Hash extends HashReader {
   }
 
   #resize(words: number, omitSlot: number): boolean {
+    const created = entries.reallocateRecord(this.shard, this.ref, 0, words * 4);
+    if (created !== 0) this.#moveTo(created, omitSlot);
+    return created !== 0;
+  }
+
+  /** Moves a small hash into the record `created`, without the entry of `omitSlot`. */
+  #moveTo(created: number, omitSlot: number): void {
     const { shard, ref } = this, i32 = shard.i32;
-    const created = entries.reallocateRecord(shard, ref, 0, words * 4);
-    if (created === 0) return false;
     const to = valueStartOf(shard, created) >>> 2, capacity = valueBytesOf(shard, created) >>> 2;
     compactSegment(i32, this.base, this.capacity, to, capacity, omitSlot);
     entries.replaceRecord(shard, this.slot, ref, created);
     this.ref = created;
     this.base = this.header = to;
     this.capacity = capacity;
-    return true;
   }
 
   #convertToLarge(): boolean {

@@ -51,3 +51,15 @@ export function compactSegment(
   into[to] = count | (heap << S.HEAP_SHIFT);
   into[to + 1] &= ~S.COUNT_MASK;
 }
+
+/** Vacates the last `words` of a segment. Returns false and changes nothing if it is too full. */
+export function shrinkSegment(
+  i32: Int32Array,
+  base: number,
+  capacity: number,
+  words: number,
+): boolean {
+  if (S.freeWords(i32, base, capacity) + S.deadWords(i32, base) < words) return false;
+  compactSegment(i32, base, capacity, base, capacity - words, -1);
+  return true;
+}

@@ -39,7 +39,7 @@ const KEYS = Array.from({ length: 12 }, (_, i) => `key:${i}`);
 const GONE_MS = 1;
 /** A hash of this many fields fits one segment. A larger one gets a directory. */
 const FEW_FIELDS = 20;
-const MANY_FIELDS = 300;
+const MANY_FIELDS = 600;
 const RING_BYTES = 1024 * 1024;
 const GROUP_BYTES_MAX = 200_000;
 /** Small enough that a few commands start a new segment. */

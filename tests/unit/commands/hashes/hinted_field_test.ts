@@ -133,7 +133,7 @@ function command(random: Random): string[] {
       // Occasionally the hash becomes large, or everything is deleted.
       return random.below(20) > 0
         ? ["HLEN", key]
-        : ["HSET", key, ...Array.from({ length: 300 }, (_, i) => i % 2 === 0 ? `f${i}` : "v")];
+        : ["HSET", key, ...Array.from({ length: 1040 }, (_, i) => i % 2 === 0 ? `f${i}` : "v")];
     case 21:
       return ["HINCRBY", key, "number", "1"];
     default:

@@ -32,7 +32,7 @@ function run(path: EnginePath, ...words: readonly (string | Uint8Array)[]): stri
 
 Deno.test("RESTORE of many fields uses no more memory than adding them singly, and loses none", () => {
   const path = new EnginePath(null, ["--maxmemory", "64mb"]);
-  for (const count of [2, 128, 129, 200, 20_000]) {
+  for (const count of [2, 200, 512, 513, 20_000]) {
     // Numbers are packed, and some values are stored outside the segments.
     const fields = Array.from({ length: count }, (_, i): [string, string] => {
       const value = i % 5 === 0 ? String(i) : i % 97 === 1 ? "long ".repeat(300) : `value ${i}`;

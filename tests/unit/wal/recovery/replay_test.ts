@@ -71,7 +71,7 @@ function randomEffect(random: Random): Effect {
 
 const HASHES = 3;
 /** Enough fields for a hash of several segments. */
-const MANY_FIELDS = 300;
+const MANY_FIELDS = 600;
 
 /** Returns a random effect on a hash that a command could produce in the model's current state. */
 function randomHashEffect(random: Random, model: StateModel): Effect {
