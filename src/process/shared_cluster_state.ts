@@ -74,6 +74,8 @@ export interface MemberFacts {
   readonly ports?: PortAddresses;
   /** The node is holding its commands, to hand over to a replica. */
   readonly isSwitching?: boolean;
+  /** The node checks a forwarded script against the permissions sent with it. Absent up to 0.3.0. */
+  readonly takesUsers?: boolean;
   readonly role: "loading" | "replica" | "primary";
   /** "suspect" also covers a node that sends heartbeats but cannot serve. */
   readonly health: "alive" | "suspect" | "dead";

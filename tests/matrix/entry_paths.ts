@@ -129,7 +129,7 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
           return outcome;
         }
         const isBound = command.has("blocking") || command.has("no_forward");
-        const needsUser = command.needsLua || command.has("undeclared_keys");
+        const needsUser = !command.needsLua && command.has("undeclared_keys");
         return isBound || needsUser && state.isRestricted ? "wrong node" : outcome;
       },
     },

@@ -256,6 +256,7 @@ export class Heartbeats {
       role,
       last,
       ports,
+      takesUsers: true,
       maxmemoryBytes: settings.maxmemoryBytes,
       canSwitch: true,
       ...condition === null ? {} : { condition },
@@ -288,6 +289,7 @@ function factsOf(peers: readonly Peer[], nowMs: number): MemberFacts[] {
       ...http !== undefined && { http },
       ...ports !== undefined && { ports },
       ...handover !== undefined && { isSwitching: true },
+      ...peer.takesUsers === true && { takesUsers: true },
     };
   });
 }

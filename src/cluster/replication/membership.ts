@@ -39,6 +39,8 @@ export interface Heartbeat {
   /** The sender cannot load the data from a snapshot at or before this sequence. */
   readonly needsSnapshotAfter?: number;
   readonly ports?: PortAddresses;
+  /** The node checks a forwarded script against the permissions sent with it. Absent up to 0.3.0. */
+  readonly takesUsers?: boolean;
   readonly maxmemoryBytes?: number;
   readonly condition?: Condition;
   /** The sender's version supports planned switch-overs. */

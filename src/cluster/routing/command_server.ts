@@ -11,13 +11,14 @@ import { inProcessChunks } from "../../server/chunk_pool.ts";
 import { type AnswerGate, CommandRunner } from "../../server/command_runner.ts";
 import { type LeaseHolders, READ_NO_WAIT } from "../../session.ts";
 import { HttpSession } from "../../server/http/http_session.ts";
+import { splitUserPrefix } from "./forwarded_user.ts";
 
 const UNKNOWN = "ERR the replication log failed during the command, so its outcome is unknown";
 const TOO_LARGE = "ERR the reply is longer than --client-output-bytes-max";
 
 /**
- * The session of a forwarded command. It is unrestricted, because the forwarding node has checked
- * the permissions.
+ * The session of a forwarded command. The forwarding node has checked the permissions, or for a
+ * script has sent them along.
  */
 class NodeSession extends HttpSession {
   override readonly speaksJson = false;
@@ -74,10 +75,13 @@ export class CommandServer {
     const session = new NodeSession(services.settings, READ_NO_WAIT, true, "", "", clock.nowMs())
       .select(database);
     if (holders !== undefined) session.holders = holders;
+    const { permissions, command } = splitUserPrefix(services.users, args);
+    session.permissions = permissions;
+    if (permissions !== null) session.user = permissions.userName;
     session.consistency = new ConsistencyChoice(level);
     const writer = this.#writers.pop() ?? new NodeWriter(new ReplyBuffer(inProcessChunks));
     try {
-      const waiting = this.#runner.run(session, [args], writer);
+      const waiting = this.#runner.run(session, [command], writer);
       if (waiting !== null) await waiting;
       if (!session.isKilled) return writer.out.takeBytes();
       writer.discard();

@@ -13,10 +13,15 @@ import { Wait, WORK } from "../../commands/context/wait.ts";
 import type { Config } from "../../config/config.ts";
 import { copyReply } from "../../engine/blocking/copied_reply.ts";
 import { FORWARD_ANSWER_MS, FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
-import { isLeading, type SharedClusterState } from "../../process/shared_cluster_state.ts";
+import {
+  isLeading,
+  type MemberFacts,
+  type SharedClusterState,
+} from "../../process/shared_cluster_state.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { errorReply } from "./command_server.ts";
+import { userPrefix } from "./forwarded_user.ts";
 import type { NodeRequests } from "./node_requests.ts";
 import { MergedReply, type MergeRule } from "./split_commands.ts";
 import { sleep } from "../../runtime/sleep.ts";
@@ -25,6 +30,11 @@ import { sleep } from "../../runtime/sleep.ts";
  * Errors that occur while a slot or primary changes. The command has not run, and may be retried.
  */
 const RETRYABLE_ERROR = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
+/**
+ * Such errors from a script that has run, and may have written: those that name the script, and
+ * TRYAGAIN, with which no script is rejected.
+ */
+const SCRIPT_ERROR = /^-TRYAGAIN | script: /;
 /** The reply to a command that the other node has cancelled, also for taking too long. */
 const INTERRUPTED_ERROR = /^-ERR the replication log failed /;
 /** A command for all groups is repeated at most this often while slots keep moving. */
@@ -40,6 +50,7 @@ interface ForwardOptions {
   readonly database: number;
   readonly holders: LeaseHolders;
   readonly isRead: boolean;
+  readonly isScript?: boolean;
   readonly endsAtMs: number;
 }
 
@@ -74,6 +85,8 @@ export class Forwarder implements ShardGroups {
   toSlot(c: CommandContext, command: Command, slot: number | null): Wait | null {
     if (command.definition.mergeReplies !== undefined) return this.split(c, command);
     if (!this.#mayForward(c, command)) return null;
+    const needsUser = command.needsLua && c.session.permissions !== null;
+    if (needsUser && !this.#takesUsers(slot)) return null;
     // Slots may leave the only group while the command runs.
     if (command.has("all_groups")) return this.toAllGroups(c);
     const args = argumentsOf(c);
@@ -82,7 +95,20 @@ export class Forwarder implements ShardGroups {
       ? c.store.scripts.find(c.argText(1).toLowerCase())
       : null;
     if (text !== null) args.splice(0, 2, encoder.encode(command.name.replace("sha", "")), text);
-    return waitForReply(c, this.#ask(slot, args, this.#optionsFor(c, command.has("readonly"))));
+    if (needsUser) args.unshift(...userPrefix(c.services.users, c.session.user));
+    const options = { ...this.#optionsFor(c, command.has("readonly")), isScript: command.needsLua };
+    return waitForReply(c, this.#ask(slot, args, options));
+  }
+
+  /** Returns false if the primary for `slot` is of a version that lacks `userPrefix()`. */
+  #takesUsers(slot: number | null): boolean {
+    const { slots } = this.#cluster;
+    return this.#membersOf(slot === null ? slots.ownGroup : slots.ownerOf(slot))
+      .every((member) => !isLeading(member) || member.takesUsers === true);
+  }
+
+  #membersOf(group: number): readonly MemberFacts[] {
+    return this.#cluster.facts?.groups.find(({ number }) => number === group)?.members ?? [];
   }
 
   /**
@@ -120,8 +146,8 @@ export class Forwarder implements ShardGroups {
     if (!this.isEnabled || session.isNode === true || session.tracking !== null) return false;
     if (session.needsPrimary === true) return true;
     if (command.has("blocking") || command.has("no_forward")) return false;
-    // The other node does not know the user, so all permissions must have been checked here.
-    return session.permissions === null || !command.needsLua && !command.has("undeclared_keys");
+    // The other node checks permissions only within scripts.
+    return session.permissions === null || command.needsLua || !command.has("undeclared_keys");
   }
 
   #optionsFor({ session }: { session: Session }, isRead: boolean): ForwardOptions {
@@ -211,13 +237,13 @@ export class Forwarder implements ShardGroups {
   async #askOnce(
     group: number,
     args: readonly Uint8Array[],
-    { level, database, holders, isRead, endsAtMs }: ForwardOptions,
+    { level, database, holders, isRead, isScript, endsAtMs }: ForwardOptions,
   ): Promise<Uint8Array | null> {
     const isOver = () => performance.now() >= endsAtMs;
-    const members = this.#cluster.facts?.groups.find(({ number }) => number === group)?.members;
+    const members = this.#membersOf(group);
     // During a switch-over, neither node might take the command.
-    const isServed = members?.some((member) => isLeading(member) && member.isSwitching !== true);
-    if (isServed !== true) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
+    const isServed = members.some((member) => isLeading(member) && member.isSwitching !== true);
+    if (!isServed) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
     const reply = await this.#requests.ask(
       { group, level, database, holders, args },
       FORWARD_ANSWER_MS,
@@ -228,7 +254,8 @@ export class Forwarder implements ShardGroups {
       return errorReply(`ERR Timeout limit was reached: shard group ${group} has not answered`);
     }
     if (reply === null) return NO_ANSWER;
-    return RETRYABLE_ERROR.test(error) && !isOver() ? null : reply;
+    const hasRun = isScript === true && SCRIPT_ERROR.test(error);
+    return RETRYABLE_ERROR.test(error) && !hasRun && !isOver() ? null : reply;
   }
 }
 

@@ -5,7 +5,7 @@ import { clientView, portKindOf, type Ports, viewOf } from "../../commands/clust
 import { redirection, SEVERAL_SLOTS, slotOfPrefix } from "../../commands/cluster/slot_owner.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
-import { RESOURCE, Wait } from "../../commands/context/wait.ts";
+import { RESOURCE, Wait, WORK } from "../../commands/context/wait.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import {
@@ -105,7 +105,14 @@ export class SlotRouter implements Router {
       if (slot === SEVERAL_SLOTS) return this.#routeSeveralSlots(c, command, path, access);
       if (slot !== NO_SLOT) return this.#routeSlot(c, command, path, access, slot);
     }
-    const isForPrimary = access === "none" || access === "read" && command.isWrite;
+    let isForPrimary = access === "none" || access === "read" && command.isWrite;
+    const mayWriteOnReplica = access === "read" && command.mayWrite;
+    if (!isForPrimary && mayWriteOnReplica && mayForward && this.#forwarder.isEnabled) {
+      // Only the interpreter knows the flags of a function.
+      const { scripts } = c.runners, loading = scripts.prepare();
+      if (loading !== null) return Wait.toRetry(WORK, loading);
+      isForPrimary = !scripts.declaresNoWrites(command.name, c);
+    }
     const forwarded = isForPrimary && mayForward ? this.#forwarder.toSlot(c, command, null) : null;
     return forwarded ?? this.#redirectToPrimary(c, command, path, access);
   }
@@ -119,7 +126,7 @@ export class SlotRouter implements Router {
   ): Decision {
     if (this.#isShared || !this.#cluster.redirectsWrites) return null;
     if (path !== FROM_CLIENT && path !== QUEUEING) return null;
-    // A script might only read, so it is forwarded if possible, and redirected otherwise.
+    // With forwarding, clients do not expect MOVED for a script, which might only read.
     const writes = command.isWrite || command.mayWrite && !this.#forwarder.isEnabled;
     if (access === "write" || access === "read" && !writes) return null;
     const { count, positions } = findArguments(command.keys, c.batch, c.first, c.argCount);

@@ -40,6 +40,7 @@ export function createBoard(group: number): SharedClusterState {
       address: `10.0.0.${number}:7001`,
       role: "primary",
       health: "alive",
+      takesUsers: true,
       sequence: 1,
       epoch: 1,
     }],

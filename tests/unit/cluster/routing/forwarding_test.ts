@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
 import { HELD } from "../../../../src/process/slot_routes.ts";
 import { NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
+import { plain } from "../../../support/clients/reply_parser.ts";
+import { EngineClient } from "../../../support/engine/engine_client.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../../support/engine/parking_client.ts";
 import {
@@ -138,6 +140,51 @@ Deno.test("a message published on one node reaches subscribers on another", asyn
     await turn();
   }
   assert.deepEqual(pushed.join("").match(/hello|again/g), ["hello", "again"]);
+});
+
+/** Returns a client of a replica, and one of the primary of the only group. */
+function createGroup(takesUsers = true): ((...words: string[]) => Promise<unknown>)[] {
+  return createPair("--cluster-forward", "yes").map(({ path, clusterState }, i) => {
+    const facts = clusterState.facts!, client = new EngineClient(path.engine);
+    const members = [{ ...facts.groups[1].members[0], takesUsers }];
+    clusterState.slots.setOwners(2, new Uint16Array(SLOTS).fill(2));
+    clusterState.setFacts({ ...facts, groups: [{ number: 2, slots: [[0, SLOTS - 1]], members }] });
+    if (i === 0) clusterState.role = NODE_REPLICA;
+    return async (...words) => plain(await client.command(...words));
+  });
+}
+
+const INCREMENT = "return redis.call('INCR', ARGV[1])", READ = "return redis.call('GET', 'a')";
+
+Deno.test("a replica forwards the scripts that may write, once", async () => {
+  const [replica, primary] = createGroup();
+  assert.equal(await replica("EVAL", INCREMENT, "0", "a"), 1);
+  const sha = String(await replica("SCRIPT", "LOAD", `${INCREMENT} `));
+  assert.equal(await replica("EVALSHA", sha, "2", "a", "b", "a"), 2);
+  const library = `#!lua name=l\nredis.register_function('f', function(_, ARGV) ${INCREMENT} end)`;
+  await replica("FUNCTION", "LOAD", library);
+  assert.equal(await replica("FCALL", "f", "0", "a"), 3);
+  await replica("EVAL", "redis.call('INCR', 'a') return {err = 'TRYAGAIN later'}", "0");
+  assert.equal(await primary("GET", "a"), "4");
+  // Nothing is replicated here, so a local read misses.
+  assert.equal(await replica("EVAL_RO", READ, "0"), null);
+  assert.equal(await replica("EVAL", `#!lua flags=no-writes\n${READ}`, "0"), null);
+  for (const start of ["", "redis.setresp(3)"]) {
+    const script = `${start} return {true, false, {double = 1.5}, {map = {a = 1}}, {ok = 'x'}}`;
+    assert.deepEqual(await replica("EVAL", script, "0"), await primary("EVAL", script, "0"));
+  }
+});
+
+Deno.test("a forwarded script keeps its user's permissions, or stays on the replica", async () => {
+  for (const takesUsers of [true, false]) {
+    const [replica, primary] = createGroup(takesUsers);
+    await replica("ACL", "SETUSER", "app", "on", "nopass", "~a", "+@all", "-del", "(~b +incr)");
+    await replica("AUTH", "app", "any");
+    for (const key of ["a", "b", "c"]) await replica("EVAL", INCREMENT, "0", key);
+    assert.match(`${await replica("EVAL", "redis.call('DEL', 'a')", "0")}`, /app has no perm/);
+    const written = takesUsers ? "1" : null;
+    assert.deepEqual(await primary("MGET", "a", "b", "c"), [written, written, null]);
+  }
 });
 
 const COALESCING = ["--cluster-forward", "yes", "--cache-rule", "k* coalesce=10m"];
