@@ -91,8 +91,8 @@ export const WITHOUT_FLAG = {
   // The defaults of XCFGSET.
   dedupDurationS: { names: ["stream-idmp-duration"], live: liveNumber(1, 86_400), start: 100 },
   dedupRecordsMax: { names: ["stream-idmp-maxsize"], live: liveNumber(1, 10_000), start: 100 },
-  /** Not a setting: 1 once the eviction of a queue has been logged. */
-  hasEvictedQueue: { names: [], live: liveNumber(0, 1), start: 0 },
+  /** Not a setting: 1 once the eviction of a key without a TTL has been logged. */
+  hasWarnedOfEviction: { names: [], live: liveNumber(0, 1), start: 0 },
   /** Not a setting: 1 once the server waits for the proxy's answers in order to stop. */
   isDraining: { names: [], live: liveNumber(0, 1), start: 0 },
   // The soft limit of `client-output-buffer-limit` for normal clients. 0 disables it.

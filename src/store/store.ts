@@ -183,8 +183,8 @@ const BACKGROUND_FREES = 256;
 const MASS_EXPIRY_LAG_MS = 200;
 
 export class Store {
-  /** Called under the lock when this thread evicts a list, stream or sorted set that has no TTL. */
-  onQueueEvicted: (() => void) | null = null;
+  /** Called under the lock when this thread evicts a key that has no TTL. */
+  onPersistentKeyEvicted: ((mayBeQueue: boolean) => void) | null = null;
   readonly shards: readonly Shard[];
   readonly shardMask: number;
   readonly account: Account;

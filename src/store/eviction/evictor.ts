@@ -158,7 +158,7 @@ export interface VictimSink {
 
 /** The part of `Store` that the evictor uses. */
 interface EvictableStore {
-  readonly onQueueEvicted?: (() => void) | null;
+  readonly onPersistentKeyEvicted?: ((mayBeQueue: boolean) => void) | null;
   readonly shards: readonly Shard[];
   readonly shardMask: number;
   readonly account: Account;
@@ -860,7 +860,7 @@ export class Evictor {
       const type = typeOf(shard, ref);
       const mayBeQueue = type === L.TYPE_LIST || type === L.TYPE_STREAM ||
         type === L.TYPE_SORTED_SET;
-      if (mayBeQueue && expiresAtMsOf(shard, ref) === 0) this.#store.onQueueEvicted?.();
+      if (expiresAtMsOf(shard, ref) === 0) this.#store.onPersistentKeyEvicted?.(mayBeQueue);
     }
     if (shard.words[L.INTERESTS] !== 0) {
       notifyRecordChange(shard, hasExpired ? "expired" : "evicted", ref);
