@@ -51,7 +51,7 @@ export class AofCommands {
       if (this.isTruncated) throw new Error(`the file before ${path} is truncated`);
       using file = Deno.openSync(path, { read: true });
       try {
-        if (hasPreamble(file)) yield* this.#preamble(file);
+        if (hasPreamble(file) || path.endsWith(".base.rdb")) yield* this.#preamble(file);
         yield ["SELECT", "0"];
         yield* this.#commands(file);
       } catch (error) {

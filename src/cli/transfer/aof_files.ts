@@ -3,7 +3,15 @@ import { basename, dirname, join } from "node:path";
 import { splitWords } from "../../config/quoted_words.ts";
 
 const MANIFEST = ".manifest";
+const NUMBERED_FILE = /^(.*)\.(\d+)\.(base|incr)\.(?:aof|rdb)$/;
 const decoder = new TextDecoder();
+
+interface ManifestEntry {
+  readonly file: string;
+  /** "b" for the base file, "i" for an increment, or "h" for history. */
+  readonly type: string;
+  readonly sequence: number;
+}
 
 /**
  * The files to replay, in order, if `path` is an append-only directory, its manifest, one of its
@@ -29,20 +37,53 @@ export function findAofFiles(path: string): string[] | null {
   );
 }
 
-/** Returns the base file, then the incremental files. History files are obsolete and skipped. */
+/**
+ * Returns the base file, then the incremental files. History files are obsolete and skipped. Throws
+ * if the manifest is malformed or incomplete.
+ */
 function filesOf(manifest: string): string[] {
-  const entries = Deno.readTextFileSync(manifest).split("\n").filter((line) =>
-    !/^\s*(?:#|$)/.test(line)
-  ).map((line) => {
-    const words = splitWords(line) ?? [];
-    const field = (name: string) => words.find((_, i) => i % 2 === 1 && words[i - 1] === name);
-    const file = field("file");
-    if (file === undefined || file !== basename(file)) throw new Error(`${manifest} is malformed`);
-    return { file, type: field("type"), sequence: Number(field("seq")) };
-  });
-  const ofType = (wanted: string) =>
-    entries.filter(({ type }) => type === wanted).sort((a, b) => a.sequence - b.sequence);
-  return [...ofType("b"), ...ofType("i")].map(({ file }) => file);
+  const entries: ManifestEntry[] = [];
+  for (const [i, line] of Deno.readTextFileSync(manifest).split(/\r\n?|\n/).entries()) {
+    if (/^\s*(?:#|$)/.test(line)) continue;
+    const entry = parseEntry(line), problem = `${manifest} is malformed: line ${i + 1}`;
+    if (entry === null) throw new Error(`${problem} must be "file NAME seq NUMBER type b|h|i"`);
+    if (
+      entries.some(({ file, type }) => file === entry.file || type === "b" && entry.type === "b")
+    ) {
+      throw new Error(`${problem} repeats a file, or names a second base file`);
+    }
+    entries.push(entry);
+  }
+  const [bases, increments] = ["b", "i"].map((wanted) =>
+    entries.filter(({ type }) => type === wanted).sort((a, b) => a.sequence - b.sequence)
+  );
+  if (bases.length + increments.length === 0) throw new Error(`${manifest} lists no files`);
+  for (const { name } of Deno.readDirSync(dirname(manifest))) {
+    const [, prefix, sequence, kind] = NUMBERED_FILE.exec(name) ?? [];
+    if (prefix + MANIFEST !== basename(manifest) || entries.some(({ file }) => file === name)) {
+      continue;
+    }
+    // A crash during a rewrite may leave another base file, older increments, or an empty one.
+    const isNeeded = kind === "base"
+      ? bases.length === 0
+      : Number(sequence) > (increments[0]?.sequence ?? 0);
+    if (isNeeded && Deno.statSync(join(dirname(manifest), name)).size > 0) {
+      throw new Error(
+        `${manifest} does not list ${name}: copy the manifest again, or move that file away`,
+      );
+    }
+  }
+  return [...bases, ...increments].map(({ file }) => file);
+}
+
+/** Parses a line of names and values. Returns null if a required one is missing or repeated. */
+function parseEntry(line: string): ManifestEntry | null {
+  const words = splitWords(line) ?? [], fields = new Map<string, string>();
+  for (let i = 0; i < words.length; i += 2) fields.set(words[i].toLowerCase(), words[i + 1]);
+  const [file, sequence, type] = ["file", "seq", "type"].map((name) => fields.get(name) ?? "");
+  const isValid = fields.size * 2 === words.length && file !== "" && file === basename(file) &&
+    /^\d+$/.test(sequence) && /^[bhi]$/.test(type);
+  return isValid ? { file, type, sequence: Number(sequence) } : null;
 }
 
 export function hasPreamble(file: Deno.FsFile): boolean {
