@@ -35,6 +35,7 @@ async function runClientTool(): Promise<void> {
   const { HELP_COLUMNS, runTool } = await import("./cli/tools.ts");
   const end = await runTool(Deno.args, {
     print: writeStdout,
+    warn: (message) => writeStderr(`mayfly: warning: ${message}\n`),
     columns: terminalColumns() ?? HELP_COLUMNS,
     progress: isTerminal() ? (line) => writeStderr(`\r\x1b[K${line}`) : null,
   });

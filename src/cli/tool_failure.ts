@@ -2,6 +2,8 @@
 
 export interface ToolOutput {
   print(text: string): void;
+  /** Reports a problem that does not fail the tool, in one line on standard error. */
+  warn(message: string): void;
   /** The line width for help text. */
   readonly columns: number;
   /** Shows a progress line, replacing the previous one. Null if there is no terminal. */

@@ -12,9 +12,9 @@ import { ziplistElements } from "./ziplist.ts";
 export const TYPE_LIST = 1;
 const TYPE_ZIPLIST = 10;
 const TYPE_ZIPLISTS = 14;
-const TYPE_NODES = 18;
+export const TYPE_NODES = 18;
 /** The kinds of quicklist node. */
-const PLAIN = 1;
+export const PLAIN = 1;
 const PACKED = 2;
 
 /**

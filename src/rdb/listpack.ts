@@ -59,6 +59,16 @@ export class ListpackCursor {
     return true;
   }
 
+  /** The offset of the next element. */
+  get offset(): number {
+    return this.#at;
+  }
+
+  /** The length of the current element if it is a string, and otherwise −1. */
+  get textBytes(): number {
+    return this.isInt32 ? -1 : this.#textBytes;
+  }
+
   get isAtEnd(): boolean {
     return this.#at === this.#end;
   }
@@ -100,12 +110,14 @@ export class ListpackCursor {
       else if (first === 0xf3) number = view.getInt32(at + 1, true);
     } else return false;
     const entryBytes = headerBytes + Math.max(0, textBytes);
-    if (at + entryBytes + backLengthBytes(entryBytes) > end) return false;
+    const isPadded = isBoundaryLength(entryBytes) && bytes[at + entryBytes] === 0;
+    const next = at + entryBytes + backLengthBytes(entryBytes) + (isPadded ? 1 : 0);
+    if (next > end) return false;
     this.isInt32 = textBytes < 0 && first !== 0xf4;
     this.int32 = number;
     this.#start = at + headerBytes;
     this.#textBytes = textBytes;
-    this.#at = at + entryBytes + backLengthBytes(entryBytes);
+    this.#at = next;
     return true;
   }
 
@@ -136,10 +148,15 @@ export class ListpackCursor {
   }
 }
 
-/** Returns the size of the length field that follows an element. */
+/** Returns the size of the length field that follows an element, without padding. */
 export function backLengthBytes(entryBytes: number): number {
   if (entryBytes <= 127) return 1;
-  if (entryBytes < 16_383) return 2;
-  if (entryBytes < 2_097_151) return 3;
-  return entryBytes < 268_435_455 ? 4 : 5;
+  if (entryBytes <= 16_383) return 2;
+  if (entryBytes <= 2_097_151) return 3;
+  return entryBytes <= 268_435_455 ? 4 : 5;
+}
+
+/** Returns whether older servers pad the length field of such an element. See `back_lengths.ts`. */
+export function isBoundaryLength(entryBytes: number): boolean {
+  return entryBytes === 16_383 || entryBytes === 2_097_151 || entryBytes === 268_435_455;
 }

@@ -14,6 +14,7 @@
 // consumers' active times.
 import { latin1 } from "../bytes/latin1.ts";
 import { StreamId } from "../bytes/stream_id.ts";
+import { withBackLengths } from "./back_lengths.ts";
 import { EntryCursor, ListedEntries, type StreamEntry } from "./entry_cursor.ts";
 import type { RdbReader } from "./reader.ts";
 import { ID_BYTES, idAt, NodeWriter, PackedEntries } from "./stream_nodes.ts";
@@ -27,6 +28,8 @@ const TYPE_ACTIVE = 21;
 const TYPE_PRODUCERS = 26;
 const TYPE_RELEASED = 27;
 const TYPES = [TYPE_OLD, TYPE_STREAM, TYPE_ACTIVE, TYPE_PRODUCERS, TYPE_RELEASED];
+/** Makes Redis 7.0 reject a listpack on which it would abort. Valkey accepts no higher version. */
+const VERSION_UNPADDED = 11;
 const VERSION_PRODUCERS = 13;
 const VERSION_RELEASED = 14;
 /**
@@ -144,7 +147,9 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
   writer.length(entriesAdded);
   writer.length(groups.length);
   for (const group of groups) writeGroup(writer, group, type);
-  if (type === TYPE_STREAM) return 0;
+  if (type === TYPE_STREAM) {
+    return nodes.some(({ bytes }) => withBackLengths(bytes, true) !== bytes) ? VERSION_UNPADDED : 0;
+  }
   writeProducers(writer, producers ?? NO_PRODUCERS);
   return type === TYPE_PRODUCERS ? VERSION_PRODUCERS : VERSION_RELEASED;
 }

@@ -81,6 +81,11 @@ export class RdbWriter {
   /** Writes a string as it is, even if it looks like an integer. */
   verbatim(bytes: Uint8Array): void {
     this.length(bytes.length);
+    this.raw(bytes);
+  }
+
+  /** Writes bytes that are already encoded. */
+  raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#filled);
     this.#filled += bytes.length;

@@ -27,9 +27,16 @@ interface ExportOptions extends TransferOptions {
  */
 const CONNECTIONS = 8;
 const NO_PRODUCERS = "the stream was written, but its IDMP records need --format redis-8.8";
+const NO_INDEX = "is not exported: create it again after an import (see --skip indexes)";
+const PADDED =
+  "has an element of a length at which Redis 8.8 and Valkey 9.1 abort on this format: " +
+  "for them, pass --format";
 const decoder = new TextDecoder();
 
-/** Creates the command. It fails unless the file has everything that the flags select. */
+/**
+ * Creates the command. It fails unless the file has everything that the flags select. Evictions and
+ * search indexes cause only warnings, because a healthy cache has both.
+ */
 export function exportCommand(output: ToolOutput): Command {
   return addTransferOptions(new Command("export"), SOURCE_PARTS)
     .description(SUBCOMMANDS.export)
@@ -51,12 +58,14 @@ export function exportCommand(output: ToolOutput): Command {
           skip: [...skip, "stray-keys", "indexes"] as const,
         };
       const source = new LiveSource(servers, { database: db, match, skip, ...strays });
+      source.onIndex = (name) =>
+        output.warn(`the search index ${JSON.stringify(name)} ${NO_INDEX}`);
       try {
         output.print(await write(path, await source.open(), format, output));
       } finally {
         source.close();
       }
-      if (source.loss !== null) throw source.loss;
+      if (source.loss !== null) output.warn(source.loss.message);
       const { count } = source.skipped;
       if (count > 0) throw new Error(`${path} is incomplete: ${count} skipped`);
     });
@@ -70,7 +79,7 @@ async function write(
   output: ToolOutput,
 ): Promise<string> {
   const { skipped } = source;
-  let count = 0;
+  let count = 0, paddedKey: string | undefined;
   using line = new ProgressLine(output.progress);
   using file = new NewFile(path);
   const writer = new RdbFileWriter((bytes) => file.write(bytes), FILE_FORMATS[format].header);
@@ -80,7 +89,10 @@ async function write(
       if (database === null) return;
       await reader.read((key, dumped, expiresAtMs) => {
         const skip = (reason: string): void => skipped.add(reason, decoder.decode(key), database);
-        const payload = payloadFor(format, dumped, () => skip(NO_PRODUCERS));
+        const payload = payloadFor(format, dumped, {
+          onLoss: () => skip(NO_PRODUCERS),
+          onPadded: () => paddedKey ??= decoder.decode(key),
+        });
         if (payload === null) return skip(`not representable in ${format} (see --format)`);
         writer.entry(database, key, payload, expiresAtMs);
         count++;
@@ -92,6 +104,8 @@ async function write(
     const readers = Array.from({ length: CONNECTIONS }, () => server.reader());
     await Promise.all(readers.map(async (reader) => transfer(await reader)));
   }
+  line.clear();
+  if (paddedKey !== undefined) output.warn(`${JSON.stringify(paddedKey)} ${PADDED}`);
   await source.verify();
   const { codes } = await source.definitions();
   for (const code of codes) writer.library(code);

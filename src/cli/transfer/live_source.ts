@@ -29,8 +29,10 @@ export class LiveSource implements ImportSource {
   readonly part = NaN;
   /** One server, or each primary of a cluster. */
   readonly sources: readonly ServerSource[];
-  /** The evictions that `verify()` found. Throw it last, so that the other data is kept. */
+  /** The evictions that `verify()` found. Report it last, so that the other data is kept. */
   loss: Error | null = null;
+  /** Called for each search index, because a scan cannot copy it. */
+  onIndex = (name: string): void => this.skipped.add(INDEX, name);
 
   /** `skipped` collects everything that is not read, unless the options exclude it. */
   constructor(
@@ -111,7 +113,7 @@ export class LiveSource implements ImportSource {
       }
       for (const name of reply as string[]) names.add(name);
     }
-    for (const name of names) this.skipped.add(INDEX, name);
+    for (const name of names) this.onIndex(name);
   }
 
   async transfer(store: StoreBatch): Promise<void> {

@@ -49,7 +49,7 @@ Deno.test("a scan needs little of the source's memory", needsReference(), async 
   assert.equal(evictedIn(`${await ask(source, "INFO")}`), 0);
 });
 
-Deno.test("evictions in the source are an error, unless skipped", needsReference(), async () => {
+Deno.test("evictions in the source fail only an import", needsReference(), async () => {
   await using single = await startReference();
   await using cluster = await startRedisCluster(1);
   await using target = await sharedServer({ workers: 1 });
@@ -66,7 +66,10 @@ Deno.test("evictions in the source are an error, unless skipped", needsReference
     await check(1, target, "import", addressOf(source));
     await check(1, target, "import", addressOf(source), "--verify");
     await check(0, target, "import", addressOf(source), "--skip", "evicted");
-    await check(1, source, "export", file);
+    await fill(source, 0, SMALL_FILL);
+    const { code, warnings } = await runHere("export", file, "--port", `${source.port}`);
+    assert.equal(code, 0);
+    assert.match(warnings.join(), loss);
     await exits(0, target, "import", file);
     await check(0, source, "export", file, "--skip", "evicted");
   }

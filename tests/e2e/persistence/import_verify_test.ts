@@ -155,13 +155,20 @@ Deno.test(
       "XADD jobs IDMP p 1 * a 1; JSON.SET doc $ [1.50,9007199254740993]; SELECT 2; FT.CREATE index SCHEMA a TAG",
     );
     const output = await exporting(1, "--format", "valkey-9");
-    for (const line of [/IDMP.*"jobs"/, /valkey-9.*"doc"/, /indexes.*"index"/]) {
+    for (const line of [/IDMP.*"jobs"/, /valkey-9.*"doc"/]) {
       assert.match(
         output,
         line,
       );
     }
-    await exporting(0, "--format", "redis-8.8", "--skip", "indexes");
+    for (const skip of [[], ["--skip", "indexes"]]) {
+      const flags = ["--format", "redis-8.8", "--port", `${source.port}`, ...skip];
+      const { code, warnings } = await runHere("export", file, ...flags);
+      assert.deepEqual([code, /search index "index"/.test(warnings.join())], [
+        0,
+        skip.length === 0,
+      ]);
+    }
     await run(source, "JSON.SET doc $[0] 1.5");
     await exits(0, source, "import", file, "--verify");
     await run(source, "JSON.SET doc $[1] 9007199254740992");

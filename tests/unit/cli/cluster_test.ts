@@ -100,7 +100,12 @@ Deno.test("reshard() continues when a primary closes its connection or has stepp
       });
     },
   });
-  const output = { print: (text: string) => void (printed += text), columns: 80, progress: null };
+  const output = {
+    print: (text: string) => void (printed += text),
+    warn: assert.fail,
+    columns: 80,
+    progress: null,
+  };
   const run = () => reshard(at("node", 1), output, { added: [], removed: 2 });
   await run();
   assert.match(printed, /^8192 slots have moved/);
