@@ -64,6 +64,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "cluster/migration": ["cluster/replication", "keyspace", ...REPLICATION_IMPORTS],
   "cluster/replication": REPLICATION_IMPORTS,
   "cluster/routing": [
+    "acl",
     "cluster",
     "server",
     "engine",
