@@ -2,6 +2,7 @@
 // the value.
 //
 //   "REDIS0011" or "VALKEY080" | keys and metadata, each after a type byte | 255 | checksum
+import { GATHERED_VALUE_BYTES_MIN } from "../limits.ts";
 import { Crc64 } from "./crc64.ts";
 import { ENCODED_LZF } from "./encoding.ts";
 import { foreignTypeName, VALKEY_TYPE_MAX, VERSION_VALKEY } from "./foreign_types.ts";
@@ -31,6 +32,7 @@ const CHECKSUM_BYTES = 8;
 /** The first version with a checksum. */
 const VERSION_WITH_CHECKSUM = 5;
 const BUFFER_BYTES = 4_194_304;
+const RUN_BYTES = 262_144;
 /** The size of the buffer for short decompressed strings, whose lengths fit in 14 bits. */
 const UNPACKED_BYTES = 16_384;
 /** A longer string means that the file is corrupt. */
@@ -90,7 +92,28 @@ const PARSED_SHAPES = Object.fromEntries(
   }),
 );
 
+/** Consecutive elements or nodes of a collection, between two offsets of the file. */
+export interface ElementRun {
+  readonly start: number;
+  readonly end: number;
+  readonly count: number;
+}
+
+/** The position of a collection in the file. `headBytes` precede its number of elements. */
+export interface ValueLayout {
+  readonly type: number;
+  readonly start: number;
+  readonly headBytes: number;
+  readonly runs: readonly ElementRun[];
+  end: number;
+}
+
 export class RdbFileReader {
+  /** A larger collection is not buffered, and has a `layout` instead of a `value`. */
+  valueBytesMax: number = GATHERED_VALUE_BYTES_MIN;
+  layout: ValueLayout | null = null;
+  /** Receives all bytes of such a collection in order, for input that cannot be read again. */
+  onUnbuffered: (bytes: Uint8Array) => void = () => {};
   /** The file's RDB version, which is passed to RESTORE with each value. */
   readonly version: number;
   /** The key that `next()` found is `keyIn[keyStart..keyEnd)`. */
@@ -157,6 +180,7 @@ export class RdbFileReader {
    */
   next(): boolean {
     this.expiresAtMs = 0;
+    this.layout = null;
     for (;;) {
       this.#keepFrom = this.#at;
       const type = this.#readByte();
@@ -239,6 +263,7 @@ export class RdbFileReader {
     else if (shape === "x") this.#skipStream(type);
     else if (shape === "a") this.#skipArray();
     else this.#skipValue(type);
+    if (this.layout !== null) return this.#release(this.layout);
     this.#valueStart = this.#keepFrom + keyBytes;
     this.keyIn = key ?? this.bytes;
     this.keyStart = key === null ? this.#keepFrom + 1 + kind : 0;
@@ -290,9 +315,44 @@ export class RdbFileReader {
 
   #skipValue(type: number): void {
     const { bytes, each, once } = PARSED_SHAPES[type];
+    if (each !== undefined) return this.#skipElements(each, bytes);
     this.#skip(bytes);
-    if (each === undefined) return this.#skipParts(once);
-    for (let count = this.#readLength(); count > 0; count--) this.#skipParts(each);
+    this.#skipParts(once);
+  }
+
+  /** The file offset of the next byte. */
+  get #offset(): number {
+    return this.readBytes - (this.#end - this.#at);
+  }
+
+  /** Skips `headBytes`, a count, and that many elements. Sets `layout` if they are too large. */
+  #skipElements(parts: string, headBytes: number): void {
+    const start = this.#offset, keyBytes = this.#at - this.#keepFrom, runs: ElementRun[] = [];
+    this.#skip(headBytes);
+    for (let left = this.#readLength(); left > 0;) {
+      const runStart = this.#offset;
+      let count = 0;
+      for (; count < left && this.#offset - runStart < RUN_BYTES; count++) this.#skipParts(parts);
+      left -= count;
+      const end = this.#offset;
+      runs.push({ start: runStart, end, count });
+      if (end - start <= this.valueBytesMax) continue;
+      if (this.layout === null) {
+        this.layout = { type: this.type, start, headBytes, runs, end };
+        this.keyIn = this.#decoded(this.bytes.slice(this.#keepFrom, this.#keepFrom + keyBytes));
+        this.keyStart = 0;
+        this.keyEnd = this.keyIn.length;
+        this.#keepFrom += keyBytes;
+      }
+      this.#release(this.layout);
+    }
+  }
+
+  /** Lets the next refill drop the part of a large collection that has been read. */
+  #release(layout: ValueLayout): void {
+    this.onUnbuffered(this.bytes.subarray(this.#keepFrom, this.#at));
+    this.#keepFrom = this.#at;
+    layout.end = this.#offset;
   }
 
   #skipParts(parts: string): void {
@@ -348,7 +408,7 @@ export class RdbFileReader {
   }
 
   #skipStream(type: number): void {
-    for (let parts = this.#readLength(); parts > 0; parts--) this.#skipParts("ss");
+    this.#skipElements("ss", 0);
     // The length and last ID. Newer types add the first ID, the highest deleted ID, and the number
     // of entries ever added.
     this.#skipParts(type >= STREAM_2 ? "llllllll" : "lll");
@@ -447,7 +507,7 @@ export class RdbFileReader {
       }
       this.#at = end;
     }
-    this.endBytes = this.readBytes - (this.#end - this.#at);
+    this.endBytes = this.#offset;
     if (!this.isPreamble && (this.#at < this.#end || (this.#read(this.bytes) ?? 0) > 0)) {
       throw new Error(
         "commands follow its keys: if it is an append-only file, give it the extension .aof",

@@ -1,4 +1,5 @@
 // A streaming writer for RDB files, which it builds from DUMP payloads.
+import type { EditableFile, WriteResult } from "./collection_writer.ts";
 import { Crc64 } from "./crc64.ts";
 import { FOOTER_BYTES } from "./footer.ts";
 import { RdbWriter } from "./writer.ts";
@@ -59,6 +60,38 @@ export class RdbFileWriter {
     this.#filled = at;
     this.#append(key);
     this.#append(payload, 1, payload.length - FOOTER_BYTES);
+  }
+
+  /**
+   * Lets `write` append a key directly to `file`, which this writer's output must go to. Unless it
+   * succeeds, the key is removed again. Nothing else may be written meanwhile.
+   */
+  async largeEntry(
+    file: EditableFile,
+    database: number,
+    expiresAtMs: number,
+    write: () => Promise<WriteResult>,
+  ): Promise<WriteResult> {
+    this.#flush();
+    const start = file.length, head = new RdbWriter();
+    head.byte(SELECT_DATABASE);
+    head.length(database);
+    this.#database = -1;
+    if (expiresAtMs !== 0) {
+      head.byte(EXPIRES_AT_MS);
+      head.time(expiresAtMs);
+    }
+    file.write(head.finish(0));
+    const result = await write().catch((error) => {
+      file.truncate(start);
+      throw error;
+    });
+    if (result !== "written") file.truncate(start);
+    for (let at = start; at < file.length; at += BUFFER_BYTES) {
+      const bytes = file.read(at, Math.min(file.length, at + BUFFER_BYTES));
+      this.#checksum.add(bytes, 0, bytes.length);
+    }
+    return result;
   }
 
   /** Writes a function library. */

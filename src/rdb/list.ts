@@ -3,7 +3,7 @@
 //    1      count, element*                       written, because every server reads it
 //   10, 14  one ziplist, or several               Redis before 7.0
 //   18      count, [1, element | 2, listpack]*    Redis 7.0 and later, and Valkey
-import { dataViewOf, pooledCopy } from "../bytes/pooled_arrays.ts";
+import { dataViewOf } from "../bytes/pooled_arrays.ts";
 import { ByteRange } from "./byte_range.ts";
 import { ListpackCursor } from "./listpack.ts";
 import type { RdbReader } from "./reader.ts";
@@ -81,12 +81,6 @@ export class RestoredElements {
     const elements = ziplistElements(bytes);
     if (elements !== null) this.#ziplist = elements.reverse();
     return elements !== null;
-  }
-
-  /** A copy of each element. Iterating moves the cursor. */
-  *elements(): Generator<Uint8Array, void> {
-    const { element } = this;
-    for (this.rewind(); this.next();) yield pooledCopy(element.bytes, element.start, element.end);
   }
 }
 

@@ -151,7 +151,8 @@ export function readPayloadAt(
   }
 }
 
-function readValue(
+/** Decodes the value after its type byte. Returns null if it is malformed. */
+export function readValue(
   reader: RdbReader,
   type: number,
   version: number,

@@ -11,13 +11,15 @@ export function portablePayload(payload: Uint8Array, onLoss: () => void): Uint8A
   if (payload[0] < FIRST_TYPE_OF_REDIS_8 || !isStreamType(payload[0])) return payload;
   const stream = readPayload(payload, Infinity), writer = new RdbWriter();
   if (!(stream instanceof RestoredStream)) return payload;
+  writeStream(writer, portableStream(stream, onLoss));
+  return withFooter(writer, RDB_VERSION);
+}
+
+/** Like `portablePayload()`, for a decoded stream. */
+export function portableStream(stream: RestoredStream, onLoss: () => void): RestoredStream {
   if (stream.producers?.records.length) onLoss();
   const { entries, lastId, maxDeletedId, entriesAdded, groups } = stream;
-  writeStream(
-    writer,
-    new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups.map(withOwners)),
-  );
-  return withFooter(writer, RDB_VERSION);
+  return new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups.map(withOwners));
 }
 
 /**

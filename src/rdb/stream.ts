@@ -40,7 +40,7 @@ export const RELEASED = -2;
 /** The store's highest delivery count, which stands for Redis's 2^63 − 1. */
 const DELIVERIES_SATURATED = 2 ** 32 - 1;
 /** The IDMP state of a stream without producers, with Redis's default settings. */
-const NO_PRODUCERS: StreamProducers = {
+export const NO_PRODUCERS: StreamProducers = {
   durationS: 100,
   recordsMax: 100,
   added: 0,
@@ -55,6 +55,11 @@ const LENGTH_64_BITS = 0x81;
  * below 2^53, so they are exact.
  */
 const NUMBER_MAX = 2 ** 52;
+
+interface PackedNode {
+  readonly id: StreamId;
+  readonly bytes: Uint8Array;
+}
 
 export interface StreamPending {
   readonly id: StreamId;
@@ -119,12 +124,28 @@ export function isStreamType(type: number): boolean {
 
 /** Writes a stream. Returns the RDB version that it needs, or 0 if Redis 7.0 can read it. */
 export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
-  const { entries, lastId, maxDeletedId, entriesAdded, groups, producers } = stream;
+  const type = streamTypeOf(stream), { nodes, length } = packNodes(stream.entries);
+  writer.byte(type);
+  writer.length(nodes.length);
+  for (const { id, bytes } of nodes) writeNode(writer, id, bytes);
+  writeStreamState(writer, stream, length, nodes[0]?.id);
+  if (type !== TYPE_STREAM) return type === TYPE_PRODUCERS ? VERSION_PRODUCERS : VERSION_RELEASED;
+  return nodes.some(({ bytes }) => withBackLengths(bytes, true) !== bytes) ? VERSION_UNPADDED : 0;
+}
+
+/** Returns the oldest type that can hold the stream. */
+export function streamTypeOf({ groups, producers }: RestoredStream): number {
   const hasReleased = groups.some(({ pending }) =>
     pending.some(({ consumer }) => consumer === RELEASED)
   );
-  const type = hasReleased ? TYPE_RELEASED : producers !== null ? TYPE_PRODUCERS : TYPE_STREAM;
-  const nodes: { readonly id: StreamId; readonly bytes: Uint8Array }[] = [];
+  return hasReleased ? TYPE_RELEASED : producers !== null ? TYPE_PRODUCERS : TYPE_STREAM;
+}
+
+/** Packs entries into listpacks. `length` is the number of entries. */
+export function packNodes(
+  entries: RestoredStream["entries"],
+): { nodes: PackedNode[]; length: number } {
+  const nodes: PackedNode[] = [];
   const cursor = entries instanceof EntryCursor ? entries : new ListedEntries(entries);
   let length = 0, node: NodeWriter | null = null;
   cursor.rewind();
@@ -133,25 +154,32 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
     do length++; while ((hasEntry = cursor.next()) && node.add(cursor));
     nodes.push({ id: node.id, bytes: node.finish() });
   }
-  writer.byte(type);
-  writer.length(nodes.length);
-  for (const { id, bytes } of nodes) {
-    writer.length(ID_BYTES);
-    writeRawId(writer, id);
-    writer.verbatim(bytes);
-  }
+  return { nodes, length };
+}
+
+export function writeNode(writer: RdbWriter, id: StreamId, listpack: Uint8Array): void {
+  writer.length(ID_BYTES);
+  writeRawId(writer, id);
+  writer.verbatim(listpack);
+}
+
+/** Writes everything after the nodes, which have `length` entries from `firstId` on. */
+export function writeStreamState(
+  writer: RdbWriter,
+  stream: RestoredStream,
+  length: number,
+  firstId: StreamId = new StreamId(),
+): void {
+  const { lastId, maxDeletedId, entriesAdded, groups, producers } = stream;
+  const type = streamTypeOf(stream);
   writer.length(length);
   writeId(writer, lastId);
-  writeId(writer, nodes[0]?.id ?? new StreamId());
+  writeId(writer, firstId);
   writeId(writer, maxDeletedId);
   writer.length(entriesAdded);
   writer.length(groups.length);
   for (const group of groups) writeGroup(writer, group, type);
-  if (type === TYPE_STREAM) {
-    return nodes.some(({ bytes }) => withBackLengths(bytes, true) !== bytes) ? VERSION_UNPADDED : 0;
-  }
-  writeProducers(writer, producers ?? NO_PRODUCERS);
-  return type === TYPE_PRODUCERS ? VERSION_PRODUCERS : VERSION_RELEASED;
+  if (type !== TYPE_STREAM) writeProducers(writer, producers ?? NO_PRODUCERS);
 }
 
 function writeProducers(writer: RdbWriter, producers: StreamProducers): void {
@@ -232,7 +260,16 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
   for (; entries.next(); newestId.copy(entries.id)) {
     if (entries.totals.entries > 1 && entries.id.compare(newestId) <= 0) return null;
   }
-  if (!entries.isComplete) return null;
+  const stream = entries.isComplete ? readStreamState(reader, type, entries) : null;
+  return stream === null || newestId.compare(stream.lastId) > 0 ? null : stream;
+}
+
+/** Reads everything after the nodes. Returns null if it is malformed. */
+export function readStreamState(
+  reader: RdbReader,
+  type: number,
+  entries: PackedEntries | [],
+): RestoredStream | null {
   const length = reader.length(), lastId = readId(reader);
   let maxDeletedId: StreamId | null = new StreamId(), entriesAdded = length;
   if (type !== TYPE_OLD) {
@@ -244,7 +281,7 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
   if (lastId === null || maxDeletedId === null || entriesAdded === null || groupCount === null) {
     return null;
   }
-  if (length !== entries.totals.entries || newestId.compare(lastId) > 0) return null;
+  if (entries instanceof PackedEntries && length !== entries.totals.entries) return null;
   for (let i = 0; i < groupCount; i++) {
     const group = readGroup(reader, type);
     if (group === null) return null;

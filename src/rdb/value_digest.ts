@@ -1,14 +1,9 @@
 // Checksums of DUMP payloads that depend on the value alone, not on its encoding.
 import { latin1, latin1Bytes } from "../bytes/latin1.ts";
-import type { ByteRange } from "./byte_range.ts";
+import { type Collection, collectionOf, type Element } from "./collection.ts";
 import { Crc64 } from "./crc64.ts";
-import { isHashFields } from "./hash.ts";
-import { RestoredElements } from "./list.ts";
 import { JsonText, UnknownType } from "./module.ts";
 import { readPayload } from "./payload.ts";
-import { SetMembers } from "./set.ts";
-import { RestoredScores } from "./sorted_set.ts";
-import { RestoredStream } from "./stream.ts";
 
 /** Later expiry times of fields count as equal, because imports from Valkey clamp them. */
 const FIELD_EXPIRES_AT_MS_MAX = Date.UTC(4000, 0);
@@ -17,7 +12,7 @@ const HLL_CACHE_START = 8, HLL_CACHE_END = 16;
 const JSON_STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|\s+/g;
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
-type Part = string | Uint8Array | Pick<ByteRange, "bytes" | "start" | "end">;
+type Part = string | Uint8Array;
 
 export class ValueDigest {
   /** The number of elements. */
@@ -34,6 +29,18 @@ export class ValueDigest {
     this.content = addChecksum(this.content, parts);
     return this;
   }
+
+  /** Adds a page of a collection, without the hash fields that expire by `horizonMs`. */
+  addPage(page: Iterable<Element>, horizonMs: number): void {
+    const isOrdered = this.type === "a list";
+    for (const { strings, id, score, expiresAtMs = 0 } of page) {
+      const atMs = Math.min(expiresAtMs, FIELD_EXPIRES_AT_MS_MAX);
+      if (atMs !== 0 && atMs <= horizonMs) continue;
+      const label = isOrdered ? this.count : id?.text ?? score;
+      this.add(label === undefined ? strings : [String(label), ...strings]);
+      if (atMs !== 0) this.fieldTtls = addChecksum(this.fieldTtls, [strings[0], String(atMs)]);
+    }
+  }
 }
 
 /** Adds a 52-bit checksum of the parts to `sum`. */
@@ -41,11 +48,8 @@ function addChecksum(sum: number, parts: readonly Part[]): number {
   const crc = new Crc64();
   for (const each of parts) {
     const part = typeof each === "string" ? latin1Bytes(each) : each;
-    const { bytes, start, end } = "bytes" in part
-      ? part
-      : { bytes: part, start: 0, end: part.length };
-    crc.low ^= ~(end - start);
-    crc.add(bytes, start, end);
+    crc.low ^= ~part.length;
+    crc.add(part, 0, part.length);
     // A CRC is linear. Without mixing, two fields that swap their values could keep the sum.
     crc.high ^= Math.imul(crc.low ^ crc.low >>> 15, 0x85ebca6b);
     crc.low ^= Math.imul(crc.high ^ crc.high >>> 13, 0xc2b2ae35);
@@ -63,37 +67,35 @@ export function stringDigest(value: Uint8Array): ValueDigest {
 export function digestOf(payload: Uint8Array, horizonMs: number): ValueDigest {
   const value = readPayload(payload, Infinity);
   if (value instanceof Uint8Array) return stringDigest(value);
-  if (value instanceof RestoredStream) return streamDigest(value);
   if (value instanceof JsonText) return new ValueDigest("a JSON document").add([canonical(value)]);
-  let digest: ValueDigest;
-  if (value instanceof RestoredElements) {
-    digest = new ValueDigest("a list");
-    for (const element of value.elements()) digest.add([String(digest.count), element]);
-  } else if (value instanceof SetMembers) {
-    digest = new ValueDigest("a set");
-    for (value.rewind(); value.next();) digest.add([value]);
-  } else if (value instanceof RestoredScores) {
-    digest = new ValueDigest("a sorted set");
-    for (value.rewind(); value.next();) digest.add([value.member, String(value.score)]);
-  } else if (isHashFields(value)) {
-    digest = new ValueDigest("a hash");
-    for (value.rewind(); value.next();) {
-      const atMs = Math.min(value.expiresAtMs, FIELD_EXPIRES_AT_MS_MAX);
-      if (atMs !== 0 && atMs <= horizonMs) continue;
-      digest.add([value.name, value.value]);
-      if (atMs !== 0) digest.fieldTtls = addChecksum(digest.fieldTtls, [value.name, String(atMs)]);
-    }
-  } else {
-    digest = new ValueDigest(value instanceof UnknownType ? value.name : "a value").add([payload]);
+  const collection = collectionOf(value);
+  if (collection === null) {
+    return new ValueDigest(value instanceof UnknownType ? value.name : "a value").add([payload]);
   }
+  const digest = emptyDigest(collection);
+  for (const page of collection.pages()) digest.addPage(page, horizonMs);
   return digest;
 }
 
-/** Omits times, counters and idle consumers, which Redis does not replicate exactly. */
-function streamDigest({ entries, lastId, groups }: RestoredStream): ValueDigest {
-  const digest = new ValueDigest("a stream").add([lastId.text]);
-  for (const { id, strings } of entries) digest.add([id.text, ...strings]);
-  for (const { name, lastId, consumers, pending } of groups) {
+/** Like `digestOf()`, for a collection of any size. */
+export async function collectionDigest(
+  collection: Collection,
+  horizonMs: number,
+): Promise<ValueDigest> {
+  const digest = emptyDigest(collection);
+  for await (const page of collection.pages()) digest.addPage(page, horizonMs);
+  return digest;
+}
+
+/**
+ * Returns the digest of a collection without its elements. It omits a stream's times, counters and
+ * idle consumers, which Redis does not replicate exactly.
+ */
+function emptyDigest({ type, stream }: Collection): ValueDigest {
+  const digest = new ValueDigest(type === "zset" ? "a sorted set" : `a ${type}`);
+  if (stream === undefined) return digest;
+  digest.add([stream.lastId.text]);
+  for (const { name, lastId, consumers, pending } of stream.groups) {
     digest.add(["group", name, lastId.text]);
     for (const { id, consumer } of pending) {
       digest.add(["pending", name, id.text, consumers[consumer]?.name ?? ""]);

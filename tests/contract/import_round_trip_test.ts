@@ -3,7 +3,7 @@
 // the append-only files and the replication stream. Each import must equal what the source server
 // loads from the same bytes. MAYFLY_FUZZ_RUNS sets the number of sequences, of 50 calls each.
 import assert from "node:assert/strict";
-import { commandsFor } from "../../src/cli/transfer/value_commands.ts";
+import { collectionIn, commandsFor } from "../../src/cli/transfer/value_commands.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { contentsOf, differencesOf } from "../support/data/server_contents.ts";
 import { SEED } from "../support/seed.ts";
@@ -62,7 +62,10 @@ async function rebuildInPieces(sourcePort: number, targetPort: number): Promise<
       ["CLIENT", "REPLAY", "ON"],
       ...keys.flatMap((key, i) => {
         const payload = dumps[2 * i] as Uint8Array, time = String(dumps[2 * i + 1]);
-        const commands = [...commandsFor(key, payload) ?? [["RESTORE", key, "0", payload]]];
+        const collection = collectionIn(payload);
+        const commands = collection
+          ? [...commandsFor(key, collection)]
+          : [["RESTORE", key, "0", payload]];
         return time === "-1" ? commands : [...commands, ["PEXPIREAT", key, time]];
       }),
     ]);

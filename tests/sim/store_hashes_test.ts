@@ -148,7 +148,7 @@ Deno.test("fields expire in a sweep or on a write, and the key is deleted with t
 
 Deno.test("a field whose TTL was removed can get a new one, after any change of form", () => {
   const access = openStore(SMALL_STORE), random = randomFrom(11);
-  for (const [few, many] of [[20, 200], [200, 900], [300, 60], [100, 20]]) {
+  for (const [few, many] of [[20, 200], [200, 900], [600, 40], [100, 20]]) {
     const model = new HashModel(access, `from ${few} to ${many}`), value = () => random.bytes(9);
     const check = () => {
       model.compare(0);

@@ -1,10 +1,14 @@
 // The tools' RESP2 connection to a server.
 import { ERROR, INTEGER, LIST, ReplyReader } from "./reply_reader.ts";
 import { type ClientSocket, encodeRequest, writeAll } from "./socket.ts";
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 
 /** A decoded reply. Strings are decoded as UTF-8. */
 export type Reply = string | number | null | readonly Reply[];
+
+/** A reply whose strings are not decoded. */
+export type RawReply = Uint8Array | number | null | RawReply[];
 
 /** A server, and how to log in to it. */
 export interface Endpoint {
@@ -133,6 +137,20 @@ export class Connection implements Disposable {
       );
       if (!hasMore) throw new ConnectionError(this, `${this.name} closed the connection`);
     }
+  }
+
+  /** Reads `count` replies without decoding their strings. */
+  protected async readRaw(count: number, onError: (text: string) => void): Promise<RawReply[]> {
+    const { replies } = this, list: RawReply[] = [];
+    while (list.length < count) {
+      if (!replies.next()) await this.readPart();
+      const { kind, number, bytes, start, end } = replies;
+      if (kind === ERROR) onError(replies.text());
+      if (replies.isNull) list.push(null);
+      else if (kind === LIST) list.push(await this.readRaw(number, onError));
+      else list.push(kind === INTEGER ? number : pooledCopy(bytes, start, end));
+    }
+    return list;
   }
 
   /** Reads a whole reply even if it holds errors, so that the connection stays usable. */

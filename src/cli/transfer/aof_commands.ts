@@ -3,12 +3,15 @@
 // Redis lets no key expire while it replays, because a later command may extend a TTL that has
 // passed by now. Here every expiry time is postponed by EXPIRY_SHIFT_MS instead, and
 // `aof_import.ts` moves it back at the end.
+import type { LocalCollection } from "../../rdb/collection.ts";
+import { fileCollection } from "../../rdb/file_collection.ts";
 import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
 import { readModuleData } from "../../rdb/search_indexes.ts";
 import { hasPreamble } from "./aof_files.ts";
+import { readRange } from "./file_range.ts";
 import { CorruptLog, LogReader, textOf, type Words } from "./log_reader.ts";
-import { commandsFor, isOversized } from "./value_commands.ts";
+import { collectionIn, commandsFor, isOversized } from "./value_commands.ts";
 
 /**
  * The time that is added to every expiry time during the replay: about 127 years. An expiry time at
@@ -65,12 +68,17 @@ export class AofCommands {
     const reader = new RdbFileReader((into) => file.readSync(into));
     reader.isPreamble = true;
     for (let database = -1; reader.next(); database = reader.database) {
-      const { type, value, version, key, expiresAtMs } = reader;
+      const { type, value, version, key, expiresAtMs, layout } = reader;
+      if (database !== reader.database) yield ["SELECT", String(reader.database)];
+      if (layout !== null) {
+        const collection = fileCollection(layout, (start, end) => readRange(file, start, end));
+        yield* this.#rebuild(key, collection, String(expiresAtMs));
+        continue;
+      }
       const payload = new Uint8Array(1 + value.length + FOOTER_BYTES);
       payload[0] = type;
       payload.set(value, 1);
       writeFooter(payload, 0, 1 + value.length, version);
-      if (database !== reader.database) yield ["SELECT", String(reader.database)];
       yield* this.#restore(key.slice(), payload, String(expiresAtMs));
     }
     for (const code of reader.libraries) yield ["FUNCTION", "LOAD", "REPLACE", code];
@@ -111,17 +119,18 @@ export class AofCommands {
     const hasTtl = expiresAtMs !== "0", hasFieldTtls = FIELD_TTL_HASH_TYPES.includes(payload[0]);
     // Rebuild a hash with field TTLs from commands, because RESTORE would drop the fields that have
     // expired by now.
-    const commands = hasFieldTtls || isOversized(payload)
-      ? commandsFor(key, payload, (ms) => shift(String(ms), 1))
-      : null;
-    if (commands === null) {
-      const time = hasTtl ? shift(expiresAtMs, 1) : "0";
-      return yield ["RESTORE", key, time, payload, "ABSTTL", "REPLACE"];
-    }
-    this.hasFieldTtls ||= hasFieldTtls;
+    const collection = hasFieldTtls || isOversized(payload) ? collectionIn(payload) : null;
+    if (collection !== null) return yield* this.#rebuild(key, collection, expiresAtMs);
+    yield ["RESTORE", key, hasTtl ? shift(expiresAtMs, 1) : "0", payload, "ABSTTL", "REPLACE"];
+  }
+
+  *#rebuild(key: Uint8Array, collection: LocalCollection, expiresAtMs: string): Generator<Words> {
     yield ["DEL", key];
-    yield* commands;
-    if (hasTtl) yield ["PEXPIREAT", key, shift(expiresAtMs, 1)];
+    yield* commandsFor(key, collection, (ms) => {
+      this.hasFieldTtls = true;
+      return shift(String(ms), 1);
+    });
+    if (expiresAtMs !== "0") yield ["PEXPIREAT", key, shift(expiresAtMs, 1)];
   }
 }
 

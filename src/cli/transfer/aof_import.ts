@@ -1,13 +1,13 @@
 // Replays Redis's append-only files on an empty standalone server.
 import { counted } from "../../config/counted.ts";
 import { endpointOf } from "../client/client_options.ts";
-import { ErrorReply } from "../client/connection.ts";
+import { ErrorReply, type RawReply } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { AofCommands, EXPIRY_SHIFT_MS } from "./aof_commands.ts";
 import { UNREADABLE_MODULE_DATA } from "./import_target.ts";
 import type { Words } from "./log_reader.ts";
 import { ProgressLine } from "./progress_line.ts";
-import { type RawReply, Replayer } from "./replayer.ts";
+import { Replayer } from "./replayer.ts";
 import { watchServers } from "./server_checks.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
 import type { TransferOptions } from "./transfer_options.ts";

@@ -3,6 +3,7 @@ import { slotOf } from "../../bytes/slots.ts";
 import type { Endpoint } from "../client/connection.ts";
 import { ClusterMap, SlotsUnserved } from "./cluster_map.ts";
 import { CommandBatch } from "./command_batch.ts";
+import type { LargeKey } from "./import_source.ts";
 import { type ImportTally, ImportTarget, type TargetOptions } from "./import_target.ts";
 import { sleep } from "../../runtime/sleep.ts";
 
@@ -27,15 +28,17 @@ export class ClusterTarget {
     this.#map = map;
   }
 
-  async store(batch: CommandBatch, database: number): Promise<void> {
-    let entries = Array.from({ length: batch.count }, (_, entry) => entry);
+  async store(batch: CommandBatch | LargeKey, database: number): Promise<void> {
+    const isBatch = batch instanceof CommandBatch;
+    const keyOf = (entry: number): Uint8Array => isBatch ? batch.keyOf(entry) : batch.key;
+    let entries = Array.from({ length: isBatch ? batch.count : 1 }, (_, entry) => entry);
     for (let retries = 0;; retries++) {
       const { owners } = this.#map, part = this.#part, redirected: number[] = [];
-      const byNode = Map.groupBy(entries, (i) => owners[slotOf(batch.keyOf(i))] ?? this.seed);
+      const byNode = Map.groupBy(entries, (i) => owners[slotOf(keyOf(i))] ?? this.seed);
       for (const [node, own] of byNode) {
         part.clear();
-        for (const entry of own) part.copyEntry(batch, entry);
-        await this.#targetOf(node).store(part, database, (entry, error) => {
+        if (isBatch) own.forEach((entry) => part.copyEntry(batch, entry));
+        await this.#targetOf(node).store(isBatch ? part : batch, database, (entry, error) => {
           if (!IS_REDIRECTED.test(error)) return false;
           if (retries === RETRIES_MAX) throw new Error(`${node.name} keeps replying: ${error}`);
           redirected.push(own[entry]);

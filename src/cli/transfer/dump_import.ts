@@ -2,7 +2,9 @@
 import { CommandBatch } from "./command_batch.ts";
 import { addCommand } from "./import_commands.ts";
 import { openFile } from "./file_source.ts";
-import { UNREADABLE_MODULE_DATA } from "./import_target.ts";
+import type { LargeKey } from "./import_source.ts";
+import { commandPages } from "./value_commands.ts";
+import { HARMLESS, UNREADABLE_MODULE_DATA } from "./import_target.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
 import { EVICTION_POLICIES } from "../../config/eviction_policies.ts";
@@ -53,7 +55,7 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     try {
       await source.transfer(async (batch, database) => {
         await command("SELECT", String(database));
-        keys += await run(batch);
+        keys += await (batch instanceof CommandBatch ? run(batch) : storeLarge(host, batch));
         await yieldToClients();
       });
       const { codes, commands = [], unreadable = [] } = await source.definitions();
@@ -73,4 +75,25 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     settings.evictionPolicy = evictionPolicy;
     await command("CLIENT", "REPLAY", "OFF");
   }
+}
+
+/** Builds a large key with ordinary commands. Returns 1, or throws the first error. */
+async function storeLarge(
+  host: ImportHost,
+  { key, collection, expiresAtMs }: LargeKey,
+): Promise<number> {
+  const batch = new CommandBatch();
+  const flush = async (): Promise<void> => {
+    const errors = decoder.decode(await host.run(batch.commands())).match(/(?<=^-).*/gm);
+    const error = errors?.find((text) => !HARMLESS.test(text));
+    if (error !== undefined) throw new Error(`${JSON.stringify(decoder.decode(key))}: ${error}`);
+    batch.clear();
+    await host.yieldToClients();
+  };
+  for await (const commands of commandPages(key, collection)) {
+    for (const words of commands) if (addCommand(batch, words).isFull) await flush();
+  }
+  addCommand(batch, expiresAtMs === 0 ? ["PERSIST", key] : ["PEXPIREAT", key, String(expiresAtMs)]);
+  await flush();
+  return 1;
 }

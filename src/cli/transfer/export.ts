@@ -2,15 +2,21 @@
 import { Command, Option } from "commander";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
-import { FILE_FORMATS, type FileFormat, payloadFor } from "../../rdb/file_formats.ts";
+import { CollectionWriter } from "../../rdb/collection_writer.ts";
+import {
+  type ConversionListener,
+  FILE_FORMATS,
+  type FileFormat,
+  payloadFor,
+} from "../../rdb/file_formats.ts";
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
 import { endpointOf } from "../client/client_options.ts";
 import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
-import { SOURCE_PARTS } from "./import_source.ts";
+import { type LargeKey, SOURCE_PARTS } from "./import_source.ts";
 import { LiveSource } from "./live_source.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
-import type { SourceReader } from "./server_source.ts";
+import type { KeyConsumer, SourceReader } from "./server_source.ts";
 import { findSourceNodes, singleNode } from "./source_nodes.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { addTransferOptions, type TransferOptions } from "./transfer_options.ts";
@@ -61,7 +67,7 @@ export function exportCommand(output: ToolOutput): Command {
       source.onIndex = (name) =>
         output.warn(`the search index ${JSON.stringify(name)} ${NO_INDEX}`);
       try {
-        output.print(await write(path, await source.open(), format, output));
+        output.print(await exportTo(path, await source.open(), format, output));
       } finally {
         source.close();
       }
@@ -72,7 +78,7 @@ export function exportCommand(output: ToolOutput): Command {
 }
 
 /** Writes the file and returns the summary to print. */
-async function write(
+export async function exportTo(
   path: string,
   source: LiveSource,
   format: FileFormat,
@@ -83,26 +89,41 @@ async function write(
   using line = new ProgressLine(output.progress);
   using file = new NewFile(path);
   const writer = new RdbFileWriter((bytes) => file.write(bytes), FILE_FORMATS[format].header);
-  const transfer = async (reader: SourceReader) => {
-    for (;;) {
-      const database = await reader.find();
-      if (database === null) return;
-      await reader.read((key, dumped, expiresAtMs) => {
-        const skip = (reason: string): void => skipped.add(reason, decoder.decode(key), database);
-        const payload = payloadFor(format, dumped, {
-          onLoss: () => skip(NO_PRODUCERS),
-          onPadded: () => paddedKey ??= decoder.decode(key),
-        });
-        if (payload === null) return skip(`not representable in ${format} (see --format)`);
-        writer.entry(database, key, payload, expiresAtMs);
-        count++;
-      });
+  const unsupported = `not representable in ${format} (see --format)`;
+  const listenerFor = (key: Uint8Array, database: number): ConversionListener => ({
+    onLoss: () => skipped.add(NO_PRODUCERS, decoder.decode(key), database),
+    onPadded: () => paddedKey ??= decoder.decode(key),
+  });
+  const take: KeyConsumer = (key, dumped, expiresAtMs, database) => {
+    const payload = payloadFor(format, dumped, listenerFor(key, database));
+    if (payload === null) return skipped.add(unsupported, decoder.decode(key), database);
+    writer.entry(database, key, payload, expiresAtMs);
+    count++;
+  };
+  const takeLarge = async (
+    { key, collection, expiresAtMs }: LargeKey,
+    database: number,
+  ): Promise<void> => {
+    const values = new CollectionWriter(file, format, listenerFor(key, database));
+    const result = await writer.largeEntry(
+      file,
+      database,
+      expiresAtMs,
+      () => values.write(key, collection),
+    );
+    if (result === "not representable") skipped.add(unsupported, decoder.decode(key), database);
+    if (result === "written") line.report(++count);
+  };
+  const transfer = async (reader: SourceReader): Promise<void> => {
+    while (await reader.find() !== null) {
+      await reader.read(take);
       line.report(count);
     }
   };
   for (const server of source.sources) {
     const readers = Array.from({ length: CONNECTIONS }, () => server.reader());
     await Promise.all(readers.map(async (reader) => transfer(await reader)));
+    await (await readers[0]).readLarge(takeLarge, take);
   }
   line.clear();
   if (paddedKey !== undefined) output.warn(`${JSON.stringify(paddedKey)} ${PADDED}`);

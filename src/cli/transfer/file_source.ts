@@ -1,11 +1,15 @@
 // An RDB file as the source of an import.
+import { UnreadableValue } from "../../rdb/collection.ts";
+import { fileCollection, type ReadRange } from "../../rdb/file_collection.ts";
 import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
 import { readModuleData } from "../../rdb/search_indexes.ts";
 import { CommandBatch } from "./command_batch.ts";
+import { readRange } from "./file_range.ts";
 import { addRestore, addSet } from "./import_commands.ts";
 import type { Definitions, ImportSource, SkippedPart, StoreBatch } from "./import_source.ts";
 import type { ProgressLine } from "./progress_line.ts";
+import { Spool } from "./spool.ts";
 
 export interface FileImportOptions {
   /** Selects keys. Null selects all keys. */
@@ -16,6 +20,8 @@ export interface FileImportOptions {
   readonly skip?: readonly SkippedPart[];
   /** Keys that have expired by this time are skipped. The default is the current time. */
   readonly nowMs?: number;
+  /** Replaces the size above which a collection is read in pages. */
+  readonly valueBytesMax?: number;
 }
 
 /** Reads into the buffer. Returns the number of bytes read, or null at the end of the file. */
@@ -50,7 +56,14 @@ export function openFile(
       for (let count = 0; reader.next(); count++) line.check(count, reader.readBytes / size);
       file.seekSync(0, Deno.SeekMode.Start);
     }
-    return new FileSource(read, choice, { size, isChecked: isFile, fail, close });
+    const range: ReadRange = (start, end) => readRange(file, start, end);
+    return new FileSource(read, choice, {
+      size,
+      isChecked: isFile,
+      fail,
+      close,
+      ...isFile && { range },
+    });
   } catch (error) {
     close();
     return fail(error);
@@ -63,6 +76,8 @@ interface OpenedFile {
   readonly isChecked: boolean;
   /** Whether other data may follow the keys. */
   readonly isPreamble?: boolean;
+  /** Without this, each large collection is copied to a temporary file. */
+  readonly range?: ReadRange;
   fail(error: unknown): never;
   close(): void;
 }
@@ -71,14 +86,20 @@ export class FileSource implements ImportSource {
   readonly #reader: RdbFileReader;
   readonly #options: FileImportOptions;
   readonly #file: OpenedFile;
-  /** Set if the reader's current key belongs to another database, and so to the next batch. */
+  /** Set if the reader's current key is large or of another database, and so ends the batch. */
   #hasUnusedKey = false;
   #isAtEnd = false;
+  /** The copy of the current key, if it is large and the file has no `range`. */
+  #spool: Spool | null = null;
   expired = 0;
 
   constructor(read: Read, choice: FileImportOptions, file: OpenedFile) {
     this.#reader = new RdbFileReader(read, !file.isChecked);
     this.#reader.isPreamble = file.isPreamble ?? false;
+    if (choice.valueBytesMax !== undefined) this.#reader.valueBytesMax = choice.valueBytesMax;
+    if (file.range === undefined) {
+      this.#reader.onUnbuffered = (bytes) => (this.#spool ??= new Spool()).write(bytes);
+    }
     this.#options = choice;
     this.#file = file;
   }
@@ -99,6 +120,7 @@ export class FileSource implements ImportSource {
   }
 
   close(): void {
+    this.#takeSpool()?.[Symbol.dispose]();
     this.#file.close();
   }
 
@@ -107,11 +129,36 @@ export class FileSource implements ImportSource {
     for (;;) {
       const database = this.#fill(batch);
       if (database === null) return;
-      await store(batch, database);
+      await (batch.count > 0 ? store(batch, database) : this.#storeLarge(store));
     }
   }
 
-  /** Fills a batch with keys of one database and returns its number, or null at the end. */
+  async #storeLarge(store: StoreBatch): Promise<void> {
+    const { key, expiresAtMs, database } = this.#reader, layout = this.#reader.layout!;
+    using spool = this.#takeSpool();
+    const read: ReadRange = this.#file.range ??
+      ((start, end) => spool!.peek(start - layout.start, end - layout.start));
+    try {
+      const collection = fileCollection(layout, read), { replaces } = this.#options;
+      await store({ key, collection, expiresAtMs, replaces }, database);
+    } catch (error) {
+      if (!(error instanceof UnreadableValue)) throw error;
+      this.#file.fail(
+        new Error(`${JSON.stringify(new TextDecoder().decode(key))}: ${error.message}`),
+      );
+    }
+  }
+
+  #takeSpool(): Spool | null {
+    const spool = this.#spool;
+    this.#spool = null;
+    return spool;
+  }
+
+  /**
+   * Fills a batch with keys of one database and returns its number, or null at the end. The batch
+   * stays empty if the next key is large.
+   */
   #fill(batch: CommandBatch): number | null {
     const choice = this.#options, nowMs = choice.nowMs ?? Date.now();
     batch.clear();
@@ -124,11 +171,12 @@ export class FileSource implements ImportSource {
         this.expired++;
         continue;
       }
-      if (database >= 0 && database !== reader.database) {
+      if (database >= 0 && (database !== reader.database || reader.layout !== null)) {
         this.#hasUnusedKey = true;
         break;
       }
       database = reader.database;
+      if (reader.layout !== null) return database;
       this.#add(batch);
     }
     return batch.count === 0 ? null : database;
@@ -140,6 +188,7 @@ export class FileSource implements ImportSource {
       this.#hasUnusedKey = false;
       return true;
     }
+    this.#takeSpool()?.[Symbol.dispose]();
     try {
       this.#isAtEnd ||= !this.#reader.next();
     } catch (error) {

@@ -1,4 +1,5 @@
 // The interface of import sources, which supply keys as batches of commands that store them.
+import type { Collection } from "../../rdb/collection.ts";
 import type { ModuleData } from "../../rdb/search_indexes.ts";
 import type { CommandBatch } from "./command_batch.ts";
 
@@ -13,8 +14,20 @@ export interface Definitions extends Partial<ModuleData> {
   readonly codes: readonly Uint8Array[];
 }
 
-/** Stores a batch in one database. The batch may be reused once the promise resolves. */
-export type StoreBatch = (batch: CommandBatch, database: number) => Promise<void>;
+/** A collection that is too large for one DUMP or RESTORE. */
+export interface LargeKey {
+  readonly key: Uint8Array;
+  readonly collection: Collection;
+  /** 0 if the key has no TTL. */
+  readonly expiresAtMs: number;
+  readonly replaces?: boolean;
+}
+
+/**
+ * Stores a batch or a large key in one database. The batch may be reused once the promise resolves.
+ * If the key's pages throw, so does this function, and no part of the key remains.
+ */
+export type StoreBatch = (batch: CommandBatch | LargeKey, database: number) => Promise<void>;
 
 export interface ImportSource {
   /** Passes batches to `store` until the source is exhausted. Calls may run concurrently. */

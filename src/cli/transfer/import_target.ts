@@ -1,11 +1,12 @@
 // The server that an import writes to, and the import's counters.
+import { UnreadableValue } from "../../rdb/collection.ts";
 import { CommandBatch } from "./command_batch.ts";
-import type { Definitions } from "./import_source.ts";
+import type { Definitions, LargeKey } from "./import_source.ts";
 import { DATABASE_MAX } from "./server_source.ts";
 import { addCommand } from "./import_commands.ts";
-import { compareKeys, compareLibrary } from "./key_comparison.ts";
+import { compareKeys, compareLargeKey, compareLibrary } from "./key_comparison.ts";
 import { textOf, type Words } from "./log_reader.ts";
-import { commandsFor, isCollection, PAYLOAD_BYTES_MAX } from "./value_commands.ts";
+import { collectionIn, commandPages, isCollection, PAYLOAD_BYTES_MAX } from "./value_commands.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
 import {
   isUnfinished,
@@ -30,7 +31,7 @@ const EXPANDS_TOO_MUCH = "decompresses to more than";
  * Errors that do not affect a value that is stored in pieces. A producer's record may outlive its
  * stream entry, and the pieces also arrive if the user may not run transactions.
  */
-const HARMLESS = /No such message|no permissions to run the '(?:multi|exec)'/;
+export const HARMLESS = /No such message|no permissions to run the '(?:multi|exec)'/;
 export const NO_SUCH_DATABASE = `the target has only the databases 0 to ${DATABASE_MAX}`;
 export const UNREADABLE_MODULE_DATA = "the data of these module types is not supported";
 const EXISTS = "it already exists (pass --replace, or --skip existing)";
@@ -93,8 +94,13 @@ export class ImportTarget {
     this.link.close();
   }
 
-  /** Sends a batch with one command per key. */
-  async store(batch: CommandBatch, database: number, willRetry: Retry = NEVER): Promise<void> {
+  /** Sends a batch with one command per key, or a large key. */
+  async store(
+    batch: CommandBatch | LargeKey,
+    database: number,
+    willRetry: Retry = NEVER,
+  ): Promise<void> {
+    if (!(batch instanceof CommandBatch)) return await this.#storeLarge(batch, database, willRetry);
     const { replies } = this.link, tally = this.#tally;
     if (database > DATABASE_MAX) {
       for (let i = 0; i < batch.count; i++) tally.skipped.add(NO_SUCH_DATABASE, batch.keyTextOf(i));
@@ -104,7 +110,7 @@ export class ImportTarget {
     // Only the last entry can be oversized, because a batch ends with the entry that fills it.
     const [last] = batch.length > PAYLOAD_BYTES_MAX ? batch.commands(batch.count - 1) : [];
     if (textOf(last?.[0]) === "RESTORE" && isCollection(last[3])) {
-      await this.#storeInPieces(last, database);
+      await this.#restoreInPieces(last, database);
       batch.removeLast();
     }
     this.#hasDefaultTtls ??= await this.#askForDefaultTtls();
@@ -153,21 +159,25 @@ export class ImportTarget {
       for (const entry of unfinished) addCommand(again, replacing(all[entry]));
       await this.store(again, database, (i, error) => willRetry(unfinished[i], error));
     }
-    for (const entry of expanding) await this.#storeInPieces(batch.commands(entry)[0], database);
+    for (const entry of expanding) await this.#restoreInPieces(batch.commands(entry)[0], database);
   }
 
   /** Counts the existing keys of the commands as kept, or as skipped if they differ. */
   async #keep(commands: Uint8Array[][], database: number, willRetry?: Retry): Promise<void> {
-    const tally = this.#tally, { skipsExisting, verify, toleranceMs } = this.options;
+    const tally = this.#tally, { skipsExisting, toleranceMs } = this.options;
     if (skipsExisting || commands.length === 0) return void (tally.kept += commands.length);
     const differences = await compareKeys(this.link, commands, database, toleranceMs);
     for (const [i, difference] of differences.entries()) {
-      if (difference === null) tally.kept++;
-      else if (!willRetry?.(i, difference)) {
-        const reason = verify ? difference : `${EXISTS}: ${difference}`;
-        tally.skipped.add(reason, new TextDecoder().decode(commands[i][1]), database);
+      if (difference === null || !willRetry?.(i, difference)) {
+        this.#countExisting(commands[i][1], database, difference);
       }
     }
+  }
+
+  #countExisting(key: Uint8Array, database: number, difference: string | null): void {
+    if (difference === null) return void this.#tally.kept++;
+    const reason = this.options.verify ? difference : `${EXISTS}: ${difference}`;
+    this.#tally.skipped.add(reason, new TextDecoder().decode(key), database);
   }
 
   /** Returns whether the target has a default TTL or TTL rules, and true if it does not say. */
@@ -177,14 +187,47 @@ export class ImportTarget {
       pairs.some((value, i) => i % 2 === 1 && value !== "" && value !== "0");
   }
 
+  /** Stores the value of a RESTORE command that the target would reject as too large. */
+  async #restoreInPieces(restore: Uint8Array[], database: number): Promise<void> {
+    const [, key, time, payload] = restore, collection = collectionIn(payload);
+    if (collection === null) {
+      return this.#tally.skipped.add(BAD_FORMAT, new TextDecoder().decode(key));
+    }
+    const expiresAtMs = Number(textOf(time)), replaces = textOf(restore.at(-1)) === "REPLACE";
+    await this.#storeLarge({ key, collection, expiresAtMs, replaces }, database, NEVER);
+  }
+
+  async #storeLarge(large: LargeKey, database: number, willRetry: Retry): Promise<void> {
+    const { link, options: { verify, skipsExisting, stopsWhenFull, toleranceMs } } = this;
+    const failure = database > DATABASE_MAX
+      ? NO_SUCH_DATABASE
+      : verify
+      ? EXISTS
+      : await this.#rebuild(large, database);
+    if (failure === "") this.#tally.stored++;
+    else if (failure === EXISTS) {
+      const difference = skipsExisting
+        ? null
+        : await compareLargeKey(link, large, database, toleranceMs);
+      if (difference === null || !willRetry(0, difference)) {
+        this.#countExisting(large.key, database, difference);
+      }
+    } else if (!willRetry(0, failure)) {
+      if (stopsWhenFull) checkTargetError(link.name, failure);
+      this.#tally.skipped.add(failure, new TextDecoder().decode(large.key));
+    }
+  }
+
   /**
-   * Rebuilds the value of a RESTORE command with ordinary commands, so not atomically. After a
-   * connection failure it starts over. The key is marked as unfinished until it is complete.
+   * Builds a key with ordinary commands, so not atomically. After a connection failure it starts
+   * over. The key is marked as unfinished until it is complete. Returns "", EXISTS or an error reply.
    */
-  async #storeInPieces(restore: Uint8Array[], database: number): Promise<void> {
-    const { link } = this, { replies } = link, tally = this.#tally, batch = new CommandBatch();
-    const [, key, expiresAtMs, payload] = restore;
-    let mayWriteKey = textOf(restore.at(-1)) === "REPLACE", failure = "";
+  #rebuild(
+    { key, collection, expiresAtMs, replaces }: LargeKey,
+    database: number,
+  ): Promise<string> {
+    const { link } = this, { replies } = link, batch = new CommandBatch();
+    let mayWriteKey = replaces, failure = "";
     const send = async (...commands: Words[]) => {
       const sent = link.write(commands.reduce(addCommand, batch).from(0));
       sent.catch(() => {});
@@ -196,34 +239,39 @@ export class ImportTarget {
       await sent;
       batch.clear();
     };
-    await link.withRetries(async () => {
-      batch.clear();
-      await link.select(database);
-      if (!mayWriteKey) await send(["PEXPIRETIME", key]);
-      if (failure === "") {
-        mayWriteKey ||= replies.number === NO_KEY || isUnfinished(replies.number);
-        if (!mayWriteKey) return await this.#keep([restore], database);
-        await send(["DEL", key]);
-      }
-      const commands = commandsFor(key, payload);
-      if (commands === null) failure ||= BAD_FORMAT;
+    const sendElements = async (): Promise<void> => {
       const mark: Words = ["PEXPIREAT", key, UNFINISHED_AT_MS];
       let exists = false;
-      for (const words of commands ?? []) {
-        if (failure !== "") break;
-        // Any command that may create the key also marks it, atomically.
-        (exists ? [words] : [["MULTI"], words, mark, ["EXEC"]]).reduce(addCommand, batch);
-        // A hash disappears again if all its fields so far expire.
-        exists ||= words[0] !== "HSETEX";
-        if (batch.isFull) await send();
+      for await (const commands of commandPages(key, collection)) {
+        for (const words of commands) {
+          if (failure !== "") return;
+          // Any command that may create the key also marks it, atomically.
+          (exists ? [words] : [["MULTI"], words, mark, ["EXEC"]]).reduce(addCommand, batch);
+          // A hash disappears again if all its fields so far expire.
+          exists ||= words[0] !== "HSETEX";
+          if (batch.isFull) await send();
+        }
       }
       if (batch.count > 0) await send();
-      const last = textOf(expiresAtMs) === "0" ? ["PERSIST", key] : ["PEXPIREAT", key, expiresAtMs];
+    };
+    return link.withRetries(async () => {
+      batch.clear();
+      await link.select(database);
+      if (!mayWriteKey) {
+        await send(["PEXPIRETIME", key]);
+        if (failure !== "") return failure;
+        mayWriteKey = replies.number === NO_KEY || isUnfinished(replies.number);
+        if (!mayWriteKey) return EXISTS;
+      }
+      await send(["DEL", key]);
+      await sendElements().catch(async (error) => {
+        if (error instanceof UnreadableValue) await send(["DEL", key]);
+        throw error;
+      });
+      const last = expiresAtMs === 0 ? ["PERSIST", key] : ["PEXPIREAT", key, String(expiresAtMs)];
       if (failure === "") await send(last);
-      if (failure === "") return void tally.stored++;
-      if (mayWriteKey) await send(["DEL", key]);
-      if (this.options.stopsWhenFull) checkTargetError(link.name, failure);
-      tally.skipped.add(failure, new TextDecoder().decode(key));
+      if (failure !== "") await send(["DEL", key]);
+      return failure;
     });
   }
 

@@ -1,7 +1,11 @@
 // Compares keys of an import's source with those of its target, which it only reads.
-import { digestOf, stringDigest } from "../../rdb/value_digest.ts";
+import { UnreadableValue } from "../../rdb/collection.ts";
+import { collectionDigest, digestOf, stringDigest, ValueDigest } from "../../rdb/value_digest.ts";
 import { ERROR } from "../client/reply_reader.ts";
 import { batchWord, CommandBatch } from "./command_batch.ts";
+import type { LargeKey } from "./import_source.ts";
+import { ServerCollection } from "./server_collection.ts";
+import { ErrorReply } from "../client/connection.ts";
 import { textOf } from "./log_reader.ts";
 import type { RetryingConnection } from "./retrying_connection.ts";
 
@@ -50,10 +54,49 @@ function differenceOf(
   // Keys and fields may expire between the two reads.
   const horizonMs = Date.now() + toleranceMs;
   const expected = isSet ? stringDigest(words[2]) : digestOf(words[3], horizonMs);
-  if (payload === null) {
+  const actual = payload === null ? null : digestOf(payload, horizonMs);
+  return compareDigests([expected, expectedAtMs], [actual, actualAtMs], toleranceMs);
+}
+
+/** Like `compareKeys()`, for one key that both sides read in pages. */
+export async function compareLargeKey(
+  link: RetryingConnection,
+  { key, collection, expiresAtMs }: LargeKey,
+  database: number,
+  toleranceMs: number = TTL_TOLERANCE_MS,
+): Promise<string | null> {
+  const horizonMs = Date.now() + toleranceMs;
+  const atMs = await link.queryBytes([["PEXPIRETIME", key]], database);
+  if (atMs instanceof ErrorReply) return atMs.reason;
+  const expected = await collectionDigest(collection, horizonMs);
+  try {
+    const found = await ServerCollection.open(link, database, key);
+    const actual = typeof found !== "string"
+      ? await collectionDigest(found, horizonMs)
+      : found === "none"
+      ? null
+      : new ValueDigest(`a ${found}`);
+    return compareDigests(
+      [expected, expiresAtMs],
+      [actual, Math.max(0, Number(atMs))],
+      toleranceMs,
+    );
+  } catch (error) {
+    if (error instanceof UnreadableValue) return error.message;
+    throw error;
+  }
+}
+
+/** Compares two values with their expiry times. The actual value is null if it is missing. */
+function compareDigests(
+  [expected, expectedAtMs]: [ValueDigest, number],
+  [actual, actualAtMs]: [ValueDigest | null, number],
+  toleranceMs: number,
+): string | null {
+  if (actual === null) {
+    const horizonMs = Date.now() + toleranceMs;
     return expected.count === 0 || expectedAtMs !== 0 && expectedAtMs <= horizonMs ? null : MISSING;
   }
-  const actual = digestOf(payload, horizonMs);
   if (actual.type !== expected.type) return `${actual.type} instead of ${expected.type}`;
   if (actual.content !== expected.content) return "the value differs";
   if (actual.fieldTtls !== expected.fieldTtls) return "a field's TTL differs";

@@ -12,6 +12,8 @@ import { SkippedKeys } from "./skipped_keys.ts";
 import type { SourceNodes } from "./source_nodes.ts";
 
 const LIBRARY_BYTES_MAX = 2 ** 30;
+/** A larger collection is read in pages, and so not atomically. */
+const VALUE_BYTES_MAX = 2 ** 28;
 const CLOCK_SKEW_MS_MAX = 500;
 const UNKNOWN_COMMAND = /unknown (?:command|subcommand)/i;
 const STRAY_KEY = "another node owns the slot (see export --stray-keys, or --skip stray-keys)";
@@ -54,7 +56,11 @@ export class LiveSource implements ImportSource {
     for (const source of this.sources) {
       using link = new RetryingConnection(source.node);
       await link.open();
-      source.budget = ReplyBudget.fromInfo(String(await link.query(["INFO"])));
+      const info = String(await link.query(["INFO"]));
+      source.budget = ReplyBudget.fromInfo(info);
+      // A small server is not asked for the size of each key.
+      const isSmall = Number(/^used_memory:(\d+)/m.exec(info)?.[1]) <= VALUE_BYTES_MAX;
+      if (!isSmall) source.valueBytesMax = VALUE_BYTES_MAX;
       const probe = String(await link.query(["PEXPIRETIME", ""])),
         time = await link.query(["TIME"]);
       source.readsExpiryTimes = !/unknown command|to run the/.test(probe) && Array.isArray(time) &&
@@ -122,19 +128,27 @@ export class LiveSource implements ImportSource {
 
   async #transfer(source: ServerSource, store: StoreBatch): Promise<void> {
     const reader = await source.reader(), batch = new CommandBatch();
+    const { replaces = false } = this.options;
     const flush = async (database: number) => {
       if (batch.count > 0) await store(batch, database);
       batch.clear();
     };
     for (;;) {
       const database = await reader.find();
-      if (database === null) return;
+      if (database === null) break;
       await reader.read((key, payload, expiresAtMs) => {
-        addPayload(batch, key, payload, expiresAtMs, this.options.replaces ?? false);
+        addPayload(batch, key, payload, expiresAtMs, replaces);
         if (batch.isFull) return flush(database);
       });
       await flush(database);
     }
+    await reader.readLarge(
+      (large, database) => store({ ...large, replaces }, database),
+      (key, payload, expiresAtMs, database) => {
+        addPayload(batch, key, payload, expiresAtMs, replaces);
+        return flush(database);
+      },
+    );
   }
 }
 

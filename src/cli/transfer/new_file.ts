@@ -1,7 +1,10 @@
 // A file that is written under a temporary name and renamed once it is complete.
+import type { EditableFile } from "../../rdb/collection_writer.ts";
+import { readRange } from "./file_range.ts";
 
 /** The file being written. All errors name the file. */
-export class NewFile implements Disposable {
+export class NewFile implements Disposable, EditableFile {
+  length = 0;
   readonly #path: string;
   readonly #temporary: string;
   readonly #file: Deno.FsFile;
@@ -10,14 +13,25 @@ export class NewFile implements Disposable {
   constructor(path: string) {
     this.#path = path;
     this.#temporary = `${path}.${Deno.pid}.tmp`;
-    const options = { write: true, create: true, truncate: true, mode: 0o600 };
+    const options = { read: true, write: true, create: true, truncate: true, mode: 0o600 };
     this.#file = this.#try(() => Deno.openSync(this.#temporary, options));
   }
 
-  write(bytes: Uint8Array): void {
+  write(bytes: Uint8Array, offset: number = this.length): void {
     this.#try(() => {
+      this.#file.seekSync(offset, Deno.SeekMode.Start);
       for (let at = 0; at < bytes.length;) at += this.#file.writeSync(bytes.subarray(at));
     });
+    this.length = Math.max(this.length, offset + bytes.length);
+  }
+
+  read(start: number, end: number): Uint8Array {
+    return this.#try(() => readRange(this.#file, start, end));
+  }
+
+  truncate(length: number): void {
+    this.#try(() => this.#file.truncateSync(length));
+    this.length = length;
   }
 
   /** Syncs the file and renames it to its final path, replacing any existing file. */

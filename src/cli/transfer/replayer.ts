@@ -1,7 +1,7 @@
 // A connection that applies Redis's logged commands to the target, in order and at most once.
 import { ARGUMENTS_MAX } from "../../limits.ts";
-import { Connection, ConnectionError, type Endpoint } from "../client/connection.ts";
-import { ERROR, INTEGER, LIST } from "../client/reply_reader.ts";
+import { Connection, ConnectionError, type Endpoint, type RawReply } from "../client/connection.ts";
+import { ERROR, LIST } from "../client/reply_reader.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { addCommand } from "./import_commands.ts";
 import { checkTargetError, NO_SUCH_DATABASE } from "./import_target.ts";
@@ -14,8 +14,6 @@ import type { SkippedKeys } from "./skipped_keys.ts";
 const SCAN_COUNT = "1000";
 const NEEDS_NO_DATABASE = /^(?:FLUSHALL|SWAPDB|FUNCTION|SCRIPT|S?PUBLISH|CLIENT)$/;
 const decoder = new TextDecoder();
-
-export type RawReply = Uint8Array | number | null | RawReply[];
 
 export class Replayer extends Connection {
   #batch = new CommandBatch();
@@ -83,8 +81,9 @@ export class Replayer extends Connection {
   /** Runs commands of the tool itself, and returns strings as bytes. Throws for an error reply. */
   async run(commands: readonly Words[]): Promise<RawReply[]> {
     const sent = this.#send(commands.reduce(addCommand, new CommandBatch()));
-    const all: RawReply[] = [];
-    while (all.length < commands.length) all.push(await this.#readRaw());
+    const all = await this.readRaw(commands.length, (reason) => {
+      throw new Error(`${this.name} replied: ${this.#checkError(reason)}`);
+    });
     await sent;
     return all;
   }
@@ -123,20 +122,6 @@ export class Replayer extends Connection {
     // If the write fails, the read fails too, and the read is awaited first.
     sent.catch(() => {});
     return sent;
-  }
-
-  async #readRaw(): Promise<RawReply> {
-    const { replies } = this;
-    if (!replies.next()) await this.readPart();
-    if (replies.kind === ERROR) {
-      throw new Error(`${this.name} replied: ${this.#checkError(replies.text())}`);
-    }
-    if (replies.isNull) return null;
-    if (replies.kind === INTEGER) return replies.number;
-    if (replies.kind !== LIST) return replies.bytes.slice(replies.start, replies.end);
-    const items: RawReply[] = [];
-    for (const count = replies.number; items.length < count;) items.push(await this.#readRaw());
-    return items;
   }
 
   /** Returns the error's text. Throws if it applies to every write. */

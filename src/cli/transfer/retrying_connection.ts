@@ -4,10 +4,13 @@ import {
   ConnectionError,
   type Endpoint,
   ErrorReply,
+  type RawReply,
   type Reply,
 } from "../client/connection.ts";
 import { ERROR } from "../client/reply_reader.ts";
-import type { CommandBatch } from "./command_batch.ts";
+import { CommandBatch } from "./command_batch.ts";
+import { addCommand } from "./import_commands.ts";
+import type { Words } from "./log_reader.ts";
 import { sleep } from "../../runtime/sleep.ts";
 
 const RETRY_MS = 500;
@@ -25,6 +28,7 @@ export class RetryingConnection extends Connection {
   sentAtMs = 0;
   readonly #endpoint: RetryingEndpoint;
   #database = 0;
+  #batch: CommandBatch | null = null;
 
   constructor(endpoint: RetryingEndpoint) {
     super(endpoint);
@@ -94,6 +98,22 @@ export class RetryingConnection extends Connection {
         return error;
       })
     );
+  }
+
+  /** Like `query()`, for binary strings. Returns the last command's reply, or the first error. */
+  async queryBytes(commands: readonly Words[], database: number): Promise<RawReply | ErrorReply> {
+    const batch = this.#batch ??= new CommandBatch();
+    batch.clear();
+    commands.reduce(addCommand, batch);
+    return await this.withRetries(async () => {
+      await this.select(database);
+      await this.write(batch.from(0));
+      const errors: string[] = [],
+        replies = await this.readRaw(commands.length, (text) => errors.push(text));
+      if (errors.length === 0) return replies.at(-1)!;
+      this.#checkServerState(errors[0]);
+      return new ErrorReply(this.name, "a read", errors[0]);
+    });
   }
 
   async select(database: number): Promise<void> {

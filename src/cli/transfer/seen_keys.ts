@@ -19,6 +19,10 @@ export class SeenKeys {
   #count = 0;
   readonly #sum = new Crc64();
 
+  get size(): number {
+    return this.#count;
+  }
+
   /** Adds the key. Returns false if it was already present. */
   add(bytes: Uint8Array, start: number, end: number): boolean {
     const sum = this.#sum;

@@ -1,7 +1,7 @@
 // Reads the keys of a running server with SCAN, PTTL and DUMP, none of which blocks it for long.
 // Several readers share one scan, so that the server and the tool work concurrently.
-import { latin1Bytes } from "../../bytes/latin1.ts";
 import { readVariable } from "../../process/host.ts";
+import { UnreadableValue } from "../../rdb/collection.ts";
 import { FOOTER_BYTES, versionAt } from "../../rdb/footer.ts";
 import { isTemplateHash } from "../../rdb/foreign_types.ts";
 import { beginHash } from "../../rdb/hash.ts";
@@ -13,6 +13,8 @@ import { addCommand } from "./import_commands.ts";
 import { readPasswordFile } from "../../startup/password_file.ts";
 import { ERROR } from "../client/reply_reader.ts";
 import { ReplyBudget } from "./reply_budget.ts";
+import type { LargeKey } from "./import_source.ts";
+import { ServerCollection } from "./server_collection.ts";
 import { SeenKeys } from "./seen_keys.ts";
 import { ErrorReply } from "../client/connection.ts";
 import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
@@ -20,6 +22,9 @@ import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection
 const SCAN_COUNT = "500";
 /** The assumed size of the names from one SCAN, or of one number for each of them. */
 const SCAN_BYTES = 32_768;
+/** A key that cannot be read in pages is dumped after all, up to this size. */
+const DUMPED_BYTES_MAX = 2 ** 30;
+const NO_PRODUCERS = "the stream was copied, but is too large to read its IDMP records";
 const PASSWORD_VARIABLE = "MAYFLY_SOURCE_PASSWORD";
 /** Names a file of CA certificates to trust for the source, in addition to the system's. */
 const CA_FILE_VARIABLE = "MAYFLY_SOURCE_TLS_CA_CERT_FILE";
@@ -30,7 +35,7 @@ const SCANNED_DATABASE_MAX = 16_383;
 /** Errors from SELECT that mean there are no more databases. */
 export const NO_DATABASE = /out of range|invalid DB index|not allowed in cluster mode/i;
 const PTTL = batchWord("PTTL"), PEXPIRETIME = batchWord("PEXPIRETIME"), DUMP = batchWord("DUMP");
-const [MEMORY, USAGE, SAMPLES, ALL] = ["MEMORY", "USAGE", "SAMPLES", "0"].map(latin1Bytes);
+const [MEMORY, USAGE, SAMPLES, ALL] = ["MEMORY", "USAGE", "SAMPLES", "0"].map(batchWord);
 
 /** Selects the keys to read. */
 export interface SourceFilter {
@@ -52,6 +57,7 @@ export type KeyConsumer = (
   key: Uint8Array,
   payload: Uint8Array,
   expiresAtMs: number,
+  database: number,
 ) => void | Promise<void>;
 
 /** Parses `redis://user@host:port/database`, or `rediss://` for TLS. Throws if it is invalid. */
@@ -90,6 +96,9 @@ export class ServerSource implements Disposable {
   /** Whether to read expiry times. A TTL would be shortened by the time that its request waits. */
   readsExpiryTimes = false;
   budget = new ReplyBudget();
+  /** `read()` leaves larger keys in `largeKeys`, for `readLarge()`. */
+  valueBytesMax = Infinity;
+  readonly largeKeys: { readonly key: Uint8Array; readonly database: number }[] = [];
   /** Called for each key that the source refuses to dump. */
   onRefused: (key: string, reason: string) => void = () => {};
   readonly #filter: SourceFilter;
@@ -175,12 +184,23 @@ export class ServerSource implements Disposable {
       const { bytes, start, end } = replies;
       if (this.#filter.filter?.(bytes.subarray(start, end)) === false) continue;
       if (!this.#filter.mayRepeat && !this.#seen.add(bytes, start, end)) continue;
-      keys.entry(this.readsExpiryTimes ? PEXPIRETIME : PTTL, 2);
-      keys.key(bytes, start, end);
-      keys.command(DUMP, 2);
-      keys.keyAgain();
+      this.addDump(keys, bytes, start, end);
     }
     this.#cursor = cursor === "0" ? null : cursor;
+  }
+
+  /** Adds the commands that read the TTL and the value of the key `bytes[start..end)`. */
+  addDump(keys: CommandBatch, bytes: Uint8Array, start: number, end: number): void {
+    keys.entry(this.readsExpiryTimes ? PEXPIRETIME : PTTL, 2);
+    keys.key(bytes, start, end);
+    keys.command(DUMP, 2);
+    keys.keyAgain();
+  }
+
+  /** Converts the reply to the first of those commands to an expiry time, or 0 for none. */
+  expiryTimeOf(reply: number, sentAtMs: number): number {
+    const baseMs = this.readsExpiryTimes ? 0 : sentAtMs;
+    return reply < 0 ? 0 : Math.min(baseMs + Math.max(1, reply), Number.MAX_SAFE_INTEGER);
   }
 }
 
@@ -206,25 +226,87 @@ export class SourceReader {
 
   /** Dumps the keys from the last `find()`, skipping any that have been deleted since. */
   async read(take: KeyConsumer): Promise<void> {
-    const { keys, link } = this, { budget } = this.#source, part = this.#part, sizes: number[] = [];
-    if (budget.bytesMax === Infinity) return await this.#dump(keys, take);
+    const { keys } = this, { budget, valueBytesMax, largeKeys } = this.#source, part = this.#part;
+    if (Math.min(budget.bytesMax, valueBytesMax) === Infinity) return await this.#dump(keys, take);
+    const sizes = await this.#readSizes();
+    for (let i = 0, bytes = 0; i < keys.count; bytes = 0) {
+      // With half of the budget, the server can answer one part while another is processed.
+      for (part.clear(); i < keys.count; i++) {
+        // Under a budget, a key of unknown size is read alone.
+        const size = sizes[i] ?? (budget.bytesMax === Infinity ? 0 : budget.bytesMax);
+        if (sizes[i] !== null && size > valueBytesMax) {
+          largeKeys.push({ key: keys.keyOf(i).slice(), database: this.#database });
+          continue;
+        }
+        if (part.count > 0 && bytes + size > budget.bytesMax / 2) break;
+        part.copyEntry(keys, i);
+        bytes += size;
+      }
+      await budget.run(bytes, () => this.#dump(part, take));
+    }
+  }
+
+  /** Returns the memory of each key, or null where it is unknown. Only a budget needs it exactly. */
+  async #readSizes(): Promise<(number | null)[]> {
+    const { keys, link } = this, { budget } = this.#source, part = this.#part;
+    const options = budget.bytesMax === Infinity ? [] : [SAMPLES, ALL],
+      sizes: (number | null)[] = [];
     part.clear();
     for (let i = 0; i < keys.count; i++) {
-      addCommand(part, [MEMORY, USAGE, keys.keyOf(i), SAMPLES, ALL]);
+      const key = keys.keyOf(i);
+      part.entry(MEMORY, 3 + options.length);
+      part.word(USAGE);
+      part.key(key, 0, key.length);
+      for (const option of options) part.word(option);
     }
     const onSize = (entry: number): void => {
-      // A key of unknown size is read alone.
-      sizes[entry] = link.replies.kind === ERROR ? budget.bytesMax : link.replies.number;
+      sizes[entry] = link.replies.kind === ERROR ? null : Math.max(0, link.replies.number);
     };
     await budget.run(SCAN_BYTES, () => link.send(part, this.#database, 1, onSize));
-    for (let i = 0, bytes = 0; i < keys.count; bytes = 0) {
-      part.clear();
-      // With half of the budget, the server can answer one part while another is processed.
-      do {
-        part.copyEntry(keys, i);
-        bytes += Math.max(0, sizes[i++]);
-      } while (i < keys.count && bytes + sizes[i] <= budget.bytesMax / 2);
-      await budget.run(bytes, () => this.#dump(part, take));
+    return sizes;
+  }
+
+  /**
+   * Reads the keys that `read()` has left, one at a time. `take` gets those that cannot be read in
+   * pages, also after `takeLarge` has thrown an UnreadableValue.
+   */
+  async readLarge(
+    takeLarge: (key: LargeKey, database: number) => Promise<void>,
+    take: KeyConsumer,
+  ): Promise<void> {
+    const { link } = this, source = this.#source;
+    while (source.largeKeys.length > 0) {
+      const { key, database } = source.largeKeys.pop()!, name = new TextDecoder().decode(key);
+      const ask = (...words: string[]): Promise<unknown> =>
+        link.queryBytes([[...words, key]], database);
+      const mayDump = async (): Promise<boolean> =>
+        !(Number(await ask("MEMORY", "USAGE")) > DUMPED_BYTES_MAX);
+      try {
+        const sentAtMs = Date.now(),
+          ttl = await ask(source.readsExpiryTimes ? "PEXPIRETIME" : "PTTL");
+        if (ttl instanceof ErrorReply) throw new UnreadableValue(ttl.reason);
+        if (ttl === -2) continue;
+        const collection = await ServerCollection.open(link, database, key);
+        if (typeof collection !== "string" && !(collection.hasProducers && await mayDump())) {
+          await takeLarge({
+            key,
+            collection,
+            expiresAtMs: source.expiryTimeOf(Number(ttl), sentAtMs),
+          }, database);
+          if (collection.hasProducers) source.onRefused(name, NO_PRODUCERS);
+          continue;
+        }
+      } catch (error) {
+        if (!(error instanceof UnreadableValue)) throw error;
+        if (!await mayDump()) {
+          source.onRefused(name, error.message);
+          continue;
+        }
+      }
+      this.#database = database;
+      this.#part.clear();
+      source.addDump(this.#part, key, 0, key.length);
+      await this.#dump(this.#part, take);
     }
   }
 
@@ -242,10 +324,9 @@ export class SourceReader {
       if (refusal !== "") return this.#source.onRefused(keys.keyTextOf(entry), refusal);
       if (replies.number < 0 || ttlMs === -2) return;
       const payload = replies.bytes.subarray(replies.start, replies.end);
-      const baseMs = this.#source.readsExpiryTimes ? 0 : this.link.sentAtMs;
-      const atMs = ttlMs < 0 ? 0 : Math.min(baseMs + Math.max(1, ttlMs), Number.MAX_SAFE_INTEGER);
+      const atMs = this.#source.expiryTimeOf(ttlMs, this.link.sentAtMs);
       if (!isTemplateHash(payload[0], versionAt(payload, payload.length - FOOTER_BYTES))) {
-        return take(keys.keyOf(entry), payload, atMs);
+        return take(keys.keyOf(entry), payload, atMs, this.#database);
       }
       // This encoding cannot be decoded. It has no field TTLs, so HGETALL returns everything.
       addCommand(hashes, ["HGETALL", keys.keyOf(entry)]);
@@ -254,7 +335,7 @@ export class SourceReader {
     await this.link.send(hashes, this.#database, 1, async (entry) => {
       if (replies.kind === ERROR) this.#source.onRefused(hashes.keyTextOf(entry), replies.text());
       else if (replies.number > 0) {
-        await take(hashes.keyOf(entry), await this.#readHash(), hashTimes[entry]);
+        await take(hashes.keyOf(entry), await this.#readHash(), hashTimes[entry], this.#database);
       }
     });
   }

@@ -1,5 +1,6 @@
 // A queue of bytes in a temporary file. It takes a primary's data as fast as it arrives, so that a
 // slow target neither fills this process's memory nor the primary's output buffer.
+import { readRange } from "./file_range.ts";
 
 /** An empty queue frees its disk space if it has used this much. */
 const TRUNCATE_BYTES_MIN = 1 << 24;
@@ -49,6 +50,11 @@ export class Spool implements Disposable {
     }
     return count;
   };
+
+  /** Returns the unread bytes `[start, end)` without consuming them. */
+  peek(start: number, end: number): Uint8Array {
+    return readRange(this.#file, this.#readAt + start, this.#readAt + end);
+  }
 
   /** Closes the file, and discards the unread bytes. */
   [Symbol.dispose](): void {

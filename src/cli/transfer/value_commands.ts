@@ -1,13 +1,19 @@
-// Rebuilds a collection from its DUMP payload with ordinary commands, where one RESTORE cannot.
+// Rebuilds a collection with ordinary commands, where one RESTORE cannot.
 import { formatDouble } from "../../bytes/double_format.ts";
 import { GATHERED_VALUE_BYTES_MIN } from "../../limits.ts";
-import type { ByteRange } from "../../rdb/byte_range.ts";
-import { isHashFields, isHashType } from "../../rdb/hash.ts";
-import { isListType, RestoredElements } from "../../rdb/list.ts";
+import type { StreamId } from "../../bytes/stream_id.ts";
+import {
+  type Collection,
+  collectionOf,
+  type Element,
+  type LocalCollection,
+} from "../../rdb/collection.ts";
+import { isHashType } from "../../rdb/hash.ts";
+import { isListType } from "../../rdb/list.ts";
 import { readPayload, TOO_LONG } from "../../rdb/payload.ts";
-import { isSetType, SetMembers } from "../../rdb/set.ts";
-import { isSortedSetType, RestoredScores } from "../../rdb/sorted_set.ts";
-import { isStreamType, RELEASED, RestoredStream } from "../../rdb/stream.ts";
+import { isSetType } from "../../rdb/set.ts";
+import { isSortedSetType } from "../../rdb/sorted_set.ts";
+import { isStreamType, RELEASED, type RestoredStream } from "../../rdb/stream.ts";
 import type { Words } from "./log_reader.ts";
 
 /**
@@ -29,47 +35,88 @@ export function isOversized(payload: Uint8Array): boolean {
       readPayload(payload, PAYLOAD_BYTES_MAX) === TOO_LONG;
 }
 
+/** Decodes a payload. Returns null if it is not a valid collection. */
+export function collectionIn(payload: Uint8Array): LocalCollection | null {
+  return collectionOf(readPayload(payload, Infinity));
+}
+
 /**
- * Returns the commands that create the value at a key that does not exist, or null if the payload
- * is not a valid collection. `timeOf` writes the expiry time of a field.
+ * Yields the commands that create the collection at a key that does not exist. `timeOf` writes the
+ * expiry time of a field.
  */
-export function commandsFor(
+export function* commandsFor(
   key: Uint8Array,
-  payload: Uint8Array,
+  collection: LocalCollection,
   timeOf: (ms: number) => string = String,
-): Iterable<Words> | null {
-  const value = readPayload(payload, Infinity);
-  if (value instanceof RestoredStream) return streamCommands(key, value);
-  if (value instanceof RestoredElements) {
-    return joined(value.elements().map((element) => ["RPUSH", key, element]));
-  }
-  if (value instanceof SetMembers) {
-    return joined(each(value, () => ["SADD", key, copyOf(value)]));
-  }
-  if (value instanceof RestoredScores) {
-    return joined(
-      each(value, () => ["ZADD", key, formatDouble(value.score), copyOf(value.member)]),
-    );
-  }
-  if (!isHashFields(value)) return null;
-  return joined(each(value, () => {
-    const pair = [copyOf(value.name), copyOf(value.value)], { expiresAtMs } = value;
-    return expiresAtMs === 0
-      ? ["HSET", key, ...pair]
-      : ["HSETEX", key, "PXAT", timeOf(expiresAtMs), "FIELDS", "1", ...pair];
-  }));
-}
-
-function copyOf({ bytes, start, end }: Pick<ByteRange, "bytes" | "start" | "end">): Uint8Array {
-  return bytes.slice(start, end);
-}
-
-function* each(
-  cursor: { rewind(): void; next(): boolean; readonly isComplete?: boolean },
-  read: () => Words,
 ): Generator<Words> {
-  for (cursor.rewind(); cursor.next();) yield read();
-  if (cursor.isComplete === false) throw new Error("a value is corrupt");
+  const builder = new CommandBuilder(key, collection, timeOf);
+  for (const page of collection.pages()) yield* builder.add(page);
+  yield* builder.finish();
+}
+
+/** Like `commandsFor()`, for any collection. Yields the commands of each page together. */
+export async function* commandPages(
+  key: Uint8Array,
+  collection: Collection,
+): AsyncGenerator<Iterable<Words>> {
+  const builder = new CommandBuilder(key, collection, String);
+  for await (const page of collection.pages()) yield builder.add(page);
+  yield builder.finish();
+}
+
+class CommandBuilder {
+  /** A stream's pending IDs that have not been reached yet, in descending order. */
+  readonly #pendingIds: StreamId[];
+  readonly #deletedIds = new Set<string>();
+
+  constructor(
+    readonly key: Uint8Array,
+    readonly collection: Collection,
+    readonly timeOf: (ms: number) => string,
+  ) {
+    this.#pendingIds = (collection.stream?.groups ?? [])
+      .flatMap(({ pending }) => pending.map(({ id }) => id)).sort((a, b) => b.compare(a));
+  }
+
+  *add(page: Iterable<Element>): Generator<Words> {
+    if (this.collection.type !== "stream") {
+      return yield* joined(Iterator.from(page).map((element) => this.#commandOf(element)));
+    }
+    for (const { id, strings } of page) {
+      yield* this.#addDeletedBefore(id!);
+      yield ["XADD", this.key, id!.text, ...strings];
+    }
+  }
+
+  *finish(): Generator<Words> {
+    const { stream } = this.collection;
+    if (stream === undefined) return;
+    yield* this.#addDeletedBefore(null);
+    yield* streamStateCommands(this.key, stream, this.#deletedIds);
+  }
+
+  #commandOf({ strings, score, expiresAtMs = 0 }: Element): Words {
+    const { key, collection: { type } } = this;
+    if (type === "zset") return ["ZADD", key, formatDouble(score!), ...strings];
+    if (expiresAtMs !== 0) {
+      return ["HSETEX", key, "PXAT", this.timeOf(expiresAtMs), "FIELDS", "1", ...strings];
+    }
+    return [type === "hash" ? "HSET" : type === "set" ? "SADD" : "RPUSH", key, ...strings];
+  }
+
+  /**
+   * A deleted entry may still be pending, and XCLAIM needs it to exist. Such entries are therefore
+   * added, claimed and deleted again.
+   */
+  *#addDeletedBefore(end: StreamId | null): Generator<Words> {
+    const ids = this.#pendingIds;
+    while (ids.length > 0 && (end === null || ids.at(-1)!.compare(end) <= 0)) {
+      const { text } = ids.pop()!;
+      if (text === end?.text || this.#deletedIds.has(text)) continue;
+      this.#deletedIds.add(text);
+      yield ["XADD", this.key, text, "", ""];
+    }
+  }
 }
 
 /** Joins consecutive commands of the same name, which take any number of elements after the key. */
@@ -90,26 +137,12 @@ function* joined(commands: Iterable<Words>): Generator<Words> {
   if (open.length > 0) yield open;
 }
 
-function* streamCommands(key: Uint8Array, stream: RestoredStream): Generator<Words> {
-  const { entries, groups, producers } = stream;
-  // A deleted entry may still be pending, and XCLAIM needs it to exist. Such entries are therefore
-  // added, claimed and deleted again.
-  const pendingIds = groups.flatMap(({ pending }) => pending.map(({ id }) => id))
-    .sort((a, b) => b.compare(a));
-  const deleted = new Set<string>();
-  function* addDeletedBefore(end: RestoredStream["lastId"] | null): Generator<Words> {
-    while (pendingIds.length > 0 && (end === null || pendingIds.at(-1)!.compare(end) <= 0)) {
-      const { text } = pendingIds.pop()!;
-      if (text === end?.text || deleted.has(text)) continue;
-      deleted.add(text);
-      yield ["XADD", key, text, "", ""];
-    }
-  }
-  for (const { id, strings } of entries) {
-    yield* addDeletedBefore(id);
-    yield ["XADD", key, id.text, ...strings];
-  }
-  yield* addDeletedBefore(null);
+function* streamStateCommands(
+  key: Uint8Array,
+  stream: RestoredStream,
+  deleted: Iterable<string>,
+): Generator<Words> {
+  const { groups, producers } = stream;
   for (const { name, consumers, pending } of groups) {
     yield ["XGROUP", "CREATE", key, name, "0", "MKSTREAM"];
     for (const consumer of consumers) yield ["XGROUP", "CREATECONSUMER", key, name, consumer.name];

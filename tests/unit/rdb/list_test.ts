@@ -1,5 +1,6 @@
 // List payloads: every encoding that servers write is read, and malformed ones are rejected.
 import assert from "node:assert/strict";
+import { collectionOf } from "../../../src/rdb/collection.ts";
 import { RestoredElements } from "../../../src/rdb/list.ts";
 import { RDB_VERSION, readPayload, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
 import { crc64 } from "../../support/data/checksum.ts";
@@ -10,7 +11,7 @@ const decoder = new TextDecoder();
 function read(payload: Uint8Array): unknown {
   const value = readPayload(payload, 100_000);
   return value instanceof RestoredElements
-    ? Array.from(value.elements(), (element) => decoder.decode(element))
+    ? Array.from([...collectionOf(value)!.pages()][0], ({ strings }) => decoder.decode(strings[0]))
     : value;
 }
 
