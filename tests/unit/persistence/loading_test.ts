@@ -34,6 +34,17 @@ Deno.test("load() leaves maxmemory in force", async () => {
   assert.equal(store.account.limitBytes, services.settings.maxmemoryBytes);
 });
 
+Deno.test("load() keeps a rewritten row of 200 features within 4,000 bytes", () => {
+  const before = new LoggedPath(FLAGS, RING_BYTES), key = "k".repeat(44);
+  const hset = (shift: number): string => {
+    const pair = (i: number): string => `${1000 + i} ${"v".repeat((i + shift) % 5 < 3 ? 5 : 9)}`;
+    return `HSET ${key} ${Array.from({ length: 200 }, (_, i) => pair(i)).join(" ")}`;
+  };
+  run(before, [hset(0), `EXPIRE ${key} 100`, hset(2)]);
+  const reply = restart(before).replies(command("MEMORY", "USAGE", key));
+  assert.match(reply, /^:3\d{3}\r/);
+});
+
 const EXPIRING_WRITES: Record<string, (id: number) => string[]> = {
   "strings": (id) => [`SET ${id} $ EX 2`],
   "hashes": (id) => [`HSET ${id} f $`, `EXPIRE ${id} 2`],
