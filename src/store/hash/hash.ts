@@ -40,6 +40,8 @@ import * as S from "./segment.ts";
 const SMALL_FIELDS_MAX = 512;
 const SMALL_MEMBERS_MAX = 128;
 const SMALL_WORDS_MAX = 2560;
+/** The limit with outside values, because a small hash is read, scanned and freed in one step. */
+const SMALL_LONG_FIELDS_MAX = 128;
 /** Below both of these limits, a large hash is converted back to a small one. */
 const TO_SMALL_FIELDS = 48;
 const TO_SMALL_WORDS = 768;
@@ -78,6 +80,8 @@ export class Hash extends HashReader {
   #ownerHash = 0;
   /** The expected size of a bulk load, in words. If 0, new parts are only as large as needed. */
   #expectedWords = 0;
+  /** Set from `reserve()` to `endReservation()`. The reservation may cover only the small form. */
+  #isReserved = false;
 
   // ---- opening ----------------------------------------------------------------------------------
 
@@ -85,6 +89,7 @@ export class Hash extends HashReader {
   openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
     this.slot = slot;
     this.#expectedWords = 0;
+    this.#isReserved = false;
     this.#ownerHash = ownerHash;
     this.open(shard, ref, nowMs);
   }
@@ -211,7 +216,14 @@ export class Hash extends HashReader {
     }
     if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
     if (this.isInParts) this.#splitWhileCrowded();
+    else if (valueBytes > S.VALUE_BYTES_MAX && !this.#isReserved) this.#convertIfLong();
     return exists ? 0 : 1;
+  }
+
+  /** Makes a small hash large if it exceeds SMALL_LONG_FIELDS_MAX and memory allows it. */
+  #convertIfLong(): boolean {
+    return this.fieldCount > SMALL_LONG_FIELDS_MAX && S.hasOutside(this.shard.i32, this.base) &&
+      this.#convertToLarge();
   }
 
   /** Adds a field without a value or TTL, such as a set member. Returns the same as `set()`. */
@@ -487,6 +499,7 @@ export class Hash extends HashReader {
    * field. `endReservation()` releases the unused pages.
    */
   reserve(words: number, wordsEach: number, fields: number, namePages = 0): boolean {
+    this.#isReserved = true;
     const { shard } = this, i32 = shard.i32;
     if (!this.isInParts && namePages === 0) {
       const need = words + S.EXPIRY_WORDS, free = S.freeWords(i32, this.base, this.capacity);
@@ -510,7 +523,8 @@ export class Hash extends HashReader {
 
   /** Releases what is left of the reservation of `reserve()`. */
   endReservation(): void {
-    if (this.type === L.TYPE_HASH && !this.isInParts) this.#trim();
+    this.#isReserved = false;
+    if (this.type === L.TYPE_HASH && !this.isInParts && !this.#convertIfLong()) this.#trim();
     endGrant(this.shard);
   }
 

@@ -399,7 +399,9 @@ function classSizes(): Int32Array {
     const slots = Math.ceil(L.PAGE_UNITS / (units * 1.13));
     units = Math.floor(L.PAGE_UNITS / Math.min(slots, Math.floor(L.PAGE_UNITS / units) - 1));
   }
-  return Int32Array.from(sizes);
+  // Without this class, rows of 200 features exceed their target of 4,000 resident bytes.
+  sizes.push(Math.floor(L.PAGE_UNITS / 18));
+  return Int32Array.from(sizes).sort();
 }
 
 function classTable(sizes: Int32Array): Uint8Array {

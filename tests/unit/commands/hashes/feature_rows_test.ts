@@ -15,7 +15,7 @@ function pairsOf(features: number, shift = 0): string[] {
 
 Deno.test("a row of features takes the smallest slot that holds it", () => {
   const path = new EnginePath(), run = (line: string): string => path.replies(`${line}\r\n`);
-  for (const [features, bytesMax] of [[10, 350], [50, 1100], [200, 3950], [500, 9500]]) {
+  for (const [features, bytesMax] of [[10, 350], [50, 1100], [200, 3750], [500, 9500]]) {
     const pairs = pairsOf(features), singles = pairs.map((pair) => hset(pair));
     const ways = {
       whole: [hset(...pairs), EXPIRE],
@@ -42,4 +42,15 @@ Deno.test("names that differ only in the middle get different tags", () => {
     patterns.add(name.pattern);
   }
   assert.ok(patterns.size > 100, `${patterns.size} tags`);
+});
+
+Deno.test("HSCAN reads a hash of 200 long values in steps", () => {
+  const path = new EnginePath(), value = "v".repeat(1100);
+  for (let i = 0; i < 200; i++) {
+    path.replies(`HSET singly ${i} ${value}\r\nHSET paired ${i} ${value} last ${i}\r\n`);
+  }
+  for (const key of ["singly", "paired"]) {
+    assert.notEqual(path.replies(`HSCAN ${key} 0 COUNT 1 NOVALUES\r\n`).split("\r\n")[2], "0");
+  }
+  checkInvariants(path.engine.store);
 });
