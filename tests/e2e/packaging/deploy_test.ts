@@ -193,7 +193,7 @@ Deno.test("workflows pin the runtime that the tests use, and run only tasks that
       assert.ok(Deno.statSync(`${ROOT}${path}`).isFile, path);
     }
     for (const [job, { steps }] of Object.entries<Manifest>(jobs)) {
-      for (const { uses = "a@v1" } of steps) {
+      for (const { uses = "a@v1" } of steps ?? []) {
         assert.match(uses, /@(?:v\d[\d.]*|[\da-f]{40})$/, `${name}, ${job}`);
       }
     }
