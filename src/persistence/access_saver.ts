@@ -19,6 +19,12 @@ import {
 /** The interval grows with the keys, so that the file costs about 32 KB of writes per second. */
 const INTERVAL_MS_PER_KEY = 0.25, INTERVAL_MS_MAX = 3_600_000;
 export const ACCESS_INTERVAL_MS_MIN = 5000;
+/**
+ * Replayed writes count as newer than all saved reads, so the file is also due once the WAL has
+ * grown by this fraction of the limit. The next constant keeps its cost to 1/16 of the WAL's.
+ */
+const LOGGED_FRACTION = 1 / 8;
+const LOGGED_BYTES_PER_KEY_MIN = 16 * ENTRY_BYTES;
 /** The file is not written if it would leave the WAL less space than this. */
 const FREE_BYTES_MIN = 64 * 2 ** 20;
 
@@ -29,6 +35,8 @@ export interface AccessSaverOptions extends AccessSource {
   freeBytes(): number;
   /** Returns the sequence number of the last WAL record. */
   sequence(): number;
+  /** Returns the bytes that have been logged since startup. */
+  loggedBytes(): number;
 }
 
 /** The part of a thread's start message that a saver needs. */
@@ -54,24 +62,34 @@ export function createAccessSaver(
     nowMs: () => clock.nowMs(),
     freeBytes: () => diskSpaceOf(dataDir).freeBytes,
     sequence: () => ring.number("sequence"),
+    loggedBytes: () => ring.number("bytes"),
   });
 }
 
 export class AccessSaver {
   #checkedAtMs: number;
+  #checkedAtBytes = 0;
   #savedChecksum = 0;
 
   constructor(readonly options: AccessSaverOptions) {
     this.#checkedAtMs = options.nowMs();
   }
 
-  /** Saves if the interval has passed and any key has been used. */
+  /** Saves if enough time has passed or data was written, and any key has been used. */
   check(): void {
-    const { store, nowMs } = this.options, passedMs = nowMs() - this.#checkedAtMs;
-    if (passedMs < ACCESS_INTERVAL_MS_MIN) return;
-    if (passedMs < Math.min(INTERVAL_MS_MAX, store.diskTotals().entries * INTERVAL_MS_PER_KEY)) {
+    const { store, nowMs, loggedBytes } = this.options, { entries } = store.diskTotals();
+    const dueMs = Math.max(
+      ACCESS_INTERVAL_MS_MIN,
+      Math.min(INTERVAL_MS_MAX, entries * INTERVAL_MS_PER_KEY),
+    );
+    const dueBytes = Math.max(
+      store.account.limitBytes * LOGGED_FRACTION,
+      entries * LOGGED_BYTES_PER_KEY_MIN,
+    );
+    if (nowMs() < this.#checkedAtMs + dueMs && loggedBytes() < this.#checkedAtBytes + dueBytes) {
       return;
     }
+    this.#checkedAtBytes = loggedBytes();
     this.#checkedAtMs = nowMs();
     const checksum = accessChecksum(store);
     if (checksum !== this.#savedChecksum && this.save()) this.#savedChecksum = checksum;

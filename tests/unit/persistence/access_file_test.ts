@@ -19,6 +19,7 @@ const set = (key: string): string => command("SET", key, VALUE, "EX", 999_999);
 
 class Server extends ReplayedPath {
   freeBytes = Infinity;
+  loggedBytes = 0;
   readonly saver: AccessSaver = new AccessSaver({
     disk: this.disk,
     role: "running",
@@ -26,6 +27,7 @@ class Server extends ReplayedPath {
     settings: this.path.engine.services.settings,
     nowMs: () => this.path.clock.nowMs,
     freeBytes: () => this.freeBytes,
+    loggedBytes: () => this.loggedBytes,
     sequence: () => this.recordCount,
   });
 
@@ -108,7 +110,7 @@ Deno.test("LFU counters do not decay during downtime, and another policy ignores
   assert.equal(server.restart(0, []).replies(command("OBJECT", "IDLETIME", "a")), ":0\r\n");
 });
 
-Deno.test("AccessSaver writes only after its interval, after a use, and with space to spare", () => {
+Deno.test("AccessSaver writes only when it is due, after a use, and with space to spare", () => {
   const server = new Server();
   const savesAfter = (ms: number): boolean => {
     server.path.clock.advance(ms);
@@ -122,6 +124,10 @@ Deno.test("AccessSaver writes only after its interval, after a use, and with spa
   assert.equal(savesAfter(60_000), false);
   server.freeBytes = Infinity;
   assert.equal(savesAfter(60_000), true);
+  server.run(set("b"));
+  assert.equal(savesAfter(0), false);
+  server.loggedBytes = server.path.engine.store.account.limitBytes / 8;
+  assert.equal(savesAfter(0), true);
 });
 
 Deno.test("a corrupt or truncated access file changes nothing", () => {
