@@ -75,7 +75,7 @@ function shrink({ file, storeMemory, ringMemory }: DiskThreadStart): boolean {
   effects.close();
   const evicted = store.disk.counter("startup");
   const text =
-    `the disk cache has shrunk: ${store.diskTotals().values} keys kept, ${evicted} evicted`;
+    `the disk cache has shrunk: ${store.diskTotals().values} keys kept on disk, ${evicted} evicted`;
   scope.postMessage({ type: "log", level: evicted > 0 ? "warning" : "info", text });
   scope.postMessage({ type: "shrunk", error: null });
   threadHeap.collect();

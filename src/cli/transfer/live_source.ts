@@ -17,7 +17,7 @@ const VALUE_BYTES_MAX = 2 ** 28;
 const CLOCK_SKEW_MS_MAX = 500;
 const UNKNOWN_COMMAND = /unknown (?:command|subcommand)/i;
 const STRAY_KEY = "another node owns the slot (see export --stray-keys, or --skip stray-keys)";
-const EVICTED = "during the scan: raise the source's maxmemory, or pass --skip evicted";
+const EVICTED = "during the scan: raise the source's maxmemory, or ignore this with --skip evicted";
 const INDEX = "search indexes are not copied (create them again, and pass --skip indexes)";
 
 export interface LiveOptions extends SourceFilter {
