@@ -66,7 +66,7 @@ async function upgradeHalf(
   return [upgraded, old];
 }
 
-for (const commit of ["6f1db59", "1533e30"]) {
+for (const commit of ["6f1db59", "1533e30", "1d10fb2"]) {
   Deno.test(
     `searches work in both directions during an upgrade from ${commit}`,
     needsAll(needs("nats-server"), needsCommit(commit)),
