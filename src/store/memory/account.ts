@@ -189,11 +189,12 @@ export class Account {
   }
 
   /**
-   * Whether the store holds no more than it loaded, and that is about within the limit. After a
+   * Whether the store holds no more than it loaded, and that is within 1/16 of the limit. After a
    * restart, keys fall into other shards and pages, which is no reason to evict any of them.
    */
   get isAsLoaded(): boolean {
-    return this.#words[ACCOUNT_USED] <= this.#words[ACCOUNT_LOADED] && !this.isOverdrawn;
+    const words = this.#words, limit = words[ACCOUNT_LIMIT];
+    return words[ACCOUNT_USED] <= Math.min(words[ACCOUNT_LOADED], limit + (limit >>> 4));
   }
 
   set isAsLoaded(isAsLoaded: boolean) {

@@ -60,3 +60,13 @@ Deno.test("logCaughtUp() resolves once the WAL has cleared either kind of backlo
   await account.logCaughtUp(2 ** 30);
   clearInterval(alive);
 });
+
+Deno.test("loaded data may exceed the limit by a sixteenth before it is evicted", () => {
+  const account = new Account(new SharedArrayBuffer(ACCOUNT_STRUCT_BYTES));
+  account.limitBytes = 160 * ACCOUNT_UNIT_BYTES;
+  for (const [addedUnits, isKept] of [[170, true], [1, false]] as const) {
+    account.force(addedUnits);
+    account.isAsLoaded = true;
+    assert.equal(account.isAsLoaded, isKept);
+  }
+});
