@@ -138,6 +138,8 @@ Deno.test("a kill brings no evicted key back, and a smaller maxmemory evicts whi
 });
 
 async function presentKeys(client: RespClient, count: number): Promise<number[]> {
+  // Reads count as uses, also after a restart.
+  await client.command("CLIENT", "NO-TOUCH", "ON");
   const found: number[] = [];
   for (let at = 0; at < count; at += 1000) {
     const calls = Array.from({ length: 1000 }, (_, i) => ["EXISTS", `k:${at + i}`]);

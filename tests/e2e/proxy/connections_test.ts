@@ -25,7 +25,8 @@ import { startServer } from "../../support/servers/server.ts";
 
 Deno.test("a call that hangs captures no retry, also at full memory", async () => {
   await using setup = await startProxy({ flags: ["--maxmemory", "32mb"] });
-  const fill = "for i = 1, 1000 do redis.call('SET', ARGV[1] .. i, string.rep('x', 4000)) end";
+  const fill =
+    "for i = 1, 1000 do redis.call('SET', ARGV[1] .. i, string.rep('x', 4000), 'EX', 3600) end";
   for (let i = 0; i < 12; i++) await setup.proxy.command("EVAL", fill, "0", `${i}:`);
   assert.match(String(await setup.proxy.command("INFO", "stats")), /^evicted_keys:[1-9]/m);
   await checkHungCalls(setup.model, setup.proxy);
