@@ -1,0 +1,87 @@
+// The proxy's clock, and the one timer that serves all of its deadlines.
+//
+// Whatever has a deadline joins the sweep, and compares the time when it is visited. Most requests
+// leave before the first visit, and so cost no timer.
+
+export const SWEEP_MS = 50;
+
+export interface SweepClock {
+  /** Returns a monotonic time. */
+  nowMs(): number;
+  /** Calls `run` once, after SWEEP_MS. */
+  schedule(run: () => void): void;
+}
+
+export interface Swept {
+  /** The position in the sweep, which maintains it. It starts as −1. */
+  sweepIndex: number;
+  onSweep(nowMs: number): void;
+}
+
+const SYSTEM_CLOCK: SweepClock = {
+  nowMs: () => performance.now(),
+  schedule: (run) => void setTimeout(run, SWEEP_MS),
+};
+
+export class Sweep {
+  readonly #clock: SweepClock;
+  /** An array, because a Set that changes this often keeps its former members from being freed. */
+  readonly #members: Swept[] = [];
+  #isScheduled = false;
+
+  constructor(clock: SweepClock = SYSTEM_CLOCK) {
+    this.#clock = clock;
+  }
+
+  get size(): number {
+    return this.#members.length;
+  }
+
+  nowMs(): number {
+    return this.#clock.nowMs();
+  }
+
+  /** Adds a member, unless it is one already. */
+  add(member: Swept): void {
+    if (member.sweepIndex < 0) member.sweepIndex = this.#members.push(member) - 1;
+    this.#schedule();
+  }
+
+  /** Removes a member, if it is one. */
+  delete(member: Swept): void {
+    if (member.sweepIndex < 0) return;
+    const last = this.#members.pop()!;
+    if (last !== member) this.#members[last.sweepIndex = member.sweepIndex] = last;
+    member.sweepIndex = -1;
+  }
+
+  /** Resolves in the first sweep after `durationMs`. */
+  sleep(durationMs: number): Promise<void> {
+    const endsAtMs = this.nowMs() + durationMs;
+    return new Promise((resolve) => {
+      const sleeper: Swept = {
+        sweepIndex: -1,
+        onSweep: (nowMs) => {
+          if (nowMs < endsAtMs) return;
+          this.delete(sleeper);
+          resolve();
+        },
+      };
+      this.add(sleeper);
+    });
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    // Members run commands, which need a microtask; see microtask_call.ts.
+    this.#clock.schedule(() => queueMicrotask(() => this.#run()));
+  }
+
+  #run(): void {
+    const nowMs = this.nowMs();
+    this.#isScheduled = false;
+    for (const member of this.#members.slice()) if (member.sweepIndex >= 0) member.onSweep(nowMs);
+    if (this.size > 0) this.#schedule();
+  }
+}
