@@ -1,7 +1,6 @@
 // suite: long
 // The model proxy replays only answers that a new call could have given.
 import assert from "node:assert/strict";
-import { gunzipSync } from "node:zlib";
 import { until } from "../../support/polling.ts";
 import { EVENT_HEADERS, sendJson } from "../../support/proxy/mock_model.ts";
 import {
@@ -14,18 +13,10 @@ import {
   CHAT,
   chat,
   EMBEDDINGS,
-  ProxyClient,
   proxySteps,
   received,
   startProxy,
 } from "../../support/proxy/proxy_client.ts";
-import {
-  RECORDED_HEADERS,
-  RECORDED_REQUESTS,
-  RECORDING_FLAGS,
-} from "../../support/proxy/recorded_requests.ts";
-import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { startServer } from "../../support/servers/server.ts";
 
 const RESPONSES = "/v1/responses", OPT_IN = { "cache-control": "max-age=60" };
 
@@ -161,26 +152,4 @@ Deno.test("the proxy stores only right answers", async (t) => {
       }
     },
   });
-});
-
-Deno.test("the entries of 1533e30 still hit", async () => {
-  using data = new DataDirectory();
-  const fixture = new URL("../../fixtures/proxy-1533e30/", import.meta.url);
-  for (const { name } of Deno.readDirSync(fixture)) {
-    const bytes = gunzipSync(Deno.readFileSync(new URL(name, fixture)));
-    Deno.writeFileSync(`${data.path}/${name.slice(0, -".gz".length)}`, bytes);
-  }
-  const flags = [...RECORDING_FLAGS, "--proxy-port", "0", ...data.flags("interval")];
-  await using server = await startServer({ workers: 1, flags });
-  const proxy = await ProxyClient.of(server);
-  for (const [i, [path, body]] of RECORDED_REQUESTS.entries()) {
-    const headers = { ...RECORDED_HEADERS, "cache-control": "only-if-cached" };
-    const { cache, text } = await proxy.post(path, body, headers);
-    assert.equal(cache, "hit", path);
-    if (path !== EMBEDDINGS) assert.ok(text.includes(`wörd${i + 1}.2`), text);
-    else {
-      const { id, data } = JSON.parse(text);
-      assert.deepEqual([typeof id, data], ["string", embeddingAnswer(body).data]);
-    }
-  }
 });

@@ -19,3 +19,42 @@ export const RECORDED_REQUESTS: readonly (readonly [path: string, body: object])
   [EMBEDDINGS, { model: "e", input: ["a", "b"] }],
   [EMBEDDINGS, { model: "e", input: ["c"], encoding_format: "base64" }],
 ];
+
+/** The further flags of the server of 1d10fb2 (0.3.0) that wrote tests/fixtures/proxy-1d10fb2. */
+export const SECOND_FLAGS = [
+  ...["--proxy-cache-rows", "/invocations dataframe_split.data=predictions"],
+  ...["--proxy-cache-rows", "/v1/models/*:predict instances=predictions"],
+  ...["--proxy-cache-path", "/tokenize"],
+];
+
+const OLLAMA = { model: "maker/m:8b", options: { temperature: 0 }, keep_alive: "5m" };
+const TOOL_TURNS = [
+  { role: "user", content: "a" },
+  { role: "assistant", tool_calls: [{ id: "call_x7", function: { name: "f", arguments: "{}" } }] },
+  { role: "tool", tool_call_id: "call_x7", content: "b" },
+];
+const ANTHROPIC_TURNS = [
+  { role: "assistant", content: [{ type: "tool_use", id: "toolu_x7", name: "f", input: {} }] },
+  { role: "user", content: [{ type: "tool_result", tool_use_id: "toolu_x7", content: "b" }] },
+];
+
+/** Its requests, which `answerAsProvider()` answered. Its hits are in `answers.json.gz`. */
+export const SECOND_REQUESTS: typeof RECORDED_REQUESTS = [
+  ...RECORDED_REQUESTS.filter(([path]) => path !== "/v1/responses"),
+  [CHAT, chat("", { messages: TOOL_TURNS })],
+  [CHAT, chat("", { messages: TOOL_TURNS, stream: true, prompt_cache_key: "k" })],
+  [CHAT, chat("b", { prompt_cache_key: "k", user: "u" })],
+  ["/v1/responses", { model: "m", temperature: 0, input: "b", prompt_cache_key: "k" }],
+  ["/v1/messages", chat("", { messages: ANTHROPIC_TURNS })],
+  ["/api/chat", { ...OLLAMA, messages: TOOL_TURNS }],
+  ["/api/generate", { ...OLLAMA, prompt: "a", stream: false }],
+  ["/api/generate", { ...OLLAMA, prompt: "b", keep_alive: 0 }],
+  ["/api/embed", { model: "e", input: ["a", "b"], keep_alive: -1 }],
+  ["/api/embeddings", { model: "e", prompt: "a", keep_alive: 300 }],
+  [EMBEDDINGS, { model: "e", input: ["d", "e"], user: "u" }],
+  ["/v2/embed", { model: "e", texts: ["a", "b"], embedding_types: ["float", "int8"] }],
+  ["/invocations", { dataframe_split: { columns: ["x", "y"], data: [[1, 2], [3, 4]] } }],
+  ["/invocations", { dataframe_split: { index: null, data: [[5, 6]] } }],
+  ["/v1/models/m:predict", { instances: [[1, 2], [3, 4]] }],
+  ["/tokenize", { prompt: "a", keep_alive: 1 }],
+];
