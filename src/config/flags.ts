@@ -32,6 +32,7 @@ import {
   connectTimeout,
   credentialsDoubt,
   drainTime,
+  graceTime,
   headerRefusal,
   ignoredHeaders,
   type ProxyRoute,
@@ -326,6 +327,13 @@ export const FLAGS = {
     group: "Model proxy",
     fallback: "25s",
     help: "how long a stopping server waits for running answers; 0 does not wait",
+  },
+  "proxy-grace-time": {
+    ...graceTime,
+    field: "proxyGraceMs",
+    group: "Model proxy",
+    fallback: "10s",
+    help: "how long a call continues after its last client has left, so that a retry can use it",
   },
   "proxy-connect-timeout": {
     ...connectTimeout,

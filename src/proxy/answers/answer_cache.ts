@@ -40,7 +40,7 @@ export class AnswerCache {
     for (let lookups = 0; lookups < LOOKUPS_MAX; lookups++) {
       let found = refreshes ? "outdated" as const : await this.#lookUp(request, key, isSpent);
       if (typeof found === "object") return found;
-      if (api.hasFirstKeys || request.isListed) firstKey ??= keys.firstOfAnswer(request);
+      firstKey ??= keys.formerOfAnswer(request)[0] ?? null;
       if (found === "absent" && firstKey) found = await this.#lookUp(request, firstKey, isSpent);
       if (found !== "absent" && found !== "outdated") return found;
       if (directives.onlyIfCached) return "miss";

@@ -42,6 +42,8 @@ export class AnswerCheck {
   isKept: boolean | null = null;
   /** The answer's finish reason as JSON, if it is not known. */
   unknownReason: string | null = null;
+  /** The events of a stream so far. Comments, which only keep a connection open, do not count. */
+  eventCount = 0;
   readonly #api: Api;
   readonly #type: string;
   readonly #choicesMin: number;
@@ -137,6 +139,7 @@ export class AnswerCheck {
 
   #readEvent(name: string | undefined, data: string): void {
     const { lastEvent, mayBeKept } = this.#api.generation!;
+    this.eventCount++;
     const event = data.trim() === DONE ? { type: DONE } : parseJson(data);
     if (event === undefined || name === "error") this.hasFailed = true;
     if (!isObject(event)) return;

@@ -28,10 +28,30 @@ function isTokenList(body: Uint8Array, span: Span): boolean {
   return span.end - span.start > 2;
 }
 
-/** Returns the request with only these inputs, which keep their bytes. */
-export function withInputs(body: Bytes, list: Span, inputs: readonly Span[]): Bytes {
-  const parts = arrayParts(inputs, ({ start, end }) => [body.subarray(start, end)]);
-  return joinBytes([body.subarray(0, list.start), ...parts, body.subarray(list.end)]);
+interface BatchRequest {
+  readonly body: Bytes;
+  readonly inputs: readonly Span[] | null;
+  /** The elements of a data frame's `index`, one for each input. */
+  readonly labels?: readonly Span[] | null;
+}
+
+/** Returns the request with only the inputs at these positions, which keep their bytes. */
+export function partialBody(
+  { body, inputs, labels }: BatchRequest,
+  positions: readonly number[],
+): Bytes {
+  const lists = labels ? [inputs!, labels].sort((a, b) => a[0].start - b[0].start) : [inputs!];
+  const parts: Bytes[] = [];
+  let at = 0;
+  for (const list of lists) {
+    positions.forEach((position, i) => {
+      const { start, end } = list[position];
+      parts.push(i === 0 ? body.subarray(at, list[0].start) : COMMA, body.subarray(start, end));
+    });
+    at = list.at(-1)!.end;
+  }
+  parts.push(body.subarray(at));
+  return joinBytes(parts);
 }
 
 /** Returns the parts of a JSON array with an element for each item. There must be at least one. */

@@ -21,7 +21,7 @@ import { STEP_MS } from "../request_pacer.ts";
 import { storingObstacle } from "../upstream.ts";
 import type { UpstreamAnswer } from "../upstream_call.ts";
 import { joinAnswer, splitAnswer } from "./batch_answer.ts";
-import { withInputs } from "./batch_request.ts";
+import { partialBody } from "./batch_request.ts";
 import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";
 import { entriesOf, estimateOutputBytes, findMismatch, type Output } from "./output_entries.ts";
 import { PaddedAnswer } from "./padded_answer.ts";
@@ -141,8 +141,10 @@ export class InputBatch {
 
   /** Returns the first version of these keys, or nothing if the API had none. */
   #firstKeys(keys: readonly string[]): string[] {
-    if (keys.length === 0 || !this.#request.api.hasFirstKeys) return [];
-    const keyOf = this.#firstKeyOf ??= this.#parts.keys.firstOfInputs(this.#request, this.#list);
+    if (keys.length === 0) return [];
+    const keyOf = this.#firstKeyOf ??=
+      this.#parts.keys.formerOfInputs(this.#request, this.#list)[0];
+    if (!keyOf) return [];
     return keys.map((key) => keyOf(this.#inputs.get(key)!));
   }
 
@@ -249,7 +251,10 @@ export class InputBatch {
       this.#answerBytes(missing.length) > bytesMax;
     const keys = isOriginal ? this.#keys : missing;
     const inputs = keys.map((key) => this.#inputs.get(key)!), startedAtMs = performance.now();
-    const sent = isOriginal ? body : withInputs(body, this.#list, inputs);
+    const positions = new Map(this.#request.inputs!.map((input, i) => [input, i]));
+    const sent = isOriginal
+      ? body
+      : partialBody(this.#request, inputs.map((input) => positions.get(input)!));
     if (!isOriginal) charge.add(sent.length);
     statistics.add(model, "calls");
     statistics.add(model, "sentInputs", keys.length);

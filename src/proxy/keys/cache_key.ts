@@ -8,6 +8,7 @@
 // still read after a miss, but never written.
 import { createHash } from "node:crypto";
 import { memoized } from "../../bytes/memoized.ts";
+import type { Api } from "../apis/api.ts";
 import type { ParsedBody } from "../apis/request_kind.ts";
 import type { Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
@@ -17,6 +18,7 @@ import { HashedHeaders } from "./hashed_headers.ts";
 
 interface KeyedRequest extends ParsedBody {
   readonly upstream: UpstreamRequest;
+  readonly api: Api;
   readonly model: string;
   /** Such a body is hashed byte for byte, because its fields may be columns whose order matters. */
   readonly isListed: boolean;
@@ -51,12 +53,16 @@ export class CacheKeys {
     return inputKeys(request, this.#hash(`one of ${outputs}`, request, list));
   }
 
-  firstOfAnswer(request: KeyedRequest): string {
-    return prefixOf(request.model) + this.#firstHash("answer", request);
+  /** Returns the keys under which earlier releases stored the answer, newest first. */
+  formerOfAnswer(request: KeyedRequest): string[] {
+    if (!request.api.hasFirstKeys && !request.isListed) return [];
+    return [prefixOf(request.model) + this.#firstHash("answer", request)];
   }
 
-  firstOfInputs(request: KeyedRequest, list: Span): (input: Span) => string {
-    return inputKeys(request, this.#firstHash(`input at ${list.start}`, request, list));
+  /** Like `formerOfAnswer()`, for `ofInputs()`. */
+  formerOfInputs(request: KeyedRequest, list: Span): ((input: Span) => string)[] {
+    if (!request.api.hasFirstKeys) return [];
+    return [inputKeys(request, this.#firstHash(`input at ${list.start}`, request, list))];
   }
 
   #firstHash(kind: string, { upstream, body }: KeyedRequest, cut?: Span): string {

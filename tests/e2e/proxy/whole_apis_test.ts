@@ -1,6 +1,7 @@
 // The whole answers of Ollama, Gemini and Cohere, listed paths, and the replay of a recorded run.
 import assert from "node:assert/strict";
 import { randomFrom } from "../../support/store/store_access.ts";
+import { LISTED } from "../../../src/proxy/apis/api_table.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
 import { SEED } from "../../support/seed.ts";
 import { answerEvents } from "../../support/proxy/model_answers.ts";
@@ -168,10 +169,10 @@ Deno.test("the proxy caches the whole answers of further APIs", async (t) => {
           headers: Object.entries(headers),
         };
         const body = new TextEncoder().encode(text), input = { start: 9, end: 12 };
-        const request = { upstream, body, fields: null, model: "", isListed: false };
+        const request = { api: LISTED, upstream, body, fields: null, model: "", isListed: false };
         const first = path === CHAT
-          ? keys.firstOfAnswer(request)
-          : keys.firstOfInputs(request, input)(input);
+          ? keys.formerOfAnswer(request)[0]
+          : keys.formerOfInputs(request, input)[0](input);
         await proxy.command("RENAME", keyOf(await proxy.post(path, text, headers)), first);
         assert.equal(keyOf(await proxy.post(path, text, headers)), first);
         await proxy.post(path, text, { ...headers, "cache-control": "no-cache" });

@@ -79,6 +79,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyPassword: "",
     proxyPasswordFile: null,
     proxyPassesOtherPaths: true,
+    proxyGraceMs: 10_000,
     proxyDrainMs: 25_000,
     proxyConnectTimeoutMs: 10_000,
     proxyTtlMs: 86_400_000,
