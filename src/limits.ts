@@ -523,6 +523,10 @@ export const SCRIPTS_COMPILED_MAX = 1_000;
  * minutes.
  */
 export const LEASE_KEPT_MS = 600_000;
+/** The duration of the model proxy's leases. */
+export const PROXY_LEASE_MS = 10_000;
+/** How often a slow answer's progress is passed to the requests that wait for its leases. */
+export const PROXY_PROGRESS_MS = 500;
 
 // ---- cluster ------------------------------------------------------------------------------------
 

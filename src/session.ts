@@ -92,6 +92,15 @@ export interface SessionTraffic {
   readonly readBufferBytes: number;
 }
 
+/**
+ * An operation of the model proxy on its keys; see `proxy/store/entry_store.ts`. Only `lookup` counts
+ * hits and misses, and may run on a replica.
+ */
+export type ProxyVerb =
+  | ("lookup" | "read" | "write" | "delete")
+  | ("vacant" | "shared" | "exclusive" | "wait")
+  | ("renew" | "progress" | "suspend" | "release" | "interrupt");
+
 /** A client's identity and options. One per connection. */
 export interface Session {
   /** Unique across all workers. */
@@ -182,6 +191,8 @@ export interface Session {
    * are forwarded if necessary.
    */
   readonly needsPrimary?: boolean;
+  /** The running operation, in a session of the model proxy. No command can set it. */
+  readonly proxyVerb?: ProxyVerb;
   /**
    * Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node.
    */

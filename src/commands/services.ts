@@ -45,6 +45,8 @@ export interface ShardGroups {
    * their counts, or an error.
    */
   askAll(session: Session, args: readonly Uint8Array[]): Promise<Uint8Array>;
+  /** Sends a request for database 0 to a group's primary, once. Returns null on a timeout. */
+  send(group: number, args: readonly Uint8Array[], timeoutMs: number): Promise<Uint8Array | null>;
 }
 
 /** Runs commands without restrictions, and returns their replies in RESP2. */

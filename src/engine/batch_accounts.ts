@@ -126,6 +126,12 @@ export class BatchAccounts {
     }
   }
 
+  /** Exempts the batch's lookups from sampling, which a fixed cycle of batches would distort. */
+  noteAllOrNone(notesLookups: boolean): void {
+    this.notesLookups = notesLookups;
+    this.#lookupWeight = 1;
+  }
+
   /** Call instead of `end()` if the batch did not run. */
   cancel(): void {
     this.#batchCount--;

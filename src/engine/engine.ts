@@ -345,6 +345,7 @@ export class Engine implements Runners {
     this.swapBarrier.beginBatch();
     const c = this.#context, nowMs = this.clock.nowMs(), { settings } = this.services;
     this.#accounts.begin(nowMs);
+    if (session.proxyVerb !== undefined) this.#accounts.noteAllOrNone(session.proxyVerb !== "read");
     resp.out.errors.running = c;
     this.silent.out.errors.running = c;
     this.#enter(session, batch, resp, nowMs);
@@ -415,7 +416,7 @@ export class Engine implements Runners {
     if (resp.out.errors.length > 0) accounts.countErrors(resp, batch, this.#numberOf);
     resp.out.errors.running = null;
     this.silent.out.errors.running = null;
-    this.countLookups(c.hits, c.misses);
+    if (session.proxyVerb !== "read") this.countLookups(c.hits, c.misses);
   }
 
   /**

@@ -9,7 +9,7 @@ import { keysOf } from "./command_keys.ts";
  */
 export function notifyMisses(c: CommandContext, command: Command): void {
   const { batch, first, session, store, services: { messages: { keyEvents } } } = c;
-  if (!keyEvents.wantsMisses || command.needsLua) return;
+  if (!keyEvents.wantsMisses || command.needsLua || session.proxyVerb === "read") return;
   if (!command.has("readonly") && !command.has("reports_misses")) return;
   const { count, positions } = keysOf(c, command);
   for (const index of positions.slice(0, count)) {

@@ -209,10 +209,10 @@ export class KeyReader extends CommandArguments {
 
   /**
    * Whether a plain read should report the value found as a miss, because the disk has stalled. A
-   * transaction or script gets an error instead, since it could act on the miss.
+   * transaction, a script or the proxy gets an error instead, since it could act on the miss.
    */
   get isValueLate(): boolean {
-    return this.isOnDisk && !this.isInTransaction &&
+    return this.isOnDisk && !this.isInTransaction && this.session.proxyVerb === undefined &&
       this.diskValues.copyOf(this.session, this.shard, this.ref)?.refusal === DISK_UNAVAILABLE;
   }
 

@@ -71,6 +71,20 @@ export class Sweep {
     });
   }
 
+  /** Resolves as `waiting` does, which must not reject, or to null after `durationMs`. */
+  limit<Value>(waiting: Promise<Value>, durationMs: number): Promise<Value | null> {
+    const endsAtMs = this.nowMs() + durationMs;
+    return new Promise((resolve) => {
+      const end = (value: Value | null) => {
+        this.delete(waiter);
+        resolve(value);
+      };
+      const waiter: Swept = { sweepIndex: -1, onSweep: (nowMs) => nowMs >= endsAtMs && end(null) };
+      this.add(waiter);
+      void waiting.then(end);
+    });
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;

@@ -11,6 +11,8 @@ import { inProcessChunks } from "../../server/chunk_pool.ts";
 import { type AnswerGate, CommandRunner } from "../../server/command_runner.ts";
 import { type LeaseHolders, READ_NO_WAIT } from "../../session.ts";
 import { HttpSession } from "../../server/http/http_session.ts";
+import { isEntryRequest } from "../../server/entries/entry_messages.ts";
+import { EntryServer } from "./entry_server.ts";
 import { splitUserPrefix } from "./forwarded_user.ts";
 
 const UNKNOWN = "ERR the replication log failed during the command, so its outcome is unknown";
@@ -45,6 +47,7 @@ export class CommandServer {
   readonly #engine: Engine;
   readonly #inboxes: NodeInboxes;
   readonly #runner: CommandRunner;
+  readonly #entries: EntryServer;
   readonly #writers: NodeWriter[] = [];
 
   constructor(
@@ -58,6 +61,7 @@ export class CommandServer {
     this.#inboxes = inboxes;
     const replyBytesMax = () => settings.clientOutputBytesMax;
     this.#runner = new CommandRunner({ engine, replyBytesMax, gate, fail });
+    this.#entries = new EntryServer(engine, gate, fail);
     inboxes.reader.listen(NODE_TOPIC.command, (bytes, start, end) => {
       void this.#answer(bytes.slice(start, end));
     });
@@ -72,6 +76,7 @@ export class CommandServer {
   async #run(request: Uint8Array): Promise<Uint8Array> {
     const { level, database, args, holders } = decodeCommand(request),
       { services, clock } = this.#engine;
+    if (isEntryRequest(args)) return this.#entries.answer(args, level);
     const session = new NodeSession(services.settings, READ_NO_WAIT, true, "", "", clock.nowMs())
       .select(database);
     if (holders !== undefined) session.holders = holders;

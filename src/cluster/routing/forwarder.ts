@@ -142,6 +142,10 @@ export class Forwarder implements ShardGroups {
     }
   }
 
+  send(group: number, args: readonly Uint8Array[], timeoutMs: number): Promise<Uint8Array | null> {
+    return this.#requests.ask({ group, level: this.#defaultLevel, database: 0, args }, timeoutMs);
+  }
+
   #mayForward({ session }: CommandContext, command: Command): boolean {
     if (!this.isEnabled || session.isNode === true || session.tracking !== null) return false;
     if (session.needsPrimary === true) return true;

@@ -13,6 +13,7 @@ import { CHANGE, defineCommands, keyAt, OWN_SINCE, READ } from "../define_comman
 import type { CommandContext } from "../context/context.ts";
 import { replyTtl } from "../keys/time_to_live.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
+import { claimOrWait, hasWaitEnded, isProxyWaiter, updateLease } from "./proxy_leases.ts";
 
 const LEASE_MS = 10_000;
 const encoder = new TextEncoder();
@@ -26,6 +27,8 @@ const options = { leaseMs: LEASE_MS, waitMs: 0, isTied: false, token: 0 };
 
 /** GETLEASE key [LEASE ms] [WAIT ms] [TIED]. Replies with state, value, token and TTL in ms. */
 function getlease(c: CommandContext): void {
+  if (c.session.proxyVerb !== undefined) return claimOrWait(c, c.session.proxyVerb);
+  if (isProxyWaiter(c)) return c.reply.nil();
   if (!readOptions(c)) return;
   if (options.token === 0) return replyValueOrLease(c);
   // This call runs on behalf of a blocked client. Report its lookup explicitly, because the
@@ -95,7 +98,7 @@ function takeLease(c: CommandContext, key: LeasedKey, exists: boolean): void {
   // A compressed value must be decompressed first, and the command then runs again.
   if (exists && c.openRead() < 0) return;
   const { leases } = c.store, token = options.token || leases.takeToken(), { leaseMs } = options;
-  if (!leases.take(c.shard, key, token, leaseMs)) return c.reply.error(TOO_MANY_LEASES);
+  if (leases.take(c.shard, key, token, leaseMs) === 0) return c.reply.error(TOO_MANY_LEASES);
   if (exists) replyFound(c, LEASE, token);
   else replyState(c.reply, LEASE, token);
   const endsAtMs = leases.nowMs() + leaseMs;
@@ -178,12 +181,14 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
 
 /** Returns whether a blocked client can be served, with either the value or the lease. */
 function hasReply(c: CommandContext): boolean {
+  if (isProxyWaiter(c)) return hasWaitEnded(c);
   if (c.peek(1) !== 0) return c.type === TYPE_STRING;
   return c.store.leases.endsAtMs(c.shard, leasedKey(c)) === 0;
 }
 
 /** LEASE key token ms. Replies 1, or 0 if the token is no longer valid. */
 function lease(c: CommandContext): void {
+  if (c.session.proxyVerb !== undefined) return updateLease(c, c.session.proxyVerb);
   const token = c.argSafeInteger(2), durationMs = c.argSafeInteger(3);
   if (token !== token || durationMs !== durationMs) return c.failNotInteger();
   if (durationMs < 0) return c.reply.error(LEASE_TIME);

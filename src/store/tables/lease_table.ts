@@ -7,7 +7,7 @@
 // expired lease is kept for a while, because its client may still deliver the value.
 //
 //   partition   end · free list · lease count · one list per bucket
-//   lease       32 words, see below; only the start of a long key is stored
+//   lease       34 words, see below; only the start of a long key is stored
 import { LEASE_KEPT_MS } from "../../limits.ts";
 import { monotonicMs } from "../../clock.ts";
 import type { ChangeEvent, ChangeListener } from "../change_listeners.ts";
@@ -19,7 +19,7 @@ import type { WaitTable } from "./wait_table.ts";
  * The table's address space, which becomes resident on use. With 16 shards, each partition holds
  * 8,000 leases.
  */
-export const LEASE_TABLE_BYTES = 2 ** 24;
+export const LEASE_TABLE_BYTES = 17 * 2 ** 20;
 const TOKEN_COUNTER_AT = 0;
 const HEADER_WORDS = 16;
 
@@ -29,9 +29,11 @@ const FREE_LIST_AT = 1;
 const COUNT_AT = 2;
 /** Where the search for an implicit lease to drop continues. */
 const HAND_AT = 3;
+/** A float64 time before which no lease expires. */
+const EARLIEST_END_AT = 4;
 const LISTS_AT = 32;
-const LIST_COUNT = 256;
-const PARTITION_HEADER_WORDS = LISTS_AT + LIST_COUNT;
+/** A partition has one list for about this many words, which hold four leases. */
+const WORDS_PER_LIST = 128;
 
 // Word offsets in a lease. Times are float64.
 const NEXT_AT = 0;
@@ -48,8 +50,12 @@ const END_TIME_AT = 8;
  * The holder: EXPLICIT_HOLDER, MISS_HOLDER or, for a stale key, the client that was sent a miss.
  */
 const HOLDER_AT = 10;
-const KEY_AT = 11;
-const LEASE_WORDS = 32;
+/** The number of valid tokens that have not been given up. */
+const TOKEN_COUNT_AT = 11;
+/** When the holder's mark of progress ends, in ms after the start time. 0 without a mark. */
+const MARK_END_AT = 12;
+const KEY_AT = 13;
+const LEASE_WORDS = 34;
 const KEY_BYTES_STORED = (LEASE_WORDS - KEY_AT) * 4;
 
 /**
@@ -61,6 +67,8 @@ const EXPLICIT_HOLDER = 0;
 const MISS_HOLDER = -1;
 /** The number of leases that are examined to find one to drop. */
 const DROP_TRIES_MAX = 256;
+/** A suspended lease's expiry is backdated by this much, because the threads' clocks differ a little. */
+const BACKDATED_MS = 1000;
 
 /** Events that leave the value as it is. */
 const EVENTS_KEEPING_VALUE: ReadonlySet<ChangeEvent> = new Set<ChangeEvent>([
@@ -99,6 +107,8 @@ export class LeaseTable implements ChangeListener {
   readonly #bytes: Uint8Array;
   readonly #shards: readonly Shard[];
   readonly #partitionWords: number;
+  readonly #listCount: number;
+  readonly #headerWords: number;
 
   constructor(memory: SharedArrayBuffer, shards: readonly Shard[], waits: WaitTable) {
     this.#words = new Int32Array(memory);
@@ -107,6 +117,8 @@ export class LeaseTable implements ChangeListener {
     this.#shards = shards;
     this.#waits = waits;
     this.#partitionWords = (this.#words.length - HEADER_WORDS) / shards.length;
+    this.#listCount = 2 ** Math.max(1, 31 - Math.clz32(this.#partitionWords / WORDS_PER_LIST));
+    this.#headerWords = LISTS_AT + this.#listCount;
   }
 
   /** Returns a unique positive token. */
@@ -135,7 +147,7 @@ export class LeaseTable implements ChangeListener {
       const partition = this.#partitionOf(shard),
         end = this.countIn(shard) === 0 ? 0 : words[partition + END_AT];
       for (
-        let lease = partition + PARTITION_HEADER_WORDS;
+        let lease = partition + this.#headerWords;
         lease < partition + end;
         lease += LEASE_WORDS
       ) {
@@ -179,7 +191,7 @@ export class LeaseTable implements ChangeListener {
     const filled = this.countIn(shard) * LEASE_WORDS / this.#partitionWords;
     const isFull = filled >= 1 / 2 && !this.#dropImplicit(shard) &&
       (holder !== MISS_HOLDER || filled >= 3 / 4);
-    if (isFull || !this.take(shard, key, token, durationMs)) return 0;
+    if (isFull || this.take(shard, key, token, durationMs) === 0) return 0;
     const lease = this.#find(shard, key);
     this.#words[lease + HOLDER_AT] = holder;
     return lease;
@@ -194,8 +206,8 @@ export class LeaseTable implements ChangeListener {
     const words = this.#words, partition = this.#partitionOf(shard), nowMs = this.nowMs();
     for (let tries = 0; tries < DROP_TRIES_MAX; tries++) {
       const next = words[partition + HAND_AT] + LEASE_WORDS;
-      const at = next < PARTITION_HEADER_WORDS || next >= words[partition + END_AT]
-        ? PARTITION_HEADER_WORDS
+      const at = next < this.#headerWords || next >= words[partition + END_AT]
+        ? this.#headerWords
         : next;
       const lease = partition + at,
         holder = words[lease + HOLDER_AT],
@@ -217,19 +229,20 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Grants a lease for `durationMs`, replacing any other holder. Returns false if the table is
-   * full.
+   * Grants a lease for `durationMs`, replacing any other holder. Returns the number of the key's
+   * valid tokens, or 0 if the table is full.
    */
-  take(shard: Shard, key: LeasedKey, token: number, durationMs: number): boolean {
+  take(shard: Shard, key: LeasedKey, token: number, durationMs: number): number {
     const words = this.#words, nowMs = this.nowMs(), found = this.#find(shard, key);
     const lease = found === 0 ? this.#add(shard, key) : found;
-    if (lease === 0) return false;
+    if (lease === 0) return 0;
     if (found === 0) words[lease + FIRST_TOKEN_AT] = token;
     words[lease + TOKEN_AT] = token;
     words[lease + HOLDER_AT] = EXPLICIT_HOLDER;
     this.#setTime(lease, START_TIME_AT, nowMs);
-    this.#setTime(lease, END_TIME_AT, nowMs + durationMs);
-    return true;
+    this.#setEnd(shard, lease, nowMs + durationMs);
+    words[lease + MARK_END_AT] = 0;
+    return ++words[lease + TOKEN_COUNT_AT];
   }
 
   /** Whether the key is unchanged since the token was issued. */
@@ -256,8 +269,29 @@ export class LeaseTable implements ChangeListener {
     const lease = this.#find(shard, key);
     if (lease === 0 || this.#words[lease + TOKEN_AT] !== (token | 0)) return false;
     if (durationMs === 0) this.end(shard, key);
-    else this.#setTime(lease, END_TIME_AT, this.nowMs() + durationMs);
+    else this.#setEnd(shard, lease, this.nowMs() + durationMs);
     return true;
+  }
+
+  /** Makes the key's lease expire now. Its tokens stay valid for another LEASE_KEPT_MS. */
+  suspend(shard: Shard, key: LeasedKey): void {
+    const lease = this.#find(shard, key);
+    if (lease !== 0) this.#setEnd(shard, lease, this.nowMs() - BACKDATED_MS);
+  }
+
+  /** Gives up one of the key's valid tokens. The last one ends the lease. */
+  giveUp(shard: Shard, key: LeasedKey): void {
+    if (--this.#words[this.#find(shard, key) + TOKEN_COUNT_AT] === 0) this.end(shard, key);
+  }
+
+  /** Shows for `durationMs` that the holder is making progress. */
+  mark(lease: number, durationMs: number): void {
+    this.#words[lease + MARK_END_AT] = this.nowMs() + durationMs - this.#time(lease, START_TIME_AT);
+  }
+
+  isMarked(lease: number): boolean {
+    const endMs = this.#words[lease + MARK_END_AT];
+    return endMs !== 0 && this.#time(lease, START_TIME_AT) + endMs > this.nowMs();
   }
 
   /** Ends the key's lease and invalidates all its tokens. */
@@ -313,7 +347,7 @@ export class LeaseTable implements ChangeListener {
     if (this.#words[lease + HOLDER_AT] !== EXPLICIT_HOLDER && event !== "del") {
       this.onFilled?.(bytes, this.nowMs() - this.#time(lease, START_TIME_AT));
     }
-    this.end(shard, key);
+    this.#removeWhere(shard, this.#listOf(shard, hash), (each) => each === lease);
   }
 
   replaced(database: number): void {
@@ -353,6 +387,7 @@ export class LeaseTable implements ChangeListener {
     const lease = this.#allocate(shard);
     if (lease === 0) return 0;
     words[lease + HASH_AT] = hash;
+    words[lease + TOKEN_COUNT_AT] = 0;
     words[lease + DATABASE_AT] = database;
     words[lease + KEY_BYTES_AT] = bytes.length;
     this.#bytes.set(bytes.subarray(0, KEY_BYTES_STORED), (lease + KEY_AT) * 4);
@@ -365,11 +400,9 @@ export class LeaseTable implements ChangeListener {
 
   #allocate(shard: Shard): number {
     const words = this.#words, partition = this.#partitionOf(shard);
-    const end = words[partition + END_AT] || PARTITION_HEADER_WORDS;
+    const end = words[partition + END_AT] || this.#headerWords;
     if (words[partition + FREE_LIST_AT] === 0 && end + LEASE_WORDS > this.#partitionWords) {
-      // When the partition is full, drop all expired leases, however recent.
-      const nowMs = this.nowMs();
-      this.#removeEach(shard, (lease) => this.#time(lease, END_TIME_AT) <= nowMs);
+      this.#removeExpired(shard);
       if (words[partition + FREE_LIST_AT] === 0) return 0;
     }
     const free = words[partition + FREE_LIST_AT];
@@ -381,10 +414,29 @@ export class LeaseTable implements ChangeListener {
     return partition + end;
   }
 
+  /** Removes all expired leases, however recent. It scans the partition only if there may be any. */
+  #removeExpired(shard: Shard): void {
+    const partition = this.#partitionOf(shard), nowMs = this.nowMs();
+    if (this.#time(partition, EARLIEST_END_AT) > nowMs) return;
+    let earliestMs = Infinity;
+    this.#removeEach(shard, (lease) => {
+      const endsAtMs = this.#time(lease, END_TIME_AT);
+      if (endsAtMs > nowMs) earliestMs = Math.min(earliestMs, endsAtMs);
+      return endsAtMs <= nowMs;
+    });
+    this.#setTime(partition, EARLIEST_END_AT, earliestMs);
+  }
+
+  #setEnd(shard: Shard, lease: number, atMs: number): void {
+    const partition = this.#partitionOf(shard), earliestMs = this.#time(partition, EARLIEST_END_AT);
+    this.#setTime(lease, END_TIME_AT, atMs);
+    if (atMs < earliestMs) this.#setTime(partition, EARLIEST_END_AT, atMs);
+  }
+
   #removeEach(shard: Shard, shouldRemove: (lease: number) => boolean): void {
     if (this.countIn(shard) === 0) return;
     const first = this.#partitionOf(shard) + LISTS_AT;
-    for (let list = first; list < first + LIST_COUNT; list++) {
+    for (let list = first; list < first + this.#listCount; list++) {
       this.#removeWhere(shard, list, shouldRemove);
     }
   }
@@ -410,7 +462,8 @@ export class LeaseTable implements ChangeListener {
   }
 
   #listOf(shard: Shard, hash: number): number {
-    return this.#partitionOf(shard) + LISTS_AT + ((hash >>> shard.addressShift) & (LIST_COUNT - 1));
+    return this.#partitionOf(shard) + LISTS_AT +
+      ((hash >>> shard.addressShift) & (this.#listCount - 1));
   }
 
   #partitionOf({ number }: Shard): number {
