@@ -13,7 +13,7 @@ import {
 import type { RemoteClient } from "../server/http/request_context.ts";
 import { ProxyError } from "./proxy_error.ts";
 import { type Header, headerValue, withCacheStatus } from "./proxy_headers.ts";
-import type { UpstreamRequest } from "./upstream_call.ts";
+import type { UpstreamRequest } from "./upstream/upstream.ts";
 
 const PREFLIGHT_SECONDS = "600";
 const REMEDY = "set --proxy-password to allow it, or start mayfly with --protected-mode no";

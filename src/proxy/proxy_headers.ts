@@ -1,6 +1,5 @@
 // Which headers are forwarded and stored, and the cache's own: Cache-Control and Cache-Status.
 import { requestHeaderLines } from "../runtime/request_parts.ts";
-import { responseHeaderLines } from "../runtime/response_parts.ts";
 
 /** An HTTP header, with its name in lower case. */
 export type Header = [name: string, value: string];
@@ -17,7 +16,7 @@ const HOP_BY_HOP: readonly string[] = [
   "upgrade",
 ];
 /**
- * Request headers that are not forwarded: hop-by-hop headers, and those that `fetch` sets itself.
+ * Request headers that are not forwarded: hop-by-hop headers, and those that the proxy sets itself.
  */
 const NOT_FORWARDED: ReadonlySet<string> = new Set([
   ...HOP_BY_HOP,
@@ -51,10 +50,9 @@ export function forwardedHeaders(request: Request): Header[] {
   return endToEnd(requestHeaderLines(request), NOT_FORWARDED);
 }
 
-export function returnedHeaders(response: Response): { headers: Header[]; isChunked: boolean } {
-  const lines = responseHeaderLines(response);
-  const isChunked = headerValue(lines, "transfer-encoding") !== undefined;
-  return { headers: endToEnd(lines, NOT_RETURNED), isChunked };
+/** Returns the response headers for the client, sorted by name. */
+export function returnedHeaders(lines: readonly Header[]): Header[] {
+  return endToEnd(lines, NOT_RETURNED);
 }
 
 /**

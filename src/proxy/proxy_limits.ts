@@ -25,6 +25,8 @@ export const FIELDS_MAX = 4096;
 /** The longest model name in a key, after percent-encoding. */
 export const MODEL_NAME_BYTES_MAX = 128;
 
+/** The limits on the headers of an answer. */
+export const ANSWER_HEAD_BYTES_MAX = 512 * 1024, ANSWER_HEADERS_MAX = 256;
 /** How long the upstream may send nothing. */
 export const UPSTREAM_SILENCE_MS_MAX = 15 * 60_000;
 /** How long an idle upstream connection is kept. vLLM and llama.cpp close theirs after 5 s. */

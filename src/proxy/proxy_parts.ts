@@ -12,7 +12,7 @@ import type { ProxyStatistics } from "./proxy_statistics.ts";
 import type { RequestPacer } from "./request_pacer.ts";
 import type { StoreClient } from "./store_client.ts";
 import type { Upstream } from "./upstream.ts";
-import type { UpstreamRequest } from "./upstream_call.ts";
+import type { UpstreamRequest } from "./upstream/upstream.ts";
 
 export interface ProxyParts {
   readonly client: StoreClient;

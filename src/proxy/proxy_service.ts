@@ -43,8 +43,11 @@ import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts
 import { ProxyStatistics } from "./proxy_statistics.ts";
 import { RequestPacer } from "./request_pacer.ts";
 import { StoreClient } from "./store_client.ts";
-import { Upstream, upstreamUrl } from "./upstream.ts";
-import type { UpstreamRequest } from "./upstream_call.ts";
+import { Sweep } from "./sweep.ts";
+import { Upstream } from "./upstream.ts";
+import { UpstreamClient } from "./upstream/upstream_client.ts";
+import { upstreamUrl } from "./upstream/upstream_url.ts";
+import type { UpstreamRequest } from "./upstream/upstream.ts";
 import { sleep } from "../runtime/sleep.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
@@ -100,12 +103,17 @@ export class ProxyService implements HttpHandler {
     this.#options = options;
     this.#parts = {
       client,
-      upstream: new Upstream({
-        id: runId.slice(0, 12),
-        routes: config.proxyRoutes,
-        statistics,
-        connectMsMax: config.proxyConnectTimeoutMs,
-      }),
+      upstream: new Upstream(
+        new UpstreamClient({
+          id: runId.slice(0, 12),
+          routes: config.proxyRoutes,
+          statistics,
+          connectMsMax: config.proxyConnectTimeoutMs,
+          awaited: shared.awaited,
+          sweep: new Sweep(),
+          logError,
+        }),
+      ),
       keys,
       budget: new BufferBudget(metrics.counters, bufferBytes, options.onFreed, allMetrics),
       statistics,
@@ -177,15 +185,14 @@ export class ProxyService implements HttpHandler {
     const doubt = names === config.proxyIgnoredHeaders.join(" ") ? null : credentialsDoubt(names);
     if (doubt !== null) this.#parts.log.warnOnce(`proxy-ignore-header ${doubt}`);
     this.#transfers.sweep();
-    this.#parts.upstream.sweep();
     this.#parts.budget.trim();
   }
 
   /** Cuts the answers that are still running. Clients that have no headers yet get a 503. */
   async stop(): Promise<void> {
     const { upstream, client } = this.#parts;
-    let isBusy = this.#pendingCount + upstream.runningCount > 0;
-    upstream.stop();
+    let isBusy = this.#pendingCount + upstream.client.runningCount > 0;
+    upstream.client.stop();
     for (let polls = 0; isBusy && polls < STOP_POLLS_MAX; polls++) {
       await sleep(STOP_POLL_MS);
       isBusy = this.#pendingCount > 0;
@@ -287,13 +294,13 @@ export class ProxyService implements HttpHandler {
 
   #admit(request: Request, client: RemoteClient, via: string | undefined): void {
     this.#guard.check(request, client);
-    if (via?.includes(this.#parts.upstream.via)) {
+    if (via?.includes(this.#parts.upstream.client.via)) {
       throw new ProxyError("loop", "the request has returned to this proxy: check --proxy");
     }
     if (headerOf(request, "upgrade")?.toLowerCase().includes("websocket")) {
       throw new ProxyError("unsupported", "WebSocket is not proxied: connect to the model server");
     }
-    if (!this.#options.hasFiles(this.openCount + this.#parts.upstream.runningCount + 1)) {
+    if (!this.#options.hasFiles(this.openCount + this.#parts.upstream.client.runningCount + 1)) {
       throw new ProxyError("overloaded", "too few file descriptors are left: raise ulimit -n");
     }
     if (this.openCount > HTTP_REQUESTS_MAX) {

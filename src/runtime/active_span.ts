@@ -17,12 +17,14 @@ interface TelemetryApi {
 const API = Symbol.for("opentelemetry.js.api.1");
 const ACTIVE_SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
 
+export const isTracing: boolean = API in globalThis;
+
 /** Returns the active span, if any. Null unless the runtime traces. */
 export const activeSpan: (() => Span | undefined) | null = findSpans();
 
 /** Whether OTEL_DENO is set but has no effect, because `deno compile` fixes it at compile time. */
 export function isTracingIgnored(): boolean {
-  if (!Deno.build.standalone || API in globalThis) return false;
+  if (!Deno.build.standalone || isTracing) return false;
   return Deno.env.get("OTEL_DENO")?.toLowerCase() === "true";
 }
 

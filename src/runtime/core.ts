@@ -9,8 +9,6 @@ export interface RuntimeCore {
   write(resource: number, bytes: Uint8Array): Promise<number>;
   /** Closes a resource if it is still open. */
   tryClose(resource: number): void;
-  /** Opens a resource that does nothing. */
-  createCancelHandle?(): number;
   /** Runs all microtasks and `nextTick` callbacks. Has no effect inside a microtask. */
   runNextTicks?(): void;
 }

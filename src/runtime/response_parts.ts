@@ -34,11 +34,6 @@ export function quickResponse(body: string | Uint8Array<ArrayBuffer>, headers: H
   return hasFastPath ? fastResponse(Body!, body, headers) : new Response(body, { headers });
 }
 
-/** Returns the header lines of a response of `fetch`, as they were received. */
-export function responseHeaderLines(response: Response): Header[] {
-  return hasFastPath ? (response as unknown as Opaque)[INNER]!.headerList : [...response.headers];
-}
-
 function fastResponse(
   Body: InnerBodyClass,
   body: string | Uint8Array<ArrayBuffer>,

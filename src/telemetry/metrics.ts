@@ -67,6 +67,8 @@ const PROCESS_WORDS = 16;
 
 /** Enough for about 4,000 misses, and for 64 log lines of each of three kinds. */
 const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
+/** A counter for each of 1,024 model servers. Further servers share them. */
+const PROXY_AWAITED_BYTES = 1024 * 4;
 
 /**
  * A placeholder for an error text whose code has already been counted. It cannot be mistaken for an
@@ -84,8 +86,8 @@ export interface MetricsMemory {
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
   readonly upstream: SharedArrayBuffer;
-  /** The proxy's latest requests, its checksums of recent misses, and those of its log lines. */
-  readonly proxy: Readonly<Record<"requests" | "misses" | "logged", SharedArrayBuffer>>;
+  /** The proxy's latest requests, checksums of misses and log lines, and waits per upstream. */
+  readonly proxy: Readonly<Record<"requests" | "misses" | "logged" | "awaited", SharedArrayBuffer>>;
   /** For each label, one counter table per worker. */
   readonly labelled: Readonly<Record<string, readonly SharedArrayBuffer[]>>;
   readonly atReset: SharedArrayBuffer;
@@ -107,6 +109,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       requests: createRequestMemory(),
       misses: new SharedArrayBuffer(PROXY_MISSES_BYTES),
       logged: new SharedArrayBuffer(PROXY_LOGGED_BYTES),
+      awaited: new SharedArrayBuffer(PROXY_AWAITED_BYTES),
     },
     labelled: mapLabelled((rows) =>
       Array.from({ length: workerCount }, () => createLabelledMemory(rows))

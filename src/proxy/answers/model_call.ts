@@ -27,8 +27,8 @@ import {
 } from "../proxy_headers.ts";
 import { STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
-import { storingObstacle } from "../upstream.ts";
-import type { UpstreamAnswer, UpstreamRequest } from "../upstream_call.ts";
+import { storingObstacle, type UpstreamAnswer } from "../upstream.ts";
+import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { AnswerBuffer } from "./answer_buffer.ts";
 import { AnswerCheck, isStreamType } from "./answer_check.ts";
 

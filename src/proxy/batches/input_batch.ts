@@ -18,8 +18,7 @@ import { type Header, headerValue, sharedHeaders, withCacheStatus } from "../pro
 import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { STEP_MS } from "../request_pacer.ts";
-import { storingObstacle } from "../upstream.ts";
-import type { UpstreamAnswer } from "../upstream_call.ts";
+import { storingObstacle, type UpstreamAnswer } from "../upstream.ts";
 import { joinAnswer, splitAnswer } from "./batch_answer.ts";
 import { partialBody } from "./batch_request.ts";
 import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";

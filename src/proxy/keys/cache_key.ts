@@ -13,7 +13,7 @@ import type { ParsedBody } from "../apis/request_kind.ts";
 import type { Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
 import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
-import type { UpstreamRequest } from "../upstream_call.ts";
+import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { HashedHeaders } from "./hashed_headers.ts";
 
 interface KeyedRequest extends ParsedBody {

@@ -2,8 +2,8 @@
 import { boundLibc, errno, type Libc } from "../libc.ts";
 import { SocketAddress } from "./socket_address.ts";
 
-const IPPROTO_TCP = 6, TCP_INFO = 11, SHUT_RDWR = 2, EBADF = 9;
-const TCP_ESTABLISHED = 1, TCP_SYN_SENT = 2, TCP_CLOSE = 7, TCP_CLOSE_WAIT = 8;
+const IPPROTO_TCP = 6, TCP_INFO = 11, EBADF = 9;
+const TCP_CLOSE = 7, TCP_CLOSE_WAIT = 8;
 /**
  * A scan ends after this many consecutive unused descriptors. A new one gets the lowest unused
  * number, but other threads may have closed lower ones since.
@@ -11,40 +11,7 @@ const TCP_ESTABLISHED = 1, TCP_SYN_SENT = 2, TCP_CLOSE = 7, TCP_CLOSE_WAIT = 8;
 const UNUSED_FDS_MAX = 1024;
 
 /** The start of `struct tcp_info`, whose first byte is the connection's state. */
-const info = new Uint8Array(new ArrayBuffer(136)), length = new Int32Array(new ArrayBuffer(4));
-/** Its `tcpi_bytes_acked`, which includes the SYN, and `tcpi_bytes_received`. */
-const byteCounts = new BigUint64Array(info.buffer, 120, 2);
-
-/**
- * Ends the process's outgoing connections that take too long to open. `fetch` has no connect
- * timeout, and does not tell such a connection from a server that is still computing. Shutting the
- * socket down fails only its own request.
- */
-export class StalledConnects {
-  /** When each opening connection was first seen, by its descriptor and local port. */
-  #seenAtMs = new Map<string, number>();
-
-  /** A connection to one of `tlsPorts` is open only once the peer has answered its handshake. */
-  constructor(readonly tlsPorts: ReadonlySet<number>) {}
-
-  /** Shuts down the connections that were already opening in a sweep `timeoutMs` ago. */
-  sweep(timeoutMs: number): void {
-    const libc = boundLibc();
-    if (libc === null) return;
-    const seenAtMs = new Map<string, number>(), address = new SocketAddress(libc);
-    forEachSocket(libc, (fd, state) => {
-      const isUnanswered = state === TCP_ESTABLISHED && byteCounts[0] > 0n && byteCounts[1] === 0n;
-      const isInHandshake = isUnanswered && this.tlsPorts.has(address.peerOf(fd)?.port ?? 0);
-      if (state !== TCP_SYN_SENT && !isInHandshake) return;
-      // Another worker may have opened it during this scan, and it must not end before its timeout.
-      const nowMs = performance.now();
-      const id = `${fd} ${address.localOf(fd)?.port}`, sinceMs = this.#seenAtMs.get(id) ?? nowMs;
-      if (nowMs - sinceMs >= timeoutMs) libc.shutdown(fd, SHUT_RDWR);
-      else seenAtMs.set(id, sinceMs);
-    });
-    this.#seenAtMs = seenAtMs;
-  }
-}
+const info = new Uint8Array(new ArrayBuffer(8)), length = new Int32Array(new ArrayBuffer(4));
 
 /** Returns the listeners and connections with this local port. */
 export function socketsOnPort(libc: Libc, port: number): number[] {
@@ -70,11 +37,11 @@ export function isClosedByPeer(fd: number): boolean {
   return state === TCP_CLOSE_WAIT || state === TCP_CLOSE;
 }
 
-function forEachSocket(libc: Libc, visit: (fd: number, state: number) => void): void {
+function forEachSocket(libc: Libc, visit: (fd: number) => void): void {
   for (let fd = 0, unused = 0; unused < UNUSED_FDS_MAX; fd++) {
     const state = stateOf(libc, fd);
     unused = state === 0 && errno() === EBADF ? unused + 1 : 0;
-    if (state !== 0) visit(fd, state);
+    if (state !== 0) visit(fd);
   }
 }
 

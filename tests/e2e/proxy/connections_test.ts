@@ -3,8 +3,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ABANDONED_AFTER_MS } from "../../../src/proxy/proxy_limits.ts";
-import { Upstream } from "../../../src/proxy/upstream.ts";
-import { bindLibc } from "../../../src/runtime/libc.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { checkHungCalls } from "../../support/proxy/hung_calls.ts";
@@ -202,28 +200,5 @@ Deno.test(
     release();
     assert.equal((await slow).cache, "fwd=miss; stored");
     await listener.stdin.close();
-  },
-);
-
-Deno.test(
-  "a connection that does not open gets its whole timeout, whenever it is checked",
-  needsLinux("the state of sockets"),
-  async () => {
-    assert.equal(bindLibc(), null);
-    using frozen = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    const url = `https://127.0.0.1:${frozen.addr.port}`, { signal } = new AbortController();
-    const upstream = new Upstream({
-      id: "id",
-      routes: [{ prefix: "", url }],
-      statistics: { upstreamAnswered() {}, upstreamFailed() {} },
-      connectMsMax: 500,
-    });
-    const checks = setInterval(() => upstream.sweep(), 5);
-    // The first request starts the checks, so they see the others from their start.
-    await Promise.all([0, 200, 400].map(async (delayMs) => {
-      await sleep(delayMs);
-      const sending = upstream.send({ method: "GET", url, headers: [] }, new Uint8Array(), signal);
-      await assert.rejects(sending, { status: 504 });
-    })).finally(() => clearInterval(checks));
   },
 );

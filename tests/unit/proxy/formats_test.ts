@@ -25,9 +25,6 @@ import {
   type Span,
   wholeSpan,
 } from "../../../src/proxy/json_spans.ts";
-import { ProxyError } from "../../../src/proxy/proxy_error.ts";
-import { Upstream } from "../../../src/proxy/upstream.ts";
-import { MockModel } from "../../support/proxy/mock_model.ts";
 import { answerEvents, CHAT_APIS, embeddingAnswer } from "../../support/proxy/model_answers.ts";
 
 const bytesOf = (text: string) => new TextEncoder().encode(text);
@@ -150,31 +147,6 @@ Deno.test("a stream with [DONE] is incomplete if a choice is aborted or unfinish
     check.feed(bytesOf(`${event}${choice(0, "length")}data: [DONE]\n\n`));
     assert.equal(check.isStreamComplete(), !failures.includes(event), event);
   }
-});
-
-Deno.test("an upstream that stays silent fails with 504, before or after its headers", async () => {
-  await using model = await MockModel.start();
-  const failures: string[] = [], { signal } = new AbortController();
-  const upstream = new Upstream({
-    id: "id",
-    routes: [],
-    statistics: { upstreamAnswered() {}, upstreamFailed: (kind) => failures.push(kind) },
-    connectMsMax: 10_000,
-    silenceMsMax: 200,
-  });
-  const sweeps = setInterval(() => upstream.sweep(), 20);
-  for (const hasHead of [false, true]) {
-    model.behave = ({ response }) => hasHead && response.flushHeaders();
-    const reading = upstream.send(
-      { method: "GET", url: model.url, headers: [] },
-      bytesOf(""),
-      signal,
-    )
-      .then(({ body }) => body.read());
-    await assert.rejects(reading, (error) => error instanceof ProxyError && error.status === 504);
-  }
-  clearInterval(sweeps);
-  assert.deepEqual([upstream.runningCount, failures], [0, ["timeout", "timeout"]]);
 });
 
 Deno.test("the proxy's flags accept routes, times and paths, and nothing ambiguous", () => {

@@ -1,0 +1,28 @@
+// The interface between an exchange and the connection or `fetch` that carries it.
+import type { BodySource, Bytes } from "../body_source.ts";
+import type { AnswerHead, Exchange, UpstreamRequest } from "./upstream.ts";
+
+/** A transport must not be used after `cancel()`, or after it has called `onEnd()`. */
+export interface Transport extends Exchange {
+  readonly isConnecting: boolean;
+  /** Whether it decompresses gzip and br itself. It keeps their headers in any case. */
+  readonly decodes: boolean;
+  /** Starts the request. Throws if it is invalid. */
+  send(user: TransportUser): void;
+}
+
+export interface Breakage {
+  /** A connection is stale if it was reused, and ended without a byte of the answer. */
+  readonly kind: "connect" | "cut" | "stale";
+  readonly error: unknown;
+}
+
+/** A transport calls these methods in a microtask. */
+export interface TransportUser {
+  readonly request: UpstreamRequest;
+  readonly body: Bytes | Pick<BodySource, "read">;
+  readonly via: string;
+  onHead(head: AnswerHead): void;
+  onData(piece: Uint8Array): void;
+  onEnd(breakage: Breakage | null): void;
+}

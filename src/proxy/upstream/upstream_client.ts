@@ -1,0 +1,70 @@
+// A worker's HTTP client for model servers.
+import type { ProxyRoute } from "../../config/proxy_settings.ts";
+import type { BodySource, Bytes } from "../body_source.ts";
+import { ProxyError } from "../proxy_error.ts";
+import type { AnswerSink, Exchange, Upstream, UpstreamRequest } from "./upstream.ts";
+import { type ExchangeHost, UpstreamExchange } from "./upstream_exchange.ts";
+import { UpstreamOrigin } from "./upstream_origin.ts";
+
+/** The methods that `fetch` also accepts in lower case. */
+const LOWER_CASE_METHOD = /^(?:delete|get|head|options|post|put)$/;
+
+export interface UpstreamOptions extends Omit<ExchangeHost, "via" | "running"> {
+  /** The ID, the routes and the memory for `isAwaited()` are the same in all workers. */
+  readonly id: string;
+  readonly routes: readonly ProxyRoute[];
+  readonly awaited: SharedArrayBuffer;
+}
+
+/** Each URL must belong to one of the routes. */
+export class UpstreamClient implements Upstream {
+  /** This server's entry in the Via header. */
+  readonly via: string;
+  readonly #host: ExchangeHost;
+  readonly #origins = new Map<string, UpstreamOrigin>();
+  #stopError: ProxyError | null = null;
+
+  constructor({ id, routes, awaited, ...shared }: UpstreamOptions) {
+    this.via = `1.1 mayfly-${id}`;
+    this.#host = { via: this.via, running: [], ...shared };
+    for (const name of new Set(routes.map(({ url }) => originOf(url)))) {
+      const counter = new Int32Array(awaited, 4 * this.#origins.size % awaited.byteLength, 1);
+      this.#origins.set(name, new UpstreamOrigin(new URL(name), shared.sweep, counter));
+    }
+  }
+
+  get runningCount(): number {
+    return this.#host.running.length;
+  }
+
+  /** The sockets of running requests, and the idle ones. */
+  get socketCount(): number {
+    let count = this.runningCount;
+    for (const { idle } of this.#origins.values()) count += idle.length;
+    return count;
+  }
+
+  send(request: UpstreamRequest, body: Bytes | BodySource, sink: AnswerSink): Exchange {
+    const { method, url, isUnrepeatable } = request, origin = this.#origins.get(originOf(url))!;
+    if (LOWER_CASE_METHOD.test(method)) request = { ...request, method: method.toUpperCase() };
+    const exchange = new UpstreamExchange(this.#host, origin, request, body, sink);
+    if (this.#stopError !== null) exchange.fail(this.#stopError);
+    else exchange.send(!isUnrepeatable && body instanceof Uint8Array);
+    return exchange;
+  }
+
+  isAwaited(url: string): boolean {
+    return Atomics.load(this.#origins.get(originOf(url))!.awaited, 0) > 0;
+  }
+
+  /** Fails all running and later requests, and closes the idle connections. */
+  stop(): void {
+    this.#stopError = new ProxyError("stopping", "the server is shutting down");
+    for (const exchange of this.#host.running.slice()) exchange.fail(this.#stopError);
+    for (const origin of this.#origins.values()) origin.close();
+  }
+}
+
+function originOf(url: string): string {
+  return /^\w+:\/\/[^/?]*/.exec(url)![0];
+}

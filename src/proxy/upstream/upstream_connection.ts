@@ -1,0 +1,187 @@
+// An HTTP/1.1 connection to a model server, which carries one exchange at a time.
+//
+// It returns to its pool only if the request was sent in full, and the answer has ended exactly
+// where the input did. A read stays pending while it is idle, and any result closes it. Otherwise
+// one client could get the answer of another.
+import { Buffer } from "node:buffer";
+import { openSocket } from "../../runtime/outgoing_socket.ts";
+import { closeQuietly } from "../../runtime/quiet_close.ts";
+import type { Socket } from "../../runtime/socket.ts";
+import { UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
+import type { Sweep, Swept } from "../sweep.ts";
+import { PauseGate } from "./pause_gate.ts";
+import { requestHead } from "./request_head.ts";
+import { INPUT_BYTES_MAX, ResponseParser } from "./response_parser.ts";
+import type { Transport, TransportUser } from "./transport.ts";
+
+/** A connection waits with a short buffer, and borrows a block while its reads fill their buffer. */
+const SHORT_BUFFER_BYTES = 8192, SPARE_BLOCKS_MAX = 8;
+/** A read of bytes that the runtime knows of resolves within this many microtasks. */
+const READ_MICROTASKS_MAX = 5;
+const spareBlocks: Buffer[] = [];
+
+export interface ConnectionPool {
+  readonly server: URL;
+  readonly sweep: Sweep;
+  /** The most recently used connection is last. */
+  readonly idle: UpstreamConnection[];
+  isClosed: boolean;
+}
+
+export class UpstreamConnection extends PauseGate implements Transport, Swept {
+  sweepIndex = -1;
+  readonly decodes = false;
+  readonly #pool: ConnectionPool;
+  #opening: AbortController | null = null;
+  #socket: Socket | null = null;
+  #parser: ResponseParser | null = null;
+  #user: TransportUser | null = null;
+  #mayBeStale = false;
+  #isSent = false;
+  #idleAtMs = 0;
+
+  /** The connection is closed after its first exchange, unless it `isPooled`. */
+  constructor(pool: ConnectionPool, readonly isPooled: boolean) {
+    super();
+    this.#pool = pool;
+  }
+
+  get isConnecting(): boolean {
+    return this.#opening !== null;
+  }
+
+  send(user: TransportUser): void {
+    const head = requestHead(user, this.#pool.server);
+    this.#pool.sweep.delete(this);
+    this.#user = user;
+    this.#mayBeStale = this.#socket !== null;
+    void (this.#socket === null ? this.#open(head, user) : this.#write(this.#socket, head, user));
+  }
+
+  cancel(): void {
+    const { idle, sweep } = this.#pool, index = idle.indexOf(this);
+    if (index >= 0) idle.splice(index, 1);
+    sweep.delete(this);
+    this.#opening?.abort();
+    this.#parser?.free();
+    closeQuietly(this.#socket);
+    this.#user = this.#socket = this.#parser = null;
+    this.resume();
+  }
+
+  onSweep(nowMs: number): void {
+    if (nowMs - this.#idleAtMs >= UPSTREAM_IDLE_MS_MAX) this.cancel();
+  }
+
+  async #open(head: string, user: TransportUser): Promise<void> {
+    this.#opening = new AbortController();
+    try {
+      this.#socket = await openSocket(this.#pool.server, this.#opening.signal);
+    } catch (error) {
+      return this.#user?.onEnd({ kind: "connect", error });
+    }
+    this.#opening = null;
+    if (this.#user === null) return this.cancel();
+    this.#parser = new ResponseParser();
+    void this.#read(this.#socket, this.#parser);
+    void this.#write(this.#socket, head, user);
+  }
+
+  async #write(socket: Socket, head: string, { request, body }: TransportUser): Promise<void> {
+    this.#parser!.begin(request.method);
+    this.#isSent = false;
+    try {
+      if (body instanceof Uint8Array) await writeAll(socket, head, body);
+      else {
+        await writeAll(socket, head);
+        for (let piece; this.#user !== null && (piece = await body.read()) !== null;) {
+          if (piece.length === 0) continue;
+          await writeAll(socket, `${piece.length.toString(16)}\r\n`, piece, "\r\n");
+        }
+        await writeAll(socket, "0\r\n\r\n");
+      }
+      this.#isSent = true;
+    } catch {
+      // The server may have answered before it closed. The reader finds that answer or the failure.
+    }
+  }
+
+  async #read(socket: Socket, parser: ResponseParser): Promise<void> {
+    const shortBuffer = new Uint8Array(SHORT_BUFFER_BYTES);
+    let error: unknown = null, isBehind = false;
+    try {
+      while (this.#socket !== null) {
+        while (this.isPaused) await this.resumed();
+        const block: Buffer | null = isBehind ? borrowBlock() : null;
+        const buffer: Uint8Array = block ?? shortBuffer;
+        const count: number = await socket.read(buffer);
+        if (count === 0 || this.#user === null) break;
+        this.#receive(this.#user, parser, buffer.subarray(0, count));
+        isBehind = count === buffer.length;
+        if (block !== null) returnBlock(block);
+      }
+    } catch (caught) {
+      error = caught;
+    }
+    const user = this.#user;
+    this.cancel();
+    if (user === null) return;
+    if (error === null && parser.head?.isCloseDelimited) return user.onEnd(null);
+    error ??= new Error("connection closed before message completed");
+    user.onEnd({ kind: this.#mayBeStale ? "stale" : "cut", error });
+  }
+
+  /** Passes one read on. Each callback may cancel the exchange. */
+  #receive(user: TransportUser, parser: ResponseParser, input: Uint8Array): void {
+    const hadHead = parser.head !== null, piece = parser.parse(input);
+    this.#mayBeStale = false;
+    if (!hadHead && parser.head !== null) user.onHead(parser.head);
+    if (piece.length > 0) this.#user?.onData(piece);
+    if (parser.error !== null) throw parser.error;
+    if (!parser.isComplete || this.#user === null) return;
+    if (parser.isReusable && this.#isSent && this.isPooled) void this.#release();
+    else this.cancel();
+    user.onEnd(null);
+  }
+
+  async #release(): Promise<void> {
+    const { idle, sweep } = this.#pool;
+    this.#user = null;
+    this.isPaused = false;
+    // Surplus bytes may follow a full buffer or a TLS record, so the next read goes first.
+    for (let i = 0; i < READ_MICROTASKS_MAX; i++) await null;
+    if (this.#socket === null || this.#pool.isClosed) return this.cancel();
+    this.#idleAtMs = sweep.nowMs();
+    idle.push(this);
+    sweep.add(this);
+  }
+}
+
+function borrowBlock(): Buffer {
+  return spareBlocks.pop() ?? Buffer.alloc(INPUT_BYTES_MAX);
+}
+
+function returnBlock(block: Buffer): void {
+  if (spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(block);
+}
+
+/** Writes bytes and Latin-1 text, with one system call if they fit into a block. */
+async function writeAll(socket: Socket, ...parts: (string | Uint8Array)[]): Promise<void> {
+  const fits = parts.reduce((sum, part) => sum + part.length, 0) <= INPUT_BYTES_MAX;
+  const block = fits ? borrowBlock() : null;
+  for (const part of block === null ? parts : [joinInto(block, parts)]) {
+    const bytes = typeof part === "string" ? Buffer.from(part, "latin1") : part;
+    for (let at = 0; at < bytes.length;) at += await socket.write(at ? bytes.subarray(at) : bytes);
+  }
+  if (block !== null) returnBlock(block);
+}
+
+function joinInto(block: Buffer, parts: readonly (string | Uint8Array)[]): Uint8Array {
+  let at = 0;
+  for (const part of parts) {
+    if (typeof part === "string") block.write(part, at, "latin1");
+    else block.set(part, at);
+    at += part.length;
+  }
+  return new Uint8Array(block.buffer, block.byteOffset, at);
+}

@@ -1,0 +1,227 @@
+// One request to a model server, on any transport: its deadlines, statistics and single ending.
+import { runtimeWork } from "../../runtime/runtime_work.ts";
+import type { BodySource, Bytes } from "../body_source.ts";
+import { ProxyError } from "../proxy_error.ts";
+import { headerValue, without } from "../proxy_headers.ts";
+import { UPSTREAM_SILENCE_MS_MAX } from "../proxy_limits.ts";
+import type { ProxyStatistics, UpstreamFailure } from "../proxy_statistics.ts";
+import type { Sweep, Swept } from "../sweep.ts";
+import { BodyDecoder } from "./body_decoder.ts";
+import { hasRequestBody } from "./request_head.ts";
+import type { Breakage, Transport, TransportUser } from "./transport.ts";
+import type { AnswerHead, AnswerSink, Exchange, UpstreamRequest } from "./upstream.ts";
+import type { UpstreamOrigin } from "./upstream_origin.ts";
+
+/** A call that is cancelled after this silence counts as a timeout, or a hung model would not show. */
+const HUNG_MS = 10_000;
+const SILENT = "has sent nothing for too long";
+const UNACCEPTED = "accepted no connection within --proxy-connect-timeout";
+const NO_BODY: Bytes = new Uint8Array(0);
+
+/** What the exchanges of one worker share. */
+export interface ExchangeHost {
+  readonly via: string;
+  readonly running: UpstreamExchange[];
+  readonly sweep: Sweep;
+  readonly statistics: Pick<ProxyStatistics, "upstreamAnswered" | "upstreamFailed">;
+  readonly connectMsMax: number;
+  /** Reports an exception of a sink. */
+  logError(error: unknown): void;
+}
+
+export class UpstreamExchange implements Exchange, TransportUser, Swept {
+  sweepIndex = -1;
+  readonly via: string;
+  readonly body: TransportUser["body"];
+  readonly #host: ExchangeHost;
+  readonly #origin: UpstreamOrigin;
+  readonly #sink: AnswerSink;
+  readonly #upload: BodySource | null;
+  readonly #startedAtMs: number;
+  #heardAtMs: number;
+  /** The position in the host's list, or −1 after the end. */
+  #runningIndex: number;
+  #transport: Transport | null = null;
+  #decoder: BodyDecoder | null = null;
+  #isAwaiting = true;
+  #isPaused = false;
+  #isCancelled = false;
+
+  constructor(
+    host: ExchangeHost,
+    origin: UpstreamOrigin,
+    readonly request: UpstreamRequest,
+    body: Bytes | BodySource,
+    sink: AnswerSink,
+  ) {
+    this.via = host.via;
+    this.#host = host;
+    this.#origin = origin;
+    this.#sink = sink;
+    this.#upload = body instanceof Uint8Array ? null : body;
+    this.body = body instanceof Uint8Array ? body : { read: () => this.#readUpload(body) };
+    if (!hasRequestBody(request.method)) this.body = NO_BODY;
+    this.#startedAtMs = this.#heardAtMs = host.sweep.nowMs();
+    this.#runningIndex = host.running.push(this) - 1;
+    host.sweep.add(this);
+    Atomics.add(origin.awaited, 0, 1);
+    runtimeWork.awaitedCount++;
+  }
+
+  send(mayResend: boolean): void {
+    this.#transport = this.#origin.transport(mayResend);
+    if (this.#isPaused) this.#transport.pause();
+    try {
+      this.#transport.send(this);
+    } catch (error) {
+      this.#end({ kind: "cut", error });
+    }
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    (this.#decoder ?? this.#transport)?.pause();
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#hear();
+    (this.#decoder ?? this.#transport)?.resume();
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+    if (!this.#release() || this.#isPaused) return;
+    if (this.#host.sweep.nowMs() - this.#heardAtMs >= HUNG_MS) this.#report("timeout", SILENT);
+  }
+
+  fail(error: ProxyError): void {
+    if (this.#release()) queueMicrotask(() => this.#notify(this.#sink.onFailure, error));
+  }
+
+  onSweep(nowMs: number): void {
+    const isConnecting = this.#transport?.isConnecting;
+    const waitMsMax = isConnecting ? this.#host.connectMsMax : UPSTREAM_SILENCE_MS_MAX;
+    if (nowMs - this.#heardAtMs < waitMsMax) return;
+    const text = isConnecting
+      ? this.#report("connect", UNACCEPTED)
+      : this.#report("timeout", SILENT);
+    this.fail(new ProxyError("upstreamTimeout", text));
+  }
+
+  onHead(head: AnswerHead): void {
+    const { status, headers } = head, { origin } = this.#origin.server;
+    this.#hear();
+    this.#host.statistics.upstreamAnswered(status, this.#heardAtMs - this.#startedAtMs, origin);
+    if (status < 200 || status > 599) {
+      return this.fail(new ProxyError("upstreamFailed", `the upstream sent the status ${status}`));
+    }
+    const encoding = headerValue(headers, "content-encoding")?.toLowerCase();
+    const isDecoded = (encoding === "gzip" || encoding === "br") &&
+      headerValue(this.request.headers, "range") === undefined;
+    this.#notify(this.#sink.onHead, isDecoded ? this.#startDecoding(head, encoding) : head);
+  }
+
+  onData(piece: Uint8Array): void {
+    this.#hear();
+    if (this.#decoder === null) this.#deliver(piece);
+    else this.#decoder.onData(piece);
+  }
+
+  onEnd(breakage: Breakage | null): void {
+    this.#transport = null;
+    if (breakage?.kind === "stale") {
+      this.#hear();
+      this.send(false);
+    } else if (this.#decoder === null) this.#end(breakage);
+    else this.#decoder.onEnd(breakage);
+  }
+
+  /** Returns the head of the decoded answer. */
+  #startDecoding(head: AnswerHead, encoding: "gzip" | "br"): AnswerHead {
+    const transport = this.#transport!, isEmpty = head.lengthBytes === 0;
+    if (!transport.decodes && !isEmpty) {
+      this.#decoder = new BodyDecoder(encoding, transport, {
+        onData: (piece) => this.#deliver(piece),
+        onEnd: (breakage) => this.#end(breakage),
+      });
+      this.#decoder.isPaused = this.#isPaused;
+      transport.resume();
+    }
+    const headers = without(head.headers, "content-encoding", "content-length");
+    return { ...head, headers, lengthBytes: isEmpty ? 0 : Infinity };
+  }
+
+  async #readUpload(source: BodySource): Promise<Bytes | null> {
+    try {
+      const piece = await source.read();
+      this.#hear();
+      // A closed source may look like one that has ended.
+      if (this.#runningIndex >= 0) return piece;
+    } catch (error) {
+      this.fail(ProxyError.of(error));
+    }
+    throw new Error("cancelled");
+  }
+
+  /** Calls a method of the sink. An exception fails only this exchange. */
+  #notify<Value>(method: (value: Value) => void, value: Value): void {
+    try {
+      if (!this.#isCancelled) method.call(this.#sink, value);
+    } catch (error) {
+      this.#host.logError(error);
+      this.fail(ProxyError.of(error));
+    }
+  }
+
+  #hear(): void {
+    this.#heardAtMs = this.#host.sweep.nowMs();
+  }
+
+  #deliver(piece: Uint8Array): void {
+    this.#stopAwaiting();
+    if (this.#runningIndex >= 0) this.#notify(this.#sink.onData, piece);
+  }
+
+  #end(breakage: Breakage | null): void {
+    if (this.#runningIndex < 0) return;
+    if (breakage === null) {
+      this.#release();
+      return this.#notify(this.#sink.onEnd, undefined);
+    }
+    // A message may include the URL, whose query may hold a key. Its last clause does not.
+    const reason = String(breakage.error).split(": ").at(-1)!;
+    const problem = /^[\w ().,'-]{1,200}$/.test(reason) ? `failed: ${reason}` : "failed";
+    const text = this.#report(breakage.kind === "connect" ? "connect" : "cut", problem);
+    this.fail(new ProxyError("upstreamFailed", text));
+  }
+
+  /** Counts a failure, and returns its description. */
+  #report(failure: UpstreamFailure, problem: string): string {
+    const text = `the upstream ${this.#origin.server.origin} ${problem}`;
+    this.#host.statistics.upstreamFailed(failure, text);
+    return text;
+  }
+
+  #stopAwaiting(): void {
+    if (this.#isAwaiting) Atomics.sub(this.#origin.awaited, 0, 1);
+    this.#isAwaiting = false;
+  }
+
+  /** Frees all that the exchange holds. Returns false if it has ended before. */
+  #release(): boolean {
+    if (this.#runningIndex < 0) return false;
+    const { running, sweep } = this.#host, last = running.pop()!;
+    if (last !== this) running[last.#runningIndex = this.#runningIndex] = last;
+    this.#runningIndex = -1;
+    sweep.delete(this);
+    runtimeWork.awaitedCount--;
+    this.#stopAwaiting();
+    this.#transport?.cancel();
+    this.#decoder?.cancel();
+    this.#transport = this.#decoder = null;
+    this.#upload?.close();
+    return true;
+  }
+}

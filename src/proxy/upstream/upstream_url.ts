@@ -1,0 +1,23 @@
+// Maps the path of a request to the URL of its model server.
+import type { ProxyRoute } from "../../config/proxy_settings.ts";
+import { ProxyError } from "../proxy_error.ts";
+
+/**
+ * Matches dot segments, fragments and spaces. A URL would resolve or drop them, so a request
+ * could escape from the upstream's base path.
+ */
+const UNSAFE_PATH = /(?:[/\\]|%2f|%5c)(?:\.|%2e){1,2}(?:[/\\;]|%2f|%5c|$)|[#\0- ]/i;
+
+/** Returns the upstream's URL for a raw path, without a query. Throws if there is none. */
+export function upstreamUrl(routes: readonly ProxyRoute[], path: string): string {
+  if (!path.startsWith("/") || UNSAFE_PATH.test(path)) {
+    throw new ProxyError("invalid", "the path has a . or .. segment, a fragment or a space");
+  }
+  // The routes are sorted, longest prefix first.
+  const route = routes.find(({ prefix }) =>
+    path.startsWith(prefix) && (path.length === prefix.length || path[prefix.length] === "/")
+  );
+  if (route !== undefined) return route.url + path.slice(route.prefix.length);
+  const prefixes = routes.map(({ prefix }) => prefix).join(", ");
+  throw new ProxyError("notFound", `the path starts with none of the prefixes ${prefixes}`);
+}
