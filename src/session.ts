@@ -94,7 +94,7 @@ export interface SessionTraffic {
 
 /**
  * An operation of the model proxy on its keys; see `proxy/store/entry_store.ts`. Only `lookup` counts
- * hits and misses, and may run on a replica.
+ * hits and misses.
  */
 export type ProxyVerb =
   | ("lookup" | "read" | "write" | "delete")

@@ -337,7 +337,6 @@ export class Admission {
   #mayReadFromReplica(command: Command): boolean {
     const { session } = this.#context, level = session.consistency?.upcoming ?? this.#defaultLevel;
     if (session.needsPrimary === true) return false;
-    if (session.proxyVerb !== undefined && session.proxyVerb !== "lookup") return false;
     return level <= CONSISTENCY_QUORUM || command.runsWhileLoading ||
       command.definition.group === "connection";
   }

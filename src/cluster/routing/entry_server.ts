@@ -23,7 +23,7 @@ export class EntryServer {
 
   /** Returns the reply to a request. That of a long read covers only the first keys. */
   async answer(args: readonly Uint8Array[], level: number): Promise<Uint8Array> {
-    const task = decodeRequest(args), { space } = task, { leftBytes } = space;
+    const task = decodeRequest(args), space = task.space!, { leftBytes } = space;
     // A later version may have more verbs.
     if (!Object.hasOwn(COMMAND_OF, task.verb)) return encodeReplies(task.keys.map(() => "failed"));
     const isEnough = () => leftBytes - Math.max(0, space.leftBytes) >= MESSAGE_BYTES_MAX;

@@ -105,7 +105,8 @@ function setWithOptions(c: CommandContext): void {
 function leaseHeldMs(c: CommandContext, index: number): number {
   const { hash, database } = c.key(1), { leases } = c.store, token = c.argSafeInteger(index);
   const key = { hash, database, bytes: c.argBytes(1) }, shard = c.store.shardOf(hash);
-  return leases.isValid(shard, key, token) ? leases.heldMs(shard, key, token) : NaN;
+  const heldMs = leases.heldMs(shard, key, token);
+  return heldMs >= 0 || leases.isValid(shard, key, token) ? heldMs : NaN;
 }
 
 /**

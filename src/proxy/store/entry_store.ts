@@ -25,9 +25,11 @@ export interface ReadOptions {
   readonly bytesMax: number;
   /**
    * Whether this is a request's first look at the keys. Only that counts as hits and misses of the
-   * keyspace, and may be answered by a replica.
+   * keyspace.
    */
   readonly isLookup: boolean;
+  /** Whether a replica may answer, which can lag behind. The default is `isLookup`. */
+  readonly allowsReplica?: boolean;
 }
 
 /** A value, null for a missing key, or the estimated length of a value beyond `bytesMax`. */

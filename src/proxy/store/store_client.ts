@@ -32,7 +32,8 @@ export class StoreClient implements store.EntryStore {
   read(keys: readonly string[], options: store.ReadOptions): Promise<store.ReadResult[]> {
     const verb = options.isLookup ? "lookup" : "read";
     const space = { memory: options.memory, leftBytes: options.bytesMax };
-    return this.#runner.run({ verb, keys, space }) as Promise<store.ReadResult[]>;
+    const allowsReplica = options.allowsReplica ?? options.isLookup;
+    return this.#runner.run({ verb, keys, space, allowsReplica }) as Promise<store.ReadResult[]>;
   }
 
   async claim(keys: readonly string[], verb: store.ClaimMode): Promise<store.ClaimResult[]> {

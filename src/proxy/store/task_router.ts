@@ -54,7 +54,7 @@ export class TaskRouter {
 
   #runOn(group: number, task: EntryTask): Promise<EntryReply[]> {
     const { engine, local } = this.#parts, { cluster, config: { consistency } } = engine.services;
-    const suitsReplica = task.verb === "lookup" &&
+    const suitsReplica = task.allowsReplica &&
       (consistency === "one" || consistency === "quorum");
     if (group === cluster!.slots.ownGroup && (suitsReplica || !engine.isReplica)) {
       return local.run(task);

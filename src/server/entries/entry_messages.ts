@@ -30,12 +30,12 @@ export function isEntryRequest(args: readonly Uint8Array[]): boolean {
   return latin1(args[0]) === NAME;
 }
 
-export function decodeRequest([, header, ...values]: readonly Uint8Array[]): Required<EntryTask> {
+export function decodeRequest([, header, ...values]: readonly Uint8Array[]): EntryTask {
   const { verb, keys, tokens, ttlMs, leftBytes }: Header = JSON.parse(decoder.decode(header));
   const valueOf = new Map(values.map((value, i) => [keys[i], value]));
   const entries = { ttlMs, encode: (key: string) => valueOf.get(key)! };
   const memory = { allocate: (lengthBytes: number) => new Uint8Array(lengthBytes) };
-  return { verb, keys, tokens: tokens ?? [], entries, space: { memory, leftBytes } };
+  return { verb, keys, tokens, entries, space: { memory, leftBytes } };
 }
 
 export function encodeReplies(replies: readonly EntryReply[]): Uint8Array {

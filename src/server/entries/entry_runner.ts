@@ -34,6 +34,7 @@ class EntrySession extends HttpSession {
   /** Keeps the engine from forwarding the commands one by one. */
   readonly isNode = true;
   proxyVerb: ProxyVerb = "lookup";
+  needsPrimary = false;
   readonly writer = new EntryWriter(new ReplyBuffer(inProcessChunks));
 }
 
@@ -58,6 +59,7 @@ export class EntryRunner {
     const { engine, gate, pause, limit } = this.#host, { keys } = task, replies: EntryReply[] = [];
     const session = this.#idleSessions.pop() ?? this.#createSession(), { writer } = session;
     session.proxyVerb = task.verb;
+    session.needsPrimary = task.allowsReplica !== true;
     session.consistency = consistency;
     writer.space = task.space;
     let durable: Promise<boolean> | null = null;

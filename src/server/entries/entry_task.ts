@@ -10,6 +10,7 @@ export interface Allocator {
 export interface EntryTask {
   readonly verb: ProxyVerb;
   readonly keys: readonly string[];
+  readonly allowsReplica?: boolean;
   /** The token of each key's lease, for an update or a write. */
   readonly tokens?: readonly number[] | undefined;
   /** The values of a write. One that has to wait is encoded again. */

@@ -375,8 +375,8 @@ export class LeaseTable implements ChangeListener {
     const words = this.#words, start = (lease + KEY_AT) * 4;
     if (words[lease + HASH_AT] !== hash || words[lease + DATABASE_AT] !== database) return false;
     if (words[lease + KEY_BYTES_AT] !== bytes.length) return false;
-    const count = Math.min(bytes.length, KEY_BYTES_STORED);
-    for (let i = 0; i < count; i++) if (this.#bytes[start + i] !== bytes[i]) return false;
+    const count = Math.min(bytes.length, KEY_BYTES_STORED), stored = this.#bytes;
+    for (let i = 0; i < count; i++) if (stored[start + i] !== bytes[i]) return false;
     return true;
   }
 
@@ -390,7 +390,8 @@ export class LeaseTable implements ChangeListener {
     words[lease + TOKEN_COUNT_AT] = 0;
     words[lease + DATABASE_AT] = database;
     words[lease + KEY_BYTES_AT] = bytes.length;
-    this.#bytes.set(bytes.subarray(0, KEY_BYTES_STORED), (lease + KEY_AT) * 4);
+    const stored = bytes.length > KEY_BYTES_STORED ? bytes.subarray(0, KEY_BYTES_STORED) : bytes;
+    this.#bytes.set(stored, (lease + KEY_AT) * 4);
     words[lease + NEXT_AT] = words[list];
     words[list] = lease;
     words[partition + COUNT_AT]++;

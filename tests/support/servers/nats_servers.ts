@@ -39,6 +39,11 @@ export class NatsServers implements AsyncDisposable {
     return this.#ports.map(({ client }) => `nats://127.0.0.1:${client}`);
   }
 
+  /** Returns how many messages the first server has received. */
+  async messageCount(): Promise<number> {
+    return (await (await fetch(`http://127.0.0.1:${this.#ports[0].monitor}/varz`)).json()).in_msgs;
+  }
+
   /** Writes the configuration files, and has running servers reload them. */
   configure({ jetstream = "", other = "" }: NatsConfig): void {
     const routes = this.#ports.map(({ route }) => `"nats://127.0.0.1:${route}"`);
