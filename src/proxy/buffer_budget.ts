@@ -12,13 +12,13 @@
 import { BufferPool } from "../bytes/buffer_pool.ts";
 import { COUNTER, type Metrics } from "../telemetry/metrics.ts";
 import { BUFFER_WAIT_MS_MAX } from "./proxy_limits.ts";
+import { Sweep, type Swept } from "./sweep.ts";
 
 export const BLOCK_BYTES = 128 * 1024;
 const DETACHED_BYTES_MIN = 4096;
 /** The free blocks that are kept, as a fraction of the budget. */
 const POOLED_FRACTION = 1 / 4;
-/** How often waiting requests look for memory that other workers have freed. */
-const POLL_MS = 10;
+const BORROWED_BYTES_MIN = 4096;
 
 type Bytes = Uint8Array<ArrayBuffer>;
 type Workers = Pick<Metrics, "workerCount" | "counterAt">;
@@ -30,13 +30,14 @@ interface Waiter {
   end(isGranted: boolean): void;
 }
 
-export class BufferBudget {
+export class BufferBudget implements Swept {
+  sweepIndex = -1;
   readonly pool = new BufferPool();
   readonly shareBytes: number;
   readonly #workers: Workers;
   readonly #counters: Float64Array;
   #waiters: Waiter[] = [];
-  #waitTimer: ReturnType<typeof setInterval> | undefined;
+  #waitEndsAtMs = 0;
   #overdrawing: Charge | null = null;
   /** Whether a wait has timed out. Slow calls or clients then hold the memory. */
   #isStuck = false;
@@ -47,6 +48,7 @@ export class BufferBudget {
     readonly bytesMax: number,
     readonly onFreed: (bytes: number) => void = () => {},
     workers: Workers = { workerCount: 1, counterAt: (cell) => counters[cell] },
+    readonly sweep: Sweep = new Sweep(),
   ) {
     this.#workers = workers;
     this.shareBytes = bytesMax / workers.workerCount;
@@ -98,6 +100,15 @@ export class BufferBudget {
     this.pool.trim();
   }
 
+  /** Looks for memory that other workers have freed, and ends the waits if the queue stalls. */
+  onSweep(nowMs: number): void {
+    this.#serveWaiters();
+    if (nowMs < this.#waitEndsAtMs) return;
+    this.sweep.delete(this);
+    this.#isStuck = true;
+    for (const { end } of this.#waiters.splice(0)) end(false);
+  }
+
   #mayTake(bytes: number, admitted: Charge | null): boolean {
     // Otherwise every worker could exceed the budget by a large answer at the same time.
     const isTakenByOthers = this.freeBytes + this.#counters[COUNTER.proxyBytesNow] <= 0;
@@ -109,22 +120,18 @@ export class BufferBudget {
     const { length } = this.#waiters;
     this.#isStuck &&= this.isSpent;
     if (length === 0) return;
-    this.#waiters = this.#waiters.filter(({ bytes, admitted, end }) =>
-      !this.#mayTake(bytes, admitted) || (end(true), false)
-    );
+    this.#waiters = this.#waiters.filter(({ bytes, admitted, end }) => {
+      const mayTake = this.#mayTake(bytes, admitted);
+      if (mayTake) end(true);
+      return !mayTake;
+    });
     if (this.#waiters.length < length) this.#restartWait();
   }
 
   #restartWait(): void {
-    clearInterval(this.#waitTimer);
-    if (this.#waiters.length === 0) return;
-    const endsAtMs = performance.now() + BUFFER_WAIT_MS_MAX;
-    this.#waitTimer = setInterval(() => {
-      if (performance.now() < endsAtMs) return this.#serveWaiters();
-      clearInterval(this.#waitTimer);
-      this.#isStuck = true;
-      for (const { end } of this.#waiters.splice(0)) end(false);
-    }, POLL_MS);
+    this.#waitEndsAtMs = this.sweep.nowMs() + BUFFER_WAIT_MS_MAX;
+    if (this.#waiters.length === 0) this.sweep.delete(this);
+    else this.sweep.add(this);
   }
 }
 
@@ -132,20 +139,21 @@ export class BufferBudget {
 export class Charge {
   readonly #budget: BufferBudget;
   readonly #blocks: Bytes[] = [];
+  readonly #borrowed: Bytes[] = [];
   /** The number of unused bytes at the end of the last block. */
   #spareBytes = 0;
   /** All charged bytes, and those among them that are only reserved. */
   #bytes = 0;
   #reservedBytes = 0;
-  /** While the charge is kept: whether it has been released meanwhile. */
-  #isReleaseDue: boolean | null = null;
+  #keepCount = 0;
+  #isReleaseDue = false;
 
   constructor(budget: BufferBudget) {
     this.#budget = budget;
   }
 
-  get hasReserve(): boolean {
-    return this.#reservedBytes > 0;
+  get reservedBytes(): number {
+    return this.#reservedBytes;
   }
 
   /** The size of the blocks that `allocate()` has taken. */
@@ -155,7 +163,7 @@ export class Charge {
 
   /** Whether the holder should take no more memory. */
   get isExhausted(): boolean {
-    return !this.hasReserve && this.#budget.isSpent;
+    return this.#reservedBytes === 0 && this.#budget.isSpent;
   }
 
   add(bytes: number): void {
@@ -202,6 +210,7 @@ export class Charge {
 
   /** Frees the memory that `allocate()` has returned. */
   freeBlocks(): void {
+    if (this.#blocks.length === 0) return;
     const { allocatedBytes } = this;
     this.#spareBytes = 0;
     while (this.#blocks.length > 0) this.#budget.pool.add(this.#blocks.pop()!);
@@ -214,20 +223,45 @@ export class Charge {
     this.#blocks.length = this.#spareBytes = 0;
   }
 
-  /** Defers any `release()` until `work` has ended, because it still uses the memory. */
+  /** Returns an uninitialized buffer of at least this length, until `giveBack()` or `release()`. */
+  borrow(lengthBytes: number): Bytes {
+    let unit = BORROWED_BYTES_MIN;
+    while (unit < Math.min(lengthBytes, BLOCK_BYTES)) unit *= 2;
+    const buffer = this.#budget.pool.take(Math.ceil(lengthBytes / unit) * unit);
+    this.#borrowed.push(buffer);
+    this.add(buffer.length);
+    return buffer;
+  }
+
+  giveBack(buffer: Bytes): void {
+    const { length } = buffer;
+    this.#borrowed.splice(this.#borrowed.indexOf(buffer), 1);
+    this.#budget.pool.add(buffer);
+    this.#budget.onFreed(length);
+    this.add(-length);
+  }
+
+  /** Defers any `release()` until `endKeep()`, because the caller still uses the memory. */
+  keep(): void {
+    this.#keepCount++;
+  }
+
+  endKeep(): void {
+    if (--this.#keepCount === 0 && this.#isReleaseDue) this.release();
+  }
+
   keepFor(work: Promise<unknown>): void {
-    this.#isReleaseDue = false;
-    void work.catch(() => {}).then(() => {
-      const isDue = this.#isReleaseDue;
-      this.#isReleaseDue = null;
-      if (isDue) this.release();
-    });
+    const end = this.endKeep.bind(this);
+    this.keep();
+    work.then(end, end);
   }
 
   /** Releases all of the holder's memory. Idempotent. */
   release(): void {
-    if (this.#isReleaseDue !== null) return void (this.#isReleaseDue = true);
+    this.#isReleaseDue = this.#keepCount > 0;
+    if (this.#isReleaseDue) return;
     this.#reservedBytes = 0;
+    while (this.#borrowed.length > 0) this.giveBack(this.#borrowed[0]);
     this.freeBlocks();
     this.add(-this.#bytes);
     this.#budget.endTurn(this);

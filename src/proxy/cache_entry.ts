@@ -3,12 +3,13 @@
 //   "MFP1" · length of the description (u32, little-endian) · description (JSON) · body
 //
 // Any client with access to `proxy:*` can write these keys, so a value is checked when it is read.
-import { free } from "../bytes/buffer_pool.ts";
+import { Buffer } from "node:buffer";
 import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.ts";
 import type { Bytes } from "./body_source.ts";
 import { isObject, parseJson } from "./json_spans.ts";
 import type { Header } from "./proxy_headers.ts";
 import { CACHED_BYTES_MAX } from "./proxy_limits.ts";
+import type { Allocator } from "./store/entry_store.ts";
 
 /** The cost of computing an answer, which each cache hit saves. */
 export interface Cost {
@@ -50,10 +51,6 @@ export interface Entry<Of extends Description> {
   readonly body: Bytes;
 }
 
-interface Allocator {
-  allocate(lengthBytes: number): Bytes;
-}
-
 const HEAP: Allocator = { allocate: (lengthBytes) => new Uint8Array(lengthBytes) };
 const MAGIC = [77, 70, 80, 49];
 const HEADER_BYTES = 8;
@@ -66,24 +63,26 @@ export function encodeEntry(
   { description, body }: Entry<AnswerDescription | OutputDescription>,
   memory: Allocator = HEAP,
 ): Bytes {
-  const json = encoder.encode(JSON.stringify(description));
-  const value = memory.allocate(HEADER_BYTES + json.length + body.length);
-  value.set(MAGIC);
-  new DataView(value.buffer, value.byteOffset).setUint32(MAGIC.length, json.length, true);
-  value.set(json, HEADER_BYTES);
-  value.set(body, HEADER_BYTES + json.length);
+  const json = JSON.stringify(description), jsonBytes = Buffer.byteLength(json);
+  const value = memory.allocate(HEADER_BYTES + jsonBytes + body.length);
+  for (let i = 0; i < MAGIC.length; i++) {
+    value[i] = MAGIC[i];
+    value[MAGIC.length + i] = jsonBytes >>> 8 * i;
+  }
+  encoder.encodeInto(json, value.subarray(HEADER_BYTES));
+  value.set(body, HEADER_BYTES + jsonBytes);
   return value;
 }
 
 /** Compresses a stream, whose events repeat most of their text. Returns its entry. */
-export function encodeStream({ description, body }: Entry<AnswerDescription>): Bytes {
-  const frame = new Uint8Array(body.length >> 1), frameBytes = zstdCompressInto(body, frame);
-  const value = frameBytes <= 0 ? encodeEntry({ description, body }) : encodeEntry({
-    description: { ...description, plainBytes: body.length },
-    body: frame.subarray(0, frameBytes),
-  });
-  free(frame);
-  return value;
+export function encodeStream(
+  { description, body }: Entry<AnswerDescription>,
+  memory: Allocator = HEAP,
+): Bytes {
+  const frame = memory.allocate(body.length >> 1), frameBytes = zstdCompressInto(body, frame);
+  if (frameBytes <= 0) return encodeEntry({ description, body }, memory);
+  const compressed = { ...description, plainBytes: body.length };
+  return encodeEntry({ description: compressed, body: frame.subarray(0, frameBytes) }, memory);
 }
 
 /** Returns null if the value is missing, invalid, or older than `maxAgeS`. */

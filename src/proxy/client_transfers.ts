@@ -6,12 +6,13 @@ import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
 import { contentLength } from "../server/http/content_length.ts";
 import { AnswerCut } from "../server/http/http_handler.ts";
+import { type AnswerSource, type Piece, sourceOf } from "./answer_source.ts";
 import {
   type BodySource,
   type Bytes,
   gather,
+  NO_BYTES,
   partsReader,
-  sourceOf,
   totalBytes,
 } from "./body_source.ts";
 import { BLOCK_BYTES, type BufferBudget, type Charge, freePiece } from "./buffer_budget.ts";
@@ -31,8 +32,6 @@ interface Transfer {
 const IDLE_SWEEPS_MAX = HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS;
 /** A longer body does not wait for buffers, because sending it takes several uncounted copies. */
 const QUEUED_BODY_BYTES_MAX = 4 * 2 ** 20;
-/** The body of a GET or HEAD. */
-export const NO_BYTES: Bytes = new Uint8Array(0);
 const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
 
 export class ClientTransfers {
@@ -51,7 +50,7 @@ export class ClientTransfers {
 
   /**
    * Returns the whole body, or a source if it has to be streamed. A body of known length is read
-   * whole even if it passes through, because `fetch` sends a stream without its length.
+   * whole even if it passes through, because a stream is sent without its length.
    */
   readBody(
     request: Request,
@@ -91,11 +90,11 @@ export class ClientTransfers {
   /** Builds the response. Calls `onEnd` once, when the response no longer needs `charge`. */
   respond({ status, headers, body }: ProxyAnswer, charge: Charge, onEnd: () => void): Response {
     if (STATUSES_WITHOUT_BODY.includes(status)) {
-      if ("read" in body) body.close();
+      if ("next" in body) body.close();
       onEnd();
       return new Response(null, { status, headers });
     }
-    if ("read" in body) return new Response(this.#send(body, onEnd), { status, headers });
+    if ("next" in body) return new Response(this.#send(body, onEnd), { status, headers });
     const lengthBytes = totalBytes(body);
     if (lengthBytes <= BLOCK_BYTES) {
       const buffer = body.length === 1 ? body[0] : charge.allocate(lengthBytes);
@@ -116,7 +115,7 @@ export class ClientTransfers {
    * Returns a response body that takes each piece from `source` when the client is ready for it. If
    * the source fails, the connection is aborted, because the SDKs take a clean end for success.
    */
-  #send(source: BodySource, onEnd: () => void): ReadableStream<Bytes> {
+  #send(source: AnswerSource, onEnd: () => void): ReadableStream<Bytes> {
     let controller: ReadableStreamDefaultController<Bytes>;
     const handed: Bytes[] = [];
     const close = (): boolean => {
@@ -130,8 +129,9 @@ export class ClientTransfers {
       idleSweeps: 0,
       end: () => close() && controller.error(new AnswerCut()),
     };
-    const deliver = (piece: Bytes | null) => {
-      if (piece === null) return void (close() && controller.close());
+    const deliver = (piece: Piece) => {
+      if (piece === "cut") return transfer.end();
+      if (piece === "end") return void (close() && controller.close());
       if (!this.#open.has(transfer)) return;
       transfer.idleSweeps = 0;
       this.#counters[COUNTER.bytesOut] += piece.length;
@@ -143,10 +143,11 @@ export class ClientTransfers {
     return new ReadableStream<Bytes>({
       start: (started) => void (controller = started),
       pull: () => {
+        if (transfer.idleSweeps < 0) return;
         transfer.idleSweeps = -1;
         // The runtime reads one piece ahead of the one that it sends.
         if (handed.length > 1) freePiece(handed.shift()!);
-        return source.read().then(deliver, transfer.end);
+        source.next(deliver);
       },
       cancel: () => void close(),
     }, { highWaterMark: 0 });

@@ -7,63 +7,73 @@ import { forEachClient, isClosedByPeer } from "../runtime/io/tcp_states.ts";
 import { boundLibc } from "../runtime/libc.ts";
 import type { RemoteClient } from "../server/http/request_context.ts";
 import { DEPARTURE_POLL_MS } from "./proxy_limits.ts";
+import type { Swept } from "./sweep.ts";
 
-/** A lookup scans all descriptors, so it is done only for requests of this age, and this often. */
+/** A lookup scans all descriptors, so it is done only for requests of this age. */
 const LOOKUP_MS = 500;
 
-interface Waiting {
-  readonly controller: AbortController;
-  readonly client: RemoteClient;
-  readonly sinceMs: number;
-  /** Undefined before the lookup, and null if it has found no socket. */
-  fd?: number | null;
+/** Whether a request's client still waits. */
+export class Presence {
+  hasLeft = false;
+  /** Set by whatever serves the request at the moment. */
+  onLeft: (() => void) | null = null;
+
+  leave(): void {
+    if (this.hasLeft) return;
+    this.hasLeft = true;
+    this.onLeft?.();
+  }
 }
 
-export class Departures {
-  readonly #port: number;
-  readonly #waiting = new Map<Request, Waiting>();
-  #timer: ReturnType<typeof setInterval> | undefined;
-  #lookedUpAtMs = 0;
+/** The sockets of the proxy's clients. */
+export class ClientSockets {
+  readonly #fds = new Map<string, number>();
+  #scannedAtMs = -Infinity;
 
-  constructor(port: number) {
-    this.#port = port;
-  }
+  constructor(readonly port: number) {}
 
   /** Whether every departure is noticed. That needs the C library. */
   get isReliable(): boolean {
     return boundLibc() !== null;
   }
 
-  /** Returns a signal that aborts when the client leaves. Call `end()` once it has a response. */
-  watch(request: Request, client: RemoteClient): AbortSignal {
-    const controller = new AbortController();
-    this.#waiting.set(request, { controller, client, sinceMs: performance.now() });
-    this.#timer ??= setInterval(() => this.#poll(), DEPARTURE_POLL_MS);
-    return controller.signal;
+  /** Returns the descriptor of a client that has been connected since `sinceMs`, or null. */
+  find({ remoteAddr }: RemoteClient, sinceMs: number, nowMs: number): number | null {
+    if (this.#scannedAtMs < sinceMs) {
+      this.#scannedAtMs = nowMs;
+      this.#fds.clear();
+      forEachClient(this.port, (peer, fd) => this.#fds.set(textOf(peer), fd));
+    }
+    return this.#fds.get(textOf(remoteAddr)) ?? null;
+  }
+}
+
+/** A presence that polls its request while it is in the sweep. */
+export class WatchedClient extends Presence implements Swept {
+  sweepIndex = -1;
+  #polledAtMs: number;
+  /** Undefined before the lookup, and null if it has found no socket. */
+  #fd: number | null | undefined;
+
+  constructor(
+    readonly sockets: ClientSockets,
+    readonly request: Request,
+    readonly remote: RemoteClient,
+    readonly sinceMs: number,
+  ) {
+    super();
+    this.#polledAtMs = sinceMs;
   }
 
-  /** Stops polling for a request. Returns whether its client is known to have left. */
-  end(request: Request): boolean {
-    const hasLeft = this.#waiting.get(request)?.controller.signal.aborted === true;
-    this.#waiting.delete(request);
-    return hasLeft;
-  }
-
-  #poll(): void {
-    const nowMs = performance.now(), all = [...this.#waiting.values()];
-    if (all.length === 0) this.#timer = void clearInterval(this.#timer);
-    const isDue = ({ fd, sinceMs }: Waiting) => fd === undefined && nowMs - sinceMs >= LOOKUP_MS;
-    if (nowMs - this.#lookedUpAtMs >= LOOKUP_MS && all.some(isDue)) {
-      const fds = new Map<string, number>();
-      forEachClient(this.#port, (peer, fd) => fds.set(textOf(peer), fd));
-      for (const each of all) each.fd ??= fds.get(textOf(each.client.remoteAddr)) ?? null;
-      this.#lookedUpAtMs = nowMs;
+  onSweep(nowMs: number): void {
+    if (nowMs - this.#polledAtMs < DEPARTURE_POLL_MS) return;
+    this.#polledAtMs = nowMs;
+    if (this.#fd === undefined && nowMs - this.sinceMs >= LOOKUP_MS) {
+      this.#fd = this.sockets.find(this.remote, this.sinceMs, nowMs);
     }
-    for (const [{ signal }, { fd, controller }] of this.#waiting) {
-      // The runtime's signal is costly, so a request that ends before a poll never creates it.
-      signal.onabort ??= () => controller.abort();
-      if (typeof fd === "number" && isClosedByPeer(fd)) controller.abort();
-    }
+    // The runtime's signal is costly, so a request that ends before a poll never creates it.
+    const { aborted } = this.request.signal;
+    if (aborted || typeof this.#fd === "number" && isClosedByPeer(this.#fd)) this.leave();
   }
 }
 

@@ -35,6 +35,11 @@ export class ProxyError extends Error {
     return error instanceof ProxyError ? error : new ProxyError("internal", "see the log");
   }
 
+  /** Ends a request whose client has left, and so never sees it. */
+  static departed(): ProxyError {
+    return new ProxyError("invalid", "the client has disconnected");
+  }
+
   get status(): number {
     return KINDS[this.kind][0];
   }

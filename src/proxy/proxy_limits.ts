@@ -37,8 +37,10 @@ export const UNATTENDED_MS_MAX = 10_000;
 export const ABANDONED_AFTER_MS = 2000;
 /** How soon a client's departure is noticed at the latest, once it has waited for a second. */
 export const DEPARTURE_POLL_MS = 100;
-/** The backup claims per key, and so the abandoned calls that continue without a client. */
-export const BACKUP_CLAIMS_MAX = 3;
+/** The abandoned calls per key that continue without a client. */
+export const ABANDONED_CALLS_MAX = 3;
+/** How long an answer is held back for its end, and then for the store. */
+export const HOLD_MS = 250;
 /** How often a slow answer's progress is passed to the requests that wait for its leases. */
 export const PROGRESS_MS = 500;
 /** How long a streamed request waits for another node's call before it makes its own. */

@@ -17,15 +17,16 @@ import type { HandlerLog, HttpHandler } from "../server/http/http_handler.ts";
 import type { RemoteClient } from "../server/http/request_context.ts";
 import type { Turns } from "../server/loop_turns.ts";
 import { AnswerCache } from "./answers/answer_cache.ts";
+import { CallHomes } from "./answers/call_homes.ts";
 import { CallRouter } from "./answers/call_router.ts";
 import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
 import { classify, fieldsOf } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
-import { totalBytes, wholeIfArrived } from "./body_source.ts";
+import { NO_BYTES, totalBytes } from "./body_source.ts";
 import { BufferBudget, type Charge } from "./buffer_budget.ts";
-import { Claims } from "./claims.ts";
-import { ClientTransfers, NO_BYTES } from "./client_transfers.ts";
-import { Departures } from "./departures.ts";
+import { passThrough } from "./calls/pass_through.ts";
+import { ClientTransfers } from "./client_transfers.ts";
+import { ClientSockets, WatchedClient } from "./departures.ts";
 import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
 import { MissExplainer } from "./keys/miss_explainer.ts";
 import { ProxyError } from "./proxy_error.ts";
@@ -42,12 +43,11 @@ import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
 import { RequestPacer } from "./request_pacer.ts";
-import { StoreClient } from "./store_client.ts";
+import { StoreClient } from "./store/store_client.ts";
 import { Sweep } from "./sweep.ts";
-import { Upstream } from "./upstream.ts";
+import type { UpstreamRequest } from "./upstream/upstream.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
 import { upstreamUrl } from "./upstream/upstream_url.ts";
-import type { UpstreamRequest } from "./upstream/upstream.ts";
 import { sleep } from "../runtime/sleep.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
@@ -62,6 +62,8 @@ export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly onFreed?: (bytes: number) => void;
   /** Ends the process after a broken invariant. */
   fail(error: unknown): void;
+  /** The clock, store and upstream of a simulation. */
+  readonly replaced?: Pick<ProxyParts, "sweep" | "store" | "upstream">;
 }
 
 /**
@@ -78,9 +80,11 @@ const STATUS_DEPARTED = 499;
 export class ProxyService implements HttpHandler {
   readonly #options: ProxyServiceOptions;
   readonly #parts: ProxyParts;
+  readonly #store: StoreClient;
+  readonly #upstream: UpstreamClient;
   readonly #guard: ProxyGuard;
   readonly #transfers: ClientTransfers;
-  readonly #departures: Departures;
+  readonly #sockets: ClientSockets;
   readonly #answers: AnswerCache;
   readonly #requests: ProxyRequests;
   readonly #findEndpoints: ReturnType<typeof endpointFinder>;
@@ -88,9 +92,9 @@ export class ProxyService implements HttpHandler {
   #pendingCount = 0;
 
   constructor(options: ProxyServiceOptions) {
-    const { engine, metrics, gate, turns, fail, logError } = options;
-    const { config, settings, bus, workerIndex, runId, wrongPassword } = engine.services;
-    const client = new StoreClient(engine, gate, fail);
+    const { engine, metrics, gate, turns, fail, logError, onFreed, replaced } = options;
+    const { config, settings, bus, workerIndex, runId, wrongPassword, cluster } = engine.services;
+    const sweep = replaced?.sweep ?? new Sweep(), pacer = new RequestPacer(turns);
     const allMetrics = engine.services.metrics, shared = allMetrics.memory.proxy;
     const log = new ProxyLog(options.logger, shared.logged);
     const statistics = new ProxyStatistics(metrics, log);
@@ -100,42 +104,48 @@ export class ProxyService implements HttpHandler {
       BUFFERED_BYTES_MAX,
       BUFFER_SHARES * config.bufferBytes * config.workerCount,
     );
+    const budget = new BufferBudget(metrics.counters, bufferBytes, onFreed, allMetrics, sweep);
+    this.#store = new StoreClient({ engine, gate, fail, sweep, budget, pause: () => pacer.wait() });
+    this.#upstream = new UpstreamClient({
+      id: runId.slice(0, 12),
+      routes: config.proxyRoutes,
+      statistics,
+      connectMsMax: config.proxyConnectTimeoutMs,
+      awaited: shared.awaited,
+      logError,
+      sweep,
+    });
     this.#options = options;
     this.#parts = {
-      client,
-      upstream: new Upstream(
-        new UpstreamClient({
-          id: runId.slice(0, 12),
-          routes: config.proxyRoutes,
-          statistics,
-          connectMsMax: config.proxyConnectTimeoutMs,
-          awaited: shared.awaited,
-          sweep: new Sweep(),
-          logError,
-        }),
-      ),
+      store: replaced?.store ?? this.#store,
+      upstream: replaced?.upstream ?? this.#upstream,
       keys,
-      budget: new BufferBudget(metrics.counters, bufferBytes, options.onFreed, allMetrics),
+      budget,
       statistics,
-      turns,
-      pacer: new RequestPacer(turns),
+      sweep,
+      pacer,
       unsplitEndpoints: new Set(),
-      newClaims: () => new Claims(client, config.proxyTtlMs),
+      ttlMs: config.proxyTtlMs,
+      graceMs: config.proxyGraceMs,
+      // The requests of other nodes cannot be seen.
+      hasOtherWork: (url) => cluster !== null || this.#parts.upstream.isAwaited(url),
       explain: (request) => explainer.explain(request, keys.headers.of(request.upstream.headers)),
       log,
       logError,
     };
     this.#guard = new ProxyGuard(config, settings, wrongPassword);
     this.#transfers = new ClientTransfers(metrics.counters, this.#parts.budget);
-    this.#departures = new Departures(config.proxyPort!);
+    this.#sockets = new ClientSockets(config.proxyPort!);
     this.#requests = new ProxyRequests(shared.requests);
-    this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, workerIndex));
+    const homes = new CallHomes(allMetrics.memory.callHomes, workerIndex);
+    this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, homes));
     this.#findEndpoints = endpointFinder(config.proxyCachePaths, config.proxyRowRules);
   }
 
-  async handle(request: Request, client: RemoteClient): Promise<Response> {
-    const { budget, statistics, log, pacer } = this.#parts, { method, url } = request;
-    const charge = budget.open(), startedAtMs = performance.now();
+  async handle(request: Request, remote: RemoteClient): Promise<Response> {
+    const { budget, statistics, log, pacer, sweep } = this.#parts, { method, url } = request;
+    const charge = budget.open(), startedAtMs = sweep.nowMs();
+    const client = new WatchedClient(this.#sockets, request, remote, startedAtMs);
     const report: ProxyRequest = {
       atMs: Date.now(),
       durationMs: 0,
@@ -147,6 +157,7 @@ export class ProxyService implements HttpHandler {
     };
     let answer: ProxyAnswer, failure: unknown = null;
     this.#pendingCount++;
+    sweep.add(client);
     try {
       answer = await this.#answer(request, client, charge, report);
     } catch (error) {
@@ -157,9 +168,10 @@ export class ProxyService implements HttpHandler {
       report.outcome = "error";
     }
     this.#pendingCount--;
+    sweep.delete(client);
     report.status = answer.status;
-    if (!("read" in answer.body)) pacer.noteAnswer(totalBytes(answer.body));
-    if (this.#departures.end(request)) {
+    if (!("next" in answer.body)) pacer.noteAnswer(totalBytes(answer.body));
+    if (client.hasLeft) {
       Object.assign(report, { status: STATUS_DEPARTED, reason: "client-left" });
     } else {
       if (failure !== null) this.#options.logError(failure);
@@ -167,7 +179,7 @@ export class ProxyService implements HttpHandler {
     }
     const response = this.#transfers.respond(answer, charge, () => {
       charge.release();
-      report.durationMs = performance.now() - startedAtMs;
+      report.durationMs = sweep.nowMs() - startedAtMs;
       this.#requests.add(report);
       if (this.#options.engine.services.settings.logsProxyRequests) log.request(method, report);
     });
@@ -190,26 +202,25 @@ export class ProxyService implements HttpHandler {
 
   /** Cuts the answers that are still running. Clients that have no headers yet get a 503. */
   async stop(): Promise<void> {
-    const { upstream, client } = this.#parts;
-    let isBusy = this.#pendingCount + upstream.client.runningCount > 0;
-    upstream.client.stop();
+    let isBusy = this.#pendingCount + this.#upstream.runningCount > 0;
+    this.#upstream.stop();
     for (let polls = 0; isBusy && polls < STOP_POLLS_MAX; polls++) {
       await sleep(STOP_POLL_MS);
       isBusy = this.#pendingCount > 0;
     }
-    client.close();
+    this.#store.close();
     this.#transfers.endAll();
   }
 
   async #answer(
     request: Request,
-    client: RemoteClient,
+    client: WatchedClient,
     charge: Charge,
     report: ProxyRequest,
   ): Promise<ProxyAnswer> {
     const { method } = request, { upstream, statistics, budget, explain, pacer } = this.#parts;
     const sent = forwardedHeaders(request);
-    this.#admit(request, client, headerValue(sent, "via"));
+    this.#admit(request, client.remote, headerValue(sent, "via"));
     const preflight = this.#guard.preflight(method, sent);
     if (preflight !== null) {
       Object.assign(report, { outcome: "bypass", reason: "preflight" });
@@ -222,15 +233,14 @@ export class ProxyService implements HttpHandler {
     );
     const directives = cacheDirectives(target.headers);
     const body = await this.#transfers.readBody(request, endpoints.length > 0, charge);
-    let reason: BypassReason, departure: AbortSignal | undefined;
-    const signal = () => departure ??= this.#departures.watch(request, client);
+    let reason: BypassReason;
     if (endpoints.length === 0) reason = "path";
     else if (!(body instanceof Uint8Array)) reason = budget.isSpent ? "memory" : "size";
     else {
       const fields = fieldsOf(body);
       const optsIn = (model: string) => this.#optsIn(model, directives);
       const kind = classify(endpoints, { body, fields }, optsIn);
-      const impliesDeparture = !this.#departures.isReliable &&
+      const impliesDeparture = !this.#sockets.isReliable &&
         Number(headerValue(sent, "x-stainless-retry-count")) > 0;
       // Spreading `kind` would be several times slower.
       const cacheable = Object.assign(kind, {
@@ -241,7 +251,7 @@ export class ProxyService implements HttpHandler {
         impliesDeparture,
         charge,
         report,
-        signal,
+        client,
       });
       report.model = kind.model;
       await pacer.admit(kind.inputs?.length ?? 0, body.length);
@@ -260,18 +270,16 @@ export class ProxyService implements HttpHandler {
     }
     statistics.bypassed(report, reason);
     const isUnrepeatable = body !== NO_BYTES && !REPEATABLE_REASONS.includes(reason);
-    const passed = await upstream.send(
+    const passed = await passThrough(
+      upstream,
       isUnrepeatable ? { ...target, isUnrepeatable } : target,
       body,
-      signal(),
+      charge,
+      client,
     );
     const status = reason === "request" ? "fwd=request" : `fwd=bypass; detail=${reason}`;
     const headers = withCacheStatus(passed.headers, status);
-    return {
-      status: passed.status,
-      headers,
-      body: await wholeIfArrived(passed.body, passed.lengthBytes),
-    };
+    return { status: passed.status, headers, body: passed.body };
   }
 
   /** Maps a request to its upstream, and finds the cached endpoints that its path may be. */
@@ -294,13 +302,13 @@ export class ProxyService implements HttpHandler {
 
   #admit(request: Request, client: RemoteClient, via: string | undefined): void {
     this.#guard.check(request, client);
-    if (via?.includes(this.#parts.upstream.client.via)) {
+    if (via?.includes(this.#upstream.via)) {
       throw new ProxyError("loop", "the request has returned to this proxy: check --proxy");
     }
     if (headerOf(request, "upgrade")?.toLowerCase().includes("websocket")) {
       throw new ProxyError("unsupported", "WebSocket is not proxied: connect to the model server");
     }
-    if (!this.#options.hasFiles(this.openCount + this.#parts.upstream.client.runningCount + 1)) {
+    if (!this.#options.hasFiles(this.openCount + this.#upstream.socketCount + 1)) {
       throw new ProxyError("overloaded", "too few file descriptors are left: raise ulimit -n");
     }
     if (this.openCount > HTTP_REQUESTS_MAX) {

@@ -65,6 +65,7 @@ const SLOW_LOG_NUMBER = 1;
 const USED_PEAK_KIB = 2;
 const PROCESS_WORDS = 16;
 
+const CALL_HOMES_BYTES = 65_536;
 /** Enough for about 4,000 misses, and for 64 log lines of each of three kinds. */
 const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
 /** A counter for each of 1,024 model servers. Further servers share them. */
@@ -88,6 +89,8 @@ export interface MetricsMemory {
   readonly upstream: SharedArrayBuffer;
   /** The proxy's latest requests, checksums of misses and log lines, and waits per upstream. */
   readonly proxy: Readonly<Record<"requests" | "misses" | "logged" | "awaited", SharedArrayBuffer>>;
+  /** The workers that run the proxy's calls; see call_homes.ts. */
+  readonly callHomes: SharedArrayBuffer;
   /** For each label, one counter table per worker. */
   readonly labelled: Readonly<Record<string, readonly SharedArrayBuffer[]>>;
   readonly atReset: SharedArrayBuffer;
@@ -111,6 +114,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       logged: new SharedArrayBuffer(PROXY_LOGGED_BYTES),
       awaited: new SharedArrayBuffer(PROXY_AWAITED_BYTES),
     },
+    callHomes: new SharedArrayBuffer(CALL_HOMES_BYTES),
     labelled: mapLabelled((rows) =>
       Array.from({ length: workerCount }, () => createLabelledMemory(rows))
     ),

@@ -1,5 +1,8 @@
 // Serves the requests whose whole answer is cached: from the store, or from a shared model call.
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
+import type { Piece } from "../answer_source.ts";
+import type { Presence } from "../departures.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { BLOCK_BYTES } from "../buffer_budget.ts";
 import { ageS, decodeAnswer, isOutdated } from "../cache_entry.ts";
@@ -8,7 +11,7 @@ import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { ProxyError } from "../proxy_error.ts";
 import type { CallRouter } from "./call_router.ts";
-import type { CallRequest } from "./model_call.ts";
+import type { CallRequest } from "./shared_answer.ts";
 import type { Following, Joined } from "./running_calls.ts";
 
 /**
@@ -36,23 +39,26 @@ export class AnswerCache {
     const ignoresNoCache = api.generation?.streamsWithNoCache &&
       valueAt(request, "stream") === true;
     const refreshes = isLive || (ignoresNoCache ? directives.maxAgeS === 0 : directives.refreshes);
-    let firstKey: string | null = null;
+    let formerKeys: string[] | undefined;
     for (let lookups = 0; lookups < LOOKUPS_MAX; lookups++) {
-      let found = refreshes ? "outdated" as const : await this.#lookUp(request, key, isSpent);
+      let found = refreshes ? "outdated" as const : await this.#lookUp(request, key, lookups === 0);
       if (typeof found === "object") return found;
-      firstKey ??= keys.formerOfAnswer(request)[0] ?? null;
-      if (found === "absent" && firstKey) found = await this.#lookUp(request, firstKey, isSpent);
+      formerKeys ??= keys.formerOfAnswer(request);
+      for (const former of formerKeys) {
+        if (found === "absent") found = await this.#lookUp(request, former, false);
+      }
       if (found !== "absent" && found !== "outdated") return found;
       if (directives.onlyIfCached) return "miss";
       if (isSpent) return "memory";
+      if (request.client.hasLeft) throw ProxyError.departed();
       const isRequested = found === "outdated";
-      const call = callOf(request, key, refreshes, isRequested ? firstKey : null);
+      const call = callOf(request, key, refreshes, isRequested ? formerKeys : []);
       const following = this.#router.follow(call, request.body);
-      const { result, isCollapsed } = await untilJoined(following, request.signal());
+      const { result, isCollapsed } = await untilJoined(following, request.client);
       if (typeof result === "string") {
-        following.body.close();
+        following.close();
         if (result === "stateful") return result;
-        if (result === "failed") break;
+        if (result !== "found") break;
         continue;
       }
       const reason = isLive ? request.bypass ?? "live" : isRequested ? "request" : null;
@@ -64,10 +70,11 @@ export class AnswerCache {
       const { status, lengthBytes } = result;
       if (lengthBytes === null || lengthBytes > PIECE_BYTES_MAX) {
         if (lengthBytes !== null) headers.push(["content-length", `${lengthBytes}`]);
-        return { status, headers, body: following.body };
+        return { status, headers, body: following };
       }
-      const whole = await following.body.read().finally(following.body.close);
-      return { status, headers, body: whole === null ? [] : [whole] };
+      const whole = await new Promise<Piece>(following.next);
+      following.close();
+      return { status, headers, body: typeof whole === "string" ? [] : [whole] };
     }
     return "store";
   }
@@ -76,20 +83,21 @@ export class AnswerCache {
   async #lookUp(
     request: CacheableRequest,
     key: string,
-    isSpent: boolean,
+    isLookup: boolean,
   ): Promise<ProxyAnswer | BypassReason | "absent" | "outdated"> {
-    const { client, statistics } = this.#parts, { charge, directives } = request;
+    const { store, statistics, budget } = this.#parts, { charge, directives } = request;
     // Short hits are served even without free buffers, because they hold none while the client reads.
-    if (isSpent && Number(await client.read(["STRLEN", key], charge)) > BLOCK_BYTES) {
-      return "memory";
-    }
-    const value = await client.read(["GET", key], charge);
-    if (value !== null && !(value instanceof Uint8Array)) return "store";
+    const bytesMax = budget.isSpent ? BLOCK_BYTES : Infinity;
+    const [value] = await store.read([key], { memory: charge, bytesMax, isLookup });
+    if (typeof value !== "object") return value === "failed" ? "store" : "memory";
     const entry = decodeAnswer(value, directives.maxAgeS, charge);
     if (entry === null) return isOutdated(value, directives.maxAgeS) ? "outdated" : "absent";
     const { description, body } = entry;
     if (description.isKept && needsOwnState(request)) return "stateful";
-    if (isSpent && body.length > BLOCK_BYTES) return charge.freeBlocks(), "memory";
+    if (body.length > bytesMax) {
+      charge.freeBlocks();
+      return "memory";
+    }
     const headers = withCacheStatus(description.headers, "hit", key);
     headers.push(["age", `${ageS(description)}`]);
     statistics.answered(request.report, "hit");
@@ -107,13 +115,13 @@ function callOf(
   request: CacheableRequest,
   key: string,
   refreshes: boolean,
-  replacedKey: string | null,
+  formerKeys: readonly string[],
 ): CallRequest {
   const { api: { name, generation }, model, isListed, impliesDeparture, upstream } = request;
   const counts = generation?.choiceCount?.map((path) => Number(valueAt(request, path)) || 1) ?? [];
   return {
     key,
-    replacedKey,
+    formerKeys,
     refreshes,
     model,
     apiName: name,
@@ -130,14 +138,15 @@ function callOf(
  * Resolves once the request has joined the call. Leaves the call and rejects if the client
  * disconnects first.
  */
-function untilJoined({ joined, body }: Following, signal: AbortSignal): Promise<Joined> {
+function untilJoined(following: Following, client: Presence): Promise<Joined> {
   return new Promise((resolve, reject) => {
-    const leave = () => {
-      body.close();
-      reject(new ProxyError("invalid", "the client has disconnected"));
-    };
-    if (signal.aborted) leave();
-    signal.addEventListener("abort", leave);
-    joined.then(resolve, reject).finally(() => signal.removeEventListener("abort", leave));
+    client.onLeft = shortLived(() => {
+      following.close();
+      reject(ProxyError.departed());
+    });
+    following.joined.then((joined) => {
+      client.onLeft = null;
+      resolve(joined);
+    }, reject);
   });
 }

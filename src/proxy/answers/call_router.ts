@@ -1,17 +1,18 @@
 // Takes each cache miss to the worker that runs the calls for its key, and the answer back.
 //
-// A key's hash selects that worker, so equal requests meet in one `RunningCalls` without any
-// agreement between threads. A client on another worker asks for one piece of the answer at a time,
-// through the inboxes. Its worker therefore buffers nothing, and a slow remote client behaves like
-// a slow local one.
+// That is usually the client's own; see call_homes.ts. A client on another worker asks through the
+// inboxes for all that has arrived. Its worker therefore buffers nothing, and a slow remote client
+// behaves like a slow local one.
 //
 //   message   kind (u8) · ID (u32) · length of the JSON (u32) · JSON · bytes
 import type { Bus } from "../../process/bus.ts";
 import { TOPIC } from "../../process/topics.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
+import type { AnswerSource, Piece } from "../answer_source.ts";
+import { type Bytes, NO_BYTES } from "../body_source.ts";
 import { free } from "../../bytes/buffer_pool.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
-import type { CallRequest } from "./model_call.ts";
+import type { CallRequest } from "./shared_answer.ts";
+import type { CallHomes } from "./call_homes.ts";
 import { type Following, type Joined, RunningCalls } from "./running_calls.ts";
 
 /** The kinds of message to the worker that runs the call. */
@@ -19,7 +20,6 @@ const FOLLOW = 0, READ = 1, CLOSE = 2;
 /** The replies to FOLLOW and READ. */
 const JOINED = 3, PIECE = 4, END = 5, CUT = 6;
 const HEADER_BYTES = 9;
-const NO_BYTES = new Uint8Array(0);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -32,21 +32,21 @@ interface Message {
 export class CallRouter {
   readonly #parts: ProxyParts;
   readonly #bus: Bus;
-  readonly #workerIndex: number;
+  readonly #homes: CallHomes;
   readonly #workerCount: number;
   readonly #calls: RunningCalls;
   /** This worker's clients that await a reply, by ID. */
   readonly #replyCallbacks = new Map<number, (reply: Message) => void>();
   /** The readers that this worker holds for other workers' clients, by sender and ID. */
-  readonly #remoteReaders = new Map<number, BodySource>();
+  readonly #remoteReaders = new Map<number, AnswerSource>();
   #lastId = 0;
 
-  constructor(parts: ProxyParts, bus: Bus, workerIndex: number) {
+  constructor(parts: ProxyParts, bus: Bus, homes: CallHomes) {
     this.#parts = parts;
     this.#bus = bus;
-    this.#workerIndex = workerIndex;
+    this.#homes = homes;
     this.#workerCount = bus.outbox.others.length + 1;
-    this.#calls = new RunningCalls(parts);
+    this.#calls = new RunningCalls(parts, homes);
     bus.reader.listen(TOPIC.proxy, (bytes, start, end, sender) => {
       const view = new DataView(bytes.buffer, bytes.byteOffset + start);
       const id = view.getUint32(1, true), jsonEnd = start + HEADER_BYTES + view.getUint32(5, true);
@@ -59,20 +59,19 @@ export class CallRouter {
   }
 
   follow(request: CallRequest, body: Bytes): Following {
-    const worker = parseInt(request.key.slice(-6), 16) % this.#workerCount;
-    if (worker === this.#workerIndex) return this.#calls.follow(request, body);
+    const worker = this.#homes.enter(request.key);
+    if (worker === this.#homes.workerIndex) return this.#calls.follow(request, body);
     const id = this.#lastId = (this.#lastId + 1) >>> 0;
     let sent: Promise<unknown> = Promise.resolve(), isClosed = false;
-    const ask = (message: Message) =>
-      new Promise<Message>((resolve) => {
-        this.#replyCallbacks.set(id, resolve);
-        sent = this.#send(worker, id, message);
-      });
-    const read = async () => {
-      const { kind, bytes } = await ask({ kind: READ });
-      if (kind === CUT) throw new Error("The answer was cut");
-      return kind === END ? null : bytes!;
+    const ask = (message: Message, onReply: (reply: Message) => void) => {
+      this.#replyCallbacks.set(id, onReply);
+      sent = this.#send(worker, id, message);
     };
+    const next = (take: (piece: Piece) => void) =>
+      ask(
+        { kind: READ },
+        ({ kind, bytes }) => take(kind === PIECE ? bytes! : kind === END ? "end" : "cut"),
+      );
     const close = () => {
       if (isClosed) return;
       isClosed = true;
@@ -80,22 +79,24 @@ export class CallRouter {
       // CLOSE must not overtake a long FOLLOW.
       void sent.then(() => this.#send(worker, id, { kind: CLOSE }));
     };
-    const joined = ask({ kind: FOLLOW, json: request, bytes: body });
-    return { joined: joined.then(({ json }) => json as Joined), body: { read, close } };
+    const joined = new Promise<Joined>((resolve) =>
+      ask({ kind: FOLLOW, json: request, bytes: body }, ({ json }) => resolve(json as Joined))
+    );
+    return { joined, next, close };
   }
 
   async #serve(sender: number, id: number, { kind, json, bytes }: Message): Promise<void> {
     const client = id * this.#workerCount + sender, reader = this.#remoteReaders.get(client);
     let reply: Message;
     if (kind === FOLLOW) {
-      const { joined, body } = this.#calls.follow(json as CallRequest, bytes!);
-      this.#remoteReaders.set(client, body);
-      reply = { kind: JOINED, json: await joined };
+      const following = this.#calls.follow(json as CallRequest, bytes!);
+      this.#remoteReaders.set(client, following);
+      reply = { kind: JOINED, json: await following.joined };
     } else if (kind === READ) {
-      reply = await reader!.read().then(
-        (piece) => piece === null ? { kind: END } : { kind: PIECE, bytes: piece },
-        () => ({ kind: CUT }),
-      );
+      const piece = await new Promise<Piece>((resolve) => reader!.next(resolve));
+      reply = typeof piece === "object"
+        ? { kind: PIECE, bytes: piece }
+        : { kind: piece === "end" ? END : CUT };
     } else {
       this.#remoteReaders.delete(client);
       return reader?.close();

@@ -1,8 +1,14 @@
-// The model calls that this worker runs, by key.
-import { sleep } from "../../runtime/sleep.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
+// The calls for whole answers that this worker runs, by key.
+import { IdMap } from "../../runtime/id_map.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
+import type { AnswerSource } from "../answer_source.ts";
+import type { Bytes } from "../body_source.ts";
+import { passThrough } from "../calls/pass_through.ts";
+import { DeferredSource } from "../deferred_source.ts";
+import { Presence } from "../departures.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
-import { type CallRequest, type CallResult, ModelCall } from "./model_call.ts";
+import type { CallHomes } from "./call_homes.ts";
+import { type CallRequest, type CallResult, SharedAnswer } from "./shared_answer.ts";
 
 export interface Joined {
   /** `stateful` means that the request needs a call of its own. */
@@ -11,95 +17,104 @@ export interface Joined {
   readonly isCollapsed: boolean;
 }
 
-/**
- * One client's share in a call. The body may be read once `joined` resolves, and closed any time.
- */
-export interface Following {
+/** One client's share in a call. It may be read once `joined` resolves, and closed any time. */
+export interface Following extends AnswerSource {
   readonly joined: Promise<Joined>;
-  readonly body: BodySource;
 }
 
 const KEEPING_MODELS_MAX = 256;
 /** How long a follower's headers wait for the event that says whether the answer is kept. */
 const FIRST_EVENT_WAIT_MS = 100;
+const STATEFUL: Joined = { result: "stateful", isCollapsed: false };
 
 export class RunningCalls {
   readonly #parts: ProxyParts;
-  readonly #calls = new Map<string, ModelCall>();
+  readonly #homes: CallHomes;
+  readonly #answers = new IdMap<SharedAnswer, string>();
   /** The models whose server kept their last answer. Waiting to share the next would be in vain. */
   readonly #keepingModels = new Set<string>();
 
-  constructor(parts: ProxyParts) {
+  constructor(parts: ProxyParts, homes: CallHomes) {
     this.#parts = parts;
+    this.#homes = homes;
   }
 
-  /** Joins the call for the request's key, or starts one. */
+  /** Joins the call for the request's key, or starts one. It leaves the home that was entered. */
   follow(request: CallRequest, body: Bytes): Following {
-    let reader: BodySource | null = null, isClosed = false;
-    const join = async (): Promise<Joined> => {
-      const { key, refreshes } = request;
-      let call = refreshes ? undefined : this.#calls.get(key);
-      if (request.impliesDeparture) call?.noteDeparture();
-      while (call !== undefined && (!await call.isCurrent() || call.isRetired)) {
-        this.#forget(key, call);
-        call = this.#calls.get(key);
+    const { key, refreshes, impliesDeparture, model } = request;
+    let reader: AnswerSource | null = null, isClosed = false;
+    const join = shortLived(async (): Promise<Joined> => {
+      let answer = refreshes ? undefined : this.#answers.get(key);
+      if (impliesDeparture) answer?.call.noteDeparture();
+      while (answer !== undefined && !(await answer.call.isCurrent() && answer.call.isOpen)) {
+        this.#forget(answer);
+        answer = this.#answers.get(key);
       }
-      const isCollapsed = call !== undefined;
-      const needsOwnState = isCollapsed && (request.needsOwnState || call!.request.needsOwnState);
-      const own = { result: "stateful", isCollapsed: false } as const;
-      if (needsOwnState && this.#keepingModels.has(request.model)) return own;
-      if (isClosed && !isCollapsed) return { result: "failed", isCollapsed };
-      call ??= this.#start(request, body);
-      if (!isClosed) reader = call.addReader();
-      const result = await call.result;
-      if (needsOwnState && reader !== null && typeof result === "object") {
-        const isKept = await Promise.race([call.isKept, sleep(FIRST_EVENT_WAIT_MS)]);
-        if (isKept) return own;
-        if (isKept === undefined) reader = this.#unlessKept(call, reader, request, body);
-        if (isClosed) reader.close();
+      const isCollapsed = answer !== undefined;
+      const needsOwnState = isCollapsed && (request.needsOwnState || answer!.request.needsOwnState);
+      if (isCollapsed || isClosed) this.#homes.leave(key);
+      if (isClosed) return { result: "unattended", isCollapsed };
+      if (needsOwnState && this.#keepingModels.has(model)) return STATEFUL;
+      answer ??= this.#start(request, body);
+      reader = answer.addReader();
+      if (impliesDeparture && !isCollapsed) answer.call.noteDeparture();
+      const result = await answer.result.promise;
+      if (needsOwnState && typeof result === "object") {
+        const timeout = this.#parts.sweep.sleep(FIRST_EVENT_WAIT_MS);
+        const isKept = await Promise.race([answer.isKept.promise, timeout]);
+        if (isKept || isClosed) return STATEFUL;
+        if (isKept === undefined) reader = this.#unlessKept(answer, reader, request, body);
       }
       return { result, isCollapsed };
+    });
+    return {
+      joined: join(),
+      next: (take) => reader!.next(take),
+      close() {
+        isClosed = true;
+        reader?.close();
+      },
     };
-    const close = () => {
-      isClosed = true;
-      reader?.close();
-    };
-    return { joined: join(), body: { read: () => reader!.read(), close } };
   }
 
-  /** Returns a source of the call's answer, or of a new one if the model server keeps that. */
-  #unlessKept(call: ModelCall, shared: BodySource, request: CallRequest, body: Bytes): BodySource {
-    const abort = new AbortController();
-    const chosen = call.isKept.then(async (isKept) => {
-      if (!isKept) return shared;
+  /** Returns a source of the shared answer, or of a new one if the model server keeps that. */
+  #unlessKept(
+    answer: SharedAnswer,
+    shared: AnswerSource,
+    request: CallRequest,
+    body: Bytes,
+  ): AnswerSource {
+    const { upstream, budget } = this.#parts, client = new Presence(), charge = budget.open();
+    const chosen = answer.isKept.promise.then((isKept) => {
+      if (!isKept) return { status: 200, headers: [], body: shared };
       shared.close();
-      const answer = await this.#parts.upstream.send(request.upstream, body, abort.signal);
-      return answer.status === 200 ? answer.body : (answer.body.close(), shared);
-    }).catch(() => shared);
-    const close = () => {
-      abort.abort();
+      return passThrough(upstream, request.upstream, body, charge, client);
+    });
+    return new DeferredSource(chosen, () => {
       shared.close();
-      void chosen.then((source) => source.close());
-    };
-    // Reading a closed source fails, which cuts the response.
-    return { read: async () => await (await chosen).read(), close };
+      client.leave();
+      charge.release();
+    });
   }
 
-  #start(request: CallRequest, body: Bytes): ModelCall {
-    const onRetired = () => this.#forget(request.key, call);
-    const call: ModelCall = new ModelCall(this.#parts, request, body, onRetired);
-    this.#calls.set(request.key, call);
+  #start(request: CallRequest, body: Bytes): SharedAnswer {
+    const answer: SharedAnswer = new SharedAnswer(this.#parts, request, body, () => {
+      this.#forget(answer);
+      this.#homes.leave(request.key);
+    });
+    this.#answers.set(request.key, answer);
     if (request.needsOwnState) {
       const models = this.#keepingModels;
-      void call.isKept.then((isKept) => {
+      void answer.isKept.promise.then((isKept) => {
         if (isKept === false) models.delete(request.model);
         else if (isKept && models.size < KEEPING_MODELS_MAX) models.add(request.model);
       });
     }
-    return call;
+    return answer;
   }
 
-  #forget(key: string, call: ModelCall): void {
-    if (this.#calls.get(key) === call) this.#calls.delete(key);
+  #forget(answer: SharedAnswer): void {
+    const { key } = answer.request;
+    if (this.#answers.get(key) === answer) this.#answers.delete(key);
   }
 }

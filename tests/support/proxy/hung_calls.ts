@@ -2,7 +2,7 @@
 // Each case has its own prompt, so that all can wait at the same time.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ABANDONED_AFTER_MS, BACKUP_CLAIMS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { ABANDONED_AFTER_MS, ABANDONED_CALLS_MAX } from "../../../src/proxy/proxy_limits.ts";
 import { until } from "../polling.ts";
 import { EVENT_HEADERS, type MockModel, type ModelCall } from "./mock_model.ts";
 import { embeddingAnswer, wholeAnswer } from "./model_answers.ts";
@@ -99,8 +99,8 @@ export async function checkHungCalls(model: MockModel, a: ProxyClient, b = a): P
     },
 
     async "only the oldest abandoned calls continue"(it) {
-      for (let i = 0; i <= BACKUP_CLAIMS_MAX; i++) await it.giveUp(i % 2 ? a : b, () => it.call(i));
-      await it.calls[BACKUP_CLAIMS_MAX].closed;
+      for (let i = 0; i <= ABANDONED_CALLS_MAX; i++) await it.giveUp(i % 2 ? a : b, () => it.call(i));
+      await it.calls[ABANDONED_CALLS_MAX].closed;
       await model.answer(it.calls[0]);
       await Promise.all(it.calls.map(({ closed }) => closed));
       await until("a hit", () => a.command("KEYS", `proxy:${it.prompt}:*`), (it) => `${it}` !== "");

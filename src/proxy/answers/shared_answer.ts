@@ -1,0 +1,259 @@
+// The whole answer of one model call, which all equal requests share.
+//
+// It belongs to the key, not to its first client. Each client reads the buffer by itself. A prompt
+// answer is held back, so that its headers can say whether it was stored. So is a stream's last
+// event, at which the SDKs stop reading.
+import type { AnswerSource } from "../answer_source.ts";
+import { apiNamed, LISTED } from "../apis/api_table.ts";
+import { type Bytes, NO_BYTES } from "../body_source.ts";
+import type { Charge } from "../buffer_budget.ts";
+import { type AnswerDescription, decodeAnswer, encodeEntry, encodeStream } from "../cache_entry.ts";
+import { AnswerBuffer } from "../calls/answer_buffer.ts";
+import { Call } from "../calls/call.ts";
+import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
+import { storingObstacle } from "../calls/storing_obstacle.ts";
+import {
+  cacheDirectives,
+  type Header,
+  headerValue,
+  sharedHeaders,
+  storedHeaders,
+} from "../proxy_headers.ts";
+import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
+import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
+import { AnswerCheck, isStreamType } from "./answer_check.ts";
+
+/** The request for a model call. It is plain data, because it is sent between workers. */
+export interface CallRequest {
+  readonly key: string;
+  /** The keys of former versions that the answer replaces. */
+  readonly formerKeys: readonly string[];
+  readonly refreshes: boolean;
+  readonly model: string;
+  readonly apiName: string;
+  readonly isListed: boolean;
+  readonly choices: number;
+  readonly isStreamed: boolean;
+  /** Whether the model server may keep the answer, and the client has not agreed to share one. */
+  readonly needsOwnState: boolean;
+  readonly impliesDeparture: boolean;
+  readonly upstream: UpstreamRequest;
+}
+
+export interface CallHead {
+  readonly status: number;
+  readonly headers: Header[];
+  /** The Cache-Status parameters that say whether the answer is stored, as far as that is known. */
+  readonly storing: string;
+  /** The body's length, or null if it is still arriving. */
+  readonly lengthBytes: number | null;
+}
+
+/** The head of the response, or how the call has ended without one. */
+export type CallResult = CallHead | CallEnding;
+
+/** What is known of the upstream's answer from its headers on. */
+interface Received {
+  readonly head: AnswerHead;
+  readonly headers: Header[];
+  readonly check: AnswerCheck;
+  readonly isLive: boolean;
+  obstacle: string | null;
+}
+
+/** The estimated memory of the connection to the upstream and the call's objects. */
+const CALL_BYTES = 32_768;
+
+export class SharedAnswer implements CallOwner {
+  readonly call: Call;
+  readonly buffer: AnswerBuffer;
+  readonly charge: Charge;
+  readonly result = Promise.withResolvers<CallResult>();
+  /** Whether the answer says that the model server keeps it. Null if no answer says either. */
+  readonly isKept = Promise.withResolvers<boolean | null>();
+  isStopped = false;
+  readonly #parts: ProxyParts;
+  readonly #onEnded: () => void;
+  #body: Bytes;
+  #received: Received | null = null;
+  #hasSentHead = false;
+  #isTruncated = false;
+  #readersEver = 0;
+  /** The answer of another call that has finished first. */
+  #substitute = NO_BYTES;
+
+  /** Starts the call. Add the first reader at once. */
+  constructor(parts: ProxyParts, readonly request: CallRequest, body: Bytes, onEnded: () => void) {
+    this.#parts = parts;
+    this.#body = body;
+    this.#onEnded = onEnded;
+    this.charge = parts.budget.open();
+    this.charge.add(CALL_BYTES + body.length);
+    this.buffer = new AnswerBuffer(this.charge, () => this.#onReaderLeft());
+    this.call = new Call(parts, {
+      request: request.upstream,
+      model: request.model,
+      keys: [request.key],
+      replaces: request.refreshes,
+      skipsBusyKeys: false,
+      needsLease: true,
+      waitMsMax: request.isStreamed ? STREAM_WAIT_MS_MAX : Infinity,
+      bytesMax: CACHED_BYTES_MAX,
+    }, this);
+  }
+
+  get hasClients(): boolean {
+    return this.buffer.readerCount > 0;
+  }
+
+  get isCommitted(): boolean {
+    return this.#hasSentHead && this.buffer.lengthBytes > 0 && this.hasClients;
+  }
+
+  /** Without clients, a request that waits is probably a retry, and should get this answer. */
+  get showsProgress(): boolean {
+    return this.#hasSentHead && !this.request.isStreamed && this.hasClients;
+  }
+
+  addReader(): AnswerSource {
+    this.#readersEver++;
+    this.isStopped = false;
+    return this.buffer.addReader();
+  }
+
+  async lookUp(keys: readonly string[]): Promise<readonly string[]> {
+    const { upstream, needsOwnState } = this.request, memory = this.charge;
+    const [value] = await this.#parts.store.read(keys, {
+      memory,
+      bytesMax: Infinity,
+      isLookup: false,
+    });
+    const { maxAgeS } = cacheDirectives(upstream.headers);
+    const entry = typeof value === "object" ? decodeAnswer(value, maxAgeS, memory) : null;
+    if (entry === null || needsOwnState && entry.description.isKept) return keys;
+    this.#substitute = entry.body;
+    return [];
+  }
+
+  /** The clients would see nothing of another node's answer until its end. */
+  onAwaitedProgress(): boolean {
+    return false;
+  }
+
+  bodyFor(): Bytes {
+    return this.#body;
+  }
+
+  onHead(head: AnswerHead): void {
+    const { isListed, isStreamed, choices, apiName } = this.request;
+    const headers = sharedHeaders(head.headers), type = headerValue(headers, "content-type") ?? "";
+    const isStream = isStreamType(type), api = isListed && !isStream ? LISTED : apiNamed(apiName);
+    const check = new AnswerCheck(api, type, choices);
+    // Gemini may stream with the content type of plain JSON.
+    const isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
+    const obstacle = isStream && !check.hasEvents ? "stream" : storingObstacle(head);
+    this.#received = { head, headers, check, isLive, obstacle };
+    if (isLive) this.onSlow();
+  }
+
+  onData(piece: Uint8Array): void {
+    const { call, buffer } = this, received = this.#received!, { check } = received;
+    if (buffer.hasOverflowed) received.obstacle ??= "size";
+    if (check.hasEvents && call.isOpen) check.feed(piece);
+    if (check.hasFailed) call.relay();
+    // After an overflow, a reader that waited for this would hold up the buffer.
+    if (check.isKept !== null || buffer.hasOverflowed) this.isKept.resolve(check.isKept);
+    if (check.hasLastEvent && call.isOpen) call.holdBack();
+    else if (this.#hasSentHead || buffer.hasOverflowed) this.onSlow();
+  }
+
+  onSlow(): void {
+    if (!this.#hasSentHead) {
+      const { head, headers, obstacle } = this.#received!;
+      this.#sendHead(head.status, headers, obstacle === null ? "" : `; detail=${obstacle}`, null);
+    }
+    this.buffer.publish();
+  }
+
+  check(modelMs: number): CallEntries | string {
+    const { head, headers, check, isLive, obstacle } = this.#received!;
+    const { model, formerKeys } = this.request, { statistics, ttlMs } = this.#parts;
+    // Read this before the check flushes the last event, which may be truncated.
+    const wasMidway = check.hasEvents && check.isMidway;
+    const flaw = head.status !== 200 || this.buffer.hasOverflowed ? null : this.#findFlaw(check);
+    const description: AnswerDescription = {
+      storedAtMs: Date.now(),
+      tokens: check.tokens,
+      modelMs: Math.round(modelMs),
+      headers: storedHeaders(headers),
+      ...check.isKept && { isKept: true },
+    };
+    this.#isTruncated = head.isCloseDelimited && wasMidway && flaw === "incomplete";
+    if (head.status === 200 && flaw !== "stateful" && this.#readersEver > 1) {
+      statistics.saved(model, description, this.#readersEver - 1);
+    }
+    return obstacle ?? flaw ?? {
+      ttlMs,
+      formerKeys,
+      encode: (_, memory) =>
+        (isLive ? encodeStream : encodeEntry)({ description, body: this.buffer.bytes }, memory),
+    };
+  }
+
+  onEnding(ending: CallEnding): void {
+    const { buffer, call: { error, storing } } = this, received = this.#received;
+    this.#onEnded();
+    this.isKept.resolve(received?.check.isKept ?? null);
+    if (ending === "stored" || ending === "unstored" || ending === "storeSlow") {
+      this.#sendHead(received!.head.status, received!.headers, storing, buffer.lengthBytes);
+      buffer.finish(this.#isTruncated ? "cut" : "end");
+    } else if (ending === "found" && this.#hasSentHead) {
+      buffer.replace(this.#substitute);
+      buffer.finish("end");
+    } else if (error !== null && !this.#hasSentHead) {
+      buffer.replace(error.body);
+      this.#sendHead(error.status, error.headers, `; detail=${error.detail}`, buffer.lengthBytes);
+      buffer.finish("end");
+    } else {
+      if (!this.#hasSentHead) this.result.resolve(ending);
+      buffer.finish("cut");
+    }
+    this.charge.add(-CALL_BYTES - this.#body.length);
+    this.#body = NO_BYTES;
+    if (!this.hasClients) this.charge.release();
+  }
+
+  #onReaderLeft(): void {
+    const received = this.#received;
+    if (this.call.state === "ended") {
+      if (!this.hasClients) this.charge.release();
+      return;
+    }
+    if (received?.isLive && !this.hasClients) {
+      const { hasEvents, eventCount, isMidway } = received.check;
+      this.isStopped = hasEvents ? eventCount > 0 && isMidway : this.buffer.lengthBytes > 0;
+    }
+    this.call.noteDeparture();
+  }
+
+  /** Returns why the content of the answer must not be stored, or null. */
+  #findFlaw(check: AnswerCheck): string | null {
+    const isComplete = check.hasEvents
+      ? check.isStreamComplete()
+      : check.isBodyComplete(this.buffer.bytes);
+    if (check.unknownReason !== null) {
+      this.#parts.log.warnOnce(
+        `the proxy does not store answers that end with the reason ${check.unknownReason}, ` +
+          "because they are not known to be complete",
+      );
+    }
+    if (!isComplete) return "incomplete";
+    return check.isKept && this.request.needsOwnState ? "stateful" : null;
+  }
+
+  #sendHead(status: number, headers: Header[], storing: string, lengthBytes: number | null): void {
+    if (!this.#hasSentHead) this.result.resolve({ status, headers, storing, lengthBytes });
+    this.#hasSentHead = true;
+  }
+}

@@ -1,0 +1,174 @@
+// One model call of a batch: sends missing inputs, and splits the answer into their outputs.
+import { runPaced } from "../../runtime/pacing.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
+import type { AnswerSource } from "../answer_source.ts";
+import type { Bytes } from "../body_source.ts";
+import type { Charge } from "../buffer_budget.ts";
+import { encodeEntry } from "../cache_entry.ts";
+import { AnswerBuffer } from "../calls/answer_buffer.ts";
+import { Call } from "../calls/call.ts";
+import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
+import { storingObstacle } from "../calls/storing_obstacle.ts";
+import { ProxyError } from "../proxy_error.ts";
+import { type Header, headerValue, sharedHeaders } from "../proxy_headers.ts";
+import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
+import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import { STEP_MS } from "../request_pacer.ts";
+import type { AnswerHead } from "../upstream/upstream.ts";
+import { splitAnswer } from "./batch_answer.ts";
+import type { BatchOutputs, Slot } from "./batch_outputs.ts";
+import { partialBody } from "./batch_request.ts";
+import type { Envelope } from "./envelope.ts";
+import { entriesOf, type Output } from "./output_entries.ts";
+
+/**
+ * Which inputs a call sends: the missing ones that no other call has, all that are still missing
+ * after waiting for those, the client's own request, or all distinct ones to replace their entries.
+ */
+export type BatchMode = "vacant" | "missing" | "original" | "replacing";
+
+/** The model's answer to a call. */
+export interface BatchAnswer extends ProxyAnswer {
+  /** Null if the answer could not be split. Only then is the body valid. */
+  readonly envelope: Envelope | null;
+  /** The parameter of Cache-Status that says whether the outputs are stored. */
+  readonly storing: string;
+  readonly sentCount: number;
+}
+
+export class BatchCall implements CallOwner {
+  readonly buffer: AnswerBuffer;
+  readonly charge: Charge;
+  /** Resolves to null if other calls have computed the inputs. */
+  readonly result = Promise.withResolvers<BatchAnswer | null>();
+  readonly isCommitted = false;
+  readonly isStopped = false;
+  showsProgress = false;
+  readonly #call: Call;
+  readonly #bytesMax: number;
+  #sent: readonly Slot[] = [];
+  #head: AnswerHead | null = null;
+  #envelope: Envelope | null = null;
+  /** Relays an answer that is too long for the buffer. */
+  #reader: AnswerSource | null = null;
+
+  /** `onProgress` gets the headers of a slow answer, or null for that of an awaited call. */
+  constructor(
+    readonly parts: ProxyParts,
+    readonly request: CacheableRequest,
+    readonly outputs: BatchOutputs,
+    readonly mode: BatchMode,
+    readonly onProgress: (headers: Header[] | null) => void,
+  ) {
+    const onLeft = request.client.onLeft = shortLived(() => this.#call.noteDeparture());
+    this.charge = request.charge;
+    this.buffer = new AnswerBuffer(this.charge, onLeft);
+    this.#bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, parts.budget.bytesMax);
+    this.#call = new Call(parts, {
+      request: request.upstream,
+      model: request.model,
+      keys: outputs.missing().map(({ key }) => key),
+      replaces: mode === "replacing",
+      skipsBusyKeys: mode === "vacant",
+      needsLease: false,
+      waitMsMax: mode === "original" ? 0 : Infinity,
+      bytesMax: this.#bytesMax,
+    }, this);
+    if (request.impliesDeparture || request.client.hasLeft) onLeft();
+  }
+
+  get hasClients(): boolean {
+    return this.#reader === null ? !this.request.client.hasLeft : this.buffer.readerCount > 0;
+  }
+
+  async lookUp(keys: readonly string[]): Promise<readonly string[]> {
+    const { outputs } = this, slots = keys.map((key) => outputs.slotOf(key));
+    if (this.mode !== "original") await outputs.read(slots, false);
+    this.parts.budget.endTurn(this.charge);
+    return outputs.missing(slots).map(({ key }) => key);
+  }
+
+  onAwaitedProgress(): boolean {
+    this.onProgress(null);
+    return true;
+  }
+
+  bodyFor(keys: readonly string[]): Bytes {
+    const { outputs, request } = this;
+    // An answer that cannot be buffered is of use only if it answers the client's own request.
+    const isOriginal = this.mode === "original" || keys.length === outputs.ordered.length ||
+      outputs.answerBytes(keys.length) > this.#bytesMax;
+    this.#sent = isOriginal
+      ? outputs.ordered
+      : keys.map((key) => outputs.slotOf(key)).sort((a, b) => a.position - b.position);
+    this.parts.statistics.add(request.model, "sentInputs", this.#sent.length);
+    if (isOriginal) return request.body;
+    const body = partialBody(request, this.#sent.map(({ position }) => position));
+    this.charge.add(body.length);
+    return body;
+  }
+
+  onHead(head: AnswerHead): void {
+    const { outputs, buffer: { expectedBytes } } = this;
+    this.#head = { ...head, headers: sharedHeaders(head.headers) };
+    if (expectedBytes > this.#bytesMax) return;
+    // One turn covers the dropped outputs too, or batches would hold memory while they wait for more.
+    const bytes = (expectedBytes || outputs.answerBytes(this.#sent.length)) + outputs.droppedBytes;
+    const turn = this.charge.reserve(Math.min(bytes, this.#bytesMax), true);
+    if (turn instanceof Promise) this.#call.pauseFor(turn);
+  }
+
+  onData(): void {
+    if (this.buffer.hasOverflowed) {
+      if (this.#reader === null) {
+        this.#reader = this.buffer.addReader();
+        this.#resolve(this.#reader, `; detail=${storingObstacle(this.#head!) ?? "size"}`);
+      }
+      this.buffer.publish();
+    } else if (this.showsProgress) this.onProgress(this.#head!.headers);
+  }
+
+  onSlow(): void {
+    const head = this.#head!, type = headerValue(head.headers, "content-type") ?? "json";
+    this.showsProgress = this.#call.isOpen && /json|^text/i.test(type) &&
+      storingObstacle(head) !== "encoding";
+    if (this.showsProgress) this.onProgress(head.headers);
+  }
+
+  async check(modelMs: number): Promise<CallEntries | string> {
+    const { request, outputs, buffer, parts: { pacer, ttlMs } } = this, sent = this.#sent;
+    const obstacle = storingObstacle(this.#head!);
+    if (outputs.droppedBytes === 0) this.charge.endReserve();
+    if (buffer.hasOverflowed || obstacle === "status") return obstacle ?? "size";
+    await pacer.wait();
+    const pace = { sliceMs: STEP_MS, pause: () => pacer.wait() };
+    const split = await runPaced(splitAnswer(request.api, buffer.bytes, sent.length), pace);
+    if (!split) return obstacle ?? "incomplete";
+    const inputs = sent.map(({ position }) => request.inputs![position]);
+    // The batch may replace its outputs while a slow store still reads these.
+    const byPosition = new Array<Output>(outputs.ordered.length);
+    entriesOf(split, inputs, request, modelMs).forEach((entry, i) => {
+      byPosition[sent[i].position] = sent[i].output = entry;
+      sent[i].isComputed = true;
+    });
+    this.#envelope = split.envelope;
+    return obstacle ?? {
+      ttlMs,
+      formerKeys: this.mode === "replacing" ? (await outputs.formerKeys(outputs.slots)).flat() : [],
+      encode: (key, memory) => encodeEntry(byPosition[outputs.slotOf(key).position], memory),
+    };
+  }
+
+  onEnding(ending: CallEnding): void {
+    const isAnswered = ending === "stored" || ending === "unstored" || ending === "storeSlow";
+    if (this.#reader !== null) this.buffer.finish(isAnswered ? "end" : "cut");
+    else if (isAnswered) this.#resolve([this.buffer.bytes], this.#call.storing);
+    else if (ending === "found") this.result.resolve(null);
+    else this.result.reject(this.#call.error ?? ProxyError.departed());
+  }
+
+  #resolve(body: ProxyAnswer["body"], storing: string): void {
+    const { status, headers } = this.#head!, sentCount = this.#sent.length;
+    this.result.resolve({ status, headers, body, storing, sentCount, envelope: this.#envelope });
+  }
+}

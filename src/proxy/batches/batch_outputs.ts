@@ -1,0 +1,144 @@
+// The keys of a batch's inputs, and the outputs that have been found or computed for them.
+import { spanAt } from "../apis/request_kind.ts";
+import { decodeOutput } from "../cache_entry.ts";
+import type { Span } from "../json_spans.ts";
+import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
+import { estimateOutputBytes, type Output } from "./output_entries.ts";
+
+/** A distinct input. */
+export interface Slot {
+  readonly key: string;
+  /** The position of the first input with this key. */
+  readonly position: number;
+  output: Output | null;
+  /** Whether this batch has computed the output. */
+  isComputed: boolean;
+}
+
+/** The keys that are hashed, or values that are decoded, before other clients get a turn. */
+const KEYS_PER_STEP = 512;
+/** A read takes this much memory at once. For more it waits for its turn. */
+const UNRESERVED_BYTES_MAX = 2 ** 20;
+/** Allows for outputs of unequal size, and for the overhead of buffering an answer. */
+const ANSWER_MARGIN = 1.1;
+/** Cached outputs that take more of the budget are not held during a call, but read again. */
+const HELD_FRACTION_MAX = 1 / 16;
+
+export class BatchOutputs {
+  /** The slot of each input, in the request's order. */
+  readonly ordered: Slot[] = [];
+  readonly slots: Slot[] = [];
+  /** The key under which the last cached output was found. */
+  hitKey: string | null = null;
+  /** The memory of the cached outputs that `dropCached()` has freed. */
+  droppedBytes = 0;
+  readonly #parts: ProxyParts;
+  readonly #request: CacheableRequest;
+  readonly #list: Span;
+  readonly #byKey = new Map<string, Slot>();
+
+  constructor(parts: ProxyParts, request: CacheableRequest) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#list = spanAt(request, request.api.list!.inputs)!;
+  }
+
+  /** Creates the slots. */
+  async hash(): Promise<void> {
+    const request = this.#request;
+    const keyOf = this.#parts.keys.ofInputs(request, this.#list, request.api.list!.outputs);
+    await this.#inSteps(request.inputs!, (input, position) => {
+      const key = keyOf(input), fresh: Slot = { key, position, output: null, isComputed: false };
+      const slot = this.#byKey.getOrInsert(key, fresh);
+      if (slot === fresh) this.slots.push(slot);
+      this.ordered.push(slot);
+    });
+  }
+
+  slotOf(key: string): Slot {
+    return this.#byKey.get(key)!;
+  }
+
+  missing(among: readonly Slot[] = this.slots): Slot[] {
+    return among.filter(({ output }) => output === null);
+  }
+
+  /** Estimates the memory for the outputs of `count` inputs. */
+  answerBytes(count: number): number {
+    const known = this.slots.find(({ output }) => output !== null)?.output;
+    return count * (known?.body.length ?? estimateOutputBytes(this.#request)) * ANSWER_MARGIN;
+  }
+
+  /** Fills slots from the store. Returns what has kept it from reading them, or null. */
+  async read(slots: readonly Slot[], isLookup: boolean): Promise<"store" | "memory" | null> {
+    let refusal = await this.#read(slots, slots.map(({ key }) => key), isLookup);
+    const absent = this.missing(slots);
+    if (refusal !== null || absent.length === 0) return refusal;
+    for (const keys of await this.formerKeys(absent)) {
+      if (await this.#read(absent, keys, false) === "memory") refusal = "memory";
+    }
+    return refusal;
+  }
+
+  /** Returns the slots' keys in each former version, newest first. */
+  async formerKeys(slots: readonly Slot[]): Promise<string[][]> {
+    const inputs = this.#request.inputs!, versions: string[][] = [];
+    for (const keyOf of this.#parts.keys.formerOfInputs(this.#request, this.#list)) {
+      const keys: string[] = [];
+      await this.#inSteps(slots, ({ position }) => keys.push(keyOf(inputs[position])));
+      versions.push(keys);
+    }
+    return versions;
+  }
+
+  /** Frees the bodies of the cached outputs if they are large. Returns their slots. */
+  dropCached(): Slot[] {
+    const { charge } = this.#request, { allocatedBytes } = charge;
+    if (allocatedBytes <= this.#parts.budget.shareBytes * HELD_FRACTION_MAX) return [];
+    this.droppedBytes = allocatedBytes;
+    charge.freeBlocks();
+    return this.slots.filter(({ output }) => output !== null);
+  }
+
+  /** Reads dropped outputs. Those that have been removed meanwhile are then missing. */
+  async readAgain(dropped: readonly Slot[]): Promise<"store" | "memory" | null> {
+    this.droppedBytes = 0;
+    for (const slot of dropped) if (!slot.isComputed) slot.output = null;
+    return await this.read(this.missing(dropped), false);
+  }
+
+  async #read(
+    slots: readonly Slot[],
+    keys: readonly string[],
+    isLookup: boolean,
+    grantedBytes = 0,
+  ): Promise<"store" | "memory" | null> {
+    if (keys.length === 0) return null;
+    const { charge, directives: { maxAgeS } } = this.#request, { store, budget } = this.#parts;
+    const bytesMax = grantedBytes || (charge.isExhausted ? 0 : UNRESERVED_BYTES_MAX);
+    const values = await store.read(keys, { memory: charge, bytesMax, isLookup });
+    const left: number[] = [];
+    let leftBytes = 0;
+    await this.#inSteps(values, (value, i) => {
+      if (value === null || value === "failed" || slots[i].output !== null) return;
+      if (typeof value === "number") {
+        left.push(i);
+        leftBytes += value;
+      } else if ((slots[i].output = decodeOutput(value, maxAgeS)) !== null) this.hitKey = keys[i];
+    });
+    if (left.length === 0) return values.every((value) => value === "failed") ? "store" : null;
+    const neededBytes = Math.min(leftBytes, budget.bytesMax) - charge.reservedBytes;
+    if (grantedBytes > 0 || neededBytes > 0 && !await charge.reserve(neededBytes, true)) {
+      return "memory";
+    }
+    const leftSlots = left.map((i) => slots[i]), leftKeys = left.map((i) => keys[i]);
+    return await this.#read(leftSlots, leftKeys, false, budget.bytesMax);
+  }
+
+  async #inSteps<Each>(all: readonly Each[], use: (each: Each, i: number) => void): Promise<void> {
+    for (let i = 0; i < all.length; i++) {
+      if (i > 0 && i % KEYS_PER_STEP === 0) await this.#parts.pacer.wait();
+      use(all[i], i);
+    }
+  }
+}
