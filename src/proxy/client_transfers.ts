@@ -1,5 +1,6 @@
 // Receives request bodies and sends response bodies, and ends those whose client has stalled.
-import { CONNECTION_SWEEP_MS, HTTP_BODY_BYTES_START, HTTP_STALL_MS_MAX } from "../limits.ts";
+import { HTTP_BODY_BYTES_START, HTTP_STALL_MS_MAX } from "../limits.ts";
+import { IdMap } from "../runtime/id_map.ts";
 import { wholeBytes } from "../runtime/request_parts.ts";
 import { quickResponse } from "../runtime/response_parts.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
@@ -19,6 +20,7 @@ import { BLOCK_BYTES, type BufferBudget, type Charge, freePiece } from "./buffer
 import { ProxyError } from "./proxy_error.ts";
 import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "./proxy_limits.ts";
 import type { ProxyAnswer } from "./proxy_parts.ts";
+import { type Sweep, SWEEP_MS, type Swept } from "./sweep.ts";
 
 interface Transfer {
   /**
@@ -29,17 +31,19 @@ interface Transfer {
   end(): void;
 }
 
-const IDLE_SWEEPS_MAX = HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS;
+const IDLE_SWEEPS_MAX = HTTP_STALL_MS_MAX / SWEEP_MS;
 /** A longer body does not wait for buffers, because sending it takes several uncounted copies. */
 const QUEUED_BODY_BYTES_MAX = 4 * 2 ** 20;
 const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
 
-export class ClientTransfers {
+export class ClientTransfers implements Swept {
+  sweepIndex = -1;
   readonly #counters: Float64Array;
   readonly #budget: BufferBudget;
-  readonly #open = new Set<Transfer>();
+  readonly #open = new IdMap<Transfer>();
+  #lastId = 0;
 
-  constructor(counters: Float64Array, budget: BufferBudget) {
+  constructor(counters: Float64Array, budget: BufferBudget, readonly sweep: Sweep) {
     this.#budget = budget;
     this.#counters = counters;
   }
@@ -120,7 +124,7 @@ export class ClientTransfers {
     const handed: Bytes[] = [];
     const close = (): boolean => {
       noteRuntimeWork();
-      if (!this.#open.delete(transfer)) return false;
+      if (!this.#open.delete(id)) return false;
       source.close();
       onEnd();
       return true;
@@ -132,14 +136,14 @@ export class ClientTransfers {
     const deliver = (piece: Piece) => {
       if (piece === "cut") return transfer.end();
       if (piece === "end") return void (close() && controller.close());
-      if (!this.#open.has(transfer)) return;
+      if (!this.#open.has(id)) return;
       transfer.idleSweeps = 0;
       this.#counters[COUNTER.bytesOut] += piece.length;
       handed.push(piece);
       controller.enqueue(piece);
       noteRuntimeWork();
     };
-    this.#open.add(transfer);
+    const id = this.#add(transfer);
     return new ReadableStream<Bytes>({
       start: (started) => void (controller = started),
       pull: () => {
@@ -153,8 +157,8 @@ export class ClientTransfers {
     }, { highWaterMark: 0 });
   }
 
-  /** Call every CONNECTION_SWEEP_MS. */
-  sweep(): void {
+  onSweep(): void {
+    if (this.#open.size === 0) this.sweep.delete(this);
     for (const transfer of this.#open) {
       if (transfer.idleSweeps >= 0 && ++transfer.idleSweeps > IDLE_SWEEPS_MAX) transfer.end();
     }
@@ -164,12 +168,18 @@ export class ClientTransfers {
     for (const transfer of this.#open) transfer.end();
   }
 
+  #add(transfer: Transfer): number {
+    this.#open.set(++this.#lastId, transfer);
+    this.sweep.add(this);
+    return this.#lastId;
+  }
+
   #awaitClient<Value>(pending: Promise<Value>): Promise<Value> {
     const { promise, resolve, reject } = Promise.withResolvers<Value>();
     const end = () => reject(new ProxyError("uploadTimeout", "the request body is incomplete"));
     const transfer: Transfer = { idleSweeps: 0, end };
-    this.#open.add(transfer);
+    const id = this.#add(transfer);
     pending.then(resolve, end);
-    return awaitInRuntime(promise).finally(() => this.#open.delete(transfer));
+    return awaitInRuntime(promise).finally(() => this.#open.delete(id));
   }
 }

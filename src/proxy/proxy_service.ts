@@ -134,7 +134,7 @@ export class ProxyService implements HttpHandler {
       logError,
     };
     this.#guard = new ProxyGuard(config, settings, wrongPassword);
-    this.#transfers = new ClientTransfers(metrics.counters, this.#parts.budget);
+    this.#transfers = new ClientTransfers(metrics.counters, budget, sweep);
     this.#sockets = new ClientSockets(config.proxyPort!);
     this.#requests = new ProxyRequests(shared.requests);
     const homes = new CallHomes(allMetrics.memory.callHomes, workerIndex);
@@ -196,7 +196,6 @@ export class ProxyService implements HttpHandler {
     // The value at startup has had its warning.
     const doubt = names === config.proxyIgnoredHeaders.join(" ") ? null : credentialsDoubt(names);
     if (doubt !== null) this.#parts.log.warnOnce(`proxy-ignore-header ${doubt}`);
-    this.#transfers.sweep();
     this.#parts.budget.trim();
   }
 

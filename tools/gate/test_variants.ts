@@ -77,6 +77,11 @@ export function testVariants(otherBackends: readonly string[]): Variant[] {
     { name: "arm64 barriers", env: { MAYFLY_TEST_PLATFORM: platform }, paths: BARRIER_TESTS },
     { name: "remote parts", env: { MAYFLY_TEST_REMOTE_PARTS: "yes" }, paths: REMOTE_PART_TESTS },
     {
+      name: "more runs",
+      env: { MAYFLY_PROXY_RUNS: "400" },
+      paths: testsIn("unit", ["proxy/call_simulation"]),
+    },
+    {
       name: "more batches",
       env: { MAYFLY_PROXY_BATCHES: "1000" },
       paths: testsIn("e2e", ["proxy/embeddings"]),

@@ -1,10 +1,11 @@
 // The cases of model calls that hang or are slow, for one server or for two nodes of a cluster.
+// They check the real store and sockets; call_test.ts has all cases on a simulated clock.
 // Each case has its own prompt, so that all can wait at the same time.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ABANDONED_AFTER_MS, ABANDONED_CALLS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { ABANDONED_AFTER_MS } from "../../../src/proxy/proxy_limits.ts";
 import { until } from "../polling.ts";
-import { EVENT_HEADERS, type MockModel, type ModelCall } from "./mock_model.ts";
+import type { MockModel, ModelCall } from "./mock_model.ts";
 import { embeddingAnswer, wholeAnswer } from "./model_answers.ts";
 import { CHAT, chat, EMBEDDINGS, type ProxyClient, received } from "./proxy_client.ts";
 
@@ -98,51 +99,6 @@ export async function checkHungCalls(model: MockModel, a: ProxyClient, b = a): P
       assert.deepEqual(await a.command("KEYS", `proxy:${it.prompt}:*`), []);
     },
 
-    async "only the oldest abandoned calls continue"(it) {
-      for (let i = 0; i <= ABANDONED_CALLS_MAX; i++) await it.giveUp(i % 2 ? a : b, () => it.call(i));
-      await it.calls[ABANDONED_CALLS_MAX].closed;
-      await model.answer(it.calls[0]);
-      await Promise.all(it.calls.map(({ closed }) => closed));
-      await until("a hit", () => a.command("KEYS", `proxy:${it.prompt}:*`), (it) => `${it}` !== "");
-    },
-
-    async "a stream that hangs after its headers or midway captures no retry"(it) {
-      if (it.kind !== "stream") return;
-      const patient = it.ask(a), { response } = await it.call(0);
-      response.writeHead(200, EVENT_HEADERS).flushHeaders();
-      await sleep(2 * ABANDONED_AFTER_MS);
-      await it.giveUp(a, async () => {
-        (await it.call(1)).response.writeHead(200, EVENT_HEADERS).write(":\n\n");
-      });
-      const retry = it.ask(a);
-      await model.answer(await it.call(2));
-      assert.match((await retry).text, /^data: .*\[DONE\]/s);
-      assert.equal((await patient).text, (await retry).text);
-    },
-
-    async "no request joins a stream that has stalled midway"(it) {
-      if (it.kind !== "stream") return;
-      const first = it.ask(a), { response } = await it.call(0);
-      response.writeHead(200, EVENT_HEADERS).write(":\n\n");
-      await sleep(2 * ABANDONED_AFTER_MS);
-      const second = it.ask(a);
-      await model.answer(await it.call(1));
-      response.end();
-      assert.deepEqual([(await first).text, (await second).text.slice(0, 5)], [":\n\n", "data:"]);
-    },
-
-    async "no request waits for a JSON answer that has stalled midway"(it) {
-      if (it.kind === "stream") return;
-      const first = it.ask(a), { response } = await it.call(0);
-      response.writeHead(200, JSON_HEADERS).write("{");
-      await sleep(2 * ABANDONED_AFTER_MS);
-      const second = it.ask(b);
-      await model.answer(await it.call(1));
-      assert.match((await second).cache, /^fwd=miss(; stored)?$/);
-      response.destroy();
-      await first;
-    },
-
     async "a second request sees the progress of a slow JSON answer"(it) {
       if (it.kind === "stream") return;
       const finish = it.drip(), first = await it.open(a), second = await it.open(b);
@@ -151,39 +107,13 @@ export async function checkHungCalls(model: MockModel, a: ProxyClient, b = a): P
         assert.match(new TextDecoder().decode((await reader.read()).value), /^\s+$/);
       }
       reader.releaseLock();
+      assert.deepEqual(await a.command("KEYS", `proxy:${it.prompt}:*`), []);
       finish();
       const [one, two] = await Promise.all(
         [first, second].map(async (each) => JSON.parse((await received(each)).text)),
       );
       assert.deepEqual(two.data ?? two, one.data ?? one);
       assert.equal(it.calls.length, it.kind === "whole" && a !== b ? 2 : 1);
-      assert.deepEqual(await a.command("KEYS", `proxy:${it.prompt}:*:progress`), []);
-    },
-
-    async "retries join a batch that is sending"(it) {
-      if (it.kind !== "embeddings") return;
-      const finish = it.drip(), patient = await it.open(a);
-      await it.giveUp(b);
-      const retry = await it.open(b);
-      finish();
-      assert.deepEqual((await retry.json()).data, (await patient.json()).data);
-      assert.equal(it.calls.length, 1);
-    },
-
-    async "a retry joins a stream that is sending"(it) {
-      if (it.kind !== "stream") return;
-      let sending: ReturnType<typeof setInterval> | undefined;
-      await it.giveUp(a, async () => {
-        const { response } = await it.call(0);
-        response.writeHead(200, EVENT_HEADERS);
-        sending = setInterval(() => response.write(":\n\n"), 50);
-      });
-      const request = chat("a", { model: it.prompt, stream: true });
-      const { headers, body } = await a.open(CHAT, request);
-      clearInterval(sending);
-      it.calls[0].response.end();
-      await new Response(body).bytes();
-      assert.match(headers.get("cache-status")!, /^mayfly; fwd=miss; collapsed(?:; key=|$)/);
     },
   };
   const kinds: Kind[] = ["whole", "stream", "embeddings"];

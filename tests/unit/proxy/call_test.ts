@@ -1,5 +1,6 @@
 // Model calls that hang, stall, lose their clients or meet a slow store, on a simulated clock.
 import assert from "node:assert/strict";
+import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
 import {
   ABANDONED_AFTER_MS,
   ABANDONED_CALLS_MAX,
@@ -214,6 +215,13 @@ test("a client that reads nothing pauses an answer that passes through", STREAM,
   assert.ok(it.calls[0].sent.length < 1e6);
   await it.finish();
   assert.ok(client.text === it.calls[0].text);
+});
+
+test("a client that reads nothing for long is cut", STREAM, async (it) => {
+  const stalled = await it.first(), other = await it.again();
+  stalled.busy = it.clock.sleep(HTTP_STALL_MS_MAX + 100);
+  await it.answer(0, HTTP_STALL_MS_MAX + 100);
+  assert.deepEqual([stalled.ending, other.ending], ["cut", "end"]);
 });
 
 test("a batch of any size costs the same store operations", BATCH, async (it) => {
