@@ -178,7 +178,7 @@ export interface Session {
   tracking: SessionTracking | null;
   /** Whether its replies are lines of JSON, exactly one per command. */
   readonly speaksJson: boolean;
-  /** True for commands that another node forwards, which may have keys in several slots. */
+  /** True if another node or the proxy has routed the commands. Their keys may span slots. */
   readonly isNode?: boolean;
   /** True if the session lasts for only one request, as with HTTP. */
   readonly isOneRequest?: boolean;
@@ -186,10 +186,7 @@ export interface Session {
   holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */
   readonly isLoader?: boolean;
-  /**
-   * True while the model proxy uses leases. The session's commands then run only on a primary, and
-   * are forwarded if necessary.
-   */
+  /** True while no replica may answer the model proxy. */
   readonly needsPrimary?: boolean;
   /** The running operation, in a session of the model proxy. No command can set it. */
   readonly proxyVerb?: ProxyVerb;

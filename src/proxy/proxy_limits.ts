@@ -1,4 +1,5 @@
 // The limits of the model proxy. docs/proxy.md lists the limits that users can run into.
+export { PROXY_LEASE_MS as LEASE_MS, PROXY_PROGRESS_MS as PROGRESS_MS } from "../limits.ts";
 
 /** A longer request or decoded answer passes through uncached. */
 export const CACHED_BYTES_MAX = 32 * 2 ** 20;
@@ -41,8 +42,6 @@ export const DEPARTURE_POLL_MS = 100;
 export const ABANDONED_CALLS_MAX = 3;
 /** How long an answer is held back for its end, and then for the store. */
 export const HOLD_MS = 250;
-/** How often a slow answer's progress is passed to the requests that wait for its leases. */
-export const PROGRESS_MS = 500;
 /** How long a streamed request waits for another node's call before it makes its own. */
 export const STREAM_WAIT_MS_MAX = 1000;
 
@@ -51,10 +50,5 @@ export const STREAM_WAIT_MS_MAX = 1000;
  * failed.
  */
 export const STORE_WAIT_MS_MAX = 2000;
-/** The duration of the proxy's leases, and the interval at which their holder renews them. */
-export const LEASE_MS = 10_000;
+/** How often a lease's holder renews it. */
 export const LEASE_RENEWAL_MS = 3000;
-/**
- * The wait of one blocking GETLEASE, which is repeated for as long as the lease's holder renews it.
- */
-export const LEASE_WAIT_MS = 1000;

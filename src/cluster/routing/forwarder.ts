@@ -148,7 +148,6 @@ export class Forwarder implements ShardGroups {
 
   #mayForward({ session }: CommandContext, command: Command): boolean {
     if (!this.isEnabled || session.isNode === true || session.tracking !== null) return false;
-    if (session.needsPrimary === true) return true;
     if (command.has("blocking") || command.has("no_forward")) return false;
     // The other node checks permissions only within scripts.
     return session.permissions === null || command.needsLua || !command.has("undeclared_keys");

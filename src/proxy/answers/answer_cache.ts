@@ -45,7 +45,7 @@ export class AnswerCache {
       if (typeof found === "object") return found;
       formerKeys ??= keys.formerOfAnswer(request);
       for (const former of formerKeys) {
-        if (found === "absent") found = await this.#lookUp(request, former, false);
+        if (found === "absent") found = await this.#lookUp(request, former, false, lookups === 0);
       }
       if (found !== "absent" && found !== "outdated") return found;
       if (directives.onlyIfCached) return "miss";
@@ -84,11 +84,12 @@ export class AnswerCache {
     request: CacheableRequest,
     key: string,
     isLookup: boolean,
+    allowsReplica = isLookup,
   ): Promise<ProxyAnswer | BypassReason | "absent" | "outdated"> {
     const { store, statistics, budget } = this.#parts, { charge, directives } = request;
     // Short hits are served even without free buffers, because they hold none while the client reads.
     const bytesMax = budget.isSpent ? BLOCK_BYTES : Infinity;
-    const [value] = await store.read([key], { memory: charge, bytesMax, isLookup });
+    const [value] = await store.read([key], { memory: charge, bytesMax, isLookup, allowsReplica });
     if (typeof value !== "object") return value === "failed" ? "store" : "memory";
     const entry = decodeAnswer(value, directives.maxAgeS, charge);
     if (entry === null) return isOutdated(value, directives.maxAgeS) ? "outdated" : "absent";

@@ -75,7 +75,7 @@ export class BatchOutputs {
     const absent = this.missing(slots);
     if (refusal !== null || absent.length === 0) return refusal;
     for (const keys of await this.formerKeys(absent)) {
-      if (await this.#read(absent, keys, false) === "memory") refusal = "memory";
+      if (await this.#read(absent, keys, false, isLookup) === "memory") refusal = "memory";
     }
     return refusal;
   }
@@ -111,12 +111,13 @@ export class BatchOutputs {
     slots: readonly Slot[],
     keys: readonly string[],
     isLookup: boolean,
+    allowsReplica = isLookup,
     grantedBytes = 0,
   ): Promise<"store" | "memory" | null> {
     if (keys.length === 0) return null;
     const { charge, directives: { maxAgeS } } = this.#request, { store, budget } = this.#parts;
     const bytesMax = grantedBytes || (charge.isExhausted ? 0 : UNRESERVED_BYTES_MAX);
-    const values = await store.read(keys, { memory: charge, bytesMax, isLookup });
+    const values = await store.read(keys, { memory: charge, bytesMax, isLookup, allowsReplica });
     const left: number[] = [];
     let leftBytes = 0;
     await this.#inSteps(values, (value, i) => {
@@ -132,7 +133,7 @@ export class BatchOutputs {
       return "memory";
     }
     const leftSlots = left.map((i) => slots[i]), leftKeys = left.map((i) => keys[i]);
-    return await this.#read(leftSlots, leftKeys, false, budget.bytesMax);
+    return await this.#read(leftSlots, leftKeys, false, allowsReplica, budget.bytesMax);
   }
 
   async #inSteps<Each>(all: readonly Each[], use: (each: Each, i: number) => void): Promise<void> {
