@@ -4,6 +4,7 @@
 // simply follow each other.
 import { either } from "./flag_shapes.ts";
 import { spellingKey } from "./flag_spelling.ts";
+import { encodedPrefix } from "./model_prefix.ts";
 import { PREFIX_CHARACTERS_MAX, PREFIX_PATTERN, PrefixTable } from "./prefix_table.ts";
 import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
 import { parseTimeMs } from "./value_kinds.ts";
@@ -36,7 +37,8 @@ export const CACHE_RULES_BYTES_MAX = 262_144;
 
 const SWITCH = either(["yes", "no"], "yes");
 const PREFIX = new RegExp(`^${PREFIX_PATTERN}$`);
-const MODEL_PREFIX = /^proxy:(?:[\w.!~'()-]|%[\dA-F]{2})*:?$/;
+/** The option `sampled` is looked up before a key has its hash. */
+const MODEL_PREFIX = /^proxy:[^:]*:?$/;
 const TIME_OPTIONS = new Map(
   [
     ["coalesce", { field: "coalesceMs", longest: "1h" }],
@@ -158,9 +160,12 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
     if (problem !== null) return problem;
   }
   if (rule.isPooled && rule.coalesceMs === 0) return "pooled=yes needs coalesce";
-  if (rule.cachesSampled !== null && !"proxy:".startsWith(prefix) && !MODEL_PREFIX.test(prefix)) {
-    const model = encodeURIComponent(prefix.replace(/^proxy:|:$/g, "").toWellFormed());
-    return `sampled needs proxy: and a percent-encoded model name, such as proxy:${model}*`;
+  const isOfModels = "proxy:".startsWith(prefix) ||
+    MODEL_PREFIX.test(encodedPrefix(prefix) ?? prefix);
+  if (rule.cachesSampled !== null && !isOfModels) {
+    return `sampled needs proxy: and a model name, such as proxy:${
+      prefix.replace(/^proxy:|:$/g, "")
+    }:*`;
   }
   const isNeverStale = rule.maxAgeMs > 0 && rule.softTtlMs >= rule.maxAgeMs;
   return isNeverStale ? "soft-ttl must be shorter than max-age" : rule;

@@ -1,4 +1,5 @@
 // Finds the rule with the longest prefix of a key. `--ttl-rule` and `--cache-rule` share it.
+import { encodedPrefix } from "./model_prefix.ts";
 
 export const PREFIX_CHARACTERS_MAX = 256;
 /** A prefix as users write it: literal text without glob characters, followed by `*`. */
@@ -22,6 +23,11 @@ export class PrefixTable<Rule extends { readonly prefix: string }> {
     this.isEmpty = rules.length === 0;
     this.#fallback = rules.find(({ prefix }) => prefix === "") ?? null;
     const entries = rules.map((rule) => ({ bytes: encoder.encode(rule.prefix), rule }));
+    // If a model has a rule in each spelling, the stable sort prefers the stored spelling.
+    for (const rule of rules) {
+      const encoded = encodedPrefix(rule.prefix);
+      if (encoded !== null) entries.push({ bytes: encoder.encode(encoded), rule });
+    }
     for (const entry of entries.sort((a, b) => b.bytes.length - a.bytes.length)) {
       if (entry.bytes.length > 0) this.#entries[entry.bytes[0]].push(entry);
     }

@@ -18,7 +18,8 @@ export interface RowRule {
 /** The longest value of `proxy-ignore-header`. */
 export const IGNORED_HEADERS_BYTES_MAX = 65_536;
 
-const ROW_FIELDS = /^([\w-]+(?:\.[\w-]+)*)=([\w-]+)$/;
+const ROW_FIELDS = /^([\w-]+(?:[.|][\w-]+)*)=([\w-]+)$/;
+const FIELD_PATH = /^[\w-]+(?:\.(?!\d+(?:\.|$))[\w-]+){0,15}$/;
 const PREFIX = /^(?:\/(?!\.\.?(?:\/|$))[\w.~-]+)*$/;
 const CACHE_PATH = /^(?:\/(?:\*(?::\w+)?|[\w.~:@%+-]+))+$/;
 /** Unless these headers are part of the cache key, one tenant would get another's answers. */
@@ -109,7 +110,7 @@ export const cacheRows: Shape<readonly RowRule[]> = {
     for (let i = 0; i < words.length; i += 2) {
       const path = words[i], fields = ROW_FIELDS.exec(words[i + 1] ?? "");
       if (!CACHE_PATH.test(path) || fields === null) return undefined;
-      rules.push({ path, inputs: fields[1], outputs: fields[2] });
+      for (const inputs of fields[1].split("|")) rules.push({ path, inputs, outputs: fields[2] });
     }
     return rules;
   },
@@ -123,6 +124,27 @@ export const ignoredHeaders: Shape<readonly string[]> = {
     text.length > IGNORED_HEADERS_BYTES_MAX
       ? undefined
       : wordsLike(text.toLowerCase(), /^[\w.-]{1,256}\*?$/),
+  isList: true,
+};
+
+/** Without one of these fields in the key, a request would get the answer to another. */
+const ESSENTIAL_FIELD = /^(?:model|stream|messages(?:\.content)?|prompt|inputs?|contents)$/;
+
+export const ignoredFields: Shape<readonly string[]> = {
+  placeholder: "<path>",
+  accepts:
+    "a JSON path such as user, metadata.run_id or messages[*].id, but not model, stream or the prompt",
+  parse: (text) => {
+    const paths = wordsLike(text.replace(/\$\.|(?:\[\*?\]|\.\*)(?=\.)/g, ""), FIELD_PATH);
+    return paths?.some((path) => ESSENTIAL_FIELD.test(path)) ? undefined : paths;
+  },
+  isList: true,
+};
+
+export const keptNames: Shape<readonly string[]> = {
+  placeholder: "<name>",
+  accepts: "the whole name of a header, cookie or field, such as baggage",
+  parse: (text) => wordsLike(text.toLowerCase(), /^[\w.~-]{1,256}$/),
   isList: true,
 };
 

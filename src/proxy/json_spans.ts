@@ -12,6 +12,8 @@ export interface Span {
 
 export interface Member extends Span {
   readonly name: string;
+  /** The offset of the name's opening quote. */
+  readonly nameAt: number;
 }
 
 const QUOTE = 34, COMMA = 44, COLON = 58, BACKSLASH = 92;
@@ -42,7 +44,7 @@ export function membersOf(bytes: Uint8Array, span: Span, countMax: number): Memb
     const name = shortValue(bytes, { start: at, end: nameEnd });
     if (typeof name !== "string" || bytes[colon] !== COLON) return null;
     const start = skipBlanks(bytes, colon + 1);
-    return { name, start, end: skipValue(bytes, start) };
+    return { name, nameAt: at, start, end: skipValue(bytes, start) };
   });
 }
 

@@ -23,8 +23,7 @@ export const PIECE_BYTES_MAX = 256 * 1024;
 export const INPUTS_MAX = 65_536;
 /** The most top-level fields, or tools, of a request. One with more passes through uncached. */
 export const FIELDS_MAX = 4096;
-/** The longest model name in a key, after percent-encoding. */
-export const MODEL_NAME_BYTES_MAX = 128;
+export { MODEL_NAME_BYTES_MAX } from "../config/model_prefix.ts";
 
 /** The limits on the headers of an answer. */
 export const ANSWER_HEAD_BYTES_MAX = 512 * 1024, ANSWER_HEADERS_MAX = 256;

@@ -14,6 +14,7 @@ export const CORE: readonly string[] = [
   "matrix/matrix",
   "e2e/cluster/cluster_failover",
   "e2e/proxy/never_worse",
+  "e2e/proxy/real_ollama",
   "sim/large_keys",
 ].map((name) => `tests/${name}_test.ts`);
 

@@ -4,6 +4,7 @@ import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import { parseRanges, rangesOf, slotOf, type SlotRange, SLOTS } from "../../bytes/slots.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
+import { withModelPrefixes } from "../../commands/leases/model_prefixes.ts";
 import type { ShardGroups } from "../../commands/services.ts";
 import { holdersOf } from "../../engine/rules/stale_keys.ts";
 import type { LeaseHolders, Session } from "../../session.ts";
@@ -127,7 +128,9 @@ export class Forwarder implements ShardGroups {
   }
 
   toAllGroups(c: CommandContext): Wait {
-    return waitForReply(c, this.askAll(c.session, argumentsOf(c)));
+    const given = argumentsOf(c),
+      args = c.command.name === "delprefix" ? withModelPrefixes(c, given) : given;
+    return waitForReply(c, this.askAll(c.session, args));
   }
 
   async ask(

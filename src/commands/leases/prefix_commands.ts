@@ -7,13 +7,15 @@ import type { CommandContext, Finish } from "../context/context.ts";
 import { EMPTY_PREFIX } from "../../protocol/error_replies.ts";
 import { record, type Shard } from "../../store/store.ts";
 import { createBulkDelete } from "../context/bulk_deletion.ts";
+import { withModelPrefixes } from "./model_prefixes.ts";
 
 const MINUS = 45;
 
 /** DELPREFIX prefix [prefix ...] */
 function delprefix(c: CommandContext): void {
-  const prefixes: Uint8Array[] = [];
-  for (let i = 1; i < c.argCount; i++) prefixes.push(c.argBytes(i).slice());
+  const given: Uint8Array[] = [];
+  for (let i = 1; i < c.argCount; i++) given.push(c.argBytes(i).slice());
+  const prefixes = withModelPrefixes(c, given);
   if (prefixes.some(({ length }) => length === 0)) return c.reply.error(EMPTY_PREFIX);
   const { database } = c.session, deletion = createBulkDelete(c);
   // End the leases first. Otherwise a lease holder could store an outdated value behind the scan.

@@ -5,28 +5,22 @@
 // here; clients get its original bytes.
 import { createParser } from "eventsource-parser";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
+import { hasOutput, outline, reportsError } from "../apis/answer_content.ts";
 import { type Api, type JsonObject, tokenCount, usageFields } from "../apis/api.ts";
-import { LISTED } from "../apis/api_table.ts";
-import {
-  elementsOf,
-  isObject,
-  membersOf,
-  parseJson,
-  shortValue,
-  type Span,
-  typeOf,
-  wholeSpan,
-} from "../json_spans.ts";
-import { FIELDS_MAX, INPUTS_MAX } from "../proxy_limits.ts";
+import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION } from "../apis/api_table.ts";
+import { isFaultyVector } from "../apis/vector_check.ts";
+import { isObject, parseJson, typeOf, wholeSpan } from "../json_spans.ts";
 
 const JSON_TYPE = /^application\/json/i;
 const EVENT_STREAM = /^text\/event-stream/i;
-const LINE_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl)/i;
-const OTHER_STREAM = /^application\/(?:x-)?(?:json-seq|stream\+json)|eventstream/i;
+const LINE_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl|stream\+json)/i;
+const OTHER_STREAM = /^application\/(?:x-)?json-seq|eventstream/i;
 /** Reasons that plainly report a failure, and so need no explanation in the log. */
 const FAILED_REASONS: readonly string[] = ["abort", "error", "failed", "incomplete"];
+/** Reasons that promise output. A token limit, a filter or a stop sequence may leave none. */
+const OUTPUT_REASONS = /^(?:stop|end_turn|completed?|eos(?:_token)?|tool_\w+|function_call)$/;
 const REASON_LENGTH_MAX = 64;
-const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed", "response.incomplete"];
+const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed"];
 const DONE = "[DONE]";
 
 export function isStreamType(type: string): boolean {
@@ -44,13 +38,13 @@ export class AnswerCheck {
   unknownReason: string | null = null;
   /** The events of a stream so far. Comments, which only keep a connection open, do not count. */
   eventCount = 0;
-  readonly #api: Api;
+  #api: Api;
   readonly #type: string;
   readonly #choicesMin: number;
   readonly #stream: { decoder: TextDecoder; feed(text: string): void } | null = null;
-  /** Whether each choice has finished, by its index. */
-  readonly #choices = new Map<unknown, boolean>();
-  readonly #usageFields: readonly string[];
+  /** The choices by their index. The reason is empty until a choice has finished. */
+  readonly #choices = new Map<unknown, { reason: string; hasOutput: boolean }>();
+  #usageFields: readonly string[];
   readonly #usage: JsonObject = {};
   /** The start of a line of NDJSON whose end has not arrived. */
   #line = "";
@@ -93,12 +87,13 @@ export class AnswerCheck {
     // A last event without its closing blank line still counts, but fails the check if it is
     // truncated.
     this.#stream!.feed("\n\n");
-    return !this.hasFailed && this.hasLastEvent && this.#haveChoicesFinished();
+    return (this.hasLastEvent || this.#api === LLAMA_COMPLETION) && this.#isGood();
   }
 
   /** Whether the stream has so far neither finished nor reported a failure. */
   get isMidway(): boolean {
-    const hasFinished = this.#api.generation?.lastEvent === DONE && this.#haveChoicesFinished();
+    const mayEndEarly = this.#api.generation?.lastEvent === DONE || this.#api === LLAMA_COMPLETION;
+    const hasFinished = mayEndEarly && this.#haveChoicesFinished();
     return !this.hasFailed && !this.hasLastEvent && !hasFinished;
   }
 
@@ -107,27 +102,34 @@ export class AnswerCheck {
    * a JSON content type is checked.
    */
   isBodyComplete(body: Uint8Array): boolean {
-    const { generation, outputs } = this.#api, choices = generation?.choices ?? "choices";
+    const { generation, outputs, hasVectors } = this.#api, span = wholeSpan(body);
     if (this.#api === LISTED && !JSON_TYPE.test(this.#type)) return true;
     if (jsonErrorOffset(body) >= 0) return false;
-    const span = wholeSpan(body), answer = outline(body, span, choices);
-    if (answer !== null) {
+    if (!generation && typeOf(body, span) === "array") return outputs?.includes("") ?? true;
+    const answer = hasVectors ? parseJson(body) : outline(body, span);
+    if (isObject(answer)) {
       this.#read(answer);
       if (generation?.mayBeKept) this.isKept = answer.store === true;
-      // An empty ranking is a result, but an empty vector is not.
-      const isPresent = (value: unknown) => outputs!.includes("") || Object(value).length !== 0;
-      if (outputs?.every((name) => !answer[name] || !isPresent(answer[name]))) return false;
-    } else if (generation?.streamsByDefault) {
-      // Without `alt=sse`, Gemini streams an array of its events.
-      for (const event of elementsOf(body, span, INPUTS_MAX) ?? []) {
-        this.#read(outline(body, event, choices) ?? {});
-      }
-    } else if (outputs) return outputs.includes("") && typeOf(body, span) === "array";
+      if (
+        outputs?.every((name) => !answer[name] || hasVectors && isFaultyVector(answer[name], ""))
+      ) return false;
+    } else if (Array.isArray(answer)) {
+      // Gemini streams an array of events without `alt=sse`, and llama.cpp answers several prompts.
+      for (const event of answer.filter(isObject)) this.#read(event);
+      if (!generation!.streamsByDefault && this.#api !== LLAMA_COMPLETION) return false;
+    } else if (outputs) return false;
+    return this.#isGood();
+  }
+
+  #isGood(): boolean {
+    this.hasFailed ||= this.#choices.values()
+      .some(({ reason, hasOutput }) => !hasOutput && OUTPUT_REASONS.test(reason));
     return !this.hasFailed && this.#haveChoicesFinished();
   }
 
   #haveChoicesFinished(): boolean {
-    return this.#choices.size >= this.#choicesMin && this.#choices.values().every(Boolean);
+    for (const { reason } of this.#choices.values()) if (reason === "") return false;
+    return this.#choices.size >= this.#choicesMin;
   }
 
   #readLines(text: string): void {
@@ -143,15 +145,19 @@ export class AnswerCheck {
     const event = data.trim() === DONE ? { type: DONE } : parseJson(data);
     if (event === undefined || name === "error") this.hasFailed = true;
     if (!isObject(event)) return;
-    const type = event.type ?? name, { response } = event;
+    const given = event.type ?? name, { response } = event;
+    // Its reason decides whether an incomplete response is good.
+    const type = given === "response.incomplete" ? lastEvent : given;
     this.#read(event, !mayBeKept);
+    // Another prompt's events may follow, so only the end of such a stream counts.
+    if (this.#api === LLAMA_COMPLETION) return;
     if (mayBeKept && isObject(response)) {
       this.isKept ||= response.store === true;
       if (type === lastEvent) this.#read(response);
     }
     this.hasLastEvent ||= lastEvent ? type === lastEvent : this.#haveChoicesFinished();
     if (type === DONE || this.hasLastEvent) {
-      this.hasFailed ||= !this.hasLastEvent || !this.#haveChoicesFinished();
+      this.hasFailed ||= !this.hasLastEvent || !this.#isGood();
     }
   }
 
@@ -160,16 +166,32 @@ export class AnswerCheck {
     if ((part.error ?? null) !== null || FAILED_EVENTS.includes(part.type ?? part.object)) {
       this.hasFailed = true;
     }
-    for (const holder of [part, part.message, part.delta]) {
-      if (isObject(holder)) this.#readUsage(holder);
+    if (
+      typeof part.stop === "boolean" && !part.choices && this.#api.generation?.lastEvent === DONE
+    ) {
+      this.#api = LLAMA_COMPLETION;
+      this.#usageFields = usageFields(this.#api);
+    }
+    for (const holder of [part, part.message, part.delta, part.response]) {
+      if (!isObject(holder)) continue;
+      this.#readUsage(holder);
+      this.hasFailed ||= reportsError(holder);
     }
     const { choices, reason } = this.#api.generation ??
       { choices: "choices", reason: "finish_reason" };
     if (choices === undefined) {
-      if (mayHaveReason) this.#readReason(0, (isObject(part.delta) ? part.delta : part)[reason]);
+      const given = (isObject(part.delta) ? part.delta : part)[reason];
+      const cause = given === "incomplete"
+        ? Object(part.incomplete_details).reason ?? given
+        : given;
+      this.#readChoice(
+        this.#api === LLAMA_COMPLETION ? part.index : 0,
+        part,
+        mayHaveReason && cause,
+      );
     } else if (Array.isArray(part[choices])) {
       part[choices].filter(isObject).forEach((choice, position) =>
-        this.#readReason(choice.index ?? position, choice[reason])
+        this.#readChoice(choice.index ?? position, choice, choice[reason])
       );
     }
   }
@@ -182,28 +204,17 @@ export class AnswerCheck {
     }
   }
 
-  #readReason(choice: unknown, reason: unknown): void {
+  #readChoice(index: unknown, part: JsonObject, reason: unknown): void {
     const name = typeof reason === "string" ? reason.toLowerCase() : "";
     const good = this.#api.generation?.goodReasons;
-    this.hasFailed ||= FAILED_REASONS.includes(name);
+    this.hasFailed ||= FAILED_REASONS.includes(name) || reportsError(part);
     if (good === undefined) return;
-    this.#choices.set(choice, this.#choices.get(choice) === true || Boolean(reason));
-    if (!reason || this.hasFailed || good.includes(name)) return;
+    const choice = this.#choices.getOrInsert(index, { reason: "", hasOutput: false });
+    choice.hasOutput ||= hasOutput(part);
+    if (!reason) return;
+    choice.reason = name || "unknown";
+    if (this.hasFailed || good.includes(name) || LIMIT_REASONS.includes(name)) return;
     this.hasFailed = true;
     this.unknownReason = JSON.stringify(reason).slice(0, REASON_LENGTH_MAX);
   }
-}
-
-/**
- * Returns an object with `{}` in place of its long values, or null if the span is no object. The
- * elements of `list` are outlined too. Parsing all of an answer would take several times its size.
- */
-function outline(body: Uint8Array, span: Span, list?: string): JsonObject | null {
-  const entries = membersOf(body, span, FIELDS_MAX)?.map((member) => {
-    const value = member.name === list
-      ? elementsOf(body, member, FIELDS_MAX)?.map((element) => outline(body, element))
-      : shortValue(body, member);
-    return [member.name, value === undefined ? {} : value];
-  });
-  return entries === undefined ? null : Object.fromEntries(entries);
 }

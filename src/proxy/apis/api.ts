@@ -10,6 +10,8 @@ export interface Api {
   readonly name: string;
   /** The endings of its paths. `*` is the model, which is otherwise the request's field `model`. */
   readonly paths: readonly string[];
+  /** Set if clients percent-encode the model in the path. */
+  readonly encodesModel?: true;
   /** POST by default. */
   readonly method?: "GET";
   /** A field that must be present and not empty. It tells APIs with the same path apart. */
@@ -22,6 +24,8 @@ export interface Api {
   readonly list?: InputList;
   /** A whole answer needs one of these fields. The empty path accepts an array. */
   readonly outputs?: readonly FieldPath[];
+  /** Set if those fields are vectors. */
+  readonly hasVectors?: true;
   /** The answer's token counts. The first group whose sum is not 0 counts. */
   readonly usage?: readonly (readonly FieldPath[])[];
   /** Set if the answer describes the server. It is stored, but replayed only on request. */
@@ -34,6 +38,12 @@ export interface Generation {
   /** The spellings of the request's temperature, and of its number of choices. */
   readonly temperature: readonly FieldPath[];
   readonly choiceCount?: readonly FieldPath[];
+  /** Its fields that keep state or take actions, in addition to those of all APIs. */
+  readonly stateful?: readonly string[];
+  /** Whether the IDs of tool calls in `messages` only pair calls with results. Cohere cites them. */
+  readonly hasCallIds?: true;
+  /** The request's list of tools. `tools` by default. */
+  readonly tools?: FieldPath;
   /** The only fields of a tool that the client runs, if tools have no `type`. */
   readonly toolFields?: readonly string[];
   /** Whether a request without the field `stream` is streamed. */
@@ -46,7 +56,7 @@ export interface Generation {
   readonly choices?: string;
   /** The field in which a choice, or an event's `delta`, says why it has ended. */
   readonly reason: string;
-  /** The reasons of a complete answer, in lower case. */
+  /** The reasons of a complete answer, in lower case, in addition to `LIMIT_REASONS`. */
   readonly goodReasons: readonly string[];
   /** The type or text of a stream's last event. By default it ends with its last choice. */
   readonly lastEvent?: string;
@@ -56,6 +66,8 @@ export interface InputList {
   readonly inputs: FieldPath;
   /** `texts` are strings or token arrays, and one of them needs no list. `rows` have no vectors. */
   readonly kind: "texts" | "objects" | "rows";
+  /** A list that may have a label for each input. */
+  readonly labels?: FieldPath | undefined;
   /** A list with one output per input, or an object of such lists. Not a nested field. */
   readonly outputs: string;
   /** The vector's field, if an output is an object. */

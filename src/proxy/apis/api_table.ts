@@ -13,31 +13,60 @@ const OLLAMA_USAGE = [["prompt_eval_count", "eval_count"]];
 const GEMINI_USAGE = [["usageMetadata.totalTokenCount"], ["usageMetadata.promptTokenCount"]];
 const COHERE_USAGE = [["meta.billed_units.input_tokens"]];
 
+/** The reasons for reaching a token limit, which are good in every API. */
+export const LIMIT_REASONS: readonly string[] = [
+  ...["length", "limit", "max_tokens", "max_output_tokens"],
+  ...["model_length", "model_context_window_exceeded"],
+];
+
 const OLLAMA: Generation = {
   temperature: ["options.temperature"],
+  hasCallIds: true,
   streamsByDefault: true,
   reason: "done_reason",
-  goodReasons: ["stop", "length"],
+  goodReasons: ["stop"],
+};
+const ANTHROPIC: Generation = {
+  temperature: ["temperature"],
+  hasCallIds: true,
+  reason: "stop_reason",
+  goodReasons: ["end_turn", "stop_sequence", "tool_use", "refusal"],
+  lastEvent: "message_stop",
 };
 const GEMINI: Generation = {
   temperature: ["generationConfig.temperature", "generation_config.temperature"],
   choiceCount: ["generationConfig", "generation_config"]
     .flatMap((config) => [`${config}.candidateCount`, `${config}.candidate_count`]),
-  toolFields: ["functionDeclarations", "function_declarations"],
+  toolFields: ["functionDeclarations", "function_declarations", "computerUse", "computer_use"],
   choices: "candidates",
   reason: "finishReason",
-  goodReasons: ["stop", "max_tokens"],
+  goodReasons: ["stop"],
 };
 
 /** Stands for the paths of `--proxy-cache-path`, whose bodies may have any format. */
 export const LISTED: Api = { name: "listed", paths: [], usage: USAGE, hasFirstKeys: true };
 
+/** llama.cpp also answers in this format at `/completions`, which ends like OpenAI's path. */
+export const LLAMA_COMPLETION: Api = {
+  name: "llama.cpp completion",
+  paths: ["/completion", "/infill"],
+  generation: {
+    temperature: ["temperature"],
+    reason: "stop_type",
+    goodReasons: ["eos", "word"],
+  },
+  usage: [["tokens_evaluated", "tokens_predicted"]],
+};
+const INDEXED = { kind: "texts", outputs: "data", vector: "embedding", isIndexed: true } as const;
+const BEDROCK = { paths: ["/model/*/invoke"], encodesModel: true } as const;
+
+// deno-fmt-ignore
 export const APIS: readonly Api[] = [{
   name: "OpenAI embeddings",
   paths: ["/embeddings"],
   // With late chunking, a vector depends on the other inputs of its batch.
   excludes: ["late_chunking"],
-  list: { inputs: "input", kind: "texts", outputs: "data", vector: "embedding", isIndexed: true },
+  list: { ...INDEXED, inputs: "input" },
   usage: USAGE,
   hasFirstKeys: true,
 }, {
@@ -69,17 +98,32 @@ export const APIS: readonly Api[] = [{
   list: { inputs: "requests", kind: "objects", outputs: "embeddings", vector: "values" },
   usage: GEMINI_USAGE,
 }, {
+  name: "llama.cpp embedding",
+  paths: ["/embedding", "/embeddings"],
+  excludes: ["input", "image_data"],
+  list: { ...INDEXED, inputs: "content" },
+}, {
+  name: "llama.cpp embedding with `input`",
+  paths: ["/embedding"],
+  list: { ...INDEXED, inputs: "input" },
+}, {
+  ...BEDROCK,
+  name: "Bedrock, Cohere embed",
+  excludes: ["images", "inputs"],
+  list: { inputs: "texts", kind: "texts", outputs: "embeddings", echo: "texts" },
+}, {
   name: "OpenAI completions",
   paths: ["/chat/completions", "/completions"],
   generation: {
     temperature: ["temperature"],
     choiceCount: ["n"],
+hasCallIds: true,
     choices: "choices",
     reason: "finish_reason",
     goodReasons: [
-      ...["stop", "length", "tool_calls", "function_call", "content_filter"], // OpenAI
-      ...["eos", "eos_token", "stop_sequence", "model_length"], // Together, TGI and Mistral
-      ...["end_turn", "max_tokens", "tool_use"], // gateways to Anthropic
+      ...["stop", "tool_calls", "function_call", "content_filter"], // OpenAI
+      ...["eos", "eos_token", "stop_sequence"], // Together and TGI
+      ...["end_turn", "tool_use"], // gateways to Anthropic
     ],
     lastEvent: "[DONE]",
   },
@@ -101,15 +145,7 @@ export const APIS: readonly Api[] = [{
   name: "Anthropic messages",
   paths: ["/messages"],
   requires: "messages",
-  generation: {
-    temperature: ["temperature"],
-    reason: "stop_reason",
-    goodReasons: [
-      ...["end_turn", "max_tokens", "stop_sequence", "tool_use"],
-      ...["refusal", "model_context_window_exceeded"],
-    ],
-    lastEvent: "message_stop",
-  },
+  generation: ANTHROPIC,
   usage: USAGE,
   hasFirstKeys: true,
 }, {
@@ -144,19 +180,70 @@ export const APIS: readonly Api[] = [{
     temperature: ["temperature"],
     streamsWithNoCache: true,
     reason: "finish_reason",
-    goodReasons: ["complete", "max_tokens", "stop_sequence", "tool_call"],
+    goodReasons: ["complete", "stop_sequence", "tool_call"],
     lastEvent: "message-end",
   },
   usage: [["usage.billed_units.input_tokens", "usage.billed_units.output_tokens"]],
+}, {
+  name: "Cohere chat, version 1",
+  paths: ["/v1/chat"],
+  generation: {
+    temperature: ["temperature"],
+    stateful: ["conversation_id", "connectors"],
+    streamsWithNoCache: true,
+    reason: "finish_reason",
+    goodReasons: ["complete", "stop_sequence"],
+  },
+  usage: [["meta.billed_units.input_tokens", "meta.billed_units.output_tokens"]],
+}, LLAMA_COMPLETION, {
+  ...BEDROCK,
+  name: "Bedrock, Anthropic messages",
+  requires: "anthropic_version",
+  generation: ANTHROPIC,
+  usage: USAGE,
+}, {
+  ...BEDROCK,
+  name: "Bedrock converse",
+  paths: ["/model/*/converse", ...BEDROCK.paths],
+  requires: "messages",
+  generation: {
+    temperature: ["inferenceConfig.temperature"],
+    tools: "toolConfig.tools",
+    toolFields: ["toolSpec", "cachePoint"],
+    reason: "stopReason",
+    goodReasons: [...ANTHROPIC.goodReasons, "guardrail_intervened", "content_filtered"],
+  },
+  usage: [["usage.totalTokens"]],
+}, {
+  ...BEDROCK,
+  name: "Bedrock, Nova embedding",
+  requires: "singleEmbeddingParams",
+  outputs: ["embeddings"],
+  hasVectors: true,
+}, {
+  ...BEDROCK,
+  name: "Bedrock, Titan embedding",
+  requires: "inputText",
+  excludes: ["textGenerationConfig"],
+  outputs: ["embedding"],
+  hasVectors: true,
+  usage: [["inputTextTokenCount"]],
+}, {
+  ...BEDROCK,
+  name: "Bedrock token counting",
+  paths: ["/model/*/count-tokens"],
+  outputs: ["inputTokens"],
 }, {
   name: "Ollama single embedding",
   paths: ["/api/embeddings"],
   requires: "prompt",
   outputs: ["embedding"],
+  hasVectors: true,
 }, {
   name: "Gemini single embedding",
   paths: ["/*:embedContent"],
   outputs: ["embedding"],
+  hasVectors: true,
   usage: GEMINI_USAGE,
 }, {
   name: "reranking",
@@ -169,6 +256,11 @@ export const APIS: readonly Api[] = [{
   paths: ["/count_tokens", "/input_tokens", "/*:countTokens", "/tokenize"],
   excludes: ["conversation"],
   outputs: ["input_tokens", "totalTokens", "tokens", ""],
+}, {
+  name: "llama.cpp reranking and texts",
+  paths: ["/reranking", "/detokenize", "/apply-template"],
+  outputs: ["results", "content", "prompt", ""],
+  usage: USAGE,
 }, {
   name: "model lists",
   method: "GET",
@@ -183,9 +275,9 @@ export const APIS: readonly Api[] = [{
 /** Returns the API that a value of `--proxy-cache-rows` declares. */
 export function rowsApi({ path, inputs, outputs }: RowRule): Api {
   // pandas puts a label for each row beside the rows.
-  const excludes = inputs.includes(".") ? [inputs.replace(/[^.]+$/, "index")] : [];
-  const list = { inputs, kind: "rows", outputs } as const;
-  return { name: `rows ${inputs}=${outputs}`, paths: [path], excludes, list, usage: USAGE };
+  const labels = inputs.includes(".") ? inputs.replace(/[^.]+$/, "index") : undefined;
+  const list = { inputs, kind: "rows", labels, outputs } as const;
+  return { name: `rows ${inputs}=${outputs}`, paths: [path], list, usage: USAGE };
 }
 
 /** Returns a built-in API. Workers send each other its name. */

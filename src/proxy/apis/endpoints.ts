@@ -15,10 +15,16 @@ const OTHER_INFERENCE = new RegExp(
   "/(?:chat|generate(?:_stream)?|embed(?:_all|_sparse)?|infer|invocations|predict|classify|score|" +
     "pooling|similarity|infill|completion|embedding|reranking|moderations|ocr|(?:de)?tokenize|" +
     "count_tokens|input_tokens|api/show|audio/(?:speech|transcriptions|translations)|" +
-    "images/(?:generations|edits|variations))$|" +
+    "converse-stream|invoke-with-response-stream|images/(?:generations|edits|variations))$|" +
     ":(?:(?:generate|streamGenerate|embed)Content|batchEmbedContents|countTokens|predict)$",
 );
-const MODEL_LISTS = /\/models(?:\/.*)?$|\/api\/tags$/;
+/** Lists of models, versions and health checks. */
+const SERVER_STATE = new RegExp(
+  "^/$|/(?:models(?:/.*)?|api/(?:tags|ps|status)|version|info|props|ping|(?:health|live|ready)z?|" +
+    "health/(?:liveness|liveliness|readiness))$",
+);
+/** TF Serving's choice of a model's version. A rule for the model's rows covers it. */
+const MODEL_VERSION = /\/(?:versions|labels)\/[^/:]+(?=:\w+$)/;
 /** Paths with such an ending that change state, or that a server may cut before their ending. */
 const DISGUISED = /\/(?:threads|conversations)\/|;|%(?:3[bf]|23|00)/i;
 /** A POST to this path of OpenAI's appends a message, although it ends like Anthropic's. */
@@ -40,18 +46,23 @@ export function endpointFinder(
     (api === LISTED ? listedPaths : api.paths)
       .map((path) => new RegExp(`${path.split("*").map(RegExp.escape).join("([^/]+)")}$`))
   );
-  const ofPath = memoized((path) =>
+  const find = (path: string) =>
     apis.flatMap((api, i) => {
       const match = patterns[i].map((pattern) => pattern.exec(path)).find(Boolean);
-      return match && !THREAD_MESSAGES.test(path) ? [{ api, model: match[1] ?? "" }] : [];
-    })
-  );
+      if (!match || THREAD_MESSAGES.test(path)) return [];
+      return [{ api, model: api.encodesModel ? unescape(match[1]) : match[1] ?? "" }];
+    });
+  const ofPath = memoized((path) => {
+    const exact = find(path);
+    if (exact.length > 0) return exact;
+    return find(path.replace(MODEL_VERSION, "")).filter(({ api }) => api.list?.kind === "rows");
+  });
   return (method, path) => ofPath(path).filter(({ api }) => method === (api.method ?? "POST"));
 }
 
-/** Whether `--proxy-other-paths no` admits a request: inference, or a look at the models. */
+/** Whether `--proxy-other-paths no` admits a request: inference, or a look at the server. */
 export function isInference(method: string, path: string, hasEndpoint: boolean): boolean {
   if (DISGUISED.test(path)) return false;
   if (method === "POST") return hasEndpoint || OTHER_INFERENCE.test(path);
-  return (method === "GET" || method === "HEAD") && MODEL_LISTS.test(path);
+  return (method === "GET" || method === "HEAD") && SERVER_STATE.test(path);
 }

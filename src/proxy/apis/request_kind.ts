@@ -1,15 +1,24 @@
 // Decides from a request's fields which API it uses, and whether its answer may be cached.
 import { skipBlanks } from "../../bytes/json_skipping.ts";
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
-import { inputsOf } from "../batches/batch_request.ts";
-import { elementsOf, membersOf, shortValue, type Span, typeOf, wholeSpan } from "../json_spans.ts";
+import { inputsOf, labelsOf } from "../batches/batch_request.ts";
+import {
+  elementsOf,
+  type Member,
+  membersOf,
+  shortValue,
+  type Span,
+  typeOf,
+  wholeSpan,
+} from "../json_spans.ts";
+import type { Edit } from "../keys/body_edits.ts";
 import { FIELDS_MAX } from "../proxy_limits.ts";
 import type { Api, FieldPath, Generation } from "./api.ts";
 import { LISTED } from "./api_table.ts";
 import type { Endpoint } from "./endpoints.ts";
 
 /** The fields of a JSON object. */
-export type Fields = ReadonlyMap<string, Span>;
+export type Fields = ReadonlyMap<string, Member>;
 
 export interface ParsedBody {
   readonly body: Uint8Array;
@@ -26,6 +35,10 @@ export interface RequestKind {
   readonly hasOptedIn: boolean;
   /** The inputs, if they are cached one by one. */
   readonly inputs: readonly Span[] | null;
+  /** The elements of a data frame's `index`, one for each input. */
+  readonly labels?: readonly Span[] | null | undefined;
+  /** How the key differs from the body. Set with the first key. */
+  edits?: readonly Edit[] | undefined;
   /** Why the answer must not be cached, or null if it may be. */
   readonly bypass: BypassReason | null;
 }
@@ -38,13 +51,19 @@ const STATEFUL_FIELDS: readonly string[] = [
   "background",
   "container",
   "conversation",
+  "data_sources",
+  "dataSources",
   "mcp_servers",
+  "plugins",
   "store",
   "thread",
   "web_search_options",
 ];
-/** The tools that the client runs. Anthropic's have no type. */
-const CLIENT_TOOLS: readonly unknown[] = ["function", "custom"];
+/** The types of tools that the client runs, and of tool search, which reads only the request. */
+const CLIENT_TOOLS = new RegExp(
+  "^(?:function|custom|namespace|apply_patch|(?:local_)?shell|computer(?:_use(?:_preview)?)?|" +
+    "bash|text_editor|memory|tool_search(?:_tool_[a-z\\d]+)?)(?:_\\d{8})?$",
+);
 const INSPECTED_FIELDS: ReadonlySet<string> = new Set([
   ...STATEFUL_FIELDS,
   ...["input", "late_chunking", "messages", "model", "options", "temperature", "tools", "type"],
@@ -60,8 +79,23 @@ export function classify(
   const model = pathModel === "" && typeof named === "string" ? named : pathModel;
   const list = api.list && spanAt(request, api.list.inputs), hasOptedIn = optsIn(model);
   const inputs = list ? inputsOf(request.body, list, api.list!.kind) : null;
-  const bypass = api.list && inputs === null ? "body" : bypassReason(api, request, hasOptedIn);
-  const kind = { api, model, isListed: api === LISTED, hasOptedIn, inputs, bypass };
+  const index = api.list?.labels ? spanAt(request, api.list.labels) : undefined;
+  const labels = inputs && isFilled(request.body, index)
+    ? labelsOf(request.body, index!, inputs)
+    : undefined;
+  const bypass = api.list && (inputs === null || labels === null)
+    ? "body"
+    : bypassReason(api, request, hasOptedIn);
+  const kind = {
+    api,
+    model,
+    isListed: api === LISTED,
+    hasOptedIn,
+    inputs,
+    labels,
+    edits: undefined,
+    bypass,
+  };
   if (others.length === 0 || bypass !== "body" && api !== LISTED) return kind;
   const next = classify(others, request, optsIn);
   if (api !== LISTED) return next;
@@ -73,7 +107,7 @@ export function classify(
  * disagree about repeated names, and those written in Go ignore the case of a name.
  */
 export function fieldsOf(body: Uint8Array, span: Span = wholeSpan(body)): Fields | null {
-  const members = membersOf(body, span, FIELDS_MAX), fields = new Map<string, Span>();
+  const members = membersOf(body, span, FIELDS_MAX), fields = new Map<string, Member>();
   for (const member of members ?? []) {
     const { name } = member, folded = name.toLowerCase();
     if (fields.has(name) || folded !== name && INSPECTED_FIELDS.has(folded)) return null;
@@ -99,8 +133,11 @@ function bypassReason(api: Api, request: ParsedBody, hasOptedIn: boolean): Bypas
   if (fields === null || requires && !isFilled(body, spanAt(request, requires))) return "body";
   if (excludes?.some((path) => isFilled(body, spanAt(request, path)))) return "body";
   if (generation === undefined) return null;
-  if (STATEFUL_FIELDS.some((name) => isSet(body, fields.get(name)))) return "stateful";
-  if (hasServerTool(body, fields.get("tools"), generation)) return "stateful";
+  const has = (name: string) => isFilled(body, fields.get(name));
+  if (STATEFUL_FIELDS.some(has) || generation.stateful?.some(has)) return "stateful";
+  if (hasServerTool(body, spanAt(request, generation.tools ?? "tools"), generation)) {
+    return "stateful";
+  }
   if (hasOptedIn) return null;
   const given = generation.temperature.map((path) => valueAt(request, path));
   return given.includes(0) && !given.some(Boolean) ? null : "sampled";
@@ -126,6 +163,11 @@ function hasServerTool(body: Uint8Array, span: Span | undefined, api: Generation
     const fields = fieldsOf(body, tool), type = fields?.get("type"), { toolFields } = api;
     if (fields === null) return true;
     if (toolFields) return fields.keys().some((name) => !toolFields.includes(name));
-    return isSet(body, type) && !CLIENT_TOOLS.includes(shortValue(body, type));
+    if (!isSet(body, type)) return false;
+    const name = shortValue(body, type);
+    if (name === "shell" && isSet(body, fields.get("environment"))) {
+      return valueAt({ body, fields }, "environment.type") !== "local";
+    }
+    return typeof name !== "string" || !CLIENT_TOOLS.test(name);
   }) ?? true;
 }

@@ -1,9 +1,9 @@
 // Takes the answer to a batch apart by input, and puts outputs together again. Outputs keep their
 // bytes, except for the value of an `index`.
-import { memoized } from "../../bytes/memoized.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { Api, InputList } from "../apis/api.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
+import { isFaultyVector } from "../apis/vector_check.ts";
 import type { Bytes } from "../body_source.ts";
 import type { Entry, OutputDescription, OutputLayout } from "../cache_entry.ts";
 import { elementsOf, isObject, parseJson, type Span, typeOf, wholeSpan } from "../json_spans.ts";
@@ -19,28 +19,37 @@ export interface Item extends OutputLayout {
 export interface SplitAnswer {
   readonly envelope: Envelope;
   readonly items: Item[];
+  /** The positions of the items that the client gets, but that must not be stored. */
+  readonly faulty: ReadonlySet<number>;
 }
 
-const encoder = new TextEncoder(), decoder = new TextDecoder();
+const encoder = new TextEncoder(), decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const [COMMA, EMPTY_LIST, OPEN_INDEX] = [",", "[]", '{"index":'].map((text) =>
   encoder.encode(text)
 );
-const digitsOf = memoized((text) => encoder.encode(text));
+/** The digits of each index that has been used, up to the most inputs that OpenAI accepts. */
+const indexDigits = new Array<Bytes>(2048);
+/** Outputs of about this many bytes are parsed in one call, and in one step. */
+const STEP_BYTES = 16_384;
+/** Marks the envelope of an answer that is only the list, as llama.cpp's at `/embeddings` is. */
+const BARE = "";
 /** Numbers that Python and TensorFlow write, although JSON has none like them. */
-const NOT_FINITE = /NaN|Infinity/g;
+const NOT_FINITE = /-?(?:NaN|Infinity)/g;
 
 /**
  * Returns an answer's items in the order of the inputs, or null unless it has exactly one output
  * for each of `count` inputs. The items overwrite `answer`, which stays intact if the result is
- * null. Yields after each item.
+ * null. `format` is the request's `vectorFormat()`.
  */
 export function* splitAnswer(
   api: Api,
   answer: Bytes,
   count: number,
+  format?: string,
 ): Generator<void, SplitAnswer | null> {
-  const list = api.list!, isBare = list.outputs === "";
-  const outputs = isBare ? wholeSpan(answer) : fieldsOf(answer)?.get(list.outputs);
+  const list = api.list!, whole = wholeSpan(answer), faulty = new Set<number>();
+  const isBare = list.outputs === "" || list.isIndexed && typeOf(answer, whole) === "array";
+  const outputs = isBare ? whole : fieldsOf(answer)?.get(list.outputs);
   if (outputs === undefined) return null;
   // Cohere has a list for each number format, and may name the other formats without one.
   const named = isBare || list.isIndexed ? null : fieldsOf(answer, outputs);
@@ -52,23 +61,32 @@ export function* splitAnswer(
   ]);
   if (columns.length === 0) return null;
   rest.push(answer.subarray(columns.at(-1)![1].end));
-  const envelope = isBare ? {} : parseEnvelope(decoder.decode(joinBytes(rest)));
+  const envelope: Envelope | null = isBare
+    ? { [BARE]: true }
+    : parseEnvelope(decoder.decode(joinBytes(rest)));
   if (envelope === null) return null;
   if (list.echo && Object(envelope[list.echo]).length === count) envelope[list.echo] = true;
   if (!isReusable(api, envelope)) return null;
   const lists: Item[][] = [];
-  for (const [, span] of columns) {
-    const items = yield* splitList(list, answer, span, count);
+  for (const [name, span] of columns) {
+    const items = yield* splitList(
+      list,
+      answer,
+      span,
+      count,
+      format === undefined ? format : name || format,
+      faulty,
+    );
     if (items === null) return null;
     lists.push(items);
   }
-  if (named === null) return { envelope, items: lists[0] };
+  if (named === null) return { envelope, items: lists[0], faulty };
   const items = lists[0].map(({ body }, i) => ({
     body: lists.length === 1 ? body : joinBytes(lists.map((each) => each[i].body)),
     length: lists.reduce((sum, each) => sum + each[i].length, 0),
     columns: columns.map(([name], at) => [name, lists[at][i].body.length] as const),
   }));
-  return { envelope, items };
+  return { envelope, items, faulty };
 }
 
 function* splitList(
@@ -76,14 +94,22 @@ function* splitList(
   answer: Bytes,
   list: Span,
   count: number,
+  format: string | undefined,
+  faulty: Set<number>,
 ): Generator<void, Item[] | null> {
   const spans = elementsOf(answer, list, count);
   if (spans?.length !== count) return null;
   const found = new Array<{ span: Span; hole: Span | undefined; length: number }>(count);
-  for (const [position, span] of spans.entries()) {
-    const text = decoder.decode(answer.subarray(span.start, span.end));
-    const output = parseJson(kind === "rows" ? text.replace(NOT_FINITE, "0") : text);
-    const length = kind === "rows" ? 0 : vectorLength(vector ? Object(output)[vector] : output);
+  let parsed: unknown[] = [], first = 0;
+  for (let position = 0; position < count; position++) {
+    if (position === first + parsed.length) {
+      if (position > 0) yield;
+      first = position;
+      parsed = parseOutputs(answer, spans, first);
+    }
+    const span = spans[position], output = parsed[position - first];
+    const values = vector ? Object(output)[vector] : output;
+    const length = kind === "rows" ? 0 : vectorLength(values);
     const fields = isIndexed && fieldsOf(answer, span);
     if (output === undefined || fields === null || length === 0 && kind !== "rows") return null;
     if (isObject(output) && output.error) return null;
@@ -91,7 +117,8 @@ function* splitList(
     const index = (isIndexed && Object(output).index) ?? position;
     if (!Number.isInteger(index) || index < 0 || index >= count || index in found) return null;
     found[index] = { span, hole: fields?.get("index"), length };
-    yield;
+    if (kind !== "rows" && isFaultyVector(values, format ?? "")) faulty.add(index);
+    if (format === undefined && faulty.size > 0) return null;
   }
   return found.map(({ span: { start, end }, hole, length }) => {
     if (!isIndexed) return { body: answer.subarray(start, end), length };
@@ -105,14 +132,21 @@ function* splitList(
   });
 }
 
+/** Parses the outputs of one step, from the position `first`. Returns none if they are invalid. */
+function parseOutputs(answer: Bytes, spans: readonly Span[], first: number): unknown[] {
+  const { start } = spans[first];
+  let last = first;
+  while (last + 1 < spans.length && spans[last].end - start < STEP_BYTES) last++;
+  const text = `[${decoder.decode(answer.subarray(start, spans[last].end))}]`;
+  return (parseJson(text) ?? parseJson(text.replace(NOT_FINITE, "null")) ?? []) as unknown[];
+}
+
 /**
  * Returns a vector's number of elements, or of characters in base64. A model that returns one vector
- * per token has their length. Returns 0 for anything else, also for a list with null, which is how
- * llama.cpp writes NaN.
+ * per token has their length. Returns 0 for anything else.
  */
 function vectorLength(vector: unknown): number {
   if (!Array.isArray(vector)) return typeof vector === "string" ? vector.length : 0;
-  if (vector.includes(null)) return 0;
   return Array.isArray(vector[0]) ? vector[0].length : vector.length;
 }
 
@@ -136,7 +170,7 @@ export function joinAnswer(
     );
     joined = objectParts(Object(envelope[list.outputs]), new Map(lists));
   }
-  if (list.outputs === "") return joined;
+  if (list.outputs === "" || envelope[BARE] === true) return joined;
   const filled = new Map([[list.outputs, joined]]);
   if (list.echo && envelope[list.echo] === true) {
     filled.set(list.echo, arrayParts(inputs(), (input) => [input]));
@@ -159,9 +193,10 @@ function objectParts(object: Envelope, replaced: ReadonlyMap<string, Bytes[]>): 
 
 function outputParts({ description, body }: Entry<OutputDescription>, index: number): Bytes[] {
   const { indexAt } = description;
-  return indexAt
-    ? [body.subarray(0, indexAt), digitsOf(`${index}`), body.subarray(indexAt)]
-    : [body];
+  if (!indexAt) return [body];
+  const digits = indexDigits[index] ?? encoder.encode(`${index}`);
+  if (index < indexDigits.length) indexDigits[index] = digits;
+  return [body.subarray(0, indexAt), digits, body.subarray(indexAt)];
 }
 
 function columnOf({ description, body }: Entry<OutputDescription>, name: string): Bytes {

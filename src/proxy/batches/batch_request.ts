@@ -5,6 +5,12 @@ import type { Bytes } from "../body_source.ts";
 import { elementsOf, type Span, typeOf } from "../json_spans.ts";
 import { INPUTS_MAX } from "../proxy_limits.ts";
 
+export interface Input extends Span {
+  /** The label of a row, if it is part of the row's key. */
+  label?: Span;
+}
+
+const ROW_NUMBER_DIGITS_MAX = 9;
 const encoder = new TextEncoder();
 const [OPEN, COMMA, CLOSE] = ["[", ",", "]"].map((text) => encoder.encode(text));
 /** The bytes of an array of token IDs: digits, commas and white space. */
@@ -22,17 +28,37 @@ export function inputsOf(body: Uint8Array, list: Span, kind: InputList["kind"]):
   return isUniform ? inputs : null;
 }
 
+/**
+ * Returns the elements of a data frame's index, or null unless there is one for each input. A model
+ * may read a label that is no row number, such as a date, so those are attached to their inputs.
+ */
+export function labelsOf(body: Uint8Array, index: Span, inputs: readonly Input[]): Span[] | null {
+  const labels = elementsOf(body, index, inputs.length);
+  if (labels?.length !== inputs.length) return null;
+  labels.forEach((label, i) => {
+    const { start, end } = label;
+    if (end - start > ROW_NUMBER_DIGITS_MAX || !hasOnlyIntegers(body, start, end)) {
+      inputs[i].label = label;
+    }
+  });
+  return labels;
+}
+
+function hasOnlyIntegers(body: Uint8Array, start: number, end: number): boolean {
+  for (let at = start; at < end; at++) if (!IN_TOKEN_LIST[body[at]]) return false;
+  return true;
+}
+
 function isTokenList(body: Uint8Array, span: Span): boolean {
   if (typeOf(body, span) !== "array" || body[span.end - 1] !== CLOSE[0]) return false;
-  for (let at = span.start + 1; at < span.end - 1; at++) if (!IN_TOKEN_LIST[body[at]]) return false;
-  return span.end - span.start > 2;
+  return span.end - span.start > 2 && hasOnlyIntegers(body, span.start + 1, span.end - 1);
 }
 
 interface BatchRequest {
   readonly body: Bytes;
   readonly inputs: readonly Span[] | null;
   /** The elements of a data frame's `index`, one for each input. */
-  readonly labels?: readonly Span[] | null;
+  readonly labels?: readonly Span[] | null | undefined;
 }
 
 /** Returns the request with only the inputs at these positions, which keep their bytes. */
@@ -60,7 +86,10 @@ export function arrayParts<Item>(
   partsOf: (item: Item, index: number) => Bytes[],
 ): Bytes[] {
   const parts: Bytes[] = [];
-  items.forEach((item, index) => parts.push(index ? COMMA : OPEN, ...partsOf(item, index)));
+  for (let i = 0; i < items.length; i++) {
+    parts.push(i === 0 ? OPEN : COMMA);
+    for (const part of partsOf(items[i], i)) parts.push(part);
+  }
   parts.push(CLOSE);
   return parts;
 }

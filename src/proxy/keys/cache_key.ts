@@ -1,48 +1,60 @@
 // The keys of cached answers: `proxy:<model>:<SHA-256>`.
 //
-// The hash covers everything that the upstream receives, except harmless headers and the order and
-// spacing of top-level fields. An unknown field or header can therefore cost a hit, but never gives
-// another request's answer.
+// The hash covers everything that the upstream receives, except harmless headers and fields, and the
+// order and spacing of top-level fields. An unknown field or header can therefore cost a hit, but
+// never gives another request's answer.
 //
-// The first version of the keys hashed the body as it was sent, and more headers. Those keys are
-// still read after a miss, but never written.
+// The first version of the keys hashed the body as it was sent, and more headers. The second had no
+// edits (body_edits.ts). Both are still read after a miss, but never written.
 import { createHash } from "node:crypto";
 import { memoized } from "../../bytes/memoized.ts";
-import type { Api } from "../apis/api.ts";
-import type { ParsedBody } from "../apis/request_kind.ts";
+import { modelPrefix } from "../../config/model_prefix.ts";
+import type { Input } from "../batches/batch_request.ts";
 import type { Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
-import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
+import { type Edit, editedParts, isRemoved } from "./body_edits.ts";
+import { type EditedRequest, editsOf } from "./hashed_fields.ts";
 import { HashedHeaders } from "./hashed_headers.ts";
 
-interface KeyedRequest extends ParsedBody {
+interface KeyedRequest extends EditedRequest {
   readonly upstream: UpstreamRequest;
-  readonly api: Api;
   readonly model: string;
   /** Such a body is hashed byte for byte, because its fields may be columns whose order matters. */
   readonly isListed: boolean;
 }
 
+interface KeyFlags {
+  readonly proxyIgnoredFields: readonly string[];
+  readonly proxyKeptNames: readonly string[];
+}
+
+const NO_FLAGS: KeyFlags = { proxyIgnoredFields: [], proxyKeptNames: [] };
+const LABEL_MARK = Uint8Array.of(0);
 const joined = new Uint8Array(16_384), encoder = new TextEncoder();
 
 export class CacheKeys {
   readonly #ignoredHeaders: () => string;
-  #headers = new HashedHeaders("");
+  readonly #flags: KeyFlags;
+  #headers: HashedHeaders | null = null;
 
   /** `ignoredHeaders` returns the current value of `proxy-ignore-header`. */
-  constructor(ignoredHeaders: () => string) {
+  constructor(ignoredHeaders: () => string, flags: KeyFlags = NO_FLAGS) {
     this.#ignoredHeaders = ignoredHeaders;
+    this.#flags = flags;
   }
 
   get headers(): HashedHeaders {
     const setting = this.#ignoredHeaders();
-    if (setting !== this.#headers.setting) this.#headers = new HashedHeaders(setting);
+    if (setting !== this.#headers?.setting) {
+      this.#headers = new HashedHeaders(setting, this.#flags.proxyKeptNames);
+    }
     return this.#headers;
   }
 
   ofAnswer(request: KeyedRequest): string {
-    return prefixOf(request.model) + this.#hash(request.upstream.method, request);
+    return prefixOf(request.model) +
+      this.#hash(request.upstream.method, request, this.#edits(request));
   }
 
   /**
@@ -50,45 +62,63 @@ export class CacheKeys {
    * everything in the request except the `list`, and the name of the answer's `outputs`.
    */
   ofInputs(request: KeyedRequest, list: Span, outputs: string): (input: Span) => string {
-    return inputKeys(request, this.#hash(`one of ${outputs}`, request, list));
+    return inputKeys(request, this.#hash(`one of ${outputs}`, request, this.#edits(request), list));
   }
 
   /** Returns the keys under which earlier releases stored the answer, newest first. */
   formerOfAnswer(request: KeyedRequest): string[] {
-    if (!request.api.hasFirstKeys && !request.isListed) return [];
-    return [prefixOf(request.model) + this.#firstHash("answer", request)];
+    const { api, isListed, model, upstream } = request, hashes: string[] = [];
+    if (this.#edits(request).length > 0) hashes.push(this.#hash(upstream.method, request, []));
+    if (api.hasFirstKeys || isListed) hashes.push(this.#firstHash("answer", request));
+    return hashes.map((hash) => prefixOf(model) + hash);
   }
 
   /** Like `formerOfAnswer()`, for `ofInputs()`. */
   formerOfInputs(request: KeyedRequest, list: Span): ((input: Span) => string)[] {
-    if (!request.api.hasFirstKeys) return [];
-    return [inputKeys(request, this.#firstHash(`input at ${list.start}`, request, list))];
+    const { api, labels } = request, hashes: string[] = [];
+    if (this.#edits(request).length > 0 && !labels) {
+      hashes.push(this.#hash(`one of ${api.list!.outputs}`, request, [], list));
+    }
+    if (api.hasFirstKeys) hashes.push(this.#firstHash(`input at ${list.start}`, request, list));
+    return hashes.map((hash) => inputKeys(request, hash));
+  }
+
+  #edits(request: KeyedRequest): readonly Edit[] {
+    const { proxyIgnoredFields, proxyKeptNames } = this.#flags;
+    return request.edits ??= editsOf(request, proxyIgnoredFields, proxyKeptNames);
   }
 
   #firstHash(kind: string, { upstream, body }: KeyedRequest, cut?: Span): string {
     const text = headText(kind, upstream.url, this.headers.ofFirstKeys(upstream.headers));
-    return sha256(text, body, around({ start: 0, end: body.length }, cut));
+    return sha256(text, cut ? [body.subarray(0, cut.start), body.subarray(cut.end)] : [body]);
   }
 
   /** Hashes the names and lengths of the sorted fields, and then their values, without `cut`. */
-  #hash(kind: string, { upstream, body, fields, isListed }: KeyedRequest, cut?: Span): string {
+  #hash(kind: string, request: KeyedRequest, edits: readonly Edit[], cut?: Span): string {
+    const { upstream, body, fields, isListed } = request;
     let text = headText(kind, upstream.url, this.headers.of(upstream.headers));
-    if (!fields || isListed) return sha256(`${text}=`, body, [{ start: 0, end: body.length }]);
-    const names = [...fields.keys()].map(fieldName), values: Span[] = [];
+    if (!fields || isListed) {
+      return sha256(`${text}=`, editedParts(body, { start: 0, end: body.length }, edits));
+    }
+    const names = [...fields.keys()].map(fieldName), values: Uint8Array[] = [];
     names.sort((a, b) => a.folded < b.folded ? -1 : Number(a.folded > b.folded));
     for (const { name, json } of names) {
-      for (const part of around(fields.get(name)!, cut)) {
-        text += json + (part.end - part.start);
-        values.push(part);
+      const field = fields.get(name)!;
+      if (isRemoved(field, edits)) continue;
+      for (const span of around(field, cut)) {
+        let length = 0;
+        for (const part of editedParts(body, span, edits)) {
+          values.push(part);
+          length += part.length;
+        }
+        text += json + length;
       }
     }
-    return sha256(`${text};`, body, values);
+    return sha256(`${text};`, values);
   }
 }
 
-export const prefixOf: (model: string) => string = memoized((model) =>
-  `proxy:${encodeURIComponent(model.toWellFormed()).slice(0, MODEL_NAME_BYTES_MAX)}:`
-);
+export const prefixOf: (model: string) => string = memoized(modelPrefix);
 
 /** Each part is length-prefixed, so that no two requests have the same text. */
 function headText(kind: string, url: string, headers: readonly Header[]): string {
@@ -113,25 +143,32 @@ function around(span: Span, cut: Span | undefined): Span[] {
   return [{ start: span.start, end: cut.start }, { start: cut.end, end: span.end }];
 }
 
-function inputKeys({ model, body }: KeyedRequest, restHash: string): (input: Span) => string {
+function inputKeys({ model, body }: KeyedRequest, restHash: string): (input: Input) => string {
   const prefix = prefixOf(model), rest = Uint8Array.fromHex(restHash);
-  return (input) => prefix + sha256(rest, body, [input]);
+  return ({ start, end, label }) => {
+    const parts = [rest, body.subarray(start, end)];
+    if (label) parts.push(LABEL_MARK, body.subarray(label.start, label.end));
+    return prefix + sha256("", parts);
+  };
 }
 
-/** Hashes `head` and these parts of `body`. Short ones are joined, because each call costs 1 µs. */
-function sha256(head: string | Uint8Array, body: Uint8Array, parts: readonly Span[]): string {
+/**
+ * Hashes `head` and the parts. Short ones are joined, because each call costs 1 µs. Deno's one-shot
+ * `hash()` only wraps these calls, and is slower.
+ */
+function sha256(head: string, parts: readonly Uint8Array[]): string {
   const hash = createHash("sha256");
-  if (parts.reduce((sum, { start, end }) => sum + end - start, 3 * head.length) > joined.length) {
-    hash.update(head);
-    for (const { start, end } of parts) hash.update(body.subarray(start, end));
-    return hash.digest("hex");
-  }
-  let length = head.length;
-  if (typeof head === "string") length = encoder.encodeInto(head, joined).written;
-  else joined.set(head);
-  for (const { start, end } of parts) {
-    joined.set(body.subarray(start, end), length);
-    length += end - start;
+  let length = 0;
+  if (3 * head.length > joined.length) hash.update(head);
+  else if (head !== "") length = encoder.encodeInto(head, joined).written;
+  for (const part of parts) {
+    if (length + part.length > joined.length) {
+      hash.update(joined.subarray(0, length)).update(part);
+      length = 0;
+    } else {
+      joined.set(part, length);
+      length += part.length;
+    }
   }
   return hash.update(joined.subarray(0, length)).digest("hex");
 }

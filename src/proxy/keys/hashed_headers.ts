@@ -57,24 +57,25 @@ const AFFINITY_COOKIES = matcherOf(
 const FORWARDED_HOP = /^(?:for|by|proto)=/i;
 
 /** For headers that are partly hashed: returns that part of a value. */
-const HASHED_PARTS = new Map<string, (value: string) => string>([
-  ["cookie", (value) => keptItems(value, /; */, (item) => AFFINITY_COOKIES.test(nameOf(item)))],
+const HASHED_PARTS = new Map<string, (value: string, kept: readonly string[]) => string>([
+  ["cookie", (value, kept) => keptItems(value, /; */, (item) => isAffinity(nameOf(item), kept))],
   ["forwarded", (value) => keptItems(value, /[;,] */, (item) => FORWARDED_HOP.test(item))],
   // `fetch` sends these values if a request has none.
   ["accept", (value) => value === "*/*" ? "" : value],
   ["accept-language", (value) => value === "*" ? "" : value],
 ]);
 
-/** The selection for one value of `proxy-ignore-header`. */
+/** The selection for one value of `proxy-ignore-header`. The `kept` names are always hashed. */
 export class HashedHeaders {
   readonly #isIgnored: (name: string) => boolean;
   readonly #wasIgnored: (name: string) => boolean;
 
-  constructor(readonly setting: string) {
+  constructor(readonly setting: string, readonly kept: readonly string[] = []) {
     const test = (builtIn: string) => {
       const ignored = matcherOf(`${builtIn} ${setting}`), names = setting.split(" ");
       return memoized((name) =>
-        names.includes(name) || ignored.test(name) && !needsExactName(name)
+        !kept.includes(name) &&
+        (names.includes(name) || ignored.test(name) && !needsExactName(name))
       );
     };
     this.#isIgnored = test(IGNORED);
@@ -85,7 +86,9 @@ export class HashedHeaders {
     const hashed: Header[] = [];
     for (const header of headers) {
       if (this.#isIgnored(header[0])) continue;
-      const part = HASHED_PARTS.get(header[0])?.(header[1]);
+      const part = this.kept.includes(header[0])
+        ? undefined
+        : HASHED_PARTS.get(header[0])?.(header[1], this.kept);
       if (part !== "") hashed.push(part === undefined ? header : [header[0], part]);
     }
     return hashed;
@@ -94,6 +97,10 @@ export class HashedHeaders {
   ofFirstKeys(headers: readonly Header[]): Header[] {
     return headers.filter(([name]) => !this.#wasIgnored(name));
   }
+}
+
+function isAffinity(cookie: string, kept: readonly string[]): boolean {
+  return AFFINITY_COOKIES.test(cookie) && !kept.includes(cookie.toLowerCase());
 }
 
 /** Whether a wildcard such as `x-*` leaves the header in the key. */

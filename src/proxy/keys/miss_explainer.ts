@@ -7,8 +7,10 @@
 //
 //   slot   tag · number of parts · (checksum of the name, checksum of the value) per part
 import { crc32 } from "node:zlib";
+import type { Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { CacheableRequest } from "../proxy_parts.ts";
+import { editedParts, isRemoved } from "./body_edits.ts";
 import { SAMPLE_HEADER } from "./hashed_headers.ts";
 
 /** A header or field, such as `header x-call`, and the checksum of its value. */
@@ -89,28 +91,34 @@ export class MissExplainer {
 
 /** Divides a request into parts that can be named, and one checksum of all the rest. */
 function partsOf(
-  { upstream, body, fields, model, isListed, inputs, report }: CacheableRequest,
+  { upstream, body, fields, model, isListed, inputs, report, edits = [] }: CacheableRequest,
   headers: readonly Header[],
 ): { prompt: number; parts: Part[] } {
   const query = upstream.url.split("?").slice(1), input = inputs?.[0];
   const parts: Part[] = query.length === 0 ? [] : [["query", crc32(query.join("?"))]];
   let prompt = crc32(`${report.path} ${model}`);
-  const add = (kind: string | null, name: string, value: string | Uint8Array) => {
+  const add = (kind: string | null, name: string, checksum: number) => {
     const isNamed = kind !== null && parts.length < PARTS_MAX && PLAIN_NAME.test(name);
-    if (isNamed) parts.push([`${kind} ${name}`, crc32(value)]);
+    if (isNamed) parts.push([`${kind} ${name}`, checksum]);
     // A sum does not depend on the order of the fields.
-    else prompt = (prompt + crc32(value, crc32(name))) >>> 0;
+    else prompt = (prompt + crc32(name, checksum)) >>> 0;
   };
   for (const [name, value] of headers) {
     const isCredential = IDENTITY_NAME.test(name) || CREDENTIAL_VALUE.test(value);
-    add(name === SAMPLE_HEADER ? null : isCredential ? "credential" : "header", name, value);
+    add(name === SAMPLE_HEADER ? null : isCredential ? "credential" : "header", name, crc32(value));
   }
   const hasPrompt = fields && (!isListed || fields.keys().some((name) => PROMPT_FIELDS.has(name)));
-  if (!hasPrompt) add(null, "", body);
+  const checksumOf = (span: Span) =>
+    editedParts(body, span, edits).reduce((sum, part) => crc32(part, sum), 0);
+  if (!hasPrompt) add(null, "body", checksumOf({ start: 0, end: body.length }));
   for (const [name, span] of hasPrompt ? fields : []) {
+    if (isRemoved(span, edits)) continue;
     const isList = input !== undefined && span.start <= input.start && input.end <= span.end;
-    const { start, end } = isList ? input : span;
-    add(isList || PROMPT_FIELDS.has(name) ? null : "field", name, body.subarray(start, end));
+    add(
+      isList || PROMPT_FIELDS.has(name) ? null : "field",
+      name,
+      checksumOf(isList ? input : span),
+    );
   }
   return { prompt, parts };
 }

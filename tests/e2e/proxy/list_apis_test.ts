@@ -31,7 +31,7 @@ Deno.test("the proxy caches lists per input", async (t) => {
         [cohere, { texts: ["a"], images: ["b"] }],
         [gemini, { requests: {} }],
         [kserve, { inputs: [1] }],
-        [mlflow, { dataframe_split: { index: [7], data: [[1]] } }],
+        [mlflow, { dataframe_split: { index: [7, 8], data: [[1]] } }],
       ] as const;
       for (const [{ path }, body] of requests) {
         assert.equal((await proxy.post(path, body)).cache, "fwd=bypass; detail=body");

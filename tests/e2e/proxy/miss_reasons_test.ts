@@ -132,8 +132,8 @@ Deno.test("the proxy explains misses", async (t) => {
         ]);
       }
       assert.match(
-        JSON.stringify(await set("cache-rule", "proxy:a/b* sampled=yes")),
-        /proxy:a%2Fb\*/,
+        JSON.stringify(await set("cache-rule", "a/b* sampled=yes")),
+        /proxy:a\/b:\*/,
       );
       await set("cache-rule", "");
     },

@@ -34,13 +34,24 @@ const GEMINI = { contents: [{}], generationConfig: { temperature: 0 } };
 const GENERATE = "/v1beta/models/m:generateContent",
   STREAM = "/v1beta/models/m:streamGenerateContent";
 const candidate = (finishReason?: string) => ({
-  candidates: [{ finishReason }],
+  candidates: [{ finishReason, content: { parts: [{ text: "a" }] } }],
   usageMetadata: { totalTokenCount: 7 },
 });
 const cohereEnd = (finish_reason: string) => ({
   finish_reason,
+  message: { content: [{ text: "a" }] },
   usage: { billed_units: { input_tokens: 3, output_tokens: 4 } },
 });
+
+const COHERE_V1 = { model: "m", message: "a", temperature: 0 };
+const COHERE_V1_END = { text: "a", finish_reason: "COMPLETE", meta: cohereEnd("").usage };
+const cohereLines = (...all: object[]): Answer => ["application/stream+json", lines(...all)[1]];
+const converse = (stopReason: string) =>
+  json({
+    output: { message: { content: [{ text: "a" }] } },
+    stopReason,
+    usage: { totalTokens: 7 },
+  });
 
 /** A path and request, a complete answer, and answers that are not. */
 const CASES: readonly (readonly [string, object, Answer, ...Answer[]])[] = [
@@ -53,7 +64,13 @@ const CASES: readonly (readonly [string, object, Answer, ...Answer[]])[] = [
     lines({ done: true }),
   ],
   ["/api/generate", OLLAMA, lines(TOKEN, DONE), lines({ ...DONE, done_reason: "load" })],
-  ["/api/chat", { ...OLLAMA, stream: false }, json(DONE), json(TOKEN), json({ error: "x" })],
+  [
+    "/api/chat",
+    { ...OLLAMA, stream: false },
+    json({ ...TOKEN, ...DONE }),
+    json(TOKEN),
+    json({ error: "x" }),
+  ],
   [
     GENERATE,
     GEMINI,
@@ -76,6 +93,33 @@ const CASES: readonly (readonly [string, object, Answer, ...Answer[]])[] = [
     events({ type: "message-end", delta: cohereEnd("COMPLETE") }),
     events({ type: "message-end", delta: cohereEnd("ERROR") }),
   ],
+  ["/v1/chat", COHERE_V1, json(COHERE_V1_END), json({ ...COHERE_V1_END, text: "" })],
+  [
+    "/v1/chat",
+    { ...COHERE_V1, stream: true },
+    cohereLines({ text: "a" }, { finish_reason: "COMPLETE", response: COHERE_V1_END }),
+    cohereLines({ text: "a" }),
+  ],
+  [
+    "/model/m/converse",
+    { messages: [{}], inferenceConfig: { temperature: 0 } },
+    converse("end_turn"),
+    converse("malformed_tool_use"),
+  ],
+  [
+    "/model/m/invoke",
+    chat("a", { anthropic_version: "1" }),
+    json({ stop_reason: "max_tokens", usage: { input_tokens: 7 } }),
+    json({}),
+  ],
+  ["/model/m/invoke", { inputText: "a" }, json({ embedding: [1] }), json({ embedding: [0] })],
+  [
+    "/model/m/invoke",
+    { singleEmbeddingParams: {} },
+    json({ embeddings: [{ embedding: [1] }] }),
+    json({ embeddings: [{ embedding: [0] }] }),
+  ],
+  ["/model/m/count-tokens", { input: {} }, json({ inputTokens: 1 }), json({})],
   ["/api/embeddings", OLLAMA, json({ embedding: [1] }), json({ embedding: [] })],
   [
     "/v1beta/models/m:embedContent",

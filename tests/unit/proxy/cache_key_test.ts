@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import fc from "../../support/seeded_fast_check.ts";
+import { APIS } from "../../../src/proxy/apis/api_table.ts";
 import { fieldsOf } from "../../../src/proxy/apis/request_kind.ts";
 import { elementsOf } from "../../../src/proxy/json_spans.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
@@ -22,7 +23,7 @@ function keysOf(change: Change): { answer: string; input: string } {
     fields = fieldsOf(body)!,
     list = fields.get("input")!;
   const upstream = { method: "POST", url, headers: Object.entries(headers) };
-  const request = { upstream, body, fields, model: "m", isListed },
+  const request = { api: APIS[0], upstream, body, fields, model: "m", isListed },
     keys = new CacheKeys(() => ignored);
   const input = keys.ofInputs(request, list, "data")(elementsOf(body, list, 9)!.at(-1)!);
   return { answer: keys.ofAnswer(request), input };

@@ -188,3 +188,12 @@ Deno.test("a copy of the definitions that another has overtaken does not undo it
   assert.equal(await first.ask("FT.CREATE j SCHEMA t TAG"), "+OK");
   assert.deepEqual(second.path.searches.all.map(({ name }) => name), ["i", "j", "k"]);
 });
+
+Deno.test("DELPREFIX deletes a model's keys in all groups, if the user may", async () => {
+  const [first] = await createGroups();
+  for (const key of [FIRST_KEY, SECOND_KEY]) await first.ask(`SET proxy:m%3A8b:${key} 1`);
+  await first.ask("ACL SETUSER default resetkeys ~proxy:m:*");
+  assert.equal(await first.ask("DELPREFIX proxy:m:8b:"), 0);
+  await first.ask("ACL SETUSER default ~proxy:*");
+  assert.equal(await first.ask("DELPREFIX proxy:m:8b:"), 2);
+});

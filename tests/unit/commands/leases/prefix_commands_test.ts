@@ -54,3 +54,15 @@ Deno.test("DELPREFIX rejects an empty prefix, and transactions", async () => {
   assert.match(await client.run("DELPREFIX a"), /^-ERR /);
   assert.match(await client.run("EXEC"), /^-EXECABORT/);
 });
+
+Deno.test("DELPREFIX accepts a model's name as clients send it, within the user's keys", async () => {
+  const client = new ParkingClient(new EnginePath().engine, 5);
+  await client.run("MSET proxy:m:0 1 proxy:m%3A8b:0 1 proxy:a%2Fb:0 1 proxy:a/b:0 1");
+  assert.equal(await client.run("DELPREFIX proxy:m:"), "1");
+  assert.equal(await client.run("DELPREFIX proxy:a/b:"), "2");
+  await client.run("ACL SETUSER u on >p +@all ~proxy:m:*");
+  await client.run("AUTH u p");
+  assert.equal(await client.run("DELPREFIX proxy:m:8b:"), "0");
+  await client.run("ACL SETUSER u ~proxy:*");
+  assert.equal(await client.run("DELPREFIX proxy:m:8b:"), "1");
+});

@@ -1,0 +1,57 @@
+// suite: long
+// The model proxy in front of a real Ollama.
+import assert from "node:assert/strict";
+import { needs } from "../../support/needs.ts";
+import { CHAT, chat, ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
+import { Ollama } from "../../support/proxy/real/model_servers.ts";
+import { assertReplayed } from "../../support/proxy/real/repeated_request.ts";
+import { startServer } from "../../support/servers/server.ts";
+
+Deno.test("the proxy serves Ollama's clients", needs("ollama"), async (t) => {
+  await using ollama = new Ollama();
+  await ollama.start();
+  await ollama.create("m", { kind: "chat" });
+  await ollama.create("maker/e:1b", { kind: "embed" });
+  const flags = [...proxyFlags(ollama.url), "--proxy-other-paths", "no"];
+  await using server = await startServer({ workers: 2, flags });
+  const proxy = await ProxyClient.of(server), options = { temperature: 0 };
+
+  await t.step("answers hit in each of its formats", async () => {
+    for (const stream of [false, true]) {
+      for (const path of ["/api/chat", "/api/generate", CHAT, "/v1/messages", "/v1/responses"]) {
+        const body = chat("a", { prompt: "a", input: "a", max_tokens: 20, options, stream });
+        assert.match(await assertReplayed(proxy, path, body), /word\d/);
+      }
+    }
+  });
+
+  await t.step("an agent hits although it invents the IDs of its calls", async () => {
+    const ask = (id: string, keep_alive: string) => {
+      const tool_calls = [{ id, function: { name: "f", arguments: {} } }];
+      const messages = [{ role: "assistant", tool_calls }, { role: "tool", content: "a" }];
+      return proxy.post("/api/chat", { model: "m", messages, options, keep_alive });
+    };
+    const first = await ask("id-1", "5m"), second = await ask("id-2", "1h");
+    assert.deepEqual([second.cache, second.text], ["hit", first.text]);
+  });
+
+  await t.step("vectors are cached per input, and deleted by the model's name", async () => {
+    const embed = (input: string[], headers = {}) =>
+      proxy.post("/api/embed", { model: "maker/e:1b", input }, headers);
+    await embed(["b"]);
+    const joined = await embed(["a", "b"]),
+      direct = await embed(["a", "b"], { "cache-control": "no-store" });
+    assert.equal(joined.cache, "fwd=partial; stored");
+    assert.deepEqual(JSON.parse(joined.text).embeddings, JSON.parse(direct.text).embeddings);
+    await proxy.command("DELPREFIX", "proxy:maker/e:1b:");
+    assert.equal((await embed(["a", "b"])).cache, "fwd=miss; stored");
+  });
+
+  await t.step("its command line lists and runs models, but cannot remove one", async () => {
+    for (const command of ["list", "ps"]) {
+      assert.match(await ollama.command([command], proxy.url), /^NAME/);
+    }
+    assert.match(await ollama.command(["run", "m", "a"], proxy.url), /word\d/);
+    await assert.rejects(ollama.command(["rm", "m"], proxy.url), /mayfly: --proxy-other-paths/);
+  });
+});
