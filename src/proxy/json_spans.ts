@@ -16,6 +16,11 @@ export interface Member extends Span {
   readonly nameAt: number;
 }
 
+/** A span that a key replaces with the number of a tool call, or else leaves out. */
+export interface Edit extends Span {
+  readonly number?: number;
+}
+
 const QUOTE = 34, COMMA = 44, COLON = 58, BACKSLASH = 92;
 const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 /** The longest name or scalar that is decoded. */

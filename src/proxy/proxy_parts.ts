@@ -26,6 +26,8 @@ export interface ProxyParts {
   readonly unsplitEndpoints: Set<number>;
   readonly log: ProxyLog;
   readonly ttlMs: number;
+  /** Null leaves it to the upstream's host. */
+  readonly ignoresNoStore: boolean | null;
   /** How long a call continues while nobody waits for it, so that a retry can use its answer. */
   readonly graceMs: number;
   /** Whether a request may be waiting for the model server of this URL to start its answer. */

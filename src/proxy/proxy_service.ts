@@ -19,12 +19,14 @@ import type { Turns } from "../server/loop_turns.ts";
 import { AnswerCache } from "./answers/answer_cache.ts";
 import { CallHomes } from "./answers/call_homes.ts";
 import { CallRouter } from "./answers/call_router.ts";
+import { LISTED } from "./apis/api_table.ts";
 import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
 import { classify, fieldsOf } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
 import { NO_BYTES, totalBytes } from "./body_source.ts";
 import { BufferBudget, type Charge } from "./buffer_budget.ts";
 import { passThrough } from "./calls/pass_through.ts";
+import { withClientError, withNotFoundCause, withProxyLocation } from "./client_answers.ts";
 import { ClientTransfers } from "./client_transfers.ts";
 import { ClientSockets, WatchedClient } from "./departures.ts";
 import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
@@ -47,7 +49,7 @@ import { StoreClient } from "./store/store_client.ts";
 import { Sweep } from "./sweep.ts";
 import type { UpstreamRequest } from "./upstream/upstream.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
-import { upstreamUrl } from "./upstream/upstream_url.ts";
+import { routeOf, upstreamUrl } from "./upstream/upstream_url.ts";
 import { sleep } from "../runtime/sleep.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
@@ -98,7 +100,7 @@ export class ProxyService implements HttpHandler {
     const allMetrics = engine.services.metrics, shared = allMetrics.memory.proxy;
     const log = new ProxyLog(options.logger, shared.logged);
     const statistics = new ProxyStatistics(metrics, log);
-    const keys = new CacheKeys(() => settings.proxyIgnoredHeaders);
+    const keys = new CacheKeys(() => settings.proxyIgnoredHeaders, config);
     const explainer = new MissExplainer(shared.misses);
     const bufferBytes = Math.min(
       BUFFERED_BYTES_MAX,
@@ -126,6 +128,7 @@ export class ProxyService implements HttpHandler {
       pacer,
       unsplitEndpoints: new Set(),
       ttlMs: config.proxyTtlMs,
+      ignoresNoStore: config.proxyIgnoresNoStore,
       graceMs: config.proxyGraceMs,
       // The requests of other nodes cannot be seen.
       hasOtherWork: (url) => cluster !== null || this.#parts.upstream.isAwaited(url),
@@ -160,12 +163,20 @@ export class ProxyService implements HttpHandler {
     sweep.add(client);
     try {
       answer = await this.#answer(request, client, charge, report);
+      const { proxyRoutes } = this.#options.engine.services.config, { status } = answer;
+      if (status === 404) answer = withNotFoundCause(answer, proxyRoutes, report.path, log);
+      if (status > 300 && status < 400) {
+        answer = withProxyLocation(answer, proxyRoutes, report.path);
+      }
     } catch (error) {
       if (!(error instanceof ProxyError)) failure = error;
       const { status, headers, body, detail } = ProxyError.of(error);
       answer = { status, headers: withCacheStatus(headers, `detail=${detail}`), body: [body] };
       if (report.outcome !== "error") report.reason = detail;
       report.outcome = "error";
+    }
+    if (answer.status >= 400) {
+      answer = withClientError(answer, report.path, headerOf(request, "user-agent") ?? "");
     }
     this.#pendingCount--;
     sweep.delete(client);
@@ -254,7 +265,8 @@ export class ProxyService implements HttpHandler {
       });
       report.model = kind.model;
       await pacer.admit(kind.inputs?.length ?? 0, body.length);
-      const answer = await this.#answerFromCache(cacheable);
+      const answer = (kind.labels && await this.#formerFrame(cacheable, endpoints)) ??
+        await this.#answerFromCache(cacheable);
       if (typeof answer !== "string") return answer;
       if (answer === "miss") {
         statistics.refused(report, explain(cacheable));
@@ -290,9 +302,9 @@ export class ProxyService implements HttpHandler {
     const address = upstreamUrl(proxyRoutes, path),
       endpoints = this.#findEndpoints(method, address);
     const isAdmitted = proxyPassesOtherPaths ||
-      isInference(method, new URL(address).pathname, endpoints.length > 0);
+      isInference(method, address, routeOf(proxyRoutes, path)!.url, endpoints.length > 0);
     if (!isAdmitted) {
-      const rule = "--proxy-other-paths no admits only inference and the list of models";
+      const rule = "--proxy-other-paths no admits only inference, model lists and health checks";
       throw new ProxyError("forbidden", `${rule}, not ${method} ${path.slice(0, 200)}`);
     }
     const query = url.includes("?") ? url.slice(url.indexOf("?")) : "";
@@ -313,6 +325,22 @@ export class ProxyService implements HttpHandler {
     if (this.openCount > HTTP_REQUESTS_MAX) {
       throw new ProxyError("overloaded", `${HTTP_REQUESTS_MAX} requests are already open`);
     }
+  }
+
+  /** Returns a hit from the releases that cached a frame with an index whole, on a listed path. */
+  async #formerFrame(
+    frame: CacheableRequest,
+    endpoints: readonly Endpoint[],
+  ): Promise<ProxyAnswer | null> {
+    const listed = endpoints.filter(({ api }) => api === LISTED), { keys, store } = this.#parts;
+    if (listed.length === 0 || frame.directives.noStore) return null;
+    const directives = { ...frame.directives, onlyIfCached: true };
+    const whole = { ...frame, ...classify(listed, frame, () => true), directives };
+    if (directives.refreshes && !frame.directives.onlyIfCached) {
+      await store.delete([keys.ofAnswer(whole), ...keys.formerOfAnswer(whole)]);
+    }
+    const answer = await this.#answers.answer(whole);
+    return typeof answer === "string" ? null : answer;
   }
 
   #answerFromCache(

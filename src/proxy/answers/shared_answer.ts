@@ -152,7 +152,9 @@ export class SharedAnswer implements CallOwner {
     const check = new AnswerCheck(api, type, choices);
     // Gemini may stream with the content type of plain JSON.
     const isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
-    const obstacle = isStream && !check.hasEvents ? "stream" : storingObstacle(head);
+    const obstacle = isStream && !check.hasEvents
+      ? "stream"
+      : storingObstacle(head, this.request.upstream.url, this.#parts.ignoresNoStore);
     this.#received = { head, headers, check, isLive, obstacle };
     if (isLive) this.onSlow();
   }

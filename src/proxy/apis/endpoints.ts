@@ -20,7 +20,7 @@ const OTHER_INFERENCE = new RegExp(
 );
 /** Lists of models, versions and health checks. */
 const SERVER_STATE = new RegExp(
-  "^/$|/(?:models(?:/.*)?|api/(?:tags|ps|status)|version|info|props|ping|(?:health|live|ready)z?|" +
+  "/(?:models(?:/.*)?|api/(?:tags|ps|status)|version|info|props|ping|(?:health|live|ready)z?|" +
     "health/(?:liveness|liveliness|readiness))$",
 );
 /** TF Serving's choice of a model's version. A rule for the model's rows covers it. */
@@ -61,8 +61,14 @@ export function endpointFinder(
 }
 
 /** Whether `--proxy-other-paths no` admits a request: inference, or a look at the server. */
-export function isInference(method: string, path: string, hasEndpoint: boolean): boolean {
+export function isInference(
+  method: string,
+  url: string,
+  rootUrl: string,
+  hasEndpoint: boolean,
+): boolean {
+  const path = new URL(url).pathname, isRoot = url === rootUrl || url === `${rootUrl}/`;
   if (DISGUISED.test(path)) return false;
   if (method === "POST") return hasEndpoint || OTHER_INFERENCE.test(path);
-  return (method === "GET" || method === "HEAD") && SERVER_STATE.test(path);
+  return (method === "GET" || method === "HEAD") && (isRoot || SERVER_STATE.test(path));
 }

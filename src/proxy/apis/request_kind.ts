@@ -3,6 +3,7 @@ import { skipBlanks } from "../../bytes/json_skipping.ts";
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import { inputsOf, labelsOf } from "../batches/batch_request.ts";
 import {
+  type Edit,
   elementsOf,
   type Member,
   membersOf,
@@ -11,7 +12,6 @@ import {
   typeOf,
   wholeSpan,
 } from "../json_spans.ts";
-import type { Edit } from "../keys/body_edits.ts";
 import { FIELDS_MAX } from "../proxy_limits.ts";
 import type { Api, FieldPath, Generation } from "./api.ts";
 import { LISTED } from "./api_table.ts";

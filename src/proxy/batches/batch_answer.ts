@@ -45,7 +45,7 @@ export function* splitAnswer(
   api: Api,
   answer: Bytes,
   count: number,
-  format?: string,
+  format = "",
 ): Generator<void, SplitAnswer | null> {
   const list = api.list!, whole = wholeSpan(answer), faulty = new Set<number>();
   const isBare = list.outputs === "" || list.isIndexed && typeOf(answer, whole) === "array";
@@ -74,7 +74,7 @@ export function* splitAnswer(
       answer,
       span,
       count,
-      format === undefined ? format : name || format,
+      name || format,
       faulty,
     );
     if (items === null) return null;
@@ -94,7 +94,7 @@ function* splitList(
   answer: Bytes,
   list: Span,
   count: number,
-  format: string | undefined,
+  format: string,
   faulty: Set<number>,
 ): Generator<void, Item[] | null> {
   const spans = elementsOf(answer, list, count);
@@ -117,8 +117,7 @@ function* splitList(
     const index = (isIndexed && Object(output).index) ?? position;
     if (!Number.isInteger(index) || index < 0 || index >= count || index in found) return null;
     found[index] = { span, hole: fields?.get("index"), length };
-    if (kind !== "rows" && isFaultyVector(values, format ?? "")) faulty.add(index);
-    if (format === undefined && faulty.size > 0) return null;
+    if (kind !== "rows" && isFaultyVector(values, format)) faulty.add(index);
   }
   return found.map(({ span: { start, end }, hole, length }) => {
     if (!isIndexed) return { body: answer.subarray(start, end), length };

@@ -2,6 +2,7 @@
 import { runPaced } from "../../runtime/pacing.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 import type { AnswerSource } from "../answer_source.ts";
+import { vectorFormat } from "../apis/vector_check.ts";
 import type { Bytes } from "../body_source.ts";
 import type { Charge } from "../buffer_budget.ts";
 import { encodeEntry } from "../cache_entry.ts";
@@ -122,7 +123,7 @@ export class BatchCall implements CallOwner {
     if (this.buffer.hasOverflowed) {
       if (this.#reader === null) {
         this.#reader = this.buffer.addReader();
-        this.#resolve(this.#reader, `; detail=${storingObstacle(this.#head!) ?? "size"}`);
+        this.#resolve(this.#reader, `; detail=${this.#obstacle ?? "size"}`);
       }
       this.buffer.publish();
     } else if (this.showsProgress) this.onProgress(this.#head!.headers);
@@ -131,18 +132,21 @@ export class BatchCall implements CallOwner {
   onSlow(): void {
     const head = this.#head!, type = headerValue(head.headers, "content-type") ?? "json";
     this.showsProgress = this.#call.isOpen && /json|^text/i.test(type) &&
-      storingObstacle(head) !== "encoding";
+      this.#obstacle !== "encoding";
     if (this.showsProgress) this.onProgress(head.headers);
   }
 
   async check(modelMs: number): Promise<CallEntries | string> {
     const { request, outputs, buffer, parts: { pacer, ttlMs } } = this, sent = this.#sent;
-    const obstacle = storingObstacle(this.#head!);
+    const obstacle = this.#obstacle;
     if (outputs.droppedBytes === 0) this.charge.endReserve();
     if (buffer.hasOverflowed || obstacle === "status") return obstacle ?? "size";
     await pacer.wait();
     const pace = { sliceMs: STEP_MS, pause: () => pacer.wait() };
-    const split = await runPaced(splitAnswer(request.api, buffer.bytes, sent.length), pace);
+    const split = await runPaced(
+      splitAnswer(request.api, buffer.bytes, sent.length, vectorFormat(request)),
+      pace,
+    );
     if (!split) return obstacle ?? "incomplete";
     const inputs = sent.map(({ position }) => request.inputs![position]);
     // The batch may replace its outputs while a slow store still reads these.
@@ -154,6 +158,7 @@ export class BatchCall implements CallOwner {
     this.#envelope = split.envelope;
     return obstacle ?? {
       ttlMs,
+      faultyKeys: new Set([...split.faulty].map((i) => sent[i].key)),
       formerKeys: this.mode === "replacing" ? (await outputs.formerKeys(outputs.slots)).flat() : [],
       encode: (key, memory) => encodeEntry(byPosition[outputs.slotOf(key).position], memory),
     };
@@ -165,6 +170,10 @@ export class BatchCall implements CallOwner {
     else if (isAnswered) this.#resolve([this.buffer.bytes], this.#call.storing);
     else if (ending === "found") this.result.resolve(null);
     else this.result.reject(this.#call.error ?? ProxyError.departed());
+  }
+
+  get #obstacle(): string | null {
+    return storingObstacle(this.#head!, this.request.upstream.url, this.parts.ignoresNoStore);
   }
 
   #resolve(body: ProxyAnswer["body"], storing: string): void {

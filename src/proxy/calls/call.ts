@@ -210,8 +210,14 @@ export class Call implements AnswerSink, Swept {
     if (typeof entries === "object") {
       this.state = "storing";
       this.#heldMs = 0;
-      const count = await store.write(this.#leases.splice(0), entries);
-      if (count < this.#keys.length) obstacle = "store";
+      const { faultyKeys } = entries, good: Lease[] = [];
+      // The end of the call releases the leases that remain.
+      for (const lease of this.#leases.splice(0)) {
+        (faultyKeys?.has(lease.key) ? this.#leases : good).push(lease);
+      }
+      const count = await store.write(good, entries);
+      if (faultyKeys?.size) obstacle = "incomplete";
+      else if (count < this.#keys.length) obstacle = "store";
       else if (entries.formerKeys.length > 0) await store.delete(entries.formerKeys);
     }
     if (obstacle !== null) statistics.notStored(model, obstacle);

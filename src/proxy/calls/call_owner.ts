@@ -59,6 +59,8 @@ export interface CallPlan {
 
 /** The entries of a good answer. */
 export interface CallEntries extends NewEntries {
+  /** The keys of a batch whose outputs must not be stored. */
+  readonly faultyKeys?: ReadonlySet<string>;
   /** Keys of former versions, whose entries must not reappear after the new ones have expired. */
   readonly formerKeys: readonly string[];
 }

@@ -5,13 +5,8 @@
 import { Buffer } from "node:buffer";
 import type { FieldPath } from "../apis/api.ts";
 import type { ParsedBody } from "../apis/request_kind.ts";
-import { elementsOf, type Member, membersOf, type Span } from "../json_spans.ts";
+import { type Edit, elementsOf, type Member, membersOf, type Span } from "../json_spans.ts";
 import { FIELDS_MAX } from "../proxy_limits.ts";
-
-/** Replaces a span with the number of a tool call, or else removes it. */
-export interface Edit extends Span {
-  readonly number?: number;
-}
 
 /** Field names by level. A path ends in null, and passes through arrays. */
 export type PathTree = Map<string, PathTree | null>;

@@ -10,10 +10,10 @@ import { createHash } from "node:crypto";
 import { memoized } from "../../bytes/memoized.ts";
 import { modelPrefix } from "../../config/model_prefix.ts";
 import type { Input } from "../batches/batch_request.ts";
-import type { Span } from "../json_spans.ts";
+import type { Edit, Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import { type Edit, editedParts, isRemoved } from "./body_edits.ts";
+import { editedParts, isRemoved } from "./body_edits.ts";
 import { type EditedRequest, editsOf } from "./hashed_fields.ts";
 import { HashedHeaders } from "./hashed_headers.ts";
 

@@ -1,7 +1,8 @@
 // Selects the fields of a request that are part of its cache key.
 import { memoized } from "../../bytes/memoized.ts";
 import { type ParsedBody, type RequestKind, valueAt } from "../apis/request_kind.ts";
-import { callNumbers, type Edit, fieldRemovals, pathTree } from "./body_edits.ts";
+import type { Edit } from "../json_spans.ts";
+import { callNumbers, fieldRemovals, pathTree } from "./body_edits.ts";
 
 export type EditedRequest =
   & ParsedBody

@@ -13,11 +13,17 @@ export function upstreamUrl(routes: readonly ProxyRoute[], path: string): string
   if (!path.startsWith("/") || UNSAFE_PATH.test(path)) {
     throw new ProxyError("invalid", "the path has a . or .. segment, a fragment or a space");
   }
-  // The routes are sorted, longest prefix first.
-  const route = routes.find(({ prefix }) =>
-    path.startsWith(prefix) && (path.length === prefix.length || path[prefix.length] === "/")
-  );
+  const route = routeOf(routes, path);
   if (route !== undefined) return route.url + path.slice(route.prefix.length);
   const prefixes = routes.map(({ prefix }) => prefix).join(", ");
   throw new ProxyError("notFound", `the path starts with none of the prefixes ${prefixes}`);
+}
+
+export function routeOf(routes: readonly ProxyRoute[], path: string): ProxyRoute | undefined {
+  // The routes are sorted, longest prefix first.
+  return routes.find(({ prefix }) => isBelow(path, prefix));
+}
+
+export function isBelow(path: string, prefix: string): boolean {
+  return path.startsWith(prefix) && (path.length === prefix.length || path[prefix.length] === "/");
 }

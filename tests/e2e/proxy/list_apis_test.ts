@@ -42,7 +42,7 @@ Deno.test("the proxy caches lists per input", async (t) => {
     async "an answer of an unexpected shape is returned, but not stored"() {
       const answers = [
         [tei, [1, 2]],
-        [tei, [[1], [null]]],
+        [tei, [[0], [null]]],
         [ollama, { embeddings: [[1]] }],
         [ollama, { embeddings: [[1], [2]], error: "failed" }],
         [gemini, { embeddings: [{ values: [1] }, null] }],

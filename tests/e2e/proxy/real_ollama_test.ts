@@ -52,6 +52,9 @@ Deno.test("the proxy serves Ollama's clients", needs("ollama"), async (t) => {
       assert.match(await ollama.command([command], proxy.url), /^NAME/);
     }
     assert.match(await ollama.command(["run", "m", "a"], proxy.url), /word\d/);
-    await assert.rejects(ollama.command(["rm", "m"], proxy.url), /mayfly: --proxy-other-paths/);
+    await assert.rejects(
+      ollama.command(["rm", "m"], proxy.url),
+      /Error: [^{]*mayfly: --proxy-other-paths/,
+    );
   });
 });

@@ -154,7 +154,7 @@ Deno.test("the proxy caches the whole answers of further APIs", async (t) => {
         }
         assert.equal(await twice(path, body, complete), "hit", path);
       }
-      assert.equal(await proxy.metric("mayfly_proxy_tokens_saved_total"), 8 * 7);
+      assert.equal(await proxy.metric("mayfly_proxy_tokens_saved_total"), 12 * 7);
       const asCohereSdk = await proxy.post("/v2/chat", chat("a", { stream: true }), {
         "cache-control": "no-cache",
       });
