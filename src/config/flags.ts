@@ -40,6 +40,7 @@ import {
   type ProxyRoute,
   proxyRoutes,
   proxyTtl,
+  revalidateTime,
   type RowRule,
 } from "./proxy_settings.ts";
 import { parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
@@ -348,8 +349,19 @@ export const FLAGS = {
     ...proxyTtl,
     field: "proxyTtlMs",
     group: "Model proxy",
-    fallback: "1d",
+    fallback: null,
+    absent: null,
+    byDefault: "1d, and 30d for embeddings",
     help: "TTL of cached answers, in seconds or with a unit; 0 sets none",
+  },
+  "proxy-revalidate": {
+    ...revalidateTime,
+    field: "proxyRevalidateMs",
+    group: "Model proxy",
+    fallback: null,
+    absent: null,
+    byDefault: "1d, or 0 with --proxy-ttl",
+    help: "age from which an embedding hits only after a check; 0 checks none",
   },
   "proxy-cache-sampled": {
     ...either(["no", "yes"], "yes"),

@@ -10,7 +10,7 @@ import { LIVE_SETTINGS } from "./live_settings.ts";
 import { liveChoice, liveMemory, liveNumber, type LiveValue, LONG_MAX } from "./value_kinds.ts";
 import { CACHE_BYTES_MIN } from "./memory_budget.ts";
 import { changeable, fixed, only, type Parameter } from "./parameter_kinds.ts";
-import { ignoredHeaders } from "./proxy_settings.ts";
+import { ANSWER_TTL_MS, ignoredHeaders } from "./proxy_settings.ts";
 import { redisParameters } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
 import { formatTtlRules } from "./ttl_rules.ts";
@@ -98,7 +98,7 @@ export function listParameters(
       },
     },
     ...config.proxyPort === null ? [] : [
-      fixed("proxy-ttl", config.proxyTtlMs / 1000),
+      fixed("proxy-ttl", (config.proxyTtlMs ?? ANSWER_TTL_MS) / 1000),
       fixed("proxy-cache-sampled", config.proxyCachesSampled ? "yes" : "no"),
       fixed("proxy-cache-path", config.proxyCachePaths.join(" ")),
       fixed(

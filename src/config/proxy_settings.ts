@@ -15,6 +15,10 @@ export interface RowRule {
   readonly outputs: string;
 }
 
+const DAY_MS = 86_400_000;
+/** The defaults that apply without `--proxy-ttl`. */
+export const ANSWER_TTL_MS = DAY_MS, VECTOR_TTL_MS = 30 * DAY_MS, REVALIDATE_MS = DAY_MS;
+
 /** The longest value of `proxy-ignore-header`. */
 export const IGNORED_HEADERS_BYTES_MAX = 65_536;
 
@@ -81,6 +85,7 @@ function time(example: string, longest: string, zero?: string): Shape<number> {
 }
 
 export const proxyTtl = time("12h", "36500d", "no TTL");
+export const revalidateTime = time("12h", "36500d", "no checks");
 export const drainTime = time("2m", "1d", "no wait");
 export const graceTime = time("30s", "1h", "no wait");
 export const connectTimeout = time("500ms", "1h");

@@ -5,7 +5,7 @@ import { explanationOf } from "../telemetry/proxy_reasons.ts";
 import { type ProxyRequest, REQUEST_TEXT_LENGTH_MAX } from "../telemetry/proxy_requests.ts";
 
 /** Reasons that need no remedy. */
-const EXPECTED_REASONS: readonly string[] = ["new", "live", "request"];
+const EXPECTED_REASONS: readonly string[] = ["new", "live", "check", "request"];
 
 export class ProxyLog {
   readonly #logger: Pick<Logger, "info" | "warning">;

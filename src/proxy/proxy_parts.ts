@@ -10,6 +10,7 @@ import type { Presence } from "./departures.ts";
 import type { CacheDirectives, Header } from "./proxy_headers.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
 import type { RequestPacer } from "./request_pacer.ts";
+import type { Retention } from "./retention/retention.ts";
 import type { EntryStore } from "./store/entry_store.ts";
 import type { Sweep } from "./sweep.ts";
 import type { Upstream, UpstreamRequest } from "./upstream/upstream.ts";
@@ -25,7 +26,7 @@ export interface ProxyParts {
   /** Checksums of the paths and models whose last answer to a batch had an unexpected shape. */
   readonly unsplitEndpoints: Set<number>;
   readonly log: ProxyLog;
-  readonly ttlMs: number;
+  readonly retention: Retention;
   /** Null leaves it to the upstream's host. */
   readonly ignoresNoStore: boolean | null;
   /** How long a call continues while nobody waits for it, so that a retry can use its answer. */

@@ -45,6 +45,7 @@ import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
 import { RequestPacer } from "./request_pacer.ts";
+import { Retention } from "./retention/retention.ts";
 import { StoreClient } from "./store/store_client.ts";
 import { Sweep } from "./sweep.ts";
 import type { UpstreamRequest } from "./upstream/upstream.ts";
@@ -127,7 +128,7 @@ export class ProxyService implements HttpHandler {
       sweep,
       pacer,
       unsplitEndpoints: new Set(),
-      ttlMs: config.proxyTtlMs,
+      retention: new Retention(config),
       ignoresNoStore: config.proxyIgnoresNoStore,
       graceMs: config.proxyGraceMs,
       // The requests of other nodes cannot be seen.
@@ -349,7 +350,7 @@ export class ProxyService implements HttpHandler {
     const { api, directives, hasOptedIn, bypass } = request;
     // Lists of models and stateful answers are stored only where a test run may be recorded.
     const { proxyTtlMs } = this.#options.engine.services.config;
-    if (api.isLive && !hasOptedIn && proxyTtlMs > 0) return "path";
+    if (api.isLive && !hasOptedIn && proxyTtlMs !== 0) return "path";
     if (directives.noStore) return "request";
     if (bypass === "stateful" && hasOptedIn && proxyTtlMs === 0) {
       const upstream = { ...request.upstream, isUnrepeatable: true };

@@ -30,6 +30,8 @@ const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
 const REASONS: Readonly<Record<string, Texts>> = {
   ...BYPASSES,
   new: ["# requests had a prompt or inputs that were not seen recently", "none needed"],
+  check: ["# requests recomputed old vectors to check them", "none needed; --proxy-revalidate sets the age"],
+  changed: ["# batches had old vectors that failed their check", "none needed if the model has changed; otherwise --proxy-revalidate 0 turns checks off"],
   live: ["# requests asked about the model server itself", "only Cache-Control: only-if-cached replays them"],
   unrecorded: ["# requests with only-if-cached matched no recording",
     "use the same upstream URL and API key and headers as when recording; or record again"],

@@ -5,7 +5,13 @@ import type { Piece } from "../answer_source.ts";
 import type { Presence } from "../departures.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { BLOCK_BYTES } from "../buffer_budget.ts";
-import { ageS, decodeAnswer, isOutdated } from "../cache_entry.ts";
+import {
+  ageS,
+  type AnswerDescription,
+  decodeAnswer,
+  type Entry,
+  isOutdated,
+} from "../cache_entry.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
@@ -13,6 +19,8 @@ import { ProxyError } from "../proxy_error.ts";
 import type { CallRouter } from "./call_router.ts";
 import type { CallRequest } from "./shared_answer.ts";
 import type { Following, Joined } from "./running_calls.ts";
+import { VectorChecks } from "../retention/vector_checks.ts";
+import { haveSameVectors } from "../retention/vector_match.ts";
 
 /**
  * The attempts to look up a key or join its call. A key that keeps appearing and vanishing is not
@@ -42,17 +50,19 @@ export class AnswerCache {
     let formerKeys: string[] | undefined;
     for (let lookups = 0; lookups < LOOKUPS_MAX; lookups++) {
       let found = refreshes ? "outdated" as const : await this.#lookUp(request, key, lookups === 0);
-      if (typeof found === "object") return found;
+      if (typeof found === "object" && "status" in found) return found;
       formerKeys ??= keys.formerOfAnswer(request);
       for (const former of formerKeys) {
         if (found === "absent") found = await this.#lookUp(request, former, false, lookups === 0);
       }
-      if (found !== "absent" && found !== "outdated") return found;
+      if (typeof found === "object" && "status" in found) return found;
+      if (typeof found === "string" && found !== "absent" && found !== "outdated") return found;
+      const old = typeof found === "object" ? found : null;
       if (directives.onlyIfCached) return "miss";
       if (isSpent) return "memory";
       if (request.client.hasLeft) throw ProxyError.departed();
       const isRequested = found === "outdated";
-      const call = callOf(request, key, refreshes, isRequested ? formerKeys : []);
+      const call = callOf(request, key, refreshes || old !== null, isRequested ? formerKeys : []);
       const following = this.#router.follow(call, request.body);
       const { result, isCollapsed } = await untilJoined(following, request.client);
       if (typeof result === "string") {
@@ -61,7 +71,7 @@ export class AnswerCache {
         if (result !== "found") break;
         continue;
       }
-      const reason = isLive ? request.bypass ?? "live" : isRequested ? "request" : null;
+      const reason = isLive ? request.bypass ?? "live" : isRequested ? "request" : old && "check";
       if (isCollapsed) statistics.answered(report, "collapsed");
       else statistics.answered(report, "miss", reason ?? this.#parts.explain(request));
       const forward = `fwd=${reason === "request" ? reason : "miss"}`;
@@ -74,19 +84,23 @@ export class AnswerCache {
       }
       const whole = await new Promise<Piece>(following.next);
       following.close();
-      return { status, headers, body: typeof whole === "string" ? [] : [whole] };
+      if (typeof whole === "string") return { status, headers, body: [] };
+      if (old !== null && status === 200 && haveSameVectors(old.body, whole, "")) {
+        await new VectorChecks(this.#parts, request).add([old.description.storedAtMs]);
+      }
+      return { status, headers, body: [whole] };
     }
     return "store";
   }
 
-  /** Returns the hit under a key, or why there is none. */
+  /** Returns the hit under a key, the entry of a vector that needs a check, or why there is none. */
   async #lookUp(
     request: CacheableRequest,
     key: string,
     isLookup: boolean,
     allowsReplica = isLookup,
-  ): Promise<ProxyAnswer | BypassReason | "absent" | "outdated"> {
-    const { store, statistics, budget } = this.#parts, { charge, directives } = request;
+  ): Promise<ProxyAnswer | Entry<AnswerDescription> | BypassReason | "absent" | "outdated"> {
+    const { store, statistics, budget, retention } = this.#parts, { charge, directives } = request;
     // Short hits are served even without free buffers, because they hold none while the client reads.
     const bytesMax = budget.isSpent ? BLOCK_BYTES : Infinity;
     const [value] = await store.read([key], { memory: charge, bytesMax, isLookup, allowsReplica });
@@ -98,6 +112,10 @@ export class AnswerCache {
     if (body.length > bytesMax) {
       charge.freeBlocks();
       return "memory";
+    }
+    if (description.storedAtMs < retention.freshSinceMs(request.api)) {
+      const checks = new VectorChecks(this.#parts, request);
+      if ((await checks.unvouched([description.storedAtMs])).length > 0) return entry;
     }
     const headers = withCacheStatus(description.headers, "hit", key);
     headers.push(["age", `${ageS(description)}`]);

@@ -180,7 +180,7 @@ export class SharedAnswer implements CallOwner {
 
   check(modelMs: number): CallEntries | string {
     const { head, headers, check, isLive, obstacle } = this.#received!;
-    const { model, formerKeys } = this.request, { statistics, ttlMs } = this.#parts;
+    const { model, formerKeys, apiName } = this.request, { statistics, retention } = this.#parts;
     // Read this before the check flushes the last event, which may be truncated.
     const wasMidway = check.hasEvents && check.isMidway;
     const flaw = head.status !== 200 || this.buffer.hasOverflowed ? null : this.#findFlaw(check);
@@ -196,7 +196,7 @@ export class SharedAnswer implements CallOwner {
       statistics.saved(model, description, this.#readersEver - 1);
     }
     return obstacle ?? flaw ?? {
-      ttlMs,
+      ttlMs: retention.ttlMs(apiNamed(apiName), model),
       formerKeys,
       encode: (_, memory) =>
         (isLive ? encodeStream : encodeEntry)({ description, body: this.buffer.bytes }, memory),

@@ -137,7 +137,7 @@ export class BatchCall implements CallOwner {
   }
 
   async check(modelMs: number): Promise<CallEntries | string> {
-    const { request, outputs, buffer, parts: { pacer, ttlMs } } = this, sent = this.#sent;
+    const { request, outputs, buffer, parts: { pacer, retention } } = this, sent = this.#sent;
     const obstacle = this.#obstacle;
     if (outputs.droppedBytes === 0) this.charge.endReserve();
     if (buffer.hasOverflowed || obstacle === "status") return obstacle ?? "size";
@@ -157,7 +157,7 @@ export class BatchCall implements CallOwner {
     });
     this.#envelope = split.envelope;
     return obstacle ?? {
-      ttlMs,
+      ttlMs: retention.ttlMs(request.api, request.model),
       faultyKeys: new Set([...split.faulty].map((i) => sent[i].key)),
       formerKeys: this.mode === "replacing" ? (await outputs.formerKeys(outputs.slots)).flat() : [],
       encode: (key, memory) => encodeEntry(byPosition[outputs.slotOf(key).position], memory),

@@ -13,6 +13,8 @@ export interface Slot {
   output: Output | null;
   /** Whether this batch has computed the output. */
   isComputed: boolean;
+  /** Outputs that were stored until this time must not be used. */
+  discardedAtMs: number;
 }
 
 /** The keys that are hashed, or values that are decoded, before other clients get a turn. */
@@ -48,7 +50,8 @@ export class BatchOutputs {
     const request = this.#request;
     const keyOf = this.#parts.keys.ofInputs(request, this.#list, request.api.list!.outputs);
     await this.#inSteps(request.inputs!, (input, position) => {
-      const key = keyOf(input), fresh: Slot = { key, position, output: null, isComputed: false };
+      const key = keyOf(input),
+        fresh: Slot = { key, position, output: null, isComputed: false, discardedAtMs: -1 };
       const slot = this.#byKey.getOrInsert(key, fresh);
       if (slot === fresh) this.slots.push(slot);
       this.ordered.push(slot);
@@ -125,7 +128,12 @@ export class BatchOutputs {
       if (typeof value === "number") {
         left.push(i);
         leftBytes += value;
-      } else if ((slots[i].output = decodeOutput(value, maxAgeS)) !== null) this.hitKey = keys[i];
+        return;
+      }
+      const output = decodeOutput(value, maxAgeS);
+      if (output === null || output.description.storedAtMs <= slots[i].discardedAtMs) return;
+      slots[i].output = output;
+      this.hitKey = keys[i];
     });
     if (left.length === 0) return values.every((value) => value === "failed") ? "store" : null;
     const neededBytes = Math.min(leftBytes, budget.bytesMax) - charge.reservedBytes;

@@ -17,6 +17,7 @@ import { BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutputs } from "./batch_outputs.ts";
 import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";
 import { findMismatch } from "./output_entries.ts";
+import { Revalidation } from "./revalidation.ts";
 
 /** What ends a batch early: the upstream's own answer, or a reason to pass the request through. */
 type Exit = ProxyAnswer | BypassReason;
@@ -42,6 +43,8 @@ export class InputBatch {
   #storing = "";
   /** The first parameter of Cache-Status. */
   #forward = "";
+  /** Why the model is called, unless inputs are simply missing. */
+  #reason: string | null = null;
 
   constructor(parts: ProxyParts, request: CacheableRequest) {
     this.#parts = parts;
@@ -58,9 +61,10 @@ export class InputBatch {
     charge.endReserve();
     if (refusal !== null) return refusal;
     const replaces = directives.refreshes || this.#discardIfMixed();
+    const revalidation = await Revalidation.begin(this.#parts, this.#request, outputs.slots);
     if (outputs.missing().length === 0) return this.#assemble("hit");
     if (directives.onlyIfCached) return "miss";
-    const work = this.#complete(replaces);
+    const work = this.#complete(replaces, revalidation);
     charge.keepFor(work);
     const first = await Promise.race([work, this.#slow.promise]);
     if (!Array.isArray(first)) return first;
@@ -69,7 +73,7 @@ export class InputBatch {
   }
 
   /** Answers a request that is not a hit. */
-  async #complete(replaces: boolean): Promise<Exit> {
+  async #complete(replaces: boolean, revalidation: Revalidation | null): Promise<Exit> {
     const { statistics, explain, budget, unsplitEndpoints } = this.#parts, outputs = this.#outputs;
     const { report, charge, directives: { refreshes } } = this.#request;
     const isPartial = outputs.slots.some(({ output }) => output !== null);
@@ -77,8 +81,10 @@ export class InputBatch {
     const isUnsplit = !isPartial && unsplitEndpoints.has(this.#endpoint);
     const dropped = outputs.dropCached();
     this.#forward = `fwd=${refreshes ? "request" : isPartial ? "partial" : "miss"}`;
+    if (refreshes) this.#reason = "request";
     budget.endTurn(charge);
-    let exit = await this.#call(replaces ? "replacing" : isUnsplit ? "original" : "vacant");
+    const first = this.#call(replaces ? "replacing" : isUnsplit ? "original" : "vacant");
+    let exit = await (revalidation === null ? first : this.#afterCheck(first, revalidation));
     exit ??= await this.#call("missing");
     exit ??= await this.#call(await outputs.readAgain(dropped) === null ? "missing" : "original");
     if (exit === null && !this.#isOneAnswer && this.#discardIfMixed()) {
@@ -88,11 +94,24 @@ export class InputBatch {
     if (typeof exit === "string") return exit;
     const isCollapsed = exit === null && this.#envelope === null;
     if (isCollapsed) statistics.answered(report, "collapsed");
-    else if (isPartial) statistics.answered(report, "partial", "new");
-    else statistics.answered(report, "miss", refreshes ? "request" : explain(this.#request));
+    else if (this.#forward === "fwd=partial") {
+      statistics.answered(report, "partial", this.#reason ?? "new");
+    } else statistics.answered(report, "miss", this.#reason ?? explain(this.#request));
     const status = this.#forward + (isCollapsed ? "; collapsed" : this.#storing);
     if (exit === null) return this.#assemble(status);
     return { ...exit, headers: withCacheStatus(exit.headers, status) };
+  }
+
+  /** Awaits the call that checks old vectors. If it fails, they are missing like any others. */
+  async #afterCheck(call: Promise<Exit | null>, revalidation: Revalidation): Promise<Exit | null> {
+    const exit = await call.catch(() => null), hasDiscarded = await revalidation.end();
+    this.#reason = hasDiscarded ? "changed" : "check";
+    if (!hasDiscarded) return await call;
+    if (typeof exit === "object" && exit !== null && "next" in exit.body) exit.body.close();
+    if (this.#outputs.slots.every(({ output, isComputed }) => output === null || isComputed)) {
+      this.#forward = "fwd=miss";
+    }
+    return null;
   }
 
   /** Runs a call, if any output is missing. */

@@ -1,0 +1,40 @@
+// How long entries are kept, and from what age vectors need a check.
+import { latin1Bytes } from "../../bytes/latin1.ts";
+import { memoized } from "../../bytes/memoized.ts";
+import type { Config } from "../../config/config.ts";
+import { PrefixTable } from "../../config/prefix_table.ts";
+import { ANSWER_TTL_MS, REVALIDATE_MS, VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
+import type { Api } from "../apis/api.ts";
+import { prefixOf } from "../keys/cache_key.ts";
+
+export class Retention {
+  /** 0 turns the checks off. */
+  readonly revalidateMs: number;
+  readonly #ttlMs: number | null;
+  readonly #ruleTtlMs: (model: string) => number | null;
+
+  constructor({ proxyTtlMs, proxyRevalidateMs, ttlRules }: Config) {
+    // A rule such as `p*` is meant for other keys.
+    const rules = new PrefixTable(ttlRules.filter(({ prefix }) => prefix.startsWith("proxy")));
+    this.revalidateMs = proxyRevalidateMs ?? (proxyTtlMs === null ? REVALIDATE_MS : 0);
+    this.#ttlMs = proxyTtlMs;
+    this.#ruleTtlMs = memoized((model) => {
+      const prefix = latin1Bytes(prefixOf(model)), rule = rules.find(prefix, 0, prefix.length);
+      return rule ? rule.seconds * 1000 : null;
+    });
+  }
+
+  /** Returns the TTL of new entries, or 0 for none. */
+  ttlMs(api: Api, model: string): number {
+    return this.#ttlMs ?? this.#ruleTtlMs(model) ?? (embeds(api) ? VECTOR_TTL_MS : ANSWER_TTL_MS);
+  }
+
+  /** Returns the Unix time from which this API's entries need no check. */
+  freshSinceMs(api: Api): number {
+    return this.revalidateMs > 0 && embeds(api) ? Date.now() - this.revalidateMs : 0;
+  }
+}
+
+function embeds({ list, hasVectors }: Api): boolean {
+  return list ? list.kind !== "rows" : hasVectors === true;
+}
