@@ -8,7 +8,7 @@ import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import { hasOutput, outline, reportsError } from "../apis/answer_content.ts";
 import { type Api, type JsonObject, tokenCount, usageFields } from "../apis/api.ts";
 import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION } from "../apis/api_table.ts";
-import { isFaultyVector } from "../apis/vector_check.ts";
+import { hasFaultyVector } from "../apis/vector_check.ts";
 import { isObject, parseJson, typeOf, wholeSpan } from "../json_spans.ts";
 
 const JSON_TYPE = /^application\/json/i;
@@ -111,7 +111,7 @@ export class AnswerCheck {
       this.#read(answer);
       if (generation?.mayBeKept) this.isKept = answer.store === true;
       if (
-        outputs?.every((name) => !answer[name] || hasVectors && isFaultyVector(answer[name], ""))
+        outputs?.every((name) => !answer[name]) || hasVectors && hasFaultyVector(answer)
       ) return false;
     } else if (Array.isArray(answer)) {
       // Gemini streams an array of events without `alt=sse`, and llama.cpp answers several prompts.
@@ -172,7 +172,7 @@ export class AnswerCheck {
       this.#api = LLAMA_COMPLETION;
       this.#usageFields = usageFields(this.#api);
     }
-    for (const holder of [part, part.message, part.delta, part.response]) {
+    for (const holder of [part, part.message, part.delta, part.response, part.x_groq]) {
       if (!isObject(holder)) continue;
       this.#readUsage(holder);
       this.hasFailed ||= reportsError(holder);

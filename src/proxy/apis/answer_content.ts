@@ -39,11 +39,10 @@ export function hasOutput(value: unknown, depth = 0): boolean {
 
 /** Whether an answer, event or choice reports an error, whatever its finish reason. */
 export function reportsError(part: JsonObject): boolean {
-  const { error, native_finish_reason: native, matched_stop, x_groq, base_resp } = part;
+  const { error, native_finish_reason: native, matched_stop, base_resp } = part;
   return Boolean(error) ||
     typeof native === "string" && FAILED_NATIVE_REASON.test(native) || // OpenRouter
     matched_stop === "NaN happened" || // SGLang
-    isObject(x_groq) && Boolean(x_groq.error) ||
     isObject(base_resp) && Boolean(base_resp.status_code); // MiniMax
 }
 

@@ -107,11 +107,6 @@ export const APIS: readonly Api[] = [{
   paths: ["/embedding"],
   list: { ...INDEXED, inputs: "input" },
 }, {
-  ...BEDROCK,
-  name: "Bedrock, Cohere embed",
-  excludes: ["images", "inputs"],
-  list: { inputs: "texts", kind: "texts", outputs: "embeddings", echo: "texts" },
-}, {
   name: "OpenAI completions",
   paths: ["/chat/completions", "/completions"],
   generation: {
@@ -214,6 +209,12 @@ hasCallIds: true,
     goodReasons: [...ANTHROPIC.goodReasons, "guardrail_intervened", "content_filtered"],
   },
   usage: [["usage.totalTokens"]],
+}, {
+  ...BEDROCK,
+  name: "Bedrock, Cohere embed",
+  requires: "input_type",
+  outputs: ["embeddings"],
+  hasVectors: true,
 }, {
   ...BEDROCK,
   name: "Bedrock, Nova embedding",

@@ -31,13 +31,24 @@ export function vectorFormat(request: ParsedBody): string {
   ).join(" ");
 }
 
+/** Checks a whole answer. Cohere's `embeddings` may have a list for each number format. */
+export function hasFaultyVector(
+  { embedding, embeddings = [embedding] }: Record<string, unknown>,
+): boolean {
+  return Object.entries(isObject(embeddings) ? embeddings : { float: embeddings }).some((
+    [format, list],
+  ) =>
+    Array.isArray(list) && (list.length === 0 || list.some((each) => isFaultyVector(each, format)))
+  );
+}
+
 /** `vector` is parsed JSON: numbers, a list of them per token, base64, or an object around those. */
 export function isFaultyVector(vector: unknown, format: string): boolean {
   if (INTEGERS.test(format)) return false;
   if (typeof vector === "string") return isFaultyBytes(Buffer.from(vector, "base64"), format);
   if (isObject(vector)) return isFaultyVector(vector.values ?? vector.embedding, format);
-  if (!Array.isArray(vector)) return false;
-  if (isObject(vector[0])) return vector.some((each) => isFaultyVector(each, format));
+  // A sparse vector is a list of objects.
+  if (!Array.isArray(vector) || isObject(vector[0])) return false;
   const numbers = Array.isArray(vector[0]) ? vector.flat() : vector;
   // llama.cpp writes NaN as null, and Google as a string.
   return !numbers.every(Number.isFinite) || numbers.every((number) => number === 0);

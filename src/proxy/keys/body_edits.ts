@@ -51,7 +51,7 @@ export function fieldRemovals({ body, fields }: ParsedBody, paths: PathTree): Ed
  * it anywhere else, or only refers to it: the answer may then depend on it.
  */
 export function callNumbers({ body, fields }: ParsedBody): Edit[] {
-  // Searching a string is 30 times faster than searching bytes, most of all from a rare character.
+  // A string is searched 30 times faster than bytes, if the pattern starts with a rare character.
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString("latin1");
   if (!text.includes('_calls"') && !text.includes('_use_id"')) return [];
   const uses = new Map<string, Member[]>(), edits: Edit[] = [];

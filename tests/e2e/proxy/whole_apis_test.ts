@@ -119,6 +119,12 @@ const CASES: readonly (readonly [string, object, Answer, ...Answer[]])[] = [
     json({ embeddings: [{ embedding: [1] }] }),
     json({ embeddings: [{ embedding: [0] }] }),
   ],
+  [
+    "/model/m/invoke",
+    { texts: ["a", "b"], input_type: "search_query" },
+    json({ embeddings: { float: [[1], [2]], binary: [[0], [1]] } }),
+    json({ embeddings: [[1], [0]] }),
+  ],
   ["/model/m/count-tokens", { input: {} }, json({ inputTokens: 1 }), json({})],
   ["/api/embeddings", OLLAMA, json({ embedding: [1] }), json({ embedding: [] })],
   [
