@@ -40,7 +40,10 @@ function endToEnd(lines: readonly Header[], dropped: ReadonlySet<string>): Heade
     while (at > 0 && kept[at - 1][0] > name) at--;
     if (at > 0 && kept[at - 1][0] === name && name !== "set-cookie") {
       kept[at - 1][1] += `, ${value}`;
-    } else kept.splice(at, 0, [name, value]);
+    } else {
+      for (let i = kept.length; i > at; i--) kept[i] = kept[i - 1];
+      kept[at] = [name, value];
+    }
   }
   return named === "" ? kept : without(kept, ...listItems(named));
 }
@@ -73,7 +76,8 @@ export function without(headers: readonly Header[], ...names: string[]): Header[
 }
 
 export function headerValue(headers: readonly Header[], name: string): string | undefined {
-  return headers.find((header) => header[0] === name)?.[1];
+  for (let i = 0; i < headers.length; i++) if (headers[i][0] === name) return headers[i][1];
+  return undefined;
 }
 
 function listItems(value: string): string[] {

@@ -20,12 +20,12 @@ export function requestHead({ request, body, via }: TransportUser, server: URL):
   if (!PLAIN_TARGET.test(target)) target = new URL(url).href.slice(pathAt).split("#")[0];
   let text = `${method} ${target} HTTP/1.1\r\n`;
   if (isWhole && hasRequestBody(method)) text += `content-length: ${body.length}\r\n`;
-  for (const [name, value] of headers) {
+  for (const { 0: name, 1: value } of headers) {
     if (INVALID_IN_HEADER.test(value)) throw new Error("invalid header value");
     text += `${name}: ${value}\r\n`;
   }
   text += `via: ${via}\r\n`;
-  for (const [name, value] of DEFAULTS) {
+  for (const { 0: name, 1: value } of DEFAULTS) {
     if (headerValue(headers, name) === undefined) text += `${name}: ${value}\r\n`;
   }
   const encodings = headerValue(headers, "range") === undefined ? "gzip,br" : "identity";

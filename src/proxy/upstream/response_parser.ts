@@ -7,6 +7,7 @@ import { ANSWER_HEAD_BYTES_MAX, ANSWER_HEADERS_MAX } from "../proxy_limits.ts";
 import type { AnswerHead } from "./upstream.ts";
 
 export const INPUT_BYTES_MAX = 65_536;
+const DECODED_BYTES_MIN = 256;
 const TYPE_RESPONSE = 2, OK = 0, SKIP_BODY = 1, REFUSED = -1;
 const REPEATED_LENGTH = 4, INVALID_LENGTH = 11, PAUSED = 21;
 const LENIENCIES = [
@@ -30,7 +31,9 @@ const env: Record<string, (...values: number[]) => number> = {
 };
 const { exports } = new WebAssembly.Instance(new WebAssembly.Module(wasm as BufferSource), { env });
 const llhttp = exports as typeof env, inputAt = llhttp.malloc(INPUT_BYTES_MAX);
-let memory: Buffer = Buffer.alloc(0);
+let memory: Buffer = Buffer.alloc(0), bytes: Uint8Array = memory;
+/** A decoded part of the current input, so that one call decodes several headers. */
+let decoded = "", decodedAt = 0;
 
 export class ResponseParser {
   /** The head of the final response, once it is complete. */
@@ -49,7 +52,10 @@ export class ResponseParser {
 
   constructor() {
     // Growth of the memory empties its views.
-    if (memory.length === 0) memory = Buffer.from((exports.memory as WebAssembly.Memory).buffer);
+    if (memory.length === 0) {
+      bytes = new Uint8Array((exports.memory as WebAssembly.Memory).buffer);
+      memory = Buffer.from(bytes.buffer);
+    }
     for (const name of LENIENCIES) llhttp[`llhttp_set_lenient_${name}`](this.#pointer, 1);
   }
 
@@ -77,7 +83,7 @@ export class ResponseParser {
         this.error ??= new Error(`invalid HTTP (${reason.replace(/[^\w ,-]/g, "")})`);
       }
     }
-    return new Uint8Array(memory.buffer, this.#bodyStart, this.#bodyEnd - this.#bodyStart);
+    return bytes.subarray(this.#bodyStart, this.#bodyEnd);
   }
 
   free(): void {
@@ -87,7 +93,7 @@ export class ResponseParser {
   /** Takes a piece of a name (0) or a value (1). Trailers are dropped. */
   onHeaderPart(part: 0 | 1, at: number, size: number): number {
     if (this.head !== null) return OK;
-    const lines = this.#lines, text = memory.toString("latin1", at, at + size);
+    const lines = this.#lines, text = textOf(at, size);
     if (part < this.#lastPart) lines.push(["", ""]);
     lines[lines.length - 1][part] += part === 0 ? text.toLowerCase() : text;
     this.#lastPart = part;
@@ -151,8 +157,18 @@ export class ResponseParser {
 
 function execute(parser: ResponseParser | null, pointer: number, input: Uint8Array): number {
   current = parser;
+  decoded = "";
+  decodedAt = 0;
   memory.set(input, inputAt);
   return llhttp.llhttp_execute(pointer, inputAt, input.length);
+}
+
+function textOf(at: number, size: number): string {
+  if (at + size > decodedAt + decoded.length) {
+    decoded = memory.toString("latin1", at, at + Math.max(size, DECODED_BYTES_MIN));
+    decodedAt = at;
+  }
+  return decoded.slice(at - decodedAt, at - decodedAt + size);
 }
 
 /** `trimEnd()` would also remove the byte 0xA0, which may be part of a character in UTF-8. */

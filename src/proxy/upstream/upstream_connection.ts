@@ -3,7 +3,7 @@
 // It returns to its pool only if the request was sent in full, and the answer has ended exactly
 // where the input did. A read stays pending while it is idle, and any result closes it. Otherwise
 // one client could get the answer of another.
-import { Buffer } from "node:buffer";
+import { latin1Bytes } from "../../bytes/latin1.ts";
 import { openSocket } from "../../runtime/outgoing_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import type { Socket } from "../../runtime/socket.ts";
@@ -18,7 +18,7 @@ import type { Transport, TransportUser } from "./transport.ts";
 const SHORT_BUFFER_BYTES = 8192, SPARE_BLOCKS_MAX = 8;
 /** A read of bytes that the runtime knows of resolves within this many microtasks. */
 const READ_MICROTASKS_MAX = 5;
-const spareBlocks: Buffer[] = [];
+const spareBlocks: Uint8Array[] = [], encoder = new TextEncoder();
 
 export interface ConnectionPool {
   readonly server: URL;
@@ -112,7 +112,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     try {
       while (this.#socket !== null) {
         while (this.isPaused) await this.resumed();
-        const block: Buffer | null = isBehind ? borrowBlock() : null;
+        const block: Uint8Array | null = isBehind ? borrowBlock() : null;
         const buffer: Uint8Array = block ?? shortBuffer;
         const count: number = await socket.read(buffer);
         if (count === 0 || this.#user === null) break;
@@ -157,11 +157,11 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   }
 }
 
-function borrowBlock(): Buffer {
-  return spareBlocks.pop() ?? Buffer.alloc(INPUT_BYTES_MAX);
+function borrowBlock(): Uint8Array {
+  return spareBlocks.pop() ?? new Uint8Array(INPUT_BYTES_MAX);
 }
 
-function returnBlock(block: Buffer): void {
+function returnBlock(block: Uint8Array): void {
   if (spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(block);
 }
 
@@ -170,18 +170,20 @@ async function writeAll(socket: Socket, ...parts: (string | Uint8Array)[]): Prom
   const fits = parts.reduce((sum, part) => sum + part.length, 0) <= INPUT_BYTES_MAX;
   const block = fits ? borrowBlock() : null;
   for (const part of block === null ? parts : [joinInto(block, parts)]) {
-    const bytes = typeof part === "string" ? Buffer.from(part, "latin1") : part;
+    const bytes = typeof part === "string" ? latin1Bytes(part).slice() : part;
     for (let at = 0; at < bytes.length;) at += await socket.write(at ? bytes.subarray(at) : bytes);
   }
   if (block !== null) returnBlock(block);
 }
 
-function joinInto(block: Buffer, parts: readonly (string | Uint8Array)[]): Uint8Array {
+function joinInto(block: Uint8Array, parts: readonly (string | Uint8Array)[]): Uint8Array {
   let at = 0;
   for (const part of parts) {
-    if (typeof part === "string") block.write(part, at, "latin1");
-    else block.set(part, at);
+    if (typeof part !== "string") block.set(part, at);
+    else if (/[\x80-\xff]/.test(part)) block.set(latin1Bytes(part), at);
+    // Buffer's Latin-1 encoder would take a tenth of a request's CPU.
+    else encoder.encodeInto(part, at === 0 ? block : block.subarray(at));
     at += part.length;
   }
-  return new Uint8Array(block.buffer, block.byteOffset, at);
+  return block.subarray(0, at);
 }

@@ -191,7 +191,9 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
       return this.#notify(this.#sink.onEnd, undefined);
     }
     // A message may include the URL, whose query may hold a key. Its last clause does not.
-    const reason = String(breakage.error).split(": ").at(-1)!;
+    const reason = String(breakage.error).replace(/: https:\/\/docs\.rs\/.*/, "").split(": ").at(
+      -1,
+    )!;
     const problem = /^[\w ().,'-]{1,200}$/.test(reason) ? `failed: ${reason}` : "failed";
     const text = this.#report(breakage.kind === "connect" ? "connect" : "cut", problem);
     this.fail(new ProxyError("upstreamFailed", text));
