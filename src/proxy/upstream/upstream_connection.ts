@@ -4,6 +4,7 @@
 // where the input did. A read stays pending while it is idle, and any result closes it. Otherwise
 // one client could get the answer of another.
 import { latin1Bytes } from "../../bytes/latin1.ts";
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { openSocket } from "../../runtime/outgoing_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import type { Socket } from "../../runtime/socket.ts";
@@ -18,6 +19,7 @@ import type { Transport, TransportUser } from "./transport.ts";
 const SHORT_BUFFER_BYTES = 8192, SPARE_BLOCKS_MAX = 8;
 /** A read of bytes that the runtime knows of resolves within this many microtasks. */
 const READ_MICROTASKS_MAX = 5;
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 const spareBlocks: Uint8Array[] = [], encoder = new TextEncoder();
 
 export interface ConnectionPool {
@@ -112,13 +114,14 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     try {
       while (this.#socket !== null) {
         while (this.isPaused) await this.resumed();
-        const block: Uint8Array | null = isBehind ? borrowBlock() : null;
-        const buffer: Uint8Array = block ?? shortBuffer;
+        const buffer: Uint8Array = isBehind
+          ? spareBlocks.pop() ?? new Uint8Array(INPUT_BYTES_MAX)
+          : shortBuffer;
         const count: number = await socket.read(buffer);
         if (count === 0 || this.#user === null) break;
         this.#receive(this.#user, parser, buffer.subarray(0, count));
+        if (isBehind && spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(buffer);
         isBehind = count === buffer.length;
-        if (block !== null) returnBlock(block);
       }
     } catch (caught) {
       error = caught;
@@ -157,33 +160,26 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   }
 }
 
-function borrowBlock(): Uint8Array {
-  return spareBlocks.pop() ?? new Uint8Array(INPUT_BYTES_MAX);
-}
-
-function returnBlock(block: Uint8Array): void {
-  if (spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(block);
-}
-
-/** Writes bytes and Latin-1 text, with one system call if they fit into a block. */
-async function writeAll(socket: Socket, ...parts: (string | Uint8Array)[]): Promise<void> {
-  const fits = parts.reduce((sum, part) => sum + part.length, 0) <= INPUT_BYTES_MAX;
-  const block = fits ? borrowBlock() : null;
-  for (const part of block === null ? parts : [joinInto(block, parts)]) {
-    const bytes = typeof part === "string" ? latin1Bytes(part).slice() : part;
-    for (let at = 0; at < bytes.length;) at += await socket.write(at ? bytes.subarray(at) : bytes);
-  }
-  if (block !== null) returnBlock(block);
-}
-
-function joinInto(block: Uint8Array, parts: readonly (string | Uint8Array)[]): Uint8Array {
-  let at = 0;
+/** Writes bytes between two Latin-1 texts. Short bytes are copied, to save system calls. */
+async function writeAll(
+  socket: Socket,
+  before: string,
+  body = NO_BYTES,
+  after = "",
+): Promise<void> {
+  const parts = body.length <= SHORT_BUFFER_BYTES
+    ? [joined(before, body, after)]
+    : [joined(before, NO_BYTES, ""), body, latin1Bytes(after)];
   for (const part of parts) {
-    if (typeof part !== "string") block.set(part, at);
-    else if (/[\x80-\xff]/.test(part)) block.set(latin1Bytes(part), at);
-    // Buffer's Latin-1 encoder would take a tenth of a request's CPU.
-    else encoder.encodeInto(part, at === 0 ? block : block.subarray(at));
-    at += part.length;
+    for (let at = 0; at < part.length;) at += await socket.write(at ? part.subarray(at) : part);
   }
-  return block.subarray(0, at);
+}
+
+function joined(before: string, body: Uint8Array, after: string): Uint8Array {
+  const bytes = pooledBytes(before.length + body.length + after.length);
+  if (/[\x80-\xff]/.test(before)) bytes.set(latin1Bytes(before));
+  else encoder.encodeInto(before, bytes);
+  bytes.set(body, before.length);
+  if (after !== "") bytes.set(latin1Bytes(after), bytes.length - after.length);
+  return bytes;
 }
