@@ -94,6 +94,8 @@ export interface Services extends ServerFacts {
   readonly userFile: UserFile | null;
   /** Creates an in-process client. Set once the worker has an engine. */
   openClient?: () => InternalClient;
+  /** Set by the proxy, for MODELVERSION. Resolves to an error reply, or null. */
+  declareVersion?: (url: string, version: string) => Promise<string | null>;
   /** Records a failed authentication. Resolves when the throttle allows the reply. */
   wrongPassword(): Promise<void>;
 }

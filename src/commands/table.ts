@@ -21,6 +21,7 @@ import { OBJECT_COMMANDS } from "./keys/object_commands.ts";
 import { SCAN_COMMANDS } from "./keys/scan.ts";
 import { LEASE_COMMANDS } from "./leases/lease_commands.ts";
 import { PREFIX_COMMANDS } from "./leases/prefix_commands.ts";
+import { VERSION_COMMANDS } from "./leases/version_commands.ts";
 import { BLOCKING_LIST_COMMANDS } from "./lists/blocking_lists.ts";
 import { LIST_MOVE_COMMANDS } from "./lists/list_moves.ts";
 import { LIST_SEARCH_COMMANDS } from "./lists/list_search.ts";
@@ -120,6 +121,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...JSON_COMMANDS,
   ...LEASE_COMMANDS,
   ...PREFIX_COMMANDS,
+  ...VERSION_COMMANDS,
   ...KEY_COMMANDS,
   ...KEY_MOVE_COMMANDS,
   ...SORT_COMMANDS,

@@ -27,6 +27,7 @@ import {
   processBytes,
 } from "./memory_budget.ts";
 import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
+import { namedRoute, unknownPrefix } from "./proxy_settings.ts";
 
 /**
  * Facts about the machine. `memoryBytes` is the cgroup's limit if there is one, or else all memory.
@@ -201,6 +202,16 @@ export function parseConfig(
   }
   const { memoryLimitBytes, ...settings } = values as FlagValues;
   const listensBeyondLoopback = !settings.hosts.every(isLoopback);
+  const prefixesByFlag = {
+    "proxy-model-version": settings.proxyModelVersions.map(({ prefix }) => prefix),
+    "proxy-ollama": settings.proxyOllamaPrefixes,
+  };
+  for (const [flag, prefixes] of Object.entries(prefixesByFlag)) {
+    const routes = settings.proxyRoutes;
+    if (routes.length > 0 && !prefixes.every((prefix) => namedRoute(routes, prefix))) {
+      return { error: `--${flag} ${unknownPrefix(routes)}` };
+    }
+  }
   if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
     // A deployment may provide the password before it has a model server.
     const unused = [...explicit].filter((name) => /^proxy-(?!password)/.test(name));

@@ -68,6 +68,46 @@ function routeOf(word: string): ProxyRoute | string {
   return { prefix, url: url.href.replace(/\/+$/, "") };
 }
 
+export interface DeclaredVersion {
+  readonly prefix: string;
+  readonly version: string;
+}
+
+export const MODEL_VERSION = /^\w[\w.:@/+-]{0,255}$/;
+export const MODEL_VERSION_RULE = "a version of up to 256 letters, digits or _.:@/+-";
+
+export const modelVersions: Shape<readonly DeclaredVersion[]> = {
+  placeholder: "<version>",
+  accepts: `${MODEL_VERSION_RULE}, such as 7 or /churn=7, once for each upstream`,
+  parse: (text) => {
+    const all = partsOf(text).map((word) => {
+      const [, prefix = "", version] = /^(?:([^=]*?)\/?=)?(.*)$/s.exec(word)!;
+      return { prefix, version };
+    });
+    const isValid = all.every(({ version }) => MODEL_VERSION.test(version));
+    return isValid && new Set(all.map(({ prefix }) => prefix)).size === all.length
+      ? all
+      : undefined;
+  },
+  isList: true,
+};
+
+export const ollamaPrefixes: Shape<readonly string[]> = {
+  placeholder: "[/prefix]",
+  accepts: "the prefix of an upstream, or / for the one without a prefix",
+  parse: (text) => wordsLike(text, /^\//)?.map((word) => word.replace(/\/$/, "")),
+  isList: true,
+};
+
+/** Returns the upstream that a flag or command names. The only upstream needs no prefix. */
+export function namedRoute(routes: readonly ProxyRoute[], prefix: string): ProxyRoute | undefined {
+  return routes.find((route) => route.prefix === prefix || prefix === "" && routes.length === 1);
+}
+
+export function unknownPrefix(routes: readonly ProxyRoute[]): string {
+  return `needs one of the prefixes of --proxy: ${routes.map((it) => it.prefix || "/").join(" ")}`;
+}
+
 /** A time up to `longest`, which is parsed into milliseconds. `zero` describes 0, if it is valid. */
 function time(example: string, longest: string, zero?: string): Shape<number> {
   return {

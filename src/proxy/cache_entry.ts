@@ -20,10 +20,14 @@ export interface Cost {
 interface Description extends Cost {
   /** Unix time. */
   readonly storedAtMs: number;
+  /** The checksum of the model's digest, if Ollama's was known. */
+  digest?: number;
 }
 
 export interface AnswerDescription extends Description {
   readonly headers: Header[];
+  /** The model and version that the body names. Absent from earlier entries. */
+  named?: string;
   /** Set if the model server keeps the answer under its ID, which any client may delete. */
   readonly isKept?: true;
   /** The length of the answer, if the stored body is a zstd frame. */
@@ -51,7 +55,7 @@ export interface Entry<Of extends Description> {
   readonly body: Bytes;
 }
 
-const HEAP: Allocator = { allocate: (lengthBytes) => new Uint8Array(lengthBytes) };
+export const HEAP: Allocator = { allocate: (lengthBytes) => new Uint8Array(lengthBytes) };
 const MAGIC = [77, 70, 80, 49];
 const HEADER_BYTES = 8;
 /** Matches header names in lower case, except the headers that frame the body. */

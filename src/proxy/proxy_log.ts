@@ -22,6 +22,10 @@ export class ProxyLog {
     this.#lists = { warnings: list(0), reasons: list(1), named: list(2) };
   }
 
+  inform(text: string): void {
+    this.#logger.info(text);
+  }
+
   warn(text: string): void {
     this.#logger.warning(text);
   }

@@ -14,11 +14,13 @@ import type { Retention } from "./retention/retention.ts";
 import type { EntryStore } from "./store/entry_store.ts";
 import type { Sweep } from "./sweep.ts";
 import type { Upstream, UpstreamRequest } from "./upstream/upstream.ts";
+import type { EntryVersions, RequestVersion } from "./versions/request_version.ts";
 
 export interface ProxyParts {
   readonly store: EntryStore;
   readonly upstream: Upstream;
   readonly keys: CacheKeys;
+  readonly versions: EntryVersions;
   readonly budget: BufferBudget;
   readonly statistics: ProxyStatistics;
   readonly sweep: Sweep;
@@ -41,6 +43,7 @@ export interface ProxyParts {
 /** A request whose answer may be cached. */
 export interface CacheableRequest extends RequestKind, ParsedBody {
   readonly upstream: UpstreamRequest;
+  readonly version: RequestVersion;
   readonly body: Bytes;
   readonly directives: CacheDirectives;
   readonly report: ProxyRequest;

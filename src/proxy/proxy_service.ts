@@ -52,6 +52,7 @@ import type { UpstreamRequest } from "./upstream/upstream.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
 import { routeOf, upstreamUrl } from "./upstream/upstream_url.ts";
 import { sleep } from "../runtime/sleep.ts";
+import { ModelVersions } from "./versions/model_versions.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly logger: Pick<Logger, "info" | "warning">;
@@ -82,9 +83,11 @@ const STATUS_DEPARTED = 499;
 
 export class ProxyService implements HttpHandler {
   readonly #options: ProxyServiceOptions;
-  readonly #parts: ProxyParts;
+  readonly #parts: ProxyParts & { readonly versions: ModelVersions };
   readonly #store: StoreClient;
   readonly #upstream: UpstreamClient;
+  /** The client for the proxy's own requests, which are neither counted nor a model's work. */
+  readonly #polls: UpstreamClient;
   readonly #guard: ProxyGuard;
   readonly #transfers: ClientTransfers;
   readonly #sockets: ClientSockets;
@@ -109,7 +112,7 @@ export class ProxyService implements HttpHandler {
     );
     const budget = new BufferBudget(metrics.counters, bufferBytes, onFreed, allMetrics, sweep);
     this.#store = new StoreClient({ engine, gate, fail, sweep, budget, pause: () => pacer.wait() });
-    this.#upstream = new UpstreamClient({
+    const upstreamOptions = {
       id: runId.slice(0, 12),
       routes: config.proxyRoutes,
       statistics,
@@ -117,10 +120,20 @@ export class ProxyService implements HttpHandler {
       awaited: shared.awaited,
       logError,
       sweep,
+    };
+    this.#upstream = new UpstreamClient(upstreamOptions);
+    this.#polls = new UpstreamClient({
+      ...upstreamOptions,
+      statistics: { upstreamAnswered() {}, upstreamFailed() {} },
+      awaited: new SharedArrayBuffer(4),
     });
+    const store = replaced?.store ?? this.#store, polls = replaced?.upstream ?? this.#polls;
+    const versions = new ModelVersions({ store, upstream: polls, sweep, log, keys }, engine);
+    engine.services.declareVersion = versions.declare.bind(versions);
     this.#options = options;
     this.#parts = {
-      store: replaced?.store ?? this.#store,
+      store,
+      versions,
       upstream: replaced?.upstream ?? this.#upstream,
       keys,
       budget,
@@ -209,16 +222,19 @@ export class ProxyService implements HttpHandler {
     const doubt = names === config.proxyIgnoredHeaders.join(" ") ? null : credentialsDoubt(names);
     if (doubt !== null) this.#parts.log.warnOnce(`proxy-ignore-header ${doubt}`);
     this.#parts.budget.trim();
+    queueMicrotask(() => this.#parts.versions.sweep());
   }
 
   /** Cuts the answers that are still running. Clients that have no headers yet get a 503. */
   async stop(): Promise<void> {
     let isBusy = this.#pendingCount + this.#upstream.runningCount > 0;
     this.#upstream.stop();
+    this.#polls.stop();
     for (let polls = 0; isBusy && polls < STOP_POLLS_MAX; polls++) {
       await sleep(STOP_POLL_MS);
       isBusy = this.#pendingCount > 0;
     }
+    await this.#parts.versions.stop();
     this.#store.close();
     this.#transfers.endAll();
   }
@@ -229,7 +245,8 @@ export class ProxyService implements HttpHandler {
     charge: Charge,
     report: ProxyRequest,
   ): Promise<ProxyAnswer> {
-    const { method } = request, { upstream, statistics, budget, explain, pacer } = this.#parts;
+    const { method } = request;
+    const { upstream, statistics, budget, explain, pacer, versions } = this.#parts;
     const sent = forwardedHeaders(request);
     this.#admit(request, client.remote, headerValue(sent, "via"));
     const preflight = this.#guard.preflight(method, sent);
@@ -253,11 +270,14 @@ export class ProxyService implements HttpHandler {
       const kind = classify(endpoints, { body, fields }, optsIn);
       const impliesDeparture = !this.#sockets.isReliable &&
         Number(headerValue(sent, "x-stainless-retry-count")) > 0;
+      const mayPoll = !directives.onlyIfCached && kind.bypass === null;
+      const version = versions.of(report.path, target, kind.model, mayPoll);
       // Spreading `kind` would be several times slower.
       const cacheable = Object.assign(kind, {
         body,
         fields,
         upstream: target,
+        version: version instanceof Promise ? await version : version,
         directives,
         impliesDeparture,
         charge,
@@ -282,13 +302,14 @@ export class ProxyService implements HttpHandler {
     }
     statistics.bypassed(report, reason);
     const isUnrepeatable = body !== NO_BYTES && !REPEATABLE_REASONS.includes(reason);
-    const passed = await passThrough(
-      upstream,
-      isUnrepeatable ? { ...target, isUnrepeatable } : target,
-      body,
-      charge,
-      client,
-    );
+    const passed = await versions.relay(report.path, target, () =>
+      passThrough(
+        upstream,
+        isUnrepeatable ? { ...target, isUnrepeatable } : target,
+        body,
+        charge,
+        client,
+      ));
     const status = reason === "request" ? "fwd=request" : `fwd=bypass; detail=${reason}`;
     const headers = withCacheStatus(passed.headers, status);
     return { status: passed.status, headers, body: passed.body };
@@ -334,7 +355,7 @@ export class ProxyService implements HttpHandler {
     endpoints: readonly Endpoint[],
   ): Promise<ProxyAnswer | null> {
     const listed = endpoints.filter(({ api }) => api === LISTED), { keys, store } = this.#parts;
-    if (listed.length === 0 || frame.directives.noStore) return null;
+    if (listed.length === 0 || frame.directives.noStore || !frame.version.isKnown) return null;
     const directives = { ...frame.directives, onlyIfCached: true };
     const whole = { ...frame, ...classify(listed, frame, () => true), directives };
     if (directives.refreshes && !frame.directives.onlyIfCached) {
@@ -352,6 +373,7 @@ export class ProxyService implements HttpHandler {
     const { proxyTtlMs } = this.#options.engine.services.config;
     if (api.isLive && !hasOptedIn && proxyTtlMs !== 0) return "path";
     if (directives.noStore) return "request";
+    if (!request.version.isKnown) return bypass ?? "store";
     if (bypass === "stateful" && hasOptedIn && proxyTtlMs === 0) {
       const upstream = { ...request.upstream, isUnrepeatable: true };
       return this.#answers.answer({ ...request, upstream })

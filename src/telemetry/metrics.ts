@@ -13,6 +13,7 @@ import {
   WorkerNamespaceMetrics,
 } from "./namespace_metrics.ts";
 import { createLabelledMemory, LabelledCounters } from "./labelled_counters.ts";
+import { VERSION_TEXT_BYTES } from "./model_versions.ts";
 import { createRequestMemory } from "./proxy_requests.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
 import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
@@ -70,6 +71,8 @@ const CALL_HOMES_BYTES = 65_536;
 const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
 /** A counter for each of 1,024 model servers. Further servers share them. */
 const PROXY_AWAITED_BYTES = 1024 * 4;
+/** Enough for 32,768 clients and about 1,000 model servers. */
+const VERSION_RUNS_BYTES = 2 ** 20, VERSION_WORDS_BYTES = 1024 * 8;
 
 /**
  * A placeholder for an error text whose code has already been counted. It cannot be mistaken for an
@@ -89,6 +92,8 @@ export interface MetricsMemory {
   readonly upstream: SharedArrayBuffer;
   /** The proxy's latest requests, checksums of misses and log lines, and waits per upstream. */
   readonly proxy: Readonly<Record<"requests" | "misses" | "logged" | "awaited", SharedArrayBuffer>>;
+  /** What the proxy knows of model versions; see proxy/versions. */
+  readonly versions: Readonly<Record<"text" | "runs" | "words", SharedArrayBuffer>>;
   /** The workers that run the proxy's calls; see call_homes.ts. */
   readonly callHomes: SharedArrayBuffer;
   /** For each label, one counter table per worker. */
@@ -113,6 +118,11 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       misses: new SharedArrayBuffer(PROXY_MISSES_BYTES),
       logged: new SharedArrayBuffer(PROXY_LOGGED_BYTES),
       awaited: new SharedArrayBuffer(PROXY_AWAITED_BYTES),
+    },
+    versions: {
+      text: new SharedArrayBuffer(VERSION_TEXT_BYTES),
+      runs: new SharedArrayBuffer(VERSION_RUNS_BYTES),
+      words: new SharedArrayBuffer(VERSION_WORDS_BYTES),
     },
     callHomes: new SharedArrayBuffer(CALL_HOMES_BYTES),
     labelled: mapLabelled((rows) =>

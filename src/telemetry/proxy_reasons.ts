@@ -37,6 +37,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
     "use the same upstream URL and API key and headers as when recording; or record again"],
   gone: ["# repeated requests found no entry",
     "the first call may have failed; if entries expire or are evicted too soon raise --proxy-ttl or --maxmemory"],
+  version: ["# requests had only answers of another version of their model", "none needed; INFO proxy lists the changes"],
   header: [`@ ${DIFFERED}`, "add @ to proxy-ignore-header unless it identifies a client or selects an answer"],
   credential: [`@ ${DIFFERED}`, "it may identify the client; only requests with the same value share answers"],
   field: [`the field @ ${DIFFERED}`, "send one value; or add it to --proxy-ignore-field unless it affects the answer"],
@@ -47,6 +48,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
   "unstored-no-store": ["# answers had Cache-Control: no-store", "store them with --proxy-ignore-no-store"],
   "unstored-encoding": ["# answers had an unknown Content-Encoding", "let the model server use gzip or br or none"],
   "unstored-stream": ["# answers were streamed in a form that cannot be checked", "turn streaming off"],
+  "unstored-version": ["# answers were not of the current version of their model", "none needed"],
   "unstored-size": ["# answers were too large to store", LIMITS],
   "unstored-store": ["# answers were refused by the store or retired meanwhile", CHECK_STORE],
 };

@@ -107,6 +107,7 @@ export class AnswerCache {
     if (typeof value !== "object") return value === "failed" ? "store" : "memory";
     const entry = decodeAnswer(value, directives.maxAgeS, charge);
     if (entry === null) return isOutdated(value, directives.maxAgeS) ? "outdated" : "absent";
+    if (!this.#parts.versions.accepts(request, entry)) return "absent";
     const { description, body } = entry;
     if (description.isKept && needsOwnState(request)) return "stateful";
     if (body.length > bytesMax) {
@@ -143,6 +144,7 @@ function callOf(
     formerKeys,
     refreshes,
     model,
+    version: request.version,
     apiName: name,
     isListed,
     choices: Math.max(1, ...counts),

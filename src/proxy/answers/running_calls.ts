@@ -45,6 +45,8 @@ export class RunningCalls {
     let reader: AnswerSource | null = null, isClosed = false;
     const join = shortLived(async (): Promise<Joined> => {
       let answer = refreshes ? undefined : this.#answers.get(key);
+      // After a rollback the key is the same, but another version may have computed the answer.
+      if (answer?.request.version.epoch !== request.version.epoch) answer = undefined;
       if (impliesDeparture) answer?.call.noteDeparture();
       while (answer !== undefined && !(await answer.call.isCurrent() && answer.call.isOpen)) {
         this.#forget(answer);

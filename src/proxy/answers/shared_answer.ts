@@ -23,6 +23,7 @@ import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import { AnswerCheck, isStreamType } from "./answer_check.ts";
+import type { RequestVersion } from "../versions/request_version.ts";
 
 /** The request for a model call. It is plain data, because it is sent between workers. */
 export interface CallRequest {
@@ -31,6 +32,7 @@ export interface CallRequest {
   readonly formerKeys: readonly string[];
   readonly refreshes: boolean;
   readonly model: string;
+  readonly version: RequestVersion;
   readonly apiName: string;
   readonly isListed: boolean;
   readonly choices: number;
@@ -132,6 +134,7 @@ export class SharedAnswer implements CallOwner {
     const { maxAgeS } = cacheDirectives(upstream.headers);
     const entry = typeof value === "object" ? decodeAnswer(value, maxAgeS, memory) : null;
     if (entry === null || needsOwnState && entry.description.isKept) return keys;
+    if (!this.#parts.versions.accepts(this.request, entry)) return keys;
     this.#substitute = entry.body;
     return [];
   }
@@ -178,7 +181,7 @@ export class SharedAnswer implements CallOwner {
     this.buffer.publish();
   }
 
-  check(modelMs: number): CallEntries | string {
+  async check(modelMs: number): Promise<CallEntries | string> {
     const { head, headers, check, isLive, obstacle } = this.#received!;
     const { model, formerKeys, apiName } = this.request, { statistics, retention } = this.#parts;
     // Read this before the check flushes the last event, which may be truncated.
@@ -195,11 +198,13 @@ export class SharedAnswer implements CallOwner {
     if (head.status === 200 && flaw !== "stateful" && this.#readersEver > 1) {
       statistics.saved(model, description, this.#readersEver - 1);
     }
-    return obstacle ?? flaw ?? {
+    const refusal = obstacle ?? flaw, entry = { description, body: this.buffer.bytes };
+    if (refusal !== null) return refusal;
+    if (!await this.#parts.versions.admit(this.request, [entry])) return "version";
+    return {
       ttlMs: retention.ttlMs(apiNamed(apiName), model),
       formerKeys,
-      encode: (_, memory) =>
-        (isLive ? encodeStream : encodeEntry)({ description, body: this.buffer.bytes }, memory),
+      encode: (_, memory) => (isLive ? encodeStream : encodeEntry)(entry, memory),
     };
   }
 

@@ -21,6 +21,7 @@ import type { BatchOutputs, Slot } from "./batch_outputs.ts";
 import { partialBody } from "./batch_request.ts";
 import type { Envelope } from "./envelope.ts";
 import { entriesOf, type Output } from "./output_entries.ts";
+import { namesAnother } from "../versions/model_versions.ts";
 
 /**
  * Which inputs a call sends: the missing ones that no other call has, all that are still missing
@@ -151,12 +152,18 @@ export class BatchCall implements CallOwner {
     const inputs = sent.map(({ position }) => request.inputs![position]);
     // The batch may replace its outputs while a slow store still reads these.
     const byPosition = new Array<Output>(outputs.ordered.length);
-    entriesOf(split, inputs, request, modelMs).forEach((entry, i) => {
+    const entries = entriesOf(split, inputs, request, modelMs);
+    entries.forEach((entry, i) => {
       byPosition[sent[i].position] = sent[i].output = entry;
       sent[i].isComputed = true;
     });
     this.#envelope = split.envelope;
-    return obstacle ?? {
+    if (obstacle !== null) return obstacle;
+    // A canary's answer must not overwrite the main version's outputs.
+    const isCanary = this.mode === "replacing" && !request.directives.refreshes &&
+      namesAnother(request.version, entries[0]);
+    if (!await this.parts.versions.admit(request, entries) || isCanary) return "version";
+    return {
       ttlMs: retention.ttlMs(request.api, request.model),
       faultyKeys: new Set([...split.faulty].map((i) => sent[i].key)),
       formerKeys: this.mode === "replacing" ? (await outputs.formerKeys(outputs.slots)).flat() : [],

@@ -132,6 +132,7 @@ export class BatchOutputs {
       }
       const output = decodeOutput(value, maxAgeS);
       if (output === null || output.description.storedAtMs <= slots[i].discardedAtMs) return;
+      if (!this.#parts.versions.accepts(this.#request, output)) return;
       slots[i].output = output;
       this.hitKey = keys[i];
     });

@@ -16,10 +16,12 @@ import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { editedParts, isRemoved } from "./body_edits.ts";
 import { type EditedRequest, editsOf } from "./hashed_fields.ts";
 import { HashedHeaders } from "./hashed_headers.ts";
+import type { RequestVersion } from "../versions/request_version.ts";
 
 interface KeyedRequest extends EditedRequest {
   readonly upstream: UpstreamRequest;
   readonly model: string;
+  readonly version?: Pick<RequestVersion, "salt" | "namedSalt">;
   /** Such a body is hashed byte for byte, because its fields may be columns whose order matters. */
   readonly isListed: boolean;
 }
@@ -67,6 +69,9 @@ export class CacheKeys {
 
   /** Returns the keys under which earlier releases stored the answer, newest first. */
   formerOfAnswer(request: KeyedRequest): string[] {
+    const plain = withoutNamedSalt(request);
+    if (plain !== null) return [this.ofAnswer(plain), ...this.formerOfAnswer(plain)];
+    if (request.version?.salt) return [];
     const { api, isListed, model, upstream } = request, hashes: string[] = [];
     if (this.#edits(request).length > 0) hashes.push(this.#hash(upstream.method, request, []));
     if (api.hasFirstKeys || isListed) hashes.push(this.#firstHash("answer", request));
@@ -75,6 +80,14 @@ export class CacheKeys {
 
   /** Like `formerOfAnswer()`, for `ofInputs()`. */
   formerOfInputs(request: KeyedRequest, list: Span): ((input: Span) => string)[] {
+    const plain = withoutNamedSalt(request);
+    if (plain !== null) {
+      return [
+        this.ofInputs(plain, list, plain.api.list!.outputs),
+        ...this.formerOfInputs(plain, list),
+      ];
+    }
+    if (request.version?.salt) return [];
     const { api, labels } = request, hashes: string[] = [];
     if (this.#edits(request).length > 0 && !labels) {
       hashes.push(this.#hash(`one of ${api.list!.outputs}`, request, [], list));
@@ -95,7 +108,8 @@ export class CacheKeys {
 
   /** Hashes the names and lengths of the sorted fields, and then their values, without `cut`. */
   #hash(kind: string, request: KeyedRequest, edits: readonly Edit[], cut?: Span): string {
-    const { upstream, body, fields, isListed } = request;
+    const { upstream, body, fields, isListed, version } = request;
+    if (version) kind += version.salt + version.namedSalt;
     let text = headText(kind, upstream.url, this.headers.of(upstream.headers));
     if (!fields || isListed) {
       return sha256(`${text}=`, editedParts(body, { start: 0, end: body.length }, edits));
@@ -119,6 +133,12 @@ export class CacheKeys {
 }
 
 export const prefixOf: (model: string) => string = memoized(modelPrefix);
+
+/** A named version's first answers were stored before it became part of the keys. */
+function withoutNamedSalt(request: KeyedRequest): KeyedRequest | null {
+  const { version } = request;
+  return version?.namedSalt ? { ...request, version: { salt: version.salt, namedSalt: "" } } : null;
+}
 
 /** Each part is length-prefixed, so that no two requests have the same text. */
 function headText(kind: string, url: string, headers: readonly Header[]): string {

@@ -31,7 +31,7 @@ const IDENTITY_NAME = new RegExp(
 );
 const CREDENTIAL_VALUE = /^(?:bearer |basic |eyJ|sk-)/i;
 /** If parts of several kinds differ, the first of these kinds is reported. */
-const KINDS = ["credential", "query", "field", "header"];
+const KINDS = ["credential", "query", "field", "header", "version"];
 
 export class MissExplainer {
   readonly #words: Uint32Array;
@@ -59,6 +59,7 @@ export class MissExplainer {
     }
     const own = this.#exchange(owned, values), any = this.#exchange(prompt, values);
     const earlier = own ?? any;
+    if (request.version.hasFoundRetired) return "version";
     // An equal request was not necessarily stored, if the model may not be called.
     const unrecorded = request.directives.onlyIfCached ? "unrecorded" : null;
     if (earlier === null) return unrecorded ?? "new";
@@ -91,11 +92,13 @@ export class MissExplainer {
 
 /** Divides a request into parts that can be named, and one checksum of all the rest. */
 function partsOf(
-  { upstream, body, fields, model, isListed, inputs, report, edits = [] }: CacheableRequest,
+  { upstream, body, fields, model, isListed, inputs, report, version, edits = [] }:
+    CacheableRequest,
   headers: readonly Header[],
 ): { prompt: number; parts: Part[] } {
   const query = upstream.url.split("?").slice(1), input = inputs?.[0];
   const parts: Part[] = query.length === 0 ? [] : [["query", crc32(query.join("?"))]];
+  parts.push(["version", version.epoch >>> 0]);
   let prompt = crc32(`${report.path} ${model}`);
   const add = (kind: string | null, name: string, checksum: number) => {
     const isNamed = kind !== null && parts.length < PARTS_MAX && PLAIN_NAME.test(name);

@@ -6,6 +6,7 @@ import { CHAT, chat, ProxyClient, proxyFlags } from "../../support/proxy/proxy_c
 import { LlamaServer } from "../../support/proxy/real/model_servers.ts";
 import { assertReplayed } from "../../support/proxy/real/repeated_request.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { assertSwapRetires } from "../../support/proxy/real/model_swap.ts";
 
 Deno.test("the proxy caches llama.cpp's paths", needs("llama-server"), async (t) => {
   await using llama = new LlamaServer();
@@ -40,5 +41,14 @@ Deno.test("the proxy caches llama.cpp's paths", needs("llama-server"), async (t)
         }]);
       }
     }
+  });
+
+  await t.step("another file retires the chat answers after 20 fresh ones", async () => {
+    const request = (i: number) => chat(`text ${i}`, { max_tokens: 4 });
+    await llama.start({ kind: "chat" });
+    await assertSwapRetires(proxy, { path: CHAT, request, field: "model" }, async () => {
+      await llama.start({ kind: "chat", seed: 2 });
+      for (let i = 1; i <= 20; i++) await proxy.post(CHAT, request(-i));
+    });
   });
 });

@@ -6,6 +6,7 @@ import { ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
 import { Mlflow } from "../../support/proxy/real/model_servers.ts";
 import { assertReplayed } from "../../support/proxy/real/repeated_request.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { assertSwapRetires } from "../../support/proxy/real/model_swap.ts";
 
 const PATH = "/invocations";
 const FORMS: readonly ((rows: number[][]) => object)[] = [
@@ -34,4 +35,10 @@ Deno.test("the manual's line for MLflow caches each form of request", needs("mlf
     }]);
   }
   await assertReplayed(proxy, PATH, "a,b\n1,2\n", { "content-type": "text/csv" });
+
+  const job = { path: PATH, request: (i: number) => ({ inputs: [[i, 9]] }), field: "predictions" };
+  await assertSwapRetires(proxy, job, async () => {
+    await mlflow.start(2);
+    await proxy.command("MODELVERSION", "2");
+  });
 });

@@ -6,6 +6,8 @@ import { CHAT, chat, ProxyClient, proxyFlags } from "../../support/proxy/proxy_c
 import { Ollama } from "../../support/proxy/real/model_servers.ts";
 import { assertReplayed } from "../../support/proxy/real/repeated_request.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { assertSwapRetires } from "../../support/proxy/real/model_swap.ts";
+import { sleep } from "../../../src/runtime/sleep.ts";
 
 Deno.test("the proxy serves Ollama's clients", needs("ollama"), async (t) => {
   await using ollama = new Ollama();
@@ -57,4 +59,23 @@ Deno.test("the proxy serves Ollama's clients", needs("ollama"), async (t) => {
       /Error: [^{]*mayfly: --proxy-other-paths/,
     );
   });
+
+  await t.step(
+    "new weights retire the vectors, created through the proxy or directly",
+    async () => {
+      await using open = await startServer({ workers: 2, flags: proxyFlags(ollama.url) });
+      const proxy = await ProxyClient.of(open), model = "maker/e:1b";
+      const request = (i: number) => ({ model, input: [`text ${i}`] });
+      const job = { path: "/api/embed", request, field: "embeddings" };
+      await assertSwapRetires(
+        proxy,
+        job,
+        () => ollama.create(model, { kind: "embed", seed: 2 }, proxy.url),
+      );
+      await assertSwapRetires(proxy, job, async () => {
+        await ollama.create(model, { kind: "embed", seed: 3 });
+        await sleep(5000);
+      });
+    },
+  );
 });

@@ -115,6 +115,9 @@ export class MockModel implements AsyncDisposable {
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (request.headers["user-agent"] === "mayfly-version-poll") {
+      return void response.end('{"models":[]}');
+    }
     const closed = new Promise<void>((resolve) => response.on("close", resolve));
     this.uploadCount++;
     const pieces = await Array.fromAsync(request).finally(() => this.uploadCount--);

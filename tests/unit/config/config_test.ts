@@ -81,6 +81,8 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyPassesOtherPaths: true,
     proxyIgnoredFields: [],
     proxyKeptNames: [],
+    proxyModelVersions: [],
+    proxyOllamaPrefixes: [],
     proxyIgnoresNoStore: null,
     proxyGraceMs: 10_000,
     proxyDrainMs: 25_000,

@@ -1,0 +1,37 @@
+// Finds the model and version that a whole answer or a stream names.
+import { fieldsOf } from "../apis/request_kind.ts";
+import { isObject, parseJson, shortValue } from "../json_spans.ts";
+
+/** `system_fingerprint` is left out, because it varies among the servers of one model. */
+const FIELDS = ["model", "model_name", "model_version", "modelVersion", "modelVersionId"];
+/** Comments and an event without a model may come first. */
+const LINES_MAX = 64;
+const NEWLINE = 10, BRACE = 123, BRACKET = 91;
+
+/** Returns an empty text if the answer names neither. */
+export function namedVersion(body: Uint8Array, isStream: boolean): string {
+  if (!isStream) {
+    // Gemini's array of events.
+    if (body[0] === BRACKET && body[1] === BRACE) return ofEvent(Object(parseJson(body))[0]);
+    const fields = fieldsOf(body);
+    return joined((name) => shortValue(body, fields?.get(name)));
+  }
+  let named = "";
+  for (let start = 0, lines = 0; named === "" && lines < LINES_MAX; lines++) {
+    const end = body.indexOf(NEWLINE, start) + 1 || body.length, line = body.subarray(start, end);
+    if (line.includes(BRACE)) named = ofEvent(parseJson(line.subarray(line.indexOf(BRACE))));
+    start = end;
+  }
+  return named;
+}
+
+function ofEvent(event: unknown): string {
+  if (!isObject(event)) return "";
+  return joined((name) => event[name] ?? Object(event.message ?? event.response)[name]);
+}
+
+function joined(valueOf: (field: string) => unknown): string {
+  return FIELDS.map(valueOf)
+    .filter((value) => typeof value === "number" || typeof value === "string" && value !== "")
+    .join(" ");
+}

@@ -1,0 +1,43 @@
+// Fetches the digests of Ollama's models.
+import { memoized } from "../../bytes/memoized.ts";
+import { NO_BYTES } from "../body_source.ts";
+import { isObject, parseJson } from "../json_spans.ts";
+import type { Header } from "../proxy_headers.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
+
+const TIMEOUT_MS = 3000, TEXT_LENGTH_MAX = 4 * 2 ** 20;
+
+/** Returns the one spelling of a name, without the default registry, namespace and tag. */
+export const ollamaName: (name: string) => string = memoized((name) =>
+  name.toLowerCase().replace(/^(?:https?:\/\/)?(?:registry\.ollama\.ai\/)?(?:library\/)?/, "")
+    .replace(/:latest$/, "")
+);
+
+/** Returns the digests by model, or else the status, which is 0 without an answer. */
+export async function fetchDigests(
+  { upstream, sweep }: Pick<ProxyParts, "upstream" | "sweep">,
+  root: string,
+  credentials: readonly Header[],
+): Promise<Map<string, string> | number> {
+  const { promise, resolve } = Promise.withResolvers<unknown>(), decoder = new TextDecoder();
+  const headers: Header[] = [...credentials, ["user-agent", "mayfly-version-poll"]];
+  let status = 0, text = "";
+  const exchange = upstream.send({ method: "GET", url: `${root}/api/tags`, headers }, NO_BYTES, {
+    onHead: (head) => void (status = head.status),
+    onData(piece) {
+      text += decoder.decode(piece, { stream: true });
+      if (text.length > TEXT_LENGTH_MAX) resolve(null);
+    },
+    onEnd: () => resolve(parseJson(text)),
+    onFailure: () => resolve(null),
+  });
+  const list = await sweep.limit(promise, TIMEOUT_MS), digests = new Map<string, string>();
+  exchange.cancel();
+  if (status !== 200 || !isObject(list) || !Array.isArray(list.models)) return status;
+  for (const { model, name = model, digest } of list.models.filter(isObject)) {
+    if (typeof name === "string" && typeof digest === "string") {
+      digests.set(ollamaName(name), digest);
+    }
+  }
+  return digests;
+}
