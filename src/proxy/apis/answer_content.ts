@@ -6,7 +6,7 @@ import type { JsonObject } from "./api.ts";
 /** The fields that hold text, or lead to it. */
 const TEXT_FIELDS: ReadonlySet<string> = new Set(
   `choices candidates message delta content content_block parts output item response text refusal
-   generation thinking reasoning reasoning_content reasoningContent reasoningText`.split(/\s+/),
+   generation`.split(/\s+/),
 );
 /** The fields of tool calls and media, in which any value is output. */
 const OUTPUT_FIELDS: ReadonlySet<string> = new Set(
@@ -14,6 +14,7 @@ const OUTPUT_FIELDS: ReadonlySet<string> = new Set(
    fileData executableCode search_queries`.split(/\s+/),
 );
 const OUTPUT_TYPE = /(?:tool_use|_call|_request|image|audio)$/;
+const REASONING_TYPE = /reasoning|thinking/;
 const FAILED_NATIVE_REASON =
   /error|fail|abort|cancel|timeout|overload|malformed|unexpected|^other$/i;
 /** Stands for a long value. */
@@ -26,6 +27,9 @@ export function hasOutput(value: unknown, depth = 0): boolean {
   if (depth > OUTLINE_DEPTH_MAX) return false;
   if (Array.isArray(value)) return value.some((each) => hasOutput(each, depth + 1));
   if (!isObject(value)) return false;
+  if (value.thought === true || typeof value.type === "string" && REASONING_TYPE.test(value.type)) {
+    return false;
+  }
   for (const name in value) {
     const field = value[name];
     if (TEXT_FIELDS.has(name) && hasOutput(field, depth + 1)) return true;
@@ -33,7 +37,6 @@ export function hasOutput(value: unknown, depth = 0): boolean {
     // Servers written in Go send such objects with empty values.
     if (typeof field === "string" || Object.values(field).some(Boolean)) return true;
   }
-  if (value.type === "reasoning") return hasOutput(value.summary, depth + 1);
   return typeof value.type === "string" && OUTPUT_TYPE.test(value.type);
 }
 

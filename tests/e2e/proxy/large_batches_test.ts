@@ -7,7 +7,7 @@ import { EMBEDDINGS, startProxy } from "../../support/proxy/proxy_client.ts";
 
 Deno.test("a large batch with a repeated or cached input costs one model call", async () => {
   await using setup = await startProxy();
-  const { model, proxy } = setup, embedding = "A".repeat(2 ** 20);
+  const { model, proxy } = setup, embedding = "B".repeat(2 ** 20);
   model.behave = (call) =>
     sendJson(call, { data: inputsOf(call.json.input).map((_, index) => ({ index, embedding })) });
   const rounds: [inputs: number, status: string, calls: number][] = [

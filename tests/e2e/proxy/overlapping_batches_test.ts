@@ -22,10 +22,10 @@ Deno.test("many random batches for each list API", async (t) => {
 Deno.test("answers above a worker's share of the buffers are stored", async () => {
   await using setup = await startProxy({ workers: 12, flags: ["--maxmemory", "512mb"] });
   const { model, proxy } = setup, input = Array.from({ length: 1000 }, (_, i) => `${i}`);
-  const data = input.map((_, index) => ({ index, embedding: "A".repeat(26_000) }));
+  const data = input.map((_, index) => ({ index, embedding: "B".repeat(26_000) }));
   const cases = [
     [EMBEDDINGS, { model: "m", input }, { data }],
-    [CHAT, chat("a"), wholeAnswer("chat/completions", "id", ["A".repeat(26e6)])],
+    [CHAT, chat("a"), wholeAnswer("chat/completions", "id", ["B".repeat(26e6)])],
   ] as const;
   for (const [path, request, answer] of cases) {
     model.behave = (call) => sendJson(call, answer);

@@ -127,7 +127,7 @@ Deno.test("bulk embedding fits a small container, and is cached", needsLinux("/p
   using data = new DataDirectory();
   const flags = [...data.flags("interval"), "--memory-limit", "256mb", "--maxmemory", "0"];
   await using setup = await startProxy({ workers: 1, flags });
-  const { model, proxy, server } = setup, embedding = "A".repeat(8192);
+  const { model, proxy, server } = setup, embedding = "B".repeat(8192);
   const answer = JSON.stringify({ data: times(1000, (index) => ({ index, embedding })) });
   model.behave = ({ response }) => response.end(answer);
   const embed = async (batch: number) => {

@@ -44,6 +44,10 @@ Deno.test("a stop needs output", () => {
   };
   assertChoice(false, empty);
   assertChoice(false, { ...empty, signature: LONG });
+  assertChoice(false, { ...empty, reasoning_content: "a" });
+  assertChoice(false, {
+    content: [{ text: "a", thought: true }, { type: "reasoning", text: "a" }],
+  });
   const outputs = [
     { content: "0" },
     { content: LONG },
@@ -51,7 +55,6 @@ Deno.test("a stop needs output", () => {
     { tool_calls: [{ id: LONG }] },
     { audio: { data: LONG } },
     { images: [{}] },
-    { reasoning_content: "a" },
   ];
   for (const output of outputs) assertChoice(true, { ...empty, ...output });
   assert.ok(!isGood(CHAT, { choices: ["a", ""].map((text) => ({ text, finish_reason: "stop" })) }));
