@@ -4,8 +4,9 @@
 //
 // Any client with access to `proxy:*` can write these keys, so a value is checked when it is read.
 import { Buffer } from "node:buffer";
+import { utf8Text } from "../runtime/byte_text.ts";
 import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.ts";
-import type { Bytes } from "./body_source.ts";
+import { type Bytes, NO_BYTES } from "./body_source.ts";
 import { isObject, parseJson } from "./json_spans.ts";
 import type { Header } from "./proxy_headers.ts";
 import { CACHED_BYTES_MAX } from "./proxy_limits.ts";
@@ -37,9 +38,9 @@ export interface AnswerDescription extends Description {
 /** How the output for one input of a batch fits into an answer. By default it is a list's element. */
 export interface OutputLayout {
   /** The offset in the body at which the value of `index` is cut out. */
-  readonly indexAt?: number;
+  readonly indexAt?: number | undefined;
   /** If the answer has several lists, the body joins an element of each. */
-  readonly columns?: readonly (readonly [name: string, lengthBytes: number])[];
+  readonly columns?: readonly (readonly [name: string, lengthBytes: number])[] | undefined;
 }
 
 export interface OutputDescription extends Description, OutputLayout {
@@ -76,6 +77,19 @@ export function encodeEntry(
   encoder.encodeInto(json, value.subarray(HEADER_BYTES));
   value.set(body, HEADER_BYTES + jsonBytes);
   return value;
+}
+
+/** Returns an `encodeEntry()` for the outputs of one answer, which share few descriptions. */
+export function outputEncoder(): (output: Entry<OutputDescription>, memory: Allocator) => Bytes {
+  const starts = new Map<OutputDescription, Bytes>();
+  const startOf = (description: OutputDescription) => encodeEntry({ description, body: NO_BYTES });
+  return ({ description, body }, memory) => {
+    const start = starts.getOrInsertComputed(description, startOf);
+    const value = memory.allocate(start.length + body.length);
+    value.set(start);
+    value.set(body, start.length);
+    return value;
+  };
 }
 
 /** Compresses a stream, whose events repeat most of their text. Returns its entry. */
@@ -142,7 +156,7 @@ function decode<Of extends Description>(
   if (value === null || value.length < HEADER_BYTES) return null;
   if (MAGIC.some((byte, i) => value[i] !== byte)) return null;
   const end = HEADER_BYTES + (value[4] | value[5] << 8 | value[6] << 16) + value[7] * 2 ** 24;
-  const parsed = end <= value.length ? parseJson(value.subarray(HEADER_BYTES, end)) : null;
+  const parsed = end <= value.length ? parseJson(utf8Text(value, HEADER_BYTES, end)) : null;
   if (!isObject(parsed)) return null;
   const description = parsed as unknown as Of, { storedAtMs, tokens, modelMs } = description;
   if (![storedAtMs, tokens, modelMs].every((each) => Number.isFinite(each) && each >= 0)) {

@@ -3,6 +3,7 @@
 // Keys are made of the bytes as sent, and a parsed tree can take twenty times the memory of its
 // text. Only the syntax of the level that is split is checked; the upstream rejects the rest.
 import { isBlank, skipBlanks, skipString, skipValue } from "../bytes/json_skipping.ts";
+import { utf8Text } from "../runtime/byte_text.ts";
 
 /** The bytes `[start, end)` of one value. */
 export interface Span {
@@ -27,7 +28,6 @@ const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 const DECODED_BYTES_MAX = 4096;
 /** The longest string that is built by concatenation. V8 keeps a longer one as a rope. */
 const PLAIN_BYTES_MAX = 14;
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function wholeSpan(bytes: Uint8Array): Span {
   let end = bytes.length;
@@ -64,7 +64,8 @@ export function elementsOf(bytes: Uint8Array, span: Span, countMax: number): Spa
 /** Parses a short value. Returns undefined if it is missing, long or invalid. */
 export function shortValue(bytes: Uint8Array, span: Span | undefined): unknown {
   if (span === undefined || span.end - span.start > DECODED_BYTES_MAX) return undefined;
-  return plainString(bytes, span) ?? parseJson(bytes.subarray(span.start, span.end));
+  return plainString(bytes, span) ??
+    parseJson(utf8Text(bytes, span.start, Math.min(span.end, bytes.length)));
 }
 
 /**
@@ -83,7 +84,7 @@ function plainString(bytes: Uint8Array, { start, end }: Span): string | null {
 /** Returns undefined for invalid JSON. */
 export function parseJson(json: Uint8Array | string): unknown {
   try {
-    return JSON.parse(typeof json === "string" ? json : decoder.decode(json));
+    return JSON.parse(typeof json === "string" ? json : utf8Text(json, 0, json.length));
   } catch {
     return undefined;
   }

@@ -24,6 +24,8 @@ const SYSTEM_CLOCK: SweepClock = {
 };
 
 export class Sweep {
+  /** The last reading of the clock, which spares each token one. It is recent for any member. */
+  recentMs = 0;
   readonly #clock: SweepClock;
   /** An array, because a Set that changes this often keeps its former members from being freed. */
   readonly #members: Swept[] = [];
@@ -38,7 +40,7 @@ export class Sweep {
   }
 
   nowMs(): number {
-    return this.#clock.nowMs();
+    return this.recentMs = this.#clock.nowMs();
   }
 
   /** Adds a member, unless it is one already. */

@@ -3,6 +3,7 @@
 //
 // These methods accept any Uint8Array, but are undocumented.
 import { Buffer } from "node:buffer";
+import { boundLibc } from "./libc.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 type Slice = (this: Uint8Array, start: number, end: number) => string;
@@ -24,6 +25,13 @@ export const asciiText: (bytes: Uint8Array, start: number, end: number) => strin
 export const utf8Text: (bytes: Uint8Array, start: number, end: number) => string = hasFastPath
   ? (bytes, start, end) => utf8Slice!.call(bytes, start, end)
   : decodedText;
+
+/** Whether `bytes` contain these ASCII bytes. Buffer's search is 30 times slower than a string's. */
+export function includesAscii(bytes: Uint8Array, ascii: Uint8Array): boolean {
+  const libc = boundLibc();
+  if (libc !== null) return libc.memmem(bytes, bytes.length, ascii, ascii.length) !== null;
+  return asciiText(bytes, 0, bytes.length).includes(asciiText(ascii, 0, ascii.length));
+}
 
 /** The fallback that uses only public APIs. */
 function decodedText(bytes: Uint8Array, start: number, end: number): string {

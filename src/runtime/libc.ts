@@ -43,6 +43,7 @@ const SYMBOLS = {
   timerfd_settime: { parameters: [INT, INT, BUFFER, BUFFER], result: INT },
   write: { parameters: [INT, BUFFER, SIZE], result: INT },
   getpagesize: { parameters: [], result: INT },
+  memmem: { parameters: [BUFFER, SIZE, BUFFER, SIZE], result: "pointer" },
   malloc_trim: { parameters: [SIZE], result: INT },
   mallopt: { parameters: [INT, INT], result: INT },
   errnoAddress: { name: "__errno_location", parameters: [], result: LONG },

@@ -5,11 +5,12 @@
 // here; clients get its original bytes.
 import { createParser } from "eventsource-parser";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
+import { utf8Text } from "../../runtime/byte_text.ts";
 import { hasOutput, outline, reportsError } from "../apis/answer_content.ts";
 import { type Api, type JsonObject, tokenCount, usageFields } from "../apis/api.ts";
 import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION } from "../apis/api_table.ts";
 import { hasFaultyVector } from "../apis/vector_check.ts";
-import { isObject, parseJson, typeOf, wholeSpan } from "../json_spans.ts";
+import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../json_spans.ts";
 
 const JSON_TYPE = /^application\/json/i;
 const EVENT_STREAM = /^text\/event-stream/i;
@@ -21,6 +22,8 @@ const FAILED_REASONS: readonly string[] = ["abort", "error", "failed", "incomple
 const OUTPUT_REASONS = /^(?:stop|end_turn|completed?|eos(?:_token)?|tool_\w+|function_call)$/;
 const REASON_LENGTH_MAX = 64;
 const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed"];
+/** It may be split too. */
+const BYTE_ORDER_MARK = /^[\ufeff\ufffd]+/;
 const DONE = "[DONE]";
 
 export function isStreamType(type: string): boolean {
@@ -41,7 +44,7 @@ export class AnswerCheck {
   #api: Api;
   readonly #type: string;
   readonly #choicesMin: number;
-  readonly #stream: { decoder: TextDecoder; feed(text: string): void } | null = null;
+  readonly #feed: ((text: string) => void) | null = null;
   /** The choices by their index. The reason is empty until a choice has finished. */
   readonly #choices = new Map<unknown, { reason: string; hasOutput: boolean }>();
   #usageFields: readonly string[];
@@ -56,20 +59,20 @@ export class AnswerCheck {
     this.#choicesMin = api.generation ? choicesMin : 0;
     this.#usageFields = usageFields(api);
     if (api.generation && LINE_STREAM.test(type)) {
-      this.#stream = { decoder: new TextDecoder(), feed: this.#readLines.bind(this) };
+      this.#feed = this.#readLines;
     } else if (api.generation && EVENT_STREAM.test(type)) {
       const { feed } = createParser({
         onEvent: ({ event, data }) => this.#readEvent(event, data),
         // For example the `error:` field of llama.cpp.
         onError: () => this.hasFailed = true,
       });
-      this.#stream = { decoder: new TextDecoder(), feed };
+      this.#feed = feed;
     }
   }
 
   /** Whether the answer is a stream that `feed()` can read. */
   get hasEvents(): boolean {
-    return this.#stream !== null;
+    return this.#feed !== null;
   }
 
   get tokens(): number {
@@ -78,15 +81,16 @@ export class AnswerCheck {
 
   /** Takes the next bytes of a stream. */
   feed(piece: Uint8Array): void {
-    const { decoder, feed } = this.#stream!;
-    feed(decoder.decode(piece, { stream: true }));
+    // A character that is split between two pieces is garbled, but it can only be inside a text.
+    const text = utf8Text(piece, 0, piece.length);
+    this.#feed!(this.eventCount === 0 ? text.replace(BYTE_ORDER_MARK, "") : text);
   }
 
   /** Call after the last `feed()`. */
   isStreamComplete(): boolean {
     // A last event without its closing blank line still counts, but fails the check if it is
     // truncated.
-    this.#stream!.feed("\n\n");
+    this.#feed!("\n\n");
     return (this.hasLastEvent || this.#api === LLAMA_COMPLETION) && this.#isGood();
   }
 
@@ -104,9 +108,10 @@ export class AnswerCheck {
   isBodyComplete(body: Uint8Array): boolean {
     const { generation, outputs, hasVectors } = this.#api, span = wholeSpan(body);
     if (this.#api === LISTED && !JSON_TYPE.test(this.#type)) return true;
-    if (jsonErrorOffset(body) >= 0) return false;
+    const short = shortValue(body, span);
+    if (short === undefined && jsonErrorOffset(body) >= 0) return false;
     if (!generation && typeOf(body, span) === "array") return outputs?.includes("") ?? true;
-    const answer = hasVectors ? parseJson(body) : outline(body, span);
+    const answer = short ?? (hasVectors ? parseJson(body) : outline(body, span));
     if (isObject(answer)) {
       this.#read(answer);
       if (generation?.mayBeKept) this.isKept = answer.store === true;

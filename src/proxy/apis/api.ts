@@ -79,10 +79,14 @@ export interface InputList {
 }
 
 const namesOf = memoized((path) => path.split("."));
+const usageFieldsByApi = new WeakMap<Api, readonly string[]>();
 
 /** Returns the top-level fields of an answer that hold its usage. */
-export function usageFields({ usage = [] }: Api): string[] {
-  return [...new Set(([] as string[]).concat(...usage).map((path) => namesOf(path)[0]))];
+export function usageFields(api: Api): readonly string[] {
+  return usageFieldsByApi.getOrInsertComputed(
+    api,
+    ({ usage = [] }) => [...new Set(usage.flat().map((path) => namesOf(path)[0]))],
+  );
 }
 
 /** Returns the tokens that an answer reports, or 0. */

@@ -5,7 +5,7 @@ import type { AnswerSource } from "../answer_source.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { Bytes } from "../body_source.ts";
 import type { Charge } from "../buffer_budget.ts";
-import { encodeEntry } from "../cache_entry.ts";
+import { outputEncoder } from "../cache_entry.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
@@ -163,11 +163,12 @@ export class BatchCall implements CallOwner {
     const isCanary = this.mode === "replacing" && !request.directives.refreshes &&
       namesAnother(request.version, entries[0]);
     if (!await this.parts.versions.admit(request, entries) || isCanary) return "version";
+    const encode = outputEncoder();
     return {
       ttlMs: retention.ttlMs(request.api, request.model),
       faultyKeys: new Set([...split.faulty].map((i) => sent[i].key)),
       formerKeys: this.mode === "replacing" ? (await outputs.formerKeys(outputs.slots)).flat() : [],
-      encode: (key, memory) => encodeEntry(byPosition[outputs.slotOf(key).position], memory),
+      encode: (key, memory) => encode(byPosition[outputs.slotOf(key).position], memory),
     };
   }
 

@@ -66,7 +66,11 @@ export function withUsageOf(api: Api, earlier: Envelope | null, later: Envelope)
   return earlier === null ? later : added(earlier, later, usageFields(api));
 }
 
-function added(earlier: JsonObject, later: JsonObject, names = Object.keys(later)): JsonObject {
+function added(
+  earlier: JsonObject,
+  later: JsonObject,
+  names: readonly string[] = Object.keys(later),
+): JsonObject {
   const sum = { ...later };
   for (const name of names) {
     const [a, b] = [earlier[name], later[name]]

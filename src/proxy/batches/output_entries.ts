@@ -39,12 +39,18 @@ export function entriesOf(
   // A length says nothing if the vectors vary in it, or if each input may choose its own.
   const hasLength = api.list!.kind === "texts" &&
     items.every((item) => item.length === items[0].length);
-  return items.map(({ body, length, ...layout }, i) => {
-    // The upstream reports only the total, so each input gets a share by its length.
-    const share = (total: number) =>
-      Math.round(total * (inputs[i].end - inputs[i].start) / allBytes * 100) / 100;
-    const cost = { tokens: share(tokens), modelMs: share(modelMs) };
-    return { description: { ...shared, ...cost, ...layout, length: hasLength ? length : 0 }, body };
+  const length = hasLength ? items[0].length : 0, bySize = new Map<number, OutputDescription>();
+  // The upstream reports only the total, so each input gets a share by its size.
+  const share = (total: number, size: number) => Math.round(total * size / allBytes * 100) / 100;
+  return items.map(({ body, indexAt, columns }, i) => {
+    const size = inputs[i].end - inputs[i].start;
+    let description = bySize.get(size);
+    if (description === undefined || description.indexAt !== indexAt || columns) {
+      const cost = { tokens: share(tokens, size), modelMs: share(modelMs, size) };
+      description = { ...shared, ...cost, indexAt, columns, length };
+      bySize.set(size, description);
+    }
+    return { description, body };
   });
 }
 

@@ -17,6 +17,8 @@ interface Cursor {
 }
 
 const GROWTH = 1.5;
+/** Tokens are copied into a common slab, because a buffer for each costs more than its parsing. */
+const SLAB_BYTES = 4096, TOKEN_BYTES_MAX = 1024;
 
 export class AnswerBuffer {
   /** The answer's length if that is known, or else 0. */
@@ -32,6 +34,8 @@ export class AnswerBuffer {
   #published = 0;
   #end = 0;
   #ending: "end" | "cut" | null = null;
+  #slab = NO_BYTES.buffer;
+  #slabUsedBytes = SLAB_BYTES;
 
   /** The buffer is valid until `charge` is released. */
   constructor(charge: Charge, onReaderLeft: () => void) {
@@ -118,7 +122,19 @@ export class AnswerBuffer {
     cursor.take = null;
     cursor.offset += count;
     if (this.#end - cursor.offset <= PIECE_BYTES_MAX) this.#exchange?.resume();
-    take(count === 0 ? this.#ending! : this.#bytes.slice(from, from + count));
+    take(count === 0 ? this.#ending! : this.#copy(from, count));
+  }
+
+  #copy(from: number, count: number): Bytes {
+    const bytes = this.#bytes;
+    if (count > TOKEN_BYTES_MAX || this.#ending !== null) return bytes.slice(from, from + count);
+    if ((this.#slabUsedBytes += count) > SLAB_BYTES) {
+      this.#slab = new ArrayBuffer(SLAB_BYTES);
+      this.#slabUsedBytes = count;
+    }
+    const copy = new Uint8Array(this.#slab, this.#slabUsedBytes - count, count);
+    for (let i = 0; i < count; i++) copy[i] = bytes[from + i];
+    return copy;
   }
 
   #remove(cursor: Cursor): void {

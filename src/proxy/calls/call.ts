@@ -325,7 +325,7 @@ export class Call implements AnswerSink, Swept {
   }
 
   #hear(): void {
-    this.#heardAtMs = this.#parts.sweep.nowMs();
+    this.#heardAtMs = this.#parts.sweep.recentMs;
     this.#isInDoubt = false;
   }
 

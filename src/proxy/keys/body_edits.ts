@@ -3,6 +3,7 @@
 // The key is that of the edited body. A request with an ignored field therefore shares its entry
 // with one that lacks the field, and a request without edits keeps the key of earlier releases.
 import { Buffer } from "node:buffer";
+import { includesAscii } from "../../runtime/byte_text.ts";
 import type { FieldPath } from "../apis/api.ts";
 import type { ParsedBody } from "../apis/request_kind.ts";
 import { type Edit, elementsOf, type Member, membersOf, type Span } from "../json_spans.ts";
@@ -15,6 +16,7 @@ type Visitor = (member: Member, index: number, siblings: readonly Member[]) => v
 /** Where OpenAI's, Ollama's and Anthropic's messages declare a call in `id`, and refer to it. */
 const CALL_IDS = pathTree(["tool_calls.id", "tool_call_id", "content.id", "content.tool_use_id"]
   .map((path) => `messages.${path}`));
+const CALL_MARKS = ['"tool_calls"', '"tool_use_id"'].map((name) => Buffer.from(name));
 /** An object with an `id` and none of these is no call, but for example a reference to a file. */
 const CALL_FIELDS: readonly string[] = ["function", "custom", "input"];
 /** A longer ID carries data for the model, such as a signature of its reasoning. */
@@ -51,9 +53,8 @@ export function fieldRemovals({ body, fields }: ParsedBody, paths: PathTree): Ed
  * it anywhere else, or only refers to it: the answer may then depend on it.
  */
 export function callNumbers({ body, fields }: ParsedBody): Edit[] {
-  // A string is searched 30 times faster than bytes, if the pattern starts with a rare character.
+  if (!CALL_MARKS.some((mark) => includesAscii(body, mark))) return [];
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString("latin1");
-  if (!text.includes('_calls"') && !text.includes('_use_id"')) return [];
   const uses = new Map<string, Member[]>(), edits: Edit[] = [];
   visit(body, [...fields!.values()], CALL_IDS, (member, _, siblings) => {
     if (member.name === "id" && !siblings.some(({ name }) => CALL_FIELDS.includes(name))) return;

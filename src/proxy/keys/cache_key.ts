@@ -6,7 +6,6 @@
 //
 // The first version of the keys hashed the body as it was sent, and more headers. The second had no
 // edits (body_edits.ts). Both are still read after a miss, but never written.
-import { createHash } from "node:crypto";
 import { memoized } from "../../bytes/memoized.ts";
 import { modelPrefix } from "../../config/model_prefix.ts";
 import type { Input } from "../batches/batch_request.ts";
@@ -16,6 +15,7 @@ import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { editedParts, isRemoved } from "./body_edits.ts";
 import { type EditedRequest, editsOf } from "./hashed_fields.ts";
 import { HashedHeaders } from "./hashed_headers.ts";
+import { addToHash, beginHash, endHash } from "./key_hasher.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
 
 interface KeyedRequest extends EditedRequest {
@@ -33,7 +33,6 @@ interface KeyFlags {
 
 const NO_FLAGS: KeyFlags = { proxyIgnoredFields: [], proxyKeptNames: [] };
 const LABEL_MARK = Uint8Array.of(0);
-const joined = new Uint8Array(16_384), encoder = new TextEncoder();
 
 export class CacheKeys {
   readonly #ignoredHeaders: () => string;
@@ -166,29 +165,19 @@ function around(span: Span, cut: Span | undefined): Span[] {
 function inputKeys({ model, body }: KeyedRequest, restHash: string): (input: Input) => string {
   const prefix = prefixOf(model), rest = Uint8Array.fromHex(restHash);
   return ({ start, end, label }) => {
-    const parts = [rest, body.subarray(start, end)];
-    if (label) parts.push(LABEL_MARK, body.subarray(label.start, label.end));
-    return prefix + sha256("", parts);
+    beginHash("");
+    addToHash(rest);
+    addToHash(body, start, end);
+    if (label) {
+      addToHash(LABEL_MARK);
+      addToHash(body, label.start, label.end);
+    }
+    return endHash(prefix);
   };
 }
 
-/**
- * Hashes `head` and the parts. Short ones are joined, because each call costs 1 µs. Deno's one-shot
- * `hash()` only wraps these calls, and is slower.
- */
 function sha256(head: string, parts: readonly Uint8Array[]): string {
-  const hash = createHash("sha256");
-  let length = 0;
-  if (3 * head.length > joined.length) hash.update(head);
-  else if (head !== "") length = encoder.encodeInto(head, joined).written;
-  for (const part of parts) {
-    if (length + part.length > joined.length) {
-      hash.update(joined.subarray(0, length)).update(part);
-      length = 0;
-    } else {
-      joined.set(part, length);
-      length += part.length;
-    }
-  }
-  return hash.update(joined.subarray(0, length)).digest("hex");
+  beginHash(head);
+  for (const part of parts) addToHash(part);
+  return endHash("");
 }

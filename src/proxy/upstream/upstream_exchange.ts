@@ -124,7 +124,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   }
 
   onData(piece: Uint8Array): void {
-    this.#hear();
+    this.#heardAtMs = this.#host.sweep.recentMs;
     if (this.#decoder === null) this.#deliver(piece);
     else this.#decoder.onData(piece);
   }
