@@ -1,7 +1,8 @@
-// Caches the results of a pure function of a short text, in bounded memory.
+// Caches the results of pure functions, in bounded memory.
 
 const RESULTS_MAX = 256, TEXT_LENGTH_MAX = 256;
 
+/** Caches the results for short texts. */
 export function memoized<Result>(compute: (text: string) => Result): (text: string) => Result {
   const results = new Map<string, Result>();
   return (text) => {
@@ -10,6 +11,21 @@ export function memoized<Result>(compute: (text: string) => Result): (text: stri
     if (results.size >= RESULTS_MAX) results.clear();
     result = compute(text);
     if (text.length <= TEXT_LENGTH_MAX) results.set(text, result);
+    return result;
+  };
+}
+
+/** Caches the last result of a pure function. Its arguments are compared by identity. */
+export function remembered<Args extends unknown[], Result>(
+  compute: (...args: Args) => Result,
+): (...args: Args) => Result {
+  let last: Args | null = null, result: Result;
+  return (...args) => {
+    let isSame = last !== null;
+    for (let i = 0; isSame && i < args.length; i++) isSame = args[i] === last![i];
+    if (isSame) return result;
+    result = compute(...args);
+    last = args;
     return result;
   };
 }

@@ -27,7 +27,8 @@ export function partsReader(parts: readonly Bytes[]): (into: Bytes) => number {
     let filled = 0;
     while (filled < into.length && index < parts.length) {
       const part = parts[index], count = Math.min(part.length - offset, into.length - filled);
-      into.set(count === part.length ? part : part.subarray(offset, offset + count), filled);
+      if (count === 1) into[filled] = part[offset];
+      else into.set(count === part.length ? part : part.subarray(offset, offset + count), filled);
       filled += count;
       offset = offset + count === part.length ? 0 : offset + count;
       if (offset === 0) index++;
@@ -36,7 +37,7 @@ export function partsReader(parts: readonly Bytes[]): (into: Bytes) => number {
   };
 }
 
-export function totalBytes(parts: readonly Bytes[]): number {
+export function totalBytes(parts: readonly Uint8Array[]): number {
   return parts.reduce((sum, part) => sum + part.length, 0);
 }
 

@@ -2,7 +2,7 @@
 import { HTTP_BODY_BYTES_START, HTTP_STALL_MS_MAX } from "../limits.ts";
 import { IdMap } from "../runtime/id_map.ts";
 import { wholeBytes } from "../runtime/request_parts.ts";
-import { quickResponse } from "../runtime/response_parts.ts";
+import { ownedResponse } from "../runtime/response_parts.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
 import { contentLength } from "../server/http/content_length.ts";
@@ -21,6 +21,7 @@ import { ProxyError } from "./proxy_error.ts";
 import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "./proxy_limits.ts";
 import type { ProxyAnswer } from "./proxy_parts.ts";
 import { type Sweep, SWEEP_MS, type Swept } from "./sweep.ts";
+import { pooledBytes } from "../bytes/pooled_arrays.ts";
 
 interface Transfer {
   /**
@@ -91,8 +92,8 @@ export class ClientTransfers implements Swept {
     };
   }
 
-  /** Builds the response. Calls `onEnd` once, when the response no longer needs `charge`. */
-  respond({ status, headers, body }: ProxyAnswer, charge: Charge, onEnd: () => void): Response {
+  /** Builds the response. Calls `onEnd` once, when the response no longer needs the body's memory. */
+  respond({ status, headers, body }: ProxyAnswer, onEnd: () => void): Response {
     if (STATUSES_WITHOUT_BODY.includes(status)) {
       if ("next" in body) body.close();
       onEnd();
@@ -101,11 +102,11 @@ export class ClientTransfers implements Swept {
     if ("next" in body) return new Response(this.#send(body, onEnd), { status, headers });
     const lengthBytes = totalBytes(body);
     if (lengthBytes <= BLOCK_BYTES) {
-      const buffer = body.length === 1 ? body[0] : charge.allocate(lengthBytes);
-      if (body.length > 1) partsReader(body)(buffer);
-      // Both ways of creating the response copy the body.
+      const buffer = pooledBytes(lengthBytes);
+      if (body.length === 1) buffer.set(body[0]);
+      else partsReader(body)(buffer);
       const response = status === 200
-        ? quickResponse(buffer, headers)
+        ? ownedResponse(buffer, headers)
         : new Response(buffer, { status, headers });
       onEnd();
       this.#counters[COUNTER.bytesOut] += lengthBytes;

@@ -20,8 +20,8 @@ import { AnswerCache } from "./answers/answer_cache.ts";
 import { CallHomes } from "./answers/call_homes.ts";
 import { CallRouter } from "./answers/call_router.ts";
 import { LISTED } from "./apis/api_table.ts";
-import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
-import { classify, fieldsOf } from "./apis/request_kind.ts";
+import { type Endpoint } from "./apis/endpoints.ts";
+import { classify, fieldsOf, type RequestKind } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
 import { NO_BYTES, totalBytes } from "./body_source.ts";
 import { BufferBudget, type Charge } from "./buffer_budget.ts";
@@ -35,7 +35,6 @@ import { ProxyError } from "./proxy_error.ts";
 import { ProxyGuard } from "./proxy_guard.ts";
 import {
   type CacheDirectives,
-  cacheDirectives,
   forwardedHeaders,
   headerValue,
   withCacheStatus,
@@ -48,11 +47,10 @@ import { RequestPacer } from "./request_pacer.ts";
 import { Retention } from "./retention/retention.ts";
 import { StoreClient } from "./store/store_client.ts";
 import { Sweep } from "./sweep.ts";
-import type { UpstreamRequest } from "./upstream/upstream.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
-import { routeOf, upstreamUrl } from "./upstream/upstream_url.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { ModelVersions } from "./versions/model_versions.ts";
+import { RequestRouter } from "./request_router.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly logger: Pick<Logger, "info" | "warning">;
@@ -93,7 +91,7 @@ export class ProxyService implements HttpHandler {
   readonly #sockets: ClientSockets;
   readonly #answers: AnswerCache;
   readonly #requests: ProxyRequests;
-  readonly #findEndpoints: ReturnType<typeof endpointFinder>;
+  readonly #router: RequestRouter;
   /** Requests that wait for their response's headers. */
   #pendingCount = 0;
 
@@ -156,7 +154,7 @@ export class ProxyService implements HttpHandler {
     this.#requests = new ProxyRequests(shared.requests);
     const homes = new CallHomes(allMetrics.memory.callHomes, workerIndex);
     this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, homes));
-    this.#findEndpoints = endpointFinder(config.proxyCachePaths, config.proxyRowRules);
+    this.#router = new RequestRouter(config);
   }
 
   async handle(request: Request, remote: RemoteClient): Promise<Response> {
@@ -202,7 +200,7 @@ export class ProxyService implements HttpHandler {
       if (failure !== null) this.#options.logError(failure);
       statistics.responded(answer.status);
     }
-    const response = this.#transfers.respond(answer, charge, () => {
+    const response = this.#transfers.respond(answer, () => {
       charge.release();
       report.durationMs = sweep.nowMs() - startedAtMs;
       this.#requests.add(report);
@@ -246,7 +244,7 @@ export class ProxyService implements HttpHandler {
     report: ProxyRequest,
   ): Promise<ProxyAnswer> {
     const { method } = request;
-    const { upstream, statistics, budget, explain, pacer, versions } = this.#parts;
+    const { upstream, statistics, budget, pacer, versions } = this.#parts;
     const sent = forwardedHeaders(request);
     this.#admit(request, client.remote, headerValue(sent, "via"));
     const preflight = this.#guard.preflight(method, sent);
@@ -255,12 +253,12 @@ export class ProxyService implements HttpHandler {
       return { status: 204, headers: preflight, body: [] };
     }
     const received = { method, url: request.url, headers: sent };
-    const { target, endpoints } = this.#route(
+    const { target, base, endpoints, directives } = this.#router.route(
       this.#guard.authenticate(received) ?? await this.#guard.refuse(received),
       report.path,
     );
-    const directives = cacheDirectives(target.headers);
-    const body = await this.#transfers.readBody(request, endpoints.length > 0, charge);
+    const reading = this.#transfers.readBody(request, endpoints.length > 0, charge);
+    const body = reading instanceof Promise ? await reading : reading;
     let reason: BypassReason;
     if (endpoints.length === 0) reason = "path";
     else if (!(body instanceof Uint8Array)) reason = budget.isSpent ? "memory" : "size";
@@ -268,31 +266,41 @@ export class ProxyService implements HttpHandler {
       const fields = fieldsOf(body);
       const optsIn = (model: string) => this.#optsIn(model, directives);
       const kind = classify(endpoints, { body, fields }, optsIn);
-      const impliesDeparture = !this.#sockets.isReliable &&
-        Number(headerValue(sent, "x-stainless-retry-count")) > 0;
-      const mayPoll = !directives.onlyIfCached && kind.bypass === null;
-      const version = versions.of(report.path, target, kind.model, mayPoll);
-      // Spreading `kind` would be several times slower.
-      const cacheable = Object.assign(kind, {
-        body,
-        fields,
-        upstream: target,
-        version: version instanceof Promise ? await version : version,
-        directives,
-        impliesDeparture,
-        charge,
-        report,
-        client,
-      });
+      const turn = pacer.admit(kind.inputs?.length ?? 0, body.length);
+      if (turn !== null) await turn;
       report.model = kind.model;
-      await pacer.admit(kind.inputs?.length ?? 0, body.length);
-      const answer = (kind.labels && await this.#formerFrame(cacheable, endpoints)) ??
-        await this.#answerFromCache(cacheable);
-      if (typeof answer !== "string") return answer;
-      if (answer === "miss") {
-        statistics.refused(report, explain(cacheable));
-        throw new ProxyError("notCached", `${ONLY_IF_CACHED}, but the answer is not cached`);
+      let answer: ProxyAnswer | BypassReason | null = this.#bypassReason(kind, directives);
+      if (answer === null) {
+        const isStateful = kind.bypass === "stateful";
+        const version = versions.of(
+          base,
+          target,
+          kind.model,
+          !directives.onlyIfCached && !isStateful,
+        );
+        // Spreading `kind` would be several times slower.
+        answer = await this.#answerFromCache(endpoints, {
+          api: kind.api,
+          model: kind.model,
+          isListed: kind.isListed,
+          hasOptedIn: kind.hasOptedIn,
+          inputs: kind.inputs,
+          labels: kind.labels,
+          edits: kind.edits,
+          bypass: kind.bypass,
+          body,
+          fields,
+          upstream: isStateful ? { ...target, isUnrepeatable: true } : target,
+          version: version instanceof Promise ? await version : version,
+          directives,
+          impliesDeparture: !this.#sockets.isReliable &&
+            Number(headerValue(sent, "x-stainless-retry-count")) > 0,
+          charge,
+          report,
+          client,
+        });
       }
+      if (typeof answer !== "string") return answer;
       reason = answer;
     }
     if (directives.onlyIfCached) {
@@ -302,7 +310,7 @@ export class ProxyService implements HttpHandler {
     }
     statistics.bypassed(report, reason);
     const isUnrepeatable = body !== NO_BYTES && !REPEATABLE_REASONS.includes(reason);
-    const passed = await versions.relay(report.path, target, () =>
+    const passed = await versions.relay(base, target, () =>
       passThrough(
         upstream,
         isUnrepeatable ? { ...target, isUnrepeatable } : target,
@@ -313,24 +321,6 @@ export class ProxyService implements HttpHandler {
     const status = reason === "request" ? "fwd=request" : `fwd=bypass; detail=${reason}`;
     const headers = withCacheStatus(passed.headers, status);
     return { status: passed.status, headers, body: passed.body };
-  }
-
-  /** Maps a request to its upstream, and finds the cached endpoints that its path may be. */
-  #route(
-    { method, url, headers }: UpstreamRequest,
-    path: string,
-  ): { target: UpstreamRequest; endpoints: readonly Endpoint[] } {
-    const { proxyRoutes, proxyPassesOtherPaths } = this.#options.engine.services.config;
-    const address = upstreamUrl(proxyRoutes, path),
-      endpoints = this.#findEndpoints(method, address);
-    const isAdmitted = proxyPassesOtherPaths ||
-      isInference(method, address, routeOf(proxyRoutes, path)!.url, endpoints.length > 0);
-    if (!isAdmitted) {
-      const rule = "--proxy-other-paths no admits only inference, model lists and health checks";
-      throw new ProxyError("forbidden", `${rule}, not ${method} ${path.slice(0, 200)}`);
-    }
-    const query = url.includes("?") ? url.slice(url.indexOf("?")) : "";
-    return { target: { method, url: address + query, headers }, endpoints };
   }
 
   #admit(request: Request, client: RemoteClient, via: string | undefined): void {
@@ -355,7 +345,7 @@ export class ProxyService implements HttpHandler {
     endpoints: readonly Endpoint[],
   ): Promise<ProxyAnswer | null> {
     const listed = endpoints.filter(({ api }) => api === LISTED), { keys, store } = this.#parts;
-    if (listed.length === 0 || frame.directives.noStore || !frame.version.isKnown) return null;
+    if (listed.length === 0) return null;
     const directives = { ...frame.directives, onlyIfCached: true };
     const whole = { ...frame, ...classify(listed, frame, () => true), directives };
     if (directives.refreshes && !frame.directives.onlyIfCached) {
@@ -365,22 +355,31 @@ export class ProxyService implements HttpHandler {
     return typeof answer === "string" ? null : answer;
   }
 
-  #answerFromCache(
-    request: CacheableRequest,
-  ): Promise<ProxyAnswer | BypassReason | "miss"> | BypassReason {
-    const { api, directives, hasOptedIn, bypass } = request;
+  /** Returns why a request must pass through, or null. */
+  #bypassReason(
+    { api, hasOptedIn, bypass }: RequestKind,
+    { noStore }: CacheDirectives,
+  ): BypassReason | null {
     // Lists of models and stateful answers are stored only where a test run may be recorded.
-    const { proxyTtlMs } = this.#options.engine.services.config;
-    if (api.isLive && !hasOptedIn && proxyTtlMs !== 0) return "path";
-    if (directives.noStore) return "request";
-    if (!request.version.isKnown) return bypass ?? "store";
-    if (bypass === "stateful" && hasOptedIn && proxyTtlMs === 0) {
-      const upstream = { ...request.upstream, isUnrepeatable: true };
-      return this.#answers.answer({ ...request, upstream })
-        .then((answer) => answer === "store" ? bypass : answer);
-    }
-    if (bypass !== null) return bypass;
-    return api.list ? new InputBatch(this.#parts, request).answer() : this.#answers.answer(request);
+    const keepsEntries = this.#options.engine.services.config.proxyTtlMs === 0;
+    if (api.isLive && !hasOptedIn && !keepsEntries) return "path";
+    if (noStore) return "request";
+    return bypass === "stateful" && hasOptedIn && keepsEntries ? null : bypass;
+  }
+
+  async #answerFromCache(
+    endpoints: readonly Endpoint[],
+    request: CacheableRequest,
+  ): Promise<ProxyAnswer | BypassReason> {
+    const { api, labels, bypass, version, report } = request, { statistics, explain } = this.#parts;
+    if (!version.isKnown) return bypass ?? "store";
+    const answer = (labels && await this.#formerFrame(request, endpoints)) ??
+      await (api.list
+        ? new InputBatch(this.#parts, request).answer()
+        : this.#answers.answer(request));
+    if (answer !== "miss") return answer === "store" ? bypass ?? answer : answer;
+    statistics.refused(report, explain(request));
+    throw new ProxyError("notCached", `${ONLY_IF_CACHED}, but the answer is not cached`);
   }
 
   /** Whether the request, a cache rule for the model, or else the flag accepts sampled answers. */

@@ -31,16 +31,20 @@ export const hasFastPath = Body !== null && matchesPublicApi(Body);
  * Returns a response with status 200. `headers` must include the content type. Bytes are copied.
  */
 export function quickResponse(body: string | Uint8Array<ArrayBuffer>, headers: Header[]): Response {
+  return ownedResponse(typeof body === "string" || !hasFastPath ? body : body.slice(), headers);
+}
+
+/** Like `quickResponse()`, for bytes that nobody changes afterwards. */
+export function ownedResponse(body: string | Uint8Array<ArrayBuffer>, headers: Header[]): Response {
   return hasFastPath ? fastResponse(Body!, body, headers) : new Response(body, { headers });
 }
 
 function fastResponse(
   Body: InnerBodyClass,
-  body: string | Uint8Array<ArrayBuffer>,
+  content: string | Uint8Array<ArrayBuffer>,
   headers: Header[],
 ): Response {
   const response = new Response(null), inner = (response as unknown as Opaque)[INNER]!;
-  const content = typeof body === "string" ? body : body.slice();
   const innerBody = new Body({ body: content, consumed: false });
   innerBody.source = content;
   if (typeof content !== "string") innerBody.length = content.length;

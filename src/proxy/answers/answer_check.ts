@@ -11,6 +11,7 @@ import { type Api, type JsonObject, tokenCount, usageFields } from "../apis/api.
 import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION } from "../apis/api_table.ts";
 import { hasFaultyVector } from "../apis/vector_check.ts";
 import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../json_spans.ts";
+import { namedIn } from "../versions/named_version.ts";
 
 const JSON_TYPE = /^application\/json/i;
 const EVENT_STREAM = /^text\/event-stream/i;
@@ -41,6 +42,8 @@ export class AnswerCheck {
   unknownReason: string | null = null;
   /** The events of a stream so far. Comments, which only keep a connection open, do not count. */
   eventCount = 0;
+  /** The model and version that the answer names. */
+  named = "";
   #api: Api;
   readonly #type: string;
   readonly #choicesMin: number;
@@ -168,6 +171,7 @@ export class AnswerCheck {
 
   /** Reads a whole answer, or one event. */
   #read(part: JsonObject, mayHaveReason = true): void {
+    this.named ||= namedIn(part);
     if ((part.error ?? null) !== null || FAILED_EVENTS.includes(part.type ?? part.object)) {
       this.hasFailed = true;
     }

@@ -192,6 +192,7 @@ export class SharedAnswer implements CallOwner {
       tokens: check.tokens,
       modelMs: Math.round(modelMs),
       headers: storedHeaders(headers),
+      named: check.named,
       ...check.isKept && { isKept: true },
     };
     this.#isTruncated = head.isCloseDelimited && wasMidway && flaw === "incomplete";

@@ -6,17 +6,20 @@
 //
 // The first version of the keys hashed the body as it was sent, and more headers. The second had no
 // edits (body_edits.ts). Both are still read after a miss, but never written.
-import { memoized } from "../../bytes/memoized.ts";
+import { memoized, remembered } from "../../bytes/memoized.ts";
 import { modelPrefix } from "../../config/model_prefix.ts";
 import type { Input } from "../batches/batch_request.ts";
-import type { Edit, Span } from "../json_spans.ts";
+import type { Edit, Member, Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { editedParts, isRemoved } from "./body_edits.ts";
 import { type EditedRequest, editsOf } from "./hashed_fields.ts";
 import { HashedHeaders } from "./hashed_headers.ts";
-import { addToHash, beginHash, endHash } from "./key_hasher.ts";
+import { addAsciiToHash, addToHash, beginHash, endHash } from "./key_hasher.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
+import { totalBytes } from "../body_source.ts";
+import type { Fields } from "../apis/request_kind.ts";
 
 interface KeyedRequest extends EditedRequest {
   readonly upstream: UpstreamRequest;
@@ -32,6 +35,8 @@ interface KeyFlags {
 }
 
 const NO_FLAGS: KeyFlags = { proxyIgnoredFields: [], proxyKeptNames: [] };
+const headOf = remembered(headBytes), firstHeadOf = remembered(headBytes);
+const encoder = new TextEncoder();
 const LABEL_MARK = Uint8Array.of(0);
 
 export class CacheKeys {
@@ -101,33 +106,38 @@ export class CacheKeys {
   }
 
   #firstHash(kind: string, { upstream, body }: KeyedRequest, cut?: Span): string {
-    const text = headText(kind, upstream.url, this.headers.ofFirstKeys(upstream.headers));
-    return sha256(text, cut ? [body.subarray(0, cut.start), body.subarray(cut.end)] : [body]);
+    beginHash(firstHeadOf(kind, upstream.url, this.headers.ofFirstKeys(upstream.headers)));
+    addToHash(body, 0, cut?.start);
+    if (cut) addToHash(body, cut.end);
+    return endHash("");
   }
 
   /** Hashes the names and lengths of the sorted fields, and then their values, without `cut`. */
   #hash(kind: string, request: KeyedRequest, edits: readonly Edit[], cut?: Span): string {
     const { upstream, body, fields, isListed, version } = request;
     if (version) kind += version.salt + version.namedSalt;
-    let text = headText(kind, upstream.url, this.headers.of(upstream.headers));
-    if (!fields || isListed) {
-      return sha256(`${text}=`, editedParts(body, { start: 0, end: body.length }, edits));
-    }
-    const names = [...fields.keys()].map(fieldName), values: Uint8Array[] = [];
-    names.sort((a, b) => a.folded < b.folded ? -1 : Number(a.folded > b.folded));
-    for (const { name, json } of names) {
-      const field = fields.get(name)!;
-      if (isRemoved(field, edits)) continue;
-      for (const span of around(field, cut)) {
-        let length = 0;
-        for (const part of editedParts(body, span, edits)) {
-          values.push(part);
-          length += part.length;
+    beginHash(headOf(kind, upstream.url, this.headers.of(upstream.headers)));
+    const spans: Span[] = [], isWhole = !fields || isListed;
+    if (isWhole) spans.push({ start: 0, end: body.length });
+    else {
+      for (const field of sortedFields(fields)) {
+        if (edits.length > 0 && isRemoved(field, edits)) continue;
+        for (const span of around(field, cut)) {
+          const length = edits.length === 0
+            ? span.end - span.start
+            : totalBytes(editedParts(body, span, edits));
+          addToHash(fieldName(field.name).json);
+          addAsciiToHash(`${length}`);
+          spans.push(span);
         }
-        text += json + length;
       }
     }
-    return sha256(`${text};`, values);
+    addAsciiToHash(isWhole ? "=" : ";");
+    for (const span of spans) {
+      if (edits.length === 0) addToHash(body, span.start, span.end);
+      else for (const part of editedParts(body, span, edits)) addToHash(part);
+    }
+    return endHash("");
   }
 }
 
@@ -140,10 +150,11 @@ function withoutNamedSalt(request: KeyedRequest): KeyedRequest | null {
 }
 
 /** Each part is length-prefixed, so that no two requests have the same text. */
-function headText(kind: string, url: string, headers: readonly Header[]): string {
+function headBytes(kind: string, url: string, headers: readonly Header[]): Uint8Array {
   let text = `${kind};${url.length}:${url}`;
   for (const [name, value] of headers) text += `${name.length}:${name}${value.length}:${value}`;
-  return `${text};`;
+  const bytes = pooledBytes(3 * text.length + 1);
+  return bytes.subarray(0, encoder.encodeInto(`${text};`, bytes).written);
 }
 
 /**
@@ -151,10 +162,15 @@ function headText(kind: string, url: string, headers: readonly Header[]): string
  * as one field, whose last value counts.
  */
 const fieldName = memoized((name) => ({
-  name,
-  json: JSON.stringify(name),
+  json: encoder.encode(JSON.stringify(name)),
   folded: name.toLowerCase().replaceAll("_", ""),
 }));
+
+function sortedFields(fields: Fields): Member[] {
+  return [...fields.values()].map((field) => ({ field, folded: fieldName(field.name).folded }))
+    .sort((a, b) => a.folded < b.folded ? -1 : Number(a.folded > b.folded))
+    .map(({ field }) => field);
+}
 
 /** Returns the parts of a span before and after `cut`, or the span if `cut` is not inside it. */
 function around(span: Span, cut: Span | undefined): Span[] {
@@ -165,8 +181,7 @@ function around(span: Span, cut: Span | undefined): Span[] {
 function inputKeys({ model, body }: KeyedRequest, restHash: string): (input: Input) => string {
   const prefix = prefixOf(model), rest = Uint8Array.fromHex(restHash);
   return ({ start, end, label }) => {
-    beginHash("");
-    addToHash(rest);
+    beginHash(rest);
     addToHash(body, start, end);
     if (label) {
       addToHash(LABEL_MARK);
@@ -174,10 +189,4 @@ function inputKeys({ model, body }: KeyedRequest, restHash: string): (input: Inp
     }
     return endHash(prefix);
   };
-}
-
-function sha256(head: string, parts: readonly Uint8Array[]): string {
-  beginHash(head);
-  for (const part of parts) addToHash(part);
-  return endHash("");
 }

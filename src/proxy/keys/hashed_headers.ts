@@ -3,7 +3,7 @@
 // A name is left out only if its owner uses it just for tracing or routing. Names are listed one by
 // one where a family also has members that carry an identity, such as `x-forwarded-user`,
 // `x-amzn-oidc-identity`, `cf-access-jwt-assertion` and `l5d-client-id`.
-import { memoized } from "../../bytes/memoized.ts";
+import { memoized, remembered } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
 import type { Header } from "../proxy_headers.ts";
 
@@ -82,7 +82,10 @@ export class HashedHeaders {
     this.#wasIgnored = test(FIRST_IGNORED);
   }
 
-  of(headers: readonly Header[]): Header[] {
+  readonly of = remembered(this.#of.bind(this));
+  readonly ofFirstKeys = remembered(this.#ofFirstKeys.bind(this));
+
+  #of(headers: readonly Header[]): Header[] {
     const hashed: Header[] = [];
     for (const header of headers) {
       if (this.#isIgnored(header[0])) continue;
@@ -94,7 +97,7 @@ export class HashedHeaders {
     return hashed;
   }
 
-  ofFirstKeys(headers: readonly Header[]): Header[] {
+  #ofFirstKeys(headers: readonly Header[]): Header[] {
     return headers.filter(([name]) => !this.#wasIgnored(name));
   }
 }

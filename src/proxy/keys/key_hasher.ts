@@ -21,10 +21,16 @@ const joined = new Uint8Array(16_384), view = new DataView(joined.buffer);
 const state = new Int32Array(8), schedule = new Int32Array(64);
 let length = 0, native: Hash | null = null;
 
-/** Starts a hash with this text. There is one hash at a time. */
-export function beginHash(text: string): void {
-  native = 3 * text.length > joined.length ? createHash("sha256").update(text) : null;
-  length = native !== null || text === "" ? 0 : encoder.encodeInto(text, joined).written;
+/** Starts a hash with these bytes. There is one hash at a time. */
+export function beginHash(head: Uint8Array): void {
+  native = null;
+  length = 0;
+  addToHash(head);
+}
+
+export function addAsciiToHash(text: string): void {
+  if (length + text.length > joined.length) return addToHash(encoder.encode(text));
+  for (let i = 0; i < text.length; i++) joined[length++] = text.charCodeAt(i);
 }
 
 export function addToHash(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
@@ -83,6 +89,12 @@ function compress(at: number): void {
     b = a;
     a = t1 + t2 | 0;
   }
-  const words = [a, b, c, d, e, f, g, h];
-  for (let i = 0; i < words.length; i++) state[i] += words[i];
+  state[0] += a;
+  state[1] += b;
+  state[2] += c;
+  state[3] += d;
+  state[4] += e;
+  state[5] += f;
+  state[6] += g;
+  state[7] += h;
 }

@@ -12,6 +12,7 @@ import type { Header } from "../proxy_headers.ts";
 import type { CacheableRequest } from "../proxy_parts.ts";
 import { editedParts, isRemoved } from "./body_edits.ts";
 import { SAMPLE_HEADER } from "./hashed_headers.ts";
+import { memoized } from "../../bytes/memoized.ts";
 
 /** A header or field, such as `header x-call`, and the checksum of its value. */
 type Part = readonly [label: string, checksum: number];
@@ -29,6 +30,9 @@ const IDENTITY_NAME = new RegExp(
   "auth|key|token|secret|pass|cred|cookie|sess|jwt|oidc|sig|hmac|cert|user|mail|tenant|org|team|" +
     "project|account|customer|consumer|principal|identity|subject|role|group|scope|client-?id|host",
 );
+const isIdentityName = memoized((name) => IDENTITY_NAME.test(name));
+/** Up to this length a loop is faster than a native call. */
+const LOOP_LENGTH_MAX = 256;
 const CREDENTIAL_VALUE = /^(?:bearer |basic |eyJ|sk-)/i;
 /** If parts of several kinds differ, the first of these kinds is reported. */
 const KINDS = ["credential", "query", "field", "header", "version"];
@@ -49,13 +53,13 @@ export class MissExplainer {
   explain(request: CacheableRequest, headers: readonly Header[]): string {
     const { prompt, parts } = partsOf(request, headers);
     const values = new Map<number, number>();
-    let owned = crc32("credentials", prompt);
+    let owned = mixed(prompt, 1);
     if (this.#labels.size > LABELS_MAX) this.#labels.clear();
     for (const [label, value] of parts) {
-      const name = crc32(label);
+      const name = checksumOf(label);
       this.#labels.set(name, label);
       values.set(name, value);
-      if (label.startsWith("credential")) owned = crc32(`${name} ${value}`, owned);
+      if (label.startsWith("credential")) owned = mixed(mixed(owned, name), value);
     }
     const own = this.#exchange(owned, values), any = this.#exchange(prompt, values);
     const earlier = own ?? any;
@@ -96,32 +100,51 @@ function partsOf(
     CacheableRequest,
   headers: readonly Header[],
 ): { prompt: number; parts: Part[] } {
-  const query = upstream.url.split("?").slice(1), input = inputs?.[0];
-  const parts: Part[] = query.length === 0 ? [] : [["query", crc32(query.join("?"))]];
+  const query = upstream.url.indexOf("?"), input = inputs?.[0];
+  const parts: Part[] = query < 0 ? [] : [["query", crc32(upstream.url.slice(query))]];
   parts.push(["version", version.epoch >>> 0]);
-  let prompt = crc32(`${report.path} ${model}`);
+  let prompt = mixed(checksumOf(report.path), checksumOf(model));
   const add = (kind: string | null, name: string, checksum: number) => {
     const isNamed = kind !== null && parts.length < PARTS_MAX && PLAIN_NAME.test(name);
     if (isNamed) parts.push([`${kind} ${name}`, checksum]);
     // A sum does not depend on the order of the fields.
-    else prompt = (prompt + crc32(name, checksum)) >>> 0;
+    else prompt = prompt + mixed(checksumOf(name), checksum) & 0x7fffffff;
   };
   for (const [name, value] of headers) {
-    const isCredential = IDENTITY_NAME.test(name) || CREDENTIAL_VALUE.test(value);
-    add(name === SAMPLE_HEADER ? null : isCredential ? "credential" : "header", name, crc32(value));
+    const isCredential = isIdentityName(name) || CREDENTIAL_VALUE.test(value);
+    add(
+      name === SAMPLE_HEADER ? null : isCredential ? "credential" : "header",
+      name,
+      checksumOf(value),
+    );
   }
   const hasPrompt = fields && (!isListed || fields.keys().some((name) => PROMPT_FIELDS.has(name)));
-  const checksumOf = (span: Span) =>
-    editedParts(body, span, edits).reduce((sum, part) => crc32(part, sum), 0);
-  if (!hasPrompt) add(null, "body", checksumOf({ start: 0, end: body.length }));
+  const ofSpan = (span: Span) =>
+    editedParts(body, span, edits).reduce((sum, part) => mixed(sum, checksumOf(part)), 0);
+  if (!hasPrompt) add(null, "body", ofSpan({ start: 0, end: body.length }));
   for (const [name, span] of hasPrompt ? fields : []) {
     if (isRemoved(span, edits)) continue;
     const isList = input !== undefined && span.start <= input.start && input.end <= span.end;
     add(
       isList || PROMPT_FIELDS.has(name) ? null : "field",
       name,
-      checksumOf(isList ? input : span),
+      ofSpan(isList ? input : span),
     );
   }
   return { prompt, parts };
+}
+
+function checksumOf(value: string | Uint8Array): number {
+  if (value.length > LOOP_LENGTH_MAX) return crc32(value) >>> 1;
+  let sum = value.length;
+  for (let i = 0; i < value.length; i++) {
+    sum = mixed(sum, typeof value === "string" ? value.charCodeAt(i) : value[i]);
+  }
+  return sum;
+}
+
+/** Combines two checksums into one of 31 bits. */
+function mixed(sum: number, added: number): number {
+  const product = Math.imul(sum, 0x9e3779b1) + added & 0x7fffffff;
+  return product ^ product >>> 15;
 }

@@ -5,6 +5,7 @@ import { ProxyError } from "../proxy_error.ts";
 import type { AnswerSink, Exchange, Upstream, UpstreamRequest } from "./upstream.ts";
 import { type ExchangeHost, UpstreamExchange } from "./upstream_exchange.ts";
 import { UpstreamOrigin } from "./upstream_origin.ts";
+import { remembered } from "../../bytes/memoized.ts";
 
 /** The methods that `fetch` also accepts in lower case. */
 const LOWER_CASE_METHOD = /^(?:delete|get|head|options|post|put)$/;
@@ -65,6 +66,4 @@ export class UpstreamClient implements Upstream {
   }
 }
 
-function originOf(url: string): string {
-  return /^\w+:\/\/[^/?]*/.exec(url)![0];
-}
+const originOf = remembered((url: string): string => /^\w+:\/\/[^/?]*/.exec(url)![0]);

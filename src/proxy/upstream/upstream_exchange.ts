@@ -111,9 +111,13 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   }
 
   onHead(head: AnswerHead): void {
-    const { status, headers } = head, { origin } = this.#origin.server;
+    const { status, headers } = head;
     this.#hear();
-    this.#host.statistics.upstreamAnswered(status, this.#heardAtMs - this.#startedAtMs, origin);
+    this.#host.statistics.upstreamAnswered(
+      status,
+      this.#heardAtMs - this.#startedAtMs,
+      this.#origin.name,
+    );
     if (status < 200 || status > 599) {
       return this.fail(new ProxyError("upstreamFailed", `the upstream sent the status ${status}`));
     }
@@ -201,7 +205,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
 
   /** Counts a failure, and returns its description. */
   #report(failure: UpstreamFailure, problem: string): string {
-    const text = `the upstream ${this.#origin.server.origin} ${problem}`;
+    const text = `the upstream ${this.#origin.name} ${problem}`;
     this.#host.statistics.upstreamFailed(failure, text);
     return text;
   }

@@ -8,11 +8,13 @@ import { type ConnectionPool, UpstreamConnection } from "./upstream_connection.t
 
 export class UpstreamOrigin implements ConnectionPool {
   readonly idle: UpstreamConnection[] = [];
+  readonly name: string;
   isClosed = false;
   readonly #fetchRoute: FetchRoute | null = null;
 
   /** `awaited[0]` counts the requests of all workers that await the first byte of a body. */
   constructor(readonly server: URL, readonly sweep: Sweep, readonly awaited: Int32Array) {
+    this.name = server.origin;
     const proxy = forwardProxyOf(server);
     if (proxy === "" && !isTracing) return;
     const firstHop = proxy === null ? null : URL.parse(proxy || server);

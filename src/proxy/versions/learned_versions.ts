@@ -1,7 +1,7 @@
 // Learns from its answers which version of a model a client gets.
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { memoized } from "../../bytes/memoized.ts";
+import { memoized, remembered } from "../../bytes/memoized.ts";
 import { SAMPLE_HEADER } from "../keys/hashed_headers.ts";
 import type { Header } from "../proxy_headers.ts";
 import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
@@ -39,11 +39,12 @@ export class LearnedVersions {
     readonly hasForeignEntries: () => boolean,
   ) {}
 
-  /** `subject` is the text of all but the headers. */
-  scopeOf(subject: string, headers: readonly Header[]): Scope {
+  readonly scopeOf = remembered(this.#scopeOf.bind(this));
+
+  #scopeOf(url: string, salt: string, model: string, headers: readonly Header[]): Scope {
     let text = "";
     for (const header of headers) if (mayIdentify(header)) text += `${header[0]}:${header[1]}\n`;
-    text += `\n${subject}`;
+    text += `\n${url}${salt}\n${model}`;
     let scope = this.#scopes.get(text);
     if (scope !== undefined) return scope;
     const hash = createHash("sha256").update(text).digest();

@@ -4,7 +4,6 @@
 // A request takes the versions that are current when it arrives. From the first change on they are
 // part of its keys, so it shares neither entries nor calls with other versions, and a rollback finds
 // the old entries. The first version keeps the plain keys, which earlier releases wrote too.
-import { Buffer } from "node:buffer";
 import type { Engine } from "../../engine/engine.ts";
 import type { VersionRecord } from "../../telemetry/model_versions.ts";
 import { isStreamType } from "../answers/answer_check.ts";
@@ -12,7 +11,6 @@ import type { AnswerDescription } from "../cache_entry.ts";
 import { type Header, headerValue } from "../proxy_headers.ts";
 import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import { routeOf } from "../upstream/upstream_url.ts";
 import { AnswerRuns } from "./answer_runs.ts";
 import { checksumOf, LearnedVersions } from "./learned_versions.ts";
 import { relayChange } from "./model_change.ts";
@@ -27,10 +25,12 @@ import type {
   RequestVersion,
   VersionedRequest,
 } from "./request_version.ts";
+import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
 
 const NATIVE_PATH = /^\/api\/(?:chat|generate|embed|embeddings|show|tags|ps)(?:\?|$)/;
 const CHANGING_PATH = /^\/api\/(?:create|pull|copy|delete)(?:\?|$)/;
-const OLLAMA_PORT = "11434", FINGERPRINT = /"system_fingerprint": ?"fp_ollama"/;
+const OLLAMA_PORT = "11434", FINGERPRINT = new TextEncoder().encode('"fp_ollama"');
+const FINGERPRINT_FIELD = /"system_fingerprint": ?"fp_ollama"/;
 /** Ollama sends its fingerprint before the choices. */
 const FINGERPRINT_BYTES_MAX = 1024;
 const SAVE_ATTEMPTS_MAX = 3;
@@ -71,16 +71,17 @@ export class ModelVersions implements EntryVersions {
     });
   }
 
-  /** Returns the current versions. `path` is the one that the client has sent. */
+  /** Returns the current versions. `base` is the upstream's URL, as in `--proxy`. */
   of(
-    path: string,
+    base: string,
     upstream: UpstreamRequest,
     model: string,
     mayPoll: boolean,
   ): RequestVersion | Promise<RequestVersion> {
-    const base = this.#baseOf(path), watch = this.#watches.get(base)!;
+    const watch = this.#watches.get(base)!;
     const headers = this.#headersOf(upstream), loading = this.#records.ensure();
     const current = () => this.#current(base, upstream.url, headers, model, mayPoll);
+    if (loading === null && !watch.isRecognized) return current();
     const polled = () =>
       (mayPoll && watch.isRecognized ? watch.ensure(headers) : null)?.then(current) ?? current();
     return loading?.then(polled) ?? polled();
@@ -106,7 +107,6 @@ export class ModelVersions implements EntryVersions {
     const { version: { base, scope, epoch }, model } = request, [first] = entries;
     const watch = this.#watches.get(base)!, named = nameOf(first);
     if (named !== "") this.#learned.count(scope, base, model, named);
-    if ("headers" in first.description) first.description.named = named;
     if (watch.isRecognized || revealsOllama(watch, request, first)) {
       await watch.noteAnswer(model, () => this.#headersOf(request.upstream));
     }
@@ -117,11 +117,11 @@ export class ModelVersions implements EntryVersions {
 
   /** Runs `send` for a request that passes through, and notices what it reveals or changes. */
   async relay(
-    path: string,
+    base: string,
     request: UpstreamRequest,
     send: () => Promise<ProxyAnswer>,
   ): Promise<ProxyAnswer> {
-    const watch = this.#watches.get(this.#baseOf(path))!,
+    const watch = this.#watches.get(base)!,
       rest = request.url.slice(watch.root.length);
     if (CHANGING_PATH.test(rest)) return await relayChange(watch, this.#headersOf(request), send);
     const answer = await send(), { status, body } = answer;
@@ -170,7 +170,7 @@ export class ModelVersions implements EntryVersions {
     const digest = this.#watches.get(base)!.recordOf(model);
     let salt = declared ? ` declared ${declared.version}` : "";
     if (digest && digest.version !== digest.first) salt += ` digest ${digest.version}`;
-    const scope = this.#learned.scopeOf(`${url}${salt}\n${model}`, headers);
+    const scope = this.#learned.scopeOf(url, salt, model, headers);
     const learned = byId.get(scope.id), epoch = epochOf(declared, digest);
     const named = learned ? checksumOf(learned.version) : this.#learned.runs.settled(scope);
     const namedSalt = learned && learned.first !== `${named}` ? ` named ${named}` : "";
@@ -189,10 +189,6 @@ export class ModelVersions implements EntryVersions {
   #recognize(watch: OllamaWatch, request: UpstreamRequest): Promise<void> | null {
     watch.recognize();
     return watch.ensure(this.#headersOf(request));
-  }
-
-  #baseOf(path: string): string {
-    return routeOf(this.engine.services.config.proxyRoutes, path)!.url;
   }
 
   #headersOf({ headers }: UpstreamRequest): Header[] {
@@ -219,9 +215,10 @@ function revealsOllama(watch: OllamaWatch, request: VersionedRequest, entry: Any
   return "headers" in entry.description && hasFingerprint(entry.body);
 }
 
-function hasFingerprint({ buffer, byteOffset, length }: Uint8Array): boolean {
-  const start = Buffer.from(buffer, byteOffset, Math.min(length, FINGERPRINT_BYTES_MAX));
-  return FINGERPRINT.test(start.toString("latin1"));
+function hasFingerprint(body: Uint8Array): boolean {
+  const start = body.subarray(0, FINGERPRINT_BYTES_MAX);
+  return includesAscii(start, FINGERPRINT) &&
+    FINGERPRINT_FIELD.test(asciiText(start, 0, start.length));
 }
 
 function longestTtlMs({ proxyTtlMs, ttlRules }: Config): number {

@@ -12,22 +12,24 @@ const NEWLINE = 10, BRACE = 123, BRACKET = 91;
 export function namedVersion(body: Uint8Array, isStream: boolean): string {
   if (!isStream) {
     // Gemini's array of events.
-    if (body[0] === BRACKET && body[1] === BRACE) return ofEvent(Object(parseJson(body))[0]);
+    if (body[0] === BRACKET && body[1] === BRACE) return namedIn(Object(parseJson(body))[0]);
     const fields = fieldsOf(body);
     return joined((name) => shortValue(body, fields?.get(name)));
   }
   let named = "";
   for (let start = 0, lines = 0; named === "" && lines < LINES_MAX; lines++) {
     const end = body.indexOf(NEWLINE, start) + 1 || body.length, line = body.subarray(start, end);
-    if (line.includes(BRACE)) named = ofEvent(parseJson(line.subarray(line.indexOf(BRACE))));
+    if (line.includes(BRACE)) named = namedIn(parseJson(line.subarray(line.indexOf(BRACE))));
     start = end;
   }
   return named;
 }
 
-function ofEvent(event: unknown): string {
+/** Like `namedVersion()`, for a parsed answer or event. */
+export function namedIn(event: unknown): string {
   if (!isObject(event)) return "";
-  return joined((name) => event[name] ?? Object(event.message ?? event.response)[name]);
+  const inner = Object(event.message ?? event.response);
+  return joined((name) => event[name] ?? inner[name]);
 }
 
 function joined(valueOf: (field: string) => unknown): string {

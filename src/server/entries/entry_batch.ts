@@ -35,9 +35,7 @@ export class EntryBatch implements Allocator {
     const to = Math.min(keys.length, from + KEYS_MAX);
     for (let i = from; i < to && this.#end < FILLED_BYTES_MAX; i++) {
       this.#addWord(name);
-      // UTF-8 takes at most three bytes for each UTF-16 unit.
-      const start = this.#end, room = this.allocate(keys[i].length * 3);
-      this.#add(start, start + encoder.encodeInto(keys[i], room).written);
+      this.#addKey(keys[i]);
       if (name === "LEASE") {
         this.#addInteger(tokens?.[i] ?? 0);
         this.#addInteger(0);
@@ -73,7 +71,18 @@ export class EntryBatch implements Allocator {
       batch.bytes = larger;
       batch.view = new DataView(larger.buffer);
     }
-    return this.#lastAllocated = batch.bytes.subarray(start, end) as Bytes;
+    return this.#lastAllocated = new Uint8Array(batch.view.buffer, start, lengthBytes) as Bytes;
+  }
+
+  #addKey(key: string): void {
+    const { bytes } = this.#batch, start = this.#end;
+    let bits = 0;
+    if (start + key.length + SPARE_BYTES <= bytes.length) {
+      for (let i = 0; i < key.length; i++) bits |= bytes[start + i] = key.charCodeAt(i);
+      if (bits < 128) return this.#add(start, start + key.length);
+    }
+    // UTF-8 takes at most three bytes for each UTF-16 unit.
+    this.#add(start, start + encoder.encodeInto(key, this.allocate(key.length * 3)).written);
   }
 
   #addWord(word: string): void {

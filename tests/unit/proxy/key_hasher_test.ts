@@ -1,19 +1,24 @@
 // The hash of the proxy's keys, against the runtime's SHA-256.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { addToHash, beginHash, endHash } from "../../../src/proxy/keys/key_hasher.ts";
+import {
+  addAsciiToHash,
+  addToHash,
+  beginHash,
+  endHash,
+} from "../../../src/proxy/keys/key_hasher.ts";
 import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 
 Deno.test("endHash() returns SHA-256 for every length and any division into parts", () => {
   const random = randomFrom(SEED);
   for (const length of [...Array(400).keys(), 16_383, 16_384, 16_385, 50_000]) {
-    for (const text of ["", "é", "€".repeat(6000)]) {
+    for (const text of ["", "12"]) {
       const bytes = random.bytes(length), cut = random.below(length + 1);
-      beginHash(text);
-      addToHash(bytes, 0, cut);
+      beginHash(bytes.subarray(0, cut));
       addToHash(bytes, cut);
-      const expected = createHash("sha256").update(text).update(bytes).digest("hex");
+      addAsciiToHash(text);
+      const expected = createHash("sha256").update(bytes).update(text).digest("hex");
       assert.equal(endHash("proxy:m:"), `proxy:m:${expected}`);
     }
   }

@@ -1,0 +1,48 @@
+// Maps a request to its upstream, and finds the cached endpoints that its path may be.
+//
+// A busy client sends the same URL and headers again and again. It then gets the same objects, so
+// that what is derived from them can be `remembered()`.
+import type { Config } from "../config/config.ts";
+import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
+import { ProxyError } from "./proxy_error.ts";
+import { type CacheDirectives, cacheDirectives } from "./proxy_headers.ts";
+import type { UpstreamRequest } from "./upstream/upstream.ts";
+import { routeOf, upstreamUrl } from "./upstream/upstream_url.ts";
+
+export interface RoutedRequest {
+  readonly received: UpstreamRequest;
+  readonly target: UpstreamRequest;
+  /** The upstream's URL, as in `--proxy`. */
+  readonly base: string;
+  readonly endpoints: readonly Endpoint[];
+  readonly directives: CacheDirectives;
+}
+
+export class RequestRouter {
+  readonly #findEndpoints: ReturnType<typeof endpointFinder>;
+  #last: RoutedRequest | null = null;
+
+  constructor(readonly config: Config) {
+    this.#findEndpoints = endpointFinder(config.proxyCachePaths, config.proxyRowRules);
+  }
+
+  /** Throws if the request's `path` has no upstream, or is not admitted. */
+  route(received: UpstreamRequest, path: string): RoutedRequest {
+    if (this.#last !== null && isEqual(received, this.#last.received)) return this.#last;
+    const { proxyRoutes, proxyPassesOtherPaths } = this.config, { method, url, headers } = received;
+    const address = upstreamUrl(proxyRoutes, path), base = routeOf(proxyRoutes, path)!.url;
+    const endpoints = this.#findEndpoints(method, address);
+    if (!proxyPassesOtherPaths && !isInference(method, address, base, endpoints.length > 0)) {
+      const rule = "--proxy-other-paths no admits only inference, model lists and health checks";
+      throw new ProxyError("forbidden", `${rule}, not ${method} ${path.slice(0, 200)}`);
+    }
+    const query = url.includes("?") ? url.slice(url.indexOf("?")) : "";
+    const target = { method, url: address + query, headers };
+    return this.#last = { received, target, base, endpoints, directives: cacheDirectives(headers) };
+  }
+}
+
+function isEqual(a: UpstreamRequest, b: UpstreamRequest): boolean {
+  return a.method === b.method && a.url === b.url && a.headers.length === b.headers.length &&
+    a.headers.every((header, i) => header[0] === b.headers[i][0] && header[1] === b.headers[i][1]);
+}
