@@ -3,14 +3,17 @@
 const RESULTS_MAX = 256, TEXT_LENGTH_MAX = 256;
 
 /** Caches the results for short texts. */
-export function memoized<Result>(compute: (text: string) => Result): (text: string) => Result {
+export function memoized<Result>(
+  compute: (text: string) => Result,
+  lengthMax: number = TEXT_LENGTH_MAX,
+): (text: string) => Result {
   const results = new Map<string, Result>();
   return (text) => {
     let result = results.get(text);
     if (result !== undefined) return result;
     if (results.size >= RESULTS_MAX) results.clear();
     result = compute(text);
-    if (text.length <= TEXT_LENGTH_MAX) results.set(text, result);
+    if (text.length <= lengthMax) results.set(text, result);
     return result;
   };
 }

@@ -4,6 +4,7 @@
 //
 // Any client with access to `proxy:*` can write these keys, so a value is checked when it is read.
 import { Buffer } from "node:buffer";
+import { memoized } from "../bytes/memoized.ts";
 import { utf8Text } from "../runtime/byte_text.ts";
 import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.ts";
 import { type Bytes, NO_BYTES } from "./body_source.ts";
@@ -62,6 +63,8 @@ const HEADER_BYTES = 8;
 /** Matches header names in lower case, except the headers that frame the body. */
 const HEADER_NAME = /^(?!content-length$|transfer-encoding$)[a-z\d_!#$%&'*+.^`|~-]+$/;
 const HEADER_VALUE = /^[\t -~\x80-\xff]*$/;
+const SHARED_LENGTH_MAX = 1024;
+const sharedDescription = memoized(descriptionOf, SHARED_LENGTH_MAX);
 const encoder = new TextEncoder();
 
 export function encodeEntry(
@@ -126,18 +129,19 @@ export function isOutdated(value: Bytes | null, maxAgeS: number): boolean {
   return decode(value, Infinity) !== null && decode(value, maxAgeS) === null;
 }
 
+/** Entries with equal descriptions share the object, which must not be changed. */
 export function decodeOutput(
   value: Bytes | null,
   maxAgeS: number,
 ): Entry<OutputDescription> | null {
-  const entry = decode<OutputDescription>(value, maxAgeS);
+  const entry = decode<OutputDescription>(value, maxAgeS, sharedDescription);
   if (entry === null) return null;
-  const { indexAt, model, columns = [] } = entry.description, { length } = entry.body;
+  const { indexAt, model, columns } = entry.description, { length } = entry.body;
+  const isColumn = (each: unknown) =>
+    Array.isArray(each) && typeof each[0] === "string" && isBetween(each[1], 0, length + 1);
   const isValid = typeof model === "string" && length > 0 &&
-    (indexAt === undefined || isBetween(indexAt, 0, length)) && Array.isArray(columns) &&
-    columns.every((each) =>
-      Array.isArray(each) && typeof each[0] === "string" && isBetween(each[1], 0, length + 1)
-    );
+    (indexAt === undefined || isBetween(indexAt, 0, length)) &&
+    (columns === undefined || Array.isArray(columns) && columns.every(isColumn));
   return isValid ? entry : null;
 }
 
@@ -152,18 +156,28 @@ export function ageS({ storedAtMs }: Description): number {
 function decode<Of extends Description>(
   value: Bytes | null,
   maxAgeS: number,
+  parse = descriptionOf,
 ): Entry<Of> | null {
   if (value === null || value.length < HEADER_BYTES) return null;
-  if (MAGIC.some((byte, i) => value[i] !== byte)) return null;
+  for (let i = 0; i < MAGIC.length; i++) if (value[i] !== MAGIC[i]) return null;
   const end = HEADER_BYTES + (value[4] | value[5] << 8 | value[6] << 16) + value[7] * 2 ** 24;
-  const parsed = end <= value.length ? parseJson(utf8Text(value, HEADER_BYTES, end)) : null;
-  if (!isObject(parsed)) return null;
-  const description = parsed as unknown as Of, { storedAtMs, tokens, modelMs } = description;
-  if (![storedAtMs, tokens, modelMs].every((each) => Number.isFinite(each) && each >= 0)) {
-    return null;
-  }
-  const isFresh = Date.now() - storedAtMs <= maxAgeS * 1000;
+  const description = end <= value.length
+    ? parse(utf8Text(value, HEADER_BYTES, end)) as Of | null
+    : null;
+  if (description === null) return null;
+  const isFresh = maxAgeS === Infinity || Date.now() - description.storedAtMs <= maxAgeS * 1000;
   return isFresh ? { description, body: value.subarray(end) } : null;
+}
+
+function descriptionOf(json: string): Description | null {
+  const description = parseJson(json) as Description;
+  const isValid = isObject(description) && isAmount(description.storedAtMs) &&
+    isAmount(description.tokens) && isAmount(description.modelMs);
+  return isValid ? description : null;
+}
+
+function isAmount(value: number): boolean {
+  return Number.isFinite(value) && value >= 0;
 }
 
 function isHeader(header: unknown): boolean {

@@ -35,7 +35,7 @@ export function entriesOf(
   const model = version === undefined ? name : `${name} ${JSON.stringify(version)}`;
   const shared = { storedAtMs: Date.now(), model, envelope: keptEnvelope(api, envelope) };
   const tokens = tokenCount(api, envelope);
-  const allBytes = inputs.reduce((sum, { start, end }) => sum + end - start, 0);
+  const allBytes = inputs.reduce((sum, input) => sum + roundedSize(input), 0);
   // A length says nothing if the vectors vary in it, or if each input may choose its own.
   const hasLength = api.list!.kind === "texts" &&
     items.every((item) => item.length === items[0].length);
@@ -43,7 +43,7 @@ export function entriesOf(
   // The upstream reports only the total, so each input gets a share by its size.
   const share = (total: number, size: number) => Math.round(total * size / allBytes * 100) / 100;
   return items.map(({ body, indexAt, columns }, i) => {
-    const size = inputs[i].end - inputs[i].start;
+    const size = roundedSize(inputs[i]);
     let description = bySize.get(size);
     if (description === undefined || description.indexAt !== indexAt || columns) {
       const cost = { tokens: share(tokens, size), modelMs: share(modelMs, size) };
@@ -52,6 +52,12 @@ export function entriesOf(
     }
     return { description, body };
   });
+}
+
+/** Keeps the top three bits of an input's size, so that many outputs have the same description. */
+function roundedSize({ start, end }: Span): number {
+  const shift = Math.max(0, 29 - Math.clz32(end - start));
+  return end - start >> shift << shift;
 }
 
 /** Describes two outputs that differ in their model or shape, or returns null if none do. */
