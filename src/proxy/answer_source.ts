@@ -1,5 +1,6 @@
 // The body of a response, which its client takes piece by piece.
 import { type Bytes, partsReader, totalBytes } from "./body_source.ts";
+import { PIECE_BYTES_MAX } from "./proxy_limits.ts";
 
 /** Bytes that the taker owns, or the way in which the body has ended. */
 export type Piece = Bytes | "end" | "cut";
@@ -11,16 +12,13 @@ export interface AnswerSource {
   close(): void;
 }
 
-/** Pieces of this size take a tenth less CPU than whole blocks. */
-const COPIED_PIECE_BYTES = 32_768;
-
 /** Returns a source of copies, because the runtime does not report when it has sent a piece. */
 export function sourceOf(parts: readonly Bytes[]): AnswerSource {
   const fill = partsReader(parts);
   let leftBytes = totalBytes(parts);
   return {
     next(take) {
-      const piece = new Uint8Array(Math.min(leftBytes, COPIED_PIECE_BYTES));
+      const piece = new Uint8Array(Math.min(leftBytes, PIECE_BYTES_MAX));
       leftBytes -= fill(piece);
       take(piece.length === 0 ? "end" : piece);
     },
