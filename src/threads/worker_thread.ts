@@ -585,9 +585,11 @@ function startPeriodicTasks(
     if (searches.memory !== null) advice.useHugePages(searches.memory.denseBytes, true);
     ticker.repeat(() => release.run());
   }
-  ticker.repeat(() =>
-    heap.run(metrics.counters[COUNTER.commands], services.sessions.size, performance.now())
-  );
+  ticker.repeat(() => {
+    // A request that passes through the proxy runs no command, but the thread is not quiet.
+    const work = metrics.counters[COUNTER.commands] + metrics.counters[COUNTER.upstreamResponses];
+    return heap.run(work, services.sessions.size, performance.now());
+  });
   const endSampling = workerIndex === 0
     ? startSampling(services, store, () => clock.nowMs())
     : null;
