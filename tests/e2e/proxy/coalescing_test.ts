@@ -19,7 +19,7 @@ async function readText(reader: ReadableStreamDefaultReader<Uint8Array>, length:
 }
 
 Deno.test("equal requests share one model call", async (t) => {
-  await using setup = await startProxy();
+  await using setup = await startProxy({ flags: ["--proxy-grace-time", "1h"] });
   const { model, proxy } = setup;
   const untilCall = (count = 1): Promise<ModelCall> =>
     until("a call", () => model.calls[count - 1]);
@@ -73,6 +73,29 @@ Deno.test("equal requests share one model call", async (t) => {
       release();
       assert.equal((await retry).status, 200);
       assert.equal(model.calls.length, 1);
+    },
+
+    async "a stopped stream ends when another request awaits the model, on any worker"() {
+      for (let i = 0; i < 6; i++) {
+        startStreams();
+        const reader = (await proxy.open(CHAT, STREAMED)).body!.getReader();
+        const stopped = model.calls.at(-1)!;
+        await readText(reader, EVENTS[0].length);
+        await reader.cancel();
+        // As Ollama does, the model serves one request at a time.
+        model.behave = (call) => stopped.closed.then(() => model.answer(call));
+        assert.equal((await proxy.post(CHAT, chat(`${i}`), { connection: "close" })).status, 200);
+      }
+    },
+
+    async "a finished answer is sent while the store is paused"() {
+      const release = model.hold(), asked = proxy.post(CHAT, chat("a"));
+      await untilCall();
+      await proxy.command("CLIENT", "PAUSE", "60000", "WRITE");
+      release();
+      const { cache } = await asked;
+      await proxy.command("CLIENT", "UNPAUSE");
+      assert.equal(cache, "fwd=miss");
     },
 
     async "a client that reads nothing delays nobody, also beyond 32 MiB"() {

@@ -56,7 +56,7 @@ Deno.test(
 
     await t.step("in few messages, and with one miss for each key", async () => {
       const before = await group.nats.messageCount();
-      await embed(proxy, "few", 2048);
+      assert.match(await embed(proxy, "few", 2048), /^fwd=miss(; stored)?$/);
       await untilKeys(replica, 2048);
       const count = await group.nats.messageCount() - before;
       assert.ok(count < 200, `${count} messages`);
@@ -69,7 +69,11 @@ Deno.test(
       await untilKeys(replica, 2449);
       await ask(primary, "CONFIG", "RESETSTAT");
       assert.equal(await embed(proxy, "large", 400, 1536), "hit");
-      assert.doesNotMatch(`${await ask(primary, "INFO", "commandstats")}`, /cmdstat_get:/);
+      // The primary serves only the polls for the models' versions.
+      assert.doesNotMatch(
+        `${await ask(primary, "INFO", "commandstats")}`,
+        /cmdstat_get:calls=\d{3}/,
+      );
     });
 
     await t.step("which clients cannot do", async () => {

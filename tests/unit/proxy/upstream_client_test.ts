@@ -107,7 +107,8 @@ test("requests equal those of fetch", async (server, client) => {
   const answer = async () => {
     const { peer, input } = await server.next();
     peer.end(`${OK}connection: close\r\n\r\n`);
-    return input;
+    // The position of Content-Length among the headers has no meaning.
+    return input.replace(/(content-length: \d+\r\n)(.*)/s, "$2$1");
   };
   for (const [method, path, headers] of requests) {
     const url = server.url + path, body = /GET|HEAD/.test(method) ? null : new Uint8Array();

@@ -103,6 +103,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "received_bytes.ts",
     "file_table.ts",
     "late_import.ts",
+    "outgoing_socket.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);
