@@ -218,11 +218,6 @@ export class Charge {
     this.add(-allocatedBytes);
   }
 
-  /** Leaves the allocated memory to the garbage collector, so that it stays valid. */
-  forgetBlocks(): void {
-    this.#blocks.length = this.#spareBytes = 0;
-  }
-
   /** Returns an uninitialized buffer of at least this length, until `giveBack()` or `release()`. */
   borrow(lengthBytes: number): Bytes {
     let unit = BORROWED_BYTES_MIN;

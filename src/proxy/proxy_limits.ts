@@ -31,8 +31,6 @@ export const ANSWER_HEAD_BYTES_MAX = 512 * 1024, ANSWER_HEADERS_MAX = 256;
 export const UPSTREAM_SILENCE_MS_MAX = 15 * 60_000;
 /** How long an idle upstream connection is kept. vLLM and llama.cpp close theirs after 5 s. */
 export const UPSTREAM_IDLE_MS_MAX = 2000;
-/** How long a call continues while nobody waits for it, so that a retry can still use its answer. */
-export const UNATTENDED_MS_MAX = 10_000;
 /** The silence after which a call that a client has left no longer captures equal requests. */
 export const ABANDONED_AFTER_MS = 2000;
 /** How soon a client's departure is noticed at the latest, once it has waited for a second. */

@@ -21,6 +21,7 @@ import { replyForError } from "../../server/entries/entry_writer.ts";
 import type { BufferBudget } from "../buffer_budget.ts";
 import { STORE_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { Sweep } from "../sweep.ts";
+import { VERSIONS_KEY } from "../versions/version_records.ts";
 
 /** How long a silent primary has to answer a PING. */
 const PROBE_MS = 1000;
@@ -40,6 +41,8 @@ export class RemoteGroup {
   readonly #number: number;
   /** Whether a request has timed out, and the primary has answered nothing since. */
   #isSilent = false;
+  /** While no primary is known: when the group starts to count as down. */
+  #awaitedUntilMs: number | null = null;
 
   constructor(parts: ClusterParts, number: number) {
     this.#parts = parts;
@@ -66,12 +69,20 @@ export class RemoteGroup {
   }
 
   /** Returns the reply for all keys if the task cannot be sent now. `moved` has it retried. */
-  #refusal({ verb }: EntryTask): "failed" | "moved" | null {
-    const { local, engine: { clock, services: { config, settings } } } = this.#parts;
+  #refusal({ verb, keys }: EntryTask): "failed" | "moved" | null {
+    const { local, sweep, engine: { clock, services: { config, settings } } } = this.#parts;
     if (local.isClosed || settings.state === ProcessState.STARTING) return "failed";
-    if (!config.clusterForward || this.#isSilent) return "failed";
+    // Without the versions of its models, a node could not even use its own entries.
+    if (!config.clusterForward && keys[0] !== VERSIONS_KEY || this.#isSilent) return "failed";
     if (this.#members.some((each) => each.isSwitching && each.health === "alive")) return "moved";
-    if (!this.#members.some(isLeading)) return "failed";
+    if (!this.#members.some(isLeading)) {
+      // A node that has just started may not yet have heard of the primary.
+      const isDown = this.#members.some(({ health }) => health !== "alive"), nowMs = sweep.nowMs();
+      return isDown || nowMs >= (this.#awaitedUntilMs ??= nowMs + STORE_WAIT_MS_MAX)
+        ? "failed"
+        : "moved";
+    }
+    this.#awaitedUntilMs = null;
     const isRead = COMMAND_OF[verb].startsWith("GET");
     const pauseEndsAtMs = isRead ? settings.pauseOfAllEndsAtMs : settings.pauseEndsAtMs;
     return pauseEndsAtMs > clock.nowMs() ? "moved" : null;

@@ -6,7 +6,7 @@
 //   slot   scope (2 words) · time of the last answer · first version · settled version
 //          · version of the run · its length · whether a scope was displaced
 
-export const RUN_LENGTH = 20;
+const RUN_LENGTH = 20;
 const USED_AT = 2, FIRST = 3, SETTLED = 4, RUNNING = 5, LENGTH = 6, HAS_DISPLACED = 7;
 const SLOT_WORDS = 8, SET_WORDS = 4 * SLOT_WORDS;
 

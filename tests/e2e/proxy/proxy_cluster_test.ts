@@ -47,10 +47,8 @@ Deno.test(
         });
         release();
         const answers = await Promise.all(all);
-        assert.deepEqual([answers[0].cache, answers[1].cache], [
-          "fwd=miss; stored",
-          "fwd=miss; stored",
-        ]);
+        // An answer does not wait for a slow commit.
+        for (const { cache } of answers.slice(0, 2)) assert.match(cache, /^fwd=miss(; stored)?$/);
         for (let at = 0; at < answers.length; at += 2) {
           assert.equal(answers[at].text, answers[0].text);
           assert.deepEqual(JSON.parse(answers[at + 1].text).data, embeddingAnswer({ input }).data);
@@ -98,6 +96,16 @@ Deno.test(
       const node = await group.add(...proxyFlags(model.url), "--cluster-group", "3");
       const { status, cache } = await (await ProxyClient.of(node)).post(CHAT, chat("three"));
       assert.deepEqual([status, cache], [200, "fwd=bypass; detail=store"]);
+      // It still caches the keys of its own slots, although another group has the models' versions.
+      const hasLowSlot = Number(await ask(node, "CLUSTER", "KEYSLOT", "proxy-versions")) < 12_288;
+      await until("the groups meet", async () => (await groupsOf(primary)).length === 3);
+      const slots = hasLowSlot ? "12288-16383" : "8192-12287", proxy = await ProxyClient.of(node);
+      assert.equal(await ask(primary, "CLUSTER", "GIVE", "3", slots), "+OK");
+      let count = 0;
+      await until(
+        "a hit",
+        async () => (await proxy.post(CHAT, chat(`own ${count++ >> 1}`))).cache === "hit",
+      );
     });
   },
 );
