@@ -16,7 +16,8 @@ const RUNS = Number(Deno.env.get("MAYFLY_PROXY_RUNS") ?? 40), STEPS = 150;
 /** Returns the outcomes that the clients saw. */
 async function simulate(seed: number): Promise<string[]> {
   const { below } = randomFrom(seed), pick = <Item>(all: readonly Item[]) => all[below(all.length)];
-  const simulation = new Simulation(), { clock, store, model, clients } = simulation;
+  const simulation = new Simulation("--proxy-grace-time", pick(["0", "3", "10"]));
+  const { clock, store, model, clients } = simulation;
   const kinds = below(2) === 0 ? KINDS : [pick(KINDS)];
   /** The first call after the last deletion, now and when each client asked. */
   let firstCurrent = 0;

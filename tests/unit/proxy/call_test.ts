@@ -194,8 +194,25 @@ test("a finished answer does not wait for a slow store", { others: [0] }, async 
   assert.equal(first.ending, null);
   await it.clock.advance(100);
   assert.deepEqual([first.cache, first.text, first.ending], ["fwd=miss", it.calls[0].text, "end"]);
-  await it.clock.advance(2000);
-  assert.equal((await it.first()).cache, "hit");
+  // This answer must not get the buffer that the store has yet to read.
+  await it.ask(question(it.kind, "2"));
+  await it.answer(1, 2000);
+  const { cache, text } = await it.first();
+  assert.equal(cache, "hit");
+  assert.match(text, /call-0|\[1,0,1\]/);
+});
+
+test("a call that ends while it claims gives up the late leases", {
+  ...UNSTREAMED,
+  others: [1],
+  flags: ["--proxy-grace-time", "3s"],
+}, async (it) => {
+  await it.first();
+  const second = await it.again();
+  it.store.delayMs = (operation) => operation === "claim" ? 900 : 0;
+  second.leave();
+  await it.clock.advance(5000);
+  assert.deepEqual([...it.store.leases.values()].map(({ tokens }) => tokens.size), [1]);
 });
 
 test("a client that has fallen behind gets all tokens in one piece", STREAM, async (it) => {
