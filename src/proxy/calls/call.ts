@@ -24,6 +24,8 @@ import type { CallEnding, CallOwner, CallPlan, CallState } from "./call_owner.ts
 
 /** How often a call that has a rival asks whether that has finished. */
 const RIVAL_POLL_MS = 250;
+/** A younger call runs to its end, because its client is billed for it and should see that usage. */
+const FIRST_POLL_MS = 1000;
 /** Large answers are held back for longer, by what a prompt upstream and store need for them. */
 const RECEIVED_BYTES_PER_MS = 16_384, STORED_BYTES_PER_MS = 65_536, STORED_KEYS_PER_MS = 50;
 
@@ -57,7 +59,7 @@ export class Call implements AnswerSink, Swept {
   #heardAtMs: number;
   #wantedAtMs: number;
   #renewedAtMs: number;
-  #polledAtMs = 0;
+  #pollAtMs = 0;
 
   constructor(parts: ProxyParts, plan: CallPlan, owner: CallOwner) {
     this.#parts = parts;
@@ -135,6 +137,7 @@ export class Call implements AnswerSink, Swept {
     this.#awaited = plan.replaces ? [] : keys;
     this.#hear();
     this.#sentAtMs = this.#renewedAtMs = sweep.nowMs();
+    this.#pollAtMs = this.#sentAtMs + FIRST_POLL_MS;
     statistics.add(plan.model, "calls");
     this.#exchange = upstream.send(plan.request, this.#owner.bodyFor(keys), this);
   }
@@ -284,8 +287,8 @@ export class Call implements AnswerSink, Swept {
     if (nowMs - this.#renewedAtMs >= (hasProgress ? PROGRESS_MS : LEASE_RENEWAL_MS)) {
       this.#renewedAtMs = nowMs;
       this.#run(this.#poll(this.#leases, hasProgress ? "progress" : "renew"));
-    } else if (hasRival && nowMs - this.#polledAtMs >= RIVAL_POLL_MS) {
-      this.#polledAtMs = nowMs;
+    } else if (hasRival && nowMs >= this.#pollAtMs) {
+      this.#pollAtMs = nowMs + RIVAL_POLL_MS;
       this.#run(this.#poll(this.#leases.slice(-1), "renew"));
     }
   }

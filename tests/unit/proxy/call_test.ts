@@ -254,6 +254,9 @@ test("all batches that wait for a failed one go ahead at once", BATCH, async (it
   it.calls[0].fail();
   await it.clock.advance(50);
   assert.equal(it.model.open.length, 4);
+  // The first answer does not cancel calls that have only just begun.
+  await it.answer(1, 900);
+  assert.equal(it.model.open.length, 3);
 });
 
 test("the headers say whether a large, prompt answer is stored", {
