@@ -159,7 +159,7 @@ export class SharedAnswer implements CallOwner {
       ? "stream"
       : storingObstacle(head, this.request.upstream.url, this.#parts.ignoresNoStore);
     this.#received = { head, headers, check, isLive, obstacle };
-    if (isLive) this.onSlow();
+    if (isLive) this.#publish();
   }
 
   onData(piece: Uint8Array): void {
@@ -170,10 +170,15 @@ export class SharedAnswer implements CallOwner {
     // After an overflow, a reader that waited for this would hold up the buffer.
     if (check.isKept !== null || buffer.hasOverflowed) this.isKept.resolve(check.isKept);
     if (check.hasLastEvent && call.isOpen) call.holdBack();
-    else if (this.#hasSentHead || buffer.hasOverflowed) this.onSlow();
+    else if (this.#hasSentHead || buffer.hasOverflowed) this.#publish();
   }
 
   onSlow(): void {
+    this.#publish();
+  }
+
+  /** Gives the clients the headers, and all that has arrived. */
+  #publish(): void {
     if (!this.#hasSentHead) {
       const { head, headers, obstacle } = this.#received!;
       this.#sendHead(head.status, headers, obstacle === null ? "" : `; detail=${obstacle}`, null);

@@ -1,6 +1,6 @@
 // One request to a model server, on any transport: its deadlines, statistics and single ending.
 import { runtimeWork } from "../../runtime/runtime_work.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
+import { type BodySource, type Bytes, NO_BYTES } from "../body_source.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { headerValue, without } from "../proxy_headers.ts";
 import { UPSTREAM_SILENCE_MS_MAX } from "../proxy_limits.ts";
@@ -16,7 +16,6 @@ import type { UpstreamOrigin } from "./upstream_origin.ts";
 const HUNG_MS = 10_000;
 const SILENT = "has sent nothing for too long";
 const UNACCEPTED = "accepted no connection within --proxy-connect-timeout";
-const NO_BODY: Bytes = new Uint8Array(0);
 
 /** What the exchanges of one worker share. */
 export interface ExchangeHost {
@@ -60,7 +59,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     this.#sink = sink;
     this.#upload = body instanceof Uint8Array ? null : body;
     this.body = body instanceof Uint8Array ? body : { read: () => this.#readUpload(body) };
-    if (!hasRequestBody(request.method)) this.body = NO_BODY;
+    if (!hasRequestBody(request.method)) this.body = NO_BYTES;
     this.#startedAtMs = this.#heardAtMs = host.sweep.nowMs();
     this.#runningIndex = host.running.push(this) - 1;
     host.sweep.add(this);

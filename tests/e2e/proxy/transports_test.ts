@@ -19,6 +19,16 @@ import { makeCertificates } from "../../support/servers/certificates.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { startServer } from "../../support/servers/server.ts";
 
+function readPem(folder: string, name: string): string {
+  return Deno.readTextFileSync(`${folder}/${name}.pem`);
+}
+
+async function listenWithCertificates(folder: string): Promise<Deno.TlsListener> {
+  await makeCertificates(folder);
+  const cert = readPem(folder, "cert"), key = readPem(folder, "key");
+  return Deno.listenTls({ hostname: "127.0.0.1", port: 0, cert, key });
+}
+
 /** Passes a request through, and returns the head that `receiver` got. */
 async function headAt(receiver: RawServer, proxy: ProxyClient): Promise<string> {
   const answer = proxy.post("/other", {}), { peer, input } = await receiver.next("{}");
@@ -86,20 +96,13 @@ Deno.test(
   needs("openssl"),
   async () => {
     using folder = new DataDirectory();
-    await makeCertificates(folder.path);
-    const read = (name: string) => Deno.readTextFileSync(`${folder.path}/${name}.pem`);
-    using listener = Deno.listenTls({
-      hostname: "127.0.0.1",
-      port: 0,
-      cert: read("cert"),
-      key: read("key"),
-    });
+    using listener = await listenWithCertificates(folder.path);
     // A relay, which can close a connection without close_notify.
     using model = await new RawServer().listen("https://localhost");
     model.listener.on("connection", (socket) => {
       socket.pipe(connect(listener.addr.port, "127.0.0.1").on("error", () => {})).pipe(socket);
     });
-    using client = Deno.createHttpClient({ caCerts: [read("ca")] });
+    using client = Deno.createHttpClient({ caCerts: [readPem(folder.path, "ca")] });
     const env = { DENO_CERT: `${folder.path}/ca.pem` };
     await using server = await startServer({ workers: 1, flags: proxyFlags(model.url), env });
     const proxy = await ProxyClient.of(server);
@@ -124,20 +127,13 @@ Deno.test(
   needs("openssl"),
   async () => {
     using folder = new DataDirectory();
-    await makeCertificates(folder.path);
-    const read = (name: string) => Deno.readTextFileSync(`${folder.path}/${name}.pem`);
-    using listener = Deno.listenTls({
-      hostname: "127.0.0.1",
-      port: 0,
-      cert: read("cert"),
-      key: read("key"),
-    });
+    using listener = await listenWithCertificates(folder.path);
     using client = new TestClient(`https://127.0.0.1:${listener.addr.port}`);
     const { startTls } = Deno, token = "x".repeat(50), count = 500;
     for (const encoding of ["identity", "gzip"]) {
       // DENO_CERT is read only at startup.
       Object.assign(Deno, {
-        startTls: (tcp: Deno.TcpConn) => startTls(tcp, { caCerts: [read("ca")] }),
+        startTls: (tcp: Deno.TcpConn) => startTls(tcp, { caCerts: [readPem(folder.path, "ca")] }),
       });
       const call = client.send({ isUnrepeatable: true });
       call.exchange.pause();
