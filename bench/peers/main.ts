@@ -107,6 +107,7 @@ async function runBench(options: Options, scratchDir: string): Promise<number> {
   const bench: Bench = {
     sizes,
     peers,
+    scratchDir,
     scenarios: options.scenarios?.split(","),
     record: (sample) => samples.push(sample),
     fail: (server, workload, error) => {

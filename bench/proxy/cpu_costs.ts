@@ -24,7 +24,7 @@ export interface Target {
 }
 
 /** The number of words in an answer of about 2 KB. */
-const WORDS = 150;
+export const WORDS = 150;
 const TOKENS = 100, TOKEN_MS = 20;
 
 const WORKLOADS:
@@ -44,7 +44,10 @@ const WORKLOADS:
   ];
 
 /** Starts nginx as a caching proxy for `upstream`. Returns null if nginx is not installed. */
-export async function startNginx(folder: string, upstream: string): Promise<Target | null> {
+export async function startNginx(
+  folder: string,
+  upstream: string,
+): Promise<Target & AsyncDisposable | null> {
   const program = findProgram("nginx");
   if (program === null) return null;
   const port = freePort(), url = `http://127.0.0.1:${port}`;
@@ -55,7 +58,7 @@ export async function startNginx(folder: string, upstream: string): Promise<Targ
     `daemon off; master_process off; pid ${folder}/pid; error_log stderr; events { worker_connections 1000; }
     http {
       access_log off; keepalive_requests 1000000000; ${temporary}
-      proxy_cache_path ${folder}/cache keys_zone=answers:1m; client_body_buffer_size 1m;
+      proxy_cache_path ${folder}/cache keys_zone=answers:64m; client_body_buffer_size 1m;
       proxy_http_version 1.1; proxy_set_header Connection "";
       upstream model { server ${new URL(upstream).host}; keepalive 256; keepalive_timeout 2s; }
       server {
@@ -69,9 +72,9 @@ export async function startNginx(folder: string, upstream: string): Promise<Targ
       }
     }`,
   );
-  const { pid } = startChild(program, ["-e", "stderr", "-c", `${folder}/nginx.conf`]);
+  const { pid, end } = startChild(program, ["-e", "stderr", "-c", `${folder}/nginx.conf`]);
   await until("nginx listens", () => fetch(url).then((answer) => answer.text(), () => null));
-  return { name: "nginx", url, pid };
+  return { name: "nginx", url, pid, [Symbol.asyncDispose]: end };
 }
 
 export async function measureCpu(
@@ -92,7 +95,7 @@ export async function measureCpu(
     for (let round = -1; round < rounds; round++) {
       for (const [i, { url, pid }] of targets.entries()) {
         const beforeUs = processCpuUs(pid), calls = model.callCount;
-        const count = await runLoad(folder, url + path, request, clients, runS);
+        const { count } = await runLoad(folder, url + path, request, clients, runS);
         const cpuUs = processCpuUs(pid) - beforeUs;
         // Let the streams end that wrk has left.
         if (isStreamed) await sleep(TOKENS * TOKEN_MS);

@@ -30,7 +30,9 @@ export async function measureFloods(
     const runs: number[][] = [];
     await runLoad(folder, proxy.url + path, request, 1, 3);
     while (runs.length < rounds) {
-      const flood = runLoad(folder, proxy.url + path, request, clients, FLOOD_S);
+      const flood = runLoad(folder, proxy.url + path, request, clients, FLOOD_S).then(({ count }) =>
+        count
+      );
       await sleep(1000);
       runs.push(await Promise.all([flood, streamsMs(proxy.url), streamsMs(model.url)]));
     }

@@ -33,7 +33,7 @@ try {
   const { model, proxy } = setup;
   if (only.includes("calls")) await countCalls(model, proxy);
   if (only.includes("cpu")) {
-    const nginx = await startNginx(folder, model.url);
+    await using nginx = await startNginx(folder, model.url);
     if (nginx === null) console.log("nginx is not on PATH, so the CPU has no peer");
     await measureCpu(model, proxy, nginx === null ? [] : [nginx], { folder, rounds, seconds });
   }

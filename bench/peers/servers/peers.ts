@@ -7,7 +7,7 @@ import { checkoutEntry, SOURCE_ENTRY } from "../../../tools/build/server_entry.t
 
 /** A workload's server settings. */
 export interface StartOptions {
-  readonly workers: number;
+  readonly workers: number | "default";
   readonly clientsMax?: number;
   readonly valueBytesMax?: number;
   /**
@@ -21,6 +21,8 @@ export interface StartOptions {
   readonly maxmemoryBytes?: number;
   /** Also listens on `RunningServer.tlsPort`. */
   readonly hasTls?: boolean;
+  /** Makes mayfly a proxy for the model server at the URL `upstream`. */
+  readonly proxy?: { readonly upstream: string; readonly port: number };
 }
 
 interface MayflyVariant {
@@ -163,7 +165,11 @@ export async function mayflyPeer(
     version: await gitVersion(dir),
     start: async (options) => {
       const setup = await setUp(scratchDir, options), { flags } = setup;
-      flags.push("--workers", `${options.workers}`, ...io === undefined ? [] : ["--io", io]);
+      if (options.workers !== "default") flags.push("--workers", `${options.workers}`);
+      if (io !== undefined) flags.push("--io", io);
+      if (options.proxy !== undefined) {
+        flags.push("--proxy", options.proxy.upstream, "--proxy-port", `${options.proxy.port}`);
+      }
       if (options.fsync === undefined) flags.push("--persistence", "off");
       else flags.push("--data-dir", setup.folder);
       if (options.fsync === "always") flags.push("--fsync", "always");
@@ -201,7 +207,8 @@ function redisPeer(name: string, version: string, scratchDir: string): Peer {
       flags.push("--bind", "127.0.0.1", "--save", "");
       const { fsync = "snapshot" } = options;
       if (fsync !== "snapshot") flags.push("--appendonly", "yes", "--appendfsync", fsync);
-      flags.push("--dir", setup.folder, "--io-threads", `${options.workers}`);
+      flags.push("--dir", setup.folder);
+      if (options.workers !== "default") flags.push("--io-threads", `${options.workers}`);
       if (options.clientsMax !== undefined) flags.push("--maxclients", `${options.clientsMax}`);
       return await waitUntilSetUp(peer, setup, options, startChild(`${name}-server`, flags));
     },
@@ -216,7 +223,8 @@ function memcachedPeer(version: string): Peer {
     version,
     start: async (options) => {
       const port = freePort();
-      const flags = ["-l", "127.0.0.1", "-p", `${port}`, "-U", "0", "-t", `${options.workers}`];
+      const flags = ["-l", "127.0.0.1", "-p", `${port}`, "-U", "0"];
+      if (options.workers !== "default") flags.push("-t", `${options.workers}`);
       flags.push("-m", `${MEMCACHED_MEGABYTES}`, "-c", `${options.clientsMax ?? 1024}`);
       // Leave space for the item header in addition to the value.
       if (options.valueBytesMax !== undefined) {

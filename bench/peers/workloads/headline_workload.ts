@@ -27,16 +27,29 @@ export const HEADLINE_GROUP: WorkloadGroup = {
       valueBytesOf(scenario) <= bench.sizes.largeBytes &&
       (bench.scenarios?.includes(scenario.name) ?? true)
     );
-    const sameServers = Map.groupBy(
-      selected,
-      (scenario) => JSON.stringify([scenario.server, scenario.valueBytes]),
-    );
-    for (const scenarios of sameServers.values()) await runOnSharedServers(bench, scenarios);
+    await runScenarios(bench, "headline", selected);
   },
 };
 
+/** Measures the scenarios on every RESP server, and records them as part of `group`. */
+export async function runScenarios(
+  bench: Bench,
+  group: string,
+  selected: readonly Scenario[],
+): Promise<void> {
+  const sameServers = Map.groupBy(
+    selected,
+    (scenario) => JSON.stringify([scenario.server, scenario.valueBytes]),
+  );
+  for (const scenarios of sameServers.values()) await runOnSharedServers(bench, group, scenarios);
+}
+
 /** Starts every server once for scenarios with the same settings, and measures them in turn. */
-async function runOnSharedServers(bench: Bench, scenarios: readonly Scenario[]): Promise<void> {
+async function runOnSharedServers(
+  bench: Bench,
+  group: string,
+  scenarios: readonly Scenario[],
+): Promise<void> {
   const servers: RunningServer[] = [], { sizes } = bench;
   let name = "", workload = scenarios[0].name;
   try {
@@ -53,7 +66,7 @@ async function runOnSharedServers(bench: Bench, scenarios: readonly Scenario[]):
           name = server.peer.name;
           const figures = await runScenario(scenario, server, { ...sizes, warmSeconds });
           const driver = "redis-benchmark";
-          bench.record({ run, group: "headline", workload, server: name, driver, figures });
+          bench.record({ run, group, workload, server: name, driver, figures });
         }
       }
     }

@@ -38,7 +38,7 @@ export interface Sample {
   readonly group: string;
   readonly workload: string;
   readonly server: string;
-  /** The load source: `redis-benchmark` or `generator`. */
+  /** The load source: `redis-benchmark`, `wrk` or `generator`. */
   readonly driver: string;
   readonly figures: Readonly<Partial<Record<Metric, number>>>;
 }
@@ -64,6 +64,8 @@ export interface Sizes {
 export interface Bench {
   readonly sizes: Sizes;
   readonly peers: readonly Peer[];
+  /** A folder that is removed when the benchmark ends. */
+  readonly scratchDir: string;
   /** The headline scenarios to run. By default, all of them. */
   readonly scenarios?: readonly string[] | undefined;
   record(sample: Sample): void;

@@ -1,6 +1,7 @@
 // The table of workload groups, in the order in which they run.
 import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload.ts";
 import { CONNECTION_GROUP } from "./connection_workload.ts";
+import { DEFAULTS_GROUP } from "./defaults_workload.ts";
 import { EXPIRY_GROUP } from "./expiry_workload.ts";
 import { FRESH_SERVER_GROUPS } from "./fresh_server_workload.ts";
 import { FEATURE_GROUP } from "./feature_workload.ts";
@@ -17,6 +18,7 @@ import { TRACKING_GROUP } from "./tracking_workload.ts";
 import type { Sizes, WorkloadGroup } from "./workload.ts";
 
 export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
+  DEFAULTS_GROUP,
   HEADLINE_GROUP,
   LIFECYCLE_GROUP,
   ...FRESH_SERVER_GROUPS,
