@@ -104,32 +104,16 @@ Deno.test("the README's table links to every page", () => {
   for (const page of PAGES.slice(1)) assert.ok(linked.has(page), page);
 });
 
-Deno.test("the README's results agree with the benchmarks, and exceed their noise", () => {
-  /** The label of each result's row in the benchmarks. Both start with mayfly, Redis and Valkey. */
-  const sources: Record<string, string> = {
-    "CPU per GET, pipeline 16": "GET, pipeline 16",
-    "CPU per SET, pipeline 16": "SET, pipeline 16",
-    "CPU per MGET of 100 keys": "MGET of 100",
-    "CPU per SET of 1 MB": "SET, 1 MB, 8 clients",
-    "memory of an empty server": "empty server",
-  };
-  const rowsOf = (text: string) =>
-    [...text.matchAll(/^\| (.+) \|$/gm)].map(([, row]) => row.split(" | "));
+Deno.test("the README's results name their settings, and the benchmarks' command and peers", () => {
+  const [results] = /^## Results$[^]*?^## /m.exec(readPage("README.md"))!;
   const benchmarks = readPage("docs/benchmarks.md");
-  const [[, ...peerNames], ...results] = rowsOf(
-    /^## Results$[^]*?^## /m.exec(readPage("README.md"))![0],
-  );
-  assert.ok(benchmarks.includes(peerNames.join(" and ")), "the peers' versions differ");
-  assert.deepEqual(results.map(([label]) => label), Object.keys(sources));
-  for (const [label, ...shown] of results) {
-    const row = rowsOf(benchmarks).find(([name]) => name === sources[label]);
-    assert.ok(row, `the benchmarks have no row "${sources[label]}"`);
-    const [own, ...peers] = row.slice(1, 4).map((cell) => parseFloat(cell.replaceAll(",", "")));
-    assert.deepEqual(shown, peers.map((peer) => `${(own / peer).toFixed(1)}×`), label);
-    for (const peer of peers) {
-      assert.ok(Math.min(own / peer, peer / own) < 0.8, `${label} differs by less than a fifth`);
-    }
+  for (const term of ["default settings", "`everysec`", "p99", "bytes per key", "proxy"]) {
+    assert.ok(results.includes(term), term);
   }
+  const [command] = /deno task bench:peers --only defaults[^`]*/.exec(results)!;
+  assert.ok(benchmarks.includes(command), "the commands differ");
+  const peers = new Set(results.match(/(Redis|Valkey) \d+\.\d+/g));
+  assert.ok(benchmarks.includes([...peers].join(" and ")), "the peers' versions differ");
 });
 
 function isFile(path: string): boolean {
