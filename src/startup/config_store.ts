@@ -1,6 +1,7 @@
 // Reads the --config file, and rewrites it for CONFIG REWRITE.
 import { decodeText, encodeLike } from "../config/typed_text.ts";
-import { isDenied, reasonOf } from "./file_errors.ts";
+import { isDenied, reasonOf } from "../runtime/file_errors.ts";
+import { replaceFile, writeSynced } from "../runtime/file_replacement.ts";
 
 const FILE_BYTES_MAX = 1_048_576;
 
@@ -36,7 +37,7 @@ export function writeConfigText(path: string, text: string): void {
       throw new Error(`it would be longer than ${FILE_BYTES_MAX} bytes`);
     }
     try {
-      replaceFile(target, bytes);
+      replaceFile(target, bytes, Deno.statSync(target).mode);
     } catch (error) {
       // A bind-mounted file cannot be replaced, and its directory may be read-only.
       if (!CANNOT_REPLACE.test((error as { code?: string }).code ?? "")) throw error;
@@ -48,28 +49,3 @@ export function writeConfigText(path: string, text: string): void {
 }
 
 const CANNOT_REPLACE = /^(?:EBUSY|EXDEV|EROFS|EACCES|EPERM)$/;
-
-function replaceFile(target: string, bytes: Uint8Array): void {
-  const temporary = `${target}.${Deno.pid}.tmp`;
-  try {
-    // Create it with private permissions, because it may contain a password.
-    writeSynced(temporary, bytes, { write: true, create: true, mode: 0o600 });
-    const mode = Deno.statSync(target).mode;
-    if (mode !== null) Deno.chmodSync(temporary, mode & 0o777);
-    Deno.renameSync(temporary, target);
-  } catch (error) {
-    try {
-      Deno.removeSync(temporary);
-    } catch {
-      // It was not created.
-    }
-    throw error;
-  }
-}
-
-function writeSynced(path: string, bytes: Uint8Array, options: Deno.OpenOptions): void {
-  using file = Deno.openSync(path, options);
-  for (let at = 0; at < bytes.length;) at += file.writeSync(bytes.subarray(at));
-  file.truncateSync(bytes.length);
-  file.syncSync();
-}

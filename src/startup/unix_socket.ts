@@ -1,5 +1,5 @@
 // Checks the --unix-socket path before the workers listen, and removes a stale socket file.
-import { reasonOf } from "./file_errors.ts";
+import { reasonOf } from "../runtime/file_errors.ts";
 
 /** Returns null if the path is now free, or else a one-line error. */
 export async function freeUnixSocket(path: string): Promise<string | null> {

@@ -1,7 +1,7 @@
 // Reads and writes the --aclfile.
 import { decodeText, invisibleTextError } from "../config/typed_text.ts";
 import { writeConfigText } from "./config_store.ts";
-import { reasonOf } from "./file_errors.ts";
+import { reasonOf } from "../runtime/file_errors.ts";
 
 const FILE_BYTES_MAX = 67_108_864;
 

@@ -96,6 +96,8 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "short_lived.ts",
     "id_map.ts",
     "sleep.ts",
+    "file_errors.ts",
+    "file_replacement.ts",
     "stopwatch.ts",
     "runtime_work.ts",
     "memory_advice.ts",
