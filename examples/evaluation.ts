@@ -1,6 +1,7 @@
-// An evaluation that checks whether summaries keep a fact. `record` stores the model's answers.
-// `replay` never calls the model, so the scoring can change while the answers stay the same.
-// Recordings last a day, unless the server has `--proxy-ttl 0`.
+// An evaluation that checks whether summaries keep a fact, with two samples of each.
+//
+// Run it once against a server with `--proxy-record FOLDER`. With `--proxy-replay FOLDER` it then
+// needs no model, so the scoring can change while the answers stay the same. See docs/recordings.md.
 import { CHAT_MODEL, explain, fail, openai } from "./clients.ts";
 
 const CASES = [
@@ -9,19 +10,15 @@ const CASES = [
   { text: "The card was charged twice, so 35 euros will be refunded.", fact: "35" },
 ];
 
-const [mode] = Deno.args;
-if (mode !== "record" && mode !== "replay") fail("Usage: evaluation.ts record|replay");
-const headers = { "Cache-Control": mode === "record" ? "no-cache" : "only-if-cached" };
+const RUNS = CASES.flatMap((each) => ["1", "2"].map((sample) => ({ ...each, sample })));
 
 let passed = 0, savedCalls = 0, savedTokens = 0;
-for (const { text, fact } of CASES) {
+for (const { text, fact, sample } of RUNS) {
   const messages = [{ role: "user" as const, content: `Summarize: ${text}` }];
   const { data, response } = await openai.chat.completions
-    .create({ model: CHAT_MODEL, temperature: 0, messages }, { headers })
+    .create({ model: CHAT_MODEL, messages }, { headers: { "X-Sample": sample } })
     .withResponse()
-    .catch((error) =>
-      mode === "replay" && error.status === 504 ? fail(`Not recorded: ${text}`) : explain(error)
-    );
+    .catch((error) => error.status === 424 ? fail(error.message) : explain(error));
   if (data.choices[0].message.content?.includes(fact)) passed++;
   if (response.headers.get("Cache-Status")?.includes("mayfly; hit")) {
     savedCalls++;
@@ -29,5 +26,5 @@ for (const { text, fact } of CASES) {
   }
 }
 
-console.log(`Passed ${passed} of ${CASES.length} cases.`);
-console.log(`Saved ${savedCalls} of ${CASES.length} model calls, and ${savedTokens} tokens.`);
+console.log(`Passed ${passed} of ${RUNS.length} samples.`);
+console.log(`Saved ${savedCalls} of ${RUNS.length} model calls, and ${savedTokens} tokens.`);

@@ -27,7 +27,7 @@ import {
   processBytes,
 } from "./memory_budget.ts";
 import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
-import { namedRoute, unknownPrefix } from "./proxy_settings.ts";
+import { namedRoute, RECORDING_GRACE_MS, unknownPrefix } from "./proxy_settings.ts";
 
 /**
  * Facts about the machine. `memoryBytes` is the cgroup's limit if there is one, or else all memory.
@@ -67,8 +67,10 @@ type FlagValues = {
 };
 
 /** All settings as of startup. Plain data, because it is sent to the workers. */
-export interface Config extends Omit<FlagValues, "memoryLimitBytes" | "workerCount"> {
+export interface Config extends Omit<ResolvedFlags, "workerCount"> {
   readonly workerCount: number;
+  /** The folder of `--proxy-record` or `--proxy-replay`. */
+  readonly recordings: { readonly mode: "record" | "replay"; readonly dir: string } | null;
   /** The memory that the machine or container leaves for each kind of a worker's buffers. */
   readonly bufferBytes: number;
   /** The value that a maxmemory of 0 stands for. */
@@ -200,7 +202,13 @@ export function parseConfig(
       }, line ${defaultUser.line}: the default user has nopass, so requirepass has no effect`,
     );
   }
-  const { memoryLimitBytes, ...settings } = values as FlagValues;
+  const { memoryLimitBytes, proxyRecordDir, proxyReplayDir, ...settings } = values as FlagValues;
+  if (proxyRecordDir !== null && proxyReplayDir !== null) {
+    return { error: "proxy-record and proxy-replay are both set: use only one" };
+  }
+  const dir = proxyRecordDir ?? proxyReplayDir,
+    mode = proxyRecordDir === null ? "replay" : "record";
+  if (dir !== null && !explicit.has("proxy-grace-time")) settings.proxyGraceMs = RECORDING_GRACE_MS;
   const listensBeyondLoopback = !settings.hosts.every(isLoopback);
   const prefixesByFlag = {
     "proxy-model-version": settings.proxyModelVersions.map(({ prefix }) => prefix),
@@ -213,6 +221,7 @@ export function parseConfig(
     }
   }
   if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
+    if (dir !== null) return { error: `--proxy-${mode} needs --proxy and a --proxy-port` };
     // A deployment may provide the password before it has a model server.
     const unused = [...explicit].filter((name) => /^proxy-(?!password)/.test(name));
     if (settings.proxyRoutes.length === 0 && unused.length > 0) {
@@ -244,6 +253,7 @@ export function parseConfig(
     ok: {
       ...settings,
       ...sizes,
+      recordings: dir === null ? null : { mode, dir },
       isPersistent,
       listensBeyondLoopback,
       notices,
@@ -255,7 +265,7 @@ export function parseConfig(
   };
 }
 
-type ResolvedFlags = Omit<FlagValues, "memoryLimitBytes">;
+type ResolvedFlags = Omit<FlagValues, "memoryLimitBytes" | "proxyRecordDir" | "proxyReplayDir">;
 
 /** Returns the error if two ports are equal or all are off, or else null. */
 function portError(

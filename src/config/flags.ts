@@ -43,6 +43,7 @@ import {
   type ProxyRoute,
   proxyRoutes,
   proxyTtl,
+  recordedHeaders,
   revalidateTime,
   type RowRule,
 } from "./proxy_settings.ts";
@@ -339,7 +340,8 @@ export const FLAGS = {
     field: "proxyGraceMs",
     group: "Model proxy",
     fallback: "10s",
-    help: "how long a call continues after its last client has left, so that a retry can use it",
+    help:
+      "how long a call continues after its last client has left, so that a retry can use it; 5m while recording",
   },
   "proxy-connect-timeout": {
     ...connectTimeout,
@@ -462,6 +464,33 @@ export const FLAGS = {
     absent: null,
     byDefault: "only for Cohere and Groq",
     help: "store answers although the model server sends Cache-Control: no-store",
+  },
+  "proxy-record": {
+    ...path("the path of a folder"),
+    isEmptyRefused: true,
+    field: "proxyRecordDir",
+    group: "Model proxy",
+    fallback: null,
+    absent: null,
+    help: "instead of caching, replay the requests in this folder, and record all others as files",
+  },
+  "proxy-replay": {
+    ...path("the path of a folder"),
+    isEmptyRefused: true,
+    field: "proxyReplayDir",
+    group: "Model proxy",
+    fallback: null,
+    absent: null,
+    help: "answer only from this folder's recordings, and exit with 1 after any miss",
+  },
+  "proxy-record-header": {
+    ...recordedHeaders,
+    field: "proxyRecordedHeaders",
+    group: "Model proxy",
+    fallback: null,
+    absent: [] as readonly string[],
+    isRepeatable: true,
+    help: "a further header to write to recordings, and to match; repeatable",
   },
   maxmemory: {
     ...memorySize(1, MAXMEMORY_BYTES_MAX, "from 1 to 1024gb", true),

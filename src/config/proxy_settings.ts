@@ -19,6 +19,9 @@ const DAY_MS = 86_400_000;
 /** The defaults that apply without `--proxy-ttl`. */
 export const ANSWER_TTL_MS = DAY_MS, VECTOR_TTL_MS = 30 * DAY_MS, REVALIDATE_MS = DAY_MS;
 
+/** The default of `--proxy-grace-time` while recording, because a replay needs whole streams. */
+export const RECORDING_GRACE_MS = 300_000;
+
 /** The longest value of `proxy-ignore-header`. */
 export const IGNORED_HEADERS_BYTES_MAX = 65_536;
 
@@ -190,6 +193,16 @@ export const keptNames: Shape<readonly string[]> = {
   placeholder: "<name>",
   accepts: "the whole name of a header, cookie or field, such as baggage",
   parse: (text) => wordsLike(text.toLowerCase(), /^[\w.~-]{1,256}$/),
+  isList: true,
+};
+
+export const recordedHeaders: Shape<readonly string[]> = {
+  placeholder: "<name>",
+  accepts: "the whole name of a header that is no credential, such as x-tenant",
+  parse: (text) => {
+    const names = keptNames.parse(text);
+    return names?.some((name) => CREDENTIALS.test(name)) ? undefined : names;
+  },
   isList: true,
 };
 

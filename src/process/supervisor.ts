@@ -15,6 +15,7 @@ import {
   type MessageFromWorker,
   type MessageToWorker,
   type StartMessage,
+  type SummaryMessage,
 } from "./worker_messages.ts";
 
 /** What the supervisor needs of a Worker. */
@@ -32,6 +33,8 @@ export interface SupervisorOptions {
   readonly logger: Logger;
   /** Writes a worker's log record. */
   readonly writeRecord: (record: LogRecord) => void;
+  /** Waits briefly until the log has been written. */
+  readonly flushLog?: () => Promise<void>;
   /** Ends the process at once. */
   readonly end: (exitCode: number) => void;
   /** Writes these settings to the config file. Throws on failure. */
@@ -80,6 +83,8 @@ export const RUNNING_CHECKS_MAX = 600;
 const CHECK_INTERVAL_MS = 1000;
 /** How long workers may take to answer the requests in flight. */
 const STOP_MS_MAX = 5000;
+/** So many lines of a summary fit into the log's buffer. */
+const LINES_PER_FLUSH = 1000;
 
 export class Supervisor {
   readonly #options: SupervisorOptions;
@@ -93,6 +98,7 @@ export class Supervisor {
   #drain: ProxyDrain | null = null;
   #allListening: () => void = () => {};
   #cutCount = 0;
+  #summary: SummaryMessage | null = null;
   #ended = false;
   #isLoaded: boolean;
   #isFinishing = false;
@@ -149,7 +155,7 @@ export class Supervisor {
 
   /**
    * Waits for the proxy's running answers, lets the workers finish other requests for up to 5 s,
-   * then exits with 0. Exits immediately if they are not ready yet. Later calls do nothing.
+   * then exits. Exits immediately if they are not ready yet. Later calls do nothing.
    */
   stop(reason: string): void {
     const { settings, logger, start: { config } } = this.#options;
@@ -220,6 +226,9 @@ export class Supervisor {
         return;
       case "draining":
         return this.#drain!.receive(workerIndex, message);
+      case "summary":
+        this.#summary = message;
+        return;
       case "stopped":
         this.#stopped.add(workerIndex);
         this.#cutCount += message.cutCount ?? 0;
@@ -264,14 +273,18 @@ export class Supervisor {
     if (this.#isFinishing) return;
     this.#isFinishing = true;
     clearTimeout(this.#stopTimer);
-    const { logger, beforeEnd } = this.#options;
+    const { logger, beforeEnd, flushLog } = this.#options;
     if (this.#cutCount > 0) logger.warning(`cut ${counted(this.#cutCount, "proxy answer")}`);
     if (beforeEnd !== undefined && !(await beforeEnd())) {
       this.fail("stopped before the WAL was synced", EXIT_ENVIRONMENT);
       return;
     }
+    for (const [i, [level, text]] of (this.#summary?.lines ?? []).entries()) {
+      if (i % LINES_PER_FLUSH === 0) await flushLog?.();
+      logger[level](text);
+    }
     logger.info("stopped");
-    this.#end(0);
+    this.#end(this.#summary?.hasFailed ? EXIT_ENVIRONMENT : 0);
   }
 
   #watchHeartbeats(checkIntervalMs: number): void {

@@ -107,6 +107,14 @@ export interface DrainingMessage {
   readonly isDone: boolean;
 }
 
+/** The result of recording or replaying. Unlike log records, its lines are never dropped. */
+export interface SummaryMessage {
+  readonly type: "summary";
+  readonly lines: [level: LogRecord["level"], text: string][];
+  /** Whether the process must exit with 1. */
+  readonly hasFailed: boolean;
+}
+
 export interface StoppedMessage {
   readonly type: "stopped";
   /** The proxy answers that were still running. Absent without a proxy. */
@@ -119,5 +127,6 @@ export type MessageFromWorker =
   | FailedMessage
   | LogMessage
   | DrainingMessage
+  | SummaryMessage
   | StoppedMessage
   | BusAsk;

@@ -35,16 +35,22 @@ export function withProxyLocation(
   return { ...answer, headers: [...without(answer.headers, "location"), ["location", location]] };
 }
 
-/** Explains a 404 for a path that repeats the end of the upstream's URL, as in `/v1/v1/models`. */
+/** Returns the start of a path if it repeats the end of the upstream's URL, as in `/v1/v1/models`. */
+export function repeatedBasePath(routes: readonly ProxyRoute[], path: string): string | null {
+  const { prefix, url } = routeOf(routes, path)!;
+  const start = /^(?:.*?\/v\d\w*|\/api)(?=\/)/.exec(path.slice(prefix.length))?.[0];
+  return start !== undefined && new URL(url).pathname.endsWith(start) ? start : null;
+}
+
+/** Explains a 404 for such a path. */
 export function withNotFoundCause(
   answer: ProxyAnswer,
   routes: readonly ProxyRoute[],
   path: string,
   log: ProxyLog,
 ): ProxyAnswer {
-  const { prefix, url } = routeOf(routes, path)!;
-  const repeated = /^(?:.*?\/v\d\w*|\/api)(?=\/)/.exec(path.slice(prefix.length))?.[0];
-  if (repeated === undefined || !new URL(url).pathname.endsWith(repeated)) return answer;
+  const repeated = repeatedBasePath(routes, path);
+  if (repeated === null) return answer;
   const { message, headers, body } = new ProxyError(
     "notFound",
     `the model server answered 404 to a path with ${repeated}${repeated}: ` +

@@ -7,6 +7,9 @@ const KINDS = {
   forbidden: [403, "permission_error"],
   notFound: [404, "not_found_error"],
   uploadTimeout: [408, "timeout_error"],
+  // No SDK retries this status, and no test expects it of a model server.
+  notRecorded: [424, "not_recorded_error"],
+  damagedRecording: [424, "not_recorded_error"],
   internal: [500, "api_error"],
   unsupported: [501, "invalid_request_error"],
   upstreamFailed: [502, "upstream_error"],

@@ -3,6 +3,7 @@
 // A request passes the guard, is mapped to its upstream, and is classified. A cacheable one goes to
 // `AnswerCache` or `InputBatch`. Other requests pass through, and so do requests that those two
 // classes cannot serve. The rule throughout: translate nothing, hash everything, replay bytes.
+// With a folder of recordings, `Recorder` answers all requests instead.
 import { latin1Bytes } from "../bytes/latin1.ts";
 import { credentialsDoubt } from "../config/proxy_settings.ts";
 import type { Engine } from "../engine/engine.ts";
@@ -51,6 +52,9 @@ import { UpstreamClient } from "./upstream/upstream_client.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { ModelVersions } from "./versions/model_versions.ts";
 import { RequestRouter } from "./request_router.ts";
+import type { SummaryMessage } from "../process/worker_messages.ts";
+import { servesProxy } from "../server/worker_ports.ts";
+import { Recorder } from "./recordings/recorder.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly logger: Pick<Logger, "info" | "warning">;
@@ -62,6 +66,8 @@ export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   hasFiles(socketCount: number): boolean;
   /** Reports large buffers that were freed, whose requests have also left garbage. */
   readonly onFreed?: (bytes: number) => void;
+  /** Reports at shutdown what was recorded or replayed. */
+  readonly onSummary?: (summary: SummaryMessage) => void;
   /** Ends the process after a broken invariant. */
   fail(error: unknown): void;
   /** The clock, store and upstream of a simulation. */
@@ -92,6 +98,7 @@ export class ProxyService implements HttpHandler {
   readonly #answers: AnswerCache;
   readonly #requests: ProxyRequests;
   readonly #router: RequestRouter;
+  readonly #recorder: Recorder | null;
   /** Requests that wait for their response's headers. */
   #pendingCount = 0;
 
@@ -155,6 +162,8 @@ export class ProxyService implements HttpHandler {
     const homes = new CallHomes(allMetrics.memory.callHomes, workerIndex);
     this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, homes));
     this.#router = new RequestRouter(config);
+    const hasRecorder = config.recordings !== null && servesProxy(config, workerIndex);
+    this.#recorder = hasRecorder ? new Recorder(this.#parts, config) : null;
   }
 
   async handle(request: Request, remote: RemoteClient): Promise<Response> {
@@ -177,7 +186,8 @@ export class ProxyService implements HttpHandler {
       answer = await this.#answer(request, client, charge, report);
       const { proxyRoutes } = this.#options.engine.services.config, { status } = answer;
       if (status === 404) answer = withNotFoundCause(answer, proxyRoutes, report.path, log);
-      if (status > 300 && status < 400) {
+      // A recorded redirect already leads through the proxy.
+      if (status > 300 && status < 400 && this.#recorder === null) {
         answer = withProxyLocation(answer, proxyRoutes, report.path);
       }
     } catch (error) {
@@ -209,9 +219,9 @@ export class ProxyService implements HttpHandler {
     return this.#guard.withOrigin(request, response);
   }
 
-  /** The requests of this worker's clients that have not been answered in full. */
+  /** The requests of this worker's clients that have not been answered or recorded in full. */
   get openCount(): number {
-    return this.#pendingCount + this.#transfers.openCount;
+    return this.#pendingCount + this.#transfers.openCount + (this.#recorder?.unattendedCount ?? 0);
   }
 
   sweep(): void {
@@ -232,6 +242,7 @@ export class ProxyService implements HttpHandler {
       await sleep(STOP_POLL_MS);
       isBusy = this.#pendingCount > 0;
     }
+    if (this.#recorder !== null) this.#options.onSummary?.(this.#recorder.summary);
     await this.#parts.versions.stop();
     this.#store.close();
     this.#transfers.endAll();
@@ -253,12 +264,15 @@ export class ProxyService implements HttpHandler {
       return { status: 204, headers: preflight, body: [] };
     }
     const received = { method, url: request.url, headers: sent };
-    const { target, base, endpoints, directives } = this.#router.route(
+    const routed = this.#router.route(
       this.#guard.authenticate(received) ?? await this.#guard.refuse(received),
       report.path,
     );
-    const reading = this.#transfers.readBody(request, endpoints.length > 0, charge);
+    const { target, base, endpoints, directives } = routed, recorder = this.#recorder;
+    const mayBeKept = endpoints.length > 0 || recorder !== null;
+    const reading = this.#transfers.readBody(request, mayBeKept, charge);
     const body = reading instanceof Promise ? await reading : reading;
+    if (recorder !== null) return recorder.answer({ ...routed, client, charge, report }, body);
     let reason: BypassReason;
     if (endpoints.length === 0) reason = "path";
     else if (!(body instanceof Uint8Array)) reason = budget.isSpent ? "memory" : "size";

@@ -15,6 +15,11 @@ export interface WorkerServers {
   readonly proxy: HttpServer | null;
 }
 
+/** Whether a worker listens on the proxy's port. Sequences of recordings are counted by only one. */
+export function servesProxy({ recordings }: Config, workerIndex: number): boolean {
+  return recordings === null || workerIndex === 0;
+}
+
 /** Opens the ports that need no certificate. Returns an error message, or null on success. */
 export function openPlainPorts(
   config: Config,
@@ -34,7 +39,7 @@ export function openPlainPorts(
         place = `${host}, HTTP port ${httpPort}`;
         http.listen(host, httpPort);
       }
-      if (proxyPort !== null && !config.isProxyTls) {
+      if (proxyPort !== null && !config.isProxyTls && servesProxy(config, workerIndex)) {
         place = `${host}, proxy port ${proxyPort}`;
         proxy!.listen(host, proxyPort);
       }
@@ -68,8 +73,10 @@ export async function createTlsPorts(
     files,
     keepaliveS: () => settings.tcpKeepaliveS,
     serve: (listener) => tcp.serve(listener),
-    serveHttps: (host, port, texts) =>
-      (port === config.proxyPort ? proxy! : http).listen(host, port, texts),
+    serveHttps: (host, port, texts) => {
+      if (port !== config.proxyPort) http.listen(host, port, texts);
+      else if (servesProxy(config, workerIndex)) proxy!.listen(host, port, texts);
+    },
     closeHttps: (host) => [http, proxy].forEach((server) => server?.closeSecure(host)),
     log: (level, text) => logger[level](text),
   });

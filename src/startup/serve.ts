@@ -34,6 +34,7 @@ import { exit, logStream, openServerLog, refuse } from "./process_exit.ts";
 import { applyConfigFile, readConfig, readUsers, rewriteConfig } from "./configuration.ts";
 import { claimPorts, limitClients, openRing, reserveMemory } from "./resources.ts";
 import { planImport, runImport } from "./dump_import.ts";
+import { checkRecordings } from "./recordings_startup.ts";
 
 /** The name of a file in `threads/`. */
 export type ThreadEntry = `${"worker" | "wal" | "snapshot" | "cluster" | "disk"}_thread`;
@@ -77,6 +78,7 @@ export async function serve(
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
   const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
   logStartup(config, settings, ring, logger);
+  checkRecordings(config, logger);
   const diskCache = await openDiskCache(config, logger);
   if ("error" in diskCache) refuse(diskCache.error, EXIT_ENVIRONMENT);
   const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0, diskCache.options);
@@ -107,6 +109,7 @@ export async function serve(
     settings,
     logger,
     writeRecord,
+    flushLog: () => logStream.flush(),
     end: exit,
     waitsForLoad: ring !== null,
     beforeEnd: () => log?.stop() ?? Promise.resolve(true),

@@ -522,6 +522,7 @@ function createServers(
         metrics,
         gate: log.createGate(engine),
         hasFiles: (socketCount) => proxyFiles.allows(socketCount),
+        onSummary: (summary) => scope.postMessage(summary),
         onFreed: (bytes) => heap.noteRequest(bytes),
       });
     },

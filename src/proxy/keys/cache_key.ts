@@ -166,7 +166,7 @@ const fieldName = memoized((name) => ({
   folded: name.toLowerCase().replaceAll("_", ""),
 }));
 
-function sortedFields(fields: Fields): Member[] {
+export function sortedFields(fields: Fields): Member[] {
   return [...fields.values()].map((field) => ({ field, folded: fieldName(field.name).folded }))
     .sort((a, b) => a.folded < b.folded ? -1 : Number(a.folded > b.folded))
     .map(({ field }) => field);

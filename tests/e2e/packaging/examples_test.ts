@@ -7,6 +7,7 @@ import { ask } from "../../support/servers/node_group.ts";
 import { startRedis } from "../../support/servers/redis_server.ts";
 import { freePort, startServer } from "../../support/servers/server.ts";
 import { ShellProcess } from "../../support/servers/shell_process.ts";
+import { RecordingRuns } from "../../support/proxy/recording_runs.ts";
 
 const SHELL = needsUnix("a POSIX shell");
 const REDIS_PY = needsAll(SHELL, needsPythonModule("redis"));
@@ -67,17 +68,25 @@ Deno.test("the TypeScript examples print what they saved", SHELL, async (t) => {
   });
 
   await t.step("evaluation.ts replays its recording after the model has stopped", async () => {
-    assert.match(await run("evaluation.ts replay", 1), /^Not recorded: /);
-    assert.match(await run("evaluation.ts record"), /^Passed 3 of 3 .*\nSaved 0 of 3 .* 0 tokens/);
+    await using runs = await RecordingRuns.start();
+    const evaluate = async (mode: "record" | "replay", exitCode = 0) => {
+      const suite = (proxy: ProxyClient) =>
+        runner(server.port, proxy.port)("evaluation.ts", exitCode);
+      return (await runs.run(mode, suite, { exitCode, upstream: `http://127.0.0.1:${port}` }))
+        .result;
+    };
+    assert.match(await evaluate("record"), /^Passed 6 of 6 .*\nSaved 0 of 6 .* 0 tokens/);
     await model[Symbol.asyncDispose]();
-    assert.match(await run("evaluation.ts replay"), /^Passed 3 of 3 .*\nSaved 3 of 3 .* 68 tokens/);
-    assert.match(await run("evaluation.ts record", 1), /^Cannot reach the model/);
+    assert.match(await evaluate("replay"), /^Passed 6 of 6 .*\nSaved 6 of 6 .* 136 tokens/);
+    Deno.removeSync(runs.paths()[0]);
+    assert.match(await evaluate("replay", 1), /^424 .*no recording/);
+    assert.match(await run("evaluation.ts", 1), /^Cannot reach the model/);
   });
 });
 
 Deno.test("the TypeScript examples say how to start a missing server", SHELL, async () => {
   const run = runner(freePort(), freePort());
-  for (const example of ["embed_folder.ts docs", "evaluation.ts record", "semantic_cache.ts"]) {
+  for (const example of ["embed_folder.ts docs", "evaluation.ts", "semantic_cache.ts"]) {
     assert.match(await run(example, 1), NO_SERVER);
   }
 });

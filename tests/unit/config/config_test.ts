@@ -81,6 +81,8 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyPassesOtherPaths: true,
     proxyIgnoredFields: [],
     proxyKeptNames: [],
+    proxyRecordedHeaders: [],
+    recordings: null,
     proxyModelVersions: [],
     proxyOllamaPrefixes: [],
     proxyIgnoresNoStore: null,

@@ -1,0 +1,86 @@
+// Recognizes the credentials of one request, so that its recording can leave them out.
+//
+// A field that is left out takes no part in matching. Common words such as `key` therefore count
+// only where they cannot be a model's input.
+import type { Header } from "../proxy_headers.ts";
+
+/** The endings of names that mean a credential. All names are compared without case, `_` and `-`. */
+const CREDENTIAL_NAME = new RegExp(
+  "(?:(?:api|access|secret|subscription|auth|private|embedding)key|accesskeyid|connectionstring|" +
+    "(?:api|access|auth|authorization|bearer|refresh|session|security|hf|azuread)token|" +
+    "(?:api|app|client|webhook)secret|authorization|authentication|credentials?|extraheaders)$",
+);
+/** The further names of credentials in a query, and in the description of a connection. */
+const LOGIN_NAME = new RegExp(
+  "^(?:key|sig|auth|authconfig|jwt|headers)$|(?:secrets?|password|signature|assertion)$|" +
+    "(?<!page|pagination|next|continuation|sync|cursor)token$",
+);
+/** The fields that describe connections to other services. */
+const CONNECTION_FIELD = /^(?:tools|mcpservers|datasources|connectors|auth)$/;
+/** The fields that hold a model's input or a schema, in which any name may occur. */
+const DATA_FIELD =
+  /^(?:messages|inputs?|contents|prompt|documents|instances|dataframe\w+|properties|\w*schema)$/;
+/** The key of an Azure function. A short `code` is more likely that of a country or a product. */
+const FUNCTION_KEY = /^code=.{32}/;
+const SECRET_HEADER = /auth|key|token|secret|pass|cookie|credential/;
+/** A shorter secret is probably a placeholder such as `ollama`, and may be an ordinary word. */
+const SECRET_WORD = /[\w.~+/-]{12,512}/g;
+const SECRETS_MAX = 64;
+/** Well-known formats of keys, and fields that issue one. Quotes are escaped as in a file. */
+const SECRET_FORMAT = new RegExp(
+  [
+    /(?:(?<![\w+/-])|\\n)(?:sk-|xai-|xox[abp]-|(?:gsk|hf|ek|gh[opsu]|github_pat)_)[\w-]{20}/,
+    /(?<![\w+/-])(?:AIza[\w-]{35}|A[KS]IA[A-Z\d]{16})(?![\w+/=-])/,
+    /eyJ[\w-]{10,256}\.eyJ|Bearer [\w.~+/-]{20}|PRIVATE KEY-----|[?&](?:sig|X-\w+-Signature)=/,
+    /(?:api_?[kK]ey|(?:access|refresh|authorization)_?[tT]oken|secret)\\+": ?\\+"[\w.~+/-]{12}/,
+  ].map(({ source }) => source).join("|"),
+);
+
+export type FieldRole = "credential" | "connection" | "data" | "other";
+
+export function fieldRole(name: string, isInConnection: boolean): FieldRole {
+  const folded = name.toLowerCase().replace(/[_-]/g, "");
+  if (CREDENTIAL_NAME.test(folded)) return "credential";
+  if (isInConnection && LOGIN_NAME.test(folded)) return "credential";
+  if (DATA_FIELD.test(folded)) return "data";
+  return isInConnection || CONNECTION_FIELD.test(folded) ? "connection" : "other";
+}
+
+export class Credentials {
+  readonly #secrets = new Set<string>();
+
+  /** `ignoredNames` are further parameters to leave out of queries. */
+  constructor(headers: readonly Header[], readonly ignoredNames: readonly string[]) {
+    for (const [name, value] of headers) if (SECRET_HEADER.test(name)) this.add(value);
+  }
+
+  /** Remembers a value that has been left out, in case the answer repeats it. */
+  add(value: string): void {
+    for (const [word] of value.matchAll(SECRET_WORD)) {
+      if (this.#secrets.size === SECRETS_MAX) return;
+      if (!/^(?:authorization|application\/.*)$/i.test(word)) this.#secrets.add(word);
+    }
+  }
+
+  /** Returns an absolute or relative URL without its credentials. */
+  stripUrl(url: string): string {
+    const [, address, given = ""] = /^([^?]*)(?:\?(.*))?$/s.exec(url)!;
+    const query = this.stripQuery(given);
+    return address.replace(/^(\w+:\/\/)[^/]*@/, "$1") + (query && `?${query}`);
+  }
+
+  /** Returns a query or a URL-encoded form without its credentials. */
+  stripQuery(query: string): string {
+    return `&${query}`.replace(/&([^&=]*)=([^&]*)/g, (pair, encoded: string, value: string) => {
+      const name = unescape(encoded);
+      const isSecret = fieldRole(name, true) === "credential" || FUNCTION_KEY.test(pair.slice(1));
+      if (isSecret) this.add(unescape(value));
+      return isSecret || this.ignoredNames.includes(name) ? "" : pair;
+    }).slice(1);
+  }
+
+  /** Whether the text of a file seems to hold a credential, of this request or any other. */
+  appearIn(text: string): boolean {
+    return SECRET_FORMAT.test(text) || this.#secrets.values().some((each) => text.includes(each));
+  }
+}

@@ -1,0 +1,133 @@
+// Decides which parts of an exchange are written to its recording, and which requests are equal.
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import type { Config } from "../../config/config.ts";
+import { LISTED } from "../apis/api_table.ts";
+import { endpointFinder } from "../apis/endpoints.ts";
+import { classify, type Fields, type RequestKind } from "../apis/request_kind.ts";
+import { type Edit, membersOf, wholeSpan } from "../json_spans.ts";
+import { sortedFields } from "../keys/cache_key.ts";
+import { editsOf } from "../keys/hashed_fields.ts";
+import { HashedHeaders, SAMPLE_HEADER } from "../keys/hashed_headers.ts";
+import { type Header, headerValue } from "../proxy_headers.ts";
+import { FIELDS_MAX } from "../proxy_limits.ts";
+import type { UpstreamRequest } from "../upstream/upstream.ts";
+import { Credentials } from "./credentials.ts";
+import type { RecordedRequest } from "./recording_file.ts";
+import { BOUNDARY, requestText } from "./request_text.ts";
+
+export const REQUEST_HEADERS: readonly string[] = `${SAMPLE_HEADER} accept content-type
+  content-encoding content-range range if-match if-none-match last-event-id anthropic-beta
+  anthropic-version openai-beta azureml-model-deployment inference-header-content-length
+  x-amzn-sagemaker-target-model x-goog-upload-command x-goog-upload-offset`.split(/\s+/);
+export const ANSWER_HEADERS: readonly string[] = `allow content-type content-disposition
+  content-encoding content-range etag location operation-location openai-poll-after-ms
+  x-should-retry inference-header-content-length x-amzn-errortype x-amzn-bedrock-input-token-count
+  x-amzn-bedrock-output-token-count x-goog-upload-status x-goog-upload-url`.split(/\s+/);
+
+export type MatchingFlags = Pick<
+  Config,
+  | "proxyCachePaths"
+  | "proxyRowRules"
+  | "proxyIgnoredFields"
+  | "proxyIgnoredHeaders"
+  | "proxyKeptNames"
+  | "proxyRecordedHeaders"
+>;
+
+export interface MatchedRequest {
+  readonly written: RecordedRequest;
+  /** The same with sorted top-level fields, and with numbers for the IDs of tool calls. */
+  readonly compared: RecordedRequest;
+  /** The hash of `compared`, as 16 hexadecimal digits. */
+  readonly key: string;
+  readonly kind: RequestKind;
+  readonly credentials: Credentials;
+}
+
+export class RequestMatcher {
+  readonly #flags: MatchingFlags;
+  readonly #findEndpoints: ReturnType<typeof endpointFinder>;
+  readonly #hashedHeaders: HashedHeaders;
+
+  constructor(flags: MatchingFlags) {
+    const { proxyCachePaths, proxyRowRules, proxyIgnoredHeaders, proxyKeptNames } = flags;
+    this.#flags = flags;
+    this.#findEndpoints = endpointFinder(proxyCachePaths, proxyRowRules);
+    this.#hashedHeaders = new HashedHeaders(proxyIgnoredHeaders.join(" "), proxyKeptNames);
+  }
+
+  /** Takes a client's request or a written one. Its `url` is the path and the query. */
+  match(request: UpstreamRequest, body: Uint8Array): MatchedRequest {
+    const credentials = new Credentials(request.headers, this.#flags.proxyIgnoredFields);
+    const { method } = request, url = credentials.stripUrl(request.url);
+    const headers = this.#allowed(this.#hashedHeaders.of(request.headers), REQUEST_HEADERS)
+      .map(([name, value]): Header => [name, value.replace(BOUNDARY, "")]);
+    let text = requestText(body, headerValue(request.headers, "content-type") ?? "", credentials);
+    let { kind, edits } = this.#classify(request, text);
+    const removals = edits.filter(({ number }) => number === undefined);
+    if (removals.length > 0) {
+      text = edited(text, removals);
+      // A removed field may have mentioned a tool call.
+      ({ kind, edits } = this.#classify(request, text));
+    }
+    const written = { method, url, headers, text }, numbered = edited(text, edits);
+    const compared = { ...written, text: kind.isListed ? numbered : sorted(numbered) };
+    const hash = createHash("sha256").update(JSON.stringify([method, url, headers]));
+    const key = hash.update(compared.text).digest("hex").slice(0, 16);
+    return { written, compared, key, kind, credentials };
+  }
+
+  /** Returns the headers of an answer that are written. */
+  answerHeaders({ written, credentials }: MatchedRequest, headers: readonly Header[]): Header[] {
+    const names = written.method === "HEAD"
+      ? [...ANSWER_HEADERS, "content-length"]
+      : ANSWER_HEADERS;
+    return this.#allowed(headers, names).map(([name, value]) => {
+      return [name, /(?:location|url)$/.test(name) ? credentials.stripUrl(value) : value];
+    });
+  }
+
+  #allowed(headers: readonly Header[], builtIn: readonly string[]): Header[] {
+    const added = this.#flags.proxyRecordedHeaders;
+    return headers.filter(([name]) => builtIn.includes(name) || added.includes(name));
+  }
+
+  #classify({ method, url }: UpstreamRequest, text: string): { kind: RequestKind; edits: Edit[] } {
+    const body = Buffer.from(text), parsed = { body, fields: allFields(body) };
+    const endpoints = this.#findEndpoints(method, url.split("?")[0]);
+    const kind = endpoints.length > 0
+      ? classify(endpoints, parsed, () => true)
+      : { ...classify([{ api: LISTED, model: "" }], parsed, () => true), isListed: false };
+    const { proxyIgnoredFields, proxyKeptNames } = this.#flags;
+    // A data frame is recorded whole, so its index counts.
+    const whole = { ...kind, ...parsed, labels: undefined };
+    return { kind, edits: editsOf(whole, proxyIgnoredFields, proxyKeptNames) };
+  }
+}
+
+/** Unlike `fieldsOf()`, it accepts repeated names, which forms have. */
+function allFields(body: Uint8Array): Fields | null {
+  return membersOf(body, wholeSpan(body), FIELDS_MAX)?.reduce(
+    (fields, member) =>
+      fields.set(fields.has(member.name) ? `\0${fields.size}` : member.name, member),
+    new Map(),
+  ) ?? null;
+}
+
+function edited(text: string, edits: readonly Edit[]): string {
+  if (edits.length === 0) return text;
+  const body = Buffer.from(text);
+  let result = "", at = 0;
+  for (const { start, end, number } of edits) {
+    result += body.toString("utf8", at, start) + (number === undefined ? "" : `#${number}`);
+    at = end;
+  }
+  return result + body.toString("utf8", at);
+}
+
+function sorted(text: string): string {
+  const body = Buffer.from(text), fields = allFields(body);
+  if (fields === null) return text;
+  return `{${sortedFields(fields).map(({ nameAt, end }) => body.toString("utf8", nameAt, end))}}`;
+}

@@ -1,0 +1,230 @@
+// The files of recordings, the matching of requests, and the explanation of misses.
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import {
+  formatRecording,
+  parseRecording,
+  type Recording,
+} from "../../../src/proxy/recordings/recording_file.ts";
+import {
+  firstDifference,
+  nearest,
+  sketchOf,
+} from "../../../src/proxy/recordings/request_difference.ts";
+import {
+  type MatchedRequest,
+  RequestMatcher,
+} from "../../../src/proxy/recordings/request_matcher.ts";
+import fc from "../../support/seeded_fast_check.ts";
+
+const CHAT = "/v1/chat/completions";
+const matcher = new RequestMatcher({
+  proxyCachePaths: ["/columns"],
+  proxyRowRules: [],
+  proxyIgnoredFields: ["run", "metadata.at"],
+  proxyIgnoredHeaders: ["openai-beta"],
+  proxyKeptNames: [],
+  proxyRecordedHeaders: ["x-tenant"],
+});
+
+/** Also checks that the written request has the same key, on which the scan of a folder relies. */
+function match(body: unknown, url = CHAT, headers: Record<string, string> = {}): MatchedRequest {
+  const bytes = body instanceof Uint8Array
+    ? body
+    : Buffer.from(typeof body === "string" ? body : JSON.stringify(body));
+  const matched = matcher.match({ method: "POST", url, headers: Object.entries(headers) }, bytes);
+  const again = matcher.match(matched.written, Buffer.from(matched.written.text));
+  assert.deepEqual(again.compared, matched.compared);
+  return matched;
+}
+
+function form(boundary: string, ...parts: [name: string, latin1: string][]): MatchedRequest {
+  const texts = parts.map(([name, value]) =>
+    `--${boundary}\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${value}\r\n`
+  );
+  return match(Buffer.from(`${texts.join("")}--${boundary}--\r\n`, "latin1"), "/v1/files", {
+    "content-type": `multipart/form-data; boundary="${boundary}"`,
+  });
+}
+
+function recording(body: Uint8Array, type = "application/json"): Recording {
+  return {
+    sequence: 2,
+    request: match(body).written,
+    response: { status: 200, headers: [["content-type", type]], body: new Uint8Array(body) },
+  };
+}
+
+const FRAGMENTS = [
+  ...'{}[],:" \n\\1&=é\ufeff',
+  '"a":',
+  '"api_key":',
+  '"run":',
+  '"\\u00e9"',
+  "--b\r\n",
+  "\r\n--b--",
+];
+const BODIES = fc.oneof(
+  fc.uint8Array(),
+  fc.oneof(
+    fc.json({ stringUnit: "binary" }),
+    fc.string({ unit: fc.constantFrom(...FRAGMENTS), maxLength: 16 }).chain((text) =>
+      fc.constantFrom(text, `{${text}}`, `{"input":[${text}]}`, `[[${text}]]`)
+    ),
+  ).map((text) => Buffer.from(text)),
+);
+const TYPES = fc.constantFrom(
+  "application/json",
+  "multipart/form-data; boundary=b",
+  "application/x-www-form-urlencoded",
+);
+
+Deno.test("any body survives its file, and can be compared with any other", () => {
+  fc.assert(
+    fc.property(BODIES, BODIES, TYPES, (body, other, type) => {
+      const given = recording(body, type),
+        { compared } = match(other, CHAT, { "content-type": type });
+      assert.deepEqual(parseRecording(Buffer.from(formatRecording(given))), given);
+      assert.notEqual(nearest(compared, [{ sketch: sketchOf(given.request) }]), null);
+      assert.match(firstDifference(compared, given.request), /^at \$|^in the header content-type$/);
+    }),
+    { numRuns: 300 },
+  );
+});
+
+Deno.test("parseRecording() says what is wrong with a file", () => {
+  const good = formatRecording(recording(Uint8Array.of(255)));
+  const cases: [string, RegExp][] = [
+    ["", /empty/],
+    ["{}", /not a mayfly recording/],
+    ["version https://git-lfs.example/spec/v1", /LFS/],
+    [good.slice(0, 99), /not valid JSON/],
+    [good.replace('"version": 1', '"version": 2'), /version 2 needs a newer/],
+    [good.replace(": 200", ": 99"), /response.status/],
+    [good.replace("/w==", "?"), /response.base64/],
+    [good.replace("application/", "\\r\\n"), /response.headers/],
+  ];
+  for (const [text, message] of cases) {
+    assert.throws(() => parseRecording(Buffer.from(text)), message);
+  }
+  fc.assert(fc.property(fc.nat(good.length - 1), fc.nat(255), (at, byte) => {
+    try {
+      const { response } = parseRecording(Buffer.from(good).fill(byte, at, at + 1));
+      assert.equal(new Response(null, response).status, response.status);
+    } catch (error) {
+      assert.match(`${error}`, /^Error: its? /);
+    }
+  }));
+});
+
+Deno.test("matching ignores spelling, boundaries and what the cache's keys ignore", () => {
+  const call = (id: string) => ({
+    messages: [{ tool_calls: [{ id, function: {} }] }, { tool_call_id: id }],
+  });
+  const pairs = [
+    [
+      match('{"b":1,"input":[{"c":"é/"},NaN]}'),
+      match(' {"input": [ {"c" :\n"\\u00e9\\/"}, NaN], "b": 1}'),
+    ],
+    [
+      match({ metadata: {} }),
+      match({ run: 1, metadata: { at: 2 }, prompt_cache_key: "a", keep_alive: 5 }),
+    ],
+    [match(call("call_a")), match({ ...call("call_b"), run: "call_b" })],
+    [
+      match({}),
+      match({}, `${CHAT}?run=1`, { "user-agent": "a/2", "openai-beta": "b", accept: "*/*" }),
+    ],
+    [form("one", ["a", "\xff"], ["a", "b"]), form("two", ["a", "\xff"], ["run", "1"], ["a", "b"])],
+  ];
+  for (const [a, b] of pairs) assert.deepEqual([a.compared, a.key], [b.compared, b.key]);
+});
+
+Deno.test("every other difference counts, and is named", () => {
+  const cases: [(value: string) => MatchedRequest, string][] = [
+    [(v) => match(`{"seed":1234567890123456789${v}}`), "at $.seed"],
+    [(v) => match({ prompt: `é\n${" ".repeat(+v)}a` }), "at $.prompt (from character 4)"],
+    [(v) => match({ input: Array(+v).fill(0) }), "at $.input[1] (only in the recording)"],
+    [(v) => match({ [`a ${v}`]: 0 }), 'at $["a 1"] (only in the request)'],
+    [(v) => match({ instances: [{ api_key: +v }] }), "at $.instances[0].api_key"],
+    [
+      (v) => match({ tools: [{ properties: { password: +v } }] }),
+      "at $.tools[0].properties.password",
+    ],
+    [(v) => match({ token: +v }), "at $.token"],
+    [
+      (v) => match(v === "1" ? '{"input":[1 2]}' : '{"input":[12]}'),
+      "at $.input[0] (only in the recording)",
+    ],
+    [
+      (v) => match(v === "1" ? { a: 1, b: 2 } : { b: 2, a: 1 }, "/columns"),
+      "at $ (in the order of its fields)",
+    ],
+    [(v) => match(Uint8Array.of(255, +v)), "at $"],
+    [(v) => form("b", ["a", v], ["a", "c"]), "at $"],
+    [(v) => match({}, `/${v}`), "in its path"],
+    [(v) => match({}, `/?pageToken=${v}`), "in the query parameter pageToken"],
+    [(v) => match({}, CHAT, { "x-tenant": v }), "in the header x-tenant"],
+    [(v) => match({}, CHAT, { "anthropic-beta": v }), "in the header anthropic-beta"],
+  ];
+  for (const [request, difference] of cases) {
+    assert.notEqual(request("1").key, request("2").key, difference);
+    assert.equal(firstDifference(request("1").compared, request("2").compared), difference);
+  }
+});
+
+Deno.test("credentials are neither written nor matched", () => {
+  const tools = (
+    s: string,
+  ) => [{
+    type: "mcp",
+    authorization: s,
+    headers: { a: s },
+    server_url: `https://u:${s}@h/?token=${s}`,
+  }];
+  const requests: ((secret: string) => MatchedRequest)[] = [
+    (s) => match({}, `/?key=${s}&a=1&Api%2DKey=${s}&X-Amz-Signature=${s}&code=${s.repeat(8)}`),
+    (s) => match({}, CHAT, { cookie: s, "x-invented": s }),
+    (s) => match({ session: { tools: tools(s) }, api_key: s, aws_secret_access_key: s }),
+    (s) => match({ requests: [{ params: { mcp_servers: [{ authorization_token: s }] } }] }),
+    (s) => match({ dataSources: [{ parameters: { key: s, authentication: { a: s } } }] }),
+    (s) => match({ connectors: [{ user_access_token: s }] }),
+    (s) => match(`{"a":1,"a":2,"api\\u005fkey":"${s}"}`),
+    (s) => match(`{"api_key": "${s}", "truncated`),
+    (s) =>
+      match(`a=1&client_secret=${s}`, "/", { "content-type": "application/x-www-form-urlencoded" }),
+    (s) =>
+      form("b", ["api_key", s], ["file", `{}\n${JSON.stringify({ body: { tools: tools(s) } })}\n`]),
+  ];
+  for (const request of requests) {
+    assert.deepEqual(request("first").written, request("other").written);
+  }
+  assert.deepEqual(matcher.answerHeaders(match({}), [["location", "/a?sig=b"]]), [[
+    "location",
+    "/a",
+  ]]);
+});
+
+Deno.test("an answer seems to hold a credential if it has a known format", () => {
+  const seems = (text: string) => match({}).credentials.appearIn(JSON.stringify(text)),
+    tail = "x".repeat(35);
+  for (const text of [`a\nsk-${tail}`, `AIza${tail}`, `{"access_token": "${tail}"}`]) {
+    assert.ok(seems(text), text);
+  }
+  for (const text of [`task-${tail}`, `xAIza${tail}`, '{"max_tokens":1}']) {
+    assert.ok(!seems(text), text);
+  }
+});
+
+Deno.test("nearest() finds a changed request among many with the same long system prompt", () => {
+  const rules = Array.from({ length: 500 }, (_, i) => `rule${i}`).join(" ");
+  const ask = (system: string, content: string) =>
+    match({ messages: [{ content: system }, { content }] }).compared;
+  const items = Array.from(
+    { length: 50 },
+    (_, i) => ({ sketch: sketchOf(ask(rules, `Is ${i} odd?`)) }),
+  );
+  for (const request of [ask(rules, "Is 17 even?"), ask("Be brief.", "Is 17 odd?")]) {
+    assert.equal(nearest(request, items), items[17]);
+  }
+});
