@@ -10,12 +10,13 @@ import { killChildren } from "../peers/servers/children.ts";
 import { countCalls, measureDelays, measureGets } from "./call_costs.ts";
 import { measureCpu, startNginx } from "./cpu_costs.ts";
 import { measureFloods } from "./floods.ts";
+import { measureRecordings } from "./recordings.ts";
 
 const { rounds, seconds, workers, only } = new Command("bench:proxy")
   .option("--rounds <count>", "runs of each, alternating", integerParser(1, 99), 5)
   .option("--seconds <count>", "length of a run", integerParser(1, 60), 2)
   .option("--workers <count>", "mayfly's workers", integerParser(1, 64), 1)
-  .option("--only <parts>", "the parts to run", "calls,cpu,delays,gets,floods")
+  .option("--only <parts>", "the parts to run", "calls,cpu,delays,gets,floods,recordings")
   .parse(Deno.args, { from: "user" })
   .opts<{ rounds: number; seconds: number; workers: number; only: string }>();
 
@@ -40,6 +41,7 @@ try {
   if (only.includes("delays")) await measureDelays(model, proxy);
   if (only.includes("gets")) await measureGets(model, proxy, rounds);
   if (only.includes("floods")) await measureFloods(model, proxy, folder, rounds);
+  if (only.includes("recordings")) await measureRecordings(rounds);
 } finally {
   killChildren();
   await Deno.remove(folder, { recursive: true });

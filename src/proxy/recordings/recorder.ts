@@ -80,7 +80,7 @@ export class Recorder {
   }
 
   async #answer(request: ClientRequest, body: Bytes): Promise<ProxyAnswer> {
-    const { received, report, client, charge } = request, folder = this.#folder;
+    const { received, report, client } = request, folder = this.#folder;
     const url = report.path + (/\?.*/.exec(received.url)?.[0] ?? "");
     const matched = this.#matcher.match({ ...received, url }, body), { key } = matched;
     const inSequence = isSequenced(request);

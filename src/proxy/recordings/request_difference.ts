@@ -93,7 +93,7 @@ function valueDifference(sent: Buffer, recorded: Buffer, depth: number): string 
     if (!value.equals(other)) return step + valueDifference(value, other, depth + 1);
   }
   for (const step of b.keys()) if (!a.has(step)) return `${step} (only in the recording)`;
-  return `${[...a.keys()]}` === `${[...b.keys()]}` ? "" : " (in the order of its fields)";
+  return [...a.keys()].join() === [...b.keys()].join() ? "" : " (in the order of its fields)";
 }
 
 /** Returns the members or elements of a JSON value, by their step in a path. */
