@@ -5,11 +5,13 @@
 #
 # All share one network, so that a node has the same address for clients and for the others. On several machines each node
 # announces its own, with a password, and NATS gets an account for the nodes: see docs/cluster.md.
+#
+# After a reboot Docker ignores `depends_on`. If a container fails because it started before `network`, run `up` again.
 x-node: &node
   image: mayfly
   network_mode: service:network
   depends_on: [network, nats-1, nats-2, nats-3]
-  restart: on-failure
+  restart: unless-stopped
   stop_grace_period: 60s
   mem_limit: 1gb
   cap_drop: [ALL]
@@ -28,7 +30,7 @@ x-nats: &nats
   depends_on: [network]
   command: ["--config", "/nats.conf"]
   configs: [{ source: nats, target: /nats.conf }]
-  restart: on-failure
+  restart: unless-stopped
 
 services:
   network:
@@ -36,6 +38,7 @@ services:
     image: mayfly
     entrypoint: ["sleep", "infinity"]
     init: true
+    restart: unless-stopped
     healthcheck: { disable: true }
     ports:
       - "127.0.0.1:7001-7006:7001-7006"
@@ -143,6 +146,7 @@ services:
       node-6: { condition: service_healthy }
     entrypoint: ["mayfly", "cluster", "add-group", "2", "3", "--port", "7001"]
     healthcheck: { disable: true }
+    # Any other policy would either not retry it, or repeat it forever.
     restart: on-failure
 
 configs:

@@ -26,7 +26,8 @@ services:
       - ALL
     security_opt:
       - no-new-privileges:true
-    restart: on-failure
+    # Also restarts it after a reboot or SHUTDOWN. `docker compose stop` keeps it down.
+    restart: unless-stopped
     # Covers 25 s for the proxy's running answers, and stopping.
     stop_grace_period: 90s
 

@@ -5,6 +5,12 @@ on:
     branches: [main]
   pull_request:
     paths: [Dockerfile, .dockerignore, deploy/**, tools/build/**, deno.*, .github/workflows/image.yaml]
+  workflow_call:
+    inputs:
+      upload:
+        description: Keep the image that passed as the artifact "image"
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -27,6 +33,21 @@ jobs:
           printf 'AUTH secret\r\nPING\r\nQUIT\r\n' | nc -w 5 127.0.0.1 6379 | grep PONG
           docker stop mayfly
           test "$(docker inspect --format '{{.State.ExitCode}}' mayfly)" = 0
+
+      - name: The image passes the smoke check
+        run: >-
+          npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts
+          docker run --rm --network host --volume smoke:/data
+          --env MAYFLY_PROXY --env MAYFLY_PROXY_PORT --env MAYFLY_PROXY_PASSWORD
+          --env MAYFLY_MAXMEMORY --env MAYFLY_DISK_CACHE mayfly
+
+      - if: inputs.upload
+        run: docker save --output image.tar mayfly:latest
+      - if: inputs.upload
+        uses: actions/upload-artifact@v7
+        with:
+          name: image
+          path: image.tar
 
       - name: Scan the image for known vulnerabilities
         uses: aquasecurity/trivy-action@ed142fd0673e97e23eac54620cfb913e5ce36c25 # v0.36.0

@@ -36,6 +36,33 @@ jobs:
           name: ${{ matrix.name }}
           path: ${{ matrix.name }}
 
+  image:
+    uses: ./.github/workflows/image.yaml
+    with:
+      upload: true
+
+  # Pushes the image that was checked. It builds nothing, and runs none of the repository's code.
+  registry:
+    needs: [tests, executables, image]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      packages: write
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: image
+      - run: |
+          docker load --input image.tar
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
+          name="ghcr.io/${GITHUB_REPOSITORY,,}"
+          docker tag mayfly "$name:${GITHUB_REF_NAME#v}"
+          # A prerelease such as v1.0.0-rc.1 does not become `latest`.
+          if [[ "$GITHUB_REF_NAME" != *-* ]]; then docker tag mayfly "$name:latest"; fi
+          docker push --all-tags "$name"
+        env:
+          GH_TOKEN: ${{ github.token }}
+
   release:
     needs: [tests, executables]
     runs-on: ubuntu-24.04
@@ -46,6 +73,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/download-artifact@v8
         with:
+          pattern: mayfly-*
           path: executables
           merge-multiple: true
       - run: |

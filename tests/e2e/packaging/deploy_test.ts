@@ -200,6 +200,31 @@ Deno.test("workflows pin the runtime that the tests use, and run only tasks that
   }
 });
 
+Deno.test("Compose restarts every service after a reboot, except the one that runs once", () => {
+  for (const file of ["compose", "cluster"]) {
+    const { services } = parse(read(`deploy/${file}.yaml`), { merge: true });
+    for (const [name, { restart }] of Object.entries<Manifest>(services)) {
+      assert.equal(restart, name === "share-out" ? "on-failure" : "unless-stopped", name);
+    }
+  }
+});
+
+Deno.test("a release pushes the image that passed the smoke check, with no other permission", () => {
+  const { image, registry, release } = parse(read(".github/workflows/release.yaml")).jobs;
+  assert.deepEqual(image, { uses: "./.github/workflows/image.yaml", with: { upload: true } });
+  assert.deepEqual(
+    read(image.uses).match(/docker build|smoke_check|docker save|upload-artifact/g),
+    ["docker build", "smoke_check", "docker save", "upload-artifact"],
+  );
+  assert.deepEqual(registry.needs, ["tests", "executables", "image"]);
+  assert.deepEqual(registry.permissions, { packages: "write" });
+  assert.deepEqual(
+    JSON.stringify(registry.steps).match(/checkout|docker (?:build|load|push)/g),
+    ["docker load", "docker push"],
+  );
+  assert.equal(release.steps[1].with.pattern, "mayfly-*", "the image is not an executable");
+});
+
 const actionlint = needsPlatform(findProgram("actionlint") !== null, "actionlint (not in Debian)");
 
 Deno.test("actionlint finds nothing in the workflows", actionlint, async () => {
