@@ -15,7 +15,13 @@ const AFTER_FLAGS =
   "Each flag is also an environment variable (MAYFLY_MAX_CLIENTS for --max-clients) and a line " +
   "in the config file. Flags override variables, and variables override the file. " +
   "Other commands have their own flags: mayfly ping --help.";
-const EXAMPLES = ["mayfly --maxmemory 4gb", "mayfly import dump.rdb"];
+const EXAMPLES = [
+  "mayfly --maxmemory 4gb",
+  "mayfly --proxy http://127.0.0.1:11434",
+  "mayfly --proxy https://api.openai.com --proxy-record recordings",
+  "mayfly --proxy https://api.openai.com --proxy-replay recordings",
+  "mayfly import dump.rdb",
+];
 /** Words that are accepted in place of these flags. */
 const FLAGS_OF_WORDS: ReadonlyMap<string, string> = new Map([
   ["help", "--help"],
@@ -53,16 +59,14 @@ export function readCommandLine(argv: readonly string[], columns: number | null)
 function programOf(print: (text: string) => void, columns: number): Command {
   const program = new Command("mayfly")
     .usage("[command] [flags]")
-    .description(
-      "A Redis-compatible in-memory server, with HTTP and a text protocol",
-    )
+    .description("A Redis-compatible cache server, and a caching proxy for model APIs")
     .addArgument(new Argument("[command]").choices(["serve"]).default("serve"))
     .configureHelp({
       // Subcommands are dispatched elsewhere, so commander only lists them.
       visibleCommands: () =>
         Object.entries(SUBCOMMANDS).map(([name, help]) => new Command(name).description(help)),
       formatHelp: (command, help) =>
-        commandsFirst(Help.prototype.formatHelp.call(help, command, help)),
+        commandsFirst(Help.prototype.formatHelp.call(help, command, help), columns),
       subcommandTerm: (command) => command.name(),
       optionTerm: (option) =>
         option.name() in FLAGS ? flagTerm(option.name() as FlagName) : option.flags,
@@ -76,9 +80,11 @@ function programOf(print: (text: string) => void, columns: number): Command {
 }
 
 /** Commander lists the commands last. This moves them, and the examples, before the flags. */
-function commandsFirst(help: string): string {
+function commandsFirst(help: string, columns: number): string {
   const sections = help.trimEnd().split("\n\n"), commands = sections.pop()!;
-  const examples = ["Examples:", ...EXAMPLES].join("\n  ");
+  // The indent and the shell's line continuation take six columns.
+  const lines = EXAMPLES.map((each) => wrapped(each, columns - 6).replaceAll("\n", " \\\n    "));
+  const examples = ["Examples:", ...lines].join("\n  ");
   return `${sections.toSpliced(2, 0, commands, examples).join("\n\n")}\n`;
 }
 

@@ -488,6 +488,18 @@ Deno.test("parseConfig() prints help that lists every flag with its variable", (
   for (const name of FLAG_NAMES) assert.ok(parsed.print.includes(`\n  ${flagTerm(name)}`), name);
 });
 
+Deno.test("the help's headline and examples name the proxy, and can be pasted at any width", () => {
+  for (const columns of [40, 80]) {
+    const parsed = parseConfig(["--help"], {}, { ...FACTS, columns });
+    assert.ok("print" in parsed);
+    const [, headline, , examples] = parsed.print.replace(/\\\n +/g, "").split("\n\n");
+    assert.match(headline, /proxy/);
+    for (const rest of ["", " --proxy-record \\w+", " --proxy-replay \\w+"]) {
+      assert.match(examples, new RegExp(`^  mayfly --proxy http\\S+${rest}$`, "m"));
+    }
+  }
+});
+
 Deno.test("parseConfig() wraps the help to any terminal width without losing text", () => {
   for (const columns of [40, 60, 71, 72, 80, 120, 200]) {
     const parsed = parseConfig(["--help"], {}, { ...FACTS, columns });
