@@ -122,7 +122,7 @@ export class ChangeRunner {
       c.argCount = c.batch.commandArg[++next] - c.first;
       const nextShard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
       if (nextShard === shard) continue;
-      this.#effects?.publish();
+      this.#effects?.publish(group);
       store.unlockWrite(shard);
       this.#countGroup(group);
       group = 0;
@@ -133,7 +133,7 @@ export class ChangeRunner {
       this.keys.serve(this.#shards);
     }
     c.isLocked = false;
-    this.#effects?.publish();
+    this.#effects?.publish(group);
     store.unlockWrite(shard);
     this.#countGroup(group);
     if (c.retry.isRequested) {

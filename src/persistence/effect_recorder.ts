@@ -14,7 +14,7 @@ import {
   stringEffectBytes,
   writeStringEffect,
 } from "../wal/encoding/string_effect.ts";
-import { FSYNC_INTERVAL } from "../wal/wal_state.ts";
+import { FSYNC_INTERVAL, JOINED_WRITES } from "../wal/wal_state.ts";
 import { type Ring, unitsOf } from "../wal/ring.ts";
 import {
   diskReferences,
@@ -558,11 +558,12 @@ export class EffectRecorder implements EffectLog {
   }
 
   /** Appends all effects since the last call as one record. Their shards must still be locked. */
-  publish(): void {
+  publish(writeCount = 1): void {
     const writer = this.#writer;
     this.#isAtomic = false;
     this.#keptBytes = this.#requestedBytes = 0;
     if (writer.length === 0) return;
+    if (writeCount > 1) Atomics.add(this.#ring.words, JOINED_WRITES, writeCount - 1);
     this.published++;
     this.#compactedBytes = 0;
     if (writer.parts.length === 0 && this.#fitsRing(writer.length)) {

@@ -118,9 +118,9 @@ export interface EffectSink {
   hasSpaceFor(boundBytes: number): boolean;
   /**
    * Publishes the effects since the last call as one atomic record. Call it before releasing the
-   * locks.
+   * locks. `writeCount` is the size of a micro-batch, for the statistics.
    */
-  publish(): void;
+  publish(writeCount?: number): void;
 }
 
 /** A sink that stores effects, and therefore needs space to be reserved beforehand. */

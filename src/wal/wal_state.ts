@@ -18,6 +18,8 @@ const ROLE = 52;
 const SEGMENT_SERIAL = 53;
 const SEGMENT_OPEN = 54;
 const SEGMENT_ID = 56;
+/** The writes that have joined another write's record since the last frame. */
+export const JOINED_WRITES = 58;
 const FSYNC = 64;
 const INTERVAL_MS = 65;
 const REQUEST_COUNTS_AT = 66;
@@ -120,8 +122,17 @@ const LOG_NUMBER = {
    * by the snapshot thread.
    */
   bytesMax: 35,
+  /** The writes in the written and in the synced records. A micro-batch is one record. */
+  writes: 36,
+  syncedWrites: 37,
+  /** The values at the last CONFIG RESETSTAT. */
+  writesAtReset: 38,
+  syncedWritesAtReset: 39,
+  framesAtReset: 40,
+  syncsAtReset: 41,
 } as const;
 export type LogNumber = keyof typeof LOG_NUMBER;
+const RESETTABLE = ["writes", "syncedWrites", "frames", "syncs"] as const;
 
 /** One thread's view of the WAL's shared state. */
 export class WalState {
@@ -180,6 +191,14 @@ export class WalState {
 
   addNumber(name: LogNumber, value: number): void {
     this.setNumber(name, this.number(name) + value);
+  }
+
+  sinceReset(name: typeof RESETTABLE[number]): number {
+    return this.number(name) - this.number(`${name}AtReset`);
+  }
+
+  noteReset(): void {
+    for (const name of RESETTABLE) this.setNumber(`${name}AtReset`, this.number(name));
   }
 
   /** Adds a sync to the histogram. */

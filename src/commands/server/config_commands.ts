@@ -174,6 +174,7 @@ function sizeError(c: CommandContext): string | null {
 function resetStatistics(c: CommandContext): void {
   c.services.metrics.resetStoreCounters(c.store.totals());
   c.store.disk.resetCounters();
+  c.services.ring?.noteReset();
   askWorkers(c, "reset-statistics", null, (reply) => reply.ok());
 }
 

@@ -77,7 +77,7 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
     { help: "Fraction of lookups that were hits. STATS has it in percent.",
       read: (s) => ratio(s.counter("hits"), s.counter("hits") + s.counter("misses")),
       stats: { hit_rate: (fraction) => fraction * 100 }, prometheus: "mayfly_hit_ratio" },
-    { help: "Mean number of writes that shared a lock acquisition.",
+    { help: "Mean number of writes that shared a lock acquisition. Only the writes of one client do, so it is 1 for single writes without pipelining.",
       read: (s) => ratio(s.counter("writesGrouped"), s.counter("writeGroups")), stats: "batch_avg_size" },
     { help: "Mean number of commands that arrived together.", read: (s) => ratio(s.counter("batchedCommands"), s.counter("batches")),
       info: { avg_pipeline_length: fixed(2) }, stats: "pipeline_avg_size" },

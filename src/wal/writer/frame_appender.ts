@@ -7,7 +7,7 @@ import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX } from "../../limits.ts";
 import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_HEADER_BYTES, FRAME_RECORDS, writeFrameHeader } from "../files/frame.ts";
 import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../record.ts";
-import { SYNC_MEAN_WEIGHT } from "../wal_state.ts";
+import { JOINED_WRITES, SYNC_MEAN_WEIGHT } from "../wal_state.ts";
 import { type Ring, unitsOf } from "../ring.ts";
 
 /**
@@ -33,6 +33,7 @@ export interface SyncStart {
   /** The last record that the sync covers, and the unsynced bytes up to its end. */
   readonly sequence: number;
   readonly bytes: number;
+  readonly writes: number;
 }
 
 export class FrameAppender {
@@ -134,11 +135,12 @@ export class FrameAppender {
   protected noteSyncStart(): SyncStart {
     this.assertRole();
     const { head, synced } = this.ring, bytes = this.ring.number("unsyncedBytes");
-    return { startedAtMs: performance.now(), head, synced, sequence: this.nextSequence - 1, bytes };
+    const sequence = this.nextSequence - 1, writes = this.ring.number("writes");
+    return { startedAtMs: performance.now(), head, synced, sequence, bytes, writes };
   }
 
   /** Marks the frames from before the start of a successful sync as durable. */
-  protected noteSyncEnd({ startedAtMs, head, synced, sequence, bytes }: SyncStart): void {
+  protected noteSyncEnd({ startedAtMs, head, synced, sequence, bytes, writes }: SyncStart): void {
     this.assertRole();
     const ring = this.ring;
     const tookMs = performance.now() - startedAtMs, meanMs = ring.number("syncMsMean");
@@ -151,6 +153,7 @@ export class FrameAppender {
     if (ring.synced !== synced) return;
     this.syncedSequence = sequence;
     ring.setNumber("syncedSequence", sequence);
+    ring.setNumber("syncedWrites", writes);
     ring.addNumber("unsyncedBytes", -bytes);
     ring.setNumber("unsyncedSinceMs", 0);
     ring.setSynced(head);
@@ -223,6 +226,7 @@ export class FrameAppender {
     ring.addNumber("frames", 1);
     ring.addNumber("bytes", bytes);
     ring.addNumber("groups", records);
+    ring.addNumber("writes", records + Atomics.exchange(ring.words, JOINED_WRITES, 0));
     ring.addNumber("unsyncedBytes", bytes);
     ring.setNumber("segmentBytes", this.at);
   }
