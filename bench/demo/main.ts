@@ -1,62 +1,81 @@
-// Sends the same chat traffic to a simulated model, first directly and then through the proxy, and
-// prints model calls and latency.
+// Requests embeddings and predictions from a simulated model, first directly and then through the
+// proxy, and prints the computed inputs and the latency. On a terminal it continues until Ctrl-C.
 import { Command } from "commander";
 import { startProxy } from "../../tests/support/proxy/proxy_client.ts";
 import { upTo } from "./integer_option.ts";
 import { startRetrieval } from "./retrieval.ts";
-import { runTraffic, type Traffic } from "./traffic.ts";
+import { type Measurement, runTraffic, type Traffic } from "./traffic.ts";
+import { answerBatch, BATCH_SIZE, ROW_RULE, WORKLOADS } from "./workloads.ts";
 
 /** The direct run is short, because the dashboard has nothing to show meanwhile. */
 const DIRECT_SECONDS_MAX = 3;
-const WORDS = 20;
 
 const traffic = new Command("deno task demo")
-  .option("--seconds <n>", "duration of the run through the proxy", upTo(3600), 50)
-  .option("--clients <n>", "concurrent clients", upTo(1000), 100)
-  .option("--prompts <n>", "distinct prompts, chosen by Zipf's law", upTo(1_000_000), 2000)
-  .option("--model-ms <n>", "duration of a model call", upTo(5000), 500)
+  .option("--seconds <n>", "duration of the measured run through the proxy", upTo(3600), 50)
+  .option("--clients <n>", "concurrent clients of each model", upTo(1000), 20)
+  .option("--prompts <n>", "distinct inputs, chosen by Zipf's law", upTo(1_000_000), 2000)
+  .option("--model-ms <n>", "duration of a model call for a full batch", upTo(5000), 500)
   .option("--ttl-ms <n>", "TTL of an answer", upTo(600_000), 120_000)
   .parse(Deno.args, { from: "user" })
   .opts<Traffic & { modelMs: number; ttlMs: number }>();
 const { seconds, clients, prompts, modelMs, ttlMs } = traffic;
 
 await using setup = await startProxy({
-  flags: ["--maxmemory", "256mb", "--proxy-ttl", `${ttlMs}ms`],
+  flags: ["--maxmemory", "256mb", "--proxy-ttl", `${ttlMs}ms`, "--proxy-cache-rows", ROW_RULE],
 });
-const { model, proxy, server } = setup;
-Object.assign(model, { delayMs: modelMs, wordCount: WORDS, recordsCalls: false });
-await using _retrieval = await startRetrieval(server.port);
+const { model, proxy, server } = setup, stop = new AbortController();
+model.recordsCalls = false;
+model.behave = (call) => answerBatch(call, modelMs);
+// The server ignores SIGHUP, so it would outlive a terminal that is closed.
+for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  Deno.addSignalListener(name, () => stop.abort());
+}
 
-console.log(
-  `${clients} clients send ${prompts} distinct prompts to a simulated model that takes ${modelMs} ms.
+try {
+  await using _retrieval = await startRetrieval(server.port, stop.signal);
+  await compare();
+  if (Deno.stdout.isTerminal()) {
+    console.log("\nThe traffic and the dashboard keep running. Press Ctrl-C to stop.");
+    while (!stop.signal.aborted) await measure(proxy.url, seconds);
+  }
+} catch (error) {
+  // Ctrl-C also reaches the server, so running requests may fail.
+  if (!stop.signal.aborted) throw error;
+}
+// The server's data is disposable, and a second signal would make it report a failure.
+if (stop.signal.aborted) await server.kill();
 
-Running directly, with base_url ${model.url}/v1 ...`,
-);
-const direct = await measure(model.url, Math.min(seconds, DIRECT_SECONDS_MAX));
+async function compare(): Promise<void> {
+  console.log(
+    `Two simulated models embed texts and score rows, in ${modelMs} ms per batch of ${BATCH_SIZE}.
+Each has ${clients} clients, which choose among ${prompts} distinct inputs.
 
-console.log(`Running through the proxy for ${seconds} s, with base_url ${proxy.url}/v1 ...
+Running directly, at ${model.url} ...`,
+  );
+  const direct = await measure(model.url, Math.min(seconds, DIRECT_SECONDS_MAX));
+  console.log(`Running through the proxy for ${seconds} s, at ${proxy.url} ...
 
 Dashboard: http://127.0.0.1:${server.httpPort}/#/inference
 `);
-const proxied = await measure(proxy.url, seconds);
-
-printRow("", "requests", "model calls", "per request", "p50, ms", "p99, ms");
-printRow("direct", ...direct);
-printRow("through the proxy", ...proxied);
-
-async function measure(baseUrl: string, seconds: number): Promise<string[]> {
-  const before = model.callCount;
-  const { requests, p50Ms, p99Ms } = await runTraffic(baseUrl, { ...traffic, seconds });
-  const calls = model.callCount - before;
-  return [
-    `${requests}`,
-    `${calls}`,
-    (calls / requests).toFixed(2),
-    p50Ms.toFixed(1),
-    p99Ms.toFixed(1),
-  ];
+  const proxied = await measure(proxy.url, seconds);
+  printRow("", ["inputs", "computed", "saved", "p50, ms", "p99, ms"]);
+  WORKLOADS.forEach(({ name }, i) => {
+    printRow(`${name}, direct`, cellsOf(direct[i]));
+    printRow(`${name}, proxied`, cellsOf(proxied[i]));
+  });
 }
 
-function printRow(name: string, ...cells: string[]): void {
-  console.log(name.padEnd(18) + cells.map((cell) => cell.padStart(13)).join(""));
+function measure(baseUrl: string, seconds: number): Promise<Measurement[]> {
+  return Promise.all(
+    WORKLOADS.map((each) => runTraffic(baseUrl, each, { ...traffic, seconds }, stop.signal)),
+  );
+}
+
+function cellsOf({ inputs, computed, p50Ms, p99Ms }: Measurement): string[] {
+  const saved = `${Math.round(100 * (1 - computed / inputs))} %`;
+  return [`${inputs}`, `${computed}`, saved, p50Ms.toFixed(1), p99Ms.toFixed(1)];
+}
+
+function printRow(name: string, cells: readonly string[]): void {
+  console.log(name.padEnd(21) + cells.map((cell) => cell.padStart(11)).join(""));
 }

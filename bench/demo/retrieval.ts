@@ -12,8 +12,8 @@ function randomVector(): Uint8Array {
   return new Uint8Array(numbers.buffer);
 }
 
-/** Creates the index, and queries it until the returned object is disposed of. */
-export async function startRetrieval(port: number): Promise<AsyncDisposable> {
+/** Creates the index, and queries it until the returned object is disposed of or `stop` aborts. */
+export async function startRetrieval(port: number, stop: AbortSignal): Promise<AsyncDisposable> {
   const client = await connect(port);
   const replies = await client.pipeline([
     `FT.CREATE passages PREFIX 1 passage: SCHEMA ${SCHEMA}`.split(" "),
@@ -26,12 +26,14 @@ export async function startRetrieval(port: number): Promise<AsyncDisposable> {
   if (failure !== undefined) throw new Error(`Cannot create the index: ${Deno.inspect(failure)}`);
   let isRunning = true;
   const done = (async () => {
-    while (isRunning) {
+    while (isRunning && !stop.aborted) {
       const options = ["NOCONTENT", "PARAMS", "2", "vector", randomVector(), "DIALECT", "2"];
       await client.command("FT.SEARCH", "passages", "*=>[KNN 5 @embedding $vector]", ...options);
       await sleep(PAUSE_MS);
     }
-  })();
+  })().catch((error) => {
+    if (!stop.aborted) throw error;
+  });
   return {
     async [Symbol.asyncDispose]() {
       isRunning = false;

@@ -11,12 +11,14 @@ async function runDemo(flags: string): Promise<{ code: number; output: string }>
   return { code, output: new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr) };
 }
 
-Deno.test("the demo prints the dashboard's address, and one model call per prompt through the proxy", async () => {
+Deno.test("the demo prints the dashboard's address, and computes each input once through the proxy", async () => {
   const { code, output } = await runDemo("--seconds 1 --clients 40 --prompts 2 --model-ms 200");
   assert.equal(code, 0, output);
   assert.match(output, /^Dashboard: http:\/\/127\.0\.0\.1:\d+\/#\/inference$/m);
-  assert.match(output, /^direct +(\d+) +\1 +1\.00 /m);
-  assert.match(output, /^through the proxy +\d{2,} +2 /m);
+  for (const name of ["embeddings", "predictions"]) {
+    assert.match(output, new RegExp(`^${name}, direct +(\\d+) +\\1 +0 % `, "m"));
+    assert.match(output, new RegExp(`^${name}, proxied +\\d{2,} +2 `, "m"));
+  }
 });
 
 Deno.test("the demo rejects a duration that is not a positive integer", async () => {
