@@ -1,4 +1,5 @@
 // The dashboard's files, embedded as text.
+import fzstd from "fzstd" with { type: "text" };
 import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
 import uplotScript from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
 import page from "./page/dashboard.html" with { type: "text" };
@@ -6,6 +7,7 @@ import style from "./page/dashboard.css" with { type: "text" };
 import icon from "./page/icon.svg" with { type: "text" };
 import consoleStyle from "./page/console.css" with { type: "text" };
 import keysStyle from "./page/keys.css" with { type: "text" };
+import answerText from "./page/answer_text.js" with { type: "text" };
 import chartList from "./page/chart_list.js" with { type: "text" };
 import charts from "./page/charts.js" with { type: "text" };
 import collectionPages from "./page/collection_pages.js" with { type: "text" };
@@ -28,6 +30,7 @@ import keyPanel from "./page/key_panel.js" with { type: "text" };
 import navigation from "./page/navigation.js" with { type: "text" };
 import numberTexts from "./page/number_texts.js" with { type: "text" };
 import passwordDialog from "./page/password_dialog.js" with { type: "text" };
+import proxyEntry from "./page/proxy_entry.js" with { type: "text" };
 import queryRates from "./page/query_rates.js" with { type: "text" };
 import sampleColumns from "./page/sample_columns.js" with { type: "text" };
 import serverTables from "./page/server_tables.js" with { type: "text" };
@@ -46,8 +49,11 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/icon.svg": ["image/svg+xml", icon],
   "/dashboard/uplot.css": [STYLE, uplotStyle],
   "/dashboard/uplot.js": [SCRIPT, uplotScript],
+  // A global like uPlot, because the page's modules cannot import a package by its name.
+  "/dashboard/fzstd.js": [SCRIPT, `${fzstd}\nglobalThis.fzstd = { decompress };`],
   "/dashboard/console.css": [STYLE, consoleStyle],
   "/dashboard/keys.css": [STYLE, keysStyle],
+  "/dashboard/answer_text.js": [SCRIPT, answerText],
   "/dashboard/chart_list.js": [SCRIPT, chartList],
   "/dashboard/charts.js": [SCRIPT, charts],
   "/dashboard/collection_pages.js": [SCRIPT, collectionPages],
@@ -70,6 +76,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/navigation.js": [SCRIPT, navigation],
   "/dashboard/number_texts.js": [SCRIPT, numberTexts],
   "/dashboard/password_dialog.js": [SCRIPT, passwordDialog],
+  "/dashboard/proxy_entry.js": [SCRIPT, proxyEntry],
   "/dashboard/query_rates.js": [SCRIPT, queryRates],
   "/dashboard/sample_columns.js": [SCRIPT, sampleColumns],
   "/dashboard/server_tables.js": [SCRIPT, serverTables],

@@ -73,7 +73,15 @@ export class ProxyStatistics {
   }
 
   /** Counts how a request was answered, and notes that in its report. */
-  answered(report: ProxyRequest, outcome: keyof typeof OUTCOME_COUNTERS, reason = ""): void {
+  answered(
+    report: ProxyRequest,
+    outcome: keyof typeof OUTCOME_COUNTERS,
+    reason = "",
+    inputCount = 1,
+    savedCount: number = outcome === "miss" ? 0 : inputCount,
+  ): void {
+    this.add(report.model, "inputs", inputCount);
+    this.add(report.model, "savedInputs", savedCount);
     this.add(report.model, OUTCOME_COUNTERS[outcome]);
     this.#note(report, outcome, reason);
   }

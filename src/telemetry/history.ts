@@ -28,6 +28,7 @@ export const SAMPLE_FIELDS = [
   // Model calls, through the proxy and under leases.
   "modelCallsPerS",
   "savedCallsPerS",
+  "savedInputsPerS",
   "savedTokensPerS",
   "bypassedPerS",
   "coalescedPerS",

@@ -9,11 +9,11 @@ import { FirstByteTimes } from "./upstream_metrics.ts";
 
 export type ModelNumbers = Record<ModelCounter, number> & { readonly name: string };
 
-/** Returns the proxy's counters by model, those with the most saved calls first. */
+/** Returns the proxy's counters by model, those with the most saved inputs first. */
 export function modelNumbers({ services }: MetricSource): ModelNumbers[] {
   return [...services.metrics.labelled("models")]
     .map(([name, counters]) => ({ ...counters, name }) as ModelNumbers)
-    .sort((a, b) => b.hits + b.collapsed - a.hits - a.collapsed);
+    .sort((a, b) => b.savedInputs - a.savedInputs);
 }
 
 export class InferenceRates {
@@ -53,6 +53,7 @@ export class InferenceRates {
     return {
       modelCallsPerS: ofModels("calls") + ofNamespaces("modelCalls"),
       savedCallsPerS: ofModels("hits") + collapsedPerS + ofNamespaces("hits", computed),
+      savedInputsPerS: ofModels("savedInputs") + ofNamespaces("hits", computed),
       savedTokensPerS: ofModels("savedTokens"),
       bypassedPerS: ofModels(...BYPASS_REASONS.map((reason) => `bypassed_${reason}` as const)),
       coalescedPerS: collapsedPerS + ofNamespaces("coalesced"),

@@ -14,6 +14,8 @@ export interface NamespaceSize {
   readonly name: string;
   readonly keys: number;
   readonly bytes: number;
+  /** Whether all keys were counted, and their total has not changed since. */
+  readonly isExact?: boolean;
 }
 
 /** The decay of earlier samples' weight. About the last 20 samples count. */
@@ -25,10 +27,10 @@ export class NamespaceEstimate {
   #seen = new Map<string, { entries: number; bytes: number }>();
   #sampled = 0;
 
-  /** Decays the earlier samples, or discards them if the next sample covers all keys. */
-  begin(isWhole: boolean): void {
-    if (isWhole) this.#seen.clear();
-    this.#sampled = isWhole ? 0 : this.#sampled * DECAY_FACTOR;
+  /** Decays the earlier samples, or discards them. */
+  begin(discards: boolean): void {
+    if (discards) this.#seen.clear();
+    this.#sampled = discards ? 0 : this.#sampled * DECAY_FACTOR;
     for (const [name, each] of this.#seen) {
       each.entries *= DECAY_FACTOR;
       each.bytes *= DECAY_FACTOR;
@@ -47,7 +49,7 @@ export class NamespaceEstimate {
   }
 
   /** Returns the namespaces with the most keys first, scaled to a total of `keys`. */
-  top(keys: number): NamespaceSize[] {
+  top(keys: number = this.#sampled): NamespaceSize[] {
     const scale = this.#sampled === 0 ? 0 : keys / this.#sampled;
     return [...this.#seen]
       .map(([name, { entries, bytes }]) => ({

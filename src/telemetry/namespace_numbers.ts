@@ -12,6 +12,8 @@ export interface NamespaceNumbers {
   readonly misses: number;
   readonly keys: number;
   readonly bytes: number;
+  /** Whether `keys` and `bytes` are counted instead of estimated. */
+  readonly isExact: boolean;
   /** The mean time to compute a value under a lease. */
   readonly computeS: number;
   /** The time that the cache has saved: `computeS` for each hit. */
@@ -56,6 +58,7 @@ export function namespaceNumbers(
       misses,
       keys,
       bytes,
+      isExact: sizes.get(name)?.isExact ?? false,
       modelCalls: computed,
       computeS,
       savedCalls: computed === 0 ? 0 : hits,

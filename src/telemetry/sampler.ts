@@ -29,11 +29,12 @@ const SAMPLE_TURN_MS = 0.1;
 const SAMPLE_REST_MS = 2;
 /** The time slice if no command has run since the last sample. It saves an idle server wake-ups. */
 const SAMPLE_QUIET_TURN_MS = 2;
-/**
- * The number of keys that are sampled per second to estimate the size of each namespace. The result
- * is exact if the store has no more keys than this.
- */
+/** The mean number of keys that are visited per second to find the size of each namespace. */
 const CENSUS_ENTRIES_PER_SAMPLE = 512;
+/** Up to this many keys are all counted, as often as that rate allows. */
+const CENSUS_COUNTED_MAX = 10 * CENSUS_ENTRIES_PER_SAMPLE;
+/** If the number of keys changes by this fraction, the proportions of earlier samples are outdated. */
+const CENSUS_DRIFT_MAX = 0.1;
 /** The keys that are sampled per step, so that no shard is locked for more than about 50 µs. */
 const CENSUS_ENTRIES_PER_STEP = 32;
 
@@ -183,12 +184,17 @@ export class Sampler {
 
 /**
  * The estimator of namespace sizes. It scans a few hundred keys per second, which are a random
- * sample because the hash decides their order. The sizes are exact if all keys fit in one sample.
+ * sample because the hash decides their order. The sizes are exact if there are few keys.
  */
 export class Census {
   readonly #estimate = new NamespaceEstimate();
   readonly #sharedCensus: SharedCensus;
   #cursor = 0;
+  /** The number of keys that may be visited now. */
+  #credit = CENSUS_COUNTED_MAX;
+  /** The number of keys at the estimate's first sample. */
+  #firstKeys = 0;
+  #hasCountedAll = false;
 
   constructor(readonly services: ServerFacts, readonly store: Store) {
     this.#sharedCensus = new SharedCensus(services.metrics.memory.census);
@@ -197,15 +203,21 @@ export class Census {
   /** Takes one sample and publishes the estimate. Yields every few tens of microseconds. */
   *inSteps(nowMs: number): Generator<void> {
     const store = this.store, slots = this.services.cluster?.slots.listedSlots ?? null;
-    const keys = keyCount(store, slots),
-      isWhole = keyCount(store, null) <= CENSUS_ENTRIES_PER_SAMPLE;
+    const keys = keyCount(store, slots), stored = keyCount(store, null);
+    const isWhole = stored <= CENSUS_COUNTED_MAX;
+    const count = Math.max(CENSUS_ENTRIES_PER_SAMPLE, isWhole ? stored : 0);
+    this.#credit = Math.min(CENSUS_COUNTED_MAX, this.#credit + CENSUS_ENTRIES_PER_SAMPLE);
+    if (count > this.#credit) return this.#publish(keys);
+    this.#credit -= count;
+    const discards = isWhole || Math.abs(keys - this.#firstKeys) > keys * CENSUS_DRIFT_MAX;
+    if (discards) this.#firstKeys = keys;
     if (isWhole) this.#cursor = 0;
-    this.#estimate.begin(isWhole);
+    this.#estimate.begin(discards);
     const visit = (key: Uint8Array<ArrayBuffer>, bytes: number) => {
       const count = namespaceBytes(key, 0, key.length);
       this.#estimate.add(decoder.decode(key.subarray(0, count)), bytes);
     };
-    const stepsMax = CENSUS_ENTRIES_PER_SAMPLE / CENSUS_ENTRIES_PER_STEP * (isWhole ? 2 : 1);
+    const stepsMax = count / CENSUS_ENTRIES_PER_STEP * (isWhole ? 2 : 1);
     for (let steps = 0; keys > 0 && steps < stepsMax; steps++) {
       this.#cursor = store.scan(
         this.#cursor,
@@ -217,7 +229,14 @@ export class Census {
       if (this.#cursor === 0) break;
       yield;
     }
-    this.#sharedCensus.write(this.#estimate.top(keys));
+    this.#hasCountedAll = isWhole && this.#cursor === 0;
+    this.#publish(keys);
+  }
+
+  #publish(keys: number): void {
+    const sizes = this.#hasCountedAll ? this.#estimate.top() : this.#estimate.top(keys);
+    const isExact = this.#hasCountedAll && keys === this.#firstKeys;
+    this.#sharedCensus.write(sizes.map((size) => ({ ...size, isExact })));
   }
 }
 

@@ -61,7 +61,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
     },
     {
       id: "latency",
-      title: "Service time",
+      title: "Service time, estimated",
       logarithmic: true,
       text: timeText,
       series: [
@@ -73,7 +73,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
     },
     {
       id: "heat",
-      title: "Commands by service time",
+      title: "Commands by service time, estimated",
       ...heatMap(heatExponentFirst),
     },
     {

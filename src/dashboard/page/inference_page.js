@@ -5,15 +5,9 @@ import { TimeChart } from "./charts.js";
 import { DataTable } from "./data_table.js";
 import { setText } from "./dom.js";
 import { INDEXES, MODELS, PREFIXES, REASONS, REQUESTS } from "./inference_tables.js";
-import { countText, durationText, timeText } from "./number_texts.js";
+import { countText, durationText, estimated, timeText } from "./number_texts.js";
 import { QueryRates } from "./query_rates.js";
 import { Tiles } from "./tiles.js";
-
-/**
- * Marks a figure as an estimate. Hits under a prefix are sampled, and a batch's tokens are divided
- * among its inputs.
- */
-const estimated = (isEstimate, text) => isEstimate ? `≈ ${text}` : text;
 
 /**
  * The page's tiles. Their functions receive `models(field)` and `prefixes(field)`, which sum a
@@ -21,14 +15,13 @@ const estimated = (isEstimate, text) => isEstimate ? `≈ ${text}` : text;
  */
 const TILES = [
   {
-    id: "saved-calls",
-    label: "Model calls saved",
-    figure: ({ models, prefixes }) =>
-      estimated(
-        prefixes("savedCalls") > 0,
-        countText(models("hits") + models("collapsed") + prefixes("savedCalls")),
-      ),
-    detail: ({ rate }) => rate("savedCallsPerS"),
+    id: "saved-inputs",
+    label: "Inputs saved",
+    figure: ({ models, prefixes }) => {
+      const sampled = prefixes("savedCalls");
+      return estimated(sampled > 0, countText(models("savedInputs") + sampled));
+    },
+    detail: ({ rate }) => rate("savedInputsPerS"),
   },
   {
     id: "model-calls",
@@ -115,11 +108,11 @@ function countChart(id, title, series) {
 
 /**
  * Returns the page's charts. The model calls that were made have their own chart, because they
- * would be invisible on the scale of the calls that the cache saved.
+ * would be invisible on the scale of the inputs that the cache saved.
  */
 function chartList(hasProxy) {
   return [
-    countChart("saved-calls", "Model calls saved per second", [["saved", "c2", "savedCallsPerS"]]),
+    countChart("saved-inputs", "Inputs saved per second", [["saved", "c2", "savedInputsPerS"]]),
     countChart("model-calls", "Model calls made per second", [
       ["made", "c3", "modelCallsPerS"],
       ...hasProxy ? [["passed through", "c5", "bypassedPerS"]] : [],

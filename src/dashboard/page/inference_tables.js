@@ -1,5 +1,12 @@
 // The tables of the Inference page. `≈` marks an estimate.
-import { bytesText, countText, durationText, partText, timeText } from "./number_texts.js";
+import {
+  bytesText,
+  countText,
+  durationText,
+  estimated,
+  partText,
+  timeText,
+} from "./number_texts.js";
 
 function countColumn(label, field) {
   return { label, number: true, text: (row) => countText(row[field]) };
@@ -27,11 +34,9 @@ export const MODELS = {
     {
       label: "Saved",
       number: true,
-      text: ({ hits, collapsed, partial, misses }) => {
-        const saved = hits + collapsed, all = saved + partial + misses;
-        return all === 0 ? "–" : partText(saved / all);
-      },
+      text: ({ inputs, savedInputs }) => inputs === 0 ? "–" : partText(savedInputs / inputs),
     },
+    countColumn("Inputs", "inputs"),
     countColumn("Hits", "hits"),
     countColumn("Coalesced", "collapsed"),
     countColumn("Partial", "partial"),
@@ -46,7 +51,7 @@ export const MODELS = {
       label: "Tokens saved",
       number: true,
       text: ({ savedTokens, cachedInputs }) =>
-        (cachedInputs > 0 ? "≈ " : "") + countText(Math.round(savedTokens)),
+        estimated(cachedInputs > 0, countText(Math.round(savedTokens))),
     },
     {
       label: "Time saved",
@@ -97,7 +102,8 @@ export const PREFIXES = {
     {
       label: "Hit rate",
       number: true,
-      text: ({ hits, misses }) => hits + misses === 0 ? "–" : partText(hits / (hits + misses)),
+      text: ({ hits, misses }) =>
+        hits + misses === 0 ? "–" : `≈ ${partText(hits / (hits + misses))}`,
     },
     modelColumn("Calls saved", ({ savedCalls }) => `≈ ${countText(savedCalls)}`),
     modelColumn("Time saved", ({ savedS }) => `≈ ${durationText(savedS)}`),
@@ -107,9 +113,9 @@ export const PREFIXES = {
     countColumn("Waiters", "waiters"),
     countColumn("Coalesced", "coalesced"),
     countColumn("Stale hits", "staleHits"),
-    { label: "Lookups", number: true, text: ({ hits, misses }) => countText(hits + misses) },
-    countColumn("Keys", "keys"),
-    { label: "Memory", number: true, text: ({ bytes }) => bytesText(bytes) },
+    { label: "Lookups", number: true, text: (row) => `≈ ${countText(row.hits + row.misses)}` },
+    { label: "Keys", number: true, text: (it) => estimated(!it.isExact, countText(it.keys)) },
+    { label: "Memory", number: true, text: (it) => estimated(!it.isExact, bytesText(it.bytes)) },
     { label: "Rule", mono: true, whole: true, text: ({ rules }) => rules.join("\n") || "–" },
   ],
 };

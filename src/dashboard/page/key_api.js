@@ -3,6 +3,7 @@
 // It never reads with GET, GETEX, HGETALL or JSON.GET: under a cache rule they wait, take a lease
 // or miss a stale value. It sends only commands that fit the key's type, so browsing causes no
 // error replies.
+import { ENTRY_KEY } from "./proxy_entry.js";
 import { bytesOf } from "./value_texts.js";
 
 /** A search stops when it has this many keys, or has scanned 100,000. */
@@ -12,6 +13,8 @@ const REQUESTS_PER_SEARCH = 200;
 /** Longer strings are shown in part and cannot be edited. */
 const EDIT_BYTES_MAX = 262_144;
 const PREVIEW_BYTES = 2048;
+/** A part of a compressed answer is of little use, so more is read of the proxy's entries. */
+const ENTRY_BYTES_MAX = 1_048_576;
 const JSON_BYTES_MAX = 1_048_576;
 export const JSON_TYPE = "ReJSON-RL";
 export const KEY_GONE = "The key no longer exists.";
@@ -117,13 +120,9 @@ export class KeyApi {
     }
     if (type !== "string") return facts;
     const isShort = facts.length <= EDIT_BYTES_MAX;
+    const partBytes = ENTRY_KEY.test(key) ? ENTRY_BYTES_MAX : PREVIEW_BYTES;
     // One byte more than the limit reveals a value that has grown since STRLEN.
-    const value = await this.command(
-      "GETRANGE",
-      key,
-      0,
-      isShort ? EDIT_BYTES_MAX : PREVIEW_BYTES - 1,
-    );
+    const value = await this.command("GETRANGE", key, 0, isShort ? EDIT_BYTES_MAX : partBytes - 1);
     const { length } = bytesOf(value), isComplete = isShort && length <= EDIT_BYTES_MAX;
     return { ...facts, value, isComplete, length: isComplete ? length : facts.length };
   }

@@ -5,6 +5,7 @@ import { setText } from "./dom.js";
 import { ExactText } from "./exact_text.js";
 import { JSON_TYPE, KEY_GONE } from "./key_api.js";
 import { bytesText, durationText, wholeText } from "./number_texts.js";
+import { ENTRY_KEY, entryText } from "./proxy_entry.js";
 import { bytesOf, formattedJson, hexLines, isBinary, keyText } from "./value_texts.js";
 import { isLikelyFloat32, VECTOR_TYPES, vectorOf, vectorText } from "./vectors.js";
 
@@ -200,7 +201,7 @@ function isEditable({ type, value, isComplete }) {
 }
 
 /** The formats in which a value can be shown, the most likely one first. */
-function formatsOf({ type, value, isComplete }) {
+function formatsOf({ key, type, value, isComplete }) {
   if (type === JSON_TYPE) return ["JSON"];
   const bytes = bytesOf(value), isText = typeof value === "string";
   const vectors = isComplete && isBinary(value)
@@ -208,6 +209,7 @@ function formatsOf({ type, value, isComplete }) {
     : [];
   return [
     ...new Set([
+      ...ENTRY_KEY.test(key) ? ["Proxy entry"] : [],
       ...vectors.length > 0 && isLikelyFloat32(bytes) ? ["FLOAT32"] : [],
       ...isText && isComplete && formattedJson(value) !== null ? ["JSON"] : [],
       ...isText ? ["Text"] : [],
@@ -217,13 +219,14 @@ function formatsOf({ type, value, isComplete }) {
   ];
 }
 
-function previewText({ value, length, isComplete }, format) {
+function previewText({ key, value, length }, format) {
   if (format === "JSON") return formattedJson(value) ?? value;
   const bytes = bytesOf(value);
+  if (format === "Proxy entry") return entryText(key, bytes, length);
   if (format in VECTOR_TYPES) return vectorText(bytes, format);
   const shown = format === "Hex" ? bytes.subarray(0, HEX_BYTES_MAX) : bytes;
   const text = format === "Hex" ? hexLines(shown) : value;
-  return isComplete && shown.length === bytes.length
+  return shown.length >= length
     ? text
     : `${text}\n… and ${wholeText(length - shown.length)} more bytes`;
 }

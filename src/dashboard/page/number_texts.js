@@ -23,6 +23,10 @@ export function partText(part) {
   return `${(part * 100).toFixed(part >= 0.9995 || part === 0 ? 0 : 1)} %`;
 }
 
+export function estimated(isEstimate, text) {
+  return isEstimate ? `≈ ${text}` : text;
+}
+
 export function wholeText(value) {
   return Math.round(value).toLocaleString("en");
 }

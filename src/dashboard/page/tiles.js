@@ -22,8 +22,8 @@ export const OVERVIEW_TILES = [
   {
     id: "p99",
     label: "Service time, p99",
-    figure: ({ last }) => last("p99Us") === 0 ? "–" : timeText(last("p99Us")),
-    detail: ({ last }) => last("p50Us") === 0 ? "idle" : `p50 ${timeText(last("p50Us"))}`,
+    figure: ({ last }) => last("p99Us") === 0 ? "–" : `≈ ${timeText(last("p99Us"))}`,
+    detail: ({ last }) => last("p50Us") === 0 ? "idle" : `p50 ≈ ${timeText(last("p50Us"))}`,
   },
   {
     id: "memory",

@@ -45,6 +45,7 @@ export class InputBatch {
   #forward = "";
   /** Why the model is called, unless inputs are simply missing. */
   #reason: string | null = null;
+  #sentCount = 0;
 
   constructor(parts: ProxyParts, request: CacheableRequest) {
     this.#parts = parts;
@@ -93,10 +94,18 @@ export class InputBatch {
     charge.endReserve();
     if (typeof exit === "string") return exit;
     const isCollapsed = exit === null && this.#envelope === null;
-    if (isCollapsed) statistics.answered(report, "collapsed");
+    const count = outputs.ordered.length;
+    const saved = exit === null ? Math.max(0, count - this.#sentCount) : 0;
+    if (isCollapsed) statistics.answered(report, "collapsed", "", count);
     else if (this.#forward === "fwd=partial") {
-      statistics.answered(report, "partial", this.#reason ?? "new");
-    } else statistics.answered(report, "miss", this.#reason ?? explain(this.#request));
+      statistics.answered(report, "partial", this.#reason ?? "new", count, saved);
+    } else {statistics.answered(
+        report,
+        "miss",
+        this.#reason ?? explain(this.#request),
+        count,
+        saved,
+      );}
     const status = this.#forward + (isCollapsed ? "; collapsed" : this.#storing);
     if (exit === null) return this.#assemble(status);
     return { ...exit, headers: withCacheStatus(exit.headers, status) };
@@ -123,6 +132,7 @@ export class InputBatch {
     const answer = await result.promise;
     if (answer === null) return null;
     const { status, body, envelope, sentCount } = answer;
+    this.#sentCount += sentCount;
     this.#storing = answer.storing;
     if (envelope !== null) {
       unsplit.delete(this.#endpoint);
@@ -178,7 +188,7 @@ export class InputBatch {
     statistics.saved(model, cached);
     if (status === "hit") {
       headers.push(["age", `${ageS(cached)}`]);
-      statistics.answered(report, "hit");
+      statistics.answered(report, "hit", "", ordered.length);
     }
     const { description } = found.find((each) => "envelope" in each.description) ?? found[0];
     const envelope = this.#envelope ?? cachedEnvelope(description.model, description.envelope);

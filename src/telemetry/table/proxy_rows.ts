@@ -39,5 +39,9 @@ export const MODEL_COUNTERS = {
     info: { tokens_saved: Math.round }, prometheus: "mayfly_proxy_tokens_saved_total" },
   savedMs: { help: "Estimated model time saved: the time that the reused answers took.",
     info: { model_ms_saved: Math.round }, prometheus: "mayfly_proxy_model_seconds_saved_total", unit: "ms" },
+  inputs: { help: "Inputs of cacheable requests: each text or row of a batch, and one for any other request.",
+    info: "inputs", prometheus: "mayfly_proxy_inputs_total" },
+  savedInputs: { help: "Those inputs that were answered without being sent to the model.",
+    info: "inputs_saved", prometheus: "mayfly_proxy_inputs_saved_total" },
 } as const satisfies Record<string, MetricNames>;
 export type ModelCounter = keyof typeof MODEL_COUNTERS;

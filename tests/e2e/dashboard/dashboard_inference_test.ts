@@ -6,7 +6,7 @@ import { rowsOf, untilText } from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
-import { CHAT, chat, startProxy } from "../../support/proxy/proxy_client.ts";
+import { CHAT, chat, EMBEDDINGS, startProxy } from "../../support/proxy/proxy_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 async function createAndQueryIndex(client: RespClient, name: string): Promise<void> {
@@ -71,10 +71,10 @@ Deno.test({
     await holder.pipeline(Array.from({ length: 98 }, () => ["GET", "llm:1"]));
     await untilRow(
       "#prefixes",
-      /^llm\|99\.0 %\|≈ 99\|≈ [^|]*[1-9][^|]*\|1\|[\d.]+ m?s\|0\|0\|1\|0\|100\|/,
+      /^llm\|≈ 99\.0 %\|≈ 99\|≈ [^|]*[1-9][^|]*\|1\|[\d.]+ m?s\|0\|0\|1\|0\|≈ 100\|1\|\d+ B\|/,
     );
-    await untilText(page.locator("#tile-saved-calls .figure"), /^≈ 99$/);
-    await untilText(page.locator("#tile-saved-calls .detail"), /^[\d.]*[1-9][\d.]*\/s over /);
+    await untilText(page.locator("#tile-saved-inputs .figure"), /^≈ 99$/);
+    await untilText(page.locator("#tile-saved-inputs .detail"), /^[\d.]*[1-9][\d.]*\/s over /);
     assert.ok(await page.getByText("No model calls have been measured").isHidden());
 
     await untilRow(
@@ -101,13 +101,43 @@ Deno.test(
     await using browser = await TestBrowser.start();
     const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
     for (let loads = 0; loads < 2; loads++) {
-      await untilText(page.locator("#tile-saved-calls dd"), /^40?\.?\d*[1-9]\d*\/s over /);
+      await untilText(page.locator("#tile-saved-inputs dd"), /^40?\.?\d*[1-9]\d*\/s over /);
       await untilText(page.locator("#tile-coalesced .detail"), /^[\d.]*[1-9]\d*\/s over /);
       assert.equal(await page.locator("#tile-model-calls .figure").textContent(), "1");
       const [row] = await rowsOf(page.locator("#models tbody"));
-      assert.match(row, /^<b>m\|80\.0 %\|3\|1\|0\|1\|0\|[^|]+\|52\|≈ [^|]+\|1 sampled$/);
+      assert.match(row, /^<b>m\|80\.0 %\|5\|3\|1\|0\|1\|0\|[^|]+\|52\|≈ [^|]+\|1 sampled$/);
       await page.reload();
     }
     assert.deepEqual(errors, []);
+  },
+);
+
+Deno.test(
+  "the Inference page counts a batch's inputs, and marks estimates",
+  needs("chromium"),
+  async () => {
+    await using setup = await startProxy();
+    const { proxy, server, model } = setup;
+    // 0, 4, 2 and 3 inputs are saved. The last batch repeats one.
+    for (const texts of ["abcd", "abcde", "ab", "ffff"]) {
+      await proxy.post(EMBEDDINGS, { model: "m", input: [...texts] });
+    }
+    for (let i = 0; i < 3; i++) await proxy.post(CHAT, chat("a"));
+    model.behave = ({ response }) => response.writeHead(404).end();
+    await proxy.post(EMBEDDINGS, { model: "m", input: ["a", "failed"] });
+    assert.equal(await proxy.metric("mayfly_proxy_inputs_saved_total"), 11);
+    await using browser = await TestBrowser.start();
+    const { page } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
+    await untilText(page.locator("#tile-saved-inputs .figure"), /^11$/);
+    assert.match((await rowsOf(page.locator("#models tbody")))[0], /^m\|55\.0 %\|20\|/);
+
+    const fill = (prefix: string, length: number) =>
+      proxy.command("MSET", ...Array.from({ length }, (_, i) => [`${prefix}:${i}`, "v"]).flat());
+    const keys = page.locator("#prefixes tr", { hasText: "few" }).locator("td").nth(-3);
+    await fill("many", 1000);
+    await fill("few", 500);
+    await untilText(keys, /^500$/);
+    await fill("many", 6000);
+    await untilText(keys, /^≈ \d+$/);
   },
 );

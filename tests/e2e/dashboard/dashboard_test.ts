@@ -43,7 +43,7 @@ Deno.test({
     const first = await untilText(requests, /^[1-9]/);
     await until("another number", async () => await requests.textContent() !== first);
     await untilText(page.locator("#tile-hits .figure"), /^(?:[1-9]\d?\.\d|100) %$/);
-    await untilText(page.locator("#tile-p99 .figure"), /(?:µs|ms)$/);
+    await untilText(page.locator("#tile-p99 .figure"), /^≈ .*(?:µs|ms)$/);
     await untilText(page.locator("#tile-keys .figure"), /^50$/);
     await untilText(page.locator("#tile-keys .detail"), /^0 expired or evicted/);
     // Each chart has drawn something, and its legend says what.

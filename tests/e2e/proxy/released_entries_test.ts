@@ -1,30 +1,18 @@
 // suite: long
 // The entries that earlier releases of the model proxy stored still hit.
 import assert from "node:assert/strict";
-import { gunzipSync } from "node:zlib";
 import { embeddingAnswer } from "../../support/proxy/model_answers.ts";
 import { EMBEDDINGS, ProxyClient } from "../../support/proxy/proxy_client.ts";
 import {
   RECORDED_HEADERS,
   RECORDED_REQUESTS,
-  RECORDING_FLAGS,
   SECOND_FLAGS,
   SECOND_REQUESTS,
 } from "../../support/proxy/recorded_requests.ts";
+import { startOnFixture } from "../../support/proxy/released_entries.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { startServer } from "../../support/servers/server.ts";
 
 const HEADERS = { ...RECORDED_HEADERS, "cache-control": "only-if-cached" };
-
-function startOnFixture(commit: string, data: DataDirectory, more: readonly string[] = []) {
-  const fixture = new URL(`../../fixtures/proxy-${commit}/`, import.meta.url);
-  for (const { name } of Deno.readDirSync(fixture)) {
-    const bytes = gunzipSync(Deno.readFileSync(new URL(name, fixture)));
-    Deno.writeFileSync(`${data.path}/${name.slice(0, -".gz".length)}`, bytes);
-  }
-  const flags = [...RECORDING_FLAGS, ...more, "--proxy-port", "0", ...data.flags("interval")];
-  return startServer({ workers: 1, flags });
-}
 
 Deno.test("the entries of 1533e30 still hit", async () => {
   using data = new DataDirectory();

@@ -72,10 +72,12 @@ Deno.test("the dashboard's files refer only to their own origin, and to files th
     const source = await text(path);
     const imports = [...source.matchAll(/^import .* from "\.\/([^"]+)"|^} from "\.\/([^"]+)"/gm)];
     named.push(...imports.map(([, whole, lines]) => `/dashboard/${whole ?? lines}`));
-    // The chart library's notice names its home; the picture's vocabulary has a name that looks like an address.
+    // The libraries' comments name their homes; the picture's vocabulary has a name that looks like an address.
     const addresses = [...source.matchAll(/(?:https?:)?\/\/[a-z0-9-]+\.[a-z0-9./-]+/gi)]
       .map(([address]) => address)
-      .filter((address) => !/github\.com\/leeoniya\/uPlot|www\.w3\.org\/2000\/svg/.test(address));
+      .filter((address) =>
+        !/github\.com\/(?:leeoniya\/uPlot|101arrowz)|www\.w3\.org\/2000\/svg/.test(address)
+      );
     assert.deepEqual(addresses, [], path);
   }
   for (const path of named) assert.ok(DASHBOARD_PATHS.includes(path), `${path} is not served`);

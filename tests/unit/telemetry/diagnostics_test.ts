@@ -7,6 +7,8 @@ import {
   LabelledCounters,
 } from "../../../src/telemetry/labelled_counters.ts";
 import { METRIC_GROUPS } from "../../../src/telemetry/metric_table.ts";
+import { namespaceNumbers } from "../../../src/telemetry/namespace_numbers.ts";
+import { Census } from "../../../src/telemetry/sampler.ts";
 import { TtlCensus } from "../../../src/telemetry/ttl_census.ts";
 import { EngineClient } from "../../support/engine/engine_client.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
@@ -150,4 +152,25 @@ Deno.test("INFO counts the scripts that were evicted from the cache", async () =
   const { engine, info } = start(), text = new TextEncoder().encode("return 1");
   for (let i = 0; i <= EVICTABLE_TEXTS_MAX; i++) engine.store.scripts.put(`${i}`, text, true);
   assert.equal((await info()).evicted_scripts, String(EVICTABLE_TEXTS_MAX / 2));
+});
+
+Deno.test("a namespace's size does not grow with the other namespaces", async () => {
+  const { engine: { services, store, clock }, last } = start();
+  const census = new Census(services, store);
+  let next = 0;
+  const afterAdding = async (prefix: string, count: number) => {
+    for (let i = 0; i < count; i += 100) {
+      await last(`MSET ${Array.from({ length: 100 }, () => `${prefix}:${next++} v`).join(" ")}`);
+    }
+    Array.from(census.inSteps(clock.nowMs()));
+    const { keys, isExact } = namespaceNumbers(services, store).find(({ name }) => name === "a")!;
+    return { keys, isExact };
+  };
+  assert.deepEqual(await afterAdding("a", 500), { keys: 500, isExact: true });
+  assert.deepEqual(await afterAdding("b", 2500), { keys: 500, isExact: true });
+  assert.deepEqual(await afterAdding("b", 100), { keys: 500, isExact: false }, "between counts");
+  assert.deepEqual(await afterAdding("b", 0), { keys: 500, isExact: true });
+  // The sample's standard deviation is 100. With the earlier proportions it would give 1,500.
+  const { keys, isExact } = await afterAdding("b", 7000);
+  assert.ok(!isExact && keys < 1100, `${keys} keys`);
 });
