@@ -3,26 +3,40 @@
 import assert from "node:assert/strict";
 import { type Example, examples, PAGES, readPage } from "../../support/manual.ts";
 import { needs } from "../../support/needs.ts";
-import { connect } from "../../support/clients/resp_client.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
 import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ShellProcess } from "../../support/servers/shell_process.ts";
+import { until } from "../../support/polling.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
 
-/** INFO's estimates are of the second before. */
-const RIGHT_WITHIN_MS = 10_000;
-const RETRY_MS = 100;
+const SERVE = /^(?:(\w+)=(\S+) )?deno task serve(.*)/;
 
 const blocks = PAGES.flatMap(examples);
 
-/** Runs a line in a shell, with the server's ports for the default ones. */
-async function shell(line: string, server: RunningServer): Promise<string> {
+/** Whether the block runs redis-cli from a shell. Such a block gets its own server. */
+function isWalkthrough(block: readonly Example[]): boolean {
+  return block.some(({ command }) => /\bredis-cli ./.test(command));
+}
+
+/** Starts a line in a shell in `folder`, with the server's ports for the default ones. */
+function startShell(line: string, server: RunningServer, folder: string): ShellProcess {
   const here = line.replace(":7171", `:${server.httpPort}`)
     .replace(/\b6379\b/, String(server.port))
-    .replace(/^redis-cli/, `redis-cli -p ${server.port}`);
-  const { stdout, stderr } = await new Deno.Command("sh", { args: ["-c", here] }).output();
-  const decoder = new TextDecoder();
-  assert.equal(decoder.decode(stderr), "", line);
-  // curl ends no line of its own behind a body.
-  return decoder.decode(stdout).replaceAll("\r", "").replace(/([^\n])$/, "$1\n");
+    .replaceAll("redis-cli", `redis-cli --no-raw -p ${server.port}`);
+  return new ShellProcess(`cd "$FOLDER" || exit\n${here}`, { FOLDER: folder });
+}
+
+/** Runs a line to its end, and returns its output. */
+async function shell(line: string, server: RunningServer, folder: string): Promise<string> {
+  const process = startShell(line, server, folder);
+  await process.exit;
+  return process.output;
+}
+
+/** Returns a pattern for documented output, in which `...` omits a part of a line. */
+function patternOf(output: string): RegExp {
+  return new RegExp(`^${output.trimEnd().split("...").map(RegExp.escape).join(".*")}\n*$`);
 }
 
 Deno.test({
@@ -31,11 +45,14 @@ Deno.test({
   fn: async () => {
     using clock = new ServerClock();
     // tutorial_test.ts runs the requests to the model proxy.
-    const found = blocks.flat().filter(({ command }) => /^curl (?!.*:7272)|\| nc /.test(command));
+    const found = blocks.filter((block) => !isWalkthrough(block)).flat().filter(({ command }) =>
+      /^curl (?!.*:7272)|\| nc /.test(command)
+    );
     assert.ok(found.length >= 12, `only ${found.length} examples were found`);
-    await using server = await startServer({ clock, workers: 2 });
+    using data = new DataDirectory();
+    await using server = await startServer({ clock, workers: 2, flags: data.flags("interval") });
     for (const { command, output } of found) {
-      assert.equal(await shell(command, server), output, command);
+      assert.match(await shell(command, server, data.path), patternOf(output));
     }
   },
 });
@@ -43,18 +60,21 @@ Deno.test({
 Deno.test({
   name: "the manual's redis-cli sessions have the documented output",
   ...needs("redis-cli"),
-  fn: async () => {
+  fn: async (t) => {
     using clock = new ServerClock();
     const sessions = blocks.map((block) =>
       // The shell's line above a session.
       block.filter(({ command }) => command !== "redis-cli")
-    ).filter((block) => /^[A-Z]+ /.test(block[0]?.command ?? ""));
+    ).filter((block) => /^[A-Z.]+ /.test(block[0]?.command ?? ""));
     assert.ok(sessions.length >= 3, `only ${sessions.length} sessions were found`);
     await using server = await startServer({ clock, workers: 2 });
     using client = await connect(server.port);
     for (const session of sessions) {
       await client.command("FLUSHALL");
-      assert.equal(await typed(session, server), session.map(({ output }) => output).join(""));
+      const expected = patternOf(session.map(({ output }) => output).join(""));
+      await t.step(session[0].command, async () => {
+        assert.match(await typed(session, server), expected);
+      });
     }
   },
 });
@@ -74,34 +94,64 @@ async function typed(session: readonly Example[], server: RunningServer): Promis
 
 Deno.test({
   name: "the manual's redis-cli shell commands have the documented output",
-  ...needs("redis-cli", "sh"),
-  fn: async () => {
-    const serve = "deno task serve";
-    const asking = blocks.filter((block) => /^redis-cli ./.test(block.at(-1)!.command));
-    assert.ok(asking.length >= 3, `only ${asking.length} blocks were found`);
-    for (const block of asking) {
-      const start = block.find(({ command }) => command.startsWith(serve));
-      const flags = [...(start?.command.slice(serve.length) ?? "").matchAll(/'([^']*)'|([^\s']+)/g)]
-        .map(([, quoted, bare]) => quoted ?? bare);
-      await using server = await startServer({ workers: 2, flags });
-      using client = await connect(server.port);
-      await client.pipeline([["MSET", "bert:a", "1", "bert:b", "2", "gpt:a", "3"], [
-        "GET",
-        "bert:a",
-      ]]);
-      for (const { command, output } of block.filter((line) => line !== start)) {
-        const expected = withoutNumbers(output),
-          line = command.replace("redis-cli", "redis-cli --no-raw");
-        const until = Date.now() + RIGHT_WITHIN_MS;
-        let shown = "";
-        do {
-          if (shown !== "") await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-          shown = withoutNumbers(await shell(line, server));
-        } while (shown !== expected && Date.now() < until);
-        assert.equal(shown, expected, command);
-      }
-    }
+  ...needs("redis-cli", "curl", "sh"),
+  fn: async (t) => {
+    const found = blocks.filter(isWalkthrough);
+    assert.ok(found.length >= 15, `only ${found.length} blocks were found`);
+    for (const block of found) await t.step(block[0].command, () => walkThrough(block));
   },
+});
+
+/** Runs a block on a new server, which has the flags of the block's first line if that starts one. */
+async function walkThrough(block: readonly Example[]): Promise<void> {
+  const [start, variable, value, words = ""] = SERVE.exec(block[0].command) ?? [];
+  const flags = [...words.matchAll(/'([^']*)'|([^\s']+)/g)].map(([, quoted, bare]) =>
+    quoted ?? bare
+  );
+  using clock = new ServerClock();
+  using folder = new DataDirectory();
+  await using server = await startServer({
+    clock,
+    workers: 2,
+    flags: ["--persistence", "on", "--data-dir", `${folder.path}/data`, ...flags],
+    env: variable === undefined ? {} : { [variable]: value },
+  });
+  await using terminals = new AsyncDisposableStack();
+  const listeners = new Map<ShellProcess, RegExp>();
+  for (const { command, output } of block.slice(start === undefined ? 0 : 1)) {
+    if (command.startsWith("sleep ")) {
+      clock.advance(1000 * Number(command.slice("sleep ".length)));
+    } else if (command.endsWith("# in one terminal")) {
+      const listener = terminals.use(startShell(`exec ${command}`, server, folder.path));
+      const confirmation = output.slice(0, output.indexOf("\n"));
+      await listener.untilPrinted(new RegExp(RegExp.escape(confirmation)));
+      // Some versions of redis-cli print a hint first.
+      listeners.set(listener, new RegExp(patternOf(output).source, "m"));
+    } else if (command.startsWith("redis-cli INFO")) {
+      // Its estimates are renewed once per second.
+      await until(command, () => {
+        clock.advance(1000);
+        return shell(command, server, folder.path);
+      }, (shown) => patternOf(withoutNumbers(output)).test(withoutNumbers(shown)));
+    } else {
+      assert.match(await shell(command, server, folder.path), patternOf(output));
+    }
+  }
+  // A listener may be waiting for a key to expire.
+  clock.advance(2000);
+  for (const [listener, expected] of listeners) await listener.untilPrinted(expected);
+}
+
+Deno.test("the manual's client-side cache prints the values in its comments", async () => {
+  const [, program] = /^```js\n([^]*?)^```$/m.exec(readPage("docs/messages.md"))!;
+  await using server = await startServer();
+  await using process = new ShellProcess('exec "$DENO" eval -q -c tests/deno.json "$PROGRAM"', {
+    PROGRAM: program.replace("6379", String(server.port)),
+  });
+  assert.equal(await process.exit, 0, process.output);
+  assert.deepEqual(process.output.trim().split("\n"), program.match(/(?<=\/\/ )v\d/g));
+  using client = await connect(server.port);
+  assert.match(String(plain(await client.command("INFO", "commandstats"))), /_get:calls=2,/);
 });
 
 /** Those of INFO depend on what else the server does. */
