@@ -8,7 +8,7 @@ import type { BypassReason } from "./table/proxy_rows.ts";
 type Texts = readonly [cause: string, remedy: string];
 
 const DIFFERED = "differed in # otherwise equal requests";
-const LIMITS = "send smaller requests; see the limits in docs/proxy.md";
+const LIMITS = "send smaller requests; see the limits in docs/proxy-reference.md";
 const CHECK_STORE = "check maxmemory and the server log; a cluster needs --cluster-forward yes";
 
 // deno-fmt-ignore

@@ -52,11 +52,23 @@ const PROMPT = /^(?:\$ |127\.0\.0\.1:6379(?:\(TX\))?> )/m;
 
 /** The examples in a page's code blocks, a list for each block that has any. */
 export function examples(path: string): Example[][] {
-  const blocks = [...readPage(path).matchAll(/^```\w*\n([^]*?)^```$/gm)].map(([, block]) => block);
+  return examplesIn(readPage(path));
+}
+
+/** The same for a part of a page. */
+export function examplesIn(text: string): Example[][] {
+  const blocks = [...text.matchAll(/^```\w*\n([^]*?)^```$/gm)].map(([, block]) => block);
   return blocks.filter((block) => PROMPT.test(block)).map((block) =>
     block.split(PROMPT).slice(1).map((part) => {
       const end = part.indexOf("\n");
       return { command: part.slice(0, end), output: part.slice(end + 1) };
     })
+  );
+}
+
+/** Returns a pattern for each line. `...` omits a part of a line, or by itself whole lines. */
+export function outputPattern(output: string): string[] {
+  return output.trimEnd().split("\n").map((line) =>
+    line === "..." ? "[^]*" : line.split("...").map(RegExp.escape).join(".*")
   );
 }

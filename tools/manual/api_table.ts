@@ -5,7 +5,7 @@ import { APIS } from "../../src/proxy/apis/api_table.ts";
 function howCached({ list, generation, isLive }: Api): string {
   if (list) return `[per input](#batches) in \`${list.inputs}\``;
   if (generation) return `whole, if \`${generation.temperature[0]}\` is 0`;
-  return isLive ? "only [for replay](#record-and-replay-for-tests)" : "whole";
+  return isLive ? "only [for replay](recordings.md#recording-in-the-cache)" : "whole";
 }
 
 export function apiTable(): string {

@@ -15,7 +15,7 @@ const OUTPUT_FIELDS: ReadonlySet<string> = new Set(
 );
 const OUTPUT_TYPE = /(?:tool_use|_call|_request|image|audio)$/;
 const REASONING_TYPE = /reasoning|thinking/;
-const FAILED_NATIVE_REASON =
+export const FAILED_NATIVE_REASON =
   /error|fail|abort|cancel|timeout|overload|malformed|unexpected|^other$/i;
 /** Stands for a long value. */
 const LONG = "...";

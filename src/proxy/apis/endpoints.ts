@@ -11,7 +11,7 @@ export interface Endpoint {
 }
 
 /** The ends of the inference routes that pass through, from OpenAI's API to KServe's. */
-const OTHER_INFERENCE = new RegExp(
+export const OTHER_INFERENCE = new RegExp(
   "/(?:chat|generate(?:_stream)?|embed(?:_all|_sparse)?|infer|invocations|predict|classify|score|" +
     "pooling|similarity|infill|completion|embedding|reranking|moderations|ocr|(?:de)?tokenize|" +
     "count_tokens|input_tokens|api/show|audio/(?:speech|transcriptions|translations)|" +
@@ -19,14 +19,14 @@ const OTHER_INFERENCE = new RegExp(
     ":(?:(?:generate|streamGenerate|embed)Content|batchEmbedContents|countTokens|predict)$",
 );
 /** Lists of models, versions and health checks. */
-const SERVER_STATE = new RegExp(
+export const SERVER_STATE = new RegExp(
   "/(?:models(?:/.*)?|api/(?:tags|ps|status)|version|info|props|ping|(?:health|live|ready)z?|" +
     "health/(?:liveness|liveliness|readiness))$",
 );
 /** TF Serving's choice of a model's version. A rule for the model's rows covers it. */
 const MODEL_VERSION = /\/(?:versions|labels)\/[^/:]+(?=:\w+$)/;
 /** Paths with such an ending that change state, or that a server may cut before their ending. */
-const DISGUISED = /\/(?:threads|conversations)\/|;|%(?:3[bf]|23|00)/i;
+export const DISGUISED = /\/(?:threads|conversations)\/|;|%(?:3[bf]|23|00)/i;
 /** A POST to this path of OpenAI's appends a message, although it ends like Anthropic's. */
 const THREAD_MESSAGES = /\/threads\/[^/]+\/messages$/;
 

@@ -47,7 +47,7 @@ export interface RequestKind {
  * Fields that make the server keep state or take actions, so that a second request is not a mere
  * repetition.
  */
-const STATEFUL_FIELDS: readonly string[] = [
+export const STATEFUL_FIELDS: readonly string[] = [
   "background",
   "container",
   "conversation",

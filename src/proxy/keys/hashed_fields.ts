@@ -9,6 +9,8 @@ export type EditedRequest =
   & Pick<RequestKind, "api" | "isListed" | "labels" | "edits">
   & Partial<Pick<RequestKind, "inputs">>;
 
+/** The fields that keys leave out by default. The manual lists them. */
+export const IGNORED_FIELDS = ["prompt_cache_key", "keep_alive", "tool_call_id"] as const;
 /** A duration in Go's syntax. It admits no fraction of a nanosecond, which would count as zero. */
 const DURATION = /^[+-]?(?:(?:\d{1,6}(?:\.\d{0,6})?|\.\d{1,6})(?:ms|s|m|h))+$/;
 /** Each field is compared with each edit. A request with more pairs is hashed as it is. */
@@ -27,7 +29,7 @@ export function editsOf(
   const { api, fields, inputs, isListed, labels } = request;
   if (fields === null) return [];
   const isBuiltIn = !isListed && api.list?.kind !== "rows";
-  const mayIgnore = (name: string) => isBuiltIn && !kept.includes(name);
+  const mayIgnore = (name: typeof IGNORED_FIELDS[number]) => isBuiltIn && !kept.includes(name);
   let paths = ignored.join(" ");
   if (labels) paths += ` ${api.list!.labels}`;
   if (fields.has("prompt_cache_key") && mayIgnore("prompt_cache_key")) paths += " prompt_cache_key";

@@ -1,7 +1,7 @@
 // The tutorial, and the first requests of the README and the proxy's guide, run as printed. Only the
 // ports, the data directory and the npx prefix are replaced.
 import assert from "node:assert/strict";
-import { type Example, examples, readPage } from "../../support/manual.ts";
+import { type Example, examples, outputPattern, readPage } from "../../support/manual.ts";
 import { needs, needsAll, needsPlatform, needsUnix, pythonWith } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { freePort } from "../../support/servers/free_port.ts";
@@ -50,13 +50,6 @@ class Terminals implements AsyncDisposable {
     await Promise.all(this.tasks.map((task) => task[Symbol.asyncDispose]()));
     Deno.removeSync(this.data, { recursive: true });
   }
-}
-
-/** Returns a pattern for each line. `...` omits a part of a line, or by itself whole lines. */
-function outputPattern(output: string): string[] {
-  return output.trimEnd().split("\n").map((line) =>
-    line === "..." ? "[^]*" : line.split("...").map(RegExp.escape).join(".*")
-  );
 }
 
 function codeBlock(page: string, language: string): string {

@@ -99,6 +99,12 @@ Deno.test("every link and image in the manual points to an existing file and hea
   }
 });
 
+Deno.test("the pages on the proxy do not send users to the source", () => {
+  for (const name of ["proxy", "proxy-reference", "troubleshooting"]) {
+    assert.doesNotMatch(readPage(`docs/${name}.md`), /\]\(\.\.\/src\//, name);
+  }
+});
+
 Deno.test("the README's table links to every page", () => {
   const linked = new Set(localTargets(readPage("README.md")));
   for (const page of PAGES.slice(1)) assert.ok(linked.has(page), page);
