@@ -12,7 +12,8 @@ import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const SERVE = /^(?:(\w+)=(\S+) )?deno task serve(.*)/;
 
-const blocks = PAGES.flatMap(examples);
+// The proxy's guide needs model servers, and has its own test.
+const blocks = PAGES.filter((page) => page !== "docs/proxy.md").flatMap(examples);
 
 /** Whether the block runs redis-cli from a shell. Such a block gets its own server. */
 function isWalkthrough(block: readonly Example[]): boolean {
