@@ -8,18 +8,21 @@ import type { Header } from "../proxy_headers.ts";
 const CREDENTIAL_NAME = new RegExp(
   "(?:(?:api|access|secret|subscription|auth|private|embedding)key|accesskeyid|connectionstring|" +
     "(?:api|access|auth|authorization|bearer|refresh|session|security|hf|azuread)token|" +
-    "(?:api|app|client|webhook)secret|authorization|authentication|credentials?|extraheaders)$",
+    "(?:api|app|client|webhook)secret|^authorization|^(?:vertex)?credentials|extraheaders)$",
 );
 /** The further names of credentials in a query, and in the description of a connection. */
 const LOGIN_NAME = new RegExp(
   "^(?:key|sig|auth|authconfig|jwt|headers)$|(?:secrets?|password|signature|assertion)$|" +
+    "(?:authorization|authentication|credentials?)$|" +
     "(?<!page|pagination|next|continuation|sync|cursor)token$",
 );
 /** The fields that describe connections to other services. */
 const CONNECTION_FIELD = /^(?:tools|mcpservers|datasources|connectors|auth)$/;
-/** The fields that hold a model's input or a schema, in which any name may occur. */
-const DATA_FIELD =
-  /^(?:messages|inputs?|contents|prompt|documents|instances|dataframe\w+|properties|\w*schema)$/;
+/** The fields that hold a model's input, a filter or a schema, in which any name may occur. */
+const DATA_FIELD = new RegExp(
+  "^(?:messages|inputs?|contents|prompt|documents|instances|rows|records|features|dataframe.+|" +
+    "filters?|function|inputexamples|properties|.*(?:schema|defs|definitions))$",
+);
 /** The key of an Azure function. A short `code` is more likely that of a country or a product. */
 const FUNCTION_KEY = /^code=.{32}/;
 const SECRET_HEADER = /auth|key|token|secret|pass|cookie|credential/;
@@ -31,7 +34,7 @@ const SECRET_FORMAT = new RegExp(
   [
     /(?:(?<![\w+/-])|\\n)(?:sk-|xai-|xox[abp]-|(?:gsk|hf|ek|gh[opsu]|github_pat)_)[\w-]{20}/,
     /(?<![\w+/-])(?:AIza[\w-]{35}|A[KS]IA[A-Z\d]{16})(?![\w+/=-])/,
-    /eyJ[\w-]{10,256}\.eyJ|Bearer [\w.~+/-]{20}|PRIVATE KEY-----|[?&](?:sig|X-\w+-Signature)=/,
+    /\w\.eyJ[\w-]{10}|Bearer [\w.~+/-]{20}|PRIVATE KEY-----|[?&](?:sig|X-\w+-Signature)=/,
     /(?:api_?[kK]ey|(?:access|refresh|authorization)_?[tT]oken|secret)\\+": ?\\+"[\w.~+/-]{12}/,
   ].map(({ source }) => source).join("|"),
 );

@@ -85,7 +85,8 @@ export class Recorder {
     const matched = this.#matcher.match({ ...received, url }, body), { key } = matched;
     const inSequence = isSequenced(request);
     report.model = matched.kind.model;
-    if (!folder.hasFirst(key) || inSequence && folder.filesOf(key)[0].isUsed) await folder.scanned;
+    const index = inSequence ? folder.filesOf(key).findIndex(({ isUsed }) => !isUsed) : 0;
+    if (!folder.isCertain(key, index)) await folder.scanned;
     for (;;) {
       if (this.#calls.has(key)) await this.#calls.get(key)!.get(0)?.endIfHung();
       const files = folder.filesOf(key), last = this.#isReplay ? files.at(-1) : undefined;

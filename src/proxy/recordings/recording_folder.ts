@@ -55,11 +55,11 @@ export class RecordingFolder {
     return this.#byKey.get(key) ?? [];
   }
 
-  /** Whether a request's first answer is known without waiting for `scanned`. */
-  hasFirst(key: string): boolean {
-    const file = this.filesOf(key).at(0);
+  /** Whether the names already tell a request's file at this index, so that the scan cannot matter. */
+  isCertain(key: string, index: number): boolean {
+    const file = this.filesOf(key)[index];
     if (file !== undefined) this.#scan(file);
-    return file?.key === key && file.sequence <= 1;
+    return file?.key === key && file.sequence <= index + 1;
   }
 
   /** Returns a file's size. If it has been deleted, forgets the file and returns null. */
@@ -122,7 +122,7 @@ export class RecordingFolder {
   }
 
   #index(): void {
-    // A file that `hasFirst()` has found by its name must remain the first.
+    // A file that `isCertain()` has found by its name must keep its rank.
     const rank = ({ name, key, sequence }: RecordingFile) =>
       2 * Math.max(1, sequence) + Number(NAME.exec(name)?.[1] !== key);
     this.#byKey = Map.groupBy(this.files, ({ key }) => key);
@@ -158,7 +158,7 @@ export class RecordingFolder {
   }
 
   #match({ request }: Recording): MatchedRequest {
-    return this.#matcher.match(request, Buffer.from(request.text));
+    return this.#matcher.match(request, request.text);
   }
 }
 

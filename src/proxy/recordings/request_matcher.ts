@@ -57,13 +57,14 @@ export class RequestMatcher {
     this.#hashedHeaders = new HashedHeaders(proxyIgnoredHeaders.join(" "), proxyKeptNames);
   }
 
-  /** Takes a client's request or a written one. Its `url` is the path and the query. */
-  match(request: UpstreamRequest, body: Uint8Array): MatchedRequest {
+  /** Takes a client's request with its bytes, or a written one with its text. `url` has no origin. */
+  match(request: UpstreamRequest, body: Uint8Array | string): MatchedRequest {
     const credentials = new Credentials(request.headers, this.#flags.proxyIgnoredFields);
     const { method } = request, url = credentials.stripUrl(request.url);
     const headers = this.#allowed(this.#hashedHeaders.of(request.headers), REQUEST_HEADERS)
       .map(([name, value]): Header => [name, value.replace(BOUNDARY, "")]);
-    let text = requestText(body, headerValue(request.headers, "content-type") ?? "", credentials);
+    const type = headerValue(request.headers, "content-type") ?? "";
+    let text = typeof body === "string" ? body : requestText(body, type, credentials);
     let { kind, edits } = this.#classify(request, text);
     const removals = edits.filter(({ number }) => number === undefined);
     if (removals.length > 0) {

@@ -1,4 +1,4 @@
-// Converts a request's body to the text in its recording. Converting that text again changes nothing.
+// Converts a request's body to the text in its recording.
 //
 // JSON loses its spacing and its credentials, and a multipart form becomes a JSON object. Binary
 // data becomes its digest, because a request is only compared and never sent again.

@@ -33,7 +33,7 @@ function match(body: unknown, url = CHAT, headers: Record<string, string> = {}):
     ? body
     : Buffer.from(typeof body === "string" ? body : JSON.stringify(body));
   const matched = matcher.match({ method: "POST", url, headers: Object.entries(headers) }, bytes);
-  const again = matcher.match(matched.written, Buffer.from(matched.written.text));
+  const again = matcher.match(matched.written, matched.written.text);
   assert.deepEqual(again.compared, matched.compared);
   return matched;
 }
@@ -88,7 +88,7 @@ Deno.test("any body survives its file, and can be compared with any other", () =
       assert.notEqual(nearest(compared, [{ sketch: sketchOf(given.request) }]), null);
       assert.match(firstDifference(compared, given.request), /^at \$|^in the header content-type$/);
     }),
-    { numRuns: 300 },
+    { numRuns: 500 },
   );
 });
 
@@ -151,6 +151,8 @@ Deno.test("every other difference counts, and is named", () => {
       (v) => match({ tools: [{ properties: { password: +v } }] }),
       "at $.tools[0].properties.password",
     ],
+    [(v) => match({ tools: [{ filters: { key: +v } }] }), "at $.tools[0].filters.key"],
+    [(v) => match({ prior_authorization: +v }), "at $.prior_authorization"],
     [(v) => match({ token: +v }), "at $.token"],
     [
       (v) => match(v === "1" ? '{"input":[1 2]}' : '{"input":[12]}'),
