@@ -30,12 +30,15 @@ export function readyLine(config: Config): string {
 }
 
 /** Returns a line per upstream with its `base_url`, because a doubled `/v1` is an easy mistake. */
-export function proxyLines({ hosts, proxyPort, proxyRoutes, isProxyTls }: Config): string[] {
+export function proxyLines(
+  { hosts, proxyPort, proxyRoutes, isProxyTls, recordings }: Config,
+): string[] {
   if (proxyPort === null) return [];
   const origin = `${isProxyTls ? "https" : "http"}://${hostAndPort(linkHost(hosts), proxyPort)}`;
   return proxyRoutes.map(({ prefix, url }) => {
     const version = /\/v\d\w*(?:\/|$)/.test(new URL(url).pathname) ? "" : "/v1";
-    return `proxy: base_url ${origin}${prefix}${version} leads to ${url}${version}`;
+    const target = recordings?.mode === "replay" ? "the recordings" : url + version;
+    return `proxy: base_url ${origin}${prefix}${version} leads to ${target}`;
   });
 }
 

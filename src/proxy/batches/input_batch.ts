@@ -97,15 +97,11 @@ export class InputBatch {
     const count = outputs.ordered.length;
     const saved = exit === null ? Math.max(0, count - this.#sentCount) : 0;
     if (isCollapsed) statistics.answered(report, "collapsed", "", count);
-    else if (this.#forward === "fwd=partial") {
-      statistics.answered(report, "partial", this.#reason ?? "new", count, saved);
-    } else {statistics.answered(
-        report,
-        "miss",
-        this.#reason ?? explain(this.#request),
-        count,
-        saved,
-      );}
+    else {
+      const isPartial = this.#forward === "fwd=partial";
+      const reason = this.#reason ?? (isPartial ? "new" : explain(this.#request));
+      statistics.answered(report, isPartial ? "partial" : "miss", reason, count, saved);
+    }
     const status = this.#forward + (isCollapsed ? "; collapsed" : this.#storing);
     if (exit === null) return this.#assemble(status);
     return { ...exit, headers: withCacheStatus(exit.headers, status) };

@@ -84,6 +84,7 @@ export class Recorder {
     const url = report.path + (/\?.*/.exec(received.url)?.[0] ?? "");
     const matched = this.#matcher.match({ ...received, url }, body), { key } = matched;
     const inSequence = isSequenced(request);
+    const inputCount = matched.kind.inputs?.length ?? 1;
     report.model = matched.kind.model;
     const index = inSequence ? folder.filesOf(key).findIndex(({ isUsed }) => !isUsed) : 0;
     if (!folder.isCertain(key, index)) await folder.scanned;
@@ -93,7 +94,7 @@ export class Recorder {
       const file = inSequence ? files.find(({ isUsed }) => !isUsed) ?? last : files.at(0);
       if (file !== undefined) {
         const sizeBytes = folder.sizeBytes(file);
-        if (sizeBytes !== null) return await this.#replay(request, file, sizeBytes);
+        if (sizeBytes !== null) return await this.#replay(request, file, sizeBytes, inputCount);
         await folder.scanned;
         continue;
       }
@@ -106,7 +107,7 @@ export class Recorder {
         answer.body.close();
         continue;
       }
-      this.#parts.statistics.answered(report, running ? "collapsed" : "miss");
+      this.#parts.statistics.answered(report, running ? "collapsed" : "miss", "", inputCount);
       return this.#forClient(request, answer, running ? "fwd=miss; collapsed" : "fwd=miss");
     }
   }
@@ -144,6 +145,7 @@ export class Recorder {
     request: ClientRequest,
     file: RecordingFile,
     sizeBytes: number,
+    inputCount: number,
   ): Promise<ProxyAnswer> {
     const { budget, statistics } = this.#parts, { charge, report, target } = request;
     const wasUsed = file.isUsed, reservedBytes = Math.min(sizeBytes, budget.bytesMax);
@@ -157,7 +159,7 @@ export class Recorder {
     const { status, headers, body } = this.#folder.read(file).response;
     budget.onFreed(sizeBytes);
     this.#summary.replayedCount++;
-    statistics.answered(report, "hit");
+    statistics.answered(report, "hit", "", inputCount);
     const all = withCacheStatus(headers, "hit", encodeURIComponent(file.name));
     return target.method === "HEAD"
       ? { status, headers: all, body: sourceOf([]) }

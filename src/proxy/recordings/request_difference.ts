@@ -28,7 +28,9 @@ export function sketchOf({ method, url, headers, text }: RecordedRequest): Sketc
     const ends = `${value.subarray(0, END_BYTES)} ${
       value.subarray(END_BYTES).subarray(-END_BYTES)
     }`;
-    for (const word of ends.match(/\w+|[^ -~]{1,2}/g) ?? []) checksums.add(crc32(word, seed));
+    for (const word of ends.match(/[a-z]+|\d+|[^ -~]{1,2}/gi) ?? []) {
+      checksums.add(crc32(word, seed));
+    }
   };
   for (const part of [...url.split(/[/?&]/, 32), ...headers]) checksums.add(crc32(`${part}`));
   add(Buffer.from(text), "$", 2);

@@ -226,7 +226,7 @@ Deno.test("nearest() finds a changed request among many with the same long syste
     { length: 50 },
     (_, i) => ({ sketch: sketchOf(ask(rules, `Is ${i} odd?`)) }),
   );
-  for (const request of [ask(rules, "Is 17 even?"), ask("Be brief.", "Is 17 odd?")]) {
+  for (const request of [ask(rules, "Is no17 even?"), ask("Be brief.", "Is 17 odd?")]) {
     assert.equal(nearest(request, items), items[17]);
   }
 });
