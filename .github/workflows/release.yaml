@@ -54,13 +54,15 @@ jobs:
           name: image
       - run: |
           docker load --input image.tar
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
-          name="ghcr.io/${GITHUB_REPOSITORY,,}"
+          : "${REGISTRY:?set the repository variable IMAGE_REGISTRY}"
+          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
+          name="$REGISTRY/${GITHUB_REPOSITORY,,}"
           docker tag mayfly "$name:${GITHUB_REF_NAME#v}"
           # A prerelease such as v1.0.0-rc.1 does not become `latest`.
           if [[ "$GITHUB_REF_NAME" != *-* ]]; then docker tag mayfly "$name:latest"; fi
           docker push --all-tags "$name"
         env:
+          REGISTRY: ${{ vars.IMAGE_REGISTRY }}
           GH_TOKEN: ${{ github.token }}
 
   release:

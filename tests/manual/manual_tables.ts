@@ -4,7 +4,7 @@ import { apiTable } from "../../tools/manual/api_table.ts";
 import { commandTables } from "../../tools/manual/command_tables.ts";
 import { flagTables } from "../../tools/manual/flag_table.ts";
 import { metricTable } from "../../tools/manual/metric_table.ts";
-import { PROXY_LISTS } from "../../tools/manual/proxy_lists.ts";
+import { PROXY_LISTS, RECORDING_LISTS } from "../../tools/manual/proxy_lists.ts";
 import { differenceTable, unsupportedTable } from "./difference_tables.ts";
 
 /** By page the tables in it; one called `flags` is between `<!-- flags:begin -->` and `<!-- flags:end -->`. */
@@ -17,6 +17,7 @@ const TABLES: Readonly<Record<string, Readonly<Record<string, () => string>>>> =
   "docs/configuration.md": { flags: flagTables },
   "docs/metrics.md": { metrics: metricTable },
   "docs/proxy-reference.md": { apis: apiTable, ...PROXY_LISTS },
+  "docs/recordings.md": RECORDING_LISTS,
 };
 export const GENERATED_PAGES = Object.keys(TABLES);
 
