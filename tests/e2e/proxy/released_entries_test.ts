@@ -2,15 +2,19 @@
 // The entries that earlier releases of the model proxy stored still hit.
 import assert from "node:assert/strict";
 import { embeddingAnswer } from "../../support/proxy/model_answers.ts";
-import { EMBEDDINGS, ProxyClient } from "../../support/proxy/proxy_client.ts";
+import { CHAT, EMBEDDINGS, ProxyClient } from "../../support/proxy/proxy_client.ts";
 import {
   RECORDED_HEADERS,
   RECORDED_REQUESTS,
   SECOND_FLAGS,
   SECOND_REQUESTS,
+  THIRD_FLAGS,
+  THIRD_RUN_MS,
 } from "../../support/proxy/recorded_requests.ts";
 import { startOnFixture } from "../../support/proxy/released_entries.ts";
+import { outcomeOf, versionedRequest } from "../../support/proxy/versioned_model.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const HEADERS = { ...RECORDED_HEADERS, "cache-control": "only-if-cached" };
 
@@ -29,13 +33,35 @@ Deno.test("the entries of 1533e30 still hit", async () => {
   }
 });
 
-Deno.test("the entries of 1d10fb2 still hit, with the same bytes", async () => {
+for (const [commit, flags] of [["1d10fb2", SECOND_FLAGS], ["76a9a8f", THIRD_FLAGS]] as const) {
+  Deno.test(`the entries of ${commit} still hit, with the same bytes`, async () => {
+    using data = new DataDirectory();
+    using clock = new ServerClock();
+    await using server = await startOnFixture(commit, data, flags, { clock });
+    const proxy = await ProxyClient.of(server);
+    const answers: string[] = JSON.parse(Deno.readTextFileSync(`${data.path}/answers.json`));
+    for (const [i, [path, body]] of SECOND_REQUESTS.entries()) {
+      const { cache, text } = await proxy.post(path, body, HEADERS);
+      assert.deepEqual([cache, text], ["hit", answers[i]], `${path} ${JSON.stringify(body)}`);
+    }
+  });
+}
+
+Deno.test("the model versions and checks of 76a9a8f still apply", async () => {
   using data = new DataDirectory();
-  await using server = await startOnFixture("1d10fb2", data, SECOND_FLAGS);
+  using clock = new ServerClock();
+  clock.advance(THIRD_RUN_MS);
+  await using server = await startOnFixture("76a9a8f", data, THIRD_FLAGS, { clock });
   const proxy = await ProxyClient.of(server);
-  const answers: string[] = JSON.parse(Deno.readTextFileSync(`${data.path}/answers.json`));
-  for (const [i, [path, body]] of SECOND_REQUESTS.entries()) {
-    const { cache, text } = await proxy.post(path, body, HEADERS);
-    assert.deepEqual([cache, text], ["hit", answers[i]], `${path} ${JSON.stringify(body)}`);
+  const ask = async (path: string, input: string): Promise<string> => {
+    const { cache, text } = await proxy.post(path, versionedRequest(input), HEADERS);
+    return outcomeOf(cache, text);
+  };
+  for (const prefix of ["/declared", "/ollama", "/named"]) {
+    assert.equal(await ask(prefix + CHAT, "a"), "hit 2", prefix);
+    assert.equal(await ask(prefix + CHAT, "b"), "error", prefix);
   }
+  assert.equal(await ask("/ollama/api/embed", "c"), "hit 2");
+  assert.equal(await proxy.command("MODELVERSION", "1", "/declared"), "+OK");
+  assert.equal(await ask(`/declared${CHAT}`, "b"), "hit 1");
 });

@@ -58,3 +58,24 @@ export const SECOND_REQUESTS: typeof RECORDED_REQUESTS = [
   ["/v1/models/m:predict", { instances: [[1, 2], [3, 4]] }],
   ["/tokenize", { prompt: "a", keep_alive: 1 }],
 ];
+
+/** The further flags of the server of 76a9a8f (0.4.0) that wrote tests/fixtures/proxy-76a9a8f. */
+export const THIRD_FLAGS = [
+  ...SECOND_FLAGS,
+  ...["declared", "ollama", "named"].flatMap((name) => [
+    "--proxy",
+    `/${name}=http://127.0.0.1:18000/${name}`,
+  ]),
+  ...["--proxy-revalidate", "1d"],
+];
+
+/** A row that 0.4.0 stored without its label. */
+export const LABELLED_FRAME = { dataframe_split: { index: [771950], data: [[52]] } };
+
+/**
+ * That server ran on a `ServerClock`, and stopped after this time. It first stored SECOND_REQUESTS
+ * and LABELLED_FRAME. Then each prefix's `VersionedModel` answered the inputs `a` and `b` with
+ * weights 1, and `a` with weights 2. Version 1 and then 2 was declared for `/declared`. Two days
+ * later the vector of `a` at `/ollama` passed a check, which vouches for that of `c`.
+ */
+export const THIRD_RUN_MS = 2 * 86_400_000 + 60_000;
