@@ -276,7 +276,8 @@ hasCallIds: true,
 /** Returns the API that a value of `--proxy-cache-rows` declares. */
 export function rowsApi({ path, inputs, outputs }: RowRule): Api {
   // pandas puts a label for each row beside the rows.
-  const labels = inputs.includes(".") ? inputs.replace(/[^.]+$/, "index") : undefined;
+  const isFrame = inputs.includes(".") || inputs === "data";
+  const labels = isFrame ? inputs.replace(/[^.]+$/, "index") : undefined;
   const list = { inputs, kind: "rows", labels, outputs } as const;
   return { name: `rows ${inputs}=${outputs}`, paths: [path], list, usage: USAGE };
 }

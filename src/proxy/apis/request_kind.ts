@@ -80,7 +80,7 @@ export function classify(
   const list = api.list && spanAt(request, api.list.inputs), hasOptedIn = optsIn(model);
   const inputs = list ? inputsOf(request.body, list, api.list!.kind) : null;
   const index = api.list?.labels ? spanAt(request, api.list.labels) : undefined;
-  const labels = inputs && isFilled(request.body, index)
+  const labels = inputs && isFilled(request.body, index) && typeOf(request.body, index!) === "array"
     ? labelsOf(request.body, index!, inputs)
     : undefined;
   const bypass = api.list && (inputs === null || labels === null)

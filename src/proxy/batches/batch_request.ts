@@ -1,5 +1,6 @@
 // Takes the list of a request's inputs apart, and builds a request for some of them.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { asciiText } from "../../runtime/byte_text.ts";
 import type { InputList } from "../apis/api.ts";
 import type { Bytes } from "../body_source.ts";
 import { elementsOf, type Span, typeOf } from "../json_spans.ts";
@@ -10,7 +11,6 @@ export interface Input extends Span {
   label?: Span;
 }
 
-const ROW_NUMBER_DIGITS_MAX = 9;
 const encoder = new TextEncoder();
 const [OPEN, COMMA, CLOSE] = ["[", ",", "]"].map((text) => encoder.encode(text));
 /** The bytes of an array of token IDs: digits, commas and white space. */
@@ -30,18 +30,19 @@ export function inputsOf(body: Uint8Array, list: Span, kind: InputList["kind"]):
 
 /**
  * Returns the elements of a data frame's index, or null unless there is one for each input. A model
- * may read a label that is no row number, such as a date, so those are attached to their inputs.
+ * may read a label, such as a customer's number, so each is attached to its input. The exception is
+ * pandas' default index, 0 to n − 1, which a frame without an index also gets.
  */
 export function labelsOf(body: Uint8Array, index: Span, inputs: readonly Input[]): Span[] | null {
   const labels = elementsOf(body, index, inputs.length);
   if (labels?.length !== inputs.length) return null;
-  labels.forEach((label, i) => {
-    const { start, end } = label;
-    if (end - start > ROW_NUMBER_DIGITS_MAX || !hasOnlyIntegers(body, start, end)) {
-      inputs[i].label = label;
-    }
-  });
+  if (labels.every((label, i) => isText(body, label, `${i}`))) return labels;
+  for (const [i, label] of labels.entries()) inputs[i].label = label;
   return labels;
+}
+
+function isText(body: Uint8Array, { start, end }: Span, text: string): boolean {
+  return end - start === text.length && asciiText(body, start, end) === text;
 }
 
 function hasOnlyIntegers(body: Uint8Array, start: number, end: number): boolean {

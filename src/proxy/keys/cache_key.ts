@@ -68,7 +68,8 @@ export class CacheKeys {
    * everything in the request except the `list`, and the name of the answer's `outputs`.
    */
   ofInputs(request: KeyedRequest, list: Span, outputs: string): (input: Span) => string {
-    return inputKeys(request, this.#hash(`one of ${outputs}`, request, this.#edits(request), list));
+    const kind = `${isFrame(request) ? "row" : "one"} of ${outputs}`;
+    return inputKeys(request, this.#hash(kind, request, this.#edits(request), list));
   }
 
   /** Returns the keys under which earlier releases stored the answer, newest first. */
@@ -91,9 +92,9 @@ export class CacheKeys {
         ...this.formerOfInputs(plain, list),
       ];
     }
-    if (request.version?.salt) return [];
-    const { api, labels } = request, hashes: string[] = [];
-    if (this.#edits(request).length > 0 && !labels) {
+    if (request.version?.salt || isFrame(request)) return [];
+    const { api } = request, hashes: string[] = [];
+    if (this.#edits(request).length > 0) {
       hashes.push(this.#hash(`one of ${api.list!.outputs}`, request, [], list));
     }
     if (api.hasFirstKeys) hashes.push(this.#firstHash(`input at ${list.start}`, request, list));
@@ -142,6 +143,14 @@ export class CacheKeys {
 }
 
 export const prefixOf: (model: string) => string = memoized(modelPrefix);
+
+/**
+ * Whether the request's rows may have labels. Their former keys are never read, because 0.4.0 stored
+ * rows with numeric labels under the keys of rows without one.
+ */
+function isFrame({ api, labels }: KeyedRequest): boolean {
+  return Boolean(labels) || api.list?.labels?.includes(".") === true;
+}
 
 /** A named version's first answers were stored before it became part of the keys. */
 function withoutNamedSalt(request: KeyedRequest): KeyedRequest | null {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { embeddingAnswer } from "../../support/proxy/model_answers.ts";
 import { CHAT, EMBEDDINGS, ProxyClient } from "../../support/proxy/proxy_client.ts";
 import {
+  LABELLED_FRAME,
   RECORDED_HEADERS,
   RECORDED_REQUESTS,
   SECOND_FLAGS,
@@ -34,7 +35,7 @@ Deno.test("the entries of 1533e30 still hit", async () => {
 });
 
 for (const [commit, flags] of [["1d10fb2", SECOND_FLAGS], ["76a9a8f", THIRD_FLAGS]] as const) {
-  Deno.test(`the entries of ${commit} still hit, with the same bytes`, async () => {
+  Deno.test(`the entries of ${commit} still hit with the same bytes, except frames`, async () => {
     using data = new DataDirectory();
     using clock = new ServerClock();
     await using server = await startOnFixture(commit, data, flags, { clock });
@@ -42,10 +43,21 @@ for (const [commit, flags] of [["1d10fb2", SECOND_FLAGS], ["76a9a8f", THIRD_FLAG
     const answers: string[] = JSON.parse(Deno.readTextFileSync(`${data.path}/answers.json`));
     for (const [i, [path, body]] of SECOND_REQUESTS.entries()) {
       const { cache, text } = await proxy.post(path, body, HEADERS);
-      assert.deepEqual([cache, text], ["hit", answers[i]], `${path} ${JSON.stringify(body)}`);
+      if ("dataframe_split" in body) assert.equal(cache, "detail=not-cached");
+      else assert.deepEqual([cache, text], ["hit", answers[i]], `${path} ${JSON.stringify(body)}`);
     }
   });
 }
+
+Deno.test("a row that 76a9a8f stored without its label answers no request", async () => {
+  using data = new DataDirectory();
+  await using server = await startOnFixture("76a9a8f", data, THIRD_FLAGS);
+  const proxy = await ProxyClient.of(server);
+  for (const index of [undefined, [0], [905117], LABELLED_FRAME.dataframe_split.index]) {
+    const frame = { dataframe_split: { ...LABELLED_FRAME.dataframe_split, index } };
+    assert.equal((await proxy.post("/invocations", frame, HEADERS)).status, 504, `${index}`);
+  }
+});
 
 Deno.test("the model versions and checks of 76a9a8f still apply", async () => {
   using data = new DataDirectory();

@@ -11,7 +11,7 @@ import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
 const CHAT = "/v1/chat/completions";
 const find = endpointFinder(
   ["/own"],
-  cacheRows.parse("/rows frame.data|rows=out /models/*:predict rows=out")!,
+  cacheRows.parse("/rows frame.data|data|rows=out /models/*:predict rows=out")!,
 );
 
 interface Options {
@@ -126,17 +126,26 @@ Deno.test("a kept name is part of every version of a key", () => {
   assert.ok(!shares(CHAT, turns(["a"], []), turns(["b"], []), { kept: ["tool_call_id"] }));
 });
 
-Deno.test("a frame's index is cut with its rows, and only row numbers leave the key", () => {
-  const index = [7, 8, 9], data = [[1], [2], [3]];
-  for (const frame of [{ index, data }, { data, index }]) {
-    assert.ok(shares("/rows", { frame }, { frame: { data } }));
-    const sent = parseJson(partialBody(keyed("/rows", { frame }).request, [0, 2]));
-    assert.deepEqual(sent, { frame: { index: [7, 9], data: [[1], [3]] } });
+Deno.test("a frame's index is cut with its rows, and only 0 to n - 1 leaves the key", () => {
+  const data = [[1], [2], [3]];
+  for (const index of [[7, 8, 9], [0, 1, 2]]) {
+    for (const frame of [{ index, data }, { data, index }]) {
+      assert.equal(shares("/rows", { frame }, { frame: { data } }), index[0] === 0);
+      const sent = parseJson(partialBody(keyed("/rows", { frame }).request, [0, 2]));
+      assert.deepEqual(sent, { frame: { index: [index[0], index[2]], data: [[1], [3]] } });
+    }
   }
-  const labelled = (...index: unknown[]) => ({ frame: { index, data: index.map(() => [1]) } });
-  assert.ok(shares("/rows", labelled("2026-01-01"), labelled("2026-01-01", "2026-01-02")));
-  assert.ok(!shares("/rows", labelled("2026-01-01"), labelled("2026-01-02")));
-  assert.ok(!shares("/rows", labelled(1.7e12), labelled(1.8e12)));
+  for (const wrap of [(frame: object) => ({ frame }), (frame: object) => frame]) {
+    const labelled = (...index: unknown[]) => wrap({ index, data: index.map(() => [1]) });
+    for (const [one, other] of [["2026-01-01", "2026-01-02"], [1.7e12, 1.8e12], [480213, 7]]) {
+      assert.ok(shares("/rows", labelled(one), labelled(one, other)));
+      assert.ok(!shares("/rows", labelled(one), labelled(other)));
+    }
+    for (const index of [[0, 2], [0, 0], [1, 0], ["0", "1"]]) {
+      assert.ok(!shares("/rows", labelled(0, 1), labelled(...index)), `${index}`);
+    }
+  }
+  assert.equal(keyed("/rows", { index: "products", data }).request.bypass, null);
 });
 
 Deno.test("a rule for a model's rows covers its versions, which share no entry", () => {
