@@ -1,10 +1,12 @@
-// Replicates what a primary's clients change outside the keyspace: ACL users and loaded scripts.
+// Replicates what a primary's clients change outside the keyspace: ACL users, loaded scripts and the
+// proxy's model versions.
 //
-// Workers change their own node's users and scripts. The primary compares its users and scripts
-// with the versions that it has logged, and appends the difference. Snapshots do not contain the
-// catalog; all of it is logged again after each snapshot's position instead.
+// Workers change these on their own node. The primary compares them with what it has logged, and
+// appends the difference. Snapshots do not contain the catalog; all of it is logged again after each
+// snapshot's position instead.
 //
 //   record   index of the piece, number of pieces, piece of the update's JSON in Base64
+import type { SharedVersions } from "../process/shared_versions.ts";
 import type { Store } from "../store/store.ts";
 import type { ControlRecord } from "./batch_sender.ts";
 import type { CatalogUpdate } from "./migration/definitions.ts";
@@ -20,9 +22,12 @@ export interface UserText {
 export interface CatalogOptions {
   readonly store: Store;
   readonly users: UserText;
+  readonly versions: SharedVersions;
   readonly recordBytesMax: number;
   /** Notifies the workers that users have changed, so that they update their connections. */
   onUsersChanged(): void;
+  /** Reports a model's new version. */
+  onVersionChanged(line: string): void;
 }
 
 export class Catalog {
@@ -33,6 +38,8 @@ export class Catalog {
   readonly #overrides = new Map<string, string | null>();
   /** The SHA-1 of each replicated script. */
   readonly #scripts = new Set<string>();
+  /** When each model version that this node has logged was saved, by its ID. */
+  #loggedVersions = new Map<string, number>();
   #pieces: string[] = [];
 
   constructor(options: CatalogOptions) {
@@ -48,7 +55,16 @@ export class Catalog {
   /** The whole catalog, as an update. */
   get contents(): CatalogUpdate {
     const scripts = [...this.#scripts].map((sha1) => [sha1, this.#scriptText(sha1)] as const);
-    return { users: [...this.#overrides], scripts: scripts.filter(([, text]) => text !== null) };
+    return {
+      users: [...this.#overrides],
+      scripts: scripts.filter(([, text]) => text !== null),
+      versions: [...this.#options.versions.byId.values()],
+    };
+  }
+
+  /** Makes the next changes include all model versions, which a primary of 0.4.0 drops from the log. */
+  logVersionsAgain(): void {
+    this.#loggedVersions.clear();
   }
 
   /** Returns the records for what has changed on this node since the last call. */
@@ -61,12 +77,16 @@ export class Catalog {
     const scripts = [...loaded.symmetricDifference(this.#scripts)]
       .map((sha1) => [sha1, loaded.has(sha1) ? this.#scriptText(sha1) : null] as const);
     this.#remember({ users, scripts });
-    return this.encode({ users, scripts });
+    const all = [...this.#options.versions.byId.values()];
+    const versions = all.filter(({ id, savedAtMs }) => this.#loggedVersions.get(id) !== savedAtMs);
+    this.#loggedVersions = new Map(all.map(({ id, savedAtMs }) => [id, savedAtMs]));
+    return this.encode({ users, scripts, versions });
   }
 
   /** Splits an update into control records. An empty update needs none. */
   encode(update: CatalogUpdate): ControlRecord[] {
-    if (update.users.length === 0 && update.scripts.length === 0) return [];
+    const { users, scripts, versions = [] } = update;
+    if (users.length + scripts.length + versions.length === 0) return [];
     const text = new TextEncoder().encode(JSON.stringify(update)).toBase64();
     const step = this.#options.recordBytesMax >> 1, count = Math.ceil(text.length / step);
     return Array.from({ length: count }, (_, i) => ({
@@ -91,9 +111,10 @@ export class Catalog {
     this.#remember(update);
   }
 
-  /** Changes this node's users and scripts as a client would. */
-  install({ users, scripts }: CatalogUpdate): void {
-    const { store, users: userText, onUsersChanged } = this.#options;
+  /** Changes this node's users, scripts and model versions as a client would. */
+  install({ users, scripts, versions = [] }: CatalogUpdate): void {
+    const { store, users: userText, onUsersChanged, onVersionChanged } = this.#options;
+    for (const line of this.#options.versions.merge(versions)) onVersionChanged(line);
     for (const [sha1, text] of scripts) {
       if (text === null) store.scripts.remove(sha1);
       else if (store.scripts.has(sha1)) store.scripts.keep(sha1);

@@ -76,7 +76,11 @@ export class Node implements StateActions {
     this.#options = options;
     this.#applier = new Applier(options.store, options.loader);
     this.#clients = new ClientAccess(options);
-    const catalog = this.#catalog = new Catalog(options);
+    const catalog = this.#catalog = new Catalog({
+      ...options,
+      // The log's earlier changes are no news.
+      onVersionChanged: (line) => this.#clients.isReady && options.serverLog("info", line),
+    });
     const heartbeats = this.#heartbeats = new Heartbeats(options, () => this.member);
     const member = this.member = new GroupMember({
       node,
@@ -265,6 +269,7 @@ export class Node implements StateActions {
     if (isRenewed) this.#sender.reset();
     this.#isClean = false;
     this.#catalogVersion = null;
+    catalog.logVersionsAgain();
     this.#health.committedAtMs = nowMs();
     // A key that the previous primary reported as expired must not reappear.
     const raisedMs = clock.raise(fromWallMs(this.member.clockMs));

@@ -4,6 +4,7 @@ import type { Settings } from "../config/settings.ts";
 import type { EffectRecorder } from "../persistence/effect_recorder.ts";
 import type { EntryLoader } from "../persistence/entry_loader.ts";
 import type { Durability } from "../process/shared_cluster_state.ts";
+import type { SharedVersions } from "../process/shared_versions.ts";
 import type { PartSource } from "../wal/writer/frame_appender.ts";
 import type { UserText } from "./catalog.ts";
 import type { GroupSnapshots, StorageUsage } from "./migration/group_snapshots.ts";
@@ -27,6 +28,7 @@ export interface NodeOptions extends HeartbeatOptions {
   /** Asks a worker to evict this many bytes, to make room for migrating keys. */
   readonly evictFor: (bytes: number) => void;
 
+  readonly versions: SharedVersions;
   readonly users: UserText;
   /** Notifies the workers that users have changed, so that they update their connections. */
   readonly onUsersChanged: () => void;

@@ -46,6 +46,7 @@ import {
   recordedHeaders,
   revalidateTime,
   type RowRule,
+  vectorTolerance,
 } from "./proxy_settings.ts";
 import { parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
 import { REDIS_VERSION } from "../version.ts";
@@ -368,6 +369,13 @@ export const FLAGS = {
     byDefault: "1d, or 0 with --proxy-ttl",
     help: "age from which an embedding hits only after a check; 0 checks none",
   },
+  "proxy-vector-tolerance": {
+    ...vectorTolerance,
+    field: "proxyTolerancePercent",
+    group: "Model proxy",
+    fallback: "3",
+    help: "percentage by which an embedding may differ from its check",
+  },
   "proxy-cache-sampled": {
     ...either(["no", "yes"], "yes"),
     placeholder: "[yes|no]",
@@ -404,6 +412,15 @@ export const FLAGS = {
     isRepeatable: true,
     help:
       "version of an upstream's models, as 7 or /prefix=7; a new one retires their answers; repeatable",
+  },
+  "proxy-learn-versions": {
+    ...either(["no", "yes"], "yes"),
+    placeholder: "[yes|no]",
+    alone: "yes",
+    field: "proxyLearnsVersions",
+    group: "Model proxy",
+    fallback: "yes",
+    help: "stop serving the answers of a model version that fresh answers no longer name",
   },
   "proxy-ollama": {
     ...ollamaPrefixes,

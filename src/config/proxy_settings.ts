@@ -133,6 +133,15 @@ export const drainTime = time("2m", "1d", "no wait");
 export const graceTime = time("30s", "1h", "no wait");
 export const connectTimeout = time("500ms", "1h");
 
+export const vectorTolerance: Shape<number> = {
+  placeholder: "<percent>",
+  accepts: "a percentage from 0 to 100, such as 3 or 0.5",
+  parse: (text) => {
+    const percent = /^\d+(?:\.\d+)? ?%?$/.test(text) ? parseFloat(text) : NaN;
+    return percent <= 100 ? percent : undefined;
+  },
+};
+
 /** Returns an error if clients could not send the password in a header unchanged, or else null. */
 export function headerRefusal(password: string): string | null {
   if (/[^ -~]/.test(password)) {

@@ -17,6 +17,8 @@ export interface LogThreadStart {
   readonly messagesMemory: unknown;
   /** The ACL users, which a cluster replicates. */
   readonly usersMemory?: SharedArrayBuffer | undefined;
+  /** The proxy's model versions, which a cluster replicates. */
+  readonly versionsMemory?: SharedArrayBuffer | undefined;
   /** Whether the disk cache is on and has reopened the previous run's file. */
   readonly hasDiskValues?: boolean | undefined;
   /** The inboxes between the workers and the cluster thread. */

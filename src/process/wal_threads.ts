@@ -139,6 +139,7 @@ export class LogThreads {
       searchMemory: clusterMemory === null ? null : this.#options.searchMemory,
       messagesMemory: clusterMemory === null ? null : this.#options.messagesMemory,
       usersMemory: this.#options.usersMemory,
+      versionsMemory: this.#options.versionsMemory,
       hasDiskValues: this.#options.hasDiskValues,
       nodeInboxes,
       serverId,

@@ -21,7 +21,7 @@ export interface Cost {
 
 interface Description extends Cost {
   /** Unix time. */
-  readonly storedAtMs: number;
+  storedAtMs: number;
   /** The checksum of the model's digest, if Ollama's was known. */
   digest?: number;
 }

@@ -12,7 +12,7 @@ export class DeferredSource implements AnswerSource {
   #isClosed = false;
 
   /** It is too late for an error status, so anything but an answer with status 200 cuts the body. */
-  constructor(pending: Promise<ProxyAnswer | string>, onClose: () => void) {
+  constructor(pending: Promise<ProxyAnswer | null>, onClose: () => void) {
     this.#onClose = onClose;
     void pending.then(bodyOf, () => CUT).then((source) => {
       this.#source = source;
@@ -42,8 +42,8 @@ export class DeferredSource implements AnswerSource {
   }
 }
 
-function bodyOf(answer: ProxyAnswer | string): AnswerSource {
-  if (typeof answer === "string") return CUT;
+function bodyOf(answer: ProxyAnswer | null): AnswerSource {
+  if (answer === null) return CUT;
   const body = "next" in answer.body ? answer.body : sourceOf(answer.body);
   if (answer.status === 200) return body;
   body.close();

@@ -10,8 +10,9 @@ const KINDS = {
   // No SDK retries this status, and no test expects it of a model server.
   notRecorded: [424, "not_recorded_error"],
   damagedRecording: [424, "not_recorded_error"],
+  // A client that can use HTTP instead of a WebSocket, such as Codex, does so at once.
+  unsupported: [426, "invalid_request_error"],
   internal: [500, "api_error"],
-  unsupported: [501, "invalid_request_error"],
   upstreamFailed: [502, "upstream_error"],
   overloaded: [503, "overloaded_error"],
   stopping: [503, "overloaded_error"],

@@ -1,5 +1,6 @@
 // The objects that one worker's proxy components share, and their request and answer types.
 import type { ProxyRequest } from "../telemetry/proxy_requests.ts";
+import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
 import type { AnswerSource } from "./answer_source.ts";
 import type { ParsedBody, RequestKind } from "./apis/request_kind.ts";
 import type { Bytes } from "./body_source.ts";
@@ -55,6 +56,14 @@ export interface CacheableRequest extends RequestKind, ParsedBody {
   readonly charge: Charge;
   readonly client: Presence;
 }
+
+/** What the cache has made of a request. */
+export type CacheResult =
+  | { readonly kind: "answer"; readonly answer: ProxyAnswer }
+  /** The request has to pass through. */
+  | { readonly kind: "bypass"; readonly reason: BypassReason }
+  /** The request has `only-if-cached`, and no entry. */
+  | { readonly kind: "notCached" };
 
 export interface ProxyAnswer {
   readonly status: number;

@@ -24,13 +24,14 @@ import { LISTED } from "./apis/api_table.ts";
 import { type Endpoint } from "./apis/endpoints.ts";
 import { classify, fieldsOf, type RequestKind } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
-import { NO_BYTES, totalBytes } from "./body_source.ts";
+import { type BodySource, type Bytes, NO_BYTES, totalBytes } from "./body_source.ts";
 import { BufferBudget, type Charge } from "./buffer_budget.ts";
 import { passThrough } from "./calls/pass_through.ts";
 import { withClientError, withNotFoundCause, withProxyLocation } from "./client_answers.ts";
 import { ClientTransfers } from "./client_transfers.ts";
 import { ClientSockets, WatchedClient } from "./departures.ts";
 import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
+import { formerKeysOf } from "./keys/former_keys.ts";
 import { MissExplainer } from "./keys/miss_explainer.ts";
 import { ProxyError } from "./proxy_error.ts";
 import { ProxyGuard } from "./proxy_guard.ts";
@@ -42,7 +43,7 @@ import {
 } from "./proxy_headers.ts";
 import { BUFFER_SHARES, BUFFERED_BYTES_MAX } from "./proxy_limits.ts";
 import { ProxyLog } from "./proxy_log.ts";
-import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
+import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
 import { RequestPacer } from "./request_pacer.ts";
 import { Retention } from "./retention/retention.ts";
@@ -51,7 +52,8 @@ import { Sweep } from "./sweep.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { ModelVersions } from "./versions/model_versions.ts";
-import { RequestRouter } from "./request_router.ts";
+import { type VersionFile, versionFileIn } from "./versions/version_file.ts";
+import { RequestRouter, type RoutedRequest } from "./request_router.ts";
 import type { SummaryMessage } from "../process/worker_messages.ts";
 import { servesProxy } from "../server/worker_ports.ts";
 import { Recorder } from "./recordings/recorder.ts";
@@ -70,9 +72,12 @@ export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly onSummary?: (summary: SummaryMessage) => void;
   /** Ends the process after a broken invariant. */
   fail(error: unknown): void;
-  /** The clock, store and upstream of a simulation. */
-  readonly replaced?: Pick<ProxyParts, "sweep" | "store" | "upstream">;
+  /** The clock, store, upstream and file of a simulation. */
+  readonly replaced?: Pick<ProxyParts, "sweep" | "store" | "upstream"> & { file?: VersionFile };
 }
+
+/** What belongs to one client's request from its arrival on. */
+type RequestState = Pick<CacheableRequest, "client" | "charge" | "report">;
 
 /**
  * Requests that bypass the cache for these reasons have no side effects on the upstream, so they
@@ -133,7 +138,9 @@ export class ProxyService implements HttpHandler {
       awaited: new SharedArrayBuffer(4),
     });
     const store = replaced?.store ?? this.#store, polls = replaced?.upstream ?? this.#polls;
-    const versions = new ModelVersions({ store, upstream: polls, sweep, log, keys }, engine);
+    const hasFile = config.isPersistent && cluster === null && replaced === undefined;
+    const file = hasFile ? versionFileIn(config.dataDir, log) : replaced?.file ?? null;
+    const versions = new ModelVersions({ store, upstream: polls, sweep, log, keys }, engine, file);
     engine.services.declareVersion = versions.declare.bind(versions);
     this.#options = options;
     this.#parts = {
@@ -255,7 +262,7 @@ export class ProxyService implements HttpHandler {
     report: ProxyRequest,
   ): Promise<ProxyAnswer> {
     const { method } = request;
-    const { upstream, statistics, budget, pacer, versions } = this.#parts;
+    const { budget } = this.#parts;
     const sent = forwardedHeaders(request);
     this.#admit(request, client.remote, headerValue(sent, "via"));
     const preflight = this.#guard.preflight(method, sent);
@@ -268,55 +275,80 @@ export class ProxyService implements HttpHandler {
       this.#guard.authenticate(received) ?? await this.#guard.refuse(received),
       report.path,
     );
-    const { target, base, endpoints, directives } = routed, recorder = this.#recorder;
+    const { endpoints } = routed;
+    const recorder = this.#recorder;
     const mayBeKept = endpoints.length > 0 || recorder !== null;
     const reading = this.#transfers.readBody(request, mayBeKept, charge);
     const body = reading instanceof Promise ? await reading : reading;
     if (recorder !== null) return recorder.answer({ ...routed, client, charge, report }, body);
-    let reason: BypassReason;
-    if (endpoints.length === 0) reason = "path";
-    else if (!(body instanceof Uint8Array)) reason = budget.isSpent ? "memory" : "size";
-    else {
-      const fields = fieldsOf(body);
-      const optsIn = (model: string) => this.#optsIn(model, directives);
-      const kind = classify(endpoints, { body, fields }, optsIn);
-      const turn = pacer.admit(kind.inputs?.length ?? 0, body.length);
-      if (turn !== null) await turn;
-      report.model = kind.model;
-      let answer: ProxyAnswer | BypassReason | null = this.#bypassReason(kind, directives);
-      if (answer === null) {
-        const isStateful = kind.bypass === "stateful";
-        const version = versions.of(
-          base,
-          target,
-          kind.model,
-          !directives.onlyIfCached && !isStateful,
-        );
-        // Spreading `kind` would be several times slower.
-        answer = await this.#answerFromCache(endpoints, {
-          api: kind.api,
-          model: kind.model,
-          isListed: kind.isListed,
-          hasOptedIn: kind.hasOptedIn,
-          inputs: kind.inputs,
-          labels: kind.labels,
-          edits: kind.edits,
-          bypass: kind.bypass,
-          body,
-          fields,
-          upstream: isStateful ? { ...target, isUnrepeatable: true } : target,
-          version: version instanceof Promise ? await version : version,
-          directives,
-          impliesDeparture: !this.#sockets.isReliable &&
-            Number(headerValue(sent, "x-stainless-retry-count")) > 0,
-          charge,
-          report,
-          client,
-        });
-      }
-      if (typeof answer !== "string") return answer;
-      reason = answer;
+    let result: CacheResult;
+    if (endpoints.length === 0) result = { kind: "bypass", reason: "path" };
+    else if (body instanceof Uint8Array) {
+      const isRetry = Number(headerValue(sent, "x-stainless-retry-count")) > 0;
+      result = await this.#useCache(routed, body, isRetry, { client, charge, report });
+    } else result = { kind: "bypass", reason: budget.isSpent ? "memory" : "size" };
+    if (result.kind === "answer") return result.answer;
+    if (result.kind === "notCached") {
+      throw new ProxyError("notCached", `${ONLY_IF_CACHED}, but the answer is not cached`);
     }
+    return await this.#passThrough(routed, body, result.reason, { client, charge, report });
+  }
+
+  async #useCache(
+    { target, base, endpoints, directives }: RoutedRequest,
+    body: Bytes,
+    isRetry: boolean,
+    { client, charge, report }: RequestState,
+  ): Promise<CacheResult> {
+    const { pacer, versions, statistics, explain } = this.#parts;
+    const fields = fieldsOf(body);
+    const kind = classify(endpoints, { body, fields }, (model) => this.#optsIn(model, directives));
+    const turn = pacer.admit(kind.inputs?.length ?? 0, body.length);
+    if (turn !== null) await turn;
+    report.model = kind.model;
+    const reason = this.#bypassReason(kind, directives);
+    if (reason !== null) return { kind: "bypass", reason };
+    const isStateful = kind.bypass === "stateful";
+    const version = versions.of(base, target, kind.model, !directives.onlyIfCached && !isStateful);
+    // Spreading `kind` would be several times slower.
+    const request: CacheableRequest = {
+      api: kind.api,
+      model: kind.model,
+      isListed: kind.isListed,
+      hasOptedIn: kind.hasOptedIn,
+      inputs: kind.inputs,
+      labels: kind.labels,
+      edits: kind.edits,
+      bypass: kind.bypass,
+      body,
+      fields,
+      upstream: isStateful ? { ...target, isUnrepeatable: true } : target,
+      version: version instanceof Promise ? await version : version,
+      directives,
+      impliesDeparture: isRetry && !this.#sockets.isReliable,
+      charge,
+      report,
+      client,
+    };
+    if (!request.version.isKnown) return { kind: "bypass", reason: kind.bypass ?? "store" };
+    const former = kind.labels ? await this.#formerFrame(request, endpoints) : null;
+    const result = former ??
+      await (kind.api.list
+        ? new InputBatch(this.#parts, request).answer()
+        : this.#answers.answer(request));
+    if (result.kind === "notCached") statistics.refused(report, explain(request));
+    // The reason decides whether the request may be sent twice.
+    const hasFailed = result.kind === "bypass" && result.reason === "store";
+    return hasFailed ? { kind: "bypass", reason: kind.bypass ?? "store" } : result;
+  }
+
+  async #passThrough(
+    { target, base, directives }: RoutedRequest,
+    body: Bytes | BodySource,
+    reason: BypassReason,
+    { client, charge, report }: RequestState,
+  ): Promise<ProxyAnswer> {
+    const { upstream, statistics, versions } = this.#parts;
     if (directives.onlyIfCached) {
       if (!(body instanceof Uint8Array)) body.close();
       statistics.refused(report, reason);
@@ -324,7 +356,7 @@ export class ProxyService implements HttpHandler {
     }
     statistics.bypassed(report, reason);
     const isUnrepeatable = body !== NO_BYTES && !REPEATABLE_REASONS.includes(reason);
-    const passed = await versions.relay(base, target, () =>
+    const passed = await versions.relay(base, target, body, () =>
       passThrough(
         upstream,
         isUnrepeatable ? { ...target, isUnrepeatable } : target,
@@ -357,16 +389,19 @@ export class ProxyService implements HttpHandler {
   async #formerFrame(
     frame: CacheableRequest,
     endpoints: readonly Endpoint[],
-  ): Promise<ProxyAnswer | null> {
+  ): Promise<CacheResult | null> {
     const listed = endpoints.filter(({ api }) => api === LISTED), { keys, store } = this.#parts;
     if (listed.length === 0) return null;
     const directives = { ...frame.directives, onlyIfCached: true };
     const whole = { ...frame, ...classify(listed, frame, () => true), directives };
     if (directives.refreshes && !frame.directives.onlyIfCached) {
-      await store.delete([keys.ofAnswer(whole), ...keys.formerOfAnswer(whole)]);
+      await store.delete([
+        keys.ofAnswer(whole),
+        ...formerKeysOf(keys, whole).map((keyOf) => keyOf()),
+      ]);
     }
-    const answer = await this.#answers.answer(whole);
-    return typeof answer === "string" ? null : answer;
+    const result = await this.#answers.answer(whole);
+    return result.kind === "answer" ? result : null;
   }
 
   /** Returns why a request must pass through, or null. */
@@ -379,21 +414,6 @@ export class ProxyService implements HttpHandler {
     if (api.isLive && !hasOptedIn && !keepsEntries) return "path";
     if (noStore) return "request";
     return bypass === "stateful" && hasOptedIn && keepsEntries ? null : bypass;
-  }
-
-  async #answerFromCache(
-    endpoints: readonly Endpoint[],
-    request: CacheableRequest,
-  ): Promise<ProxyAnswer | BypassReason> {
-    const { api, labels, bypass, version, report } = request, { statistics, explain } = this.#parts;
-    if (!version.isKnown) return bypass ?? "store";
-    const answer = (labels && await this.#formerFrame(request, endpoints)) ??
-      await (api.list
-        ? new InputBatch(this.#parts, request).answer()
-        : this.#answers.answer(request));
-    if (answer !== "miss") return answer === "store" ? bypass ?? answer : answer;
-    statistics.refused(report, explain(request));
-    throw new ProxyError("notCached", `${ONLY_IF_CACHED}, but the answer is not cached`);
   }
 
   /** Whether the request, a cache rule for the model, or else the flag accepts sampled answers. */

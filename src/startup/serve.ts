@@ -1,5 +1,6 @@
 // The startup sequence: reads the configuration, claims the ports, allocates shared memory and
 // starts the threads. The main thread takes no shard lock, and never blocks once the server runs.
+import type { MetricsMemory } from "../telemetry/metrics.ts";
 import { openDiskCache, superviseDiskThread } from "./disk_cache_startup.ts";
 import { PortClaims } from "./port_claims.ts";
 import { proxyLines, readyLine } from "./ready_line.ts";
@@ -173,6 +174,7 @@ export async function serve(
       searchMemory: memory.searchMemory,
       messagesMemory: memory.messagesMemory,
       usersMemory,
+      versionsMemory: (memory.metricsMemory as MetricsMemory).versions.text,
       // In a cluster, the replication log replaces the WAL. Only then are the NATS packages loaded.
       spawn: (name) =>
         clusterMemory !== null

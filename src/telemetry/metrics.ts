@@ -13,7 +13,7 @@ import {
   WorkerNamespaceMetrics,
 } from "./namespace_metrics.ts";
 import { createLabelledMemory, LabelledCounters } from "./labelled_counters.ts";
-import { VERSION_TEXT_BYTES } from "./model_versions.ts";
+import { VERSION_TEXT_BYTES } from "../process/shared_versions.ts";
 import { createRequestMemory } from "./proxy_requests.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
 import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
@@ -72,7 +72,9 @@ const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
 /** A counter for each of 1,024 model servers. Further servers share them. */
 const PROXY_AWAITED_BYTES = 1024 * 4;
 /** Enough for 32,768 clients and about 1,000 model servers. */
-const VERSION_RUNS_BYTES = 2 ** 20, VERSION_WORDS_BYTES = 1024 * 8;
+const VERSION_LABELS_BYTES = 3 * 2 ** 20;
+const VERSION_WORDS_BYTES = 1024 * 8;
+const VERSION_STATE_BYTES = 16;
 
 /**
  * A placeholder for an error text whose code has already been counted. It cannot be mistaken for an
@@ -93,7 +95,7 @@ export interface MetricsMemory {
   /** The proxy's latest requests, checksums of misses and log lines, and waits per upstream. */
   readonly proxy: Readonly<Record<"requests" | "misses" | "logged" | "awaited", SharedArrayBuffer>>;
   /** What the proxy knows of model versions; see proxy/versions. */
-  readonly versions: Readonly<Record<"text" | "runs" | "words", SharedArrayBuffer>>;
+  readonly versions: Readonly<Record<"text" | "labels" | "words" | "state", SharedArrayBuffer>>;
   /** The workers that run the proxy's calls; see call_homes.ts. */
   readonly callHomes: SharedArrayBuffer;
   /** For each label, one counter table per worker. */
@@ -121,7 +123,8 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
     },
     versions: {
       text: new SharedArrayBuffer(VERSION_TEXT_BYTES),
-      runs: new SharedArrayBuffer(VERSION_RUNS_BYTES),
+      labels: new SharedArrayBuffer(VERSION_LABELS_BYTES),
+      state: new SharedArrayBuffer(VERSION_STATE_BYTES),
       words: new SharedArrayBuffer(VERSION_WORDS_BYTES),
     },
     callHomes: new SharedArrayBuffer(CALL_HOMES_BYTES),

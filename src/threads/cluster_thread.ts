@@ -47,6 +47,7 @@ import type {
 } from "../process/wal_messages.ts";
 import { indexReplicatedChanges } from "../search/replica_indexer.ts";
 import { setCounting, type StoreMemory } from "../store/store.ts";
+import { SharedVersions } from "../process/shared_versions.ts";
 import { SharedUsers } from "../acl/shared_users.ts";
 import { DirectoryDisk, logBytesOf } from "../wal/disk/disk.ts";
 import { REQUEST_STOP } from "../wal/wal_state.ts";
@@ -205,6 +206,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     settings,
     clock,
     clusterState,
+    versions: new SharedVersions(start.versionsMemory!),
     users: { read: () => users.read().text, change: (edit) => void users.change(edit) },
     onUsersChanged: () => notifyUsersChanged(false),
     onUsersLoaded: (names) => {

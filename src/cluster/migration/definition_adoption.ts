@@ -64,7 +64,8 @@ export class DefinitionAdoption {
     }
     const scripts = changes.filter(({ kind }) => kind === "script")
       .map(({ name }) => [name, offered.get(`script 0 ${name}`)?.text ?? null] as const);
-    installCatalog({ users: mirrors ? source.catalog.users : [], scripts });
+    const { users, versions } = source.catalog;
+    installCatalog({ users: mirrors ? users : [], scripts, versions });
     return effectsOf(changes.filter(({ kind }) => kind !== "script"));
   }
 

@@ -1,12 +1,15 @@
-// The definitions that migrate with keys: databases, functions, search indexes, scripts and users.
+// The definitions that migrate with keys: databases, functions, search indexes and the catalog.
+import type { VersionRecord } from "../../process/shared_versions.ts";
 import type { Store } from "../../store/store.ts";
 
-/** Changes of ACL users and loaded scripts. A null line or text is a deletion. */
+/** Changes of ACL users, loaded scripts and model versions. A null line or text is a deletion. */
 export interface CatalogUpdate {
   /** Each user's name and line of an ACL file. */
   readonly users: readonly (readonly [name: string, line: string | null])[];
   /** Each script's SHA-1 and text in Base64. */
   readonly scripts: readonly (readonly [sha1: string, text: string | null])[];
+  /** Releases up to 0.4.0 omit and ignore them. */
+  readonly versions?: readonly VersionRecord[] | undefined;
 }
 
 /** What a group has besides its keys. Library code and index definitions are in Base64. */

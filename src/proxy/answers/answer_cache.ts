@@ -1,32 +1,26 @@
-// Serves the requests whose whole answer is cached: from the store, or from a shared model call.
-import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
+// Serves the requests whose whole answer is cached. A request looks up its entry, joins a model call
+// if there is none, and gets its response from one of the two.
 import { shortLived } from "../../runtime/short_lived.ts";
 import type { Piece } from "../answer_source.ts";
-import type { Presence } from "../departures.ts";
 import { valueAt } from "../apis/request_kind.ts";
-import { BLOCK_BYTES } from "../buffer_budget.ts";
-import {
-  ageS,
-  type AnswerDescription,
-  decodeAnswer,
-  type Entry,
-  isOutdated,
-} from "../cache_entry.ts";
+import { ageS, type AnswerDescription, type Entry } from "../cache_entry.ts";
+import type { Presence } from "../departures.ts";
+import { formerKeysOf } from "../keys/former_keys.ts";
+import { ProxyError } from "../proxy_error.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
-import { ProxyError } from "../proxy_error.ts";
+import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import { lookUpAnswer, type Miss, needsOwnState, OUTDATED } from "./answer_lookup.ts";
 import type { CallRouter } from "./call_router.ts";
-import type { CallRequest } from "./shared_answer.ts";
 import type { Following, Joined } from "./running_calls.ts";
-import { VectorChecks } from "../retention/vector_checks.ts";
-import { haveSameVectors } from "../retention/vector_match.ts";
+import type { CallHead, CallRequest } from "./shared_answer.ts";
 
 /**
  * The attempts to look up a key or join its call. A key that keeps appearing and vanishing is not
  * worth more.
  */
 const LOOKUPS_MAX = 3;
+const STORE_FAILED: CacheResult = { kind: "bypass", reason: "store" };
 
 export class AnswerCache {
   readonly #parts: ProxyParts;
@@ -37,122 +31,119 @@ export class AnswerCache {
     this.#router = router;
   }
 
-  /** Returns the answer, or the reason why the request has to pass through. */
-  async answer(request: CacheableRequest): Promise<ProxyAnswer | BypassReason | "miss"> {
-    const { budget: { isSpent }, keys, statistics } = this.#parts;
-    const { api, directives, report } = request, key = keys.ofAnswer(request);
-    // Stateful requests, and lists of models that serve as health checks, replay only on request.
-    const isLive = !directives.onlyIfCached &&
-      (request.bypass === "stateful" || api.isLive && directives.maxAgeS === Infinity);
-    const ignoresNoCache = api.generation?.streamsWithNoCache &&
-      valueAt(request, "stream") === true;
-    const refreshes = isLive || (ignoresNoCache ? directives.maxAgeS === 0 : directives.refreshes);
-    let formerKeys: string[] | undefined;
-    for (let lookups = 0; lookups < LOOKUPS_MAX; lookups++) {
-      let found = refreshes ? "outdated" as const : await this.#lookUp(request, key, lookups === 0);
-      if (typeof found === "object" && "status" in found) return found;
-      formerKeys ??= keys.formerOfAnswer(request);
-      for (const former of formerKeys) {
-        if (found === "absent") found = await this.#lookUp(request, former, false, lookups === 0);
+  async answer(request: CacheableRequest): Promise<CacheResult> {
+    const key = this.#parts.keys.ofAnswer(request);
+    for (let attempt = 0; attempt < LOOKUPS_MAX; attempt++) {
+      const found = refreshes(request)
+        ? OUTDATED
+        : await lookUpAnswer(this.#parts, request, key, attempt === 0);
+      if (found.kind === "bypass") return found;
+      if (found.kind === "hit") {
+        return { kind: "answer", answer: this.#respondWithHit(request, found.key, found.entry) };
       }
-      if (typeof found === "object" && "status" in found) return found;
-      if (typeof found === "string" && found !== "absent" && found !== "outdated") return found;
-      const old = typeof found === "object" ? found : null;
-      if (directives.onlyIfCached) return "miss";
-      if (isSpent) return "memory";
-      if (request.client.hasLeft) throw ProxyError.departed();
-      const isRequested = found === "outdated";
-      const call = callOf(request, key, refreshes || old !== null, isRequested ? formerKeys : []);
-      const following = this.#router.follow(call, request.body);
-      const { result, isCollapsed } = await untilJoined(following, request.client);
-      if (typeof result === "string") {
-        following.close();
-        if (result === "stateful") return result;
-        if (result !== "found") break;
-        continue;
-      }
-      const reason = isLive ? request.bypass ?? "live" : isRequested ? "request" : old && "check";
-      if (isCollapsed) statistics.answered(report, "collapsed");
-      else statistics.answered(report, "miss", reason ?? this.#parts.explain(request));
-      const forward = `fwd=${reason === "request" ? reason : "miss"}`;
-      const cacheStatus = forward + (isCollapsed ? "; collapsed" : "") + result.storing;
-      const headers = withCacheStatus(result.headers, cacheStatus, key);
-      const { status, lengthBytes } = result;
-      if (lengthBytes === null || lengthBytes > PIECE_BYTES_MAX) {
-        if (lengthBytes !== null) headers.push(["content-length", `${lengthBytes}`]);
-        return { status, headers, body: following };
-      }
-      const whole = await new Promise<Piece>(following.next);
-      following.close();
-      if (typeof whole === "string") return { status, headers, body: [] };
-      if (old !== null && status === 200 && haveSameVectors(old.body, whole, "")) {
-        await new VectorChecks(this.#parts, request).add([old.description.storedAtMs]);
-      }
-      return { status, headers, body: [whole] };
+      const result = await this.#join(request, key, found);
+      if (result !== null) return result;
     }
-    return "store";
+    return STORE_FAILED;
   }
 
-  /** Returns the hit under a key, the entry of a vector that needs a check, or why there is none. */
-  async #lookUp(
-    request: CacheableRequest,
+  /** Starts or shares a call. Returns null if another call has stored the answer meanwhile. */
+  async #join(request: CacheableRequest, key: string, miss: Miss): Promise<CacheResult | null> {
+    if (request.directives.onlyIfCached) return { kind: "notCached" };
+    if (this.#parts.budget.isSpent) return { kind: "bypass", reason: "memory" };
+    if (request.client.hasLeft) throw ProxyError.departed();
+    const following = this.#router.follow(this.#callOf(request, key, miss), request.body);
+    const joined = await untilJoined(following, request.client);
+    if (joined.kind === "head") {
+      const cacheStatus = this.#report(request, miss, joined.isCollapsed) + joined.head.storing;
+      const headers = withCacheStatus(joined.head.headers, cacheStatus, key);
+      return {
+        kind: "answer",
+        answer: await respondWithCall({ ...joined.head, headers }, following),
+      };
+    }
+    following.close();
+    if (joined.kind === "stateful") return { kind: "bypass", reason: "stateful" };
+    return joined.ending === "found" ? null : STORE_FAILED;
+  }
+
+  #respondWithHit(
+    { report, model }: CacheableRequest,
     key: string,
-    isLookup: boolean,
-    allowsReplica = isLookup,
-  ): Promise<ProxyAnswer | Entry<AnswerDescription> | BypassReason | "absent" | "outdated"> {
-    const { store, statistics, budget, retention } = this.#parts, { charge, directives } = request;
-    // Short hits are served even without free buffers, because they hold none while the client reads.
-    const bytesMax = budget.isSpent ? BLOCK_BYTES : Infinity;
-    const [value] = await store.read([key], { memory: charge, bytesMax, isLookup, allowsReplica });
-    if (typeof value !== "object") return value === "failed" ? "store" : "memory";
-    const entry = decodeAnswer(value, directives.maxAgeS, charge);
-    if (entry === null) return isOutdated(value, directives.maxAgeS) ? "outdated" : "absent";
-    if (!this.#parts.versions.accepts(request, entry)) return "absent";
-    const { description, body } = entry;
-    if (description.isKept && needsOwnState(request)) return "stateful";
-    if (body.length > bytesMax) {
-      charge.freeBlocks();
-      return "memory";
-    }
-    if (description.storedAtMs < retention.freshSinceMs(request.api)) {
-      const checks = new VectorChecks(this.#parts, request);
-      if ((await checks.unvouched([description.storedAtMs])).length > 0) return entry;
-    }
+    { description, body }: Entry<AnswerDescription>,
+  ): ProxyAnswer {
     const headers = withCacheStatus(description.headers, "hit", key);
     headers.push(["age", `${ageS(description)}`]);
-    statistics.answered(request.report, "hit");
-    statistics.saved(request.model, description);
+    this.#parts.statistics.answered(report, "hit");
+    this.#parts.statistics.saved(model, description);
     return { status: 200, headers, body: [body] };
+  }
+
+  /** Counts a request that a call answers. Returns the start of its Cache-Status. */
+  #report(request: CacheableRequest, miss: Miss, isCollapsed: boolean): string {
+    const { statistics, explain } = this.#parts;
+    const reason = reasonOf(request, miss);
+    if (isCollapsed) statistics.answered(request.report, "collapsed");
+    else statistics.answered(request.report, "miss", reason ?? explain(request));
+    return `fwd=${reason === "request" ? reason : "miss"}${isCollapsed ? "; collapsed" : ""}`;
+  }
+
+  #callOf(request: CacheableRequest, key: string, miss: Miss): CallRequest {
+    const { api: { name, generation }, model, isListed, impliesDeparture, upstream } = request;
+    const counts = generation?.choiceCount?.map((path) => Number(valueAt(request, path)) || 1) ??
+      [];
+    const replaced = miss.kind === "outdated" ? formerKeysOf(this.#parts.keys, request) : [];
+    return {
+      key,
+      formerKeys: replaced.map((keyOf) => keyOf()),
+      refreshes: miss.kind === "due" || refreshes(request),
+      checked: miss.kind === "due" ? miss.vector : null,
+      model,
+      version: request.version,
+      apiName: name,
+      isListed,
+      choices: Math.max(1, ...counts),
+      isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
+      needsOwnState: needsOwnState(request),
+      impliesDeparture,
+      upstream,
+    };
   }
 }
 
-function needsOwnState(request: CacheableRequest): boolean {
-  return request.api.generation?.mayBeKept === true && !request.hasOptedIn &&
-    valueAt(request, "store") !== false;
+/** Stateful requests, and lists of models that serve as health checks, replay only on request. */
+function isLive({ api, bypass, directives }: CacheableRequest): boolean {
+  return !directives.onlyIfCached &&
+    (bypass === "stateful" || api.isLive === true && directives.maxAgeS === Infinity);
 }
 
-function callOf(
-  request: CacheableRequest,
-  key: string,
-  refreshes: boolean,
-  formerKeys: readonly string[],
-): CallRequest {
-  const { api: { name, generation }, model, isListed, impliesDeparture, upstream } = request;
-  const counts = generation?.choiceCount?.map((path) => Number(valueAt(request, path)) || 1) ?? [];
-  return {
-    key,
-    formerKeys,
-    refreshes,
-    model,
-    version: request.version,
-    apiName: name,
-    isListed,
-    choices: Math.max(1, ...counts),
-    isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
-    needsOwnState: needsOwnState(request),
-    impliesDeparture,
-    upstream,
-  };
+/** Whether the request calls the model even if it has an entry. */
+function refreshes(request: CacheableRequest): boolean {
+  const { api, directives } = request;
+  const ignoresNoCache = api.generation?.streamsWithNoCache && valueAt(request, "stream") === true;
+  return isLive(request) || (ignoresNoCache ? directives.maxAgeS === 0 : directives.refreshes);
+}
+
+/** Returns why the model is called, or null if the entry is simply absent. */
+function reasonOf(request: CacheableRequest, { kind }: Miss): string | null {
+  if (isLive(request)) return request.bypass ?? "live";
+  if (kind === "absent") return null;
+  return kind === "due" ? "check" : "request";
+}
+
+/** Sends a short answer that has fully arrived in one piece, and streams any other. */
+async function respondWithCall(
+  { status, headers, lengthBytes }: CallHead,
+  following: Following,
+): Promise<ProxyAnswer> {
+  if (lengthBytes === null) return { status, headers, body: following };
+  if (lengthBytes > PIECE_BYTES_MAX) {
+    headers.push(["content-length", `${lengthBytes}`]);
+    return { status, headers, body: following };
+  }
+  const whole = await new Promise<Piece>(following.next);
+  following.close();
+  return { status, headers, body: typeof whole === "string" ? [] : [whole] };
 }
 
 /**

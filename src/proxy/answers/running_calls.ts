@@ -3,19 +3,21 @@ import { IdMap } from "../../runtime/id_map.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 import type { AnswerSource } from "../answer_source.ts";
 import type { Bytes } from "../body_source.ts";
+import type { CallEnding } from "../calls/call_owner.ts";
 import { passThrough } from "../calls/pass_through.ts";
 import { DeferredSource } from "../deferred_source.ts";
 import { Presence } from "../departures.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import type { CallHomes } from "./call_homes.ts";
-import { type CallRequest, type CallResult, SharedAnswer } from "./shared_answer.ts";
+import { type CallHead, type CallRequest, SharedAnswer } from "./shared_answer.ts";
 
-export interface Joined {
-  /** `stateful` means that the request needs a call of its own. */
-  readonly result: CallResult | "stateful";
-  /** Whether another request had already started the call. */
-  readonly isCollapsed: boolean;
-}
+export type Joined =
+  /** `isCollapsed` says whether another request had already started the call. */
+  | { readonly kind: "head"; readonly head: CallHead; readonly isCollapsed: boolean }
+  /** The call has ended without a response. */
+  | { readonly kind: "ended"; readonly ending: CallEnding }
+  /** The request needs a call of its own. */
+  | { readonly kind: "stateful" };
 
 /** One client's share in a call. It may be read once `joined` resolves, and closed any time. */
 export interface Following extends AnswerSource {
@@ -25,7 +27,7 @@ export interface Following extends AnswerSource {
 const KEEPING_MODELS_MAX = 256;
 /** How long a follower's headers wait for the event that says whether the answer is kept. */
 const FIRST_EVENT_WAIT_MS = 100;
-const STATEFUL: Joined = { result: "stateful", isCollapsed: false };
+const STATEFUL: Joined = { kind: "stateful" };
 
 export class RunningCalls {
   readonly #parts: ProxyParts;
@@ -45,8 +47,8 @@ export class RunningCalls {
     let reader: AnswerSource | null = null, isClosed = false;
     const join = shortLived(async (): Promise<Joined> => {
       let answer = refreshes ? undefined : this.#answers.get(key);
-      // After a rollback the key is the same, but another version may have computed the answer.
-      if (answer?.request.version.epoch !== request.version.epoch) answer = undefined;
+      // After a rollback or a mismatch the key is the same, but the call may be of another version.
+      if (answer && !this.#parts.versions.isCurrent(answer.request)) answer = undefined;
       if (impliesDeparture) answer?.call.noteDeparture();
       while (answer !== undefined && !(await answer.call.isCurrent() && answer.call.isOpen)) {
         this.#forget(answer);
@@ -55,19 +57,20 @@ export class RunningCalls {
       const isCollapsed = answer !== undefined;
       const needsOwnState = isCollapsed && (request.needsOwnState || answer!.request.needsOwnState);
       if (isCollapsed || isClosed) this.#homes.leave(key);
-      if (isClosed) return { result: "unattended", isCollapsed };
+      if (isClosed) return { kind: "ended", ending: "unattended" };
       if (needsOwnState && this.#keepingModels.has(model)) return STATEFUL;
       answer ??= this.#start(request, body);
       reader = answer.addReader();
       if (impliesDeparture && !isCollapsed) answer.call.noteDeparture();
       const result = await answer.result.promise;
-      if (needsOwnState && typeof result === "object") {
+      if (typeof result === "string") return { kind: "ended", ending: result };
+      if (needsOwnState) {
         const timeout = this.#parts.sweep.sleep(FIRST_EVENT_WAIT_MS);
         const isKept = await Promise.race([answer.isKept.promise, timeout]);
         if (isKept || isClosed) return STATEFUL;
         if (isKept === undefined) reader = this.#unlessKept(answer, reader, request, body);
       }
-      return { result, isCollapsed };
+      return { kind: "head", head: result, isCollapsed };
     });
     return {
       joined: join(),

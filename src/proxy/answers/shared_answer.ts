@@ -7,7 +7,13 @@ import type { AnswerSource } from "../answer_source.ts";
 import { apiNamed, LISTED } from "../apis/api_table.ts";
 import { type Bytes, NO_BYTES } from "../body_source.ts";
 import type { Charge } from "../buffer_budget.ts";
-import { type AnswerDescription, decodeAnswer, encodeEntry, encodeStream } from "../cache_entry.ts";
+import {
+  type AnswerDescription,
+  decodeAnswer,
+  encodeEntry,
+  encodeStream,
+  type Entry,
+} from "../cache_entry.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
@@ -21,9 +27,19 @@ import {
 } from "../proxy_headers.ts";
 import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
+import { VectorChecks } from "../retention/vector_checks.ts";
+import { compareVectors } from "../retention/vector_match.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import { AnswerCheck, isStreamType } from "./answer_check.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
+
+/** The entry that a call recomputes in order to check it. */
+export interface DueVector {
+  readonly key: string;
+  readonly checksKey: string;
+  /** The request's `vectorFormat()`. */
+  readonly format: string;
+}
 
 /** The request for a model call. It is plain data, because it is sent between workers. */
 export interface CallRequest {
@@ -31,6 +47,7 @@ export interface CallRequest {
   /** The keys of former versions that the answer replaces. */
   readonly formerKeys: readonly string[];
   readonly refreshes: boolean;
+  readonly checked: DueVector | null;
   readonly model: string;
   readonly version: RequestVersion;
   readonly apiName: string;
@@ -52,9 +69,6 @@ export interface CallHead {
   readonly lengthBytes: number | null;
 }
 
-/** The head of the response, or how the call has ended without one. */
-export type CallResult = CallHead | CallEnding;
-
 /** What is known of the upstream's answer from its headers on. */
 interface Received {
   readonly head: AnswerHead;
@@ -71,7 +85,8 @@ export class SharedAnswer implements CallOwner {
   readonly call: Call;
   readonly buffer: AnswerBuffer;
   readonly charge: Charge;
-  readonly result = Promise.withResolvers<CallResult>();
+  /** The head of the response, or how the call has ended without one. */
+  readonly result = Promise.withResolvers<CallHead | CallEnding>();
   /** Whether the answer says that the model server keeps it. Null if no answer says either. */
   readonly isKept = Promise.withResolvers<boolean | null>();
   isStopped = false;
@@ -125,15 +140,8 @@ export class SharedAnswer implements CallOwner {
   }
 
   async lookUp(keys: readonly string[]): Promise<readonly string[]> {
-    const { upstream, needsOwnState } = this.request, memory = this.charge;
-    const [value] = await this.#parts.store.read(keys, {
-      memory,
-      bytesMax: Infinity,
-      isLookup: false,
-    });
-    const { maxAgeS } = cacheDirectives(upstream.headers);
-    const entry = typeof value === "object" ? decodeAnswer(value, maxAgeS, memory) : null;
-    if (entry === null || needsOwnState && entry.description.isKept) return keys;
+    const entry = await this.#read(keys[0]);
+    if (entry === null || this.request.needsOwnState && entry.description.isKept) return keys;
     if (!this.#parts.versions.accepts(this.request, entry)) return keys;
     this.#substitute = entry.body;
     return [];
@@ -188,7 +196,8 @@ export class SharedAnswer implements CallOwner {
 
   async check(modelMs: number): Promise<CallEntries | string> {
     const { head, headers, check, isLive, obstacle } = this.#received!;
-    const { model, formerKeys, apiName } = this.request, { statistics, retention } = this.#parts;
+    const { model, formerKeys, apiName, checked } = this.request;
+    const { statistics, retention, versions } = this.#parts;
     // Read this before the check flushes the last event, which may be truncated.
     const wasMidway = check.hasEvents && check.isMidway;
     const flaw = head.status !== 200 || this.buffer.hasOverflowed ? null : this.#findFlaw(check);
@@ -206,7 +215,8 @@ export class SharedAnswer implements CallOwner {
     }
     const refusal = obstacle ?? flaw, entry = { description, body: this.buffer.bytes };
     if (refusal !== null) return refusal;
-    if (!await this.#parts.versions.admit(this.request, [entry])) return "version";
+    if (checked !== null) await this.#compare(checked);
+    if (!await versions.admit(this.request, [entry], this.call.sentAtUnixMs)) return "version";
     return {
       ttlMs: retention.ttlMs(apiNamed(apiName), model),
       formerKeys,
@@ -235,6 +245,24 @@ export class SharedAnswer implements CallOwner {
     this.charge.add(-CALL_BYTES - this.#body.length);
     this.#body = NO_BYTES;
     if (!this.hasClients) this.charge.release();
+  }
+
+  async #read(key: string): Promise<Entry<AnswerDescription> | null> {
+    const options = { memory: this.charge, bytesMax: Infinity, isLookup: false };
+    const [value] = await this.#parts.store.read([key], options);
+    const { maxAgeS } = cacheDirectives(this.request.upstream.headers);
+    return typeof value === "object" ? decodeAnswer(value, maxAgeS, this.charge) : null;
+  }
+
+  /** Compares the answer with the entry that it is about to replace. */
+  async #compare({ key, checksKey, format }: DueVector): Promise<void> {
+    const old = await this.#read(key);
+    if (old === null) return;
+    const { tolerance } = this.#parts.retention;
+    const verdict = compareVectors(old.body, this.buffer.bytes, format, tolerance);
+    const times = [old.description.storedAtMs];
+    await new VectorChecks(this.#parts, this.request, checksKey, this.charge)
+      .record(verdict === "same" ? times : [], verdict === "different" ? times : []);
   }
 
   #onReaderLeft(): void {

@@ -1,6 +1,6 @@
 // Recognizes the vectors that a model returns when it fails: all zeros, or not finite.
-import { Buffer } from "node:buffer";
 import { isObject } from "../json_spans.ts";
+import { unpackVector } from "./packed_vectors.ts";
 import { type ParsedBody, valueAt } from "./request_kind.ts";
 
 /** The fields with which OpenAI, Voyage, Jina and vLLM choose the encoding of vectors. */
@@ -13,16 +13,8 @@ const FORMAT_FIELDS = [
 ];
 /** Quantized vectors may have any bytes. */
 const INTEGERS = /int\d|binary/;
-/** A number's bytes, and those of its top 16 bits that are all set unless it is finite. */
-const FLOATS: readonly (readonly [name: string, widthBytes: number, mask: number])[] = [
-  ["bfloat16", 2, 0x7f80],
-  ["float16", 2, 0x7c00],
-  ["e4m3", 1, 0x7f00],
-  ["e5m2", 1, 0x7c00],
-  ["base64", 4, 0x7f80],
-  // Of an unknown encoding only zeros are recognized.
-  ["", 1, -1],
-];
+/** In any other encoding only zeros are recognized. */
+const FLOATS = /base64|float16|e\dm\d/;
 
 /** Returns the words with which a request describes its vectors, such as `base64 float16`. */
 export function vectorFormat(request: ParsedBody): string {
@@ -45,7 +37,7 @@ export function hasFaultyVector(
 /** `vector` is parsed JSON: numbers, a list of them per token, base64, or an object around those. */
 export function isFaultyVector(vector: unknown, format: string): boolean {
   if (INTEGERS.test(format)) return false;
-  if (typeof vector === "string") return isFaultyBytes(Buffer.from(vector, "base64"), format);
+  if (typeof vector === "string") return isFaultyPacked(vector, format);
   if (isObject(vector)) return isFaultyVector(vector.values ?? vector.embedding, format);
   // A sparse vector is a list of objects.
   if (!Array.isArray(vector) || isObject(vector[0])) return false;
@@ -54,15 +46,9 @@ export function isFaultyVector(vector: unknown, format: string): boolean {
   return !numbers.every(Number.isFinite) || numbers.every((number) => number === 0);
 }
 
-function isFaultyBytes(bytes: Uint8Array, format: string): boolean {
-  const [, widthBytes, mask] = FLOATS.find(([name]) => format.includes(name))!;
-  const step = format.includes("big") ? 1 : -1;
-  let bits = 0;
-  for (let at = step > 0 ? 0 : widthBytes - 1; at < bytes.length; at += widthBytes) {
-    const top = bytes[at] << 8 | (widthBytes > 1 ? bytes[at + step] : 0);
-    if ((top & mask) === mask) return true;
-    bits |= top;
-  }
-  // The sign does not count, nor do the low bits of a subnormal number.
-  return (bits & 0x7fff) === 0;
+function isFaultyPacked(base64: string, format: string): boolean {
+  const numbers = unpackVector(base64, format);
+  let sum = 0;
+  for (let i = 0; i < numbers.length; i++) sum += Math.abs(numbers[i]);
+  return sum === 0 || !Number.isFinite(sum) && FLOATS.test(format);
 }

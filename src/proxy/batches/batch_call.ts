@@ -21,13 +21,14 @@ import type { BatchOutputs, Slot } from "./batch_outputs.ts";
 import { partialBody } from "./batch_request.ts";
 import type { Envelope } from "./envelope.ts";
 import { entriesOf, type Output } from "./output_entries.ts";
-import { namesAnother } from "../versions/model_versions.ts";
+import type { Revalidation } from "./revalidation.ts";
 
 /**
  * Which inputs a call sends: the missing ones that no other call has, all that are still missing
  * after waiting for those, the client's own request, or all distinct ones to replace their entries.
+ * `unifying` is like `replacing`, but a canary's answer does not replace the main version's outputs.
  */
-export type BatchMode = "vacant" | "missing" | "original" | "replacing";
+export type BatchMode = "vacant" | "missing" | "original" | "replacing" | "unifying";
 
 /** The model's answer to a call. */
 export interface BatchAnswer extends ProxyAnswer {
@@ -60,6 +61,7 @@ export class BatchCall implements CallOwner {
     readonly request: CacheableRequest,
     readonly outputs: BatchOutputs,
     readonly mode: BatchMode,
+    readonly revalidation: Revalidation | null,
     readonly onProgress: (headers: Header[] | null) => void,
   ) {
     const onLeft = request.client.onLeft = shortLived(() => this.#call.noteDeparture());
@@ -70,7 +72,7 @@ export class BatchCall implements CallOwner {
       request: request.upstream,
       model: request.model,
       keys: outputs.missing().map(({ key }) => key),
-      replaces: mode === "replacing",
+      replaces: this.#replaces,
       skipsBusyKeys: mode === "vacant",
       needsLease: false,
       waitMsMax: mode === "original" ? 0 : Infinity,
@@ -138,7 +140,8 @@ export class BatchCall implements CallOwner {
   }
 
   async check(modelMs: number): Promise<CallEntries | string> {
-    const { request, outputs, buffer, parts: { pacer, retention } } = this, sent = this.#sent;
+    const { request, outputs, buffer, parts: { pacer, retention, versions } } = this,
+      sent = this.#sent;
     const obstacle = this.#obstacle;
     if (outputs.droppedBytes === 0) this.charge.endReserve();
     if (buffer.hasOverflowed || obstacle === "status") return obstacle ?? "size";
@@ -159,15 +162,16 @@ export class BatchCall implements CallOwner {
     });
     this.#envelope = split.envelope;
     if (obstacle !== null) return obstacle;
-    // A canary's answer must not overwrite the main version's outputs.
-    const isCanary = this.mode === "replacing" && !request.directives.refreshes &&
-      namesAnother(request.version, entries[0]);
-    if (!await this.parts.versions.admit(request, entries) || isCanary) return "version";
+    // A mismatch sets its mark first, so that these outputs count as later ones.
+    if (this.revalidation !== null) await this.revalidation.compare();
+    const isCanary = this.mode === "unifying" && versions.isMinority(request, entries[0]);
+    const isAdmitted = await versions.admit(request, entries, this.#call.sentAtUnixMs);
+    if (!isAdmitted || isCanary) return "version";
     const encode = outputEncoder();
     return {
       ttlMs: retention.ttlMs(request.api, request.model),
       faultyKeys: new Set([...split.faulty].map((i) => sent[i].key)),
-      formerKeys: this.mode === "replacing" ? (await outputs.formerKeys(outputs.slots)).flat() : [],
+      formerKeys: this.#replaces ? (await outputs.formerKeys(outputs.slots)).flat() : [],
       encode: (key, memory) => encode(byPosition[outputs.slotOf(key).position], memory),
     };
   }
@@ -178,6 +182,10 @@ export class BatchCall implements CallOwner {
     else if (isAnswered) this.#resolve([this.buffer.bytes], this.#call.storing);
     else if (ending === "found") this.result.resolve(null);
     else this.result.reject(this.#call.error ?? ProxyError.departed());
+  }
+
+  get #replaces(): boolean {
+    return this.mode === "replacing" || this.mode === "unifying";
   }
 
   get #obstacle(): string | null {

@@ -2,6 +2,7 @@
 import { spanAt } from "../apis/request_kind.ts";
 import { decodeOutput } from "../cache_entry.ts";
 import type { Span } from "../json_spans.ts";
+import { formerKeysOf } from "../keys/former_keys.ts";
 import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
 import { estimateOutputBytes, type Output } from "./output_entries.ts";
 
@@ -86,7 +87,7 @@ export class BatchOutputs {
   /** Returns the slots' keys in each former version, newest first. */
   async formerKeys(slots: readonly Slot[]): Promise<string[][]> {
     const inputs = this.#request.inputs!, versions: string[][] = [];
-    for (const keyOf of this.#parts.keys.formerOfInputs(this.#request, this.#list)) {
+    for (const keyOf of formerKeysOf(this.#parts.keys, this.#request, this.#list)) {
       const keys: string[] = [];
       await this.#inSteps(slots, ({ position }) => keys.push(keyOf(inputs[position])));
       versions.push(keys);

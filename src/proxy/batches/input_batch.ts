@@ -2,16 +2,15 @@
 //
 // The batch looks its inputs up, and sends the missing ones that no other batch has claimed. A
 // second call then waits for the rest, and sends them if those batches fail. If the outputs turn out
-// to be of different models, the batch sends all inputs.
+// to be of different models, or the model has changed meanwhile, the batch sends all inputs.
 //
 // An answer has to be complete before it can be put in order. While the model sends it slowly, the
 // client gets the headers, and a space for each piece that arrives.
 import { crc32 } from "node:zlib";
-import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import { ageS } from "../cache_entry.ts";
 import { DeferredSource } from "../deferred_source.ts";
 import { type Header, withCacheStatus } from "../proxy_headers.ts";
-import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import { BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutputs } from "./batch_outputs.ts";
@@ -20,7 +19,7 @@ import { findMismatch } from "./output_entries.ts";
 import { Revalidation } from "./revalidation.ts";
 
 /** What ends a batch early: the upstream's own answer, or a reason to pass the request through. */
-type Exit = ProxyAnswer | BypassReason;
+type Exit = Exclude<CacheResult, { kind: "notCached" }>;
 
 /** The estimated memory of an input's key, its slot, and its parts of the answer. */
 const INPUT_OVERHEAD_BYTES = 1024;
@@ -43,8 +42,7 @@ export class InputBatch {
   #storing = "";
   /** The first parameter of Cache-Status. */
   #forward = "";
-  /** Why the model is called, unless inputs are simply missing. */
-  #reason: string | null = null;
+  #revalidation: Revalidation | null = null;
   #sentCount = 0;
 
   constructor(parts: ProxyParts, request: CacheableRequest) {
@@ -53,78 +51,121 @@ export class InputBatch {
     this.#outputs = new BatchOutputs(parts, request);
   }
 
-  async answer(): Promise<Exit | "miss"> {
+  async answer(): Promise<CacheResult> {
     const { directives, charge, inputs, client } = this.#request, outputs = this.#outputs;
-    if (!await charge.reserve(0)) return "memory";
+    if (!await charge.reserve(0)) return { kind: "bypass", reason: "memory" };
     charge.add(inputs!.length * INPUT_OVERHEAD_BYTES);
     await outputs.hash();
     const refusal = directives.refreshes ? null : await outputs.read(outputs.slots, true);
     charge.endReserve();
-    if (refusal !== null) return refusal;
+    if (refusal !== null) return { kind: "bypass", reason: refusal };
     const replaces = directives.refreshes || this.#discardIfMixed();
-    const revalidation = await Revalidation.begin(this.#parts, this.#request, outputs.slots);
-    if (outputs.missing().length === 0) return this.#assemble("hit");
-    if (directives.onlyIfCached) return "miss";
-    const work = this.#complete(replaces, revalidation);
+    this.#revalidation = await Revalidation.begin(this.#parts, this.#request, outputs.slots);
+    if (outputs.missing().length === 0) return { kind: "answer", answer: this.#assemble("hit") };
+    if (directives.onlyIfCached) return { kind: "notCached" };
+    const work = this.#complete(replaces);
     charge.keepFor(work);
     const first = await Promise.race([work, this.#slow.promise]);
     if (!Array.isArray(first)) return first;
-    this.#padded = new DeferredSource(work, () => client.leave());
-    return { status: 200, headers: first, body: this.#padded };
+    const pending = work.then((exit) => exit.kind === "answer" ? exit.answer : null);
+    this.#padded = new DeferredSource(pending, () => client.leave());
+    return { kind: "answer", answer: { status: 200, headers: first, body: this.#padded } };
   }
 
   /** Answers a request that is not a hit. */
-  async #complete(replaces: boolean, revalidation: Revalidation | null): Promise<Exit> {
-    const { statistics, explain, budget, unsplitEndpoints } = this.#parts, outputs = this.#outputs;
-    const { report, charge, directives: { refreshes } } = this.#request;
-    const isPartial = outputs.slots.some(({ output }) => output !== null);
+  async #complete(replaces: boolean): Promise<Exit> {
+    const { charge, directives: { refreshes } } = this.#request;
+    const isPartial = this.#outputs.slots.some(({ output }) => output !== null);
     // An answer to some inputs that cannot be split is useless, and would cost a second call.
-    const isUnsplit = !isPartial && unsplitEndpoints.has(this.#endpoint);
-    const dropped = outputs.dropCached();
+    const isUnsplit = !isPartial && this.#parts.unsplitEndpoints.has(this.#endpoint);
     this.#forward = `fwd=${refreshes ? "request" : isPartial ? "partial" : "miss"}`;
-    if (refreshes) this.#reason = "request";
-    budget.endTurn(charge);
-    const first = this.#call(replaces ? "replacing" : isUnsplit ? "original" : "vacant");
-    let exit = await (revalidation === null ? first : this.#afterCheck(first, revalidation));
-    exit ??= await this.#call("missing");
-    exit ??= await this.#call(await outputs.readAgain(dropped) === null ? "missing" : "original");
-    if (exit === null && !this.#isOneAnswer && this.#discardIfMixed()) {
-      exit = await this.#call("replacing");
-    }
+    const mode = replaces ? "replacing" : isUnsplit ? "original" : "vacant";
+    const exit = await this.#fill(mode) ?? await this.#keepToOneModel();
     charge.endReserve();
-    if (typeof exit === "string") return exit;
-    const isCollapsed = exit === null && this.#envelope === null;
-    const count = outputs.ordered.length;
-    const saved = exit === null ? Math.max(0, count - this.#sentCount) : 0;
-    if (isCollapsed) statistics.answered(report, "collapsed", "", count);
-    else {
-      const isPartial = this.#forward === "fwd=partial";
-      const reason = this.#reason ?? (isPartial ? "new" : explain(this.#request));
-      statistics.answered(report, isPartial ? "partial" : "miss", reason, count, saved);
-    }
-    const status = this.#forward + (isCollapsed ? "; collapsed" : this.#storing);
-    if (exit === null) return this.#assemble(status);
-    return { ...exit, headers: withCacheStatus(exit.headers, status) };
+    if (exit?.kind === "bypass") return exit;
+    const status = this.#report(exit === null);
+    if (exit === null) return { kind: "answer", answer: this.#assemble(status) };
+    const headers = withCacheStatus(exit.answer.headers, status);
+    return { kind: "answer", answer: { ...exit.answer, headers } };
   }
 
-  /** Awaits the call that checks old vectors. If it fails, they are missing like any others. */
-  async #afterCheck(call: Promise<Exit | null>, revalidation: Revalidation): Promise<Exit | null> {
-    const exit = await call.catch(() => null), hasDiscarded = await revalidation.end();
-    this.#reason = hasDiscarded ? "changed" : "check";
-    if (!hasDiscarded) return await call;
-    if (typeof exit === "object" && exit !== null && "next" in exit.body) exit.body.close();
-    if (this.#outputs.slots.every(({ output, isComputed }) => output === null || isComputed)) {
-      this.#forward = "fwd=miss";
+  /** Gets every missing output. Large cached ones are not held meanwhile. */
+  async #fill(mode: BatchMode): Promise<Exit | null> {
+    const dropped = this.#outputs.dropCached();
+    this.#parts.budget.endTurn(this.#request.charge);
+    const exit = await this.#callUntilFilled(mode);
+    if (exit !== null || dropped.length === 0) return exit;
+    const refusal = await this.#outputs.readAgain(dropped);
+    return await this.#callUntilFilled(refusal === null ? "missing" : "original");
+  }
+
+  /** Replaces the outputs that may be of another model than the latest answer. */
+  async #keepToOneModel(): Promise<Exit | null> {
+    const { versions } = this.#parts;
+    const { slots } = this.#outputs;
+    const { version } = this.#request;
+    if (this.#isOneAnswer) return null;
+    if (this.#revalidation?.hasMismatch) {
+      this.#revalidation.doubtTheRest(slots);
+      const exit = await this.#callUntilFilled("missing");
+      if (exit !== null) return exit;
+    }
+    if (versions.isCurrent(this.#request)) {
+      return this.#discardIfMixed() ? await this.#call("unifying") : null;
+    }
+    version.markedAtMs = versions.marks.timeOf(version);
+    for (const slot of slots) slot.output = null;
+    return await this.#call("replacing");
+  }
+
+  /** A further call is needed for inputs that other calls had, and after a check has failed. */
+  async #callUntilFilled(first: BatchMode): Promise<Exit | null> {
+    for (let mode = first; this.#outputs.missing().length > 0; mode = "missing") {
+      const exit = await this.#call(mode);
+      if (exit !== null) return exit;
+      // Another batch may have computed a sample.
+      if (this.#revalidation !== null) await this.#revalidation.compare();
     }
     return null;
   }
 
-  /** Runs a call, if any output is missing. */
+  /** Counts a request that is not a hit. Returns its Cache-Status. */
+  #report(isAssembled: boolean): string {
+    const { statistics } = this.#parts;
+    const { report } = this.#request;
+    const { slots, ordered: { length: count } } = this.#outputs;
+    if (isAssembled && this.#envelope === null) {
+      statistics.answered(report, "collapsed", "", count);
+      return `${this.#forward}; collapsed`;
+    }
+    if (this.#revalidation?.hasMismatch && slots.every(({ isComputed }) => isComputed)) {
+      this.#forward = "fwd=miss";
+    }
+    const outcome = this.#forward === "fwd=partial" ? "partial" : "miss";
+    const saved = isAssembled ? Math.max(0, count - this.#sentCount) : 0;
+    statistics.answered(report, outcome, this.#reason, count, saved);
+    return this.#forward + this.#storing;
+  }
+
+  /** Why the model was called. */
+  get #reason(): string {
+    if (this.#revalidation !== null) return this.#revalidation.hasMismatch ? "changed" : "check";
+    if (this.#request.directives.refreshes) return "request";
+    return this.#forward === "fwd=partial" ? "new" : this.#parts.explain(this.#request);
+  }
+
+  /** Runs a call for the missing outputs. */
   async #call(mode: BatchMode): Promise<Exit | null> {
     const outputs = this.#outputs, { api } = this.#request, unsplit = this.#parts.unsplitEndpoints;
-    if (outputs.slots.every(({ output }) => output !== null)) return null;
     const onProgress = this.#showProgress.bind(this);
-    const { result } = new BatchCall(this.#parts, this.#request, outputs, mode, onProgress);
+    const { result } = new BatchCall(
+      this.#parts,
+      this.#request,
+      outputs,
+      mode,
+      this.#revalidation,
+      onProgress,
+    );
     const answer = await result.promise;
     if (answer === null) return null;
     const { status, body, envelope, sentCount } = answer;
@@ -141,10 +182,12 @@ export class InputBatch {
     const isOdd = status === 200 && !("next" in body) && !api.list!.isIndexed;
     if (isOdd && unsplit.size < UNSPLIT_ENDPOINTS_MAX) unsplit.add(this.#endpoint);
     if (sentCount === outputs.ordered.length || !POSITIONAL_STATUSES.includes(status)) {
-      return answer;
+      return { kind: "answer", answer };
     }
     if ("next" in body) body.close();
-    return this.#padded === null ? "answer" : await this.#call("original");
+    return this.#padded === null
+      ? { kind: "bypass", reason: "answer" }
+      : await this.#call("original");
   }
 
   #showProgress(headers: Header[] | null): void {

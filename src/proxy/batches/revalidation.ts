@@ -5,8 +5,8 @@
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
-import { VectorChecks, vouchesFor } from "../retention/vector_checks.ts";
-import { haveSameVectors } from "../retention/vector_match.ts";
+import { checksKeyOf, freshSinceMs, VectorChecks } from "../retention/vector_checks.ts";
+import { compareVectors } from "../retention/vector_match.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import type { Slot } from "./batch_outputs.ts";
 
@@ -20,7 +20,12 @@ interface Sample {
 }
 
 export class Revalidation {
-  readonly #samples: Sample[] = [];
+  /** Whether a vector has proved that the model has changed. */
+  hasMismatch = false;
+  /** The samples that have not been compared. */
+  #samples: Sample[] = [];
+  /** The slots for which this batch's own samples have vouched. */
+  readonly #vouched = new Set<Slot>();
 
   private constructor(
     readonly parts: ProxyParts,
@@ -34,43 +39,56 @@ export class Revalidation {
     request: CacheableRequest,
     slots: readonly Slot[],
   ): Promise<Revalidation | null> {
-    const sinceMs = parts.retention.freshSinceMs(request.api);
+    const sinceMs = freshSinceMs(parts, request);
     const old = slots.filter((slot) => slot.output !== null && timeOf(slot) < sinceMs);
     if (old.length === 0) return null;
-    const checks = new VectorChecks(parts, request), byTime = Map.groupBy(old, timeOf);
-    const times = await checks.unvouched([...byTime.keys()].sort((a, b) => a - b));
-    if (times.length === 0) return null;
+    const checks = new VectorChecks(parts, request, checksKeyOf(parts, request), request.charge);
+    const due = new Set(await checks.due([...new Set(old.map(timeOf))]));
+    if (due.size === 0) return null;
     const revalidation = new Revalidation(parts, request, checks);
-    for (const atMs of times) for (const slot of byTime.get(atMs)!) revalidation.#add(slot);
+    revalidation.#sample(old.filter((slot) => due.has(timeOf(slot))));
     return revalidation;
   }
 
-  /** Empties the slots for which no recomputed vector vouches. Returns whether there are any. */
-  async end(): Promise<boolean> {
-    const format = vectorFormat(this.request), matched: number[] = [];
-    let hasDiscarded = false;
-    for (const { slot, storedAtMs, old, others } of this.#samples) {
-      await this.parts.pacer.wait();
-      if (slot.output !== null && haveSameVectors(old, this.#answerOf(slot), format)) {
-        matched.push(storedAtMs);
-        continue;
-      }
-      for (const other of others.filter(({ isComputed }) => !isComputed)) {
-        discard(other);
-        hasDiscarded = true;
+  /** Compares the samples that have been recomputed. Empties the slots of those that fail. */
+  async compare(): Promise<void> {
+    const { pacer, retention } = this.parts;
+    const ready = this.#samples.filter(({ slot }) => slot.output !== null);
+    const format = vectorFormat(this.request);
+    const matched: number[] = [];
+    const mismatched: number[] = [];
+    this.#samples = this.#samples.filter(({ slot }) => slot.output === null);
+    for (const { slot, storedAtMs, old, others } of ready) {
+      await pacer.wait();
+      const verdict = compareVectors(old, this.#answerOf(slot), format, retention.tolerance);
+      if (verdict !== "unknown") (verdict === "same" ? matched : mismatched).push(storedAtMs);
+      for (const other of [slot, ...others]) {
+        if (verdict === "same" || other === slot) this.#vouched.add(other);
+        else if (!other.isComputed) discard(other);
       }
     }
-    await this.checks.add(matched);
-    return hasDiscarded;
+    this.hasMismatch ||= mismatched.length > 0;
+    await this.checks.record(matched, mismatched);
   }
 
-  #add(slot: Slot): void {
-    const last = this.#samples.at(-1), storedAtMs = timeOf(slot);
-    if (last && vouchesFor(last.storedAtMs, storedAtMs)) return void last.others.push(slot);
-    const old = this.#answerOf(slot);
-    this.request.charge.add(old.length);
-    this.#samples.push({ slot, storedAtMs, old, others: [] });
-    discard(slot);
+  /** After a mismatch, takes samples of the cached vectors that were not due before. */
+  doubtTheRest(slots: readonly Slot[]): void {
+    this.#sample(slots.filter((slot) => !slot.isComputed && !this.#vouched.has(slot)));
+  }
+
+  #sample(slots: readonly Slot[]): void {
+    let last: Sample | null = null;
+    for (const slot of slots.toSorted((a, b) => timeOf(a) - timeOf(b))) {
+      const storedAtMs = timeOf(slot);
+      if (last !== null && this.checks.vouchesFor(last.storedAtMs, storedAtMs)) {
+        last.others.push(slot);
+        continue;
+      }
+      last = { slot, storedAtMs, old: this.#answerOf(slot), others: [] };
+      this.request.charge.add(last.old.length);
+      this.#samples.push(last);
+      discard(slot);
+    }
   }
 
   #answerOf({ output }: Slot): Uint8Array {

@@ -20,7 +20,13 @@ import type { ProxyParts } from "../proxy_parts.ts";
 import type { ClaimMode, Lease, LeaseAction, LeaseState } from "../store/entry_store.ts";
 import { SWEEP_MS, type Swept } from "../sweep.ts";
 import type { AnswerHead, AnswerSink, Exchange } from "../upstream/upstream.ts";
-import type { CallEnding, CallOwner, CallPlan, CallState } from "./call_owner.ts";
+import {
+  type CallEnding,
+  type CallOwner,
+  type CallPlan,
+  type CallState,
+  NEXT_STATES,
+} from "./call_owner.ts";
 
 /** How often a call that has a rival asks whether that has finished. */
 const RIVAL_POLL_MS = 250;
@@ -31,11 +37,13 @@ const RECEIVED_BYTES_PER_MS = 16_384, STORED_BYTES_PER_MS = 65_536, STORED_KEYS_
 
 export class Call implements AnswerSink, Swept {
   sweepIndex = -1;
-  state: CallState = "claiming";
+  /** When the request was sent to the model, on the clock of the entries. */
+  sentAtUnixMs = 0;
   /** The parameter of Cache-Status that says whether the answer is stored, once that is known. */
   storing = "";
   /** Set if the call has `failed`. */
   error: ProxyError | null = null;
+  #state: CallState = "claiming";
   readonly #parts: ProxyParts;
   readonly #plan: CallPlan;
   readonly #owner: CallOwner;
@@ -71,6 +79,10 @@ export class Call implements AnswerSink, Swept {
     this.#run(this.#start());
   }
 
+  get state(): CallState {
+    return this.#state;
+  }
+
   /** Whether the call may yet receive an answer that can be shared and stored. */
   get isOpen(): boolean {
     return this.#isCalling || this.state === "claiming" || this.state === "waiting";
@@ -97,7 +109,7 @@ export class Call implements AnswerSink, Swept {
   /** Gives up storing and sharing the answer that is being received. */
   relay(): void {
     if (this.state !== "receiving") return;
-    this.state = "relaying";
+    this.#enter("relaying");
     this.#release();
   }
 
@@ -133,10 +145,11 @@ export class Call implements AnswerSink, Swept {
     if (keys.length === 0) return this.#end("found");
     if (plan.needsLease && this.#leases.length === 0) return this.#end("storeFailed");
     if (!this.#owner.hasClients) return this.#end("unattended");
-    this.state = "sending";
+    this.#enter("sending");
     this.#awaited = plan.replaces ? [] : keys;
     this.#hear();
     this.#sentAtMs = this.#renewedAtMs = sweep.nowMs();
+    this.sentAtUnixMs = Date.now();
     this.#pollAtMs = this.#sentAtMs + FIRST_POLL_MS;
     statistics.add(plan.model, "calls");
     this.#exchange = upstream.send(plan.request, this.#owner.bodyFor(keys), this);
@@ -146,7 +159,7 @@ export class Call implements AnswerSink, Swept {
   async #claim(keys: readonly string[], mode: ClaimMode): Promise<string[]> {
     const busy: string[] = [], present: string[] = [];
     if (keys.length === 0 || !this.isOpen) return busy;
-    this.state = "claiming";
+    this.#enter("claiming");
     (await this.#parts.store.claim(keys, mode)).forEach((result, i) => {
       (result === "busy" ? busy : result === "present" ? present : this.#keys).push(keys[i]);
       if (typeof result === "object") this.#leases.push(result);
@@ -163,7 +176,7 @@ export class Call implements AnswerSink, Swept {
     const endsAtMs = sweep.nowMs() + this.#plan.waitMsMax;
     this.#awaited = busy;
     while (this.isOpen && sweep.nowMs() < endsAtMs) {
-      this.state = "waiting";
+      this.#enter("waiting");
       const result = await store.wait(key);
       if (result === "busy") continue;
       if (result !== "progress" || !this.isOpen || !this.#owner.onAwaitedProgress()) break;
@@ -175,7 +188,7 @@ export class Call implements AnswerSink, Swept {
   // ---- receiving and storing --------------------------------------------------------------------
 
   onHead(head: AnswerHead): void {
-    this.state = "receiving";
+    this.#enter("receiving");
     this.#hear();
     this.holdBack();
     if (head.lengthBytes !== Infinity) this.#owner.buffer.expectedBytes = head.lengthBytes;
@@ -195,7 +208,7 @@ export class Call implements AnswerSink, Swept {
   }
 
   onEnd(): void {
-    this.state = "checking";
+    this.#enter("checking");
     this.#run(this.#store());
   }
 
@@ -211,7 +224,7 @@ export class Call implements AnswerSink, Swept {
     const entries = await this.#owner.check(modelMs);
     let obstacle = typeof entries === "string" ? entries : null;
     if (typeof entries === "object") {
-      this.state = "storing";
+      this.#enter("storing");
       this.#heldMs = 0;
       const { faultyKeys } = entries, good: Lease[] = [];
       // The end of the call releases the leases that remain.
@@ -233,7 +246,7 @@ export class Call implements AnswerSink, Swept {
     const { sweep, statistics } = this.#parts;
     const isCut = ending !== "found" && (this.#isCalling || this.state === "relaying");
     if (isCut) statistics.notStored(this.#plan.model, "status");
-    this.state = "ended";
+    this.#enter("ended");
     sweep.delete(this);
     this.#exchange?.cancel();
     this.#release();
@@ -325,6 +338,13 @@ export class Call implements AnswerSink, Swept {
       this.#parts.logError(error);
       this.onFailure(ProxyError.of(error));
     }));
+  }
+
+  #enter(next: CallState): void {
+    if (!NEXT_STATES[this.#state].includes(next)) {
+      throw new Error(`a model call cannot go from the state ${this.#state} to ${next}`);
+    }
+    this.#state = next;
   }
 
   #hear(): void {

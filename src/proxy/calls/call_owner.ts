@@ -25,6 +25,18 @@ export type CallState =
   | "storing"
   | "ended";
 
+/** The states that may follow each state. */
+export const NEXT_STATES: Readonly<Record<CallState, readonly CallState[]>> = {
+  claiming: ["claiming", "waiting", "sending", "ended"],
+  waiting: ["waiting", "claiming", "ended"],
+  sending: ["receiving", "ended"],
+  receiving: ["relaying", "checking", "ended"],
+  relaying: ["checking", "ended"],
+  checking: ["storing", "ended"],
+  storing: ["ended"],
+  ended: [],
+};
+
 export type CallEnding =
   | "stored"
   /** The model has answered, but the answer is unfit or the store has refused it. */

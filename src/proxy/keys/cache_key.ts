@@ -3,9 +3,6 @@
 // The hash covers everything that the upstream receives, except harmless headers and fields, and the
 // order and spacing of top-level fields. An unknown field or header can therefore cost a hit, but
 // never gives another request's answer.
-//
-// The first version of the keys hashed the body as it was sent, and more headers. The second had no
-// edits (body_edits.ts). Both are still read after a miss, but never written.
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { modelPrefix } from "../../config/model_prefix.ts";
 import type { Input } from "../batches/batch_request.ts";
@@ -21,10 +18,10 @@ import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { totalBytes } from "../body_source.ts";
 import type { Fields } from "../apis/request_kind.ts";
 
-interface KeyedRequest extends EditedRequest {
+export interface KeyedRequest extends EditedRequest {
   readonly upstream: UpstreamRequest;
   readonly model: string;
-  readonly version?: Pick<RequestVersion, "salt" | "namedSalt">;
+  readonly version?: Pick<RequestVersion, "salt" | "namedSalts">;
   /** Such a body is hashed byte for byte, because its fields may be columns whose order matters. */
   readonly isListed: boolean;
 }
@@ -35,7 +32,7 @@ interface KeyFlags {
 }
 
 const NO_FLAGS: KeyFlags = { proxyIgnoredFields: [], proxyKeptNames: [] };
-const headOf = remembered(headBytes), firstHeadOf = remembered(headBytes);
+const headOf = remembered(headBytes);
 const encoder = new TextEncoder();
 const LABEL_MARK = Uint8Array.of(0);
 
@@ -60,7 +57,7 @@ export class CacheKeys {
 
   ofAnswer(request: KeyedRequest): string {
     return prefixOf(request.model) +
-      this.#hash(request.upstream.method, request, this.#edits(request));
+      this.#hash(request.upstream.method, request);
   }
 
   /**
@@ -69,54 +66,21 @@ export class CacheKeys {
    */
   ofInputs(request: KeyedRequest, list: Span, outputs: string): (input: Span) => string {
     const kind = `${isFrame(request) ? "row" : "one"} of ${outputs}`;
-    return inputKeys(request, this.#hash(kind, request, this.#edits(request), list));
+    return inputKeys(request, this.#hash(kind, request, list));
   }
 
-  /** Returns the keys under which earlier releases stored the answer, newest first. */
-  formerOfAnswer(request: KeyedRequest): string[] {
-    const plain = withoutNamedSalt(request);
-    if (plain !== null) return [this.ofAnswer(plain), ...this.formerOfAnswer(plain)];
-    if (request.version?.salt) return [];
-    const { api, isListed, model, upstream } = request, hashes: string[] = [];
-    if (this.#edits(request).length > 0) hashes.push(this.#hash(upstream.method, request, []));
-    if (api.hasFirstKeys || isListed) hashes.push(this.#firstHash("answer", request));
-    return hashes.map((hash) => prefixOf(model) + hash);
-  }
-
-  /** Like `formerOfAnswer()`, for `ofInputs()`. */
-  formerOfInputs(request: KeyedRequest, list: Span): ((input: Span) => string)[] {
-    const plain = withoutNamedSalt(request);
-    if (plain !== null) {
-      return [
-        this.ofInputs(plain, list, plain.api.list!.outputs),
-        ...this.formerOfInputs(plain, list),
-      ];
-    }
-    if (request.version?.salt || isFrame(request)) return [];
-    const { api } = request, hashes: string[] = [];
-    if (this.#edits(request).length > 0) {
-      hashes.push(this.#hash(`one of ${api.list!.outputs}`, request, [], list));
-    }
-    if (api.hasFirstKeys) hashes.push(this.#firstHash(`input at ${list.start}`, request, list));
-    return hashes.map((hash) => inputKeys(request, hash));
-  }
-
-  #edits(request: KeyedRequest): readonly Edit[] {
+  /** Returns how the request's keys differ from its body. */
+  editsOf(request: KeyedRequest): readonly Edit[] {
     const { proxyIgnoredFields, proxyKeptNames } = this.#flags;
-    return request.edits ??= editsOf(request, proxyIgnoredFields, proxyKeptNames);
-  }
-
-  #firstHash(kind: string, { upstream, body }: KeyedRequest, cut?: Span): string {
-    beginHash(firstHeadOf(kind, upstream.url, this.headers.ofFirstKeys(upstream.headers)));
-    addToHash(body, 0, cut?.start);
-    if (cut) addToHash(body, cut.end);
-    return endHash("");
+    request.edits ??= editsOf(request, proxyIgnoredFields, proxyKeptNames);
+    return request.edits;
   }
 
   /** Hashes the names and lengths of the sorted fields, and then their values, without `cut`. */
-  #hash(kind: string, request: KeyedRequest, edits: readonly Edit[], cut?: Span): string {
+  #hash(kind: string, request: KeyedRequest, cut?: Span): string {
     const { upstream, body, fields, isListed, version } = request;
-    if (version) kind += version.salt + version.namedSalt;
+    const edits = this.editsOf(request);
+    if (version) kind += version.salt + version.namedSalts[0];
     beginHash(headOf(kind, upstream.url, this.headers.of(upstream.headers)));
     const spans: Span[] = [], isWhole = !fields || isListed;
     if (isWhole) spans.push({ start: 0, end: body.length });
@@ -148,18 +112,12 @@ export const prefixOf: (model: string) => string = memoized(modelPrefix);
  * Whether the request's rows may have labels. Their former keys are never read, because 0.4.0 stored
  * rows with numeric labels under the keys of rows without one.
  */
-function isFrame({ api, labels }: KeyedRequest): boolean {
+export function isFrame({ api, labels }: KeyedRequest): boolean {
   return Boolean(labels) || api.list?.labels?.includes(".") === true;
 }
 
-/** A named version's first answers were stored before it became part of the keys. */
-function withoutNamedSalt(request: KeyedRequest): KeyedRequest | null {
-  const { version } = request;
-  return version?.namedSalt ? { ...request, version: { salt: version.salt, namedSalt: "" } } : null;
-}
-
 /** Each part is length-prefixed, so that no two requests have the same text. */
-function headBytes(kind: string, url: string, headers: readonly Header[]): Uint8Array {
+export function headBytes(kind: string, url: string, headers: readonly Header[]): Uint8Array {
   let text = `${kind};${url.length}:${url}`;
   for (const [name, value] of headers) text += `${name.length}:${name}${value.length}:${value}`;
   const bytes = pooledBytes(3 * text.length + 1);
@@ -187,7 +145,10 @@ function around(span: Span, cut: Span | undefined): Span[] {
   return [{ start: span.start, end: cut.start }, { start: cut.end, end: span.end }];
 }
 
-function inputKeys({ model, body }: KeyedRequest, restHash: string): (input: Input) => string {
+export function inputKeys(
+  { model, body }: KeyedRequest,
+  restHash: string,
+): (input: Input) => string {
   const prefix = prefixOf(model), rest = Uint8Array.fromHex(restHash);
   return ({ start, end, label }) => {
     beginHash(rest);

@@ -10,13 +10,16 @@ import { prefixOf } from "../keys/cache_key.ts";
 export class Retention {
   /** 0 turns the checks off. */
   readonly revalidateMs: number;
+  /** The largest distance between matching vectors, as a fraction of their length. */
+  readonly tolerance: number;
   readonly #ttlMs: number | null;
   readonly #ruleTtlMs: (model: string) => number | null;
 
-  constructor({ proxyTtlMs, proxyRevalidateMs, ttlRules }: Config) {
+  constructor({ proxyTtlMs, proxyRevalidateMs, proxyTolerancePercent, ttlRules }: Config) {
     // A rule such as `p*` is meant for other keys.
     const rules = new PrefixTable(ttlRules.filter(({ prefix }) => prefix.startsWith("proxy")));
     this.revalidateMs = proxyRevalidateMs ?? (proxyTtlMs === null ? REVALIDATE_MS : 0);
+    this.tolerance = proxyTolerancePercent / 100;
     this.#ttlMs = proxyTtlMs;
     this.#ruleTtlMs = memoized((model) => {
       const prefix = latin1Bytes(prefixOf(model)), rule = rules.find(prefix, 0, prefix.length);
@@ -29,9 +32,9 @@ export class Retention {
     return this.#ttlMs ?? this.#ruleTtlMs(model) ?? (embeds(api) ? VECTOR_TTL_MS : ANSWER_TTL_MS);
   }
 
-  /** Returns the Unix time from which this API's entries need no check. */
-  freshSinceMs(api: Api): number {
-    return this.revalidateMs > 0 && embeds(api) ? Date.now() - this.revalidateMs : 0;
+  /** Whether this API's entries need a check when they are old. */
+  isChecked(api: Api): boolean {
+    return this.revalidateMs > 0 && embeds(api);
   }
 }
 

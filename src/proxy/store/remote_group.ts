@@ -3,6 +3,7 @@ import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { PROXY_LEASE_MS } from "../../limits.ts";
 import { isLeading, type MemberFacts } from "../../process/shared_cluster_state.ts";
+import { VERSIONS_KEY } from "../../process/shared_versions.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import {
   decodeReplies,
@@ -21,7 +22,6 @@ import { replyForError } from "../../server/entries/entry_writer.ts";
 import type { BufferBudget } from "../buffer_budget.ts";
 import { STORE_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { Sweep } from "../sweep.ts";
-import { VERSIONS_KEY } from "../versions/version_records.ts";
 
 /** How long a silent primary has to answer a PING. */
 const PROBE_MS = 1000;

@@ -2,25 +2,32 @@
 // all nodes know the new digest.
 import { Buffer } from "node:buffer";
 import type { AnswerSource } from "../answer_source.ts";
+import { parseJson } from "../json_spans.ts";
 import { type Header, headerValue } from "../proxy_headers.ts";
 import type { ProxyAnswer } from "../proxy_parts.ts";
 import type { OllamaWatch } from "./ollama_watch.ts";
 
+/** `deletion` is the body of a request to `/api/delete`, or null for any other change. */
 export async function relayChange(
   watch: OllamaWatch,
   headers: readonly Header[],
+  deletion: Uint8Array | null,
   send: () => Promise<ProxyAnswer>,
 ): Promise<ProxyAnswer> {
   // The answers so far belong to the digest of this poll.
   await watch.pollNow(headers);
+  const listed = watch.listedModels;
   const answer = await send(), { body } = answer;
   if (answer.status !== 200) return answer;
   const announce = async () => {
     await watch.pollNow(headers);
+    // Ollama may know a model by more names than the proxy does.
+    if (deletion !== null) listed.difference(watch.listedModels).forEach(watch.noteDeletion, watch);
     await watch.records.refresher.runAgain();
     await watch.records.untilKnown();
   };
   watch.recognize();
+  if (deletion !== null) watch.noteDeletion(modelIn(deletion));
   if (!("next" in body)) return announce().then(() => answer);
   let leftBytes = Number(headerValue(answer.headers, "content-length")), isClosed = false;
   const held: AnswerSource = {
@@ -38,4 +45,9 @@ export async function relayChange(
     },
   };
   return { ...answer, body: held };
+}
+
+function modelIn(body: Uint8Array): string {
+  const { model, name } = Object(parseJson(body));
+  return [model, name].find((each) => typeof each === "string" && each !== "") ?? "";
 }

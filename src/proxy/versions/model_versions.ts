@@ -4,28 +4,31 @@
 // A request takes the versions that are current when it arrives. From the first change on they are
 // part of its keys, so it shares neither entries nor calls with other versions, and a rollback finds
 // the old entries. The first version keeps the plain keys, which earlier releases wrote too.
+import type { Config } from "../../config/config.ts";
+import { namedRoute, VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
 import type { Engine } from "../../engine/engine.ts";
-import type { VersionRecord } from "../../telemetry/model_versions.ts";
-import { isStreamType } from "../answers/answer_check.ts";
-import type { AnswerDescription } from "../cache_entry.ts";
-import { type Header, headerValue } from "../proxy_headers.ts";
+import type { VersionRecord } from "../../process/shared_versions.ts";
+import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
+import { type BodySource, type Bytes, NO_BYTES } from "../body_source.ts";
+import type { Header } from "../proxy_headers.ts";
 import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import { AnswerRuns } from "./answer_runs.ts";
-import { checksumOf, LearnedVersions } from "./learned_versions.ts";
+import { DELETED, isOfCurrentDigest } from "./digest_history.ts";
+import { LearnedVersions } from "./learned_versions.ts";
 import { relayChange } from "./model_change.ts";
-import { namedVersion } from "./named_version.ts";
-import { OllamaWatch, wasCurrentAt } from "./ollama_watch.ts";
-import { after, CENTURY_MS, VersionRecords } from "./version_records.ts";
-import { namedRoute, VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
-import type { Config } from "../../config/config.ts";
+import { checksumOf } from "./named_version.ts";
+import { OllamaWatch } from "./ollama_watch.ts";
+import { RecentLabels } from "./recent_labels.ts";
 import type {
   AnyEntry,
   EntryVersions,
   RequestVersion,
   VersionedRequest,
 } from "./request_version.ts";
-import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
+import { Scopes } from "./scopes.ts";
+import { RecordedMarks } from "./vector_marks.ts";
+import type { VersionFile } from "./version_file.ts";
+import { CENTURY_MS, type NewRecord, timeAfter, VersionRecords } from "./version_records.ts";
 
 const NATIVE_PATH = /^\/api\/(?:chat|generate|embed|embeddings|show|tags|ps)(?:\?|$)/;
 const CHANGING_PATH = /^\/api\/(?:create|pull|copy|delete)(?:\?|$)/;
@@ -34,36 +37,44 @@ const FINGERPRINT_FIELD = /"system_fingerprint": ?"fp_ollama"/;
 /** Ollama sends its fingerprint before the choices. */
 const FINGERPRINT_BYTES_MAX = 1024;
 const SAVE_ATTEMPTS_MAX = 3;
+const NO_LABELS: readonly number[] = [];
 
 export class ModelVersions implements EntryVersions {
+  readonly marks: RecordedMarks;
   readonly #records: VersionRecords;
   readonly #learned: LearnedVersions;
+  readonly #scopes = new Scopes();
   readonly #watches = new Map<string, OllamaWatch>();
 
   /** `parts.upstream` serves the polls. */
   constructor(
     readonly parts: Pick<ProxyParts, "store" | "upstream" | "sweep" | "log" | "keys">,
     readonly engine: Engine,
+    file: VersionFile | null,
   ) {
-    const { config, cluster, metrics: { memory: { versions: memory } } } = engine.services;
+    const { config, cluster, settings, metrics: { memory: { versions: memory } } } =
+      engine.services;
+    const retentionMs = longestTtlMs(config);
+    const hasKeys = () => engine.store.entryCounts(settings.databaseAt(0)).entries > 0;
     // Whether there were keys at startup, and then the time of each upstream's last poll.
     const words = new Float64Array(memory.words);
-    this.#records = new VersionRecords(parts, memory.text, cluster !== null, (stored) => {
-      words[0] = engine.store.entryCounts(engine.services.settings.databaseAt(0)).entries;
-      return this.#changedFlags(stored);
+    const onLoad = () => {
+      words[0] = Number(hasKeys());
+      return this.#changedFlags();
+    };
+    this.#records = new VersionRecords(parts, { memory, file, cluster, hasKeys, onLoad });
+    this.#learned = new LearnedVersions(this.#records, new RecentLabels(memory.labels), {
+      isOn: config.proxyLearnsVersions,
+      retentionMs,
+      hasForeignEntries: () => cluster !== null || words[0] > 0,
     });
-    this.#learned = new LearnedVersions(
-      this.#records,
-      new AnswerRuns(memory.runs),
-      longestTtlMs(config),
-      () => cluster !== null || words[0] > 0,
-    );
+    this.marks = new RecordedMarks(this.#records, retentionMs);
     const flagged = config.proxyOllamaPrefixes.map((it) => namedRoute(config.proxyRoutes, it)!.url);
     config.proxyRoutes.forEach(({ url }, i) => {
       const root = url.replace(/(?<!\/)\/(?:v1|api)$/, "");
       const word = i + 1 < words.length ? words.subarray(i + 1) : new Float64Array(1);
       const watch = this.#watches.values().find((other) => other.root === root) ??
-        new OllamaWatch(parts, this.#records, root, word);
+        new OllamaWatch(parts, this.#records, root, word, retentionMs);
       if (new URL(url).port === OLLAMA_PORT || flagged.includes(url)) {
         watch.recognize();
       }
@@ -88,42 +99,73 @@ export class ModelVersions implements EntryVersions {
   }
 
   accepts(request: VersionedRequest, entry: AnyEntry): boolean {
-    const { version, model } = request, { digest, storedAtMs } = entry.description;
-    const watch = this.#watches.get(version.base)!, record = watch.recordOf(model);
+    const { version, model } = request;
+    const { digest } = entry.description;
+    const watch = this.#watches.get(version.base)!;
+    const record = watch.recordOf(model);
     // The entry is of an earlier release, or the records were lost.
     const isNews = !watch.isRecognized && version.mayPoll &&
       (digest !== undefined ||
         !("named" in entry.description) && revealsOllama(watch, request, entry));
     if (isNews) void this.#recognize(watch, request.upstream);
-    const isCurrent = record === undefined
+    const hasDigest = record === undefined
       ? digest === undefined || !version.mayPoll
-      : wasCurrentAt(record, storedAtMs) && (digest ?? tagOf(record)) === tagOf(record);
-    if (isCurrent && !namesAnother(version, entry)) return true;
-    version.hasFoundRetired = true;
-    return false;
+      : isOfCurrentDigest(record, entry);
+    const isAccepted = hasDigest && version.epoch === this.#epochOf(version.base, record) &&
+      this.#learned.accepts(version, entry);
+    if (isAccepted) void this.#records.noteUse();
+    else version.hasFoundRetired = true;
+    return isAccepted;
   }
 
-  async admit(request: VersionedRequest, entries: readonly AnyEntry[]): Promise<boolean> {
-    const { version: { base, scope, epoch }, model } = request, [first] = entries;
-    const watch = this.#watches.get(base)!, named = nameOf(first);
-    if (named !== "") this.#learned.count(scope, base, model, named);
-    if (watch.isRecognized || revealsOllama(watch, request, first)) {
+  async admit(
+    request: VersionedRequest,
+    entries: readonly AnyEntry[],
+    sentAtMs: number,
+  ): Promise<boolean> {
+    const { version, model } = request;
+    const watch = this.#watches.get(version.base)!;
+    // An entry of the same millisecond as the mark would count as an earlier one.
+    if (entries[0].description.storedAtMs <= version.markedAtMs) {
+      for (const { description } of entries) description.storedAtMs = version.markedAtMs + 1;
+    }
+    this.#learned.count(request, entries[0], sentAtMs);
+    if (watch.isRecognized || revealsOllama(watch, request, entries[0])) {
       await watch.noteAnswer(model, () => this.#headersOf(request.upstream));
     }
+    const restoring = this.#records.noteUse();
+    if (restoring !== null) await restoring;
     const record = watch.recordOf(model);
-    if (record) { for (const { description } of entries) description.digest = tagOf(record); }
-    return epoch === epochOf(this.#records.byId.get(base), record);
+    if (record !== undefined) {
+      for (const { description } of entries) description.digest = checksumOf(record.version);
+    }
+    return record?.version !== DELETED && this.isCurrent(request);
+  }
+
+  isCurrent({ version, model }: VersionedRequest): boolean {
+    const digest = this.#watches.get(version.base)!.recordOf(model);
+    return version.epoch === this.#epochOf(version.base, digest) &&
+      version.markedAtMs === this.marks.timeOf(version);
+  }
+
+  isMinority({ version }: VersionedRequest, entry: AnyEntry): boolean {
+    return this.#learned.isMinority(version, entry);
   }
 
   /** Runs `send` for a request that passes through, and notices what it reveals or changes. */
   async relay(
     base: string,
     request: UpstreamRequest,
+    sent: Bytes | BodySource,
     send: () => Promise<ProxyAnswer>,
   ): Promise<ProxyAnswer> {
     const watch = this.#watches.get(base)!,
       rest = request.url.slice(watch.root.length);
-    if (CHANGING_PATH.test(rest)) return await relayChange(watch, this.#headersOf(request), send);
+    if (CHANGING_PATH.test(rest)) {
+      const known = sent instanceof Uint8Array ? sent : NO_BYTES;
+      const deletion = rest.startsWith("/api/delete") ? known : null;
+      return await relayChange(watch, this.#headersOf(request), deletion, send);
+    }
     const answer = await send(), { status, body } = answer;
     if (status !== 200 || watch.isRecognized) return answer;
     if (NATIVE_PATH.test(rest) || !("next" in body) && hasFingerprint(body[0])) {
@@ -146,7 +188,7 @@ export class ModelVersions implements EntryVersions {
       : "TRYAGAIN the version applies on this node, but the store is full or unavailable";
   }
 
-  /** Call it every second. Repeats what has failed, and restores the key if it was lost. */
+  /** Call it every second. Repeats what has failed, and notices if the key has changed. */
   sweep(): void {
     const { isLoaded, byId, refresher } = this.#records;
     const keepsKey = this.engine.services.workerIndex === 0 && (!isLoaded || byId.size > 0);
@@ -154,7 +196,7 @@ export class ModelVersions implements EntryVersions {
     for (const watch of this.#watches.values()) watch.sweep();
   }
 
-  /** Stores the records once more, if the key lacks any. */
+  /** Stores the records once more, if any are unsaved. */
   async stop(): Promise<void> {
     if (this.#records.byId.size > 0) await this.#records.refresher.runBriefly();
   }
@@ -166,22 +208,36 @@ export class ModelVersions implements EntryVersions {
     model: string,
     mayPoll: boolean,
   ): RequestVersion {
-    const { byId, isLoaded: isKnown } = this.#records, declared = byId.get(base);
+    const { byId, isLoaded: isKnown } = this.#records;
+    const declared = byId.get(base);
     const digest = this.#watches.get(base)!.recordOf(model);
     let salt = declared ? ` declared ${declared.version}` : "";
     if (digest && digest.version !== digest.first) salt += ` digest ${digest.version}`;
-    const scope = this.#learned.scopeOf(url, salt, model, headers);
-    const learned = byId.get(scope.id), epoch = epochOf(declared, digest);
-    const named = learned ? checksumOf(learned.version) : this.#learned.runs.settled(scope);
-    const namedSalt = learned && learned.first !== `${named}` ? ` named ${named}` : "";
-    return { base, scope, salt, namedSalt, epoch, named, isKnown, mayPoll, hasFoundRetired: false };
+    const scope = this.#scopes.of(url, salt, model, headers);
+    return {
+      base,
+      scope,
+      salt,
+      namedSalts: this.#learned.saltsOf(scope),
+      epoch: this.#epochOf(base, digest),
+      isKnown,
+      mayPoll,
+      markedAtMs: this.marks.timeOf({ base, scope }),
+      hasFoundRetired: false,
+      suspendedLabels: NO_LABELS,
+    };
+  }
+
+  #epochOf(base: string, digest: VersionRecord | undefined): number {
+    return (this.#records.byId.get(base)?.changedAtMs ?? 0) + (digest?.changedAtMs ?? 0);
   }
 
   /** A flag counts only when its value is new, so that a restart does not undo a later command. */
-  #changedFlags(stored: readonly VersionRecord[]): VersionRecord[] {
+  #changedFlags(): NewRecord[] {
     const { proxyModelVersions, proxyRoutes } = this.engine.services.config;
     return proxyModelVersions.flatMap(({ prefix, version }) => {
-      const base = namedRoute(proxyRoutes, prefix)!.url, old = stored.find(({ id }) => id === base);
+      const base = namedRoute(proxyRoutes, prefix)!.url;
+      const old = this.#records.byId.get(base);
       return old?.flag === version ? [] : [declared(base, version, "flag", old)];
     });
   }
@@ -194,19 +250,6 @@ export class ModelVersions implements EntryVersions {
   #headersOf({ headers }: UpstreamRequest): Header[] {
     return this.parts.keys.headers.of(headers);
   }
-}
-
-/** Whether an entry names another version than the request's. */
-export function namesAnother(version: RequestVersion, entry: AnyEntry): boolean {
-  const named = version.named === 0 ? "" : nameOf(entry);
-  return named !== "" && checksumOf(named) !== version.named;
-}
-
-function nameOf({ description, body }: AnyEntry): string {
-  if ("model" in description && typeof description.model === "string") return description.model;
-  const { named, headers } = description as AnswerDescription;
-  if (typeof named === "string") return named;
-  return namedVersion(body, isStreamType(headerValue(headers, "content-type") ?? ""));
 }
 
 function revealsOllama(watch: OllamaWatch, request: VersionedRequest, entry: AnyEntry): boolean {
@@ -226,21 +269,13 @@ function longestTtlMs({ proxyTtlMs, ttlRules }: Config): number {
   return all.includes(0) ? CENTURY_MS : Math.max(VECTOR_TTL_MS, ...all);
 }
 
-function tagOf({ version }: VersionRecord): number {
-  return checksumOf(version);
-}
-
-function epochOf(declared: VersionRecord | undefined, digest: VersionRecord | undefined): number {
-  return (declared?.changedAtMs ?? 0) + (digest?.changedAtMs ?? 0);
-}
-
 function declared(
   upstream: string,
   version: string,
   source: "flag" | "command",
   old: VersionRecord | undefined,
-): VersionRecord {
-  const { savedAtMs } = after(old), flag = source === "flag" ? version : old?.flag;
-  const changedAtMs = old?.version === version ? old.changedAtMs : savedAtMs;
-  return { id: upstream, savedAtMs, upstream, model: "*", version, source, changedAtMs, flag };
+): NewRecord {
+  const flag = source === "flag" ? version : old?.flag;
+  const changedAtMs = old?.version === version ? old.changedAtMs : timeAfter(old?.savedAtMs);
+  return { id: upstream, upstream, model: "*", version, source, changedAtMs, flag };
 }

@@ -1,6 +1,9 @@
 // Finds the model and version that a whole answer or a stream names.
+import { crc32 } from "node:zlib";
+import { memoized } from "../../bytes/memoized.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
 import { isObject, parseJson, shortValue } from "../json_spans.ts";
+import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
 
 /** `system_fingerprint` is left out, because it varies among the servers of one model. */
 const FIELDS = ["model", "model_name", "model_version", "modelVersion", "modelVersionId"];
@@ -31,6 +34,17 @@ export function namedIn(event: unknown): string {
   const inner = Object(event.message ?? event.response);
   return joined((name) => event[name] ?? inner[name]);
 }
+
+/** Shortens a version for its record, and keeps it distinct. */
+export function shortened(named: string): string {
+  if (named.length <= MODEL_NAME_BYTES_MAX) return named;
+  return `${crc32(named)}...${named.slice(-MODEL_NAME_BYTES_MAX / 2)}`;
+}
+
+/** Never returns 0. */
+export const checksumOf: (named: string) => number = memoized((named) =>
+  crc32(shortened(named)) || 1
+);
 
 function joined(valueOf: (field: string) => unknown): string {
   return FIELDS.map(valueOf)

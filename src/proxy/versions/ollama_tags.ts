@@ -7,13 +7,16 @@ import type { ProxyParts } from "../proxy_parts.ts";
 
 const TIMEOUT_MS = 3000, TEXT_LENGTH_MAX = 4 * 2 ** 20;
 
-/** Returns the one spelling of a name, without the default registry, namespace and tag. */
+/** Returns the one spelling of a name, without the default registry, namespace, tag and source. */
 export const ollamaName: (name: string) => string = memoized((name) =>
   name.toLowerCase().replace(/^(?:https?:\/\/)?(?:registry\.ollama\.ai\/)?(?:library\/)?/, "")
-    .replace(/:latest$/, "")
+    .replace(/:local$/, "").replace(/:latest$/, "")
 );
 
-/** Returns the digests by model, or else the status, which is 0 without an answer. */
+/**
+ * Returns the digests by model, or else the status, which is 0 without an answer. The digests of
+ * several rows with one name are joined, because any of them may answer.
+ */
 export async function fetchDigests(
   { upstream, sweep }: Pick<ProxyParts, "upstream" | "sweep">,
   root: string,
@@ -31,13 +34,14 @@ export async function fetchDigests(
     onEnd: () => resolve(parseJson(text)),
     onFailure: () => resolve(null),
   });
-  const list = await sweep.limit(promise, TIMEOUT_MS), digests = new Map<string, string>();
+  const list = await sweep.limit(promise, TIMEOUT_MS);
+  const rows = new Map<string, Set<string>>();
   exchange.cancel();
   if (status !== 200 || !isObject(list) || !Array.isArray(list.models)) return status;
   for (const { model, name = model, digest } of list.models.filter(isObject)) {
     if (typeof name === "string" && typeof digest === "string") {
-      digests.set(ollamaName(name), digest);
+      rows.getOrInsert(ollamaName(name), new Set()).add(digest);
     }
   }
-  return digests;
+  return new Map(Array.from(rows, ([name, digests]) => [name, [...digests].sort().join("+")]));
 }

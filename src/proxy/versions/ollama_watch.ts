@@ -1,29 +1,36 @@
 // Follows the digests of an upstream's models, once it has proved to be Ollama.
-import type { Period, VersionRecord } from "../../telemetry/model_versions.ts";
+import type { VersionRecord } from "../../process/shared_versions.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
-import { checksumOf, mayIdentify } from "./learned_versions.ts";
+import { DELETED, firstDigest, withDigest } from "./digest_history.ts";
+import { checksumOf } from "./named_version.ts";
 import { fetchDigests, ollamaName } from "./ollama_tags.ts";
 import { Refresher } from "./refresher.ts";
-import type { VersionRecords } from "./version_records.ts";
+import { mayIdentify } from "./scopes.ts";
+import type { NewRecord, VersionRecords } from "./version_records.ts";
 
 /** A worker skips its poll if another's is this recent. Both ages add up to less than 5 s. */
-const SHARED_MS = 900, AGE_MS_MAX = 3500;
-const DELETED = "deleted", DELETED_KEPT_MS = 30 * 86_400_000;
+const SHARED_MS = 900;
+const AGE_MS_MAX = 3500;
+/** How long a request waits for a poll, and how long a fresh answer of an unlisted model does. */
+const WAIT_MS_MAX = 2500;
+const ANSWER_WAIT_MS_MAX = 500;
 /** The time between polls of a server that has never had a list, and may only imitate Ollama. */
 const PAUSE_MS = 60_000;
-const PERIODS_MAX = 8, TRIES_MAX = 64;
+const TRIES_MAX = 64;
 
 export class OllamaWatch {
   readonly refresher: Refresher;
   /** Since when an answer or a possible change has awaited a poll, or 0. */
   #doubtAtMs = 0;
+  /** When this worker last had a fresh answer. */
+  #answeredAtMs = 0;
   #pausedUntilMs = 0;
   #isRecognized = false;
   #seenRecords: unknown = null;
   #models = new Map<string, VersionRecord>();
-  /** The headers of the last successful poll, and the models that it listed. */
-  #last: { headers: readonly Header[]; digests?: Map<string, string> } = { headers: [] };
+  /** The headers of the last successful poll. */
+  #accepted: readonly Header[] = [];
   /** The headers of the latest client, which are tried if the others are refused. */
   #offered: readonly Header[] = [];
   /** The headers that have had their try since the last sweep. Null unless polls are refused. */
@@ -37,8 +44,10 @@ export class OllamaWatch {
     readonly root: string,
     /** One shared word: the Unix time at which the last successful poll of any worker began. */
     readonly polledAtMs: Float64Array,
+    /** How long the record of a model that is no longer listed is kept. */
+    readonly retentionMs: number,
   ) {
-    this.refresher = new Refresher(parts.sweep, AGE_MS_MAX, () => this.#poll());
+    this.refresher = new Refresher(parts.sweep, AGE_MS_MAX, WAIT_MS_MAX, () => this.#poll());
   }
 
   get isRecognized(): boolean {
@@ -51,6 +60,12 @@ export class OllamaWatch {
 
   recordOf(model: string): VersionRecord | undefined {
     return this.isRecognized ? this.#byName.get(ollamaName(model)) : undefined;
+  }
+
+  /** The models that the last poll has listed. */
+  get listedModels(): Set<string> {
+    const listed = this.#byName.values().filter(({ expiresAtMs }) => expiresAtMs === undefined);
+    return new Set(listed.map(({ model }) => model));
   }
 
   /** Returns what a request with these hashed headers has to wait for. */
@@ -67,10 +82,20 @@ export class OllamaWatch {
     const sought = this.#sought, name = checksumOf(model);
     this.recognize();
     this.noteDoubt();
-    if (this.recordOf(model) || sought.has(name) || sought.size >= TRIES_MAX) return null;
+    this.#answeredAtMs = Date.now();
+    const isKnown = (this.recordOf(model)?.version ?? DELETED) !== DELETED;
+    if (isKnown || sought.has(name) || sought.size >= TRIES_MAX) return null;
     sought.add(name);
     this.#offered = headers();
-    return this.refresher.runBriefly();
+    return this.refresher.runBriefly(ANSWER_WAIT_MS_MAX);
+  }
+
+  /** Retires a model's entries until it is listed again. */
+  noteDeletion(model: string): void {
+    const old = this.recordOf(model);
+    if (old === undefined) return;
+    const expiresAtMs = Date.now() + this.retentionMs;
+    void this.records.save([{ ...withDigest(old, DELETED, this.#listedAtMs), expiresAtMs }]);
   }
 
   /** Makes the next sweep poll. */
@@ -88,7 +113,29 @@ export class OllamaWatch {
     this.#refused?.clear();
     this.#sought.clear();
     const isDue = this.refresher.isFailing || this.#doubtAtMs > this.polledAtMs[0];
-    if (this.isRecognized && isDue) void this.refresher.run();
+    if (this.isRecognized && isDue) void this.refresher.run().then(() => this.#savePollTime());
+    else this.#savePollTime();
+  }
+
+  get #listUrl(): string {
+    return `${this.root}/api/tags`;
+  }
+
+  get #savedPollMs(): number {
+    return this.records.byId.get(`${this.#listUrl} polled`)?.listedAtMs ?? 0;
+  }
+
+  /** The start of the last poll that is known, also of other nodes and before a restart. */
+  get #listedAtMs(): number {
+    return Math.max(this.polledAtMs[0], this.#savedPollMs);
+  }
+
+  /** Records the poll that has followed fresh answers, so that their digest is known for good. */
+  #savePollTime(): void {
+    const [listedAtMs] = this.polledAtMs;
+    if (this.#answeredAtMs === 0 || this.#byName.size === 0) return;
+    if (Math.min(this.#answeredAtMs, listedAtMs) <= this.#savedPollMs) return;
+    this.records.saveQuietly({ ...firstDigest(this.#listUrl, "polled", ""), listedAtMs });
   }
 
   get #byName(): ReadonlyMap<string, VersionRecord> {
@@ -107,9 +154,11 @@ export class OllamaWatch {
     await records.ensure();
     if (!records.isLoaded) return false;
     const before = this.#byName;
-    let { headers } = this.#last, digests = await fetchDigests(parts, root, headers);
+    let headers = this.#accepted;
+    let digests = await fetchDigests(parts, root, headers);
     if (isRefusal(digests) && `${offered}` !== `${headers}`) {
-      digests = await fetchDigests(parts, root, headers = offered);
+      headers = offered;
+      digests = await fetchDigests(parts, root, headers);
     }
     this.#refused = isRefusal(digests) ? this.#refused ?? new Set() : null;
     if (typeof digests === "number") {
@@ -124,51 +173,39 @@ export class OllamaWatch {
       }
       return true;
     }
-    // A gateway may hide models from some clients, so only lists of the same client are compared.
-    const own = headers === this.#last.headers ? this.#last.digests : undefined;
-    const names = new Set([...digests.keys(), ...(headers.length ? own : before)?.keys() ?? []]);
-    const changed = [...names].map((name) => [name, digests.get(name) ?? DELETED])
-      .filter(([name, digest]) => digest !== this.#byName.get(name)?.version);
-    this.#last = { headers, digests };
+    this.#accepted = headers;
+    const changed = this.#changes(digests);
     // Another worker's list, which has arrived meanwhile, may be the newer one.
-    if (changed.some(([name]) => before.get(name)?.version !== this.#byName.get(name)?.version)) {
+    if (
+      changed.some(({ model }) => before.get(model)?.version !== this.#byName.get(model)?.version)
+    ) {
       this.noteDoubt();
       return await this.#poll();
     }
-    if (changed.length > 0) void records.save(changed.map(([name, to]) => this.#changed(name, to)));
+    if (changed.length > 0) void records.save(changed);
     this.polledAtMs[0] = startedAtMs;
     return true;
   }
 
-  /** Answers since the last poll may be of either version, so they are in no period. */
-  #changed(model: string, version: string): Omit<VersionRecord, "savedAtMs"> {
-    const old = this.#byName.get(model), periods: Period[] = [...old?.periods ?? []];
-    if (old) periods.push([old.version, old.changedAtMs, this.polledAtMs[0]]);
-    return {
-      id: `${this.root} ${model}`,
-      upstream: this.root,
-      model,
-      version,
-      source: "digest",
-      changedAtMs: old ? Date.now() : 0,
-      first: old?.first ?? version,
-      periods: periods.slice(-PERIODS_MAX),
-      ...version === DELETED && { expiresAtMs: Date.now() + DELETED_KEPT_MS },
-    };
+  /** Returns the records that a list of digests changes. */
+  #changes(digests: ReadonlyMap<string, string>): NewRecord[] {
+    const listedAtMs = this.#listedAtMs;
+    const changed: NewRecord[] = [];
+    for (const [model, digest] of digests) {
+      const old = this.#byName.get(model);
+      if (old === undefined) changed.push(firstDigest(this.root, model, digest));
+      else if (old.version !== digest || old.listedAtMs !== undefined) {
+        changed.push(withDigest(old, digest, listedAtMs));
+      }
+    }
+    for (const old of this.#byName.values()) {
+      if (digests.has(old.model) || old.expiresAtMs !== undefined) continue;
+      changed.push({ ...old, listedAtMs, expiresAtMs: Date.now() + this.retentionMs });
+    }
+    return changed;
   }
 }
 
 function isRefusal(result: unknown): boolean {
   return typeof result === "number" && result >= 300 && result <= 403;
-}
-
-/** Whether the model is known to have had its current digest at that time. */
-export function wasCurrentAt(
-  { version, changedAtMs, periods }: VersionRecord,
-  ms: number,
-): boolean {
-  return ms >= changedAtMs ||
-    (periods ?? []).some(([digest, fromMs, toMs]) =>
-      digest === version && fromMs <= ms && ms <= toMs
-    );
 }

@@ -1,8 +1,6 @@
 // Keeps a copy of remote state fresh while requests use it. Only a request after a pause waits.
 import type { Sweep } from "../sweep.ts";
 
-const WAIT_MS_MAX = 500;
-
 export class Refresher {
   /** Set if the last attempt has failed. The owner then retries. */
   isFailing = false;
@@ -15,6 +13,7 @@ export class Refresher {
   constructor(
     readonly sweep: Sweep,
     readonly ageMsMax: number,
+    readonly waitMsMax: number,
     readonly refresh: () => Promise<boolean>,
   ) {}
 
@@ -38,9 +37,11 @@ export class Refresher {
     });
   }
 
-  async runBriefly(): Promise<void> {
+  /** Like `run()`, but waits only for a limited time. */
+  async runBriefly(waitMsMax: number = this.waitMsMax): Promise<void> {
     const running = this.run();
-    if (!this.#isSlow) this.#isSlow = await this.sweep.limit(running, WAIT_MS_MAX) === null;
+    if (this.#isSlow || await this.sweep.limit(running, waitMsMax) !== null) return;
+    this.#isSlow = waitMsMax === this.waitMsMax;
   }
 
   /** Runs a refresh that starts after this call. */

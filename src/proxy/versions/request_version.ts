@@ -1,24 +1,30 @@
-// The versions of a request's model, and the interface that checks entries against them.
+// The versions of a request's model, and the interfaces that check entries against them.
 import type { AnswerDescription, Entry, OutputDescription } from "../cache_entry.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import type { Scope } from "./answer_runs.ts";
+import type { Scope } from "./recent_labels.ts";
 
-/** It is plain data, because it is sent between workers. */
-export interface RequestVersion {
+export interface MarkedScope {
   /** The upstream's URL, as in `--proxy`. */
   readonly base: string;
   readonly scope: Scope;
-  /** The texts that the keys cover: for the declared version and digest, and for the named one. */
+}
+
+/** It is plain data, because it is sent between workers. */
+export interface RequestVersion extends MarkedScope {
+  /** The text that the keys cover for the declared version and the digest. */
   readonly salt: string;
-  readonly namedSalt: string;
+  /** The same for the version that answers name: that of new keys, then those of former keys. */
+  readonly namedSalts: readonly string[];
   /** It differs after every change of the declared version or digest, even back. */
   readonly epoch: number;
-  /** The checksum of the version that entries have to name, or 0. */
-  readonly named: number;
   /** Whether the stored versions could be read, without which no entry may be used. */
   readonly isKnown: boolean;
   readonly mayPoll: boolean;
+  /** The latest mark that the request's calls are known to come after, or 0. */
+  markedAtMs: number;
   hasFoundRetired: boolean;
+  /** The labels of the suspended entries that the request has found. */
+  suspendedLabels: readonly number[];
 }
 
 export interface VersionedRequest {
@@ -30,11 +36,30 @@ export interface VersionedRequest {
 export type AnyEntry = Entry<AnswerDescription | OutputDescription>;
 
 export interface EntryVersions {
+  readonly marks: VectorMarks;
   /** Whether a stored entry belongs to the request's versions. */
   accepts(request: VersionedRequest, entry: AnyEntry): boolean;
   /**
    * Learns from the entries of a fresh answer, and adds their versions to their descriptions.
    * Returns false if they must not be stored, because the model has changed during the call.
    */
-  admit(request: VersionedRequest, entries: readonly AnyEntry[]): Promise<boolean>;
+  admit(
+    request: VersionedRequest,
+    entries: readonly AnyEntry[],
+    sentAtMs: number,
+  ): Promise<boolean>;
+  /** Returns false if proof of a change has arrived since the request. */
+  isCurrent(request: VersionedRequest): boolean;
+  /** Whether most recent answers have named another version than this entry. */
+  isMinority(request: VersionedRequest, entry: AnyEntry): boolean;
+}
+
+/** A mark is the Unix time at which a check of old vectors has proved a change of the model. */
+export interface VectorMarks {
+  /** Returns 0 without a mark. */
+  timeOf(scope: MarkedScope): number;
+  /** Returns when the latest vectors that failed a check were stored. */
+  mismatchesOf(scope: MarkedScope): readonly number[];
+  /** Sets a mark, because the vectors of these times have failed. Resolves when all nodes know. */
+  add(request: VersionedRequest, storedAtMs: readonly number[]): Promise<void>;
 }

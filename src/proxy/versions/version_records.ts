@@ -1,143 +1,200 @@
-// The known versions of models. Workers share them in memory, and nodes through one key.
+// Keeps a worker's view of the model versions in step with the file, the key and other nodes.
 //
-// A node merges the key with its own records, and writes it back if it lacks any. That repairs
-// simultaneous writes, and a key that was evicted, flushed or refused.
-import type { SharedText } from "../../runtime/shared_text.ts";
+// A single server saves the records in a file, and a cluster in its catalog. Nodes exchange them
+// through the primary of the key `proxy-versions`: each merges what it reads, and writes back what is
+// lacking, which also repairs simultaneous writes. The key itself is only a copy, for 0.4.0 and for
+// backups. If it is missing, it returns with the next use of an entry, so FLUSHALL leaves no key.
 import {
+  parseRecords,
+  SharedVersions,
   VERSION_TEXT_BYTES,
   type VersionRecord,
-  versionText,
-} from "../../telemetry/model_versions.ts";
+  VERSIONS_KEY,
+} from "../../process/shared_versions.ts";
 import { HEAP } from "../cache_entry.ts";
-import { isObject, parseJson } from "../json_spans.ts";
+import { HOLD_MS } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import { Refresher } from "./refresher.ts";
+import type { VersionFile } from "./version_file.ts";
 
-/** It is outside `proxy:`, so that the rules and deletions for entries do not cover it. */
-export const VERSIONS_KEY = "proxy-versions";
+export interface VersionHost {
+  readonly memory: Readonly<Record<"text" | "state", SharedArrayBuffer>>;
+  /** Null in a cluster, and without persistence. */
+  readonly file: VersionFile | null;
+  /** Null on a single server. */
+  readonly cluster: { noteCatalogChange(): void } | null;
+  /** Whether the proxy's database has any keys on this node. */
+  hasKeys(): boolean;
+  /** Runs once the stored records have been read, and returns the records to add to them. */
+  onLoad(): NewRecord[];
+}
+
+export type NewRecord = Omit<VersionRecord, "savedAtMs">;
+
 /** An explicit TTL takes precedence over TTL rules. */
 export const CENTURY_MS = 36_500 * 86_400_000;
 /** How long a node may be unaware of another node's change. */
 const LAG_MS_MAX = 500;
-const CAUSES: Readonly<Record<VersionRecord["source"], string>> = {
-  flag: "--proxy-model-version declares it",
-  command: "MODELVERSION has declared it",
-  digest: "Ollama's list of digests has changed",
-  answers: "consecutive answers to one client have named it",
-};
-const encoder = new TextEncoder(), decoder = new TextDecoder();
+/** The words that all workers share. */
+const IS_LOADED = 0;
+const IS_KEY_MISSING = 1;
+const FILE_LOCK = 2;
+const FILED_VERSION = 3;
+const KEYS = [VERSIONS_KEY];
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 export class VersionRecords {
   readonly refresher: Refresher;
-  readonly #shared: SharedText;
-  #seen = { text: "", version: 0 };
-  #byId = new Map<string, VersionRecord>();
+  readonly #host: VersionHost;
+  readonly #shared: SharedVersions;
+  readonly #state: Int32Array;
+  /** Whether the next refresh creates the key, if that is missing. */
+  #createsKey = false;
 
-  constructor(
-    readonly parts: Pick<ProxyParts, "store" | "sweep" | "log">,
-    memory: SharedArrayBuffer,
-    readonly isCluster: boolean,
-    /** Runs once per process, and returns the records to add to the stored ones. */
-    readonly onLoad: (stored: readonly VersionRecord[]) => VersionRecord[],
-  ) {
-    this.#shared = versionText(memory);
-    this.refresher = new Refresher(parts.sweep, LAG_MS_MAX, () => this.#synchronize());
+  constructor(readonly parts: Pick<ProxyParts, "store" | "sweep" | "log">, host: VersionHost) {
+    this.#host = host;
+    this.#shared = new SharedVersions(host.memory.text);
+    this.#state = new Int32Array(host.memory.state);
+    this.refresher = new Refresher(parts.sweep, LAG_MS_MAX, LAG_MS_MAX, () => this.#synchronize());
   }
 
-  /** Whether a worker has read the key. Until then, any entry may be a retired one. */
+  /** Whether a worker has read the stored records. Until then, any entry may be a retired one. */
   get isLoaded(): boolean {
-    return this.#shared.version > 0;
+    return Atomics.load(this.#state, IS_LOADED) === 1;
   }
 
   get byId(): ReadonlyMap<string, VersionRecord> {
-    if (this.#shared.version !== this.#seen.version) {
-      this.#seen = this.#shared.read();
-      this.#byId = new Map(recordsOf(this.#seen.text).map((record) => [record.id, record]));
-    }
-    return this.#byId;
+    return this.#shared.byId;
   }
 
   /** Returns what a request has to wait for before it uses the records. */
   ensure(): Promise<unknown> | null {
     if (!this.isLoaded) return this.refresher.run();
-    return this.isCluster ? this.refresher.ensure() : null;
+    return this.#host.cluster === null ? null : this.refresher.ensure();
   }
 
   /** Replaces records on this node at once. Resolves to whether they have been stored. */
-  save(changed: readonly Omit<VersionRecord, "savedAtMs">[]): Promise<boolean> {
-    this.#merge(changed.map((record) => ({ ...record, ...after(this.byId.get(record.id)) })));
+  save(changed: readonly NewRecord[]): Promise<boolean> {
+    this.#replace(changed);
     return this.refresher.runAgain();
+  }
+
+  /** Like `save()`, for a record that changes no version, and so is no reason to create the key. */
+  saveQuietly(record: NewRecord): void {
+    this.#merge([this.#stamped(record)]);
+    void this.refresher.runAgain();
+  }
+
+  /** Notes that an entry is served or stored. Returns what to wait for if that restores the key. */
+  noteUse(): Promise<unknown> | null {
+    if (this.#state[IS_KEY_MISSING] === 0) return null;
+    Atomics.store(this.#state, IS_KEY_MISSING, 0);
+    this.#createsKey = true;
+    return this.parts.sweep.limit(this.refresher.runAgain(), HOLD_MS);
   }
 
   /** Resolves when no node uses records that are older than the stored ones. */
   async untilKnown(): Promise<void> {
-    if (this.isCluster) await this.parts.sweep.sleep(LAG_MS_MAX);
+    if (this.#host.cluster !== null) await this.parts.sweep.sleep(LAG_MS_MAX);
   }
 
+  /** Counts the records that have not expired, and for which `isCounted` is true. */
+  count(isCounted: (record: VersionRecord) => boolean): number {
+    const nowMs = Date.now();
+    const isLive = ({ expiresAtMs = Infinity }: VersionRecord) => expiresAtMs > nowMs;
+    return [...this.byId.values()].filter((record) => isLive(record) && isCounted(record)).length;
+  }
+
+  #replace(changed: readonly NewRecord[]): void {
+    if (changed.length === 0) return;
+    this.#merge(changed.map((record) => this.#stamped(record)), true);
+    this.#createsKey ||= this.#host.cluster !== null || this.#host.hasKeys();
+  }
+
+  #stamped(record: NewRecord): VersionRecord {
+    return { ...record, savedAtMs: timeAfter(this.byId.get(record.id)?.savedAtMs) };
+  }
+
+  /** Returns whether the records are stored where a restart and the other nodes find them. */
   async #synchronize(): Promise<boolean> {
-    const { store } = this.parts, keys = [VERSIONS_KEY];
-    const options = { memory: HEAP, bytesMax: VERSION_TEXT_BYTES, isLookup: false };
-    let [value] = await store.read(keys, options);
-    const hasPrimary = value !== "failed";
-    if (!hasPrimary && this.isCluster) {
-      [value] = await store.read(keys, { ...options, allowsReplica: true });
+    const { cluster, file, onLoad } = this.#host;
+    if (!this.isLoaded && file !== null) this.#merge(parseRecords(await file.read()));
+    const own = await this.#readKey(false);
+    const stored = own ?? (cluster === null ? null : await this.#readKey(true));
+    if (stored && stored !== this.#shared.current.text) this.#merge(parseRecords(stored));
+    if (stored !== null && !this.isLoaded) {
+      this.#replace(onLoad());
+      Atomics.store(this.#state, IS_LOADED, 1);
     }
-    if (value === "failed") return false;
-    const stored = value instanceof Uint8Array ? decoder.decode(value) : "[]";
-    if (stored !== this.#seen.text) this.#merge(recordsOf(stored));
-    if (!hasPrimary || this.byId.size === 0 || stored === this.#seen.text) return hasPrimary;
-    const [lease] = await store.claim(keys, "shared");
+    if (!this.isLoaded) return false;
+    const isShared = own !== null && await this.#updateKey(own);
+    return cluster === null ? await this.#updateFile() : isShared;
+  }
+
+  /** Returns an empty text if the key is missing, and null if the store fails. */
+  async #readKey(allowsReplica: boolean): Promise<string | null> {
+    const options = { memory: HEAP, bytesMax: VERSION_TEXT_BYTES, isLookup: false, allowsReplica };
+    const [value] = await this.parts.store.read(KEYS, options);
+    if (value === "failed") return null;
+    return value instanceof Uint8Array ? decoder.decode(value) : "";
+  }
+
+  /** Returns false if the store has refused a write. */
+  async #updateKey(stored: string): Promise<boolean> {
+    const creates = this.#createsKey;
+    const isDue = this.byId.size > 0 && stored !== this.#shared.current.text;
+    const isLeftMissing = isDue && stored === "" && !creates;
+    this.#createsKey = false;
+    Atomics.store(this.#state, IS_KEY_MISSING, Number(isLeftMissing));
+    if (!isDue || isLeftMissing || await this.#writeKey(creates)) return true;
+    // Other nodes need the write. A single server must not create the key after a later FLUSHALL.
+    this.#createsKey ||= creates && this.#host.cluster !== null;
+    return false;
+  }
+
+  async #writeKey(creates: boolean): Promise<boolean> {
+    const { store } = this.parts;
+    const [lease] = await store.claim(KEYS, "shared");
     if (typeof lease !== "object") return false;
-    const encode = () => encoder.encode(this.#shared.read().text);
+    // The lease lapses with a later FLUSHALL, but one may have run since the last read.
+    if (!creates && !await this.#readKey(false)) {
+      await store.update([lease], "release");
+      return false;
+    }
+    const encode = () => encoder.encode(this.#shared.current.text);
     return await store.write([lease], { ttlMs: CENTURY_MS, encode }) === 1;
   }
 
-  #merge(added: readonly VersionRecord[]): void {
-    const changes: VersionRecord[] = [];
-    const fits = this.#shared.change((text) => {
-      const [known, others] = text === "" ? [added, this.onLoad(added)] : [recordsOf(text), added];
-      const byId = new Map(known.map((record) => [record.id, record]));
-      for (const record of others) {
-        const old = byId.get(record.id);
-        if (old !== undefined && !isLater(record, old)) continue;
-        byId.set(record.id, record);
-        if (record.changedAtMs > 0 && record.version !== old?.version) changes.push(record);
+  /** The workers take turns, so that an earlier text never replaces a later one. */
+  async #updateFile(): Promise<boolean> {
+    const { file } = this.#host;
+    const state = this.#state;
+    const wanted = this.#shared.current.version;
+    while (file !== null && Atomics.load(state, FILED_VERSION) < wanted) {
+      if (Atomics.compareExchange(state, FILE_LOCK, 0, 1) !== 0) {
+        await this.parts.sweep.sleep(0);
+        continue;
       }
-      const merged = JSON.stringify([...byId.keys()].sort().map((id) => byId.get(id)));
-      return merged === text ? null : merged;
-    });
-    if (!fits) return this.parts.log.warnOnce("the proxy has no memory for more model versions");
-    for (const { model, upstream, version, source } of changes) {
-      this.parts.log.inform(
-        `the version of the model ${JSON.stringify(model)} at ${upstream} is now ` +
-          `${JSON.stringify(version)}, because ${
-            CAUSES[source]
-          }; other versions' answers are retired`,
-      );
+      const { text, version } = this.#shared.current;
+      const isWritten = await file.write(text);
+      if (isWritten) Atomics.store(state, FILED_VERSION, version);
+      Atomics.store(state, FILE_LOCK, 0);
+      return isWritten;
     }
+    return true;
+  }
+
+  /** The changes that the first read finds were logged before. */
+  #merge(added: readonly VersionRecord[], isNews: boolean = this.isLoaded): void {
+    const { version } = this.#shared.current;
+    const lines = this.#shared.merge(added);
+    if (this.#shared.current.version !== version) this.#host.cluster?.noteCatalogChange();
+    if (isNews) { for (const line of lines) this.parts.log.inform(line); }
   }
 }
 
-/** Returns the time for a record that replaces `old`, whose node's clock may be ahead. */
-export function after(old: VersionRecord | undefined): { savedAtMs: number } {
-  return { savedAtMs: Math.max(Date.now(), (old?.savedAtMs ?? 0) + 1) };
-}
-
-function isLater(a: VersionRecord, b: VersionRecord): boolean {
-  if (a.savedAtMs !== b.savedAtMs) return a.savedAtMs > b.savedAtMs;
-  return JSON.stringify(a) > JSON.stringify(b);
-}
-
-/** Returns the records that are valid and have not expired. Clients can write the key too. */
-function recordsOf(text: string): VersionRecord[] {
-  const parsed = parseJson(text), nowMs = Date.now();
-  return (Array.isArray(parsed) ? parsed : []).filter((record) => {
-    if (!isObject(record)) return false;
-    const { id, upstream, model, version, source, periods = [], expiresAtMs = Infinity } = record;
-    return [id, upstream, model, version, source].every((each) => typeof each === "string") &&
-      Object.hasOwn(CAUSES, source as string) &&
-      [record.savedAtMs, record.changedAtMs].every(Number.isSafeInteger) &&
-      typeof expiresAtMs === "number" && expiresAtMs > nowMs && Array.isArray(periods) &&
-      periods.every((each) => Array.isArray(each) && each.slice(1).every(Number.isSafeInteger));
-  });
+/** Returns the time, but one that is later than `earlierMs`, whose node's clock may be ahead. */
+export function timeAfter(earlierMs: number = 0): number {
+  return Math.max(Date.now(), earlierMs + 1);
 }

@@ -1,7 +1,7 @@
 // The metrics that show an outage behind the model proxy, and why it misses. None while it is off.
 import type { MetricSource } from "../metric_source.ts";
 import type { Counter } from "../metrics.ts";
-import { latestChanges } from "../model_versions.ts";
+import { SharedVersions } from "../../process/shared_versions.ts";
 import { explanationOf } from "../proxy_reasons.ts";
 import { FIRST_BYTE_EDGES_S } from "../upstream_metrics.ts";
 import { type Distribution, group, type Metric, type MetricGroup } from "./metric_group.ts";
@@ -62,7 +62,7 @@ export const UPSTREAM_GROUPS: readonly MetricGroup[] = [
     { info: "cause", read: ({ cause }) => quoted(cause) },
     { info: "remedy", read: ({ remedy }) => quoted(remedy) },
   ] }),
-  group({ section: "Proxy", items: (s) => latestChanges(s.services.metrics.memory.versions.text), line: (_, i) => `proxy_version${i}`, rows: [
+  group({ section: "Proxy", items: (s) => new SharedVersions(s.services.metrics.memory.versions.text).latestChanges, line: (_, i) => `proxy_version${i}`, rows: [
     { help: "One of the latest changes of a model's version.", info: "upstream", read: ({ upstream }) => quoted(upstream) },
     { info: "model", read: ({ model }) => quoted(model) },
     { info: "version", read: ({ version }) => quoted(version) },

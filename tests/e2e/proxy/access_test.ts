@@ -84,7 +84,7 @@ Deno.test("the proxy checks and routes requests", async (t) => {
     async "WebSocket, a loop and an unreachable upstream get errors that the SDKs parse"() {
       assert.equal(
         await statusOf("GET /v1/realtime", "host: localhost\r\nupgrade: websocket"),
-        501,
+        426,
       );
       const cases = [["/other/loop", 508, /has returned/], ["/closed", 502, /refused/]] as const;
       for (const [prefix, expected, message] of cases) {

@@ -3,13 +3,15 @@
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
 import { needs } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
 import { CHAT, ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
 import {
   outcomeOf,
   VersionedModel,
   versionedRequest,
 } from "../../support/proxy/versioned_model.ts";
-import { NodeGroup } from "../../support/servers/node_group.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ask as askNode, NodeGroup } from "../../support/servers/node_group.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 function serve(model: VersionedModel): Deno.HttpServer<Deno.NetAddr> {
@@ -23,6 +25,13 @@ function serve(model: VersionedModel): Deno.HttpServer<Deno.NetAddr> {
 async function ask(proxy: ProxyClient, input: string, path = CHAT): Promise<string> {
   const { cache, text } = await proxy.post(path, versionedRequest(input), { connection: "close" });
   return outcomeOf(cache, text);
+}
+
+async function untilVersion(proxy: ProxyClient, version: string): Promise<void> {
+  await until(
+    `INFO has the version ${version}`,
+    async () => String(await proxy.command("INFO", "proxy")).includes(`version="${version}"`),
+  );
 }
 
 Deno.test("MODELVERSION retires an upstream's answers", async (t) => {
@@ -73,13 +82,72 @@ Deno.test("MODELVERSION retires an upstream's answers", async (t) => {
     }
   });
 
-  await t.step("it outlasts a restart, even just after its key was deleted", async () => {
-    assert.equal(await proxy.command("DEL", "proxy-versions"), 1);
-    await server.stop();
+  await t.step("it outlasts FLUSHALL and kill -9, and leaves the server empty", async () => {
+    assert.equal(await proxy.command("FLUSHALL"), "+OK");
+    assert.equal(await proxy.command("MODELVERSION", "3", "/"), "+OK");
+    assert.equal(await proxy.command("DBSIZE"), 0);
+    await server.kill();
     await using restarted = await startServer({ workers: 2, flags });
-    assert.equal(await ask(await ProxyClient.of(restarted), "a"), "hit 2");
+    const again = await ProxyClient.of(restarted);
+    await untilVersion(again, "3");
+    assert.equal(await again.command("DBSIZE"), 0);
   });
 });
+
+Deno.test("a version outlasts a rule that does not persist its key, and a damaged file", async () => {
+  const model = new VersionedModel();
+  await using upstream = serve(model);
+  using data = new DataDirectory();
+  const flags = [...proxyFlags(`http://127.0.0.1:${upstream.addr.port}`), ...data.flags("always")];
+  const start = async (...more: string[]) =>
+    await ProxyClient.of(await startServer({ workers: 2, flags: [...flags, ...more] }));
+  let proxy = await start("--cache-rule", "proxy-* persist=no");
+  try {
+    await ask(proxy, "a");
+    model.weights = 2;
+    await proxy.command("MODELVERSION", "2");
+    await proxy.server.kill();
+    proxy = await start();
+    assert.equal(await ask(proxy, "a"), "miss 2");
+    await proxy.server.kill();
+    Deno.writeTextFileSync(`${data.path}/proxy-versions.json`, "[{");
+    proxy = await start();
+    assert.equal(await ask(proxy, "a"), "hit 2");
+    assert.match(proxy.server.output().stderr, /the proxy ignores .*proxy-versions\.json/);
+  } finally {
+    await proxy.server.kill();
+  }
+});
+
+Deno.test(
+  "a version outlasts FLUSHALL, a failover and a restart",
+  needs("nats-server"),
+  async () => {
+    const model = new VersionedModel();
+    await using upstream = serve(model);
+    await using group = await NodeGroup.start();
+    const flags = [
+      ...proxyFlags(`http://127.0.0.1:${upstream.addr.port}`),
+      "--cluster-forward",
+      "yes",
+    ];
+    const [primary, replica] = await group.addPair(...flags);
+    const idle = await group.add(...flags);
+    assert.equal(await askNode(replica, "MODELVERSION", "7"), "+OK");
+    assert.equal(await askNode(primary, "FLUSHALL"), "+OK");
+    await group.kill(replica);
+    await group.kill(primary);
+    await group.primary();
+    await untilVersion(await ProxyClient.of(idle), "7");
+    // The log is trimmed after a snapshot, which has no versions.
+    assert.equal(await askNode(idle, "SAVE"), "+OK");
+    await group.stop(idle);
+    const proxies = await Promise.all((await group.addPair(...flags)).map(ProxyClient.of));
+    for (const proxy of proxies) await untilVersion(proxy, "7");
+    assert.equal(await proxies[0].command("DBSIZE"), 0);
+    assert.deepEqual([await ask(proxies[1], "a"), await ask(proxies[0], "a")], ["miss 1", "hit 1"]);
+  },
+);
 
 Deno.test("a change on any node holds on all at once", needs("nats-server"), async () => {
   const model = new VersionedModel();

@@ -71,7 +71,7 @@ Deno.test("old vectors hit only after a check", async (t) => {
       }
       serve("2");
       assert.deepEqual(await embed("cd"), ["c"]);
-      assert.deepEqual(await embed("abcdef", { weights: "2" }), ["ae", "bf"]);
+      assert.deepEqual(await embed("abcdef", { weights: "2" }), ["ae", "bf", "cd"]);
       assert.deepEqual(await embed("abcdef", { weights: "2" }), []);
       assert.match(String(await proxy.command("INFO", "proxy")), /reason="changed",count=1/);
     },
@@ -88,21 +88,25 @@ Deno.test("old vectors hit only after a check", async (t) => {
       }
     },
 
-    async "after a failed check the vectors miss, and only-if-cached starts none"() {
+    async "a failed check reaches the client and proves nothing, and only-if-cached starts none"() {
       await embed("abc");
       clock.advance(2 * DAY_MS);
       const headers = { "cache-control": "only-if-cached" };
       const { status } = await proxy.post(EMBEDDINGS, { model: "e", input: "a" }, headers);
       assert.deepEqual([status, model.calls.length], [504, 1]);
-      for (const isCut of [false, true]) {
+      for (const expected of [429, 500, 502]) {
+        model.calls = [];
         model.behave = (call) => {
-          serve("2");
-          if (isCut) call.response.write("{", () => call.response.destroy());
-          else sendJson(call, { error: "busy" }, 500);
+          if (expected === 502) call.response.write("{", () => call.response.destroy());
+          else sendJson(call, { error: "busy" }, expected);
         };
-        assert.deepEqual(await embed("abc", { weights: "2" }), ["a", "abc"]);
-        clock.advance(2 * DAY_MS);
+        const failed = await proxy.post(EMBEDDINGS, { model: "e", input: [..."abc"] });
+        assert.deepEqual([failed.status, model.calls.map(({ json }) => json.input)], [expected, [[
+          "a",
+        ]]]);
       }
+      model.reset();
+      assert.deepEqual(await embed("abc"), ["a"]);
     },
 
     async "single embeddings vouch for each other"() {

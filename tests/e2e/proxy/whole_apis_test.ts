@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { LISTED } from "../../../src/proxy/apis/api_table.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
+import { formerKeysOf } from "../../../src/proxy/keys/former_keys.ts";
 import { SEED } from "../../support/seed.ts";
 import { answerEvents } from "../../support/proxy/model_answers.ts";
 import {
@@ -220,9 +221,7 @@ Deno.test("the proxy caches the whole answers of further APIs", async (t) => {
         };
         const body = new TextEncoder().encode(text), input = { start: 9, end: 12 };
         const request = { api: LISTED, upstream, body, fields: null, model: "", isListed: false };
-        const first = path === CHAT
-          ? keys.formerOfAnswer(request)[0]
-          : keys.formerOfInputs(request, input)[0](input);
+        const first = formerKeysOf(keys, request, path === CHAT ? undefined : input)[0](input);
         await proxy.command("RENAME", keyOf(await proxy.post(path, text, headers)), first);
         assert.equal(keyOf(await proxy.post(path, text, headers)), first);
         await proxy.post(path, text, { ...headers, "cache-control": "no-cache" });

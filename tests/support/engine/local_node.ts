@@ -19,6 +19,7 @@ import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
 import { ReplicaLoader } from "../../../src/persistence/replica_loader.ts";
 import { writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
 import { slotMask, type SlotRange } from "../../../src/bytes/slots.ts";
+import { SharedVersions } from "../../../src/process/shared_versions.ts";
 import { ProcessState } from "../../../src/config/settings.ts";
 import {
   createClusterMemory,
@@ -236,6 +237,7 @@ export class LocalNode {
           for (const { node } of cluster.nodes) node.onHeartbeat(carried, group);
         }
       },
+      versions: new SharedVersions(this.path.engine.services.metrics.memory.versions.text),
       users: { read: () => users.text, change: (edit) => void users.load(edit(users.text)) },
       onUsersChanged: () => {},
       onUsersLoaded: () => {},

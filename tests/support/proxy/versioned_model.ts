@@ -9,27 +9,39 @@ export class VersionedModel {
   /** The Authorization header that it demands. */
   password: string | null = null;
   pollCount = 0;
+  /** The inputs of each answer with outputs. */
+  readonly calls: string[][] = [];
+  /** The status of all answers. 0 means that the server is down. */
+  status = 200;
+  /** The model's rows in Ollama's list. */
+  rows = (): object[] =>
+    this.weights === 0 ? [] : [{ name: "m:latest", digest: `${this.weights}` }];
+  /** The weights that answer one request. */
+  replica = (): number => this.weights;
+  labelOf = (weights: number, _input: string): string => `m-${weights}`;
+  vectorOf = (weights: number, _input: string, _count: number): number[] => [weights, 0.5];
 
   /** Returns the status and the answer. */
   respond(path: string, body: string, authorization: string | null): [number, object] {
-    const { weights } = this, request = JSON.parse(body || "{}");
+    const request = JSON.parse(body || "{}");
     if (path === "/api/tags") this.pollCount++;
+    if (this.status !== 200) return [this.status, {}];
     if (this.password !== null && authorization !== this.password) return [401, {}];
     if (path === "/api/tags") {
-      const models = [{ name: "other:1b", digest: "x" }, {
-        name: "m:latest",
-        digest: `${weights}`,
-      }];
-      return [200, { models: models.slice(0, weights === 0 ? 1 : 2) }];
+      return [200, { models: [{ name: "other:1b", digest: "x" }, ...this.rows()] }];
     }
     if ("weights" in request) {
       this.weights = request.weights;
       return [200, { status: "success" }];
     }
-    if (weights === 0) return [404, {}];
-    const model = this.namesVersion ? `m-${weights}` : request.model;
-    const embeddings: number[][] = request.input.map(() => [weights, 0.5]);
+    if (this.weights === 0) return [404, {}];
+    const weights = this.replica();
+    const input: string[] = request.input ?? [request.content];
+    const model = this.namesVersion ? this.labelOf(weights, input[0]) : request.model;
+    const embeddings = input.map((each) => this.vectorOf(weights, each, input.length));
+    this.calls.push(input);
     if (path === "/api/embed") return [200, { model, embeddings }];
+    if (path.endsWith(":embedContent")) return [200, { embedding: { values: embeddings[0] } }];
     if (path === "/v1/embeddings") {
       return [200, { model, data: embeddings.map((embedding, index) => ({ index, embedding })) }];
     }
@@ -45,6 +57,6 @@ export function versionedRequest(input: string, model = "m"): object {
 
 /** Describes an answer as `hit 1` or `miss 2 2`, with the weights of each output. */
 export function outcomeOf(cacheStatus: string, text: string): string {
-  const weights = text.matchAll(/\[(\d),0\.5\]/g).map((match) => match[1]);
+  const weights = text.matchAll(/\[(\d),0\.5[,\]]/g).map((match) => match[1]);
   return [/hit|miss|partial|bypass/.exec(cacheStatus)?.[0] ?? "error", ...weights].join(" ");
 }

@@ -84,6 +84,8 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyRecordedHeaders: [],
     recordings: null,
     proxyModelVersions: [],
+    proxyLearnsVersions: true,
+    proxyTolerancePercent: 3,
     proxyOllamaPrefixes: [],
     proxyIgnoresNoStore: null,
     proxyGraceMs: 10_000,

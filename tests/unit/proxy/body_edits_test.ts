@@ -7,6 +7,7 @@ import { classify, fieldsOf, spanAt } from "../../../src/proxy/apis/request_kind
 import { partialBody } from "../../../src/proxy/batches/batch_request.ts";
 import { parseJson } from "../../../src/proxy/json_spans.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
+import { formerKeysOf } from "../../../src/proxy/keys/former_keys.ts";
 
 const CHAT = "/v1/chat/completions";
 const find = endpointFinder(
@@ -29,10 +30,14 @@ function keyed(url: string, json: object, { ignored = [], kept = [], headers = {
   const keys = new CacheKeys(() => "", { proxyIgnoredFields: ignored, proxyKeptNames: kept });
   const { api: { list }, inputs } = request;
   if (!list || !inputs) {
-    return { request, key: keys.ofAnswer(request), former: keys.formerOfAnswer(request) };
+    return {
+      request,
+      key: keys.ofAnswer(request),
+      former: formerKeysOf(keys, request).map((keyOf) => keyOf()),
+    };
   }
   const span = spanAt(request, list.inputs)!;
-  const former = keys.formerOfInputs(request, span).map((keyOf) => keyOf(inputs[0]));
+  const former = formerKeysOf(keys, request, span).map((keyOf) => keyOf(inputs[0]));
   return { request, key: keys.ofInputs(request, span, list.outputs)(inputs[0]), former };
 }
 

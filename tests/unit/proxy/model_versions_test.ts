@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { decodeAnswer, encodeEntry } from "../../../src/proxy/cache_entry.ts";
 import { namedVersion } from "../../../src/proxy/versions/named_version.ts";
-import { VERSIONS_KEY } from "../../../src/proxy/versions/version_records.ts";
+import { VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 import { versionedRequest } from "../../support/proxy/versioned_model.ts";
 
@@ -149,6 +149,9 @@ Deno.test("a canary's batch does not replace the main version's outputs", async 
   s.model.weights = 2;
   await s.expect("a b", "partial 2 2");
   await s.expect("a", "hit 1");
+  // Unless the same batch would otherwise be computed on every run.
+  await s.expect("a b", "miss 2 2");
+  await s.expect("a b", "hit 2 2");
 });
 
 Deno.test("entries without a version hit until a change is seen", async () => {
@@ -186,17 +189,13 @@ Deno.test("a command outlasts a restart, and a new flag replaces it", async () =
   }
 });
 
-Deno.test("a refused, lost, corrupt or unreadable key revives no entry", async () => {
+Deno.test("a declaration outlasts a refused, lost or corrupt key, and waits for an unreadable one", async () => {
   using s = new VersionSimulation(CHAT);
   await s.expect("a", "miss 1");
   s.store.isFull = true;
-  assert.match((await s.declare("2"))!, /^TRYAGAIN/);
-  await s.expect("a", "error", REPLAY);
-  s.store.isFull = false;
-  for (const text of [null, "x", '[null,{"id":1}]']) {
-    if (text === null) s.store.values.delete(VERSIONS_KEY);
-    else s.store.values.set(VERSIONS_KEY, encoder.encode(text));
-    await s.wait(1);
+  assert.equal(await s.declare("2"), null);
+  for (const text of [null, "x", '[null,{"id":1}]', "{}"]) {
+    if (text !== null) s.store.values.set(VERSIONS_KEY, encoder.encode(text));
     s.restart();
     await s.expect("a", "error", REPLAY);
   }
@@ -205,10 +204,160 @@ Deno.test("a refused, lost, corrupt or unreadable key revives no entry", async (
   await s.expect("a", "bypass 1");
 });
 
+Deno.test("a declaration that the disk refuses applies at once, and is saved later", async () => {
+  using s = new VersionSimulation(CHAT);
+  await s.expect("a", "miss 1");
+  s.isDiskFull = true;
+  assert.match((await s.declare("2"))!, /^TRYAGAIN/);
+  await s.expect("a", "error", REPLAY);
+  s.isDiskFull = false;
+  await s.wait(1);
+  s.store.values.delete(VERSIONS_KEY);
+  s.restart();
+  await s.expect("a", "error", REPLAY);
+});
+
+Deno.test("a flushed store stays empty until an answer is stored, and a hit restores the key", async () => {
+  using s = new VersionSimulation(NATIVE, OLLAMA, "--proxy-model-version", "1");
+  await s.expect("a", "miss 1");
+  s.store.flush();
+  await s.wait(5);
+  s.restart();
+  await s.wait(5);
+  assert.equal(s.store.values.size, 0);
+  for (const outcome of ["miss 1", "hit 1"]) {
+    await s.expect("a", outcome);
+    assert.match(new TextDecoder().decode(s.store.values.get(VERSIONS_KEY)), /"source":"flag"/);
+    s.store.values.delete(VERSIONS_KEY);
+    await s.wait(2);
+  }
+});
+
+Deno.test("an equal digest hits across restarts of both servers, deletions and rollbacks", async () => {
+  using s = new VersionSimulation(NATIVE);
+  await s.expect("a", "miss 1");
+  await s.wait(3);
+  s.restart();
+  s.model.weights = 0;
+  await s.expect("a", "hit 1");
+  for (let round = 0; round < 70; round++) {
+    await s.post({ weights: 1 }, {}, "/api/pull");
+    await s.expect("a", "hit 1");
+    await s.post({ model: "m", weights: 0 }, {}, "/api/delete");
+    await s.expect("a", "miss");
+  }
+  await s.post({ weights: 1 }, {}, "/api/pull");
+  await s.expect("b", "miss 1");
+  await s.wait(3);
+  for (const [weights, outcome] of [[2, "miss 2 2"], [1, "hit 1 1"], [2, "hit 2 2"]] as const) {
+    s.restart();
+    s.model.weights = weights;
+    await s.expect("a b", outcome);
+    await s.wait(3);
+  }
+});
+
+Deno.test("a deleted model does not hit, even if Ollama's list hangs", async () => {
+  using s = new VersionSimulation(NATIVE);
+  await s.expect("a", "miss 1");
+  s.listDelayMs = 1e9;
+  await s.post({ model: "M:latest", weights: 0 }, {}, "/api/delete");
+  await s.expect("a", "miss");
+});
+
+Deno.test("a swap is known in 5 s with a slow list, any spelling and several rows", async () => {
+  for (const name of ["m", "m:local", "m:latest:local"]) {
+    using s = new VersionSimulation(NATIVE);
+    s.listDelayMs = 1000;
+    s.model.rows = () => {
+      const rows = [{ name: "m:latest", digest: `${s.model.weights}` }, { name: "M", digest: "x" }];
+      return s.model.pollCount % 2 === 0 ? rows : rows.toReversed();
+    };
+    for (const weights of [1, 2, 3]) {
+      s.model.weights = weights;
+      await s.wait(5);
+      await s.expect("a", `miss ${weights}`, {}, name);
+      for (let i = 0; i < 3; i++) {
+        await s.wait(5);
+        await s.expect("a", `hit ${weights}`, {}, name);
+      }
+    }
+  }
+});
+
+Deno.test("a batch that is running when a change is declared gets no cached output", async () => {
+  using s = new VersionSimulation(EMBEDDINGS);
+  await s.expect("a", "miss 1");
+  s.model.weights = 2;
+  s.delayMs = 500;
+  const running = s.start(versionedRequest("a b"));
+  await s.clock.advance(10);
+  await s.declare("2");
+  await s.wait(2);
+  assert.equal(await running, "partial 2 2");
+});
+
+Deno.test("a suspended label returns only with its entry's own request", async () => {
+  using s = new VersionSimulation(CHAT);
+  s.model.namesVersion = true;
+  for (const input of "abc") await s.expect(input, "miss 1");
+  s.delayMs = 5000;
+  const late = s.start(versionedRequest("late"));
+  await s.clock.advance(10);
+  s.delayMs = 0;
+  await s.run(2, 19);
+  await s.skip(12);
+  assert.equal(await late, "miss 1");
+  await s.run(2, 19);
+  await s.expect("a", "hit 1");
+  s.model.weights = 1;
+  s.delayMs = 5000;
+  const later = Array.from({ length: 20 }, (_, i) => s.start(versionedRequest(`later${i}`)));
+  await s.clock.advance(10);
+  s.delayMs = 0;
+  await s.run(2, 1);
+  await s.wait(6);
+  assert.deepEqual(new Set(await Promise.all(later)), new Set(["miss 1"]));
+  await s.run(1, 1);
+  s.restart();
+  await s.expect("a", "error", REPLAY);
+  await s.expect("a", "miss 1");
+  for (const input of ["a", "b", "c", "late"]) await s.expect(input, "hit 1");
+});
+
+Deno.test("a canary does not revive entries from before a restart", async () => {
+  using s = new VersionSimulation(CHAT);
+  s.model.namesVersion = true;
+  await s.expect("a", "miss 1");
+  await s.run(2, 1);
+  s.restart();
+  await s.run(2, 1);
+  await s.run(3, 20);
+  await s.run(1, 1);
+  await s.expect("a", "error", REPLAY);
+});
+
+Deno.test("a router's prompts hit from the third run on, or from the second with the flag", async () => {
+  for (const [labelCount, learns] of [[2, "yes"], [30, "yes"], [2, "no"]] as const) {
+    using s = new VersionSimulation(CHAT, "http://model.invalid", "--proxy-learn-versions", learns);
+    const costs: number[] = [];
+    s.model.namesVersion = true;
+    s.model.labelOf = (_, input) => `${labelCount === 2 ? +input % 25 === 0 : +input % labelCount}`;
+    for (let run = 0; run < 4; run++) {
+      s.model.calls.length = 0;
+      for (let prompt = 1; prompt <= 100; prompt++) await s.post(versionedRequest(`${prompt}`));
+      costs.push(s.model.calls.length);
+    }
+    assert.deepEqual(costs.slice(2), [0, 0]);
+    assert.ok(learns === "no" ? costs[1] === 0 : costs[1] <= labelCount, `${costs}`);
+  }
+});
+
 Deno.test("an entry's digest retires it even without the records", async () => {
   using s = new VersionSimulation(NATIVE);
   await s.expect("a", "miss 1");
   s.store.values.delete(VERSIONS_KEY);
+  s.file = "";
   s.restart();
   s.model.weights = 2;
   await s.expect("a", "miss 2");

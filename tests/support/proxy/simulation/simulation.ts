@@ -8,7 +8,6 @@ import { EnginePath } from "../../engine/engine_path.ts";
 import { SimulatedClock } from "./simulated_clock.ts";
 import { type Question, SimulatedModel } from "./simulated_model.ts";
 import { SimulatedStore } from "./simulated_store.ts";
-import { versionText } from "../../../../src/telemetry/model_versions.ts";
 
 export type Kind = "whole" | "stream" | "batch";
 export const KINDS: readonly Kind[] = ["whole", "stream", "batch"];
@@ -92,9 +91,10 @@ export class Simulation {
     this.#services = this.#engines.map((engine) => {
       engine.metrics.counters[COUNTER.proxyBytesNow] = 0;
       new Uint8Array(engine.services.metrics.memory.callHomes).fill(0);
-      const { versions } = engine.services.metrics.memory;
-      versionText(versions.text).change(() => "[]");
-      new Uint8Array(versions.runs).fill(0);
+      const { labels, state } = engine.services.metrics.memory.versions;
+      new Uint8Array(labels).fill(0);
+      // The proxy has read that there are no model versions.
+      new Int32Array(state).set([1, 0]);
       return new ProxyService({
         engine,
         metrics: engine.metrics,

@@ -1,13 +1,22 @@
 // A proxy on a simulated clock and store, in front of a `VersionedModel`. It can be restarted.
 import assert from "node:assert/strict";
+import { ProxyError } from "../../../../src/proxy/proxy_error.ts";
 import { headerValue } from "../../../../src/proxy/proxy_headers.ts";
 import { ProxyService } from "../../../../src/proxy/proxy_service.ts";
 import { Sweep } from "../../../../src/proxy/sweep.ts";
-import type { Upstream } from "../../../../src/proxy/upstream/upstream.ts";
+import type {
+  AnswerSink,
+  Exchange,
+  UpstreamRequest,
+} from "../../../../src/proxy/upstream/upstream.ts";
+import { createMetricsMemory } from "../../../../src/telemetry/metrics.ts";
 import { EnginePath } from "../../engine/engine_path.ts";
 import { outcomeOf, VersionedModel, versionedRequest } from "../versioned_model.ts";
 import { SimulatedClock } from "./simulated_clock.ts";
 import { SimulatedStore } from "./simulated_store.ts";
+
+/** The engines only provide settings and counters, and are slow to create. */
+const enginesByFlags = new Map<string, EnginePath["engine"]>();
 
 export class VersionSimulation implements Disposable {
   readonly clock = new SimulatedClock();
@@ -16,24 +25,50 @@ export class VersionSimulation implements Disposable {
   readonly log: string[] = [];
   /** How long the model takes for the requests that are sent from now on. */
   delayMs = 0;
+  /** The same for Ollama's list, unless it is null. */
+  listDelayMs: number | null = null;
+  /** The text of the file with the model versions, and whether writing it fails. */
+  file = "";
+  isDiskFull = false;
+  /** Reports an answer that the proxy has received in full. */
+  onAnswer: (answer: object) => void = () => {};
   engine!: EnginePath["engine"];
   #service!: ProxyService;
+  #kill = (): void => {};
   readonly #realNow = Date.now;
 
   /** `path` is the default for requests. */
   constructor(public path: string, readonly url = "http://model.invalid", ...flags: string[]) {
     const startMs = Date.now();
     Date.now = () => startMs + this.clock.nowMs();
-    this.restart(...flags);
+    try {
+      this.restart(...flags);
+    } catch (error) {
+      this[Symbol.dispose]();
+      throw error;
+    }
   }
 
   [Symbol.dispose](): void {
     Date.now = this.#realNow;
   }
 
+  /** Kills the proxy, and starts another on the same store and file. */
   restart(...flags: string[]): void {
-    const { engine } = new EnginePath(null, ["--proxy", this.url, ...flags]);
+    const all = ["--proxy", this.url, ...flags];
+    const engine = enginesByFlags.getOrInsertComputed(
+      `${all}`,
+      () => new EnginePath(null, all).engine,
+    );
+    const { versions, proxy } = createMetricsMemory(1);
     const log = (text: string) => void this.log.push(text);
+    let isKilled = false;
+    const schedule = (run: () => void, ms?: number) =>
+      this.clock.schedule(() => isKilled || run(), ms);
+    Object.assign(engine.services.metrics.memory, { versions, proxy });
+    this.#kill();
+    this.#kill = () => void (isKilled = true);
+    this.store.leases.clear();
     this.engine = engine;
     this.#service = new ProxyService({
       engine,
@@ -45,11 +80,27 @@ export class VersionSimulation implements Disposable {
       hasFiles: () => true,
       fail: assert.ifError,
       replaced: {
-        sweep: new Sweep(this.clock),
+        sweep: new Sweep({ nowMs: () => this.clock.nowMs(), schedule }),
         store: this.store,
-        upstream: { send: this.#send, isAwaited: () => false },
+        upstream: {
+          send: (request, body, sink) => this.#send(request, body, sink, () => isKilled),
+          isAwaited: () => false,
+        },
+        file: {
+          read: () => Promise.resolve(this.file),
+          write: (text) => {
+            if (!this.isDiskFull && !isKilled) this.file = text;
+            return Promise.resolve(!this.isDiskFull);
+          },
+        },
       },
     });
+  }
+
+  /** Lets hours pass, in which the proxy has nothing left to do after the first seconds. */
+  async skip(hours: number): Promise<void> {
+    await this.wait(5);
+    await this.clock.advance(hours * 3_600_000);
   }
 
   async wait(seconds: number): Promise<void> {
@@ -70,7 +121,8 @@ export class VersionSimulation implements Disposable {
     const remoteAddr = { transport: "tcp", hostname: "127.0.0.1", port: 1 } as const;
     const request = new Request(`http://localhost${path}`, init);
     const response = await this.#service.handle(request, { remoteAddr });
-    return outcomeOf(response.headers.get("cache-status")!, await response.text());
+    const outcome = outcomeOf(response.headers.get("cache-status")!, await response.text());
+    return response.status === 429 ? "429" : outcome;
   }
 
   async post(json: object, headers = {}, path = this.path): Promise<string> {
@@ -80,8 +132,14 @@ export class VersionSimulation implements Disposable {
     return outcome;
   }
 
+  /** Returns a request that suits the default path. */
+  requestFor(input: string, model = "m"): object {
+    const isSingle = this.path.endsWith(":embedContent");
+    return isSingle ? { content: input } : versionedRequest(input, model);
+  }
+
   async expect(input: string, outcome: string, headers = {}, model = "m"): Promise<void> {
-    assert.equal(await this.post(versionedRequest(input, model), headers), outcome);
+    assert.equal(await this.post(this.requestFor(input, model), headers), outcome);
   }
 
   /** Gets so many fresh answers from these weights. */
@@ -95,18 +153,22 @@ export class VersionSimulation implements Disposable {
   }
 
   /** A change of the model takes effect only at the end of its answer. */
-  readonly #send: Upstream["send"] = ({ url, headers }, bytes, sink) => {
-    const body = new TextDecoder().decode(bytes as Uint8Array), { delayMs } = this;
+  #send(
+    { url, headers }: UpstreamRequest,
+    bytes: unknown,
+    sink: AnswerSink,
+    isKilled: () => boolean,
+  ): Exchange {
+    const body = new TextDecoder().decode(bytes as Uint8Array);
+    const path = new URL(url).pathname;
+    const delayMs = path === "/api/tags" ? this.listDelayMs ?? this.delayMs : this.delayMs;
     const respond = () =>
-      this.model.respond(
-        new URL(url).pathname,
-        body,
-        headerValue(headers, "authorization") ?? null,
-      );
+      this.model.respond(path, body, headerValue(headers, "authorization") ?? null);
     const early = body.includes("weights") ? null : respond();
     let isCancelled = false;
     void this.clock.sleep(delayMs).then(async () => {
-      if (isCancelled) return;
+      if (isCancelled || isKilled()) return;
+      if (early?.[0] === 0) return sink.onFailure(new ProxyError("upstreamFailed", "simulated"));
       sink.onHead({
         status: early?.[0] ?? 200,
         headers: [["content-type", "application/json"]],
@@ -114,9 +176,11 @@ export class VersionSimulation implements Disposable {
         isCloseDelimited: false,
       });
       if (early === null) await this.clock.sleep(100);
-      sink.onData(new TextEncoder().encode(JSON.stringify((early ?? respond())[1])));
+      const [, answer] = early ?? respond();
+      this.onAnswer(answer);
+      sink.onData(new TextEncoder().encode(JSON.stringify(answer)));
       sink.onEnd();
     });
     return { pause() {}, resume() {}, cancel: () => void (isCancelled = true) };
-  };
+  }
 }

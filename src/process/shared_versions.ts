@@ -1,0 +1,151 @@
+// The model proxy's records of model versions, as one JSON text that all threads share.
+//
+// The text is outside the keyspace, so neither eviction nor FLUSHALL affects it. Its copies in the
+// data directory, in a cluster's catalog and on other nodes are merged record by record.
+import { SharedText } from "../runtime/shared_text.ts";
+
+/** A digest, and the Unix times between which the model is known to have had it. */
+export type Period = readonly [digest: string, fromMs: number, toMs: number];
+
+/** What the answers to one client have named. Each label is a checksum, and times are Unix times. */
+export interface Labels {
+  /** A label's entries hit if they were stored at `storedSinceMs` or later. */
+  readonly current: readonly (readonly [label: number, addedAtMs: number, storedSinceMs: number])[];
+  readonly suspended: readonly (readonly [label: number, suspendedAtMs: number])[];
+  /** The labels that were part of the keys before the record's version, newest first. */
+  readonly former: readonly (readonly [label: number, untilMs: number])[];
+}
+
+export interface VersionRecord {
+  /** An upstream's URL or a client's scope, followed by a model's name or a word for some kinds. */
+  readonly id: string;
+  /** Of two records with one ID, the later counts. */
+  readonly savedAtMs: number;
+  readonly upstream: string;
+  readonly model: string;
+  readonly version: string;
+  /** 0.4.0 drops the records of any other source. */
+  readonly source: "flag" | "command" | "digest" | "answers";
+  /** 0 until the version changes. */
+  readonly changedAtMs: number;
+  readonly expiresAtMs?: number | undefined;
+  /** The version that is not part of its entries' keys. For answers it is a checksum. */
+  readonly first?: string;
+  /** The last value of `--proxy-model-version` that a node was started with. */
+  readonly flag?: string | undefined;
+  readonly periods?: readonly Period[];
+  /** The start of Ollama's last poll. A model's record has it only while the list lacks the model. */
+  readonly listedAtMs?: number | undefined;
+  /** Without them, `version` is the only current label. */
+  readonly labels?: Labels;
+  /** Set if vectors have failed their check: the times at which they were stored. */
+  readonly mismatches?: readonly number[];
+}
+
+/** The name under which nodes exchange the records. Rules for `proxy:*` do not cover it. */
+export const VERSIONS_KEY = "proxy-versions";
+export const VERSION_TEXT_BYTES = 8 * 2 ** 20;
+const CHANGES_SHOWN = 12;
+const CAUSES: Readonly<Record<VersionRecord["source"], string>> = {
+  flag: "--proxy-model-version declares it",
+  command: "MODELVERSION has declared it",
+  digest: "Ollama's list of digests has changed",
+  answers: "consecutive answers to one client have named it",
+};
+
+/** One thread's view. */
+export class SharedVersions {
+  readonly #shared: SharedText;
+  #seen = { text: "", version: 0 };
+  #byId: ReadonlyMap<string, VersionRecord> = new Map();
+
+  constructor(memory: SharedArrayBuffer) {
+    this.#shared = new SharedText(memory, 0, memory.byteLength);
+  }
+
+  /** The text, and the number of its changes. The text is empty until there is a record. */
+  get current(): { readonly text: string; readonly version: number } {
+    if (this.#shared.version !== this.#seen.version) {
+      this.#seen = this.#shared.read();
+      this.#byId = mapOf(parseRecords(this.#seen.text));
+    }
+    return this.#seen;
+  }
+
+  /** The map is replaced at each change. */
+  get byId(): ReadonlyMap<string, VersionRecord> {
+    void this.current;
+    return this.#byId;
+  }
+
+  get latestChanges(): VersionRecord[] {
+    const changed = [...this.byId.values()].filter(({ changedAtMs }) => changedAtMs > 0);
+    return changed.sort((a, b) => b.changedAtMs - a.changedAtMs).slice(0, CHANGES_SHOWN);
+  }
+
+  /** Adds the records that are later than the known ones. Returns lines for the server log. */
+  merge(added: readonly VersionRecord[]): string[] {
+    const lines: string[] = [];
+    const fits = this.#shared.change((text) => {
+      const byId = mapOf(parseRecords(text));
+      for (const record of added) {
+        const old = byId.get(record.id);
+        if (old !== undefined && !isLater(record, old)) continue;
+        byId.set(record.id, record);
+        const isSame = record.version === old?.version && record.changedAtMs === old.changedAtMs;
+        if (record.changedAtMs > 0 && !isSame) lines.push(describeChange(record));
+      }
+      const merged = JSON.stringify([...byId.keys()].sort().map((id) => byId.get(id)));
+      return merged === (text || "[]") ? null : merged;
+    });
+    return fits ? lines : ["the proxy has no memory for more model versions"];
+  }
+}
+
+/** Returns the records that are valid and have not expired. Clients can write the key too. */
+export function parseRecords(text: string): VersionRecord[] {
+  const nowMs = Date.now();
+  try {
+    const records: VersionRecord[] = JSON.parse(text || "[]");
+    return records.filter((record) => isRecord(record) && (record.expiresAtMs ?? Infinity) > nowMs);
+  } catch {
+    return [];
+  }
+}
+
+function isRecord(record: VersionRecord): boolean {
+  const { id, upstream, model, version, source, savedAtMs, changedAtMs } = Object(record);
+  const { expiresAtMs = 0, listedAtMs = 0, periods = [], mismatches = [], labels } = Object(record);
+  const labelLists = labels === undefined
+    ? []
+    : [labels?.current, labels?.suspended, labels?.former];
+  return [id, upstream, model, version, source].every((each) => typeof each === "string") &&
+    Object.hasOwn(CAUSES, source) &&
+    areIntegers([savedAtMs, changedAtMs, expiresAtMs, listedAtMs]) && areIntegers(mismatches) &&
+    Array.isArray(periods) &&
+    periods.every((each) => Array.isArray(each) && areIntegers(each.slice(1))) &&
+    labelLists.every((list) => Array.isArray(list) && list.every(areIntegers));
+}
+
+function areIntegers(list: unknown): boolean {
+  return Array.isArray(list) && list.every(Number.isSafeInteger);
+}
+
+function mapOf(records: readonly VersionRecord[]): Map<string, VersionRecord> {
+  return new Map(records.map((record) => [record.id, record]));
+}
+
+function isLater(a: VersionRecord, b: VersionRecord): boolean {
+  if (a.savedAtMs !== b.savedAtMs) return a.savedAtMs > b.savedAtMs;
+  return JSON.stringify(a) > JSON.stringify(b);
+}
+
+function describeChange({ model, upstream, version, source, mismatches }: VersionRecord): string {
+  const subject = `the model ${JSON.stringify(model)} at ${upstream}`;
+  if (mismatches !== undefined) {
+    return `${subject} has changed, because an old vector failed its check; ` +
+      "all earlier vectors need a new check";
+  }
+  return `the version of ${subject} is now ${JSON.stringify(version)}, ` +
+    `because ${CAUSES[source]}; other versions' answers are retired`;
+}

@@ -1,0 +1,82 @@
+// Looks up the entry of a request whose whole answer is cached, and decides whether it may hit.
+import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
+import { valueAt } from "../apis/request_kind.ts";
+import { vectorFormat } from "../apis/vector_check.ts";
+import { BLOCK_BYTES } from "../buffer_budget.ts";
+import { type AnswerDescription, decodeAnswer, type Entry, isOutdated } from "../cache_entry.ts";
+import { formerKeysOf } from "../keys/former_keys.ts";
+import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
+import { checksKeyOf, freshSinceMs, VectorChecks } from "../retention/vector_checks.ts";
+import type { ReadResult } from "../store/entry_store.ts";
+import type { DueVector } from "./shared_answer.ts";
+
+export type Lookup =
+  | { readonly kind: "hit"; readonly key: string; readonly entry: Entry<AnswerDescription> }
+  | { readonly kind: "bypass"; readonly reason: BypassReason }
+  | Miss;
+
+export type Miss =
+  /** There is no entry of the model's current version. */
+  | { readonly kind: "absent" }
+  /** The client has asked for a newer answer. */
+  | { readonly kind: "outdated" }
+  /** The entry is a vector that needs a check. */
+  | { readonly kind: "due"; readonly vector: DueVector };
+
+export const OUTDATED: Miss = { kind: "outdated" };
+const ABSENT: Miss = { kind: "absent" };
+
+/** Reads `key`, and then the former keys. Only a first attempt counts as a hit or miss of the keyspace. */
+export async function lookUpAnswer(
+  parts: ProxyParts,
+  request: CacheableRequest,
+  key: string,
+  isFirst: boolean,
+): Promise<Lookup> {
+  const { store, budget } = parts;
+  // Short hits are served even without free buffers, because they hold none while the client reads.
+  const bytesMax = budget.isSpent ? BLOCK_BYTES : Infinity;
+  const options = { memory: request.charge, bytesMax, isLookup: isFirst, allowsReplica: isFirst };
+  const [value] = await store.read([key], options);
+  let found = judge(parts, request, key, value, bytesMax);
+  for (const keyOf of found === ABSENT ? formerKeysOf(parts.keys, request) : []) {
+    const former = keyOf();
+    const [older] = await store.read([former], { ...options, isLookup: false });
+    found = judge(parts, request, former, older, bytesMax);
+    if (found !== ABSENT) break;
+  }
+  if (found.kind !== "hit") return found;
+  const { storedAtMs } = found.entry.description;
+  if (storedAtMs >= freshSinceMs(parts, request)) return found;
+  const checksKey = checksKeyOf(parts, request);
+  const due = await new VectorChecks(parts, request, checksKey, request.charge).due([storedAtMs]);
+  if (due.length === 0) return found;
+  return { kind: "due", vector: { key: found.key, checksKey, format: vectorFormat(request) } };
+}
+
+/** Whether the model server may keep the answer, and the client has not agreed to share one. */
+export function needsOwnState(request: CacheableRequest): boolean {
+  return request.api.generation?.mayBeKept === true && !request.hasOptedIn &&
+    valueAt(request, "store") !== false;
+}
+
+function judge(
+  { versions }: ProxyParts,
+  request: CacheableRequest,
+  key: string,
+  value: ReadResult,
+  bytesMax: number,
+): Lookup {
+  const { charge, directives: { maxAgeS } } = request;
+  if (value === "failed") return { kind: "bypass", reason: "store" };
+  if (typeof value === "number") return { kind: "bypass", reason: "memory" };
+  const entry = decodeAnswer(value, maxAgeS, charge);
+  if (entry === null) return isOutdated(value, maxAgeS) ? OUTDATED : ABSENT;
+  if (!versions.accepts(request, entry)) return ABSENT;
+  if (entry.description.isKept && needsOwnState(request)) {
+    return { kind: "bypass", reason: "stateful" };
+  }
+  if (entry.body.length <= bytesMax) return { kind: "hit", key, entry };
+  charge.freeBlocks();
+  return { kind: "bypass", reason: "memory" };
+}

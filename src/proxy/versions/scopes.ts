@@ -1,0 +1,38 @@
+// The scopes within which the proxy learns versions from answers, so that one client's answers
+// cannot retire the entries of another.
+import { createHash } from "node:crypto";
+import { remembered } from "../../bytes/memoized.ts";
+import { SAMPLE_HEADER } from "../keys/hashed_headers.ts";
+import type { Header } from "../proxy_headers.ts";
+import type { Scope } from "./recent_labels.ts";
+
+const SCOPES_BYTES_MAX = 2 ** 20;
+const SCOPE_BYTES = 200;
+
+/** Whether a header that is part of the key may identify the client, or select its version. */
+export function mayIdentify([name]: Header): boolean {
+  return name !== "content-type" && name !== "accept" && name !== SAMPLE_HEADER;
+}
+
+export class Scopes {
+  readonly of = remembered(this.#find.bind(this));
+  readonly #byText = new Map<string, Scope>();
+  #bytes = 0;
+
+  #find(url: string, salt: string, model: string, headers: readonly Header[]): Scope {
+    let text = "";
+    for (const header of headers) if (mayIdentify(header)) text += `${header[0]}:${header[1]}\n`;
+    text += `\n${url}${salt}\n${model}`;
+    let scope = this.#byText.get(text);
+    if (scope !== undefined) return scope;
+    const hash = createHash("sha256").update(text).digest();
+    scope = { id: hash.toString("hex", 0, 16), words: [hash.readUInt32LE(), hash.readUInt32LE(4)] };
+    this.#byText.set(text, scope);
+    this.#bytes += SCOPE_BYTES + text.length;
+    if (this.#bytes > SCOPES_BYTES_MAX) {
+      this.#byText.clear();
+      this.#bytes = 0;
+    }
+    return scope;
+  }
+}

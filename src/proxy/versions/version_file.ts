@@ -1,0 +1,45 @@
+// The file in which a single server keeps its records of model versions.
+import { platform } from "../../runtime/platform.ts";
+import type { ProxyLog } from "../proxy_log.ts";
+
+export interface VersionFile {
+  /** Returns an empty text if there is no usable file. */
+  read(): Promise<string>;
+  /** Atomically replaces the file. Returns whether the text is on disk. */
+  write(text: string): Promise<boolean>;
+}
+
+export function versionFileIn(directory: string, log: ProxyLog): VersionFile {
+  const path = `${directory}/proxy-versions.json`;
+  return {
+    async read() {
+      try {
+        const text = await Deno.readTextFile(path);
+        JSON.parse(text);
+        return text;
+      } catch (error) {
+        if (error instanceof Deno.errors.NotFound) return "";
+        log.warnOnce(`the proxy ignores ${path}: ${(error as Error).message}`);
+        return "";
+      }
+    },
+    async write(text) {
+      try {
+        await Deno.writeTextFile(`${path}.tmp`, text, { mode: 0o600 });
+        await sync(`${path}.tmp`, { write: true });
+        await Deno.rename(`${path}.tmp`, path);
+        // Some file systems cannot sync a directory.
+        await sync(directory, { read: true, write: platform.syncNeedsWriteAccess }).catch(() => {});
+        return true;
+      } catch (error) {
+        log.warnOnce(`the proxy cannot write ${path}: ${(error as Error).message}`);
+        return false;
+      }
+    },
+  };
+}
+
+async function sync(path: string, options: Deno.OpenOptions): Promise<void> {
+  using file = await Deno.open(path, options);
+  await file.sync();
+}

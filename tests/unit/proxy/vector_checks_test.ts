@@ -1,0 +1,133 @@
+// The checks of old vectors, on a simulated clock.
+import assert from "node:assert/strict";
+import { VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
+import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
+import { versionedRequest } from "../../support/proxy/versioned_model.ts";
+
+const BATCH = "/v1/embeddings";
+const SINGLE = "/v1/models/m:embedContent";
+
+/** Requests some inputs. Returns the inputs of each call that this causes. */
+async function callsFor(s: VersionSimulation, input: string, outcome: string): Promise<string[]> {
+  s.model.calls.length = 0;
+  await s.expect(input, outcome);
+  return s.model.calls.map((inputs) => inputs.join(" "));
+}
+
+Deno.test("a check lapses after a day, although later checks keep its key", async () => {
+  using s = new VersionSimulation(BATCH);
+  await s.expect("a b", "miss 1 1");
+  await s.skip(2);
+  await s.expect("c d", "miss 1 1");
+  await s.skip(24);
+  assert.deepEqual(await callsFor(s, "a b", "partial 1 1"), ["a"]);
+  await s.skip(23);
+  assert.deepEqual(await callsFor(s, "c d", "partial 1 1"), ["c"]);
+  await s.expect("b", "hit 1");
+  await s.skip(1);
+  await s.expect("b", "miss 1");
+  await s.expect("d", "hit 1");
+});
+
+Deno.test("the tolerance is 3 % unless it is set", async () => {
+  const cases = [[1.029, []], [1.031, []], [1.01, ["0.5"]], [1.09, ["10%"]]] as const;
+  for (const [scale, given] of cases) {
+    const flags = given.flatMap((percent) => ["--proxy-vector-tolerance", percent]);
+    using s = new VersionSimulation(BATCH, "http://model.invalid", ...flags);
+    await s.expect("a b", "miss 1 1");
+    await s.skip(25);
+    s.model.vectorOf = () => [scale, 0.5 * scale];
+    await s.post(versionedRequest("a b"));
+    assert.equal(s.model.calls.length, scale === 1.029 || scale === 1.09 ? 2 : 3, `${scale}`);
+  }
+  for (const percent of ["-1", "101", "x"]) {
+    assert.throws(
+      () => new VersionSimulation(BATCH, "http://a.invalid", `--proxy-vector-tolerance=${percent}`),
+      /percentage from 0 to 100/,
+    );
+  }
+});
+
+Deno.test("a mismatch makes every earlier vector due, also in a full or flushed store", async () => {
+  for (const path of [BATCH, SINGLE]) {
+    using s = new VersionSimulation(path);
+    for (const input of ["old", "checked", "vouched"]) {
+      await s.expect(input, "miss 1");
+      if (input === "old") await s.skip(2);
+    }
+    await s.skip(25);
+    await s.expect("checked", "miss 1");
+    await s.expect("vouched", "hit 1");
+    s.model.weights = 2;
+    s.store.isFull = true;
+    await s.expect("old", "miss 2");
+    s.store.isFull = false;
+    s.store.values.delete(VERSIONS_KEY);
+    s.restart();
+    for (const outcome of ["miss 2", "hit 2"]) {
+      for (const input of ["vouched", "checked", "old"]) await s.expect(input, outcome);
+    }
+    assert.equal(s.log.filter((line) => line.includes("failed its check")).length, 1);
+  }
+});
+
+Deno.test("the answer that brings the proof has no vector of the old model", async () => {
+  using s = new VersionSimulation(BATCH);
+  await s.expect("a b", "miss 1 1");
+  await s.skip(25);
+  await s.expect("c d", "miss 1 1");
+  await s.wait(1);
+  s.model.weights = 2;
+  await s.expect("e f", "miss 2 2");
+  await s.skip(2);
+  await s.expect("g h", "miss 2 2");
+  const all = "a b c d e f g h";
+  const calls = await callsFor(s, all, "partial 2 2 2 2 2 2 2 2");
+  assert.deepEqual(calls, ["a", "b", "c g", "d e f"]);
+  await s.expect(all, "hit 2 2 2 2 2 2 2 2");
+});
+
+Deno.test("calls that span the proof store nothing and serve nothing old", async () => {
+  using s = new VersionSimulation(BATCH);
+  await s.expect("old", "miss 1");
+  await s.skip(25);
+  await s.expect("recent", "miss 1");
+  s.delayMs = 500;
+  const early = s.start(versionedRequest("early"));
+  await s.clock.advance(10);
+  s.model.weights = 2;
+  const mixed = s.start(versionedRequest("recent new"));
+  await s.clock.advance(10);
+  s.delayMs = 0;
+  await s.expect("old", "miss 2");
+  await s.wait(2);
+  assert.deepEqual([await early, await mixed], ["miss 1", "partial 2 2"]);
+  await s.expect("early", "miss 2");
+});
+
+Deno.test("a match does not vouch for an hour in which another model has served", async () => {
+  using s = new VersionSimulation(BATCH);
+  for (const [weights, input] of [[1, "a b"], [2, "c d"]] as const) {
+    s.model.weights = weights;
+    await s.expect(input, `miss ${weights} ${weights}`);
+    await s.wait(1);
+  }
+  s.model.weights = 1;
+  await s.skip(25);
+  for (const [input, outcome] of [["c", "miss"], ["a", "miss"], ["b", "hit"], ["d", "miss"]]) {
+    await s.expect(input, `${outcome} 1`);
+  }
+});
+
+Deno.test("a 429 or a broken vector is no mismatch", async () => {
+  using s = new VersionSimulation(BATCH);
+  await s.expect("a b", "miss 1 1");
+  await s.skip(25);
+  await s.expect("c", "miss 1");
+  s.model.status = 429;
+  await s.expect("a b", "429");
+  s.model.status = 200;
+  s.model.vectorOf = () => [0, 0];
+  await s.post(versionedRequest("a"));
+  await s.expect("c", "hit 1");
+});
