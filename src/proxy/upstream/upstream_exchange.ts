@@ -7,6 +7,7 @@ import { UPSTREAM_SILENCE_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyStatistics, UpstreamFailure } from "../proxy_statistics.ts";
 import type { Sweep, Swept } from "../sweep.ts";
 import { BodyDecoder } from "./body_decoder.ts";
+import type { Encoding } from "./decompression.ts";
 import { hasRequestBody } from "./request_head.ts";
 import type { Breakage, Transport, TransportUser } from "./transport.ts";
 import type { AnswerHead, AnswerSink, Exchange, UpstreamRequest } from "./upstream.ts";
@@ -142,10 +143,10 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   }
 
   /** Returns the head of the decoded answer. */
-  #startDecoding(head: AnswerHead, encoding: "gzip" | "br"): AnswerHead {
+  #startDecoding(head: AnswerHead, encoding: Encoding): AnswerHead {
     const transport = this.#transport!, isEmpty = head.lengthBytes === 0;
     if (!transport.decodes && !isEmpty) {
-      this.#decoder = new BodyDecoder(encoding, transport, {
+      this.#decoder = new BodyDecoder(encoding, head, transport, {
         onData: (piece) => this.#deliver(piece),
         onEnd: (breakage) => this.#end(breakage),
       });

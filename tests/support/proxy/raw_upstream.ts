@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { BodySource, Bytes } from "../../../src/proxy/body_source.ts";
 import type { ProxyError } from "../../../src/proxy/proxy_error.ts";
 import { Sweep } from "../../../src/proxy/sweep.ts";
@@ -99,6 +100,38 @@ export class Recording implements AnswerSink {
   onFailure({ status, message }: ProxyError): void {
     this.onEnd(`${status} ${message}`);
   }
+}
+
+/** Completes an exchange, and returns its connection. */
+export async function roundTrip(server: RawServer, client: TestClient): Promise<Peer> {
+  const call = client.send();
+  const { peer } = await server.next();
+  await peer.write(OK + sized("ab"));
+  assert.equal(await call.result, "ab");
+  await nextTurn();
+  return peer;
+}
+
+/** Declares a test with a server and its client. */
+export function upstreamTest(
+  title: string,
+  run: (server: RawServer, client: TestClient) => Promise<void>,
+): void {
+  Deno.test(title, async () => {
+    using server = await new RawServer().listen();
+    using client = new TestClient(server.url);
+    await run(server, client);
+  });
+}
+
+/** Returns a body that yields the texts, and throws the errors. */
+export function upload(...pieces: (string | Error)[]): BodySource {
+  const read = () => {
+    const piece = pieces.shift();
+    if (piece instanceof Error) return Promise.reject(piece);
+    return Promise.resolve(piece === undefined ? null : new TextEncoder().encode(piece));
+  };
+  return { read, close() {} };
 }
 
 /** Checks at its disposal that no sink has thrown, and that nothing is left. */

@@ -5,7 +5,6 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
-import type { BodySource } from "../../../src/proxy/body_source.ts";
 import { ProxyError } from "../../../src/proxy/proxy_error.ts";
 import type { Header } from "../../../src/proxy/proxy_headers.ts";
 import { UPSTREAM_IDLE_MS_MAX, UPSTREAM_SILENCE_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
@@ -19,10 +18,12 @@ import {
   CHUNKED,
   CONNECT_MS,
   OK,
-  type Peer,
   RawServer,
+  roundTrip,
   sized,
   TestClient,
+  upload,
+  upstreamTest as test,
 } from "../../support/proxy/raw_upstream.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
@@ -69,32 +70,6 @@ const ANSWERS = [
   "junk",
   "",
 ];
-
-function test(title: string, run: (server: RawServer, client: TestClient) => Promise<void>): void {
-  Deno.test(title, async () => {
-    using server = await new RawServer().listen();
-    using client = new TestClient(server.url);
-    await run(server, client);
-  });
-}
-
-/** Completes an exchange, and returns its connection. */
-async function roundTrip(server: RawServer, client: TestClient): Promise<Peer> {
-  const call = client.send(), { peer } = await server.next();
-  await peer.write(OK + sized("ab"));
-  assert.equal(await call.result, "ab");
-  await nextTurn();
-  return peer;
-}
-
-function upload(...pieces: (string | Error)[]): BodySource {
-  const read = () => {
-    const piece = pieces.shift();
-    if (piece instanceof Error) return Promise.reject(piece);
-    return Promise.resolve(piece === undefined ? null : new TextEncoder().encode(piece));
-  };
-  return { read, close() {} };
-}
 
 test("requests equal those of fetch", async (server, client) => {
   const requests: [string, string, Header[]][] = [
