@@ -4,6 +4,8 @@ import { type Charge, freePiece } from "./buffer_budget.ts";
 export type Bytes = Uint8Array<ArrayBuffer>;
 
 export interface BodySource {
+  /** The length that the client has announced, if any. */
+  readonly lengthBytes?: number | undefined;
   /**
    * Resolves to null at the end, and rejects if the body is cut. The caller owns the piece's
    * buffer. One call at a time.
@@ -73,5 +75,5 @@ export async function gather(
   }
   parts.reverse();
   const read = () => parts.length > 0 ? Promise.resolve(parts.pop()!) : source.read();
-  return { read, close: () => source.close() };
+  return { lengthBytes: source.lengthBytes, read, close: () => source.close() };
 }

@@ -55,7 +55,7 @@ export class ClientTransfers implements Swept {
 
   /**
    * Returns the whole body, or a source if it has to be streamed. A body of known length is read
-   * whole even if it passes through, because a stream is sent without its length.
+   * whole even if it passes through, so that a slow client does not occupy the model server.
    */
   readBody(
     request: Request,
@@ -72,7 +72,7 @@ export class ClientTransfers implements Swept {
       return wholeBytes(request) ?? this.#awaitClient(request.bytes());
     }
     if (request.body === null) return new Uint8Array(0);
-    const source = this.#receive(request.body);
+    const source = this.#receive(request.body, lengthBytes);
     const isStreamed = lengthBytes < 0 ? !mayBeCached : lengthBytes > CACHED_BYTES_MAX;
     if (isStreamed) return source;
     const isQueued = mayBeCached && lengthBytes <= QUEUED_BODY_BYTES_MAX;
@@ -80,9 +80,10 @@ export class ClientTransfers implements Swept {
       .then(() => gather(source, charge, CACHED_BYTES_MAX)).finally(() => charge.endReserve());
   }
 
-  #receive(body: ReadableStream<Bytes>): BodySource {
+  #receive(body: ReadableStream<Bytes>, lengthBytes: number): BodySource {
     const reader = body.getReader();
     return {
+      lengthBytes: lengthBytes < 0 ? undefined : lengthBytes,
       read: async () => {
         const piece = (await this.#awaitClient(reader.read())).value ?? null;
         this.#counters[COUNTER.bytesIn] += piece?.length ?? 0;

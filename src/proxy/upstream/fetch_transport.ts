@@ -1,6 +1,7 @@
 // A request through `fetch`, which supports forward proxies and tracing.
 import { openSocket } from "../../runtime/outgoing_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
+import { streamedBlob } from "../../runtime/streamed_blob.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
 import { returnedHeaders } from "../proxy_headers.ts";
 import { UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
@@ -52,7 +53,7 @@ export class FetchTransport extends PauseGate implements Transport {
       closeQuietly(await openSocket(route.firstHop, signal).catch(() => null));
       this.isConnecting = false;
     }
-    const content = body instanceof Uint8Array ? body : ReadableStream.from(piecesOf(body));
+    const content = body instanceof Uint8Array ? body : streamOf(body);
     const { status, headers, body: answer } = await fetch(request.url, {
       method: request.method,
       headers: [...request.headers, ["via", user.via]],
@@ -77,6 +78,11 @@ export class FetchTransport extends PauseGate implements Transport {
       while (this.isPaused) await this.resumed();
     }
   }
+}
+
+function streamOf(source: Omit<BodySource, "close">): BodyInit {
+  const stream = ReadableStream.from(piecesOf(source));
+  return source.lengthBytes ? streamedBlob(stream, source.lengthBytes) ?? stream : stream;
 }
 
 async function* piecesOf(source: Pick<BodySource, "read">): AsyncGenerator<Bytes> {

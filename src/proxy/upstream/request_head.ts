@@ -16,9 +16,10 @@ export function hasRequestBody(method: string): boolean {
 /** Returns the head as Latin-1 text. Throws if the request must not be sent. */
 export function requestHead({ request, body, via }: TransportUser, server: URL): string {
   const start = startOf(request, via, server);
-  if (!(body instanceof Uint8Array)) return `${start}transfer-encoding: chunked\r\n\r\n`;
+  const lengthBytes = body instanceof Uint8Array ? body.length : body.lengthBytes;
+  if (lengthBytes === undefined) return `${start}transfer-encoding: chunked\r\n\r\n`;
   return start +
-    (hasRequestBody(request.method) ? `content-length: ${body.length}\r\n\r\n` : "\r\n");
+    (hasRequestBody(request.method) ? `content-length: ${lengthBytes}\r\n\r\n` : "\r\n");
 }
 
 const startOf = remembered(

@@ -20,7 +20,7 @@ export interface Breakage {
 /** A transport calls these methods in a microtask. */
 export interface TransportUser {
   readonly request: UpstreamRequest;
-  readonly body: Bytes | Pick<BodySource, "read">;
+  readonly body: Bytes | Omit<BodySource, "close">;
   readonly via: string;
   onHead(head: AnswerHead): void;
   onData(piece: Uint8Array): void;

@@ -95,12 +95,14 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     try {
       if (body instanceof Uint8Array) await writeAll(socket, head, body);
       else {
+        const isChunked = body.lengthBytes === undefined;
         await writeAll(socket, head);
         for (let piece; this.#user !== null && (piece = await body.read()) !== null;) {
           if (piece.length === 0) continue;
-          await writeAll(socket, `${piece.length.toString(16)}\r\n`, piece, "\r\n");
+          if (isChunked) await writeAll(socket, `${piece.length.toString(16)}\r\n`, piece, "\r\n");
+          else await writeAll(socket, "", piece);
         }
-        await writeAll(socket, "0\r\n\r\n");
+        if (isChunked) await writeAll(socket, "0\r\n\r\n");
       }
       this.#isSent = true;
     } catch {

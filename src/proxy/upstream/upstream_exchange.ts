@@ -43,6 +43,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   #runningIndex: number;
   #transport: Transport | null = null;
   #decoder: BodyDecoder | null = null;
+  #uploadedBytes = 0;
   #isAwaiting = true;
   #isPaused = false;
   #isCancelled = false;
@@ -59,7 +60,9 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     this.#origin = origin;
     this.#sink = sink;
     this.#upload = body instanceof Uint8Array ? null : body;
-    this.body = body instanceof Uint8Array ? body : { read: () => this.#readUpload(body) };
+    this.body = body instanceof Uint8Array
+      ? body
+      : { lengthBytes: body.lengthBytes, read: () => this.#readUpload(body) };
     if (!hasRequestBody(request.method)) this.body = NO_BYTES;
     this.#startedAtMs = this.#heardAtMs = host.sweep.nowMs();
     this.#runningIndex = host.running.push(this) - 1;
@@ -161,6 +164,12 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     try {
       const piece = await source.read();
       this.#hear();
+      this.#uploadedBytes += piece?.length ?? 0;
+      const missingBytes = (source.lengthBytes ?? this.#uploadedBytes) - this.#uploadedBytes;
+      // The server would take surplus bytes for another request, and wait for missing ones.
+      if (missingBytes < 0 || piece === null && missingBytes > 0) {
+        throw new ProxyError("invalid", "the request body does not match its Content-Length");
+      }
       // A closed source may look like one that has ended.
       if (this.#runningIndex >= 0) return piece;
     } catch (error) {

@@ -124,6 +124,19 @@ export function upstreamTest(
   });
 }
 
+/** Returns a client that has read these variables, and no others that name a forward proxy. */
+export function clientWithEnv(url: string, env: Record<string, string>): TestClient {
+  const before = Object.entries(Deno.env.toObject()).filter(([name]) => /_proxy$/i.test(name));
+  for (const [name] of before) Deno.env.delete(name);
+  for (const [name, value] of Object.entries(env)) Deno.env.set(name, value);
+  try {
+    return new TestClient(url);
+  } finally {
+    for (const name in env) Deno.env.delete(name);
+    for (const [name, value] of before) Deno.env.set(name, value);
+  }
+}
+
 /** Returns a body that yields the texts, and throws the errors. */
 export function upload(...pieces: (string | Error)[]): BodySource {
   const read = () => {
