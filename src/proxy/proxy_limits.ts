@@ -31,6 +31,10 @@ export const ANSWER_HEAD_BYTES_MAX = 512 * 1024, ANSWER_HEADERS_MAX = 256;
 export const UPSTREAM_SILENCE_MS_MAX = 15 * 60_000;
 /** How long an idle upstream connection is kept. vLLM and llama.cpp close theirs after 5 s. */
 export const UPSTREAM_IDLE_MS_MAX = 2000;
+/** The same for a request that cannot be resent. A server's shortest idle timeout is usually 1 s. */
+export const UNREPEATABLE_IDLE_MS_MAX = 500;
+/** How soon a server closes a connection that it does not keep after an answer. */
+export const UPSTREAM_CLOSE_MS_MAX = 50;
 /** The silence after which a call that a client has left no longer captures equal requests. */
 export const ABANDONED_AFTER_MS = 2000;
 /** How soon a client's departure is noticed at the latest, once it has waited for a second. */

@@ -4,17 +4,18 @@ import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { streamedBlob } from "../../runtime/streamed_blob.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
 import { returnedHeaders } from "../proxy_headers.ts";
-import { UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
+import { UNREPEATABLE_IDLE_MS_MAX, UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { hasRequestBody } from "./request_head.ts";
 import type { Transport, TransportUser } from "./transport.ts";
 
 /** What the requests to one server share. */
 export class FetchRoute {
-  /** With HTTP/2 all requests would share one connection's limit on streams, and its failures. */
-  readonly pooled = Deno.createHttpClient({ http2: false, poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
   /** `fetch` repeats a request if a reused connection closes without an answer. */
-  readonly unpooled = Deno.createHttpClient({ http2: false, poolMaxIdlePerHost: 0 });
+  readonly pooled = httpClient({ poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
+  /** For streamed bodies, which `fetch` cannot repeat. */
+  readonly brieflyPooled = httpClient({ poolIdleTimeout: UNREPEATABLE_IDLE_MS_MAX });
+  readonly unpooled = httpClient({ poolMaxIdlePerHost: 0 });
   answeredAtMs = -Infinity;
 
   /** `firstHop` is the forward proxy or else the server, or null if that is unknown. */
@@ -27,7 +28,7 @@ export class FetchTransport extends PauseGate implements Transport {
   readonly #abort = new AbortController();
   #reader: ReadableStreamDefaultReader<Bytes> | undefined;
 
-  constructor(readonly route: FetchRoute, readonly isPooled: boolean) {
+  constructor(readonly route: FetchRoute) {
     super();
   }
 
@@ -46,20 +47,23 @@ export class FetchTransport extends PauseGate implements Transport {
   }
 
   async #run(user: TransportUser): Promise<void> {
-    const { route } = this, { signal } = this.#abort, { request, body } = user;
+    const { route } = this;
+    const { signal } = this.#abort;
+    const { request } = user;
     // `fetch` does not report when it has connected, so the timeout applies to a trial connection.
     if (route.firstHop !== null && route.nowMs() - route.answeredAtMs > UPSTREAM_IDLE_MS_MAX) {
       this.isConnecting = true;
       closeQuietly(await openSocket(route.firstHop, signal).catch(() => null));
       this.isConnecting = false;
     }
-    const content = body instanceof Uint8Array ? body : streamOf(body);
+    const content = contentOf(user);
+    const clientForBytes = user.isRepeatable ? route.pooled : route.unpooled;
     const { status, headers, body: answer } = await fetch(request.url, {
       method: request.method,
       headers: [...request.headers, ["via", user.via]],
       body: hasRequestBody(request.method) ? content : null,
       redirect: "manual",
-      client: this.isPooled ? route.pooled : route.unpooled,
+      client: content instanceof Uint8Array ? clientForBytes : route.brieflyPooled,
       signal,
     });
     route.answeredAtMs = route.nowMs();
@@ -80,9 +84,19 @@ export class FetchTransport extends PauseGate implements Transport {
   }
 }
 
-function streamOf(source: Omit<BodySource, "close">): BodyInit {
-  const stream = ReadableStream.from(piecesOf(source));
-  return source.lengthBytes ? streamedBlob(stream, source.lengthBytes) ?? stream : stream;
+/** With HTTP/2 all requests would share one connection's limit on streams, and its failures. */
+function httpClient(options: Deno.CreateHttpClientOptions): Deno.HttpClient {
+  return Deno.createHttpClient({ ...options, http2: false });
+}
+
+/** Returns the body. That of an unrepeatable request is streamed, if it then keeps its length. */
+function contentOf({ body, isRepeatable }: TransportUser): BodyInit {
+  if (body instanceof Uint8Array) {
+    if (isRepeatable || body.length === 0) return body;
+    return streamedBlob(ReadableStream.from([body]), body.length) ?? body;
+  }
+  const stream = ReadableStream.from(piecesOf(body));
+  return body.lengthBytes ? streamedBlob(stream, body.lengthBytes) ?? stream : stream;
 }
 
 async function* piecesOf(source: Pick<BodySource, "read">): AsyncGenerator<Bytes> {

@@ -41,6 +41,8 @@ export class ResponseParser {
   isComplete = false;
   /** Whether the server keeps the connection, and there is no doubt where the response ends. */
   isReusable = true;
+  /** Whether the server has announced that it closes the connection after this response. */
+  isLast = false;
   error: Error | null = null;
   readonly #pointer = llhttp.llhttp_alloc(TYPE_RESPONSE);
   #isHeadRequest = false;
@@ -123,6 +125,7 @@ export class ResponseParser {
     const hasBody = !this.#isHeadRequest && status !== 204 && status !== 304;
     // A faulty server may still send a body that it has announced.
     const announcesBody = isChunked || length !== undefined && lengthBytes > 0;
+    this.isLast = !keepsAlive;
     this.isReusable &&= keepsAlive && (hasBody || !announcesBody);
     const isCloseDelimited = hasBody && llhttp.llhttp_message_needs_eof(this.#pointer) === 1;
     this.head = { status, headers, lengthBytes: hasBody ? lengthBytes : 0, isCloseDelimited };

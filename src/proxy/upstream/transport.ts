@@ -12,8 +12,11 @@ export interface Transport extends Exchange {
 }
 
 export interface Breakage {
-  /** A connection is stale if it was reused, and ended without a byte of the answer. */
-  readonly kind: "connect" | "cut" | "stale";
+  /**
+   * A reused connection has ended before a byte of the answer (stale), or even before a byte of the
+   * request (unsent).
+   */
+  readonly kind: "connect" | "cut" | "stale" | "unsent";
   readonly error: unknown;
 }
 
@@ -22,6 +25,8 @@ export interface TransportUser {
   readonly request: UpstreamRequest;
   readonly body: Bytes | Omit<BodySource, "close">;
   readonly via: string;
+  /** False if the request may have side effects, or its body cannot be read again. */
+  readonly isRepeatable: boolean;
   onHead(head: AnswerHead): void;
   onData(piece: Uint8Array): void;
   onEnd(breakage: Breakage | null): void;

@@ -38,19 +38,20 @@ export class UpstreamClient implements Upstream {
     return this.#host.running.length;
   }
 
-  /** The sockets of running requests, and the idle ones. */
+  /** The sockets of running requests, and the idle and closing ones. */
   get socketCount(): number {
     let count = this.runningCount;
-    for (const { idle } of this.#origins.values()) count += idle.length;
+    for (const { idle, closing } of this.#origins.values()) count += idle.length + closing.length;
     return count;
   }
 
   send(request: UpstreamRequest, body: Bytes | BodySource, sink: AnswerSink): Exchange {
-    const { method, url, isUnrepeatable } = request, origin = this.#origins.get(originOf(url))!;
+    const { method, url } = request;
+    const origin = this.#origins.get(originOf(url))!;
     if (LOWER_CASE_METHOD.test(method)) request = { ...request, method: method.toUpperCase() };
     const exchange = new UpstreamExchange(this.#host, origin, request, body, sink);
     if (this.#stopError !== null) exchange.fail(this.#stopError);
-    else exchange.send(!isUnrepeatable && body instanceof Uint8Array);
+    else exchange.send(origin.transport(exchange.isRepeatable));
     return exchange;
   }
 

@@ -3,12 +3,18 @@
 // It returns to its pool only if the request was sent in full, and the answer has ended exactly
 // where the input did. A read stays pending while it is idle, and any result closes it. Otherwise
 // one client could get the answer of another.
+//
+// Whichever side closes first keeps its port in TIME_WAIT for a minute. So all requests reuse
+// connections, and a server that has announced a close gets the time to go first. Some servers close
+// after an answer without announcing it, and a request that cannot be resent must not cross that
+// close. It is therefore held back until the connection has stayed open for a moment, unless the
+// server is known to keep its connections.
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { openSocket } from "../../runtime/outgoing_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import type { Socket } from "../../runtime/socket.ts";
-import { UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
+import { UPSTREAM_CLOSE_MS_MAX, UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
 import type { Sweep, Swept } from "../sweep.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { requestHead } from "./request_head.ts";
@@ -27,6 +33,10 @@ export interface ConnectionPool {
   readonly sweep: Sweep;
   /** The most recently used connection is last. */
   readonly idle: UpstreamConnection[];
+  /** The connections that wait for the server to close them. */
+  readonly closing: UpstreamConnection[];
+  /** Whether a connection has stayed open after an answer, and none has ended early since. */
+  keepsConnections: boolean;
   isClosed: boolean;
 }
 
@@ -38,12 +48,13 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   #socket: Socket | null = null;
   #parser: ResponseParser | null = null;
   #user: TransportUser | null = null;
+  /** A request of which nothing has been sent, because the server may be about to close. */
+  #held: { readonly head: string; readonly user: TransportUser } | null = null;
   #mayBeStale = false;
   #isSent = false;
   #idleAtMs = 0;
 
-  /** The connection is closed after its first exchange, unless it `isPooled`. */
-  constructor(pool: ConnectionPool, readonly isPooled: boolean) {
+  constructor(pool: ConnectionPool) {
     super();
     this.#pool = pool;
   }
@@ -52,27 +63,53 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     return this.#opening !== null;
   }
 
+  /** The time since the end of the last answer. */
+  get idleMs(): number {
+    return this.#pool.sweep.nowMs() - this.#idleAtMs;
+  }
+
   send(user: TransportUser): void {
     const head = requestHead(user, this.#pool.server);
-    this.#pool.sweep.delete(this);
-    this.#user = user;
-    this.#mayBeStale = this.#socket !== null;
-    void (this.#socket === null ? this.#open(head, user) : this.#write(this.#socket, head, user));
+    if (!user.isRepeatable && this.#mayCloseSoon()) this.#held = { head, user };
+    else this.#start(head, user);
   }
 
   cancel(): void {
-    const { idle, sweep } = this.#pool, index = idle.indexOf(this);
-    if (index >= 0) idle.splice(index, 1);
+    const { idle, closing, sweep } = this.#pool;
+    const list = this.#parser?.isLast ? closing : idle;
+    const index = list.indexOf(this);
+    if (index >= 0) list.splice(index, 1);
     sweep.delete(this);
     this.#opening?.abort();
     this.#parser?.free();
     closeQuietly(this.#socket);
     this.#user = this.#socket = this.#parser = null;
+    this.#held = null;
     this.resume();
   }
 
   onSweep(nowMs: number): void {
-    if (nowMs - this.#idleAtMs >= UPSTREAM_IDLE_MS_MAX) this.cancel();
+    const idleMs = nowMs - this.#idleAtMs;
+    if (idleMs < UPSTREAM_CLOSE_MS_MAX) return;
+    if (this.#parser!.isLast) return this.cancel();
+    this.#pool.keepsConnections = true;
+    if (this.#held !== null) this.#start(this.#held.head, this.#held.user);
+    else if (idleMs >= UPSTREAM_IDLE_MS_MAX) this.cancel();
+  }
+
+  #mayCloseSoon(): boolean {
+    if (this.#parser === null) return false;
+    // uvicorn keeps its connections, except after the 500 for an exception.
+    if (this.#pool.keepsConnections && this.#parser.head!.status !== 500) return false;
+    return this.idleMs < UPSTREAM_CLOSE_MS_MAX;
+  }
+
+  #start(head: string, user: TransportUser): void {
+    this.#pool.sweep.delete(this);
+    this.#held = null;
+    this.#user = user;
+    this.#mayBeStale = this.#socket !== null;
+    void (this.#socket === null ? this.#open(head, user) : this.#write(this.#socket, head, user));
   }
 
   async #open(head: string, user: TransportUser): Promise<void> {
@@ -128,8 +165,17 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     } catch (caught) {
       error = caught;
     }
+    if (this.#socket !== null) this.#onClosed(parser, error);
+  }
+
+  /** Handles the server's close, a failure, or bytes that nobody has asked for. */
+  #onClosed(parser: ResponseParser, error: unknown): void {
     const user = this.#user;
+    const held = this.#held;
+    const isEarly = user === null && !parser.isLast && this.idleMs < UPSTREAM_CLOSE_MS_MAX;
+    if (isEarly || this.#mayBeStale) this.#pool.keepsConnections = false;
     this.cancel();
+    held?.user.onEnd({ kind: "unsent", error });
     if (user === null) return;
     if (error === null && parser.head?.isCloseDelimited) return user.onEnd(null);
     error ??= new Error("connection closed before message completed");
@@ -144,20 +190,20 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     if (piece.length > 0) this.#user?.onData(piece);
     if (parser.error !== null) throw parser.error;
     if (!parser.isComplete || this.#user === null) return;
-    if (parser.isReusable && this.#isSent && this.isPooled) void this.#release();
+    if ((parser.isReusable || parser.isLast) && this.#isSent) void this.#release(parser.isLast);
     else this.cancel();
     user.onEnd(null);
   }
 
-  async #release(): Promise<void> {
-    const { idle, sweep } = this.#pool;
+  async #release(isLast: boolean): Promise<void> {
+    const { idle, closing, sweep } = this.#pool;
     this.#user = null;
+    this.#idleAtMs = sweep.nowMs();
     this.isPaused = false;
     // Surplus bytes may follow a full buffer or a TLS record, so the next read goes first.
     for (let i = 0; i < READ_MICROTASKS_MAX; i++) await null;
     if (this.#socket === null || this.#pool.isClosed) return this.cancel();
-    this.#idleAtMs = sweep.nowMs();
-    idle.push(this);
+    (isLast ? closing : idle).push(this);
     sweep.add(this);
   }
 }

@@ -33,6 +33,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   sweepIndex = -1;
   readonly via: string;
   readonly body: TransportUser["body"];
+  readonly isRepeatable: boolean;
   readonly #host: ExchangeHost;
   readonly #origin: UpstreamOrigin;
   readonly #sink: AnswerSink;
@@ -56,6 +57,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     sink: AnswerSink,
   ) {
     this.via = host.via;
+    this.isRepeatable = !request.isUnrepeatable && body instanceof Uint8Array;
     this.#host = host;
     this.#origin = origin;
     this.#sink = sink;
@@ -71,8 +73,8 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     runtimeWork.awaitedCount++;
   }
 
-  send(mayResend: boolean): void {
-    this.#transport = this.#origin.transport(mayResend);
+  send(transport: Transport): void {
+    this.#transport = transport;
     if (this.#isPaused) this.#transport.pause();
     try {
       this.#transport.send(this);
@@ -138,9 +140,9 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
 
   onEnd(breakage: Breakage | null): void {
     this.#transport = null;
-    if (breakage?.kind === "stale") {
+    if (breakage?.kind === "unsent" || breakage?.kind === "stale" && this.isRepeatable) {
       this.#hear();
-      this.send(false);
+      this.send(this.#origin.newConnection());
     } else if (this.#decoder === null) this.#end(breakage);
     else this.#decoder.onEnd(breakage);
   }

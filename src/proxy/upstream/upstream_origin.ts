@@ -1,5 +1,6 @@
 // One model server, as a worker sees it: the way to reach it, and its idle connections.
 import { isTracing } from "../../runtime/active_span.ts";
+import { UNREPEATABLE_IDLE_MS_MAX } from "../proxy_limits.ts";
 import type { Sweep } from "../sweep.ts";
 import { FetchRoute, FetchTransport } from "./fetch_transport.ts";
 import { forwardProxyOf } from "./forward_proxy.ts";
@@ -8,7 +9,9 @@ import { type ConnectionPool, UpstreamConnection } from "./upstream_connection.t
 
 export class UpstreamOrigin implements ConnectionPool {
   readonly idle: UpstreamConnection[] = [];
+  readonly closing: UpstreamConnection[] = [];
   readonly name: string;
+  keepsConnections = false;
   isClosed = false;
   readonly #fetchRoute: FetchRoute | null = null;
 
@@ -22,14 +25,23 @@ export class UpstreamOrigin implements ConnectionPool {
     this.#fetchRoute = new FetchRoute(firstHop, () => sweep.nowMs());
   }
 
-  /** Returns a transport. Only a request that may be sent again can risk a stale connection. */
-  transport(mayResend: boolean): Transport {
-    if (this.#fetchRoute !== null) return new FetchTransport(this.#fetchRoute, mayResend);
-    return mayResend && this.idle.pop() || new UpstreamConnection(this, mayResend);
+  /** Only a request that may be sent again can risk meeting the server's idle timeout. */
+  transport(isRepeatable: boolean): Transport {
+    if (this.#fetchRoute !== null) return new FetchTransport(this.#fetchRoute);
+    const last = this.idle.pop();
+    if (last === undefined) return this.newConnection();
+    if (isRepeatable || last.idleMs <= UNREPEATABLE_IDLE_MS_MAX) return last;
+    // A server with a thread per connection may have no thread for another.
+    last.cancel();
+    return this.newConnection();
+  }
+
+  newConnection(): Transport {
+    return new UpstreamConnection(this);
   }
 
   close(): void {
     this.isClosed = true;
-    for (const connection of this.idle.splice(0)) connection.cancel();
+    for (const connection of [...this.idle, ...this.closing]) connection.cancel();
   }
 }

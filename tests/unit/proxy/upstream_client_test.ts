@@ -7,7 +7,11 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { ProxyError } from "../../../src/proxy/proxy_error.ts";
 import type { Header } from "../../../src/proxy/proxy_headers.ts";
-import { UPSTREAM_IDLE_MS_MAX, UPSTREAM_SILENCE_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import {
+  UPSTREAM_CLOSE_MS_MAX,
+  UPSTREAM_IDLE_MS_MAX,
+  UPSTREAM_SILENCE_MS_MAX,
+} from "../../../src/proxy/proxy_limits.ts";
 import { forwardProxyOf } from "../../../src/proxy/upstream/forward_proxy.ts";
 import { ResponseParser } from "../../../src/proxy/upstream/response_parser.ts";
 import { bindLibc } from "../../../src/runtime/libc.ts";
@@ -166,6 +170,7 @@ test("a connection is reused only after a clean exchange", async (server, client
       if (fault === "none") await nextTurn();
       if (fault === "idle surplus") await peer.write(surplus).then(() => peer.closed());
       assert.equal(await roundTrip(server, client) === peer, fault === "none");
+      if (fault === "close") client.advance(UPSTREAM_CLOSE_MS_MAX);
       if (fault !== "none") await peer.closed();
       assert.equal(call.hasEnded, fault !== "cancel");
     }),
@@ -190,28 +195,6 @@ test("HEAD keeps its length, and a protocol switch fails", async (server, client
   const switched = client.send();
   (await server.next()).peer.write("HTTP/1.1 101 \r\nconnection: upgrade\r\nupgrade: a\r\n\r\n");
   assert.equal(await switched.result, "502 the upstream sent the status 101");
-});
-
-test("only a repeatable request is resent, and only once", async (server, client) => {
-  const idle = await roundTrip(server, client), url = `${server.url}/?key=secret`;
-  for (const body of [new Uint8Array(), upload()]) {
-    const call = client.send({ url, isUnrepeatable: body instanceof Uint8Array }, body);
-    const { peer } = await server.next("read" in body ? "\n0\r\n\r\n" : undefined);
-    assert.notEqual(peer, idle);
-    peer.end();
-    assert.equal(
-      await call.result,
-      `502 the upstream ${server.url} failed: connection closed before message completed`,
-    );
-  }
-  for (const text of [OK + sized("again"), ""]) {
-    await roundTrip(server, client);
-    const call = client.send();
-    (await server.next()).peer.end();
-    (await server.next()).peer.end(text);
-    assert.match(await call.result, text ? /^again/ : /^502/);
-  }
-  assert.deepEqual(client.failures, ["cut", "cut", "cut"]);
 });
 
 test("a streamed upload is chunked, and a failed one gets no end", async (server, client) => {

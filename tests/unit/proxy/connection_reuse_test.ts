@@ -1,0 +1,149 @@
+// Upstream connections are reused, and a request with side effects is neither lost nor repeated.
+import assert from "node:assert/strict";
+import { createServer } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import {
+  UNREPEATABLE_IDLE_MS_MAX,
+  UPSTREAM_CLOSE_MS_MAX,
+} from "../../../src/proxy/proxy_limits.ts";
+import { until } from "../../support/polling.ts";
+import {
+  clientWithEnv,
+  OK,
+  type Peer,
+  RawServer,
+  type Recording,
+  roundTrip,
+  sized,
+  TestClient,
+  upload,
+  upstreamTest as test,
+} from "../../support/proxy/raw_upstream.ts";
+
+const CUT = /^502 .* failed: connection closed before message completed$/;
+
+function sendOnce(client: TestClient): Recording {
+  const request = { url: `${client.url}/?key=secret`, isUnrepeatable: true };
+  return client.send(request, new TextEncoder().encode("$"));
+}
+
+/** Answers a request of `sendOnce()`, and returns its connection. */
+async function answer(server: RawServer, call: Recording, start: string = OK): Promise<Peer> {
+  const { peer, input } = await server.next("$");
+  assert.match(input, /^content-length: 1\r$/m);
+  await peer.write(start + sized("ab"));
+  assert.equal(await call.result, "ab");
+  await nextTurn();
+  return peer;
+}
+
+/** Returns an idle connection that has shown that the server keeps it. */
+async function keptConnection(server: RawServer, client: TestClient): Promise<Peer> {
+  const peer = await roundTrip(server, client);
+  client.advance(UPSTREAM_CLOSE_MS_MAX);
+  return peer;
+}
+
+test("requests of all kinds share one connection", async (server, client) => {
+  await keptConnection(server, client);
+  for (let i = 0; i < 3; i++) {
+    await roundTrip(server, client);
+    await answer(server, sendOnce(client));
+    await answer(server, client.send({}, { ...upload("$"), lengthBytes: 1 }));
+  }
+  assert.equal(server.peers.length, 1);
+});
+
+test("only a repeatable request is resent, and only once", async (server, client) => {
+  for (const send of [() => sendOnce(client), () => client.send({}, upload("$"))]) {
+    const idle = await keptConnection(server, client);
+    const call = send();
+    assert.equal((await server.next("$")).peer, idle);
+    idle.end();
+    assert.match(await call.result, CUT);
+  }
+  assert.equal(server.peers.length, 2);
+  for (const text of [OK + sized("again"), ""]) {
+    await roundTrip(server, client);
+    const call = client.send();
+    (await server.next()).peer.end();
+    (await server.next()).peer.end(text);
+    assert.match(await call.result, text ? /^again/ : CUT);
+  }
+  assert.deepEqual(client.failures, ["cut", "cut", "cut"]);
+});
+
+test("an unrepeatable request avoids a connection that may time out", async (server, client) => {
+  const first = await roundTrip(server, client);
+  client.advance(UNREPEATABLE_IDLE_MS_MAX);
+  assert.equal(await answer(server, sendOnce(client)), first);
+  client.advance(UNREPEATABLE_IDLE_MS_MAX + 1);
+  assert.equal(await roundTrip(server, client), first);
+  client.advance(UNREPEATABLE_IDLE_MS_MAX + 1);
+  assert.notEqual(await answer(server, sendOnce(client)), first);
+  await first.closed();
+});
+
+test("an unrepeatable request does not cross an unannounced close", async (server, client) => {
+  const closeAfter = async (peer: Peer, lastBytes: string): Promise<Peer> => {
+    const call = sendOnce(client);
+    await nextTurn();
+    peer.end(lastBytes);
+    await peer.closed();
+    assert.equal(peer.input, "");
+    return answer(server, call);
+  };
+  // The server is new.
+  await closeAfter(await answer(server, sendOnce(client)), "");
+  // It has kept a connection, but then failed.
+  client.advance(UPSTREAM_CLOSE_MS_MAX);
+  const next = await closeAfter(await answer(server, sendOnce(client), "HTTP/1.1 500 \r\n"), "");
+  // It has closed one early, and now sends an answer that nobody has asked for.
+  await closeAfter(next, OK + sized("wrong"));
+  assert.deepEqual(client.failures, []);
+});
+
+test("a held request is sent once its connection has stayed open", async (server, client) => {
+  const cancelled = await roundTrip(server, client);
+  sendOnce(client).exchange.cancel();
+  client.advance(UPSTREAM_CLOSE_MS_MAX);
+  await cancelled.closed();
+  assert.equal(cancelled.input, "");
+  const kept = await roundTrip(server, client);
+  const call = sendOnce(client);
+  client.advance(UPSTREAM_CLOSE_MS_MAX);
+  assert.equal(await answer(server, call), kept);
+  assert.equal(await answer(server, sendOnce(client)), kept);
+});
+
+Deno.test("a server that announces a close may close first, and so takes the TIME_WAIT", async () => {
+  using server = await new RawServer(createServer({ allowHalfOpen: true })).listen();
+  using client = new TestClient(server.url);
+  const peers: Peer[] = [];
+  for (const start of [`${OK}connection: close\r\n`, "HTTP/1.0 200 OK\r\n"]) {
+    peers.push(await answer(server, sendOnce(client), start));
+  }
+  assert.deepEqual([server.peers.length, client.upstream.socketCount], [2, 2]);
+  peers[0].end();
+  await peers[0].closed();
+  assert.deepEqual([peers[1].socket.readableEnded, client.upstream.socketCount], [false, 1]);
+  client.advance(UPSTREAM_CLOSE_MS_MAX);
+  await until("the client closes", () => peers[1].socket.readableEnded);
+});
+
+Deno.test("through a forward proxy, an unrepeatable request reuses connections, and is sent once", async () => {
+  using server = await new RawServer().listen();
+  using client = clientWithEnv(server.url, { HTTP_PROXY: server.url });
+  const used = new Set<Peer>();
+  // The pool of `fetch` keeps real time, so a stalled test may need another round.
+  await until("a connection is reused", async () => {
+    const { size } = used;
+    return used.add(await answer(server, sendOnce(client))).size === size;
+  });
+  for (const body of ["$", ""]) {
+    const call = client.send({ isUnrepeatable: true }, new TextEncoder().encode(body));
+    const { peer } = await server.next(`\r\n\r\n${body}`);
+    peer.end();
+    assert.match(await call.result, CUT);
+  }
+});
