@@ -52,6 +52,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   #held: { readonly head: string; readonly user: TransportUser } | null = null;
   #mayBeStale = false;
   #isSent = false;
+  #isClosing = false;
   #idleAtMs = 0;
 
   constructor(pool: ConnectionPool) {
@@ -75,11 +76,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   }
 
   cancel(): void {
-    const { idle, closing, sweep } = this.#pool;
-    const list = this.#parser?.isLast ? closing : idle;
-    const index = list.indexOf(this);
-    if (index >= 0) list.splice(index, 1);
-    sweep.delete(this);
+    this.#leavePool();
     this.#opening?.abort();
     this.#parser?.free();
     closeQuietly(this.#socket);
@@ -91,7 +88,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   onSweep(nowMs: number): void {
     const idleMs = nowMs - this.#idleAtMs;
     if (idleMs < UPSTREAM_CLOSE_MS_MAX) return;
-    if (this.#parser!.isLast) return this.cancel();
+    if (this.#isClosing) return this.cancel();
     this.#pool.keepsConnections = true;
     if (this.#held !== null) this.#start(this.#held.head, this.#held.user);
     else if (idleMs >= UPSTREAM_IDLE_MS_MAX) this.cancel();
@@ -149,7 +146,8 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
 
   async #read(socket: Socket, parser: ResponseParser): Promise<void> {
     const shortBuffer = new Uint8Array(SHORT_BUFFER_BYTES);
-    let error: unknown = null, isBehind = false;
+    let error: unknown = null;
+    let isBehind = false;
     try {
       while (this.#socket !== null) {
         while (this.isPaused) await this.resumed();
@@ -157,7 +155,8 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
           ? spareBlocks.pop() ?? new Uint8Array(INPUT_BYTES_MAX)
           : shortBuffer;
         const count: number = await socket.read(buffer);
-        if (count === 0 || this.#user === null) break;
+        if (count === 0) break;
+        if (this.#user === null) throw new Error("unexpected bytes");
         this.#receive(this.#user, parser, buffer.subarray(0, count));
         if (isBehind && spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(buffer);
         isBehind = count === buffer.length;
@@ -172,9 +171,12 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   #onClosed(parser: ResponseParser, error: unknown): void {
     const user = this.#user;
     const held = this.#held;
-    const isEarly = user === null && !parser.isLast && this.idleMs < UPSTREAM_CLOSE_MS_MAX;
+    const isEarly = user === null && !this.#isClosing && this.idleMs < UPSTREAM_CLOSE_MS_MAX;
     if (isEarly || this.#mayBeStale) this.#pool.keepsConnections = false;
-    this.cancel();
+    // A TLS stream ends with an alert, and the server's FIN comes a moment later.
+    const awaitsFin = error === null && this.#isSent && this.#pool.server.protocol === "https:";
+    if (awaitsFin) void this.#release(true);
+    else this.cancel();
     held?.user.onEnd({ kind: "unsent", error });
     if (user === null) return;
     if (error === null && parser.head?.isCloseDelimited) return user.onEnd(null);
@@ -195,16 +197,32 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     user.onEnd(null);
   }
 
-  async #release(isLast: boolean): Promise<void> {
-    const { idle, closing, sweep } = this.#pool;
+  /** Joins the idle connections, or those that are closing. */
+  async #release(isClosing: boolean): Promise<void> {
+    const { sweep } = this.#pool;
+    this.#leavePool();
     this.#user = null;
+    this.#held = null;
+    this.#isClosing = isClosing;
     this.#idleAtMs = sweep.nowMs();
     this.isPaused = false;
     // Surplus bytes may follow a full buffer or a TLS record, so the next read goes first.
     for (let i = 0; i < READ_MICROTASKS_MAX; i++) await null;
     if (this.#socket === null || this.#pool.isClosed) return this.cancel();
-    (isLast ? closing : idle).push(this);
+    // The next read may have released the connection again.
+    if (this.sweepIndex < 0) this.#list.push(this);
     sweep.add(this);
+  }
+
+  get #list(): UpstreamConnection[] {
+    return this.#isClosing ? this.#pool.closing : this.#pool.idle;
+  }
+
+  #leavePool(): void {
+    if (this.sweepIndex < 0) return;
+    const index = this.#list.indexOf(this);
+    if (index >= 0) this.#list.splice(index, 1);
+    this.#pool.sweep.delete(this);
   }
 }
 

@@ -5,7 +5,9 @@ import { Buffer } from "node:buffer";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
+import { UPSTREAM_CLOSE_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
 import { needs } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
 import { ProxyClient, proxyFlags, received } from "../../support/proxy/proxy_client.ts";
 import {
   chunk,
@@ -121,6 +123,31 @@ Deno.test(
     }
   },
 );
+
+Deno.test("a TLS connection is reused, and outlasts close_notify", needs("openssl"), async () => {
+  using folder = new DataDirectory();
+  using listener = await listenWithCertificates(folder.path);
+  using client = new TestClient(`https://127.0.0.1:${listener.addr.port}`);
+  const { startTls } = Deno;
+  const caCerts = [readPem(folder.path, "ca")];
+  Object.assign(Deno, { startTls: (tcp: Deno.TcpConn) => startTls(tcp, { caCerts }) });
+  const first = client.send({ isUnrepeatable: true });
+  using peer = await listener.accept();
+  await peer.read(new Uint8Array(4096));
+  Object.assign(Deno, { startTls });
+  await peer.write(Buffer.from(OK + sized("ab")));
+  assert.equal(await first.result, "ab");
+  await until("an idle connection", () => client.upstream.socketCount === 1);
+  const second = client.send({ isUnrepeatable: true });
+  client.advance(UPSTREAM_CLOSE_MS_MAX);
+  await peer.read(new Uint8Array(4096));
+  await peer.write(Buffer.from(`${OK}\r\ncd`));
+  await peer.closeWrite();
+  assert.equal(await second.result, "cd");
+  await until("a closing connection", () => client.upstream.socketCount === 1);
+  client.advance(UPSTREAM_CLOSE_MS_MAX);
+  assert.equal(await peer.read(new Uint8Array(1)), null);
+});
 
 Deno.test(
   "a TLS stream catches up with its records within a few turns",
