@@ -12,14 +12,22 @@ import type { Transport, TransportUser } from "./transport.ts";
 /** What the requests to one server share. */
 export class FetchRoute {
   /** `fetch` repeats a request if a reused connection closes without an answer. */
-  readonly pooled = httpClient({ poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
+  readonly pooled: Deno.HttpClient;
   /** For streamed bodies, which `fetch` cannot repeat. */
-  readonly brieflyPooled = httpClient({ poolIdleTimeout: UNREPEATABLE_IDLE_MS_MAX });
-  readonly unpooled = httpClient({ poolMaxIdlePerHost: 0 });
+  readonly brieflyPooled: Deno.HttpClient;
+  readonly unpooled: Deno.HttpClient;
+  /** The forward proxy or else the server, or null if that is unknown. */
+  readonly firstHop: URL | null;
   answeredAtMs = -Infinity;
 
-  /** `firstHop` is the forward proxy or else the server, or null if that is unknown. */
-  constructor(readonly firstHop: URL | null, readonly nowMs: () => number) {}
+  /** `proxy` is the result of `forwardProxyOf()`. */
+  constructor(server: URL, proxy: string | null, readonly nowMs: () => number) {
+    this.pooled = httpClient(proxy, { poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
+    this.brieflyPooled = httpClient(proxy, { poolIdleTimeout: UNREPEATABLE_IDLE_MS_MAX });
+    this.unpooled = httpClient(proxy, { poolMaxIdlePerHost: 0 });
+    this.firstHop = proxy === null ? null : URL.parse(proxy || server);
+    if (this.firstHop?.protocol.startsWith("socks")) this.firstHop.port ||= "1080";
+  }
 }
 
 export class FetchTransport extends PauseGate implements Transport {
@@ -84,9 +92,16 @@ export class FetchTransport extends PauseGate implements Transport {
   }
 }
 
-/** With HTTP/2 all requests would share one connection's limit on streams, and its failures. */
-function httpClient(options: Deno.CreateHttpClientOptions): Deno.HttpClient {
-  return Deno.createHttpClient({ ...options, http2: false });
+function httpClient(proxy: string | null, pool: Deno.CreateHttpClientOptions): Deno.HttpClient {
+  // With HTTP/2 all requests would share one connection's limit on streams, and its failures.
+  const options = { ...pool, http2: false };
+  try {
+    // By itself, `fetch` prefers ALL_PROXY to the variable of the scheme.
+    if (proxy) return Deno.createHttpClient({ ...options, proxy: { url: proxy } });
+  } catch {
+    // The address is invalid, so `fetch` ignores its variable.
+  }
+  return Deno.createHttpClient(options);
 }
 
 /** Returns the body. That of an unrepeatable request is streamed, if it then keeps its length. */

@@ -1,4 +1,4 @@
-// Finds the forward proxy that the environment names for a server, by the rules of `fetch`.
+// Finds the forward proxy that the environment names for a server.
 import { BlockList, isIP } from "node:net";
 import { hostnameOf } from "../../runtime/outgoing_socket.ts";
 

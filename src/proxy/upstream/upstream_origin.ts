@@ -20,9 +20,7 @@ export class UpstreamOrigin implements ConnectionPool {
     this.name = server.origin;
     const proxy = forwardProxyOf(server);
     if (proxy === "" && !isTracing) return;
-    const firstHop = proxy === null ? null : URL.parse(proxy || server);
-    if (firstHop?.protocol.startsWith("socks")) firstHop.port ||= "1080";
-    this.#fetchRoute = new FetchRoute(firstHop, () => sweep.nowMs());
+    this.#fetchRoute = new FetchRoute(server, proxy, () => sweep.nowMs());
   }
 
   /** Only a request that may be sent again can risk meeting the server's idle timeout. */
