@@ -4,6 +4,7 @@ import { boundLibc } from "./libc.ts";
 import { closeQuietly } from "./quiet_close.ts";
 import { findConnection } from "./received_bytes.ts";
 import { type Socket, socketOf } from "./socket.ts";
+import { connectTcp } from "./tcp_connect.ts";
 
 /** Shorter than the time after which NAT gateways forget a silent connection. */
 const KEEPALIVE_S = 60, SHUT_RDWR = 2;
@@ -16,11 +17,7 @@ export function hostnameOf(url: URL): string {
 /** Tries all addresses of the host, and resolves after the TLS handshake. */
 export async function openSocket(url: URL, signal: AbortSignal): Promise<Socket> {
   const hostname = hostnameOf(url), isTls = url.protocol === "https:";
-  const tcp = await Deno.connect({
-    hostname,
-    port: Number(url.port || (isTls ? 443 : 80)),
-    signal,
-  });
+  const tcp = await connectTcp(hostname, Number(url.port || (isTls ? 443 : 80)), signal);
   let tls: Deno.TlsConn | undefined;
   try {
     tcp.setNoDelay(true);
