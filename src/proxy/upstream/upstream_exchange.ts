@@ -8,6 +8,7 @@ import type { ProxyStatistics, UpstreamFailure } from "../proxy_statistics.ts";
 import type { Sweep, Swept } from "../sweep.ts";
 import { BodyDecoder } from "./body_decoder.ts";
 import type { Encoding } from "./decompression.ts";
+import { failureReason } from "./failure_reason.ts";
 import { hasRequestBody } from "./request_head.ts";
 import type { Breakage, Transport, TransportUser } from "./transport.ts";
 import type { AnswerHead, AnswerSink, Exchange, UpstreamRequest } from "./upstream.ts";
@@ -205,11 +206,8 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
       this.#release();
       return this.#notify(this.#sink.onEnd, undefined);
     }
-    // A message may include the URL, whose query may hold a key. Its last clause does not.
-    const reason = String(breakage.error).replace(/: https:\/\/docs\.rs\/.*/, "").split(": ").at(
-      -1,
-    )!;
-    const problem = /^[\w ().,'-]{1,200}$/.test(reason) ? `failed: ${reason}` : "failed";
+    const reason = failureReason(breakage.error);
+    const problem = reason === null ? "failed" : `failed: ${reason}`;
     const text = this.#report(breakage.kind === "connect" ? "connect" : "cut", problem);
     this.fail(new ProxyError("upstreamFailed", text));
   }

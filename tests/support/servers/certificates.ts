@@ -23,6 +23,19 @@ export async function renewCertificate(folder: string): Promise<void> {
   await Deno.rename(`${folder}/next.pem`, `${folder}/cert.pem`);
 }
 
+/** Returns a certificate that is signed with its own key, and has these extensions. */
+export async function makeSelfSigned(
+  folder: string,
+  name: string,
+  extensions: readonly string[],
+): Promise<Deno.TlsCertifiedKeyPem> {
+  const files = ["-keyout", `${name}.key`, "-out", `${name}.pem`, "-subj", `/CN=${name}`];
+  const added = extensions.flatMap((extension) => ["-addext", extension]);
+  await openssl(folder, ["req", "-x509", ...NEW_KEY, ...files, ...added]);
+  const read = (suffix: string): string => Deno.readTextFileSync(`${folder}/${name}.${suffix}`);
+  return { cert: read("pem"), key: read("key") };
+}
+
 async function openssl(cwd: string, args: string[]): Promise<void> {
   const { success, stderr } = await new Deno.Command("openssl", { args, cwd }).output();
   assert.ok(success, new TextDecoder().decode(stderr));
