@@ -106,6 +106,8 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "file_table.ts",
     "late_import.ts",
     "outgoing_socket.ts",
+    "streamed_blob.ts",
+    "tcp_connect.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);
