@@ -45,6 +45,11 @@ export function recordBytes(first: number, second: number): number {
   return (first >>> 16) + (second & 0xffff) * 65_536;
 }
 
+/** Rounds a size up to a multiple of 8. A bit mask would overflow at 2 GiB. */
+export function paddedTo8(bytes: number): number {
+  return Math.ceil(bytes / 8) * 8;
+}
+
 export function hasParts(first: number): boolean {
   return (first & 0xffff) === PARTS_RECORD_TAG;
 }

@@ -5,7 +5,7 @@
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { DATABASE, EFFECT_KINDS, KEY, SEARCH_INDEX } from "../../wal/effect_kinds.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import { RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
+import { paddedTo8, RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 
 /** A message of JSON: `Definitions` in a migration, and `BackupManifest` in a backup. */
 export const COPY_HEADER = 1;
@@ -90,7 +90,7 @@ export function visitRecords(
     const first = at + RECORD_HEADER_BYTES;
     const last = first + recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
     visitEffects(reader, first, last, visit);
-    at = start + (last - start + 7 & ~7);
+    at = start + paddedTo8(last - start);
   }
 }
 

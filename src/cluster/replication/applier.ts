@@ -2,7 +2,7 @@
 import { RECORD_BYTES_MAX, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import { RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
+import { paddedTo8, RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 import type { ReplicaStore } from "./replica_store.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
 import { allocateRecord, freeRecord } from "./record_memory.ts";
@@ -99,8 +99,4 @@ function startRecord(part: Uint8Array): RecordBytes | null {
   return new RecordBytes(
     allocateRecord(paddedTo8(RECORD_HEADER_BYTES + effectBytes) + WORD_PADDING_BYTES),
   );
-}
-
-function paddedTo8(bytes: number): number {
-  return Math.ceil(bytes / 8) * 8;
 }

@@ -13,7 +13,13 @@ import {
   FRAME_SNAPSHOT_END,
   writeFrameHeader,
 } from "./frame.ts";
-import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../record.ts";
+import {
+  NIL,
+  paddedTo8,
+  RECORD_HEADER_BYTES,
+  recordFirstWord,
+  recordSecondWord,
+} from "../record.ts";
 import {
   encodeFileHeader,
   FILE_HEADER_BYTES,
@@ -66,7 +72,7 @@ class FramedFile {
 
   add(effects: Uint8Array): void {
     const bytesMax = this.isSnapshot ? SNAPSHOT_FRAME_BYTES : FRAME_PAYLOAD_BYTES_MAX;
-    const bytes = (RECORD_HEADER_BYTES + effects.length + 7) & ~7;
+    const bytes = paddedTo8(RECORD_HEADER_BYTES + effects.length);
     if (this.#length > 0 && this.#length + bytes > bytesMax) this.flush();
     if (this.#length + bytes > this.#payload.length) {
       const capacity = Math.max(this.#length + bytes, this.#payload.length * 2);

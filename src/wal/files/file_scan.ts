@@ -6,7 +6,7 @@ import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_CLOSED, FRAME_HEADER_BYTES, FRAME_RECORDS, FRAME_SNAPSHOT_END } from "./frame.ts";
 import { FrameReader, isEmptyFrom } from "./frame_reader.ts";
 import { EffectReader } from "../encoding/effect_reader.ts";
-import { recordBytes } from "../record.ts";
+import { paddedTo8, recordBytes } from "../record.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader } from "./segment.ts";
 
 /** Called for each intact record, whose effects are `bytes[start..end)`. */
@@ -149,7 +149,7 @@ class Scan {
       }
       starts.push(at + 8);
       ends.push(end);
-      at = payloadStart + ((end - payloadStart + 7) & ~7);
+      at = payloadStart + paddedTo8(end - payloadStart);
     }
     this.#problemOffset = frames.offset;
     if (starts.length !== header.records) {

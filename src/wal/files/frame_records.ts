@@ -1,7 +1,7 @@
 // Iteration over the records of one valid frame.
 import { FRAME_HEADER_BYTES } from "./frame.ts";
 import type { FrameReader } from "./frame_reader.ts";
-import { recordBytes } from "../record.ts";
+import { paddedTo8, recordBytes } from "../record.ts";
 
 /** A consumer of records. Its methods return an error message, or null on success. */
 export interface RecordTarget {
@@ -60,7 +60,7 @@ export function applyRecords(
     const refused = target.take(bytes, view, at + 8, end, number);
     if (refused !== null) return problem(refused, false);
     records++;
-    at = payloadStart + ((end - payloadStart + 7) & ~7);
+    at = payloadStart + paddedTo8(end - payloadStart);
   }
   if (records !== header.records) {
     const what = `${records} records, but the frame header says ${header.records}`;
