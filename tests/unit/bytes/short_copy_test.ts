@@ -23,3 +23,16 @@ Deno.test("copyShort() copies arbitrary bytes, and touches at most 3 after them"
     }
   }
 });
+
+Deno.test("copyShort() copies from and to offsets around 2 GiB and 4 GiB", () => {
+  const bytes = new Uint8Array(2 ** 32 + 128);
+  const view = new DataView(bytes.buffer);
+  const value = Uint8Array.from({ length: 37 }, (_, i) => i + 1);
+  bytes.set(value);
+  for (const far of [2 ** 31 - 16, 2 ** 31 + 64, 2 ** 32 - 16, 2 ** 32 + 64]) {
+    copyShort(view, 0, value.length, view, far);
+    bytes.fill(0, 0, value.length);
+    copyShort(view, far, far + value.length, view, 0);
+    assert.deepEqual(bytes.slice(0, value.length), value, `at ${far}`);
+  }
+});
