@@ -184,7 +184,9 @@ export class RespWriter implements ReplyWriter {
   bulkSource(source: ValueSource): void {
     const out = this.out;
     out.ensure(FRAME_BYTES_MAX);
-    header(out, DOLLAR, source.lengthBytes);
+    // The payload of DUMP may be too long for `header()`.
+    out.bytes[out.position] = DOLLAR;
+    crlf(out, writeInteger(out.bytes, out.position + 1, source.lengthBytes));
     if (source.lengthBytes === 0) source.release();
     else {
       out.pushSource(source);

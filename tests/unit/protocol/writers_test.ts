@@ -408,3 +408,12 @@ Deno.test("a list of pairs is one line in text, and nested arrays in JSON and RE
   use(json);
   assert.equal(sent(json.out), '[["k",7],["l",7]],"OK"');
 });
+
+Deno.test("bulkSource() announces a length above 2 GiB", () => {
+  for (const lengthBytes of [2 ** 31, 2 ** 33 + 5]) {
+    const writer = new RespWriter(new ReplyBuffer(new TestPool(100)));
+    writer.bulkSource({ lengthBytes, piece: () => assert.fail(), release: () => {} });
+    const [{ chunk, endBytes }] = writer.out.segments;
+    assert.equal(new TextDecoder().decode(chunk!.bytes.slice(0, endBytes)), `$${lengthBytes}\r\n`);
+  }
+});
