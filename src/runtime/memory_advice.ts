@@ -7,6 +7,8 @@ const MADV_DONTNEED = 4, MADV_HUGEPAGE = 14, MADV_NOHUGEPAGE = 15;
  * kernels, a huge page has 32 or 512 MiB instead of 2.
  */
 const HUGE_PAGES_BASE_BYTES = 4096;
+/** A longer range takes several calls, because the binding passes its size in 32 bits. */
+const CALL_BYTES_MAX = 2 ** 30;
 
 /**
  * Each method applies only to the operating system's pages that lie wholly inside `bytes`. Failures
@@ -39,9 +41,10 @@ export class MemoryAdvice {
   #advise(bytes: Uint8Array, advice: number): void {
     const pageBytes = this.#pageBytes, address = addressOf(bytes);
     const start = Math.ceil(address / pageBytes) * pageBytes;
-    const end = Math.floor((address + bytes.length) / pageBytes) * pageBytes;
-    if (end > start) {
-      this.#libc.madvise(bytes.subarray(start - address) as BufferSource, end - start, advice);
+    const end = Math.floor((address + bytes.byteLength) / pageBytes) * pageBytes;
+    for (let at = start; at < end; at += CALL_BYTES_MAX) {
+      const range = bytes.subarray(at - address, Math.min(at + CALL_BYTES_MAX, end) - address);
+      this.#libc.madvise(range as BufferSource, range.length, advice);
     }
   }
 }

@@ -1,6 +1,6 @@
 // Which advice the kernel gets for huge pages.
 import assert from "node:assert/strict";
-import { bindLibc, type Libc } from "../../../src/runtime/libc.ts";
+import { bindLibc, boundLibc, type Libc } from "../../../src/runtime/libc.ts";
 import { MemoryAdvice } from "../../../src/runtime/memory_advice.ts";
 import { needsLinux } from "../../support/needs.ts";
 
@@ -23,5 +23,19 @@ Deno.test({
       return given;
     });
     assert.deepEqual(advice, [MADV_HUGEPAGE, MADV_NOHUGEPAGE, MADV_NOHUGEPAGE]);
+  },
+});
+
+Deno.test({
+  name: "release() frees a range above 4 GiB",
+  ...needsLinux("madvise"),
+  sanitizeResources: false,
+  fn() {
+    assert.equal(bindLibc(), null);
+    const bytes = new Uint8Array(2 ** 32 + 2 ** 20);
+    const offsets = [2 ** 17, 2 ** 30, 2 ** 31, 2 ** 32 + 2 ** 17];
+    for (const at of offsets) bytes[at] = 1;
+    new MemoryAdvice(boundLibc()!).release(bytes);
+    assert.deepEqual(offsets.map((at) => bytes[at]), [0, 0, 0, 0]);
   },
 });
