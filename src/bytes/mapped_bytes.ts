@@ -72,9 +72,9 @@ export function drainBuffer(
   bytes: Uint8Array,
   take: (piece: Uint8Array, offset: number) => void,
 ): void {
-  for (let offset = 0; offset < bytes.length; offset += DRAIN_STEP_BYTES) {
+  for (let offset = 0; offset < bytes.byteLength; offset += DRAIN_STEP_BYTES) {
     const piece = bytes.subarray(offset, offset + DRAIN_STEP_BYTES);
     take(piece, offset);
-    if (bytes.length > DRAIN_STEP_BYTES) releasePages(piece);
+    if (bytes.byteLength > DRAIN_STEP_BYTES) releasePages(piece);
   }
 }

@@ -178,10 +178,10 @@ export function copyOut(
   to: Uint8Array,
   at: number,
 ): void {
-  if (start < 0 || start + count > from.length) return;
+  if (start < 0 || start + count > from.byteLength) return;
   // WebAssembly checks only the end of its memory, so an overrun could reach another client's
   // buffer.
-  if (at + count > to.length) throw new RangeError("a copy is longer than what it goes to");
+  if (at + count > to.byteLength) throw new RangeError("a copy is longer than what it goes to");
   if (count <= LOOP_BYTES_MAX) return copyEach(from, start, count, to, at);
   const copies = count > DIRECT_BYTES_MAX ? copiesOf(from.buffer) : null;
   if (copies === null) return to.set(from.subarray(start, start + count), at);

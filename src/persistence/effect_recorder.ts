@@ -615,7 +615,7 @@ export class EffectRecorder implements EffectLog {
   #publishParts(): void {
     const writer = this.#writer, { parts } = writer, own = writer.bytes.subarray(0, writer.length);
     this.#ring.addReferred(writer.totalBytes);
-    const entry = this.#fitsRing(PARTS_HEAD_BYTES + parts.length * PART_BYTES + own.length)
+    const entry = this.#fitsRing(PARTS_HEAD_BYTES + parts.length * PART_BYTES + own.byteLength)
       ? encodeInRing(parts, own)
       : encodeCarried(parts.length, this.#carrier.carry(encodePartTable(parts), own));
     this.#append(entry, new DataView(entry.buffer), entry.length, true);

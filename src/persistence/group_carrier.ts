@@ -48,8 +48,8 @@ export class GroupCarrier {
    * `record`. Returns the location of the copied record. The WAL writer frees the memory.
    */
   carry(table: Uint8Array, record: Uint8Array): RingPart {
-    if (!this.reserve(table.length + record.length)) {
-      throw new Error(`no memory was reserved for a WAL record of ${record.length} bytes`);
+    if (!this.reserve(table.length + record.byteLength)) {
+      throw new Error(`no memory was reserved for a WAL record of ${record.byteLength} bytes`);
     }
     const block = this.#block!;
     fillPieces(block, 0, table);
@@ -61,7 +61,7 @@ export class GroupCarrier {
       shardNumber: block.shard.number,
       firstPage: block.firstPage,
       offsetBytes: table.length,
-      lengthBytes: record.length,
+      lengthBytes: record.byteLength,
     };
   }
 

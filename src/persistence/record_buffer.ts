@@ -36,7 +36,7 @@ export class RecordBuffer extends EffectWriter {
   clear(): void {
     if (this.parts.length > 0) this.parts = [];
     this.length = this.referredBytes = 0;
-    if (this.bytes.length <= KEPT_BYTES_MAX) return;
+    if (this.bytes.byteLength <= KEPT_BYTES_MAX) return;
     freeMapped(this.bytes.buffer);
     this.use(this.#initial);
   }
@@ -45,7 +45,7 @@ export class RecordBuffer extends EffectWriter {
     if (capacityBytes <= KEPT_BYTES_MAX) return super.grow(capacityBytes);
     const old = this.bytes, grown = new Uint8Array(mappedBytes(capacityBytes).buffer);
     drainBuffer(old.subarray(0, this.length), (piece, offset) => grown.set(piece, offset));
-    if (old.length > KEPT_BYTES_MAX) freeMapped(old.buffer);
+    if (old.byteLength > KEPT_BYTES_MAX) freeMapped(old.buffer);
     return grown;
   }
 }

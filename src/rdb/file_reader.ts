@@ -530,7 +530,8 @@ export class RdbFileReader {
     this.#addToSum();
     const kept = this.#end - this.#keepFrom, needed = this.#at - this.#keepFrom + count;
     let target = this.bytes;
-    if (needed > target.length) target = new Uint8Array(Math.max(needed, target.length * 2));
+    const capacity = target.byteLength;
+    if (needed > capacity) target = new Uint8Array(Math.max(needed, capacity * 2));
     target.set(this.bytes.subarray(this.#keepFrom, this.#end));
     this.bytes = target;
     this.#view = new DataView(target.buffer);

@@ -59,7 +59,7 @@ export class RdbFileWriter {
     }
     this.#filled = at;
     this.#append(key);
-    this.#append(payload, 1, payload.length - FOOTER_BYTES);
+    this.#append(payload, 1, payload.byteLength - FOOTER_BYTES);
   }
 
   /**
@@ -89,7 +89,7 @@ export class RdbFileWriter {
     if (result !== "written") file.truncate(start);
     for (let at = start; at < file.length; at += BUFFER_BYTES) {
       const bytes = file.read(at, Math.min(file.length, at + BUFFER_BYTES));
-      this.#checksum.add(bytes, 0, bytes.length);
+      this.#checksum.add(bytes, 0, bytes.byteLength);
     }
     return result;
   }
@@ -111,7 +111,7 @@ export class RdbFileWriter {
     this.#write(checksum);
   }
 
-  #append(from: Uint8Array, start = 0, end = from.length): void {
+  #append(from: Uint8Array, start = 0, end = from.byteLength): void {
     const count = end - start;
     if (this.#filled + count > BUFFER_BYTES) this.#flush();
     if (count > BUFFER_BYTES) return this.#emit(from.subarray(start, end));
@@ -129,7 +129,7 @@ export class RdbFileWriter {
   }
 
   #emit(bytes: Uint8Array): void {
-    this.#checksum.add(bytes, 0, bytes.length);
+    this.#checksum.add(bytes, 0, bytes.byteLength);
     this.#write(bytes);
   }
 }

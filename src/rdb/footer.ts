@@ -22,14 +22,14 @@ export class LongFooter {
   #at = 0;
 
   constructor(readonly payload: Uint8Array, version: number) {
-    const end = payload.length - FOOTER_BYTES;
+    const end = payload.byteLength - FOOTER_BYTES;
     payload[end] = version;
     payload[end + 1] = version >>> 8;
   }
 
   /** Returns true when the footer is complete. */
   step(): boolean {
-    const { payload } = this, start = this.#at, end = payload.length - FOOTER_BYTES + 2;
+    const { payload } = this, start = this.#at, end = payload.byteLength - FOOTER_BYTES + 2;
     this.#at = Math.min(end, start + STEP_BYTES);
     this.#sum.add(payload, start, this.#at);
     if (this.#at < end) return false;

@@ -182,6 +182,6 @@ export function withFooterSpace(writer: RdbWriter): Uint8Array {
 /** Returns the written bytes, followed by the footer. */
 export function withFooter(writer: RdbWriter, version: number): Uint8Array {
   const payload = withFooterSpace(writer);
-  writeFooter(payload, 0, payload.length - FOOTER_BYTES, version);
+  writeFooter(payload, 0, payload.byteLength - FOOTER_BYTES, version);
   return payload;
 }

@@ -150,7 +150,7 @@ export class RdbWriter {
 
   #reserve(count: number): void {
     const needed = this.#filled + count;
-    if (needed > this.#bytes.length) this.#grow(needed);
+    if (needed > this.#bytes.byteLength) this.#grow(needed);
   }
 
   #grow(needed: number): void {

@@ -85,7 +85,7 @@ export class ReplyReader {
   /** Reads until the next part may be complete. Returns false if the connection has ended. */
   async more(source: ByteSource): Promise<boolean> {
     const needed = this.#neededBytes, old = this.bytes;
-    if (needed > old.length) this.bytes = new Uint8Array(needed + BUFFER_BYTES);
+    if (needed > old.byteLength) this.bytes = new Uint8Array(needed + BUFFER_BYTES);
     this.bytes.set(old.subarray(this.#at, this.#filled));
     this.#filled -= this.#at;
     this.#at = 0;

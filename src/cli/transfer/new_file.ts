@@ -20,9 +20,9 @@ export class NewFile implements Disposable, EditableFile {
   write(bytes: Uint8Array, offset: number = this.length): void {
     this.#try(() => {
       this.#file.seekSync(offset, Deno.SeekMode.Start);
-      for (let at = 0; at < bytes.length;) at += this.#file.writeSync(bytes.subarray(at));
+      for (let at = 0; at < bytes.byteLength;) at += this.#file.writeSync(bytes.subarray(at));
     });
-    this.length = Math.max(this.length, offset + bytes.length);
+    this.length = Math.max(this.length, offset + bytes.byteLength);
   }
 
   read(start: number, end: number): Uint8Array {

@@ -325,7 +325,7 @@ export class SourceReader {
       if (replies.number < 0 || ttlMs === -2) return;
       const payload = replies.bytes.subarray(replies.start, replies.end);
       const atMs = this.#source.expiryTimeOf(ttlMs, this.link.sentAtMs);
-      if (!isTemplateHash(payload[0], versionAt(payload, payload.length - FOOTER_BYTES))) {
+      if (!isTemplateHash(payload[0], versionAt(payload, payload.byteLength - FOOTER_BYTES))) {
         return take(keys.keyOf(entry), payload, atMs, this.#database);
       }
       // This encoding cannot be decoded. It has no field TTLs, so HGETALL returns everything.

@@ -76,7 +76,7 @@ export class KeyCopy {
     });
     if (effects.length === 0) return;
     this.#backlog.push(joinBytes(effects));
-    this.#backlogBytes += this.#backlog.at(-1)!.length;
+    this.#backlogBytes += this.#backlog.at(-1)!.byteLength;
     if (this.#backlogBytes <= COPY_BACKLOG_BYTES_MAX) return;
     this.#error = "keys change faster than they can be copied";
     this.#backlog = [];

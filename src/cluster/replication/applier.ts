@@ -22,7 +22,7 @@ class RecordBytes {
 
   /** Returns false if the piece does not fit. */
   append(piece: Uint8Array): boolean {
-    if (this.length + piece.length + WORD_PADDING_BYTES > this.bytes.length) return false;
+    if (this.length + piece.length + WORD_PADDING_BYTES > this.bytes.byteLength) return false;
     this.bytes.set(piece, this.length);
     this.length += piece.length;
     return true;

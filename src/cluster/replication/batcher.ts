@@ -121,7 +121,7 @@ export class Batcher {
       const start = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES;
       bytes = this.#inlineBlocks(bytes.subarray(start, start + referenceBytes));
     }
-    this.watch?.(bytes, BATCH_HEADER_BYTES, bytes.length);
+    this.watch?.(bytes, BATCH_HEADER_BYTES, bytes.byteLength);
     this.#push({ bytes, kind: FRAME_RECORDS, groups, cursor });
     return true;
   }
@@ -151,7 +151,7 @@ export class Batcher {
 }
 
 function payloadBytes({ bytes }: PendingBatch): number {
-  return bytes.length - BATCH_HEADER_BYTES;
+  return bytes.byteLength - BATCH_HEADER_BYTES;
 }
 
 /** Makes one WAL record of the pieces, with space for a batch header in front. */

@@ -15,9 +15,9 @@ const UNCOPIED_BYTES_MIN = 65_536;
 let spare: Uint8Array<ArrayBuffer> | null = null;
 
 export function replyPayload(reply: ReplyWriter, payload: Uint8Array): void {
-  if (payload.length < UNCOPIED_BYTES_MIN) return reply.bulk(payload, 0, payload.length);
+  if (payload.byteLength < UNCOPIED_BYTES_MIN) return reply.bulk(payload, 0, payload.length);
   const piece = (at: number, bytesMax: number) => payload.subarray(at, at + bytesMax);
-  reply.bulkSource({ lengthBytes: payload.length, piece, release: () => {} });
+  reply.bulkSource({ lengthBytes: payload.byteLength, piece, release: () => {} });
 }
 
 /**

@@ -4,6 +4,9 @@ import { isDirectoryUnwritable, isSyncUnsupported } from "./disk_errors.ts";
 import type { Disk, DiskFile } from "./disk_interface.ts";
 import { SpareFiles } from "./spare_files.ts";
 
+/** The most that one call reads, so that the runtime sees only 32-bit lengths. */
+const READ_BYTES_MAX = 2 ** 30;
+
 export class DirectoryDisk implements Disk {
   readonly #spares: SpareFiles;
 
@@ -80,9 +83,9 @@ class RealFile implements DiskFile {
 
   write(bytes: Uint8Array, at: number): void {
     this.#seek(at);
-    for (let done = 0; done < bytes.length;) {
+    for (let done = 0; done < bytes.byteLength;) {
       const count = this.#file.writeSync(done === 0 ? bytes : bytes.subarray(done));
-      if (count <= 0) throw new Error(`wrote ${done} of ${bytes.length} bytes`);
+      if (count <= 0) throw new Error(`wrote ${done} of ${bytes.byteLength} bytes`);
       done += count;
       this.#at += count;
     }
@@ -91,8 +94,8 @@ class RealFile implements DiskFile {
   read(into: Uint8Array, at: number): number {
     this.#seek(at);
     let done = 0;
-    while (done < into.length) {
-      const count = this.#file.readSync(into.subarray(done));
+    while (done < into.byteLength) {
+      const count = this.#file.readSync(into.subarray(done, done + READ_BYTES_MAX));
       if (count === null) break;
       done += count;
       this.#at += count;

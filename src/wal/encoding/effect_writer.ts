@@ -52,18 +52,18 @@ export class EffectWriter {
 
   /** `bytes` is an optional initial buffer. */
   constructor(capacityBytes: number, public bytes = new Uint8Array(capacityBytes + 8)) {
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   /** Ensures capacity for `count` more bytes, plus padding for whole-word writes. */
   reserve(count: number): void {
-    if (this.length + count + 8 <= this.bytes.length) return;
-    this.use(this.grow(Math.max(this.bytes.length * 2, this.length + count + 8)));
+    if (this.length + count + 8 <= this.bytes.byteLength) return;
+    this.use(this.grow(Math.max(this.bytes.byteLength * 2, this.length + count + 8)));
   }
 
   protected use(bytes: Uint8Array<ArrayBuffer>): void {
     this.bytes = bytes;
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   /** Returns a larger buffer with the same contents. */

@@ -72,18 +72,18 @@ class FramedFile {
 
   add(effects: Uint8Array): void {
     const bytesMax = this.isSnapshot ? SNAPSHOT_FRAME_BYTES : FRAME_PAYLOAD_BYTES_MAX;
-    const bytes = paddedTo8(RECORD_HEADER_BYTES + effects.length);
+    const bytes = paddedTo8(RECORD_HEADER_BYTES + effects.byteLength);
     if (this.#length > 0 && this.#length + bytes > bytesMax) this.flush();
-    if (this.#length + bytes > this.#payload.length) {
-      const capacity = Math.max(this.#length + bytes, this.#payload.length * 2);
+    if (this.#length + bytes > this.#payload.byteLength) {
+      const capacity = Math.max(this.#length + bytes, this.#payload.byteLength * 2);
       this.#payload = grown(this.#payload.subarray(0, this.#length), capacity);
     }
     const view = new DataView(this.#payload.buffer), at = this.#length;
-    view.setInt32(at, recordFirstWord(effects.length, false), true);
-    view.setInt32(at + 4, recordSecondWord(effects.length), true);
+    view.setInt32(at, recordFirstWord(effects.byteLength, false), true);
+    view.setInt32(at + 4, recordSecondWord(effects.byteLength), true);
     this.#payload.set(effects, at + RECORD_HEADER_BYTES);
     this.#length += bytes;
-    this.#payload.fill(NIL, at + RECORD_HEADER_BYTES + effects.length, this.#length);
+    this.#payload.fill(NIL, at + RECORD_HEADER_BYTES + effects.byteLength, this.#length);
     this.#pendingRecords++;
   }
 
@@ -123,8 +123,8 @@ class FramedFile {
       kind,
     }, [payload]);
     this.#file.write(header, this.#at);
-    if (payload.length > 0) this.#file.write(payload, this.#at + header.length);
-    this.#at += header.length + payload.length;
+    if (payload.byteLength > 0) this.#file.write(payload, this.#at + header.length);
+    this.#at += header.length + payload.byteLength;
   }
 }
 
@@ -179,7 +179,7 @@ export class DirectoryWriter {
   /** Appends a record to the WAL. */
   record(effects: Uint8Array): void {
     const segment = this.#segment;
-    if (segment !== null && segment.bytes + effects.length + 8 > this.#segmentBytesMax) {
+    if (segment !== null && segment.bytes + effects.byteLength + 8 > this.#segmentBytesMax) {
       this.#endSegment(false);
     }
     if (this.#segment === null) this.#beginSegment(this.#sequence);

@@ -49,7 +49,7 @@ export function writeFrameHeader(
 ): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, FRAME_HEADER_BYTES);
   let payloadBytes = 0;
-  for (const piece of pieces) payloadBytes += piece.length;
+  for (const piece of pieces) payloadBytes += piece.byteLength;
   view.setUint32(0, FRAME_MAGIC, true);
   view.setUint32(4, payloadBytes, true);
   view.setUint32(12, header.records, true);

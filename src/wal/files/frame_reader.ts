@@ -120,11 +120,11 @@ export class FrameReader {
   #load(at: number, count: number): boolean {
     if (at >= this.#windowAt && at + count <= this.#windowAt + this.#windowBytes) return true;
     if (at + count > this.sizeBytes) return false;
-    if (this.bytes.length < count + WORD_PADDING_BYTES) {
+    if (this.bytes.byteLength < count + WORD_PADDING_BYTES) {
       this.bytes = new Uint8Array(count + WORD_PADDING_BYTES);
       this.view = new DataView(this.bytes.buffer);
     }
-    const wanted = Math.min(this.bytes.length - WORD_PADDING_BYTES, this.sizeBytes - at);
+    const wanted = Math.min(this.bytes.byteLength - WORD_PADDING_BYTES, this.sizeBytes - at);
     this.#windowBytes = this.#file.read(this.bytes.subarray(0, wanted), at);
     this.#windowAt = at;
     return this.#windowBytes >= count;

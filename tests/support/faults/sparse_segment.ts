@@ -61,7 +61,9 @@ export class SparseSegment extends ByteDisk {
 
   override openToRead(name: string): DiskFile {
     const file = super.openToRead(name);
-    file.read = (into, at) => copyChanged(this.bytesOf(name).subarray(at, at + into.length), into);
+    file.sizeBytes = () => this.bytesOf(name).byteLength;
+    file.read = (into, at) =>
+      copyChanged(this.bytesOf(name).subarray(at, at + into.byteLength), into);
     return file;
   }
 }

@@ -13,6 +13,7 @@ import { ARRAY_0, BIN_32, BIN_8, NIL, RECORD_HEADER_BYTES } from "../../../src/w
 import { recover } from "../../../src/wal/recovery/recovery.ts";
 import { SERVER_ID } from "../../support/engine/log_maker.ts";
 import { ByteDisk } from "../../support/faults/byte_disk.ts";
+import { forbidLongLengths } from "../../support/faults/long_lengths.ts";
 import {
   joinSparse,
   lengthOf,
@@ -23,6 +24,8 @@ import {
 
 const ELEMENT_BYTES = 2 ** 29 - 1;
 const REMOVAL = Uint8Array.of(ARRAY_0 | 3, REMOVE, 0, BIN_8, 0);
+
+forbidLongLengths();
 
 function binHeader(count: number): Uint8Array {
   return Uint8Array.of(BIN_32, count >>> 24, count >>> 16, count >>> 8, count);
@@ -73,7 +76,7 @@ Deno.test("recover() and scanFile() read a record above 2 GiB", () => {
 Deno.test("visitRecords() continues after a record above 2 GiB", () => {
   const bytes = joinSparse([...sparseRecord(listPut(4)), ...sparseRecord([REMOVAL])]);
   const effects: string[] = [];
-  visitRecords(bytes, 0, bytes.length, (reader) => effects.push(describe(reader)));
+  visitRecords(bytes, 0, bytes.byteLength, (reader) => effects.push(describe(reader)));
   assert.deepEqual(effects, ["put 4", "remove"]);
 });
 
