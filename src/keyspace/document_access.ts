@@ -1,6 +1,7 @@
 // Atomic storage of the JSON documents that a command has computed.
 import { fillPieces } from "../bytes/piecewise_bytes.ts";
-import { COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
+import { COMPRESS_BYTES_MIN, WAL_RECORD_BYTES_MAX, WORD_PADDING_BYTES } from "../limits.ts";
+import { walRecordTooLarge } from "../protocol/error_replies.ts";
 import {
   type ChangeEvent,
   entries,
@@ -37,6 +38,10 @@ export function putDocuments(
 ): boolean {
   const shardOf = (keyIndex: number) => c.store.shardOf(c.key(keyIndex).hash);
   const large = documents.filter(({ lengthBytes }) => lengthBytes > LONG_VALUE_BYTES_MAX);
+  const largeBytes = large.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0);
+  if (largeBytes > 0 && c.effects?.fitsRecord(largeBytes) === false) {
+    return c.fail(walRecordTooLarge(WAL_RECORD_BYTES_MAX), false);
+  }
   if (large.some((each) => c.staging.of(each.keyIndex)?.block.lengthBytes !== each.lengthBytes)) {
     return c.retry.after(() =>
       large.every(({ keyIndex, lengthBytes }) =>

@@ -126,6 +126,8 @@ export class EffectRecorder implements EffectLog {
     // Values that a write evicts or replaces may stay in memory until the WAL has written them, so
     // writes wait while too much memory is held for the WAL.
     if (this.#store.account.isLogBehind) return false;
+    // A full record ends its group of writes.
+    if (this.#writer.referredBytes > WAL_RECORD_BYTES_MAX) return false;
     const excess = referredBytes + Math.max(0, boundBytes - this.#ringRecordBytesMax);
     if (excess !== this.#reservedBytes) this.#reserve(excess);
     if (!this.#admit(boundBytes, nowMs)) return false;
@@ -186,6 +188,10 @@ export class EffectRecorder implements EffectLog {
     if (totalBytes > this.#ringRecordBytesMax) return this.#carrier.holds(totalBytes);
     // Taking credit never waits, so it is allowed under a lock.
     return this.#ensureCredit(unitsOf(totalBytes));
+  }
+
+  fitsRecord(bytes: number): boolean {
+    return this.#writer.totalBytes + bytes <= WAL_RECORD_BYTES_MAX;
   }
 
   admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean {

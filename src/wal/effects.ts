@@ -117,6 +117,11 @@ export interface EffectSink {
    */
   hasSpaceFor(boundBytes: number): boolean;
   /**
+   * Returns whether `bytes` more keep the record within WAL_RECORD_BYTES_MAX. A command must ask
+   * before it stores several blocks, because they need no reserved space.
+   */
+  fitsRecord(bytes: number): boolean;
+  /**
    * Publishes the effects since the last call as one atomic record. Call it before releasing the
    * locks. `writeCount` is the size of a micro-batch, for the statistics.
    */

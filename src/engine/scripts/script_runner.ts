@@ -15,7 +15,7 @@ import type {
 } from "../../commands/context/context.ts";
 import { selectDatabase } from "../../commands/databases.ts";
 import { COMMANDS } from "../../commands/table.ts";
-import { SCRIPT_MS_MAX } from "../../limits.ts";
+import { SCRIPT_MS_MAX, WAL_RECORD_BYTES_MAX } from "../../limits.ts";
 import type { DroppingWriter, ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Interpreter, ScriptArguments } from "../../scripts/interpreter.ts";
@@ -448,6 +448,14 @@ export class ScriptRunner implements Scripts, ScriptHost {
       if (reason !== null) return reason;
     }
     if (!this.#holdsAll && !this.#holdsKeys(command)) return UNDECLARED_KEY;
+    // Lua's memory does not limit this size, because the arguments may all be the same string.
+    const callBytes = argumentBytes(batch);
+    if (
+      callBytes > LONG_CALL_BYTES && command.isWrite &&
+      this.#effects?.fitsRecord(callBytes) === false
+    ) {
+      return this.#accounts.rejectNested(command, errors.walRecordTooLarge(WAL_RECORD_BYTES_MAX));
+    }
     const outOfMemory = command.isWrite
       ? this.#admission.memory.checkWrite(command.deniesOom)
       : null;
@@ -464,7 +472,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (command.isSlow) c.services.reportAlive();
     const { out } = reply, replyBytes = out.segmentBytes + out.valueBytes;
     // After a large call, make the next call check the time limit.
-    if (argumentBytes(batch) + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
+    if (callBytes + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
     if (replyBytes <= bytesMax) return null;
     out.discard();
     return `ERR the reply exceeds the script memory limit of ${bytesMax} bytes`;

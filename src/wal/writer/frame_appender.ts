@@ -6,7 +6,14 @@
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX } from "../../limits.ts";
 import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_HEADER_BYTES, FRAME_RECORDS, writeFrameHeader } from "../files/frame.ts";
-import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../record.ts";
+import {
+  HIGH_WORD,
+  NIL,
+  paddedTo8,
+  RECORD_HEADER_BYTES,
+  recordFirstWord,
+  recordSecondWord,
+} from "../record.ts";
 import { JOINED_WRITES, SYNC_MEAN_WEIGHT } from "../wal_state.ts";
 import { type Ring, unitsOf } from "../ring.ts";
 
@@ -177,8 +184,14 @@ export class FrameAppender {
     return true;
   }
 
-  /** Writes a record that refers to large values as its own frame, if there is space for it. */
+  /**
+   * Writes a record that refers to large values as its own frame, if there is space for it. A record
+   * that no frame can hold fails the WAL like a disk error, so that a snapshot saves its changes.
+   */
   protected writeParts(pieces: Uint8Array[], bytes: number): boolean {
+    if (paddedTo8(RECORD_HEADER_BYTES + bytes) >= HIGH_WORD) {
+      throw new Error(`a record of ${bytes} bytes is too long for a frame`);
+    }
     const header = new Uint8Array(RECORD_HEADER_BYTES), view = new DataView(header.buffer);
     view.setInt32(0, recordFirstWord(bytes, false), true);
     view.setInt32(4, recordSecondWord(bytes), true);

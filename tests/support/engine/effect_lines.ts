@@ -95,6 +95,9 @@ export class EffectLines implements EffectLog {
   databases(table: Uint8Array): void {
     this.#tell(`databases ${table.join("")}`);
   }
+  fitsRecord(): boolean {
+    return true;
+  }
   hasSpaceFor(): boolean {
     return true;
   }

@@ -1,5 +1,6 @@
 // The effect recorder: when it wakes the WAL writer, and how it reserves space.
 import assert from "node:assert/strict";
+import { WAL_RECORD_BYTES_MAX } from "../../../src/limits.ts";
 import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
@@ -147,4 +148,16 @@ Deno.test("putString() after other effects joins their record, in order", () => 
   const group = new Uint8Array(((ring.tail - ring.head) | 0) * 8);
   ring.copy(ring.head, ring.tail, group, 0);
   assert.deepEqual([...group.subarray(8, 11)], [0x94, 3, 0], "expire first");
+});
+
+Deno.test("admit() and fitsRecord() count the blocks that the unpublished record refers to", () => {
+  const { recorder } = open();
+  const name = viewOf(new Uint8Array(1));
+  const blockBytes = 2 ** 29;
+  for (let bytes = 0; bytes <= WAL_RECORD_BYTES_MAX; bytes += blockBytes) {
+    assert.ok(recorder.admit(1000, 0));
+    assert.equal(recorder.fitsRecord(1), bytes < WAL_RECORD_BYTES_MAX);
+    recorder.fieldInBlock(name, 0, 1, 0, 0, 0, blockBytes);
+  }
+  assert.equal(recorder.admit(1000, 0), false);
 });

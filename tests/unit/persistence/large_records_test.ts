@@ -1,6 +1,10 @@
 // suite: long
 // WAL records of scripts and transactions that write far more than they leave behind.
 import assert from "node:assert/strict";
+import { WAL_RECORD_BYTES_MAX } from "../../../src/limits.ts";
+import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
+import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 import { command, ReplayedPath } from "../../support/engine/replayed_path.ts";
 import { SkippingClock } from "../../support/faults/skipping_clock.ts";
 import { SEED } from "../../support/seed.ts";
@@ -106,4 +110,29 @@ Deno.test("a record that cannot be compacted ends its script with OOM, and keeps
   );
   assert.ok(loggedBytes < log.path.engine.store.account.atomicLimitBytes + MIB);
   assert.match(log.run(command("INCR", "n")), /^:\d{4}\r/);
+});
+
+Deno.test("a script's call is rejected if its repeated arguments exceed a WAL record", async () => {
+  const body = "local t = {} for j = 1, 4100 do t[j] = v end redis.call('rpush', 'k', unpack(t))";
+  const log = await open();
+  await run(log, script(`redis.call('set', 'kept', 1) ${body}`, 1, MIB), /OOM.*one WAL record/);
+  assert.equal(log.run(command("EXISTS", "kept") + command("EXISTS", "k")), ":1\r\n:0\r\n");
+});
+
+/** A recorder whose records have space for only 1.5 MiB of blocks. */
+class NearlyFullRecorder extends EffectRecorder {
+  override fitsRecord(bytes: number): boolean {
+    return super.fitsRecord(bytes + WAL_RECORD_BYTES_MAX - 1.5 * MIB);
+  }
+}
+
+Deno.test("JSON.MSET changes nothing if its documents together exceed a WAL record", async () => {
+  const ring = new Ring(createRingMemory(4 * MIB));
+  const path = new EnginePath((store) => new NearlyFullRecorder(store, ring));
+  const ask = (...words: string[]): Promise<string> =>
+    path.allReplies(new TextEncoder().encode(command(...words)));
+  const text = JSON.stringify({ n: 0, text: "x".repeat(MIB) });
+  for (const key of ["a", "b"]) assert.equal(await ask("JSON.SET", key, "$", text), "+OK\r\n");
+  assert.match(await ask("JSON.MSET", "a", "$.n", "1", "b", "$.n", "1"), /^-OOM.*one WAL record/);
+  assert.equal(await ask("JSON.GET", "a", ".n"), "$1\r\n0\r\n");
 });

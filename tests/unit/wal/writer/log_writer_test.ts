@@ -11,9 +11,9 @@ import {
 } from "../../../../src/wal/files/frame.ts";
 import { RECORD_HEADER_BYTES } from "../../../../src/wal/record.ts";
 import { assertSameBytes, payload } from "../../../support/data/payload.ts";
-import { segmentName } from "../../../../src/wal/files/segment.ts";
+import { FILE_HEADER_BYTES, segmentName } from "../../../../src/wal/files/segment.ts";
 import { ByteDisk } from "../../../support/faults/byte_disk.ts";
-import { LogMaker } from "../../../support/engine/log_maker.ts";
+import { LogMaker, SERVER_ID } from "../../../support/engine/log_maker.ts";
 import { SimulatedDisk } from "../../../support/faults/simulated_disk.ts";
 
 const GROUP = Uint8Array.of(0x92, 4, 0, 0xc0, 0xc0, 0xc0, 0xc0, 0xc0);
@@ -115,4 +115,23 @@ Deno.test("a writer that cannot reopen leaves no files from its attempts", () =>
     for (let i = 0; i < 3; i++) assert.throws(() => writer.reopen(), /full/);
     assert.deepEqual(disk.list(), before, broken);
   }
+});
+
+Deno.test("drain() reports a record that no frame can hold like a disk error, and writes nothing", () => {
+  const pieces = [
+    ...Array<Uint8Array>(4095).fill(new Uint8Array(2 ** 20)),
+    new Uint8Array(2 ** 20 - 15),
+  ];
+  const disk = new ByteDisk();
+  const ring = new Ring(createRingMemory(4096));
+  const parts = { pieces: () => pieces, release: () => {} };
+  const writer = new LogWriter({ disk, ring, parts, serverId: SERVER_ID, firstSequence: 1 });
+  assert.ok(ring.takeRole(ROLE_WAL_THREAD));
+  writer.open();
+  assert.ok(ring.takeCredit(unitsOf(GROUP_BYTES)));
+  ring.append(GROUP, new DataView(GROUP.buffer), GROUP_BYTES, true);
+  assert.throws(() => writer.drain(), { name: "Error", message: /too long for a frame/ });
+  assert.equal(disk.bytesOf(segmentName(1)).length, FILE_HEADER_BYTES);
+  writer.abandon();
+  assert.ok(ring.isEmpty);
 });
