@@ -17,7 +17,7 @@ import {
   VALUE,
   VALUE_LAYOUTS,
 } from "../effect_kinds.ts";
-import { ARRAY_0, ARRAY_16, ARRAY_32, MINUS_ONE, UINT_32 } from "../record.ts";
+import { ARRAY_0, ARRAY_16, ARRAY_32, HIGH_WORD, MINUS_ONE, UINT_32 } from "../record.ts";
 
 /** Reads effects from a buffer. Its fields describe the last effect read, by buffer offsets. */
 export class EffectReader extends MessageCursor {
@@ -144,10 +144,26 @@ export class EffectReader extends MessageCursor {
   /** Checks that the value consists of one or more complete elements. */
   #checkElements(layout: ElementLayout): boolean {
     const reader = this.#reader;
+    if (this.end - this.valueEnd >= HIGH_WORD) this.#unwrapValue(layout);
     reader.begin(layout, this.valueStart, this.valueEnd);
     this.elementCount = 0;
     for (; !reader.isAtEnd; this.elementCount++) if (!reader.next()) return false;
     return this.elementCount > 0;
+  }
+
+  /**
+   * Extends a collection whose length has wrapped (see `wrapped_lengths.ts`) up to the next effect.
+   * An effect starts with an array, and an element never does.
+   */
+  #unwrapValue(layout: ElementLayout): void {
+    const reader = this.#reader;
+    reader.begin(layout, this.valueStart, this.end);
+    while (!reader.isAtEnd && (this.bytes[reader.offset] & 0xf0) !== ARRAY_0) {
+      if (!reader.next()) return;
+    }
+    if ((reader.offset - this.valueEnd) % HIGH_WORD !== 0) return;
+    this.valueEnd = reader.offset;
+    this.at = reader.offset;
   }
 
   /** Reads a non-empty array of elements. */

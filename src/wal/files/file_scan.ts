@@ -7,6 +7,7 @@ import { FRAME_CLOSED, FRAME_HEADER_BYTES, FRAME_RECORDS, FRAME_SNAPSHOT_END } f
 import { FrameReader, isEmptyFrom } from "./frame_reader.ts";
 import { EffectReader } from "../encoding/effect_reader.ts";
 import { paddedTo8, recordBytes } from "../record.ts";
+import { unwrappedBytes } from "../wrapped_lengths.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader } from "./segment.ts";
 
 /** Called for each intact record, whose effects are `bytes[start..end)`. */
@@ -133,7 +134,7 @@ class Scan {
     let effects = 0;
     for (let at = payloadStart; at < payloadEnd;) {
       const length = recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
-      const end = at + 8 + length;
+      const end = at + 8 + unwrappedBytes(length, payloadEnd - at - 8);
       this.#problemOffset = frames.offset + FRAME_HEADER_BYTES + at - payloadStart;
       if (length < 0 || end > payloadEnd) {
         this.#problem = "invalid record header";

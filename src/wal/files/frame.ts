@@ -18,6 +18,7 @@ export const FRAME_CLOSED = 1;
 export const FRAME_SNAPSHOT_END = 2;
 const CRC_AT = 8;
 const CRC_BYTES = 4;
+const CRC_STEP_BYTES = 2 ** 30;
 
 export interface FrameHeader {
   payloadBytes: number;
@@ -60,7 +61,7 @@ export function writeFrameHeader(
   view.setUint16(42, header.kind, true);
   view.setUint32(44, header.epoch ?? 0, true);
   let crc = frameCrc(bytes, 0, FRAME_HEADER_BYTES);
-  for (const piece of pieces) crc = crc32(piece, crc);
+  for (const piece of pieces) crc = longCrc(piece, crc);
   view.setUint32(CRC_AT, crc, true);
 }
 
@@ -102,9 +103,15 @@ export function isFrameValid(bytes: Uint8Array, at: number, header: FrameHeader)
  */
 function frameCrc(bytes: Uint8Array, at: number, end: number): number {
   for (let i = at + CRC_AT - 1; i >= at; i--) swap(bytes, i, i + CRC_BYTES);
-  const crc = crc32(bytes.subarray(at + CRC_BYTES, end));
+  const crc = longCrc(bytes.subarray(at + CRC_BYTES, end), 0);
   for (let i = at; i < at + CRC_AT; i++) swap(bytes, i, i + CRC_BYTES);
   return crc;
+}
+
+/** Like `crc32()`, which uses only the low 32 bits of the length. */
+function longCrc(bytes: Uint8Array, crc: number): number {
+  if (bytes.byteLength <= CRC_STEP_BYTES) return crc32(bytes, crc);
+  return longCrc(bytes.subarray(CRC_STEP_BYTES), crc32(bytes.subarray(0, CRC_STEP_BYTES), crc));
 }
 
 function swap(bytes: Uint8Array, i: number, j: number): void {

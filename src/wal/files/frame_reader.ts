@@ -2,6 +2,7 @@
 // checksum.
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { DiskFile } from "../disk/disk_interface.ts";
+import { unwrappedBytes } from "../wrapped_lengths.ts";
 import { FRAME_HEADER_BYTES, type FrameHeader, isFrameValid, readFrameHeader } from "./frame.ts";
 import { FILE_HEADER_BYTES } from "./segment.ts";
 
@@ -48,6 +49,15 @@ export class FrameReader {
     if (!this.#load(at, FRAME_HEADER_BYTES)) return false;
     const header = readFrameHeader(this.view, at - this.#windowAt);
     if (header === null || header.segmentId !== this.#segmentId) return false;
+    if (this.#readFrame(at, header)) return true;
+    if (header.records !== 1 || header.firstSequence === 0) return false;
+    const bytesLeft = this.sizeBytes - at - FRAME_HEADER_BYTES;
+    const payloadBytes = unwrappedBytes(header.payloadBytes, bytesLeft);
+    return payloadBytes > header.payloadBytes && this.#readFrame(at, { ...header, payloadBytes });
+  }
+
+  /** Makes the frame at `at` the current one. Returns false if it is incomplete or corrupt. */
+  #readFrame(at: number, header: FrameHeader): boolean {
     const bytes = FRAME_HEADER_BYTES + header.payloadBytes;
     if (at + bytes > this.sizeBytes || !this.#load(at, bytes)) return false;
     const start = at - this.#windowAt;

@@ -2,6 +2,7 @@
 import { FRAME_HEADER_BYTES } from "./frame.ts";
 import type { FrameReader } from "./frame_reader.ts";
 import { paddedTo8, recordBytes } from "../record.ts";
+import { unwrappedBytes } from "../wrapped_lengths.ts";
 
 /** A consumer of records. Its methods return an error message, or null on success. */
 export interface RecordTarget {
@@ -54,7 +55,7 @@ export function applyRecords(
   });
   while (at < payloadEnd) {
     const length = recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
-    const end = at + 8 + length;
+    const end = at + 8 + unwrappedBytes(length, payloadEnd - at - 8);
     if (length < 0 || end > payloadEnd) return problem("invalid record header", true);
     const number = sequence === 0 ? 0 : sequence + records;
     const refused = target.take(bytes, view, at + 8, end, number);

@@ -1,6 +1,8 @@
 // suite: long
 // Buffers above 2 GiB in the recorder, replay, replication and DUMP. Few of their pages are touched.
 import assert from "node:assert/strict";
+import { drainBuffer } from "../../../src/bytes/mapped_bytes.ts";
+import { copyIn, createSharedBytes, openSharedMemory } from "../../../src/bytes/shared_copy.ts";
 import { Applier } from "../../../src/cluster/replication/applier.ts";
 import { BATCH_PART, NO_RECORD } from "../../../src/cluster/replication/batch.ts";
 import { Batcher } from "../../../src/cluster/replication/batcher.ts";
@@ -76,6 +78,16 @@ Deno.test("RecordBuffer writes beyond 2 GiB, and is cleared afterwards", () => {
   }
   buffer.clear();
   assert.ok(buffer.bytes.byteLength < 2 ** 20);
+});
+
+Deno.test("copyIn() and drainBuffer() reach the end of a buffer above 2 GiB", () => {
+  const far = new Uint8Array(LONG_BYTES).fill(7, FAR, FAR + 1000);
+  const shared = new Uint8Array(openSharedMemory(createSharedBytes(1, 1000, true)[0].memory));
+  copyIn(far, FAR, 1000, shared, 0);
+  assert.deepEqual([...shared.subarray(998, 1001)], [7, 7, 0]);
+  let drainedBytes = 0;
+  drainBuffer(far, (piece) => drainedBytes += piece.length);
+  assert.equal(drainedBytes, LONG_BYTES);
 });
 
 Deno.test("a file is read into a buffer above 2 GiB", () => {

@@ -73,6 +73,16 @@ Deno.test("recover() and scanFile() read a record above 2 GiB", () => {
   assertIntact(disk, 3, 4);
 });
 
+Deno.test("recover() and scanFile() read a record above 4 GiB, whose lengths have wrapped", () => {
+  // With its 6 bytes of headers, the first element ends at the wrapped length of the list.
+  const long = [...listPut(1, 5), ...listPut(9, 2 ** 29 - 6), REMOVAL];
+  const disk = new SparseSegment([[REMOVAL], long]);
+  assert.deepEqual(replayed(disk), ["1 remove", "2 put 1", "2 put 9", "2 remove"]);
+  assertIntact(disk, 2, 4);
+  disk.bytesOf(disk.name)[2 ** 32]++;
+  assert.equal(scanFile(disk.openToRead(disk.name), () => {}).end, "broken");
+});
+
 Deno.test("visitRecords() continues after a record above 2 GiB", () => {
   const bytes = joinSparse([...sparseRecord(listPut(4)), ...sparseRecord([REMOVAL])]);
   const effects: string[] = [];
