@@ -15,6 +15,7 @@ export const CORE: readonly string[] = [
   "e2e/cluster/cluster_failover",
   "e2e/proxy/never_worse",
   "e2e/proxy/real_ollama",
+  "unit/proxy/version_simulation",
   "sim/large_keys",
 ].map((name) => `tests/${name}_test.ts`);
 

@@ -79,7 +79,7 @@ export function testVariants(otherBackends: readonly string[]): Variant[] {
     {
       name: "more runs",
       env: { MAYFLY_PROXY_RUNS: "400" },
-      paths: testsIn("unit", ["proxy/call_simulation", "proxy/version_simulation"]),
+      paths: testsIn("unit", ["proxy/call_simulation"]),
     },
     {
       name: "more batches",

@@ -272,3 +272,11 @@ test("the headers say whether a large, prompt answer is stored", {
     assert.ok(client.text === it.calls.at(-1)!.text);
   }
 });
+
+Deno.test("a call refuses a step that its state does not allow", async () => {
+  const simulation = new Simulation();
+  await simulation.ask(question("whole", "a"));
+  const [{ sink }] = simulation.model.calls;
+  assert.throws(() => sink.onEnd(), /cannot go from the state sending to checking/);
+  await simulation.finish();
+});

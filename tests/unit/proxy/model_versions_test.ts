@@ -325,6 +325,58 @@ Deno.test("a suspended label returns only with its entry's own request", async (
   for (const input of ["a", "b", "c", "late"]) await s.expect(input, "hit 1");
 });
 
+Deno.test("the tolerance of checks is 3 % unless it is set", async () => {
+  const cases = [[1.029, []], [1.031, []], [1.01, ["0.5"]], [1.09, ["10%"]]] as const;
+  for (const [scale, given] of cases) {
+    const flags = given.flatMap((percent) => ["--proxy-vector-tolerance", percent]);
+    using s = new VersionSimulation(EMBEDDINGS, "http://model.invalid", ...flags);
+    await s.expect("a b", "miss 1 1");
+    await s.skip(25);
+    s.model.vectorOf = () => [scale, 0.5 * scale];
+    await s.post(versionedRequest("a b"));
+    assert.equal(s.model.calls.length, scale === 1.029 || scale === 1.09 ? 2 : 3, `${scale}`);
+  }
+  for (const percent of ["-1", "101", "x"]) {
+    assert.throws(
+      () =>
+        new VersionSimulation(
+          EMBEDDINGS,
+          "http://a.invalid",
+          `--proxy-vector-tolerance=${percent}`,
+        ),
+      /percentage from 0 to 100/,
+    );
+  }
+});
+
+Deno.test("a rollback to a version in between finds its entries", async () => {
+  using s = new VersionSimulation(CHAT);
+  s.model.namesVersion = true;
+  await s.run(1, 1);
+  await s.run(2, 20);
+  for (const input of "abc") await s.expect(input, "miss 2");
+  await s.run(3, 20);
+  await s.expect("b", "miss 3");
+  s.model.weights = 2;
+  await s.expect("a", "miss 2");
+  await s.expect("c", "hit 2");
+  await s.run(2, 19);
+  await s.expect("b", "hit 2");
+});
+
+Deno.test("a lookup that is running when a change is declared does not hit", async () => {
+  using s = new VersionSimulation(CHAT);
+  await s.expect("a", "miss 1");
+  s.store.delayMs = () => 100;
+  const running = s.start(versionedRequest("a"));
+  await s.clock.advance(10);
+  s.store.delayMs = () => 0;
+  s.model.weights = 2;
+  await s.declare("2");
+  await s.wait(1);
+  assert.equal(await running, "miss 2");
+});
+
 Deno.test("a canary does not revive entries from before a restart", async () => {
   using s = new VersionSimulation(CHAT);
   s.model.namesVersion = true;

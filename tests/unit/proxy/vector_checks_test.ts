@@ -29,25 +29,6 @@ Deno.test("a check lapses after a day, although later checks keep its key", asyn
   await s.expect("d", "hit 1");
 });
 
-Deno.test("the tolerance is 3 % unless it is set", async () => {
-  const cases = [[1.029, []], [1.031, []], [1.01, ["0.5"]], [1.09, ["10%"]]] as const;
-  for (const [scale, given] of cases) {
-    const flags = given.flatMap((percent) => ["--proxy-vector-tolerance", percent]);
-    using s = new VersionSimulation(BATCH, "http://model.invalid", ...flags);
-    await s.expect("a b", "miss 1 1");
-    await s.skip(25);
-    s.model.vectorOf = () => [scale, 0.5 * scale];
-    await s.post(versionedRequest("a b"));
-    assert.equal(s.model.calls.length, scale === 1.029 || scale === 1.09 ? 2 : 3, `${scale}`);
-  }
-  for (const percent of ["-1", "101", "x"]) {
-    assert.throws(
-      () => new VersionSimulation(BATCH, "http://a.invalid", `--proxy-vector-tolerance=${percent}`),
-      /percentage from 0 to 100/,
-    );
-  }
-});
-
 Deno.test("a mismatch makes every earlier vector due, also in a full or flushed store", async () => {
   for (const path of [BATCH, SINGLE]) {
     using s = new VersionSimulation(path);
@@ -103,6 +84,20 @@ Deno.test("calls that span the proof store nothing and serve nothing old", async
   await s.wait(2);
   assert.deepEqual([await early, await mixed], ["miss 1", "partial 2 2"]);
   await s.expect("early", "miss 2");
+});
+
+Deno.test("a request after the proof does not join an earlier call", async () => {
+  using s = new VersionSimulation(SINGLE);
+  await s.expect("old", "miss 1");
+  await s.skip(25);
+  s.delayMs = 500;
+  const early = s.start(s.requestFor("a"));
+  await s.clock.advance(10);
+  s.delayMs = 0;
+  s.model.weights = 2;
+  await s.expect("old", "miss 2");
+  await s.expect("a", "miss 2");
+  assert.equal(await early, "miss 1");
 });
 
 Deno.test("a match does not vouch for an hour in which another model has served", async () => {

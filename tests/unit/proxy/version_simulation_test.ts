@@ -1,10 +1,11 @@
+// suite: long
 // The laws of model versions, under weeks of random changes and faults; see version_world.ts.
-// MAYFLY_PROXY_RUNS sets the number of runs.
+// MAYFLY_VERSION_RUNS sets the number of runs.
 import assert from "node:assert/strict";
 import { WORLDS } from "../../support/proxy/simulation/version_worlds.ts";
 import { SEED } from "../../support/seed.ts";
 
-const RUNS = Math.ceil(Number(Deno.env.get("MAYFLY_PROXY_RUNS") ?? 40) / 20);
+const RUNS = Number(Deno.env.get("MAYFLY_VERSION_RUNS") ?? 20);
 const STEPS = 60;
 
 for (const World of WORLDS) {

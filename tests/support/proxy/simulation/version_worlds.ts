@@ -4,6 +4,7 @@ import { type Action, VersionWorld } from "./version_world.ts";
 
 const CHAT = "/v1/chat/completions";
 const EMBEDDINGS = "/v1/embeddings";
+const DAY_MS = 86_400_000;
 
 /** An operator declares each version. */
 class DeclaredWorld extends VersionWorld {
@@ -95,6 +96,7 @@ class VectorWorld extends VersionWorld {
   /** The weights of each input's stored vector. */
   readonly #stored = new Map<number, number>();
   #areReplicasEqual = true;
+  #changedAtMs = 0;
 
   constructor(seed: number) {
     super(seed, [EMBEDDINGS, EMBEDDINGS, "/v1/models/m:embedContent"]);
@@ -114,7 +116,6 @@ class VectorWorld extends VersionWorld {
       );
       if (!isProof || !this.#areReplicasEqual) return;
       this.proven = model.weights;
-      this.seen.add("mismatch");
     };
   }
 
@@ -129,7 +130,15 @@ class VectorWorld extends VersionWorld {
     this.proven = null;
     this.warm.clear();
     this.s.model.weights = weights;
+    this.#changedAtMs = Date.now();
     await this.traffic();
+  }
+
+  /** A day after a change, no vector of the old model can hit without a check. */
+  override ask(inputs: readonly string[]): Promise<void> {
+    const isDue = this.#areReplicasEqual && Date.now() - this.#changedAtMs > DAY_MS;
+    if (isDue) this.proven = this.s.model.weights;
+    return super.ask(inputs);
   }
 
   /** Until there is proof, the job may hit the old model's vectors. */
