@@ -121,7 +121,8 @@ function isRecord(record: VersionRecord): boolean {
     : [labels?.current, labels?.suspended, labels?.former];
   return [id, upstream, model, version, source].every((each) => typeof each === "string") &&
     Object.hasOwn(CAUSES, source) &&
-    areIntegers([savedAtMs, changedAtMs, expiresAtMs, listedAtMs]) && areIntegers(mismatches) &&
+    typeof expiresAtMs === "number" && areIntegers([savedAtMs, changedAtMs, listedAtMs]) &&
+    areIntegers(mismatches) &&
     Array.isArray(periods) &&
     periods.every((each) => Array.isArray(each) && areIntegers(each.slice(1))) &&
     labelLists.every((list) => Array.isArray(list) && list.every(areIntegers));

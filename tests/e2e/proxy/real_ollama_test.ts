@@ -78,4 +78,21 @@ Deno.test("the proxy serves Ollama's clients", needs("ollama"), async (t) => {
       });
     },
   );
+
+  await t.step("a deleted model misses under any name, until its weights return", async () => {
+    await using open = await startServer({ workers: 2, flags: proxyFlags(ollama.url) });
+    const proxy = await ProxyClient.of(open);
+    const embed = async (): Promise<string> => {
+      const { status, cache } = await proxy.post("/api/embed", { model: "e:local", input: "a" });
+      return status === 200 ? cache : `${status}`;
+    };
+    await ollama.create("e", { kind: "embed" });
+    assert.equal(await embed(), "fwd=miss; stored");
+    await ollama.command(["rm", "e"], proxy.url);
+    assert.equal(await embed(), "404");
+    await ollama.create("e", { kind: "embed" }, proxy.url);
+    assert.equal(await embed(), "hit");
+    await ollama.create("e", { kind: "embed", seed: 2 }, proxy.url);
+    assert.equal(await embed(), "fwd=miss; stored");
+  });
 });
