@@ -162,6 +162,11 @@ export class Settings {
     Atomics.notify(this.#int32, STATE);
   }
 
+  /** Resolves when the state is no longer STARTING. */
+  async untilStarted(): Promise<void> {
+    await Atomics.waitAsync(this.#int32, STATE, ProcessState.STARTING).value;
+  }
+
   get logLevel(): LogLevel {
     return LOG_LEVELS[this.logLevelNumber];
   }

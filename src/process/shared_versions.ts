@@ -147,6 +147,7 @@ function describeChange({ model, upstream, version, source, mismatches }: Versio
     return `${subject} has changed, because an old vector failed its check; ` +
       "all earlier vectors need a new check";
   }
+  const effect = source === "answers" ? "suspended until they are confirmed" : "retired";
   return `the version of ${subject} is now ${JSON.stringify(version)}, ` +
-    `because ${CAUSES[source]}; other versions' answers are retired`;
+    `because ${CAUSES[source]}; other versions' answers are ${effect}`;
 }

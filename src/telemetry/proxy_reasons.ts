@@ -37,7 +37,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
     "use the same upstream URL and API key and headers as when recording; or record again"],
   gone: ["# repeated requests found no entry",
     "the first call may have failed; if entries expire or are evicted too soon raise --proxy-ttl or --maxmemory"],
-  version: ["# requests had only answers of another version of their model", "none needed if INFO proxy lists a real change; for a router set --proxy-learn-versions no"],
+  version: ["# requests had only answers of another version of their model", "none needed; INFO proxy lists the changes; only a router may need --proxy-learn-versions no"],
   header: [`@ ${DIFFERED}`, "add @ to proxy-ignore-header unless it identifies a client or selects an answer"],
   credential: [`@ ${DIFFERED}`, "it may identify the client; only requests with the same value share answers"],
   field: [`the field @ ${DIFFERED}`, "send one value; or add it to --proxy-ignore-field unless it affects the answer"],

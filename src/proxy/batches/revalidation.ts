@@ -52,7 +52,8 @@ export class Revalidation {
 
   /** Compares the samples that have been recomputed. Empties the slots of those that fail. */
   async compare(): Promise<void> {
-    const { pacer, retention } = this.parts;
+    const { pacer, retention, versions } = this.parts;
+    const { version } = this.request;
     const ready = this.#samples.filter(({ slot }) => slot.output !== null);
     const format = vectorFormat(this.request);
     const matched: number[] = [];
@@ -67,6 +68,8 @@ export class Revalidation {
         else if (!other.isComputed) discard(other);
       }
     }
+    // Later mismatches of the same change may renew the mark, which the batch's calls still follow.
+    if (this.hasMismatch) version.markedAtMs = versions.marks.timeOf(version);
     this.hasMismatch ||= mismatched.length > 0;
     await this.checks.record(matched, mismatched);
   }

@@ -66,7 +66,8 @@ export class CacheKeys {
    */
   ofInputs(request: KeyedRequest, list: Span, outputs: string): (input: Span) => string {
     const kind = `${isFrame(request) ? "row" : "one"} of ${outputs}`;
-    return inputKeys(request, this.#hash(kind, request, list));
+    const ignoresLabels = this.#flags.proxyIgnoredFields.includes(request.api.list?.labels ?? "");
+    return inputKeys(request, this.#hash(kind, request, list), ignoresLabels);
   }
 
   /** Returns how the request's keys differ from its body. */
@@ -148,12 +149,13 @@ function around(span: Span, cut: Span | undefined): Span[] {
 export function inputKeys(
   { model, body }: KeyedRequest,
   restHash: string,
+  ignoresLabels: boolean = false,
 ): (input: Input) => string {
   const prefix = prefixOf(model), rest = Uint8Array.fromHex(restHash);
   return ({ start, end, label }) => {
     beginHash(rest);
     addToHash(body, start, end);
-    if (label) {
+    if (label && !ignoresLabels) {
       addToHash(LABEL_MARK);
       addToHash(body, label.start, label.end);
     }

@@ -9,6 +9,7 @@ import { namedRoute, VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
+import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../body_source.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
@@ -80,6 +81,8 @@ export class ModelVersions implements EntryVersions {
       }
       this.#watches.set(url, watch);
     });
+    // Take over the key of 0.4.0 before a client can flush it.
+    void awaitInRuntime(settings.untilStarted()).then(() => this.#records.ensure());
   }
 
   /** Returns the current versions. `base` is the upstream's URL, as in `--proxy`. */

@@ -119,10 +119,10 @@ export class VersionRecords {
   /** Returns whether the records are stored where a restart and the other nodes find them. */
   async #synchronize(): Promise<boolean> {
     const { cluster, file, onLoad } = this.#host;
-    if (!this.isLoaded && file !== null) this.#merge(parseRecords(await file.read()));
     const own = await this.#readKey(false);
     const stored = own ?? (cluster === null ? null : await this.#readKey(true));
     if (stored && stored !== this.#shared.current.text) this.#merge(parseRecords(stored));
+    if (!this.isLoaded && file !== null) this.#merge(parseRecords(await file.read()));
     if (stored !== null && !this.isLoaded) {
       this.#replace(onLoad());
       Atomics.store(this.#state, IS_LOADED, 1);

@@ -150,6 +150,8 @@ Deno.test("a frame's index is cut with its rows, and only 0 to n - 1 leaves the 
       assert.ok(!shares("/rows", labelled(0, 1), labelled(...index)), `${index}`);
     }
   }
+  const [one, other] = [7, 8].map((label) => ({ frame: { index: [label], data: [[1]] } }));
+  assert.ok(shares("/rows", one, other, { ignored: ["frame.index"] }));
   assert.equal(keyed("/rows", { index: "products", data }).request.bypass, null);
 });
 

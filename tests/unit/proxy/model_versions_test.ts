@@ -217,6 +217,16 @@ Deno.test("a declaration that the disk refuses applies at once, and is saved lat
   await s.expect("a", "error", REPLAY);
 });
 
+Deno.test("a key without a file is taken over at startup, before any request", async () => {
+  using s = new VersionSimulation(CHAT);
+  await s.declare("2");
+  await s.expect("a", "miss 1");
+  s.file = "";
+  s.restart();
+  await s.clock.advance();
+  assert.match(s.file, /"version":"2"/);
+});
+
 Deno.test("a flushed store stays empty until an answer is stored, and a hit restores the key", async () => {
   using s = new VersionSimulation(NATIVE, OLLAMA, "--proxy-model-version", "1");
   await s.expect("a", "miss 1");

@@ -100,6 +100,23 @@ Deno.test("a request after the proof does not join an earlier call", async () =>
   assert.equal(await early, "miss 1");
 });
 
+Deno.test("a batch that has found the change computes no input twice", async () => {
+  using s = new VersionSimulation(BATCH, "http://model.invalid", "--proxy-revalidate", "2s");
+  for (const input of ["a b", "c d"]) await s.expect(input, "miss 1 1");
+  await s.wait(3);
+  s.model.weights = 2;
+  s.model.calls.length = 0;
+  s.delayMs = 500;
+  const slow = s.start(versionedRequest("a b"));
+  await s.clock.advance(800);
+  s.delayMs = 0;
+  await s.expect("c d", "miss 2 2");
+  await s.wait(1);
+  assert.equal(await slow, "miss 2 2");
+  assert.deepEqual(s.model.calls.flat().sort(), ["a", "b", "c", "d"]);
+  assert.equal(s.log.filter((line) => line.includes("failed its check")).length, 2);
+});
+
 Deno.test("a match does not vouch for an hour in which another model has served", async () => {
   using s = new VersionSimulation(BATCH);
   for (const [weights, input] of [[1, "a b"], [2, "c d"]] as const) {
