@@ -284,8 +284,9 @@ export class ProxyService implements HttpHandler {
     let result: CacheResult;
     if (endpoints.length === 0) result = { kind: "bypass", reason: "path" };
     else if (body instanceof Uint8Array) {
-      const isRetry = Number(headerValue(sent, "x-stainless-retry-count")) > 0;
-      result = await this.#useCache(routed, body, isRetry, { client, charge, report });
+      const impliesDeparture = !this.#sockets.isReliable &&
+        Number(headerValue(sent, "x-stainless-retry-count")) > 0;
+      result = await this.#useCache(routed, body, impliesDeparture, { client, charge, report });
     } else result = { kind: "bypass", reason: budget.isSpent ? "memory" : "size" };
     if (result.kind === "answer") return result.answer;
     if (result.kind === "notCached") {
@@ -297,7 +298,7 @@ export class ProxyService implements HttpHandler {
   async #useCache(
     { target, base, endpoints, directives }: RoutedRequest,
     body: Bytes,
-    isRetry: boolean,
+    impliesDeparture: boolean,
     { client, charge, report }: RequestState,
   ): Promise<CacheResult> {
     const { pacer, versions, statistics, explain } = this.#parts;
@@ -325,7 +326,7 @@ export class ProxyService implements HttpHandler {
       upstream: isStateful ? { ...target, isUnrepeatable: true } : target,
       version: version instanceof Promise ? await version : version,
       directives,
-      impliesDeparture: isRetry && !this.#sockets.isReliable,
+      impliesDeparture,
       charge,
       report,
       client,
