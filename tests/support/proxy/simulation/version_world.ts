@@ -26,12 +26,14 @@ export abstract class VersionWorld implements Disposable {
   readonly warm = new Set<number>();
   /** The name by which clients ask for the model. */
   name = "m";
-  /** How many inputs a repeated job may cost, and after how many runs it must cost none. */
-  abstract readonly doubtInputsMax: number;
+  /** How many inputs a repeated job may cost in addition to checks, and in how many runs. */
+  doubtInputsMax = 0;
   runsMax = 2;
   /** What the run has covered. */
   readonly seen = new Set<string>();
   #newInputs = 1000;
+  /** When the model last computed each of the job's inputs, by its weights and the input. */
+  readonly #computedAtMs = new Map<number, Map<string, number>>();
 
   constructor(seed: number, paths: readonly string[], url?: string) {
     this.below = randomFrom(seed).below;
@@ -134,6 +136,8 @@ export abstract class VersionWorld implements Disposable {
   async job(): Promise<void> {
     const { s } = this;
     const costs: number[] = [];
+    const times = this.#computedAtMs.getOrInsert(s.model.weights, new Map());
+    const checksMax = /embed/.test(s.path) ? hoursOf([...times.values()]) : 0;
     s.delayMs = 1;
     while (costs.at(-1) !== 0) {
       assert.ok(costs.length <= this.runsMax, `every run of the job costs inputs: ${costs}`);
@@ -143,12 +147,13 @@ export abstract class VersionWorld implements Disposable {
         await this.finish(this.ask(inputs));
       }
       costs.push(s.model.calls.flat().length);
+      for (const input of s.model.calls.flat()) times.set(input, Date.now());
     }
     if (this.warm.has(s.model.weights)) {
       const cost = costs.reduce((sum, each) => sum + each);
       // In an hour in which another model has served, each answer needs a check of its own.
       const hasMismatch = s.log.some((line) => line.includes("failed its check"));
-      const costMax = this.doubtInputsMax + (hasMismatch ? JOB_REQUESTS : 0);
+      const costMax = this.doubtInputsMax + checksMax + (hasMismatch ? JOB_REQUESTS : 0);
       assert.ok(cost <= costMax, `an unchanged model has lost its cache: ${costs}`);
       this.seen.add("kept");
     }
@@ -167,4 +172,16 @@ export abstract class VersionWorld implements Disposable {
     await this.traffic();
     this.s.model.status = 200;
   }
+}
+
+/** Counts the hours that cover these times. The vectors of each may cost one check. */
+function hoursOf(timesMs: number[]): number {
+  let count = 0;
+  let endMs = -Infinity;
+  for (const atMs of timesMs.sort((a, b) => a - b)) {
+    if (atMs <= endMs) continue;
+    count++;
+    endMs = atMs + 3_600_000;
+  }
+  return count;
 }

@@ -8,8 +8,6 @@ const DAY_MS = 86_400_000;
 
 /** An operator declares each version. */
 class DeclaredWorld extends VersionWorld {
-  readonly doubtInputsMax = 2;
-
   constructor(seed: number) {
     super(seed, [CHAT, EMBEDDINGS]);
   }
@@ -35,8 +33,6 @@ class DeclaredWorld extends VersionWorld {
 
 /** Ollama lists digests, perhaps slowly and in several rows. It can restart empty. */
 class OllamaWorld extends VersionWorld {
-  readonly doubtInputsMax = 2;
-
   constructor(seed: number) {
     super(seed, [CHAT, "/api/embed"], "http://model.invalid:11434");
     const { model } = this.s;
@@ -91,8 +87,6 @@ class OllamaWorld extends VersionWorld {
 
 /** Only checks reveal a change. Vectors are noisy, and the replicas may differ for a while. */
 class VectorWorld extends VersionWorld {
-  /** The job's vectors may be of several hours, because each check stores one again. */
-  readonly doubtInputsMax = 2;
   /** The weights of each input's stored vector. */
   readonly #stored = new Map<number, number>();
   #areReplicasEqual = true;
@@ -179,8 +173,6 @@ function vectorsIn(text: string): (readonly [weights: number, id: number])[] {
 
 /** Answers name their version. A router names one of several models, by the prompt. */
 class NamedWorld extends VersionWorld {
-  readonly doubtInputsMax: number;
-
   constructor(seed: number) {
     super(seed, [CHAT]);
     const { model } = this.s;
