@@ -173,6 +173,8 @@ test("every primary of a cluster is followed, through a flush, a new snapshot an
   await untilReply(replica, /^\d+$/, "INCR", "{b}new");
   await untilReply(target, /^2$/, "GET", "{b}new");
   await untilReply(target, /^1$/, "EXISTS", "{a}filler");
+  // The other primary may report CLUSTERDOWN until it has heard of the takeover.
+  await untilReply(second, new RegExp(`MOVED .*:${replica.port}$`), "GET", "{b}new");
   await assertComplete(follower, target, replica, second);
 
   await run(target, "FLUSHALL");
