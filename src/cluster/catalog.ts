@@ -114,7 +114,7 @@ export class Catalog {
   /** Changes this node's users, scripts and model versions as a client would. */
   install({ users, scripts, versions = [] }: CatalogUpdate): void {
     const { store, users: userText, onUsersChanged, onVersionChanged } = this.#options;
-    for (const line of this.#options.versions.merge(versions)) onVersionChanged(line);
+    for (const line of this.#options.versions.merge(versions) ?? []) onVersionChanged(line);
     for (const [sha1, text] of scripts) {
       if (text === null) store.scripts.remove(sha1);
       else if (store.scripts.has(sha1)) store.scripts.keep(sha1);

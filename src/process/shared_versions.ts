@@ -83,8 +83,11 @@ export class SharedVersions {
     return changed.sort((a, b) => b.changedAtMs - a.changedAtMs).slice(0, CHANGES_SHOWN);
   }
 
-  /** Adds the records that are later than the known ones. Returns lines for the server log. */
-  merge(added: readonly VersionRecord[]): string[] {
+  /**
+   * Adds the records that are later than the known ones. Returns lines for the server log, or null if
+   * the records do not fit.
+   */
+  merge(added: readonly VersionRecord[]): string[] | null {
     const lines: string[] = [];
     const fits = this.#shared.change((text) => {
       const byId = mapOf(parseRecords(text));
@@ -98,7 +101,7 @@ export class SharedVersions {
       const merged = JSON.stringify([...byId.keys()].sort().map((id) => byId.get(id)));
       return merged === (text || "[]") ? null : merged;
     });
-    return fits ? lines : ["the proxy has no memory for more model versions"];
+    return fits ? lines : null;
   }
 }
 

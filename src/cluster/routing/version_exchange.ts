@@ -40,7 +40,7 @@ export class VersionExchange {
     const { services } = this.#engine;
     const text = decoder.decode(value);
     if (text === this.#versions.current.text) return;
-    for (const line of this.#versions.merge(parseRecords(text))) services.log("info", line);
+    for (const line of this.#versions.merge(parseRecords(text)) ?? []) services.log("info", line);
     services.cluster!.noteCatalogChange();
   }
 }

@@ -189,6 +189,9 @@ export class VersionRecords {
   #merge(added: readonly VersionRecord[], isNews: boolean = this.isLoaded): void {
     const { version } = this.#shared.current;
     const lines = this.#shared.merge(added);
+    if (lines === null) {
+      return this.parts.log.warnOnce("the proxy has no memory for more model versions");
+    }
     if (this.#shared.current.version !== version) this.#host.cluster?.noteCatalogChange();
     if (isNews) { for (const line of lines) this.parts.log.inform(line); }
   }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { decodeAnswer, encodeEntry } from "../../../src/proxy/cache_entry.ts";
 import { namedVersion } from "../../../src/proxy/versions/named_version.ts";
-import { VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
+import { VERSION_TEXT_BYTES, VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 import { versionedRequest } from "../../support/proxy/versioned_model.ts";
 
@@ -214,6 +214,20 @@ Deno.test("a declaration that the disk refuses applies at once, and is saved lat
   await s.wait(1);
   s.store.values.delete(VERSIONS_KEY);
   s.restart();
+  await s.expect("a", "error", REPLAY);
+});
+
+Deno.test("records that do not fit cause one warning, and leave the others", async () => {
+  using s = new VersionSimulation(CHAT);
+  await s.expect("a", "miss 1");
+  await s.declare("2");
+  const record = { ...JSON.parse(s.file)[0], id: "other", model: "" };
+  record.model = "m".repeat(VERSION_TEXT_BYTES - JSON.stringify([record]).length);
+  for (let i = 0; i < 3; i++) {
+    s.store.values.set(VERSIONS_KEY, encoder.encode(JSON.stringify([record])));
+    await s.wait(1);
+  }
+  assert.equal(s.log.filter((line) => line.includes("no memory for more")).length, 1);
   await s.expect("a", "error", REPLAY);
 });
 
