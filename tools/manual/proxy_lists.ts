@@ -61,12 +61,12 @@ function errorFields(): string {
 }
 
 function ignoredFields(): string {
-  const apis = APIS.filter(({ generation }) => generation?.hasCallIds).map(({ name }) => name);
+  const apis = APIS.filter(({ generation }) => generation?.callFormat).map(({ name }) => name);
   return fieldTable(["what is ignored"], IGNORED_FIELDS, {
     prompt_cache_key: ["any value"],
     keep_alive: ["any duration except 0, which makes Ollama unload the model"],
     tool_call_id: [
-      "the random IDs of all tool calls in `messages`. The key records only which result belongs " +
+      "the random IDs of all tool calls. The key records only which result belongs " +
       "to which call, unless the request also mentions an ID elsewhere. This applies to: " +
       apis.join("; "),
     ],

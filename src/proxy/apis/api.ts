@@ -4,6 +4,8 @@ import { memoized } from "../../bytes/memoized.ts";
 /** The place of a value in JSON, such as `options.temperature`. The empty path is the whole text. */
 export type FieldPath = string;
 export type JsonObject = Record<string, unknown>;
+/** How requests describe tool calls. OpenAI's chat, Anthropic and Ollama use `messages`. */
+export type CallFormat = "messages" | "responses" | "gemini" | "interactions" | "converse";
 
 export interface Api {
   /** Unique. The manual shows it. */
@@ -40,8 +42,8 @@ export interface Generation {
   readonly choiceCount?: readonly FieldPath[];
   /** Its fields that keep state or take actions, in addition to those of all APIs. */
   readonly stateful?: readonly string[];
-  /** Whether the IDs of tool calls in `messages` only pair calls with results. Cohere cites them. */
-  readonly hasCallIds?: true;
+  /** Set if the IDs of tool calls only pair calls with results. Cohere's answers cite them. */
+  readonly callFormat?: CallFormat;
   /** The request's list of tools. `tools` by default. */
   readonly tools?: FieldPath;
   /** The only fields of a tool that the client runs, if tools have no `type`. */

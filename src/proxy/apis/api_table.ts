@@ -21,14 +21,14 @@ export const LIMIT_REASONS: readonly string[] = [
 
 const OLLAMA: Generation = {
   temperature: ["options.temperature"],
-  hasCallIds: true,
+  callFormat: "messages",
   streamsByDefault: true,
   reason: "done_reason",
   goodReasons: ["stop"],
 };
 const ANTHROPIC: Generation = {
   temperature: ["temperature"],
-  hasCallIds: true,
+  callFormat: "messages",
   reason: "stop_reason",
   goodReasons: ["end_turn", "stop_sequence", "tool_use", "refusal"],
   lastEvent: "message_stop",
@@ -37,6 +37,7 @@ const GEMINI: Generation = {
   temperature: ["generationConfig.temperature", "generation_config.temperature"],
   choiceCount: ["generationConfig", "generation_config"]
     .flatMap((config) => [`${config}.candidateCount`, `${config}.candidate_count`]),
+  callFormat: "gemini",
   toolFields: ["functionDeclarations", "function_declarations", "computerUse", "computer_use"],
   choices: "candidates",
   reason: "finishReason",
@@ -112,7 +113,7 @@ export const APIS: readonly Api[] = [{
   generation: {
     temperature: ["temperature"],
     choiceCount: ["n"],
-hasCallIds: true,
+    callFormat: "messages",
     choices: "choices",
     reason: "finish_reason",
     goodReasons: [
@@ -129,6 +130,7 @@ hasCallIds: true,
   paths: ["/responses"],
   generation: {
     temperature: ["temperature"],
+    callFormat: "responses",
     mayBeKept: true,
     reason: "status",
     goodReasons: ["completed"],
@@ -203,6 +205,7 @@ hasCallIds: true,
   requires: "messages",
   generation: {
     temperature: ["inferenceConfig.temperature"],
+    callFormat: "converse",
     tools: "toolConfig.tools",
     toolFields: ["toolSpec", "cachePoint"],
     reason: "stopReason",

@@ -2,7 +2,7 @@
 // under another version that answers name. They are read after a miss, but never written.
 //
 // The first version of the keys hashed the body as it was sent, and more headers. The second had no
-// edits (body_edits.ts).
+// edits (body_edits.ts). The third numbered tool calls only in `messages`.
 import { remembered } from "../../bytes/memoized.ts";
 import type { Input } from "../batches/batch_request.ts";
 import type { Span } from "../json_spans.ts";
@@ -14,6 +14,7 @@ import {
   type KeyedRequest,
   prefixOf,
 } from "./cache_key.ts";
+import { thirdVersionEdits } from "./hashed_fields.ts";
 import { addToHash, beginHash, endHash } from "./key_hasher.ts";
 
 /** Returns the key of an input, or without one that of the whole answer. */
@@ -27,10 +28,16 @@ export function formerKeysOf(keys: CacheKeys, request: KeyedRequest, list?: Span
   const keyOf = (variant: KeyedRequest): KeyOf =>
     list ? keys.ofInputs(variant, list, api.list!.outputs) as KeyOf : () => keys.ofAnswer(variant);
   const salted = (namedSalt: string) => ({ salt: version?.salt ?? "", namedSalts: [namedSalt] });
-  const found = (version?.namedSalts.slice(1) ?? [])
+  const namedSalts = version?.namedSalts ?? [""];
+  const found = namedSalts.slice(1)
     .map((namedSalt) => keyOf({ ...request, version: salted(namedSalt) }));
+  const edits = thirdVersionEdits(api, keys.editsOf(request));
+  const hasThirdKeys = edits.length < keys.editsOf(request).length;
+  for (const namedSalt of hasThirdKeys ? namedSalts : []) {
+    found.push(keyOf({ ...request, version: salted(namedSalt), edits }));
+  }
   if (version?.salt || isFrame(request)) return found;
-  if (keys.editsOf(request).length > 0) {
+  if (edits.length > 0) {
     found.push(keyOf({ ...request, version: salted(""), edits: [] }));
   }
   if (api.hasFirstKeys || isListed) found.push(firstKeys(keys, request, list));

@@ -1,8 +1,10 @@
 // Selects the fields of a request that are part of its cache key.
 import { memoized } from "../../bytes/memoized.ts";
+import type { Api } from "../apis/api.ts";
 import { type ParsedBody, type RequestKind, valueAt } from "../apis/request_kind.ts";
 import type { Edit } from "../json_spans.ts";
-import { callNumbers, fieldRemovals, pathTree } from "./body_edits.ts";
+import { fieldRemovals, pathTree } from "./body_edits.ts";
+import { callNumbers } from "./call_numbers.ts";
 
 export type EditedRequest =
   & ParsedBody
@@ -38,10 +40,17 @@ export function editsOf(
   if (inputs) {
     edits = edits.filter(({ start, end }) => end <= inputs[0].start || start >= inputs.at(-1)!.end);
   }
-  if (api.generation?.hasCallIds && mayIgnore("tool_call_id")) {
-    edits = edits.concat(callNumbers(request)).sort((a, b) => a.start - b.start);
+  const format = api.generation?.callFormat;
+  if (format !== undefined && mayIgnore("tool_call_id")) {
+    edits = edits.concat(callNumbers(request, format)).sort((a, b) => a.start - b.start);
   }
   return edits.length * fields.size > COMPARISONS_MAX ? [] : edits;
+}
+
+/** Returns those of a request's edits that the third version of the keys had. */
+export function thirdVersionEdits(api: Api, edits: readonly Edit[]): readonly Edit[] {
+  if (api.generation?.callFormat === "messages") return edits;
+  return edits.filter(({ number }) => number === undefined);
 }
 
 /** Whether a value of Ollama's `keep_alive` is valid and not zero, which unloads the model. */
