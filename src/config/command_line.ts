@@ -1,7 +1,7 @@
 // Parses the command line of `mayfly serve` into the text of each flag, and builds its help.
 
 import { Argument, Command, CommanderError, Help, Option } from "commander";
-import { type Flag, FLAG_NAMES, type FlagName, FLAGS, flagTerm } from "./flags.ts";
+import { type Flag, FLAG_NAMES, type FlagName, FLAGS, flagTerm, joinedTexts } from "./flags.ts";
 import type { SpelledLine } from "./flag_spelling.ts";
 import { HELP_COLUMNS, layOutHelp, wrapped } from "./help_layout.ts";
 import { type LineTexts, spelledLine } from "./plain_line.ts";
@@ -99,7 +99,7 @@ function optionOf(name: FlagName): Option {
   ).helpGroup(`${FLAGS[name].group}:`);
   if (isRepeatable === true) {
     option.argParser((text: string, before: string | undefined) =>
-      before === undefined ? text : `${before} ${text}`
+      before === undefined ? text : joinedTexts(name, before, text)
     );
   }
   if (alone !== undefined) option.preset(alone);

@@ -27,7 +27,12 @@ import {
   processBytes,
 } from "./memory_budget.ts";
 import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
-import { namedRoute, RECORDING_GRACE_MS, unknownPrefix } from "./proxy_settings.ts";
+import {
+  namedRoute,
+  RECORDING_GRACE_MS,
+  type Recordings,
+  unknownPrefix,
+} from "./proxy_settings.ts";
 
 /**
  * Facts about the machine. `memoryBytes` is the cgroup's limit if there is one, or else all memory.
@@ -53,6 +58,7 @@ const PROXY_OPEN =
   "the proxy has no password and protected mode is off: any client that can reach its port can use the model server; set MAYFLY_PROXY_PASSWORD or --proxy-password-file";
 
 const PROXY_PASSWORD_FLAGS: readonly FlagName[] = ["proxy-password", "proxy-password-file"];
+const RECORDING_FLAGS: readonly FlagName[] = ["proxy-ignore-text", "proxy-miss-status"];
 
 const ALL_PORTS_OFF = "all ports are off: no client could connect";
 
@@ -69,8 +75,7 @@ type FlagValues = {
 /** All settings as of startup. Plain data, because it is sent to the workers. */
 export interface Config extends Omit<ResolvedFlags, "workerCount"> {
   readonly workerCount: number;
-  /** The folder of `--proxy-record` or `--proxy-replay`. */
-  readonly recordings: { readonly mode: "record" | "replay"; readonly dir: string } | null;
+  readonly recordings: Recordings | null;
   /** The memory that the machine or container leaves for each kind of a worker's buffers. */
   readonly bufferBytes: number;
   /** The value that a maxmemory of 0 stands for. */
@@ -202,13 +207,23 @@ export function parseConfig(
       }, line ${defaultUser.line}: the default user has nopass, so requirepass has no effect`,
     );
   }
-  const { memoryLimitBytes, proxyRecordDir, proxyReplayDir, ...settings } = values as FlagValues;
-  if (proxyRecordDir !== null && proxyReplayDir !== null) {
-    return { error: "proxy-record and proxy-replay are both set: use only one" };
+  const { memoryLimitBytes, proxyRecordDir, proxyRerecordDir, proxyReplayDir, ...settings } =
+    values as FlagValues;
+  const [recordings = null, rival] = [
+    { mode: "record", dir: proxyRecordDir },
+    { mode: "rerecord", dir: proxyRerecordDir },
+    { mode: "replay", dir: proxyReplayDir },
+  ].filter(({ dir }) => dir !== null) as Recordings[];
+  if (rival !== undefined) {
+    return {
+      error: `proxy-${recordings!.mode} and proxy-${rival.mode} are both set: use only one`,
+    };
   }
-  const dir = proxyRecordDir ?? proxyReplayDir,
-    mode = proxyRecordDir === null ? "replay" : "record";
-  if (dir !== null && !explicit.has("proxy-grace-time")) settings.proxyGraceMs = RECORDING_GRACE_MS;
+  if (recordings === null) {
+    for (const name of RECORDING_FLAGS.filter((each) => explicit.has(each))) {
+      warnings.push(`--${name} has no effect without --proxy-record or --proxy-replay`);
+    }
+  } else if (!explicit.has("proxy-grace-time")) settings.proxyGraceMs = RECORDING_GRACE_MS;
   const listensBeyondLoopback = !settings.hosts.every(isLoopback);
   const prefixesByFlag = {
     "proxy-model-version": settings.proxyModelVersions.map(({ prefix }) => prefix),
@@ -221,7 +236,9 @@ export function parseConfig(
     }
   }
   if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
-    if (dir !== null) return { error: `--proxy-${mode} needs --proxy and a --proxy-port` };
+    if (recordings !== null) {
+      return { error: `--proxy-${recordings.mode} needs --proxy and a --proxy-port` };
+    }
     // A deployment may provide the password before it has a model server.
     const unused = [...explicit].filter((name) => /^proxy-(?!password)/.test(name));
     if (settings.proxyRoutes.length === 0 && unused.length > 0) {
@@ -253,7 +270,7 @@ export function parseConfig(
     ok: {
       ...settings,
       ...sizes,
-      recordings: dir === null ? null : { mode, dir },
+      recordings,
       isPersistent,
       listensBeyondLoopback,
       notices,
@@ -265,7 +282,10 @@ export function parseConfig(
   };
 }
 
-type ResolvedFlags = Omit<FlagValues, "memoryLimitBytes" | "proxyRecordDir" | "proxyReplayDir">;
+type ResolvedFlags = Omit<
+  FlagValues,
+  "memoryLimitBytes" | "proxyRecordDir" | "proxyRerecordDir" | "proxyReplayDir"
+>;
 
 /** Returns the error if two ports are equal or all are off, or else null. */
 function portError(
@@ -331,7 +351,7 @@ function tlsError(
 /** Parses and validates a flag's text. An error is worded to follow the setting's name. */
 function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error: string } {
   const normalized = flag.isFree === true ? text : normalizeWord(text);
-  const hidden = invisibleTextError(normalized);
+  const hidden = invisibleTextError(normalized.replaceAll(flag.separator ?? "", ""));
   if (hidden !== null) return { error: hidden };
   const value = normalized === "" ? undefined : flag.parse(normalized);
   if (value === undefined) {

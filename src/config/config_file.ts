@@ -1,5 +1,5 @@
 // The config file's parser. Each line is `name value`, and `#` starts a comment.
-import { type Flag, type FlagName, FLAGS } from "./flags.ts";
+import { type Flag, type FlagName, FLAGS, joinedTexts } from "./flags.ts";
 import { type FileParameter, impliedSettings, meaningOf, nearestValue } from "./redis_file.ts";
 import { hasOnlyPathEscapes, QUOTED_VALUE, splitWords, unquote } from "./quoted_words.ts";
 import { flagNamed } from "./setting_names.ts";
@@ -74,7 +74,9 @@ export function parseConfigFile(
     const { isRepeatable } = FLAGS[name] as Flag<unknown>;
     const before = settings.get(name);
     const isJoined = before !== undefined && isRepeatable === true;
-    const joined = isJoined ? { text: `${before.text} ${value}`, before } : { text: value };
+    const joined = isJoined
+      ? { text: joinedTexts(name, before.text, value), before }
+      : { text: value };
     settings.set(name, { ...joined, line: number });
   }
   isRedisFile ||= parameters.some(({ name }) => name === "save" || name === "appendonly");

@@ -37,6 +37,7 @@ import {
   headerRefusal,
   ignoredFields,
   ignoredHeaders,
+  ignoredTexts,
   keptNames,
   modelVersions,
   ollamaPrefixes,
@@ -101,8 +102,9 @@ export interface Flag<Value> extends Shape<Value> {
   /** How the help describes the default if `fallback` is null. */
   readonly byDefault?: string;
   readonly help: string;
-  /** Whether it may be given several times. The texts are joined with spaces. */
+  /** Whether it may be given several times. The texts are joined with `separator`, or a space. */
   readonly isRepeatable?: boolean;
+  readonly separator?: "\n";
   /** Set if the value may hold a credential, so that an error must not repeat it. */
   readonly isSecret?: true;
   /** The error for a setting that is not allowed on the command line, which all users can see. */
@@ -491,6 +493,15 @@ export const FLAGS = {
     absent: null,
     help: "instead of caching, replay the requests in this folder, and record all others as files",
   },
+  "proxy-rerecord": {
+    ...path("the path of a folder"),
+    isEmptyRefused: true,
+    field: "proxyRerecordDir",
+    group: "Model proxy",
+    fallback: null,
+    absent: null,
+    help: "record this run's requests again, and replace their files in this folder",
+  },
   "proxy-replay": {
     ...path("the path of a folder"),
     isEmptyRefused: true,
@@ -508,6 +519,25 @@ export const FLAGS = {
     absent: [] as readonly string[],
     isRepeatable: true,
     help: "a further header to write to recordings, and to match; repeatable",
+  },
+  "proxy-ignore-text": {
+    ...ignoredTexts,
+    field: "proxyIgnoredTexts",
+    group: "Model proxy",
+    fallback: null,
+    absent: [] as readonly string[],
+    isRepeatable: true,
+    separator: "\n",
+    help: "in recordings, treat all matches in a request, such as dates, as equal; repeatable",
+  },
+  "proxy-miss-status": {
+    ...wholeNumber("<status>", 400, 599),
+    field: "proxyMissStatus",
+    group: "Model proxy",
+    fallback: null,
+    absent: null,
+    byDefault: "424, or 400 for LangChain.js",
+    help: "status of a request that has no usable recording",
   },
   maxmemory: {
     ...memorySize(1, MAXMEMORY_BYTES_MAX, "from 1 to 1024gb", true),
@@ -683,7 +713,7 @@ export const FLAGS = {
     absent: "",
     isRepeatable: true,
     help:
-      "options for keys with a prefix: coalesce, soft-ttl, max-age, field-ttl (times such as 3s), pooled=yes, persist=no, evict=no; repeatable",
+      "options for keys with a prefix: coalesce, soft-ttl, max-age, field-ttl (times such as 3s), pooled=yes, persist=no, evict=no, sampled=yes; repeatable",
   },
   "ttl-jitter": {
     ...wholeNumber("<percent>", 0, 100),
@@ -994,6 +1024,11 @@ export const FLAGS = {
 
 export type FlagRows = typeof FLAGS;
 export type FlagName = keyof FlagRows;
+/** Appends a text of a repeatable flag. */
+export function joinedTexts(name: FlagName, before: string, text: string): string {
+  return before + ((FLAGS[name] as Flag<unknown>).separator ?? " ") + text;
+}
+
 export const FLAG_NAMES = Object.keys(FLAGS) as readonly FlagName[];
 
 /**

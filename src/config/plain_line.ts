@@ -1,6 +1,6 @@
 // A fast parser for `mayfly serve` command lines that have only known flags. It avoids loading
 // commander, which takes 4 MB and 0.1 s and is needed only for help and errors.
-import { type Flag, FLAG_NAMES, type FlagName, FLAGS } from "./flags.ts";
+import { type Flag, FLAG_NAMES, type FlagName, FLAGS, joinedTexts } from "./flags.ts";
 import { type FlagForm, spellFlags } from "./flag_spelling.ts";
 
 /** The text given for each flag. */
@@ -40,7 +40,7 @@ export function readPlainLine(argv: readonly string[]): LineTexts | null {
     const text = end < 0 ? alone : each.slice(end + 1);
     if (text === undefined) return null;
     const before = isRepeatable === true ? texts.get(name) : undefined;
-    texts.set(name, before === undefined ? text : `${before} ${text}`);
+    texts.set(name, before === undefined ? text : joinedTexts(name, before, text));
   }
   return texts;
 }

@@ -15,6 +15,12 @@ export interface RowRule {
   readonly outputs: string;
 }
 
+/** `--proxy-record`, `--proxy-rerecord` or `--proxy-replay`, and its folder. */
+export interface Recordings {
+  readonly mode: "record" | "rerecord" | "replay";
+  readonly dir: string;
+}
+
 const DAY_MS = 86_400_000;
 /** The defaults that apply without `--proxy-ttl`. */
 export const ANSWER_TTL_MS = DAY_MS, VECTOR_TTL_MS = 30 * DAY_MS, REVALIDATE_MS = DAY_MS;
@@ -196,6 +202,17 @@ export const ignoredFields: Shape<readonly string[]> = {
     return paths?.some((path) => ESSENTIAL_FIELD.test(path)) ? undefined : paths;
   },
   isList: true,
+};
+
+/** The patterns are compiled at startup, because their library takes long to load. */
+export const ignoredTexts: Shape<readonly string[]> = {
+  placeholder: "<regex>",
+  accepts: "a regular expression in RE2's syntax, such as '\\d{4}-\\d\\d-\\d\\d'",
+  parse: (text) => {
+    const patterns = text.replace(/\n$/, "").split("\n");
+    return patterns.includes("") ? undefined : patterns;
+  },
+  isFree: true,
 };
 
 export const keptNames: Shape<readonly string[]> = {

@@ -7,7 +7,7 @@ const KINDS = {
   forbidden: [403, "permission_error"],
   notFound: [404, "not_found_error"],
   uploadTimeout: [408, "timeout_error"],
-  // No SDK retries this status, and no test expects it of a model server.
+  // The providers' SDKs do not retry this status, and no test expects it of a model server.
   notRecorded: [424, "not_recorded_error"],
   damagedRecording: [424, "not_recorded_error"],
   // A client that can use HTTP instead of a WebSocket, such as Codex, does so at once.
@@ -26,7 +26,13 @@ export type ErrorKind = keyof typeof KINDS;
  * Errors that a repeated request would get again. Without `x-should-retry: false`, the SDKs retry
  * any 5xx.
  */
-const NOT_RETRYABLE: readonly ErrorKind[] = ["unsupported", "notCached", "loop"];
+const NOT_RETRYABLE: readonly ErrorKind[] = [
+  "notRecorded",
+  "damagedRecording",
+  "unsupported",
+  "notCached",
+  "loop",
+];
 
 /** An error of the proxy itself. `ProxyService` catches it and sends it as the response. */
 export class ProxyError extends Error {
@@ -42,6 +48,11 @@ export class ProxyError extends Error {
   /** Ends a request whose client has left, and so never sees it. */
   static departed(): ProxyError {
     return new ProxyError("invalid", "the client has disconnected");
+  }
+
+  /** Whether the request has no usable recording. */
+  get isMiss(): boolean {
+    return this.kind === "notRecorded" || this.kind === "damagedRecording";
   }
 
   get status(): number {

@@ -49,6 +49,7 @@ import { RequestPacer } from "./request_pacer.ts";
 import { Retention } from "./retention/retention.ts";
 import { StoreClient } from "./store/store_client.ts";
 import { Sweep } from "./sweep.ts";
+import type { UpstreamRequest } from "./upstream/upstream.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { ModelVersions } from "./versions/model_versions.ts";
@@ -56,6 +57,8 @@ import { type VersionFile, versionFileIn } from "./versions/version_file.ts";
 import { RequestRouter, type RoutedRequest } from "./request_router.ts";
 import type { SummaryMessage } from "../process/worker_messages.ts";
 import { servesProxy } from "../server/worker_ports.ts";
+import { missStatus } from "./recordings/miss_status.ts";
+import type { TextMask } from "./recordings/request_matcher.ts";
 import { Recorder } from "./recordings/recorder.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
@@ -70,6 +73,8 @@ export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly onFreed?: (bytes: number) => void;
   /** Reports at shutdown what was recorded or replayed. */
   readonly onSummary?: (summary: SummaryMessage) => void;
+  /** The compiled patterns of `--proxy-ignore-text`. */
+  readonly ignoredText?: TextMask | null;
   /** Ends the process after a broken invariant. */
   fail(error: unknown): void;
   /** The clock, store, upstream and file of a simulation. */
@@ -170,7 +175,9 @@ export class ProxyService implements HttpHandler {
     this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, homes));
     this.#router = new RequestRouter(config);
     const hasRecorder = config.recordings !== null && servesProxy(config, workerIndex);
-    this.#recorder = hasRecorder ? new Recorder(this.#parts, config) : null;
+    this.#recorder = hasRecorder
+      ? new Recorder(this.#parts, config, options.ignoredText ?? null)
+      : null;
   }
 
   async handle(request: Request, remote: RemoteClient): Promise<Response> {
@@ -199,8 +206,13 @@ export class ProxyService implements HttpHandler {
       }
     } catch (error) {
       if (!(error instanceof ProxyError)) failure = error;
-      const { status, headers, body, detail } = ProxyError.of(error);
-      answer = { status, headers: withCacheStatus(headers, `detail=${detail}`), body: [body] };
+      const { status, headers, body, detail, isMiss } = ProxyError.of(error);
+      const { proxyMissStatus } = this.#options.engine.services.config;
+      answer = {
+        status: (isMiss ? missStatus(request, proxyMissStatus) : null) ?? status,
+        headers: withCacheStatus(headers, `detail=${detail}`),
+        body: [body],
+      };
       if (report.outcome !== "error") report.reason = detail;
       report.outcome = "error";
     }
@@ -271,9 +283,9 @@ export class ProxyService implements HttpHandler {
       return { status: 204, headers: preflight, body: [] };
     }
     const received = { method, url: request.url, headers: sent };
-    const routed = this.#router.route(
+    const routed = this.#route(
       this.#guard.authenticate(received) ?? await this.#guard.refuse(received),
-      report.path,
+      report,
     );
     const { endpoints } = routed;
     const recorder = this.#recorder;
@@ -293,6 +305,17 @@ export class ProxyService implements HttpHandler {
       throw new ProxyError("notCached", `${ONLY_IF_CACHED}, but the answer is not cached`);
     }
     return await this.#passThrough(routed, body, result.reason, { client, charge, report });
+  }
+
+  #route(received: UpstreamRequest, report: ProxyRequest): RoutedRequest {
+    try {
+      return this.#router.route(received, report.path);
+    } catch (error) {
+      const isUnrouted = error instanceof ProxyError && error.kind === "notFound";
+      throw isUnrouted && this.#recorder
+        ? this.#recorder.unrouted({ received, report }, error)
+        : error;
+    }
   }
 
   async #useCache(

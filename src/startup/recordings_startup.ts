@@ -1,17 +1,19 @@
-// Checks the folder of `--proxy-record` or `--proxy-replay` before the server starts.
+// Checks the folder of recordings and the patterns of `--proxy-ignore-text` before the server starts.
 import { resolve } from "node:path";
 import type { Config } from "../config/config.ts";
 import type { Logger } from "../process/logger.ts";
 import { EXIT_ENVIRONMENT } from "../process/supervisor.ts";
 import { reasonOf } from "../runtime/file_errors.ts";
-import { refuse } from "./process_exit.ts";
+import { EXIT_USAGE, refuse } from "./process_exit.ts";
 
-/** Creates a folder for recording. Exits if the folder cannot be used. */
-export function checkRecordings({ recordings }: Config, logger: Logger): void {
-  if (recordings === null) return;
-  const { mode } = recordings, dir = resolve(recordings.dir);
+/** Creates a folder for recording. Exits if the folder or a pattern cannot be used. */
+export async function checkRecordings(config: Config, logger: Logger): Promise<void> {
+  if (config.recordings === null) return;
+  const { mode } = config.recordings;
+  const dir = resolve(config.recordings.dir);
+  if (config.proxyIgnoredTexts.length > 0) await checkPatterns(config.proxyIgnoredTexts);
   try {
-    if (mode === "record") {
+    if (mode !== "replay") {
       Deno.mkdirSync(dir, { recursive: true });
       Deno.removeSync(Deno.makeTempFileSync({ dir, suffix: ".tmp" }));
     }
@@ -21,8 +23,17 @@ export function checkRecordings({ recordings }: Config, logger: Logger): void {
     refuse(`cannot use --proxy-${mode} ${JSON.stringify(dir)}: ${reason}`, EXIT_ENVIRONMENT);
   }
   logger.info(
-    mode === "record"
-      ? `proxy: recording to ${dir}; its files hold prompts and answers, so review them before you commit them`
-      : `proxy: replaying the prompts and answers in ${dir}; no model server is contacted`,
+    mode === "replay"
+      ? `proxy: replaying the prompts and answers in ${dir}; no model server is contacted`
+      : `proxy: recording to ${dir}; its files hold prompts and answers, so review them before you commit them`,
   );
+}
+
+async function checkPatterns(sources: readonly string[]): Promise<void> {
+  const { compilePattern } = await import("../config/text_patterns.ts");
+  try {
+    sources.forEach(compilePattern);
+  } catch (error) {
+    refuse(`--proxy-ignore-text ${(error as Error).message}`, EXIT_USAGE);
+  }
 }

@@ -79,7 +79,7 @@ export async function serve(
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
   const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
   logStartup(config, settings, ring, logger);
-  checkRecordings(config, logger);
+  await checkRecordings(config, logger);
   const diskCache = await openDiskCache(config, logger);
   if ("error" in diskCache) refuse(diskCache.error, EXIT_ENVIRONMENT);
   const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0, diskCache.options);

@@ -515,8 +515,13 @@ function createServers(
     log: (level, text) => logger[level](text),
     async load(handlerLog) {
       const { ProxyService } = await import("../proxy/proxy_service.ts");
+      const patterns = config.recordings === null ? [] : config.proxyIgnoredTexts;
+      const ignoredText = patterns.length === 0
+        ? null
+        : new (await import("../proxy/recordings/ignored_text.ts")).IgnoredText(patterns);
       return new ProxyService({
         ...shared,
+        ignoredText,
         logError: handlerLog.logError,
         logger,
         metrics,

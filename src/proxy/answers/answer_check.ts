@@ -18,7 +18,7 @@ const EVENT_STREAM = /^text\/event-stream/i;
 const LINE_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl|stream\+json)/i;
 const OTHER_STREAM = /^application\/(?:x-)?json-seq|eventstream/i;
 /** Reasons that plainly report a failure, and so need no explanation in the log. */
-const FAILED_REASONS: readonly string[] = ["abort", "error", "failed", "incomplete"];
+const FAILED_REASONS: readonly string[] = ["abort", "error", "failed"];
 /** Reasons that promise output. A token limit, a filter or a stop sequence may leave none. */
 const OUTPUT_REASONS = /^(?:stop|end_turn|completed?|eos(?:_token)?|tool_\w+|function_call)$/;
 const REASON_LENGTH_MAX = 64;
@@ -34,6 +34,8 @@ export function isStreamType(type: string): boolean {
 export class AnswerCheck {
   /** Whether the answer reports a failure, or is malformed. */
   hasFailed = false;
+  /** The first answer, event or choice that reports an error. An empty answer reports none. */
+  reported: JsonObject | null = null;
   /** Whether the final event, after which clients stop reading, has arrived. */
   hasLastEvent = false;
   /** Whether the model server says that it keeps the response. Null until a response is read. */
@@ -153,6 +155,7 @@ export class AnswerCheck {
     const event = data.trim() === DONE ? { type: DONE } : parseJson(data);
     if (event === undefined || name === "error") this.hasFailed = true;
     if (!isObject(event)) return;
+    if (name === "error") this.reported ??= event;
     const given = event.type ?? name, { response } = event;
     // Its reason decides whether an incomplete response is good.
     const type = given === "response.incomplete" ? lastEvent : given;
@@ -172,9 +175,8 @@ export class AnswerCheck {
   /** Reads a whole answer, or one event. */
   #read(part: JsonObject, mayHaveReason = true): void {
     this.named ||= namedIn(part);
-    if ((part.error ?? null) !== null || FAILED_EVENTS.includes(part.type ?? part.object)) {
-      this.hasFailed = true;
-    }
+    if ((part.error ?? null) !== null) this.hasFailed = true;
+    if (FAILED_EVENTS.includes(part.type ?? part.object)) this.#report(part);
     if (
       typeof part.stop === "boolean" && !part.choices && this.#api.generation?.lastEvent === DONE
     ) {
@@ -184,7 +186,7 @@ export class AnswerCheck {
     for (const holder of [part, part.message, part.delta, part.response, part.x_groq]) {
       if (!isObject(holder)) continue;
       this.#readUsage(holder);
-      this.hasFailed ||= reportsError(holder);
+      if (reportsError(holder)) this.#report(holder);
     }
     const { choices, reason } = this.#api.generation ??
       { choices: "choices", reason: "finish_reason" };
@@ -205,6 +207,11 @@ export class AnswerCheck {
     }
   }
 
+  #report(part: JsonObject): void {
+    this.hasFailed = true;
+    this.reported ??= part;
+  }
+
   #readUsage(holder: JsonObject): void {
     for (const name of this.#usageFields) {
       const usage = holder[name];
@@ -216,7 +223,8 @@ export class AnswerCheck {
   #readChoice(index: unknown, part: JsonObject, reason: unknown): void {
     const name = typeof reason === "string" ? reason.toLowerCase() : "";
     const good = this.#api.generation?.goodReasons;
-    this.hasFailed ||= FAILED_REASONS.includes(name) || reportsError(part);
+    if (FAILED_REASONS.includes(name) || reportsError(part)) this.#report(part);
+    this.hasFailed ||= name === "incomplete";
     if (good === undefined) return;
     const choice = this.#choices.getOrInsert(index, { reason: "", hasOutput: false });
     choice.hasOutput ||= hasOutput(part);

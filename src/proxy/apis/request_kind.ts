@@ -150,7 +150,7 @@ function isSet(body: Uint8Array, span: Span | undefined): span is Span {
 }
 
 /** Whether a value is set, and is neither an empty string nor an empty array. */
-function isFilled(body: Uint8Array, span: Span | undefined): boolean {
+export function isFilled(body: Uint8Array, span: Span | undefined): boolean {
   if (span === undefined) return false;
   const type = typeOf(body, span), first = span.start + 1;
   if (type === "other") return isSet(body, span);

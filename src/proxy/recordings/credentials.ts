@@ -2,6 +2,7 @@
 //
 // A field that is left out takes no part in matching. Common words such as `key` therefore count
 // only where they cannot be a model's input.
+import { createHash } from "node:crypto";
 import type { Header } from "../proxy_headers.ts";
 
 /** The endings of names that mean a credential. All names are compared without case, `_` and `-`. */
@@ -25,10 +26,16 @@ const DATA_FIELD = new RegExp(
 );
 /** The key of an Azure function. A short `code` is more likely that of a country or a product. */
 const FUNCTION_KEY = /^code=.{32}/;
+/** The names of logins that are suspect outside a connection, whatever their value. */
+const SUSPECT_NAME = /(?:password|passwd|passphrase|secrets?|^token|^headers)$/;
+/** A run of characters that is too long and too mixed to be a name. */
+const RANDOM_TEXT = /(?<![a-z\d])[a-z\d]{12,}/gi;
+const API_KEY_HEADER = /^(?:authorization|(?:x-(?:goog-)?)?api-key)$/;
 const SECRET_HEADER = /auth|key|token|secret|pass|cookie|credential/;
 /** A shorter secret is probably a placeholder such as `ollama`, and may be an ordinary word. */
 const SECRET_WORD = /[\w.~+/-]{12,512}/g;
 const SECRETS_MAX = 64;
+const NAME_LENGTH_MAX = 64;
 /** Well-known formats of keys, and fields that issue one. Quotes are escaped as in a file. */
 const SECRET_FORMAT = new RegExp(
   [
@@ -42,7 +49,7 @@ const SECRET_FORMAT = new RegExp(
 export type FieldRole = "credential" | "connection" | "data" | "other";
 
 export function fieldRole(name: string, isInConnection: boolean): FieldRole {
-  const folded = name.toLowerCase().replace(/[_-]/g, "");
+  const folded = foldedName(name);
   if (CREDENTIAL_NAME.test(folded)) return "credential";
   if (isInConnection && LOGIN_NAME.test(folded)) return "credential";
   if (DATA_FIELD.test(folded)) return "data";
@@ -50,11 +57,34 @@ export function fieldRole(name: string, isInConnection: boolean): FieldRole {
 }
 
 export class Credentials {
+  /** A part of the request that may be a credential, but is written because it may also be data. */
+  suspect: string | null = null;
   readonly #secrets = new Set<string>();
 
   /** `ignoredNames` are further parameters to leave out of queries. */
-  constructor(headers: readonly Header[], readonly ignoredNames: readonly string[]) {
+  constructor(readonly headers: readonly Header[], readonly ignoredNames: readonly string[]) {
     for (const [name, value] of headers) if (SECRET_HEADER.test(name)) this.add(value);
+  }
+
+  /** A digest of the request's API key. AWS's signatures differ in each request, and do not count. */
+  get account(): string {
+    const keys = this.headers
+      .filter(([name, value]) => API_KEY_HEADER.test(name) && !value.startsWith("AWS4-"));
+    return createHash("sha256").update(keys.join("\n")).digest("base64").slice(0, 11);
+  }
+
+  /** Looks at a field that is written. `json` is its value. */
+  inspectField(name: string, json: string): void {
+    const folded = foldedName(name);
+    if (this.suspect !== null || this.ignoredNames.includes(name) || !/"[^"]/.test(json)) return;
+    if (SUSPECT_NAME.test(folded) || LOGIN_NAME.test(folded) && looksRandom(json)) {
+      this.suspect = `the field ${JSON.stringify(name.slice(-NAME_LENGTH_MAX))}`;
+    }
+  }
+
+  /** Looks at the URL of a connection. Hosted MCP servers have their secret in the path. */
+  inspectUrl(url: string): void {
+    if (looksRandom(url.replace(/^\w+:\/\/[^/?]*/, ""))) this.suspect ??= "the URL of a server";
   }
 
   /** Remembers a value that has been left out, in case the answer repeats it. */
@@ -86,4 +116,12 @@ export class Credentials {
   appearIn(text: string): boolean {
     return SECRET_FORMAT.test(text) || this.#secrets.values().some((each) => text.includes(each));
   }
+}
+
+function foldedName(name: string): string {
+  return name.toLowerCase().replace(/[_-]/g, "");
+}
+
+function looksRandom(text: string): boolean {
+  return text.matchAll(RANDOM_TEXT).some(([run]) => /\d|(?:[A-Z][a-z]{0,2}){4}/.test(run));
 }

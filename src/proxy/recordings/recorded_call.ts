@@ -1,19 +1,28 @@
 // A call whose answer is recorded. Its clients read the answer as it arrives, and may leave.
+import { skipBlanks } from "../../bytes/json_skipping.ts";
+import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import type { Bytes } from "../body_source.ts";
 import type { Charge } from "../buffer_budget.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import type { Presence } from "../departures.ts";
 import { ProxyError } from "../proxy_error.ts";
+import { without } from "../proxy_headers.ts";
 import { ABANDONED_AFTER_MS, DEPARTURE_POLL_MS } from "../proxy_limits.ts";
 import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { SWEEP_MS, type Swept } from "../sweep.ts";
 import type { AnswerHead, AnswerSink, Exchange, UpstreamRequest } from "../upstream/upstream.ts";
-import { isTransientStatus } from "./transient_answers.ts";
+import type { TransientCheck } from "./transient_answers.ts";
 
 type Parts = Pick<ProxyParts, "upstream" | "budget" | "sweep" | "graceMs">;
 
-/** A whole answer, or why there is none to record. */
-export type CallOutcome = { readonly head: AnswerHead; readonly body: Bytes } | string;
+export interface WholeAnswer {
+  readonly head: AnswerHead;
+  readonly body: Bytes;
+}
+
+/** A whole answer, or why there is none to record. The status is 0 if no header has arrived. */
+export type CallOutcome = WholeAnswer | { readonly reason: string; readonly status: number };
+type Rewriter = (body: Bytes) => Bytes;
 
 export interface RecordingPlan {
   readonly request: UpstreamRequest;
@@ -21,9 +30,16 @@ export interface RecordingPlan {
   readonly answerBytesMax: number;
   /** An answer that no client has seen must not take a place in a sequence. */
   readonly isSequenced: boolean;
+  checkFor(head: AnswerHead): TransientCheck;
+  /** Returns a function that changes a JSON body, which is then held back until it is whole. */
+  rewriterFor(head: AnswerHead): Rewriter | null;
   /** Called once, before a client sees the answer's end. No client may join afterwards. */
   settle(outcome: CallOutcome): void;
 }
+
+/** How often a body that is held back is checked for being a stream, which must flow. */
+const STREAM_CHECK_MS = 250;
+const OPEN_ARRAY = 91;
 
 export class RecordedCall implements AnswerSink, Swept {
   sweepIndex = -1;
@@ -34,6 +50,10 @@ export class RecordedCall implements AnswerSink, Swept {
   readonly #exchange: Exchange;
   readonly #started = Promise.withResolvers<AnswerHead>();
   #head: AnswerHead | null = null;
+  #check: TransientCheck | null = null;
+  /** Set while the body is held back. */
+  #rewrite: Rewriter | null = null;
+  #checksAtMs = 0;
   #isSettled = false;
   #heardAtMs: number;
   #leftAtMs = 0;
@@ -74,56 +94,96 @@ export class RecordedCall implements AnswerSink, Swept {
     if (silentMs() < ABANDONED_AFTER_MS) return;
     // A retry can arrive before the news that its client has left.
     await sweep.sleep(DEPARTURE_POLL_MS + SWEEP_MS);
-    if (!this.hasClients && silentMs() >= ABANDONED_AFTER_MS) this.#settle("the upstream hung");
+    if (!this.hasClients && silentMs() >= ABANDONED_AFTER_MS) this.#fail("the upstream hung");
   }
 
   onHead(head: AnswerHead): void {
-    const { status, lengthBytes } = this.#head = head;
+    this.#head = head;
+    this.#check = this.#plan.checkFor(head);
+    this.#rewrite = this.#plan.rewriterFor(head);
     this.#heardAtMs = this.#parts.sweep.nowMs();
-    this.#started.resolve(head);
-    if (lengthBytes !== Infinity) this.#buffer.expectedBytes = lengthBytes;
-    if (isTransientStatus(status)) this.#relay(`status ${status}`);
+    this.#checksAtMs = this.#heardAtMs + STREAM_CHECK_MS;
+    const headers = this.#rewrite ? without(head.headers, "content-length") : head.headers;
+    this.#started.resolve({ ...head, headers });
+    if (head.lengthBytes !== Infinity) this.#buffer.expectedBytes = head.lengthBytes;
+    const failure = this.#check.ofHead();
+    if (failure !== null) this.#relay(failure);
   }
 
   onData(piece: Uint8Array): void {
-    const buffer = this.#buffer, { answerBytesMax } = this.#plan;
+    const buffer = this.#buffer;
     this.#heardAtMs = this.#parts.sweep.recentMs;
-    if (!this.#isSettled && !buffer.hasRoomFor(piece.length, answerBytesMax)) {
-      this.#relay(`the answer exceeds ${answerBytesMax / 2 ** 20} MiB or the proxy's free buffers`);
+    const obstacle = this.#isSettled ? null : this.#obstacleIn(piece);
+    if (obstacle !== null) {
+      this.#relay(obstacle);
       if (!this.hasClients) return;
     }
     buffer.append(piece);
-    buffer.publish();
+    if (this.#rewrite === null) buffer.publish();
   }
 
   onEnd(): void {
-    this.#settle({ head: this.#head!, body: this.#buffer.bytes });
+    this.#release();
+    const body = this.#buffer.bytes;
+    const failure = this.#isSettled ? null : this.#check!.ofBody(body);
+    if (failure === null) this.#settle({ head: this.#head!, body });
+    else this.#fail(failure);
     this.#buffer.finish("end");
   }
 
   onFailure(error: ProxyError): void {
-    this.#settle(error.message);
+    this.#fail(error.message);
     this.#started.reject(error);
     this.#buffer.finish("cut");
   }
 
   onSweep(nowMs: number): void {
+    if (this.#rewrite !== null && nowMs >= this.#checksAtMs) this.#releaseIfStream(nowMs);
     if (this.hasClients || nowMs - this.#leftAtMs < this.#parts.graceMs) return;
-    this.#settle("the client left, and the answer did not end within --proxy-grace-time");
+    this.#fail("the client left, and the answer did not end within --proxy-grace-time");
+  }
+
+  #obstacleIn(piece: Uint8Array): string | null {
+    const { answerBytesMax } = this.#plan;
+    if (this.#buffer.hasRoomFor(piece.length, answerBytesMax)) return this.#check!.ofPiece(piece);
+    return `the answer exceeds ${answerBytesMax / 2 ** 20} MiB or the proxy's free buffers`;
+  }
+
+  /** Passes on what has arrived, unless that is the start of an object, which no client can use. */
+  #releaseIfStream(nowMs: number): void {
+    const { bytes } = this.#buffer;
+    this.#checksAtMs = nowMs + STREAM_CHECK_MS;
+    const isObject = bytes[skipBlanks(bytes, 0)] !== OPEN_ARRAY;
+    if (isObject && jsonErrorOffset(bytes) === bytes.length) return;
+    this.#release();
+    this.#buffer.publish();
   }
 
   #onClientLeft(): void {
     this.#leftAtMs = this.#parts.sweep.nowMs();
     if (this.#isSettled) this.#freeIfUnused();
     else if (this.#plan.isSequenced && this.#head === null) {
-      this.#settle("the client left before the answer");
+      this.#fail("the client left before the answer");
     }
   }
 
   /** Passes the answer on without keeping it. */
   #relay(reason: string): void {
     this.#buffer.overflow(this.#exchange);
-    this.#settle(reason);
+    this.#release();
+    this.#fail(reason);
+  }
+
+  /** Ends the holding back of the body. */
+  #release(): void {
+    const { bytes } = this.#buffer;
+    const rewritten = this.#rewrite?.(bytes) ?? bytes;
+    if (rewritten !== bytes) this.#buffer.replace(rewritten);
+    this.#rewrite = null;
+  }
+
+  #fail(reason: string): void {
+    this.#settle({ reason, status: this.#head?.status ?? 0 });
   }
 
   #settle(outcome: CallOutcome): void {

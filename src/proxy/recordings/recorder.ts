@@ -1,40 +1,36 @@
 // Answers the proxy's requests from a folder of recordings, in place of the cache.
 //
-// With `--proxy-record` a request without a file goes upstream and gets one. With `--proxy-replay`
-// it is a miss. An inference request always gets its first answer, while other equal requests get
-// their answers in sequence. One worker serves all requests, so they need no shared counter.
+// With `--proxy-record` a request without a file goes upstream and gets one. `--proxy-rerecord` does
+// the same, but uses only the files of its own run. With `--proxy-replay` the request is a miss.
+// An inference request gets its first answer, unless it names state on the server. Other equal
+// requests get their answers in sequence. One worker serves all requests, so they need no shared
+// counter.
 import type { Config } from "../../config/config.ts";
-import { reasonOf } from "../../runtime/file_errors.ts";
 import type { SummaryMessage } from "../../process/worker_messages.ts";
-import type { ProxyRequest } from "../../telemetry/proxy_requests.ts";
 import { sourceOf } from "../answer_source.ts";
-import { isInference } from "../apis/endpoints.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
-import { BLOCK_BYTES, type Charge } from "../buffer_budget.ts";
+import { BLOCK_BYTES } from "../buffer_budget.ts";
 import { passThrough } from "../calls/pass_through.ts";
-import { repeatedBasePath, withProxyLocation } from "../client_answers.ts";
-import type { Presence } from "../departures.ts";
+import { withProxyLocation } from "../client_answers.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { withCacheStatus, without } from "../proxy_headers.ts";
 import { BATCH_ANSWER_BYTES_MAX, CACHED_BYTES_MAX } from "../proxy_limits.ts";
 import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
-import type { RoutedRequest } from "../request_router.ts";
-import { type CallOutcome, RecordedCall } from "./recorded_call.ts";
-import { formatRecording } from "./recording_file.ts";
+import {
+  FILE_ORIGIN,
+  type LinkOptions,
+  mayHaveLinks,
+  relinkedBody,
+  relinkedHeaders,
+} from "./answer_links.ts";
+import { asksModel } from "./answer_order.ts";
+import { type ClientRequest, type KnownRequest, titleOf } from "./client_request.ts";
+import { RecordedCall } from "./recorded_call.ts";
 import { type RecordingFile, RecordingFolder } from "./recording_folder.ts";
-import { type MatchedRequest, RequestMatcher } from "./request_matcher.ts";
+import { RecordingWriter } from "./recording_writer.ts";
+import { RequestMatcher, type TextMask } from "./request_matcher.ts";
 import { RunSummary } from "./run_summary.ts";
-import { ACCOUNT_STATUSES, transientFailure } from "./transient_answers.ts";
-
-export interface ClientRequest extends RoutedRequest {
-  readonly client: Presence;
-  readonly charge: Charge;
-  readonly report: ProxyRequest;
-}
-
-/** The inference routes that `--proxy-other-paths no` does not admit. */
-const FURTHER_INFERENCE = /(?:\/responses\/compact|\/interactions|:(?:raw|streamRaw)Predict)$/;
-const PATH_LENGTH_MAX = 200;
+import { ACCOUNT_STATUSES, TransientCheck } from "./transient_answers.ts";
 
 export class Recorder {
   readonly #parts: ProxyParts;
@@ -43,17 +39,24 @@ export class Recorder {
   readonly #matcher: RequestMatcher;
   readonly #folder: RecordingFolder;
   readonly #summary: RunSummary;
+  readonly #writer: RecordingWriter;
   /** The running calls by the key of their request, and then by their sequence number. */
   readonly #calls = new Map<string, Map<number, RecordedCall>>();
 
-  constructor(parts: ProxyParts, config: Config) {
-    const warn = (text: string) => parts.log.warn(text);
+  constructor(parts: ProxyParts, config: Config, ignoredText: TextMask | null) {
+    const { log, budget } = parts;
+    const recordings = config.recordings!;
+    const matcher = new RequestMatcher(config, ignoredText);
+    const folder = new RecordingFolder(recordings, matcher, (text) => log.warn(text));
+    const summary = new RunSummary(recordings.mode, log);
+    const routes = config.proxyRoutes;
     this.#parts = parts;
     this.#config = config;
-    this.#isReplay = config.recordings!.mode === "replay";
-    this.#matcher = new RequestMatcher(config);
-    this.#folder = new RecordingFolder(config.recordings!.dir, this.#matcher, warn);
-    this.#summary = new RunSummary(this.#isReplay, warn);
+    this.#isReplay = recordings.mode === "replay";
+    this.#matcher = matcher;
+    this.#folder = folder;
+    this.#summary = summary;
+    this.#writer = new RecordingWriter({ log, budget, routes, matcher, folder, summary });
   }
 
   /** The calls that go on without a client. */
@@ -63,35 +66,59 @@ export class Recorder {
   }
 
   get summary(): SummaryMessage {
-    return this.#summary.message(this.#folder.files);
+    return this.#summary.message(this.#folder);
   }
 
   async answer(request: ClientRequest, body: Bytes | BodySource): Promise<ProxyAnswer> {
     try {
-      return await ("read" in body ? this.#answerLong(request, body) : this.#answer(request, body));
+      if ("read" in body) return await this.#answerLong(request, body);
+      return await this.#answer(this.#match(request, body), body);
     } catch (error) {
-      const { kind, message } = ProxyError.of(error);
-      if (kind === "notRecorded" || kind === "damagedRecording") {
-        this.#summary.hasFailed = true;
-        this.#summary.addProblem(message);
-      }
-      throw error;
+      throw this.#counted(error);
     }
   }
 
-  async #answer(request: ClientRequest, body: Bytes): Promise<ProxyAnswer> {
-    const { received, report, client } = request, folder = this.#folder;
+  /** Reports a request that has no upstream, and returns the error for its client. */
+  unrouted(request: Pick<ClientRequest, "received" | "report">, error: ProxyError): unknown {
+    const text = `${titleOf(request)}: ${error.message}`;
+    if (this.#isReplay) {
+      return this.#counted(new ProxyError("notRecorded", `no recording of ${text}`));
+    }
+    this.#summary.addProblem(`not recorded: ${text}`);
+    return error;
+  }
+
+  /** Fails the run if an error is a miss. Returns the error. */
+  #counted(error: unknown): unknown {
+    const { isMiss, message } = ProxyError.of(error);
+    if (isMiss) {
+      this.#summary.hasFailed = true;
+      this.#summary.addProblem(message);
+    }
+    return error;
+  }
+
+  #match(request: ClientRequest, body: Bytes): KnownRequest {
+    const { received, report } = request;
     const url = report.path + (/\?.*/.exec(received.url)?.[0] ?? "");
-    const matched = this.#matcher.match({ ...received, url }, body), { key } = matched;
-    const inSequence = isSequenced(request);
-    const inputCount = matched.kind.inputs?.length ?? 1;
+    const matched = this.#matcher.match({ ...received, url }, body);
+    const isInference = asksModel(request, report.path);
     report.model = matched.kind.model;
-    const index = inSequence ? folder.filesOf(key).findIndex(({ isUsed }) => !isUsed) : 0;
-    if (!folder.isCertain(key, index)) await folder.scanned;
+    return { ...request, matched, isInference, isSequenced: !isInference || matched.namesState };
+  }
+
+  async #answer(request: KnownRequest, body: Bytes): Promise<ProxyAnswer> {
+    const { matched, isSequenced, report, client } = request;
+    const { key } = matched;
+    const folder = this.#folder;
+    const inputCount = matched.kind.inputs?.length ?? 1;
+    const index = isSequenced ? folder.answersTo(matched).findIndex(({ isUsed }) => !isUsed) : 0;
+    if (!folder.isCertain(matched, index)) await folder.scanned;
     for (;;) {
       if (this.#calls.has(key)) await this.#calls.get(key)!.get(0)?.endIfHung();
-      const files = folder.filesOf(key), last = this.#isReplay ? files.at(-1) : undefined;
-      const file = inSequence ? files.find(({ isUsed }) => !isUsed) ?? last : files.at(0);
+      const files = folder.answersTo(matched);
+      const last = this.#isReplay ? files.at(-1) : undefined;
+      const file = isSequenced ? files.find(({ isUsed }) => !isUsed) ?? last : files.at(0);
       if (file !== undefined) {
         const sizeBytes = folder.sizeBytes(file);
         if (sizeBytes !== null) return await this.#replay(request, file, sizeBytes, inputCount);
@@ -100,8 +127,8 @@ export class Recorder {
       }
       if (!this.#mayCall(request)) throw this.#miss(request, () => folder.explainMiss(matched));
       if (client.hasLeft) throw ProxyError.departed();
-      const running = this.#calls.get(key)?.get(0);
-      const answer = await (running ?? this.#call(request, matched, body)).follow(client);
+      const running = isSequenced ? undefined : this.#calls.get(key)?.get(0);
+      const answer = await (running ?? this.#call(request, body)).follow(client);
       // That call may have had another API key.
       if (running && ACCOUNT_STATUSES.includes(answer.status) && "close" in answer.body) {
         answer.body.close();
@@ -114,17 +141,17 @@ export class Recorder {
 
   /** Answers a request whose body could not be read whole. */
   async #answerLong(request: ClientRequest, body: BodySource): Promise<ProxyAnswer> {
-    const { upstream, statistics } = this.#parts, { target, charge, client, report } = request;
-    const reason = `the request exceeds ${
-      CACHED_BYTES_MAX / 2 ** 20
-    } MiB or the proxy's free buffers`;
+    const { upstream, statistics } = this.#parts;
+    const { target, charge, client, report } = request;
+    const limitMib = CACHED_BYTES_MAX / 2 ** 20;
+    const reason = `the request exceeds ${limitMib} MiB or the proxy's free buffers`;
     if (!this.#mayCall(request)) {
       // Most clients read no answer before they have sent everything.
       while (await body.read() !== null);
       body.close();
       throw this.#miss(request, () => reason);
     }
-    this.#skip(request, reason);
+    this.#summary.addProblem(`not recorded: ${titleOf(request)}: ${reason}`);
     statistics.bypassed(report, "size");
     const answer = await passThrough(upstream, target, body, charge, client);
     return this.#forClient(request, answer, "fwd=bypass; detail=size");
@@ -142,13 +169,15 @@ export class Recorder {
   }
 
   async #replay(
-    request: ClientRequest,
+    request: KnownRequest,
     file: RecordingFile,
     sizeBytes: number,
     inputCount: number,
   ): Promise<ProxyAnswer> {
-    const { budget, statistics } = this.#parts, { charge, report, target } = request;
-    const wasUsed = file.isUsed, reservedBytes = Math.min(sizeBytes, budget.bytesMax);
+    const { budget, statistics } = this.#parts;
+    const { charge, report, target, isInference } = request;
+    const wasUsed = file.isUsed;
+    const reservedBytes = Math.min(sizeBytes, budget.bytesMax);
     file.isUsed = true;
     // Slow clients are cut after 30 s, so the turn comes.
     while (sizeBytes > BLOCK_BYTES && !await charge.reserve(reservedBytes, true)) {
@@ -156,32 +185,55 @@ export class Recorder {
       file.isUsed = wasUsed;
       throw ProxyError.departed();
     }
-    const { status, headers, body } = this.#folder.read(file).response;
+    const answer = this.#folder.read(file).response;
     budget.onFreed(sizeBytes);
     this.#summary.replayedCount++;
     statistics.answered(report, "hit", "", inputCount);
-    const all = withCacheStatus(headers, "hit", encodeURIComponent(file.name));
-    return target.method === "HEAD"
-      ? { status, headers: all, body: sourceOf([]) }
-      : { status, headers: without(all, "content-length", "transfer-encoding"), body: [body] };
+    if (!this.#isReplay) this.#writer.noteReplay(request, file, answer);
+    else if (wasUsed && isInference && request.isSequenced) {
+      this.#summary.addWarning(
+        `${file.path} was repeated, although its request changes state: run with --proxy-record`,
+      );
+    }
+    const { status } = answer;
+    const links = this.#linksFor(request);
+    const name = encodeURIComponent(file.name);
+    const headers = withCacheStatus(relinkedHeaders(answer, links), "hit", name);
+    if (target.method === "HEAD") return { status, headers, body: sourceOf([]) };
+    const hasLinks = !isInference && mayHaveLinks(answer, target.method, report.path);
+    const body = hasLinks ? relinkedBody(answer.body, links) : answer.body;
+    return {
+      status,
+      headers: without(headers, "content-length", "transfer-encoding"),
+      body: [body],
+    };
   }
 
-  #call(request: ClientRequest, matched: MatchedRequest, body: Bytes): RecordedCall {
-    const { key, kind } = matched, { target } = request, inSequence = isSequenced(request);
+  #call(request: KnownRequest, body: Bytes): RecordedCall {
+    const { matched, target, report, isInference, isSequenced } = request;
+    const { key, kind } = matched;
     const calls = this.#calls.getOrInsert(key, new Map());
-    const taken = [...this.#folder.filesOf(key).map((file) => file.sequence), ...calls.keys()];
-    const sequence = inSequence ? taken.reduce((a, b) => Math.max(a, b), 0) + 1 : 0;
-    const isUnrepeatable = inSequence ? target.method !== "GET" : kind.bypass === "stateful";
+    // A file without a number is the first of its sequence.
+    const taken = this.#folder.answersTo(matched).map(({ sequence }) => Math.max(1, sequence));
+    const highest = [...taken, ...calls.keys()].reduce((a, b) => Math.max(a, b), 0);
+    const sequence = isSequenced ? highest + 1 : 0;
+    const isUnrepeatable = isSequenced ? target.method !== "GET" : kind.bypass === "stateful";
+    const links = this.#linksFor(request);
+    const finish = this.#writer.begin(request, sequence, links);
     const call = new RecordedCall(this.#parts, {
       request: { ...target, isUnrepeatable },
       body,
       answerBytesMax: kind.api.list ? BATCH_ANSWER_BYTES_MAX : CACHED_BYTES_MAX,
-      isSequenced: inSequence,
+      isSequenced,
+      checkFor: (head) => new TransientCheck(kind.api, head, isInference, isSequenced),
+      rewriterFor: (head) => {
+        const hasLinks = !isInference && mayHaveLinks(head, target.method, report.path);
+        return hasLinks ? (answer) => relinkedBody(answer, links) : null;
+      },
       settle: (outcome) => {
         calls.delete(sequence);
         if (calls.size === 0) this.#calls.delete(key);
-        const obstacle = this.#save(request, matched, sequence, outcome);
-        if (obstacle !== null) this.#skip(request, obstacle);
+        finish(outcome);
       },
     });
     calls.set(sequence, call);
@@ -189,53 +241,25 @@ export class Recorder {
     return call;
   }
 
-  /** Writes a recording. Returns why it has not, or null. */
-  #save(
-    request: ClientRequest,
-    matched: MatchedRequest,
-    sequence: number,
-    outcome: CallOutcome,
-  ): string | null {
-    if (typeof outcome === "string") return outcome;
-    const { head, body } = outcome, { status } = head, { log, budget } = this.#parts;
-    const { proxyRoutes } = this.#config, { path } = request.report;
-    const failure = transientFailure(matched.kind.api, head, body);
-    if (failure !== null) return failure;
-    if (status === 404 && repeatedBasePath(proxyRoutes, path)) return "the base URL is wrong";
-    const { headers } = withProxyLocation({ ...head, body: [] }, proxyRoutes, path);
-    const response = { status, headers: this.#matcher.answerHeaders(matched, headers), body };
-    try {
-      const text = formatRecording({ sequence, request: matched.written, response });
-      const file = this.#folder.write(matched, sequence, text);
-      if (matched.credentials.appearIn(text)) {
-        log.warn(`${file} seems to hold a credential: check it before you commit it`);
-      }
-      if (status >= 400) log.inform(`recorded status ${status} in ${file}; delete it to try again`);
-      budget.onFreed(text.length);
-      this.#summary.recordedCount++;
-      return null;
-    } catch (error) {
-      this.#summary.hasFailed = true;
-      return `cannot write to ${this.#folder.path}: ${reasonOf(error)}`;
-    }
+  /** Returns how the URLs in an answer lead this request's client back to the proxy. */
+  #linksFor(request: ClientRequest): LinkOptions {
+    const clientOrigin = URL.parse(request.received.url)?.origin ?? FILE_ORIGIN;
+    return {
+      routes: this.#config.proxyRoutes,
+      path: request.report.path,
+      clientOrigin,
+      urlOf: (path) => clientOrigin + path,
+      onForeign: (name, origin) =>
+        this.#summary.addWarning(
+          `the answer to ${titleOf(request)} has a URL in ${name} that leads to ${origin}, below ` +
+            "no URL of --proxy: a client that follows it is neither recorded nor replayed",
+        ),
+    };
   }
 
-  #skip(request: ClientRequest, reason: string): void {
-    this.#summary.addProblem(`not recorded: ${titleOf(request)}: ${reason}`);
+  #forClient(request: ClientRequest, answer: ProxyAnswer, status: string): ProxyAnswer {
+    const adapted = withProxyLocation(answer, this.#config.proxyRoutes, request.report.path);
+    const headers = relinkedHeaders(adapted, this.#linksFor(request));
+    return { ...adapted, headers: withCacheStatus(headers, status) };
   }
-
-  #forClient({ report }: ClientRequest, answer: ProxyAnswer, status: string): ProxyAnswer {
-    const adapted = withProxyLocation(answer, this.#config.proxyRoutes, report.path);
-    return { ...adapted, headers: withCacheStatus(adapted.headers, status) };
-  }
-}
-
-function titleOf({ target, report }: ClientRequest): string {
-  return `${target.method} ${report.path}`.slice(0, PATH_LENGTH_MAX);
-}
-
-function isSequenced({ target: { method, url }, base, endpoints, report }: ClientRequest): boolean {
-  if (method !== "POST" || endpoints[0]?.api.isLive) return true;
-  return !isInference(method, url, base, endpoints.length > 0) &&
-    !FURTHER_INFERENCE.test(report.path);
 }

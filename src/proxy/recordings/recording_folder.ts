@@ -7,7 +7,9 @@
 // the file's request, so that files still match after a rename, or with other flags.
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
+import type { Recordings } from "../../config/proxy_settings.ts";
 import { reasonOf } from "../../runtime/file_errors.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { ProxyError } from "../proxy_error.ts";
@@ -20,11 +22,15 @@ export interface RecordingFile {
   readonly name: string;
   readonly path: string;
   key: string;
+  /** Empty before the scan. */
+  exactKey: string;
   sequence: number;
   isScanned: boolean;
   /** Null before the scan, and if the file is damaged. */
   sketch: Sketch | null;
   isUsed: boolean;
+  /** The digest of its request's API key if this run has written the file, or else null. */
+  account: string | null;
 }
 
 const NAME = /\.([\da-f]{16})(?:\.(\d{1,9}))?\.[\da-f]{8}\.json$/;
@@ -35,14 +41,23 @@ export class RecordingFolder {
   readonly files = new Set<RecordingFile>();
   /** Resolves when all keys are known. */
   readonly scanned: Promise<void>;
+  readonly path: string;
+  /** The files that new answers have replaced. */
+  readonly replacedPaths = new Set<string>();
+  /** Whether the files of earlier runs are replaced, instead of being used. */
+  readonly #isReplacing: boolean;
   readonly #matcher: RequestMatcher;
   readonly #warn: (text: string) => void;
   #byKey = new Map<string, RecordingFile[]>();
+  /** The keys whose files were recorded as different requests. */
+  readonly #mergedKeys = new Set<string>();
 
-  constructor(readonly path: string, matcher: RequestMatcher, warn: (text: string) => void) {
+  constructor({ mode, dir }: Recordings, matcher: RequestMatcher, warn: (text: string) => void) {
+    this.path = dir;
+    this.#isReplacing = mode === "rerecord";
     this.#matcher = matcher;
     this.#warn = warn;
-    const entries = [...Deno.readDirSync(path)].filter((entry) => entry.isFile || entry.isSymlink);
+    const entries = [...Deno.readDirSync(dir)].filter((entry) => entry.isFile || entry.isSymlink);
     for (const name of entries.map(({ name }) => name).sort()) {
       if (/^[^.].*\.json$/i.test(name)) this.#add(name);
     }
@@ -50,14 +65,23 @@ export class RecordingFolder {
     this.scanned = this.#scanAll();
   }
 
-  /** Returns a request's files, in the order of their answers. The caller may not change the list. */
-  filesOf(key: string): readonly RecordingFile[] {
+  /** Returns all files of a key. The caller may not change the list. */
+  filesOfKey(key: string): readonly RecordingFile[] {
     return this.#byKey.get(key) ?? [];
   }
 
+  /** Returns the files that may answer a request, in the order of their answers. */
+  answersTo(request: MatchedRequest): RecordingFile[] {
+    return this.#filesOf(request)
+      .filter((file) => !this.#isReplacing || !isFromEarlierRun(file))
+      // Only one file without a number counts.
+      .filter(({ sequence }, index) => index === 0 || sequence > 0);
+  }
+
   /** Whether the names already tell a request's file at this index, so that the scan cannot matter. */
-  isCertain(key: string, index: number): boolean {
-    const file = this.filesOf(key)[index];
+  isCertain(request: MatchedRequest, index: number): boolean {
+    const { key, exactKey } = request;
+    const file = key === exactKey ? this.answersTo(request)[index] : undefined;
     if (file !== undefined) this.#scan(file);
     return file?.key === key && file.sequence <= index + 1;
   }
@@ -68,8 +92,7 @@ export class RecordingFolder {
       return Deno.statSync(file.path).size;
     } catch (error) {
       if (!(error instanceof Deno.errors.NotFound)) throw damaged(file, error);
-      this.files.delete(file);
-      this.#byKey.set(file.key, this.filesOf(file.key).filter((other) => other !== file));
+      this.#forget(file.key, [file]);
       return null;
     }
   }
@@ -84,7 +107,8 @@ export class RecordingFolder {
   }
 
   /** Adds a file atomically, and returns its path. Call it only after the scan. */
-  write({ key, written: { method, url } }: MatchedRequest, sequence: number, text: string): string {
+  write(request: MatchedRequest, sequence: number, text: string): string {
+    const { key, exactKey, credentials: { account }, written: { method, url } } = request;
     const words = `${method} ${url.split("?")[0].slice(-LABEL_LENGTH_MAX)}`.toLowerCase();
     const label = words.match(/[a-z\d]{1,24}/g)?.slice(0, 8).join("-") ?? "request";
     const bytes = Buffer.from(text), checksum = createHash("sha256").update(bytes).digest("hex");
@@ -93,8 +117,21 @@ export class RecordingFolder {
     }.json`;
     Deno.mkdirSync(this.path, { recursive: true });
     replaceFile(join(this.path, name), bytes);
-    const file = Object.assign(this.#add(name), { isScanned: true, isUsed: true });
+    const older = this.#isReplacing ? this.#filesOf(request).filter(isFromEarlierRun) : [];
+    const file = Object.assign(this.#add(name), {
+      exactKey,
+      account,
+      isScanned: true,
+      isUsed: true,
+    });
+    this.#forget(key, older);
     this.#byKey.getOrInsert(key, []).push(file);
+    for (const { path } of older.filter(({ path }) => path !== file.path)) {
+      rmSync(path, { force: true });
+      this.replacedPaths.add(path);
+    }
+    // The same answer has the same name.
+    this.replacedPaths.delete(file.path);
     return file.path;
   }
 
@@ -106,16 +143,34 @@ export class RecordingFolder {
     return `the nearest, ${file.path}, differs ${difference}`;
   }
 
+  /** Prefers the files with the request's own text and IDs, as long as these tell them apart. */
+  #filesOf({ key, exactKey }: MatchedRequest): readonly RecordingFile[] {
+    const files = this.filesOfKey(key);
+    const exact = this.#mergedKeys.has(key)
+      ? files.filter((file) => file.exactKey === exactKey)
+      : [];
+    return exact.length > 0 ? exact : files;
+  }
+
+  #forget(key: string, files: readonly RecordingFile[]): void {
+    for (const file of files) this.files.delete(file);
+    if (files.length > 0) {
+      this.#byKey.set(key, this.filesOfKey(key).filter((file) => this.files.has(file)));
+    }
+  }
+
   #add(name: string): RecordingFile {
     const [, key = "", sequence = "0"] = NAME.exec(name) ?? [], path = join(this.path, name);
     const file: RecordingFile = {
       name,
       path,
       key,
+      exactKey: "",
       sequence: Number(sequence),
       isScanned: false,
       sketch: null,
       isUsed: false,
+      account: null,
     };
     this.files.add(file);
     return file;
@@ -139,9 +194,22 @@ export class RecordingFolder {
       this.#scan(file);
     }
     this.#index();
-    for (const [first, second] of this.#byKey.values()) {
-      if (!second?.sketch || second.sequence > 0) continue;
-      this.#warn(`${second.path} is ignored, because ${first.name} has the same request`);
+    for (const files of this.#byKey.values()) if (files.length > 1) this.#reportRivals(files);
+  }
+
+  /** Warns of the files that all claim to be a request's first answer. */
+  #reportRivals(files: readonly RecordingFile[]): void {
+    const [first, ...rivals] = files.filter(({ sketch, sequence }) => sketch && sequence <= 1);
+    for (const { path, key, exactKey, sequence } of rivals) {
+      if (exactKey !== first.exactKey) {
+        this.#mergedKeys.add(key);
+        this.#warn(
+          `${first.path} and ${path} differ only in text of --proxy-ignore-text or in generated ` +
+            "IDs: each answers its own request, and the first answers all that equal neither",
+        );
+      } else if (sequence === 0) {
+        this.#warn(`${path} is ignored, because ${first.name} has the same request`);
+      }
     }
   }
 
@@ -149,8 +217,14 @@ export class RecordingFolder {
     if (file.isScanned) return;
     file.isScanned = true;
     try {
-      const recording = this.read(file), { key, compared } = this.#match(recording);
-      Object.assign(file, { key, sequence: recording.sequence, sketch: sketchOf(compared) });
+      const recording = this.read(file);
+      const { key, exactKey, compared } = this.#match(recording);
+      Object.assign(file, {
+        key,
+        exactKey,
+        sequence: recording.sequence,
+        sketch: sketchOf(compared),
+      });
     } catch (error) {
       // The file keeps the key in its name, so that its request gets the same error.
       this.#warn((error as Error).message);
@@ -160,6 +234,10 @@ export class RecordingFolder {
   #match({ request }: Recording): MatchedRequest {
     return this.#matcher.match(request, request.text);
   }
+}
+
+function isFromEarlierRun({ account }: RecordingFile): boolean {
+  return account === null;
 }
 
 function damaged({ path }: RecordingFile, error: unknown): ProxyError {

@@ -4,14 +4,16 @@ import { createHash } from "node:crypto";
 import type { Config } from "../../config/config.ts";
 import { LISTED } from "../apis/api_table.ts";
 import { endpointFinder } from "../apis/endpoints.ts";
-import { classify, type Fields, type RequestKind } from "../apis/request_kind.ts";
+import { classify, type Fields, type ParsedBody, type RequestKind } from "../apis/request_kind.ts";
 import { type Edit, membersOf, wholeSpan } from "../json_spans.ts";
 import { sortedFields } from "../keys/cache_key.ts";
-import { editsOf } from "../keys/hashed_fields.ts";
+import { CALL_FORMATS, callNumbers } from "../keys/call_numbers.ts";
+import { editsOf, thirdVersionEdits } from "../keys/hashed_fields.ts";
 import { HashedHeaders, SAMPLE_HEADER } from "../keys/hashed_headers.ts";
 import { type Header, headerValue } from "../proxy_headers.ts";
 import { FIELDS_MAX } from "../proxy_limits.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
+import { namesState } from "./answer_order.ts";
 import { Credentials } from "./credentials.ts";
 import type { RecordedRequest } from "./recording_file.ts";
 import { BOUNDARY, requestText } from "./request_text.ts";
@@ -25,6 +27,13 @@ export const ANSWER_HEADERS: readonly string[] = `allow content-type content-dis
   x-should-retry inference-header-content-length x-amzn-errortype x-amzn-bedrock-input-token-count
   x-amzn-bedrock-output-token-count x-goog-upload-status x-goog-upload-url`.split(/\s+/);
 
+/** Vercel's SDK names each of its batches for Gemini like this. */
+const INVENTED_NAME = /(?<="ai-sdk-batch-)[\da-z]{16}\b/gi;
+
+export interface TextMask {
+  mask(text: string): string;
+}
+
 export type MatchingFlags = Pick<
   Config,
   | "proxyCachePaths"
@@ -37,11 +46,15 @@ export type MatchingFlags = Pick<
 
 export interface MatchedRequest {
   readonly written: RecordedRequest;
-  /** The same with sorted top-level fields, and with numbers for the IDs of tool calls. */
+  /** The same with sorted top-level fields, with numbers for the IDs of tool calls, and without ignored text. */
   readonly compared: RecordedRequest;
   /** The hash of `compared`, as 16 hexadecimal digits. */
   readonly key: string;
+  /** The hash with all text, and with numbers only in `messages`. It tells equal files apart. */
+  readonly exactKey: string;
   readonly kind: RequestKind;
+  /** Whether the body names state on the server, even in an ignored field. */
+  readonly namesState: boolean;
   readonly credentials: Credentials;
 }
 
@@ -49,10 +62,12 @@ export class RequestMatcher {
   readonly #flags: MatchingFlags;
   readonly #findEndpoints: ReturnType<typeof endpointFinder>;
   readonly #hashedHeaders: HashedHeaders;
+  readonly #ignoredText: TextMask | null;
 
-  constructor(flags: MatchingFlags) {
+  constructor(flags: MatchingFlags, ignoredText: TextMask | null = null) {
     const { proxyCachePaths, proxyRowRules, proxyIgnoredHeaders, proxyKeptNames } = flags;
     this.#flags = flags;
+    this.#ignoredText = ignoredText;
     this.#findEndpoints = endpointFinder(proxyCachePaths, proxyRowRules);
     this.#hashedHeaders = new HashedHeaders(proxyIgnoredHeaders.join(" "), proxyKeptNames);
   }
@@ -65,18 +80,25 @@ export class RequestMatcher {
       .map(([name, value]): Header => [name, value.replace(BOUNDARY, "")]);
     const type = headerValue(request.headers, "content-type") ?? "";
     let text = typeof body === "string" ? body : requestText(body, type, credentials);
-    let { kind, edits } = this.#classify(request, text);
+    const parsed = parsedBody(text);
+    let { kind, edits } = this.#classify(request, parsed);
     const removals = edits.filter(({ number }) => number === undefined);
     if (removals.length > 0) {
       text = edited(text, removals);
       // A removed field may have mentioned a tool call.
-      ({ kind, edits } = this.#classify(request, text));
+      ({ kind, edits } = this.#classify(request, parsedBody(text)));
     }
-    const written = { method, url, headers, text }, numbered = edited(text, edits);
-    const compared = { ...written, text: kind.isListed ? numbered : sorted(numbered) };
-    const hash = createHash("sha256").update(JSON.stringify([method, url, headers]));
-    const key = hash.update(compared.text).digest("hex").slice(0, 16);
-    return { written, compared, key, kind, credentials };
+    const written = { method, url, headers, text };
+    const canonical = (some: readonly Edit[]) =>
+      kind.isListed ? edited(text, some) : sorted(edited(text, some));
+    const exactEdits = thirdVersionEdits(kind.api, edits);
+    const exact = canonical(exactEdits);
+    const numbered = (exactEdits.length < edits.length ? canonical(edits) : exact)
+      .replace(INVENTED_NAME, "");
+    const compared = { ...written, text: this.#ignoredText?.mask(numbered) ?? numbered };
+    const key = keyOf(written, compared.text);
+    const exactKey = compared.text === exact ? key : keyOf(written, exact);
+    return { written, compared, key, exactKey, kind, namesState: namesState(parsed), credentials };
   }
 
   /** Returns the headers of an answer that are written. */
@@ -94,8 +116,10 @@ export class RequestMatcher {
     return headers.filter(([name]) => builtIn.includes(name) || added.includes(name));
   }
 
-  #classify({ method, url }: UpstreamRequest, text: string): { kind: RequestKind; edits: Edit[] } {
-    const body = Buffer.from(text), parsed = { body, fields: allFields(body) };
+  #classify(
+    { method, url }: UpstreamRequest,
+    parsed: ParsedBody,
+  ): { kind: RequestKind; edits: Edit[] } {
     const endpoints = this.#findEndpoints(method, url.split("?")[0]);
     const kind = endpoints.length > 0
       ? classify(endpoints, parsed, () => true)
@@ -103,8 +127,24 @@ export class RequestMatcher {
     const { proxyIgnoredFields, proxyKeptNames } = this.#flags;
     // A data frame is recorded whole, so its index counts.
     const whole = { ...kind, ...parsed, labels: undefined };
-    return { kind, edits: editsOf(whole, proxyIgnoredFields, proxyKeptNames) };
+    const edits = editsOf(whole, proxyIgnoredFields, proxyKeptNames);
+    if (kind.api.generation || kind.isListed || proxyKeptNames.includes("tool_call_id")) {
+      return { kind, edits };
+    }
+    // Token counts, and the routes that the cache passes through, take conversations too.
+    const numbers = CALL_FORMATS.flatMap((format) => callNumbers(parsed, format));
+    return { kind, edits: edits.concat(numbers).sort((a, b) => a.start - b.start) };
   }
+}
+
+function parsedBody(text: string): ParsedBody {
+  const body = Buffer.from(text);
+  return { body, fields: allFields(body) };
+}
+
+function keyOf({ method, url, headers }: RecordedRequest, text: string): string {
+  const hash = createHash("sha256").update(JSON.stringify([method, url, headers]));
+  return hash.update(text).digest("hex").slice(0, 16);
 }
 
 /** Unlike `fieldsOf()`, it accepts repeated names, which forms have. */

@@ -31,11 +31,16 @@ export function requestText(body: Uint8Array, type: string, credentials: Credent
   return jsonText(bytes, credentials) ?? plainText(text, credentials);
 }
 
+/** Whether a text stands for binary data. */
+export function isDigest(text: string): boolean {
+  return /^\d+ bytes with SHA-256 [\da-f]{64}$/.test(text);
+}
+
 function digestOf(bytes: Uint8Array): string {
   return `${bytes.length} bytes with SHA-256 ${createHash("sha256").update(bytes).digest("hex")}`;
 }
 
-function looksLikeJson(text: string): boolean {
+export function looksLikeJson(text: string): boolean {
   return /^\s*[{[]/.test(text);
 }
 
@@ -80,7 +85,11 @@ function jsonText(bytes: Buffer, credentials: Credentials): string | null {
     const members = membersOf(bytes, span, ITEMS_MAX)?.flatMap((member) => {
       const role = fieldRole(member.name, isInConnection), name = JSON.stringify(member.name);
       if (role === "data") return `${name}:${compact(bytes, member)}`;
-      if (role !== "credential") return `${name}:${value(member, role !== "other", depth + 1)}`;
+      if (role !== "credential") {
+        const text = value(member, role !== "other", depth + 1);
+        credentials.inspectField(member.name, text);
+        return `${name}:${text}`;
+      }
       credentials.add(compact(bytes, member).replace(/"[\w-]+":/g, ""));
       return [];
     });
@@ -93,7 +102,10 @@ function jsonText(bytes: Buffer, credentials: Credentials): string | null {
       return container(span, isInConnection, depth) ?? withoutNamedSecrets(compact(bytes, span));
     }
     const text = compact(bytes, span), isUrl = isInConnection && /^"\w+:\/\/\S+$/.test(text);
-    return isUrl ? `"${credentials.stripUrl(text.slice(1, -1))}"` : text;
+    if (!isUrl) return text;
+    const url = credentials.stripUrl(text.slice(1, -1));
+    credentials.inspectUrl(url);
+    return `"${url}"`;
   };
   return container(wholeSpan(bytes), false, 0);
 }

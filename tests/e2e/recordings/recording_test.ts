@@ -96,7 +96,7 @@ Deno.test("a body that ends with its connection is kept only if it is whole", as
   ];
   const { log } = await runs.run("record", async (proxy) => {
     for (const end of ends) {
-      const answer = proxy.post(CHAT, SAMPLED);
+      const answer = proxy.post(CHAT, SAMPLED, { "x-sample": `${end.length}` });
       (await raw.next("true}")).peer.end(`${OK}content-type: ${end}`);
       await answer;
     }

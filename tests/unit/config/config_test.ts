@@ -82,6 +82,8 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyIgnoredFields: [],
     proxyKeptNames: [],
     proxyRecordedHeaders: [],
+    proxyIgnoredTexts: [],
+    proxyMissStatus: null,
     recordings: null,
     proxyModelVersions: [],
     proxyLearnsVersions: true,

@@ -1,0 +1,35 @@
+// Decides whether equal requests get one answer, or their own answers in sequence.
+import { isInference } from "../apis/endpoints.ts";
+import { isFilled, type ParsedBody, valueAt } from "../apis/request_kind.ts";
+import { type Span, typeOf } from "../json_spans.ts";
+import { pathTree, visitFields } from "../keys/body_edits.ts";
+import type { RoutedRequest } from "../request_router.ts";
+
+/** The inference routes that `--proxy-other-paths no` does not admit. */
+const FURTHER_INFERENCE = /(?:\/responses\/compact|\/interactions|:(?:raw|streamRaw)Predict)$/;
+const STATE_FIELDS: readonly string[] = ["conversation", "conversation_id", "thread", "container"];
+/** Where OpenAI's tools name a container that exists already. */
+const TOOL_CONTAINERS = pathTree(["tools.container", "tools.environment.container_id"]);
+
+/** Whether a request asks a model. All other requests get their answers in sequence. */
+export function asksModel({ target, base, endpoints }: RoutedRequest, path: string): boolean {
+  if (target.method !== "POST" || endpoints[0]?.api.isLive) return false;
+  return isInference("POST", target.url, base, endpoints.length > 0) ||
+    FURTHER_INFERENCE.test(path);
+}
+
+/** Whether a body continues or starts something on the server, so that its answer cannot repeat. */
+export function namesState(request: ParsedBody): boolean {
+  const { body, fields } = request;
+  if (fields === null) return false;
+  // A list of that name is a prompt.
+  const isReference = (span: Span | undefined) =>
+    isFilled(body, span) && typeOf(body, span!) !== "array";
+  // The background of an image is a string.
+  let found = valueAt(request, "background") === true ||
+    STATE_FIELDS.some((name) => isReference(fields.get(name)));
+  visitFields(body, [...fields.values()], TOOL_CONTAINERS, (container) => {
+    found ||= typeOf(body, container) === "string";
+  });
+  return found;
+}

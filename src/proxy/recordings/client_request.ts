@@ -1,0 +1,28 @@
+// A request to the recorder, before and after its body has been matched.
+import type { ProxyRequest } from "../../telemetry/proxy_requests.ts";
+import type { Charge } from "../buffer_budget.ts";
+import type { Presence } from "../departures.ts";
+import type { RoutedRequest } from "../request_router.ts";
+import type { MatchedRequest } from "./request_matcher.ts";
+
+export interface ClientRequest extends RoutedRequest {
+  readonly client: Presence;
+  readonly charge: Charge;
+  readonly report: ProxyRequest;
+}
+
+export interface KnownRequest extends ClientRequest {
+  readonly matched: MatchedRequest;
+  readonly isInference: boolean;
+  /** Whether equal requests get their own answers, in order. */
+  readonly isSequenced: boolean;
+}
+
+const TITLE_LENGTH_MAX = 200;
+
+/** Returns a request's method and path for the log. */
+export function titleOf(
+  { received, report }: Pick<ClientRequest, "received" | "report">,
+): string {
+  return `${received.method} ${report.path}`.slice(0, TITLE_LENGTH_MAX);
+}
