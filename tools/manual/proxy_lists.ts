@@ -6,6 +6,7 @@ import { DISGUISED, OTHER_INFERENCE, SERVER_STATE } from "../../src/proxy/apis/e
 import { STATEFUL_FIELDS } from "../../src/proxy/apis/request_kind.ts";
 import { IGNORED_FIELDS } from "../../src/proxy/keys/hashed_fields.ts";
 import { AFFINITY_COOKIES, IGNORED } from "../../src/proxy/keys/hashed_headers.ts";
+import { FOLLOWED_FIELDS, FOLLOWED_HEADERS } from "../../src/proxy/recordings/answer_links.ts";
 import { ANSWER_HEADERS, REQUEST_HEADERS } from "../../src/proxy/recordings/request_matcher.ts";
 import { code } from "./markdown.ts";
 import { patternTexts } from "./pattern_texts.ts";
@@ -24,6 +25,8 @@ export const PROXY_LISTS: Readonly<Record<string, () => string>> = {
 export const RECORDING_LISTS: typeof PROXY_LISTS = {
   "request-headers": () => list(REQUEST_HEADERS),
   "answer-headers": () => list(ANSWER_HEADERS),
+  "followed-urls": () =>
+    `- the headers ${list(FOLLOWED_HEADERS)};\n- the fields ${list(FOLLOWED_FIELDS)}.`,
 };
 
 function statefulFields(): string {

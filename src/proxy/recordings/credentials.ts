@@ -28,6 +28,8 @@ const DATA_FIELD = new RegExp(
 const FUNCTION_KEY = /^code=.{32}/;
 /** The names of logins that are suspect outside a connection, whatever their value. */
 const SUSPECT_NAME = /(?:password|passwd|passphrase|secrets?|^token|^headers)$/;
+/** The start of a JSON string that is not empty, and is no member's name. */
+const STRING_VALUE = /(?:^|":|\[)"(?!")([^"\\]{0,64})/;
 /** A run of characters that is too long and too mixed to be a name. */
 const RANDOM_TEXT = /(?<![a-z\d])[a-z\d]{12,}/gi;
 const API_KEY_HEADER = /^(?:authorization|(?:x-(?:goog-)?)?api-key)$/;
@@ -57,8 +59,8 @@ export function fieldRole(name: string, isInConnection: boolean): FieldRole {
 }
 
 export class Credentials {
-  /** A part of the request that may be a credential, but is written because it may also be data. */
-  suspect: string | null = null;
+  /** The places of texts that may be credentials, but are written because they may also be data. */
+  readonly #suspects = new Map<string, string>();
   readonly #secrets = new Set<string>();
 
   /** `ignoredNames` are further parameters to leave out of queries. */
@@ -73,18 +75,26 @@ export class Credentials {
     return createHash("sha256").update(keys.join("\n")).digest("base64").slice(0, 11);
   }
 
-  /** Looks at a field that is written. `json` is its value. */
+  /** Looks at a field that is not left out. `json` is its value. */
   inspectField(name: string, json: string): void {
     const folded = foldedName(name);
-    if (this.suspect !== null || this.ignoredNames.includes(name) || !/"[^"]/.test(json)) return;
-    if (SUSPECT_NAME.test(folded) || LOGIN_NAME.test(folded) && looksRandom(json)) {
-      this.suspect = `the field ${JSON.stringify(name.slice(-NAME_LENGTH_MAX))}`;
-    }
+    const place = `the field ${JSON.stringify(name.slice(-NAME_LENGTH_MAX))}`;
+    if (SUSPECT_NAME.test(folded)) this.#suspect(STRING_VALUE.exec(json)?.[1], place);
+    else if (LOGIN_NAME.test(folded)) this.#suspect(randomTextIn(json), place);
   }
 
   /** Looks at the URL of a connection. Hosted MCP servers have their secret in the path. */
   inspectUrl(url: string): void {
-    if (looksRandom(url.replace(/^\w+:\/\/[^/?]*/, ""))) this.suspect ??= "the URL of a server";
+    this.#suspect(randomTextIn(url.replace(/^\w+:\/\/[^/?]*/, "")), "the URL of a server");
+  }
+
+  /** Returns where the text of the written request may have a credential, or null. */
+  suspectIn(text: string): string | null {
+    return this.#suspects.entries().find(([suspect]) => text.includes(suspect))?.[1] ?? null;
+  }
+
+  #suspect(text: string | undefined, place: string): void {
+    if (text !== undefined && this.#suspects.size < SECRETS_MAX) this.#suspects.set(text, place);
   }
 
   /** Remembers a value that has been left out, in case the answer repeats it. */
@@ -122,6 +132,6 @@ function foldedName(name: string): string {
   return name.toLowerCase().replace(/[_-]/g, "");
 }
 
-function looksRandom(text: string): boolean {
-  return text.matchAll(RANDOM_TEXT).some(([run]) => /\d|(?:[A-Z][a-z]{0,2}){4}/.test(run));
+function randomTextIn(text: string): string | undefined {
+  return text.matchAll(RANDOM_TEXT).find(([run]) => /\d|(?:[A-Z][a-z]{0,2}){4}/.test(run))?.[0];
 }

@@ -251,8 +251,9 @@ export class Recorder {
       urlOf: (path) => clientOrigin + path,
       onForeign: (name, origin) =>
         this.#summary.addWarning(
-          `the answer to ${titleOf(request)} has a URL in ${name} that leads to ${origin}, below ` +
-            "no URL of --proxy: a client that follows it is neither recorded nor replayed",
+          `the answer to ${titleOf(request)} has a URL in ${name} that leads to ${origin}, past ` +
+            "the proxy: a client that follows it is neither recorded nor replayed",
+          `${name} ${origin}`,
         ),
     };
   }

@@ -102,7 +102,7 @@ export class RecordingWriter {
       summary.addProblem(`not recorded: ${titleOf(request)}: ${reason}`);
       return false;
     }
-    const { suspect } = matched.credentials;
+    const suspect = matched.credentials.suspectIn(matched.written.text);
     if (suspect !== null || matched.credentials.appearIn(text)) {
       const place = suspect === null ? "" : ` in ${suspect}`;
       log.warn(`${path} seems to hold a credential${place}: check it before you commit it`);

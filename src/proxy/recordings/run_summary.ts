@@ -25,8 +25,9 @@ export class RunSummary {
   readonly #mode: Recordings["mode"];
   readonly #log: Pick<ProxyLog, "warn" | "inform">;
   #problemCount = 0;
-  /** How often each problem or warning has occurred. */
-  readonly #texts = new Map<string, number>();
+  /** How often each problem has occurred. */
+  readonly #problems = new Map<string, number>();
+  readonly #warnings = new Map<string, string>();
   /** The failures that no retry has made up for, by the key of their request. */
   readonly #failures = new Map<string, Set<Failure>>();
   #failureCount = 0;
@@ -39,12 +40,14 @@ export class RunSummary {
   /** Counts a miss or a request that cannot be recorded, and logs it the first time. */
   addProblem(text: string): void {
     this.#problemCount++;
-    this.addWarning(text);
+    if (count(this.#problems, text) === 1) this.#log.warn(text);
   }
 
-  /** Logs a text the first time, and again at shutdown. */
-  addWarning(text: string): void {
-    if (count(this.#texts, text) === 1) this.#log.warn(text);
+  /** Logs the first text on each topic, and repeats it at shutdown. */
+  addWarning(text: string, topic: string = text): void {
+    if (this.#warnings.has(topic) || this.#warnings.size === TEXTS_MAX) return;
+    this.#warnings.set(topic, text);
+    this.#log.warn(text);
   }
 
   /** Notes a failure, which becomes a problem unless a retry is recorded. */
@@ -70,7 +73,7 @@ export class RunSummary {
 
   message(folder: Pick<RecordingFolder, "files" | "replacedPaths">): SummaryMessage {
     const { hasFailed } = this;
-    const texts = new Map(this.#texts);
+    const texts = new Map(this.#problems);
     for (const failures of this.#failures.values()) {
       for (const { text } of failures) count(texts, `not recorded: ${text}`);
     }
@@ -81,6 +84,7 @@ export class RunSummary {
       ? [...folder.replacedPaths]
       : [...folder.files].filter(({ isUsed }) => !isUsed).map(({ path }) => path);
     const lines: SummaryMessage["lines"] = paths.map((path) => ["info", `${state}: ${path}`]);
+    for (const text of this.#warnings.values()) lines.push(["warning", text]);
     for (const [text, times] of texts) {
       lines.push(["warning", times === 1 ? text : `${text} (${times} times)`]);
     }

@@ -183,6 +183,12 @@ Deno.test("the server refuses a folder or flags that it cannot use", async () =>
     [["--proxy-replay", "a"], 2, /--proxy-replay needs --proxy/],
     [[...proxy, "--proxy-replay", ""], 2, /--proxy-replay/],
     [[...proxy, "--proxy-replay", "a", "--proxy-record", "a"], 2, /use only one/],
+    [[...proxy, "--proxy-record", "a", "--proxy-rerecord", "a"], 2, /use only one/],
+    [
+      [...proxy, "--proxy-replay", ".", "--proxy-ignore-text", "(a"],
+      2,
+      /"\(a" is not valid.*missing/,
+    ],
     [[...proxy, "--proxy-record-header", "X-Api-Key"], 2, /no credential/],
   ];
   for (const [flags, exitCode, message] of cases) {

@@ -1,5 +1,6 @@
 // A simulated model and a folder of recordings, with servers that record into it or replay it.
 import assert from "node:assert/strict";
+import type { Recordings } from "../../../src/config/proxy_settings.ts";
 import { startServer } from "../servers/server.ts";
 import { MockModel } from "./mock_model.ts";
 import { ProxyClient, proxyFlags } from "./proxy_client.ts";
@@ -16,7 +17,7 @@ export class RecordingRuns implements AsyncDisposable {
 
   /** Runs a suite on a new server with two workers, and stops that. */
   async run<Result>(
-    mode: "record" | "replay",
+    mode: Recordings["mode"],
     suite: (proxy: ProxyClient) => Promise<Result>,
     { flags = [] as string[], exitCode = 0, upstream = this.model.url } = {},
   ): Promise<{ result: Result; log: string }> {

@@ -170,3 +170,20 @@ Deno.test("a mistyped proxy password is not repeated in the error", () => {
   assert.match(refused({ argv: ["--proxy-password:s3cret"] }), /unknown option/);
   assert.match(refused({ file: 'proxy-password"s3cret"' }), /unknown setting/);
 });
+
+Deno.test("each --proxy-ignore-text is one pattern, with its spaces and backslashes", () => {
+  const patterns = ["Today is \\w+", "\\d{4}, (a|b)"];
+  const replay = ["--proxy-replay", "a"];
+  const sources: Sources[] = [
+    { argv: [...replay, ...patterns.flatMap((each) => ["--proxy-ignore-text", each])] },
+    { argv: replay, ...withProxy({ MAYFLY_PROXY_IGNORE_TEXT: `${patterns.join("\n")}\n` }) },
+    { argv: replay, file: `proxy-ignore-text ${patterns[0]}\nproxy-ignore-text "${patterns[1]}"` },
+  ];
+  for (const source of sources) {
+    const { proxyIgnoredTexts, warnings } = accepted(source);
+    assert.deepEqual([proxyIgnoredTexts, warnings], [patterns, []]);
+  }
+  assert.match(refused({ argv: ["--proxy-ignore-text", ""] }), /must be a regular expression/);
+  const { warnings } = accepted({ argv: ["--proxy-ignore-text", "a"] });
+  assert.match(warnings.join(), /has no effect without --proxy-record/);
+});

@@ -8,6 +8,7 @@ import { partialBody } from "../../../src/proxy/batches/batch_request.ts";
 import { parseJson } from "../../../src/proxy/json_spans.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
 import { formerKeysOf } from "../../../src/proxy/keys/former_keys.ts";
+import { CACHED_TURNS } from "../../support/proxy/tool_turns.ts";
 
 const CHAT = "/v1/chat/completions";
 const find = endpointFinder(
@@ -19,14 +20,21 @@ interface Options {
   readonly ignored?: string[];
   readonly kept?: string[];
   readonly headers?: Record<string, string>;
+  readonly version?: { salt: string; namedSalts: string[] };
 }
 
 /** Returns a classified request, with the keys of its answer or its first input. */
-function keyed(url: string, json: object, { ignored = [], kept = [], headers = {} }: Options = {}) {
+function keyed(url: string, json: object, options: Options = {}) {
+  const { ignored = [], kept = [], headers = {}, version } = options;
   const body = new TextEncoder().encode(JSON.stringify(json)),
     parsed = { body, fields: fieldsOf(body) };
   const upstream = { method: "POST", url, headers: Object.entries(headers) };
-  const request = { ...classify(find("POST", url), parsed, () => true), ...parsed, upstream };
+  const request = {
+    ...classify(find("POST", url), parsed, () => true),
+    ...parsed,
+    upstream,
+    version,
+  };
   const keys = new CacheKeys(() => "", { proxyIgnoredFields: ignored, proxyKeptNames: kept });
   const { api: { list }, inputs } = request;
   if (!list || !inputs) {
@@ -75,6 +83,41 @@ Deno.test("a key keeps an ID on which the answer may depend", () => {
   assert.ok(!shares(CHAT, file("a"), file("b")));
   for (const path of ["/v2/chat", "/own"]) {
     assert.ok(!shares(path, turns(["a"], []), turns(["b"], [])));
+  }
+});
+
+Deno.test("a key numbers tool calls in every API, with the same guards", () => {
+  for (const [path, turn] of Object.entries(CACHED_TURNS)) {
+    const withNote = (id: string) => ({ ...turn(id, id), note: "see x1" });
+    assert.ok(shares(path, turn("x1", "x1"), turn("x22", "x22")), path);
+    assert.ok(!shares(path, turn("x1", "x1"), turn("x1", "x2")), path);
+    assert.ok(!shares(path, turn("x1", "x2"), turn("x1", "x3")), path);
+    assert.ok(!shares(path, withNote("x1"), withNote("x2")), path);
+    assert.ok(!shares(path, turn("x1", "x1"), turn("x2", "x2"), { kept: ["tool_call_id"] }), path);
+  }
+});
+
+Deno.test("a key keeps references to items, and signatures", () => {
+  const item = (id: string) => ({ input: [{ type: "function_call", id, call_id: "x1" }] });
+  assert.ok(!shares("/v1/responses", item("fc_1"), item("fc_2")));
+  const signed = (thoughtSignature: string) => ({
+    contents: [{ parts: [{ functionCall: { id: "x1" }, thoughtSignature }] }],
+  });
+  assert.ok(!shares("/m:generateContent", signed("a"), signed("b")));
+});
+
+Deno.test("the keys that 76a9a8f gave tool calls are still read, under any model version", () => {
+  const fixture = new URL("../../fixtures/proxy-76a9a8f-call-keys.json", import.meta.url);
+  const released = JSON.parse(Deno.readTextFileSync(fixture));
+  for (const [path, turn] of Object.entries(CACHED_TURNS)) {
+    const body = { ...turn("x1", "x1"), prompt_cache_key: "k" };
+    const finds = (salt: string, ...namedSalts: string[]) =>
+      keyed(path, body, { version: { salt, namedSalts } }).former.includes(
+        released[path].versioned,
+      );
+    assert.ok(keyed(path, body).former.includes(released[path].plain), path);
+    assert.deepEqual([finds(" 7", " a"), finds(" 7", " b", " a")], [true, true], path);
+    assert.deepEqual([finds(" 8", " a"), finds(" 7", " b")], [false, false], path);
   }
 });
 

@@ -15,6 +15,7 @@ import {
   type MatchedRequest,
   RequestMatcher,
 } from "../../../src/proxy/recordings/request_matcher.ts";
+import { CACHED_TURNS, RECORDED_TURNS } from "../../support/proxy/tool_turns.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
 const CHAT = "/v1/chat/completions";
@@ -140,6 +141,40 @@ Deno.test("matching ignores spelling, boundaries and what the cache's keys ignor
   for (const [a, b] of pairs) assert.deepEqual([a.compared, a.key], [b.compared, b.key]);
 });
 
+Deno.test("matching numbers tool calls on every route, and ignores the names of Vercel's batches", () => {
+  for (const [path, turn] of Object.entries({ ...CACHED_TURNS, ...RECORDED_TURNS })) {
+    const first = match(turn("x1", "x1"), path);
+    const second = match(turn("x2", "x2"), path);
+    assert.equal(first.key, second.key, path);
+    assert.notEqual(first.exactKey, second.exactKey, path);
+    assert.notEqual(first.key, match(turn("x1", "x2"), path).key, path);
+  }
+  const batch = (id: string) => match({ batch: { displayName: `ai-sdk-batch-${id}` } }, "/b").key;
+  assert.equal(batch("a".repeat(16)), batch("B".repeat(16)));
+  assert.notEqual(batch("monday"), batch("tuesday"));
+});
+
+Deno.test("a request names state by a reference, but not by a prompt or an empty value", () => {
+  const stateful = [
+    { conversation: "conv_1" },
+    { conversation: { id: "conv_1" } },
+    { conversation_id: 7 },
+    { thread: { type: "create" } },
+    { container: "container_1" },
+    { background: true },
+    { tools: [{ type: "code_interpreter", container: "cntr_1" }] },
+    { tools: [{ type: "shell", environment: { container_id: "cntr_1" } }] },
+  ];
+  const stateless = [
+    { conversation: [{ role: "user" }], conversation_id: "", thread: null, background: false },
+    { background: "transparent" },
+    { tools: [{ type: "code_interpreter", container: { type: "auto" } }] },
+    { previous_response_id: "resp_1", store: true, metadata: { thread: "a" } },
+  ];
+  for (const body of stateful) assert.ok(match(body).namesState, JSON.stringify(body));
+  for (const body of stateless) assert.ok(!match(body).namesState, JSON.stringify(body));
+});
+
 Deno.test("every other difference counts, and is named", () => {
   const cases: [(value: string) => MatchedRequest, string][] = [
     [(v) => match(`{"seed":1234567890123456789${v}}`), "at $.seed"],
@@ -205,6 +240,37 @@ Deno.test("credentials are neither written nor matched", () => {
     "location",
     "/a",
   ]]);
+});
+
+Deno.test("a field or URL that may be a credential is written and matched, but is suspect", () => {
+  const mcp = (url: string) => ({
+    tools: [{ type: "mcp", server_url: `https://h.example${url}` }],
+  });
+  const suspectOf = ({ credentials, written }: MatchedRequest) =>
+    credentials.suspectIn(written.text);
+  const cases: [object, string | null][] = [
+    [{ run: { password: "ignored" } }, null],
+    [{ password: "hunter2" }, 'the field "password"'],
+    [{ token: "abc" }, 'the field "token"'],
+    [{ headers: { "X-Sesame": "abc" } }, 'the field "headers"'],
+    [{ extra_body: { db_password: "a" } }, 'the field "db_password"'],
+    [{ key: "f00dfeed1234abcd" }, 'the field "key"'],
+    [mcp("/s/NmQwZjFhYzctZmFrZSwZmFr/mcp"), "the URL of a server"],
+    [mcp("/123e4567-e89b-12d3-a456-426614174000/gmail"), "the URL of a server"],
+    [
+      { mcp_servers: [{ url: "https://h.example/sse?config=eyJmYWtlIjoxfQ9x" }] },
+      "the URL of a server",
+    ],
+    [mcp("/v1/deployments/text-embedding-ada-002/documentation"), null],
+    [{ password: "", token: 7, key: "request-1", eos_token: "<|end_of_text|>" }, null],
+    [{ messages: [{ password: "a" }], response_format: { properties: { token: {} } } }, null],
+    [{ api_key: "left out", tools: [{ headers: { a: "left out" } }] }, null],
+  ];
+  for (const [body, suspect] of cases) {
+    assert.equal(suspectOf(match(body)), suspect, JSON.stringify(body));
+  }
+  assert.notEqual(match({ password: "a" }).key, match({ password: "b" }).key);
+  assert.equal(suspectOf(form("b", ["password", "a"])), 'the field "password"');
 });
 
 Deno.test("an answer seems to hold a credential if it has a known format", () => {
