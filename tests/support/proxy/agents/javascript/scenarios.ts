@@ -41,10 +41,16 @@ async function toolLoop(runTools: Feature<"runTools">, title: string, isStreamed
   return [text];
 }
 
+/** The fourth message is retried after a 429, which must not shift the answer of the fifth. */
 async function story(converse: Feature<"converse">, title: string, isStreamed: boolean) {
   const say = await converse(title, isStreamed);
-  const texts = [await say(title), await say("Go on"), await say("Go on")];
-  assert.deepEqual(texts.map((text) => text.split(",")[0]), ["Turn 1", "Turn 2", "Turn 3"]);
+  const limited = `${title}: rate limit`;
+  const texts: string[] = [];
+  for (const message of [title, "Go on", "Go on", limited, limited]) {
+    const text = await say(message);
+    texts.push(text);
+    assert.match(text, new RegExp(`^Turn ${texts.length},`));
+  }
   return texts;
 }
 

@@ -58,8 +58,11 @@ def tool_loop(client, is_streamed, title):
 
 
 def story(client, is_streamed, title):
+    """The fourth message is retried after a 429, which must not shift the answer of the fifth."""
     say = client.converse(title, is_streamed)
-    return [matching(f"^Turn {turn},", say(text)) for turn, text in enumerate([title, "Go on", "Go on"], 1)]
+    limited = f"{title}: rate limit"
+    messages = [title, "Go on", "Go on", limited, limited]
+    return [matching(f"^Turn {turn},", say(message)) for turn, message in enumerate(messages, 1)]
 
 
 def rate_limit(client, is_streamed, title):
