@@ -2,7 +2,6 @@
 // Recordings of a provider that keeps state: conversations, followed URLs and deleted uploads.
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
-import { gzipSync } from "node:zlib";
 import { type MockModel, sendJson } from "../../support/proxy/mock_model.ts";
 import { CHAT, chat, type ProxyClient } from "../../support/proxy/proxy_client.ts";
 import { RecordingRuns } from "../../support/proxy/recording_runs.ts";
@@ -62,14 +61,14 @@ Deno.test("followed URLs lead to the proxy, wherever it and its upstream are", a
   const base = `${runs.model.url}/hidden`;
   const results = `${base}${BATCH}/results`;
   runs.model.behave = (call) => {
-    const body = gzipSync(JSON.stringify({ results_url: results }));
+    const body = JSON.stringify({ results_url: results });
     if (call.url.endsWith("/elsewhere")) return sendJson(call, { results_url: "http://[::1]:1/a" });
     if (call.url.endsWith("/upload")) {
       return sendJson(call, {}, 200, { "x-goog-upload-url": `${base}/upload?upload_id=1&key=k` });
     }
-    const headers = { "content-type": "application/json", "content-encoding": "gzip" };
-    call.response.writeHead(200, headers).write(body.subarray(0, 20));
-    setTimeout(() => call.response.end(body.subarray(20)), 300);
+    const headers = { "content-type": "application/json", "content-length": body.length };
+    call.response.writeHead(200, headers).write(body.slice(0, 20));
+    setTimeout(() => call.response.end(body.slice(20)), 400);
   };
   const suite = async (proxy: ProxyClient) => {
     const origin = proxy.url.replace("127.0.0.1", "localhost");

@@ -3,20 +3,13 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { IgnoredText } from "../../../src/proxy/recordings/ignored_text.ts";
 import { RequestMatcher } from "../../../src/proxy/recordings/request_matcher.ts";
+import { NO_MATCHING_FLAGS } from "../../support/proxy/matching_flags.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
 const DATE = String.raw`\d{4}-\d\d-\d\d`;
-const FLAGS = {
-  proxyCachePaths: [],
-  proxyRowRules: [],
-  proxyIgnoredFields: [],
-  proxyIgnoredHeaders: [],
-  proxyKeptNames: [],
-  proxyRecordedHeaders: [],
-};
 
 function areEqual(patterns: string[], ...bodies: (object | string | Uint8Array)[]): boolean {
-  const matcher = new RequestMatcher(FLAGS, new IgnoredText(patterns));
+  const matcher = new RequestMatcher(NO_MATCHING_FLAGS, new IgnoredText(patterns));
   const request = { method: "POST", url: "/v1/chat/completions", headers: [] };
   const [first, second] = bodies.map((body) => {
     const isRaw = typeof body === "string" || body instanceof Uint8Array;

@@ -70,5 +70,8 @@ Deno.test("the examples use the packages that the tests have downloaded", () => 
 });
 
 Deno.test("all lock files are frozen", () => {
-  for (const { lock } of [server, tests, examples]) assert.deepEqual(lock, { frozen: true });
+  const agents = read("tests/support/proxy/agents/javascript/deno.json");
+  for (const { lock } of [server, tests, examples, agents]) {
+    assert.deepEqual(lock, { frozen: true });
+  }
 });
