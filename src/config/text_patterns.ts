@@ -7,7 +7,9 @@ export function compilePattern(source: string): RE2JS {
   try {
     return RE2JS.compile(source);
   } catch (cause) {
-    const reason = (cause as Error).message.replace(/^error parsing regexp: /, "");
+    const reason = /\(\?<?[=!]/.test(source)
+      ? "it has no lookahead or lookbehind, so include that text in the match"
+      : (cause as Error).message.replace(/^error parsing regexp: /, "");
     throw new Error(`${quoted(source)} is not valid in RE2's syntax: ${reason}`, { cause });
   }
 }

@@ -283,12 +283,11 @@ export class ProxyService implements HttpHandler {
       return { status: 204, headers: preflight, body: [] };
     }
     const received = { method, url: request.url, headers: sent };
-    const routed = this.#route(
-      this.#guard.authenticate(received) ?? await this.#guard.refuse(received),
-      report,
-    );
-    const { endpoints } = routed;
     const recorder = this.#recorder;
+    const admitted = this.#guard.authenticate(received) ??
+      (recorder?.uploads.admits(received) ? received : await this.#guard.refuse(received));
+    const routed = this.#route(admitted, report);
+    const { endpoints } = routed;
     const mayBeKept = endpoints.length > 0 || recorder !== null;
     const reading = this.#transfers.readBody(request, mayBeKept, charge);
     const body = reading instanceof Promise ? await reading : reading;

@@ -78,9 +78,10 @@ export class Credentials {
   /** Looks at a field that is not left out. `json` is its value. */
   inspectField(name: string, json: string): void {
     const folded = foldedName(name);
-    const place = `the field ${JSON.stringify(name.slice(-NAME_LENGTH_MAX))}`;
-    if (SUSPECT_NAME.test(folded)) this.#suspect(STRING_VALUE.exec(json)?.[1], place);
-    else if (LOGIN_NAME.test(folded)) this.#suspect(randomTextIn(json), place);
+    const isSuspect = SUSPECT_NAME.test(folded);
+    if (!isSuspect && !LOGIN_NAME.test(folded)) return;
+    const text = isSuspect ? STRING_VALUE.exec(json)?.[1] : randomTextIn(json);
+    this.#suspect(text, `the field ${JSON.stringify(name.slice(-NAME_LENGTH_MAX))}`);
   }
 
   /** Looks at the URL of a connection. Hosted MCP servers have their secret in the path. */

@@ -29,17 +29,22 @@ import { RecordedCall } from "./recorded_call.ts";
 import { type RecordingFile, RecordingFolder } from "./recording_folder.ts";
 import { RecordingWriter } from "./recording_writer.ts";
 import { RequestMatcher, type TextMask } from "./request_matcher.ts";
+import { RunAdvisor } from "./run_advisor.ts";
 import { RunSummary } from "./run_summary.ts";
 import { ACCOUNT_STATUSES, TransientCheck } from "./transient_answers.ts";
+import { UploadSessions } from "./upload_sessions.ts";
 
 export class Recorder {
+  readonly uploads = new UploadSessions();
   readonly #parts: ProxyParts;
   readonly #config: Config;
   readonly #isReplay: boolean;
   readonly #matcher: RequestMatcher;
   readonly #folder: RecordingFolder;
   readonly #summary: RunSummary;
+  readonly #advisor: RunAdvisor;
   readonly #writer: RecordingWriter;
+  readonly #ignoredText: TextMask | null;
   /** The running calls by the key of their request, and then by their sequence number. */
   readonly #calls = new Map<string, Map<number, RecordedCall>>();
 
@@ -49,6 +54,7 @@ export class Recorder {
     const matcher = new RequestMatcher(config, ignoredText);
     const folder = new RecordingFolder(recordings, matcher, (text) => log.warn(text));
     const summary = new RunSummary(recordings.mode, log);
+    const advisor = new RunAdvisor(folder, summary, recordings.mode === "replay");
     const routes = config.proxyRoutes;
     this.#parts = parts;
     this.#config = config;
@@ -56,7 +62,9 @@ export class Recorder {
     this.#matcher = matcher;
     this.#folder = folder;
     this.#summary = summary;
-    this.#writer = new RecordingWriter({ log, budget, routes, matcher, folder, summary });
+    this.#advisor = advisor;
+    this.#writer = new RecordingWriter({ log, budget, routes, matcher, folder, summary, advisor });
+    this.#ignoredText = ignoredText;
   }
 
   /** The calls that go on without a client. */
@@ -66,7 +74,7 @@ export class Recorder {
   }
 
   get summary(): SummaryMessage {
-    return this.#summary.message(this.#folder);
+    return this.#summary.message(this.#folder, this.#ignoredText?.unmatched ?? []);
   }
 
   async answer(request: ClientRequest, body: Bytes | BodySource): Promise<ProxyAnswer> {
@@ -125,7 +133,12 @@ export class Recorder {
         await folder.scanned;
         continue;
       }
-      if (!this.#mayCall(request)) throw this.#miss(request, () => folder.explainMiss(matched));
+      if (!this.#mayCall(request)) {
+        throw this.#miss(
+          request,
+          () => folder.explainMiss(matched) + this.#advisor.missHint(request),
+        );
+      }
       if (client.hasLeft) throw ProxyError.departed();
       const running = isSequenced ? undefined : this.#calls.get(key)?.get(0);
       const answer = await (running ?? this.#call(request, body)).follow(client);
@@ -134,6 +147,7 @@ export class Recorder {
         answer.body.close();
         continue;
       }
+      if (answer.status < 400) this.#advisor.onAnswer(request);
       this.#parts.statistics.answered(report, running ? "collapsed" : "miss", "", inputCount);
       return this.#forClient(request, answer, running ? "fwd=miss; collapsed" : "fwd=miss");
     }
@@ -189,16 +203,13 @@ export class Recorder {
     budget.onFreed(sizeBytes);
     this.#summary.replayedCount++;
     statistics.answered(report, "hit", "", inputCount);
-    if (!this.#isReplay) this.#writer.noteReplay(request, file, answer);
-    else if (wasUsed && isInference && request.isSequenced) {
-      this.#summary.addWarning(
-        `${file.path} was repeated, although its request changes state: run with --proxy-record`,
-      );
-    }
+    this.#advisor.onAnswer(request);
+    this.#advisor.onReplay(request, file, answer, wasUsed);
     const { status } = answer;
     const links = this.#linksFor(request);
     const name = encodeURIComponent(file.name);
     const headers = withCacheStatus(relinkedHeaders(answer, links), "hit", name);
+    this.uploads.add(headers);
     if (target.method === "HEAD") return { status, headers, body: sourceOf([]) };
     const hasLinks = !isInference && mayHaveLinks(answer, target.method, report.path);
     const body = hasLinks ? relinkedBody(answer.body, links) : answer.body;
@@ -219,13 +230,15 @@ export class Recorder {
     const sequence = isSequenced ? highest + 1 : 0;
     const isUnrepeatable = isSequenced ? target.method !== "GET" : kind.bypass === "stateful";
     const links = this.#linksFor(request);
+    const usesOwnId = () => this.#advisor.usesOwnId(request);
     const finish = this.#writer.begin(request, sequence, links);
     const call = new RecordedCall(this.#parts, {
       request: { ...target, isUnrepeatable },
       body,
       answerBytesMax: kind.api.list ? BATCH_ANSWER_BYTES_MAX : CACHED_BYTES_MAX,
       isSequenced,
-      checkFor: (head) => new TransientCheck(kind.api, head, isInference, isSequenced),
+      checkFor: (head) =>
+        new TransientCheck({ api: kind.api, isInference, isSequenced, usesOwnId }, head),
       rewriterFor: (head) => {
         const hasLinks = !isInference && mayHaveLinks(head, target.method, report.path);
         return hasLinks ? (answer) => relinkedBody(answer, links) : null;
@@ -261,6 +274,7 @@ export class Recorder {
   #forClient(request: ClientRequest, answer: ProxyAnswer, status: string): ProxyAnswer {
     const adapted = withProxyLocation(answer, this.#config.proxyRoutes, request.report.path);
     const headers = relinkedHeaders(adapted, this.#linksFor(request));
+    this.uploads.add(headers);
     return { ...adapted, headers: withCacheStatus(headers, status) };
   }
 }

@@ -25,6 +25,8 @@ export interface RecordedAnswer {
 export interface Recording {
   /** The rank among the answers to equal requests, from 1. It is 0 for an inference request. */
   readonly sequence: number;
+  /** The length of the sequence that this one has replaced, if its answers issue IDs, or else 0. */
+  readonly replaces: number;
   readonly request: RecordedRequest;
   readonly response: RecordedAnswer;
 }
@@ -46,13 +48,14 @@ export function textOf(bytes: Uint8Array): string | null {
   return text === null || CONTROL_CHARACTER.test(text) ? null : text;
 }
 
-export function formatRecording({ sequence, request, response }: Recording): string {
+export function formatRecording({ sequence, replaces, request, response }: Recording): string {
   const text = textOf(response.body);
   const isJson = /^application\/json\b/i.test(headerValue(response.headers, "content-type") ?? "");
   const file = {
     format: FORMAT,
     version: VERSION,
     ...sequence > 0 && { sequence },
+    ...replaces > 1 && { replaces },
     request: {
       method: request.method,
       url: request.url,
@@ -76,10 +79,11 @@ export function parseRecording(bytes: Uint8Array): Recording {
   const text = decoder.decode(bytes).trim(), file = parseJson(text);
   if (file === undefined) throw new Error(syntaxProblem(text));
   if (!isObject(file) || file.format !== FORMAT) throw new Error("it is not a mayfly recording");
-  const { version, sequence = 0, request, response } = file;
+  const { version, sequence = 0, replaces = 0, request, response } = file;
   expect(isInteger(version, 1, Infinity), "version");
   if (version > VERSION) throw new Error(`its format version ${version} needs a newer mayfly`);
   expect(isInteger(sequence, 0, 2 ** 32), "sequence");
+  expect(isInteger(replaces, 0, 2 ** 32), "replaces");
   expect(isObject(request), "request");
   expect(isObject(response), "response");
   const { method, url } = request, { status } = response;
@@ -88,6 +92,7 @@ export function parseRecording(bytes: Uint8Array): Recording {
   expect(isInteger(status, 200, 599), "response.status");
   return {
     sequence,
+    replaces,
     request: {
       method,
       url,

@@ -25,6 +25,8 @@ export interface RecordingFile {
   /** Empty before the scan. */
   exactKey: string;
   sequence: number;
+  /** As in `Recording`. It is 0 before the scan. */
+  replaces: number;
   isScanned: boolean;
   /** Null before the scan, and if the file is damaged. */
   sketch: Sketch | null;
@@ -44,17 +46,22 @@ export class RecordingFolder {
   readonly path: string;
   /** The files that new answers have replaced. */
   readonly replacedPaths = new Set<string>();
-  /** Whether the files of earlier runs are replaced, instead of being used. */
-  readonly #isReplacing: boolean;
+  readonly #mode: Recordings["mode"];
   readonly #matcher: RequestMatcher;
   readonly #warn: (text: string) => void;
   #byKey = new Map<string, RecordingFile[]>();
   /** The keys whose files were recorded as different requests. */
   readonly #mergedKeys = new Set<string>();
+  /**
+   * The keys whose sequence of IDs has been replaced by a shorter one. Other tests had the rest, and
+   * would now be given the live IDs of the test that was recorded again.
+   */
+  readonly #partialKeys = new Set<string>();
+  readonly #replacedCounts = new Map<string, number>();
 
   constructor({ mode, dir }: Recordings, matcher: RequestMatcher, warn: (text: string) => void) {
     this.path = dir;
-    this.#isReplacing = mode === "rerecord";
+    this.#mode = mode;
     this.#matcher = matcher;
     this.#warn = warn;
     const entries = [...Deno.readDirSync(dir)].filter((entry) => entry.isFile || entry.isSymlink);
@@ -73,7 +80,7 @@ export class RecordingFolder {
   /** Returns the files that may answer a request, in the order of their answers. */
   answersTo(request: MatchedRequest): RecordingFile[] {
     return this.#filesOf(request)
-      .filter((file) => !this.#isReplacing || !isFromEarlierRun(file))
+      .filter((file) => !this.#isOutdated(file))
       // Only one file without a number counts.
       .filter(({ sequence }, index) => index === 0 || sequence > 0);
   }
@@ -83,7 +90,16 @@ export class RecordingFolder {
     const { key, exactKey } = request;
     const file = key === exactKey ? this.answersTo(request)[index] : undefined;
     if (file !== undefined) this.#scan(file);
-    return file?.key === key && file.sequence <= index + 1;
+    return file?.key === key && file.sequence <= index + 1 && file.replaces === 0;
+  }
+
+  /** Returns the length of the sequence that `--proxy-rerecord` replaces for a request. */
+  replacedCount(request: MatchedRequest): number {
+    if (this.#mode !== "rerecord") return 0;
+    return this.#replacedCounts.getOrInsertComputed(request.key, () => {
+      const files = this.#filesOf(request);
+      return Math.max(files.length, files.at(0)?.replaces ?? 0);
+    });
   }
 
   /** Returns a file's size. If it has been deleted, forgets the file and returns null. */
@@ -117,7 +133,7 @@ export class RecordingFolder {
     }.json`;
     Deno.mkdirSync(this.path, { recursive: true });
     replaceFile(join(this.path, name), bytes);
-    const older = this.#isReplacing ? this.#filesOf(request).filter(isFromEarlierRun) : [];
+    const older = this.#filesOf(request).filter((file) => this.#isOutdated(file));
     const file = Object.assign(this.#add(name), {
       exactKey,
       account,
@@ -152,6 +168,12 @@ export class RecordingFolder {
     return exact.length > 0 ? exact : files;
   }
 
+  /** Whether a file is to be replaced, instead of being used. */
+  #isOutdated({ account, key }: RecordingFile): boolean {
+    if (account !== null || this.#mode === "replay") return false;
+    return this.#mode === "rerecord" || this.#partialKeys.has(key);
+  }
+
   #forget(key: string, files: readonly RecordingFile[]): void {
     for (const file of files) this.files.delete(file);
     if (files.length > 0) {
@@ -167,6 +189,7 @@ export class RecordingFolder {
       key,
       exactKey: "",
       sequence: Number(sequence),
+      replaces: 0,
       isScanned: false,
       sketch: null,
       isUsed: false,
@@ -194,7 +217,10 @@ export class RecordingFolder {
       this.#scan(file);
     }
     this.#index();
-    for (const files of this.#byKey.values()) if (files.length > 1) this.#reportRivals(files);
+    for (const [key, files] of this.#byKey) {
+      if (files.length > 1) this.#reportRivals(files);
+      if (files.length < files[0].replaces) this.#partialKeys.add(key);
+    }
   }
 
   /** Warns of the files that all claim to be a request's first answer. */
@@ -219,10 +245,12 @@ export class RecordingFolder {
     try {
       const recording = this.read(file);
       const { key, exactKey, compared } = this.#match(recording);
+      const { sequence, replaces } = recording;
       Object.assign(file, {
         key,
         exactKey,
-        sequence: recording.sequence,
+        sequence,
+        replaces,
         sketch: sketchOf(compared),
       });
     } catch (error) {
@@ -234,10 +262,6 @@ export class RecordingFolder {
   #match({ request }: Recording): MatchedRequest {
     return this.#matcher.match(request, request.text);
   }
-}
-
-function isFromEarlierRun({ account }: RecordingFile): boolean {
-  return account === null;
 }
 
 function damaged({ path }: RecordingFile, error: unknown): ProxyError {

@@ -1,4 +1,4 @@
-// Turns the outcome of a call into a file, and reports what its user should know about it.
+// Turns the outcome of a call into a file, or into an entry of the run's summary.
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
 import { reasonOf } from "../../runtime/file_errors.ts";
 import { repeatedBasePath, withProxyLocation } from "../client_answers.ts";
@@ -11,11 +11,12 @@ import {
   relinkedHeaders,
 } from "./answer_links.ts";
 import { type KnownRequest, titleOf } from "./client_request.ts";
-import { IssuedIds } from "./issued_ids.ts";
+import { newIds } from "./issued_ids.ts";
 import type { CallOutcome, WholeAnswer } from "./recorded_call.ts";
 import { formatRecording, type RecordedAnswer, textOf } from "./recording_file.ts";
-import type { RecordingFile, RecordingFolder } from "./recording_folder.ts";
+import type { RecordingFolder } from "./recording_folder.ts";
 import type { RequestMatcher } from "./request_matcher.ts";
+import type { RunAdvisor } from "./run_advisor.ts";
 import type { RunSummary } from "./run_summary.ts";
 
 export interface WriterParts extends Pick<ProxyParts, "log" | "budget"> {
@@ -23,33 +24,19 @@ export interface WriterParts extends Pick<ProxyParts, "log" | "budget"> {
   readonly matcher: RequestMatcher;
   readonly folder: RecordingFolder;
   readonly summary: RunSummary;
+  readonly advisor: RunAdvisor;
 }
-
-/** The most files that one line of the log names. */
-const NAMED_FILES_MAX = 20;
 
 export class RecordingWriter {
   readonly #parts: WriterParts;
-  readonly #issuedIds = new IssuedIds();
 
   constructor(parts: WriterParts) {
     this.#parts = parts;
   }
 
-  /** Notes an answer that a request has got from a file, although it could have gone upstream. */
-  noteReplay(request: KnownRequest, file: RecordingFile, answer: RecordedAnswer): void {
-    const { matched } = request;
-    this.#issuedIds.add(matched, answer);
-    if (file.account === null || file.account === matched.credentials.account) return;
-    this.#parts.summary.addWarning(
-      `requests with different API keys share ${file.path}, because keys are not matched: ` +
-        "if their answers should differ, send each key's name as X-Sample",
-    );
-  }
-
   /** Returns the function that takes the outcome of a call that starts now. */
   begin(request: KnownRequest, sequence: number, links: LinkOptions): (end: CallOutcome) => void {
-    const { summary, routes } = this.#parts;
+    const { summary, advisor, routes } = this.#parts;
     const { key, credentials: { account } } = request.matched;
     const onRecorded = summary.noteAttempt(key, account);
     return (outcome) => {
@@ -58,7 +45,7 @@ export class RecordingWriter {
         const text = `${titleOf(request)}: ${reason}`;
         const isAboutAccount = status >= 400 && status <= 403;
         summary.addFailure(key, { text, account: isAboutAccount ? account : null });
-        this.#warnOfStaleIds(request, status, "", []);
+        advisor.onError(request, status, "", []);
       } else if (outcome.head.status === 404 && repeatedBasePath(routes, request.report.path)) {
         summary.addProblem(`not recorded: ${titleOf(request)}: the base URL is wrong`);
       } else if (this.#write(request, sequence, this.#answerFor(request, outcome, links))) {
@@ -88,13 +75,15 @@ export class RecordingWriter {
 
   /** Returns false if the file could not be written. */
   #write(request: KnownRequest, sequence: number, response: RecordedAnswer): boolean {
-    const { folder, summary, log, budget } = this.#parts;
+    const { folder, summary, advisor, log, budget } = this.#parts;
     const { matched } = request;
     const { status, body } = response;
+    const ids = newIds(matched.written, response);
+    const replaces = sequence > 0 && ids.length > 0 ? folder.replacedCount(matched) : 0;
     let text: string;
     let path: string;
     try {
-      text = formatRecording({ sequence, request: matched.written, response });
+      text = formatRecording({ sequence, replaces, request: matched.written, response });
       path = folder.write(matched, sequence, text);
     } catch (error) {
       const reason = `cannot write to ${folder.path}: ${reasonOf(error)}`;
@@ -107,32 +96,12 @@ export class RecordingWriter {
       const place = suspect === null ? "" : ` in ${suspect}`;
       log.warn(`${path} seems to hold a credential${place}: check it before you commit it`);
     }
-    if (status >= 400 && !this.#warnOfStaleIds(request, status, textOf(body) ?? "", [path])) {
+    if (status >= 400 && !advisor.onError(request, status, textOf(body) ?? "", [path])) {
       log.inform(`recorded status ${status} in ${path}; delete it to try again`);
     }
+    advisor.onRecorded(request, sequence, ids);
     budget.onFreed(text.length);
     summary.recordedCount++;
-    return true;
-  }
-
-  /** Names the replayed files whose IDs may have caused an error. Returns false if there are none. */
-  #warnOfStaleIds(request: KnownRequest, status: number, error: string, own: string[]): boolean {
-    const { folder, summary } = this.#parts;
-    const keys = status >= 400 ? this.#issuedIds.causesOf(request.matched, status, error) : [];
-    const files = keys.flatMap((key) => folder.filesOfKey(key));
-    if (files.length === 0) return false;
-    const paths = [...own, ...files.map(({ path }) => path)];
-    const more = paths.length > NAMED_FILES_MAX ? ", ..." : "";
-    // A new recording would not help if an equal request of this run has used up the ID.
-    const remedy = files.every(({ account }) => account !== null)
-      ? "send each test's name as X-Sample, so that it gets an ID of its own, and delete"
-      : "run the test with --proxy-rerecord, or delete";
-    summary.addWarning(
-      `${titleOf(request)} got status ${status} for an ID from a replayed answer, which the ` +
-        `provider may no longer know: ${remedy} ${
-          paths.slice(0, NAMED_FILES_MAX).join(", ")
-        }${more}`,
-    );
     return true;
   }
 }

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { elementsOf, membersOf, typeOf, wholeSpan } from "../json_spans.ts";
 import type { RecordedRequest } from "./recording_file.ts";
-import { DEPTH_MAX, ITEMS_MAX } from "./request_text.ts";
+import { DEPTH_MAX, ITEMS_MAX, looksLikeJson } from "./request_text.ts";
 
 /**
  * Checksums that stand for a request in memory: of its method and path, then of its fields and
@@ -63,6 +63,7 @@ export function firstDifference(sent: RecordedRequest, recorded: RecordedRequest
   if (sent.method !== recorded.method) return "in its method";
   if (path !== recorded.url.split("?")[0]) return "in its path";
   if (sent.text !== recorded.text) {
+    if (!looksLikeJson(sent.text) || !looksLikeJson(recorded.text)) return "in its body";
     return `at $${valueDifference(Buffer.from(sent.text), Buffer.from(recorded.text), 0)}`;
   }
   if (sent.url === recorded.url) {

@@ -28,9 +28,13 @@ export const ANSWER_HEADERS: readonly string[] = `allow content-type content-dis
   x-amzn-bedrock-output-token-count x-goog-upload-status x-goog-upload-url`.split(/\s+/);
 
 /** Vercel's SDK names each of its batches for Gemini like this. */
-const INVENTED_NAME = /(?<="ai-sdk-batch-)[\da-z]{16}\b/gi;
+const INVENTED_NAME = /("ai-sdk-batch-)[\dA-Za-z]{16}\b/g;
+/** Gemini's uploads start with equal requests, so any test may get any session. */
+const UPLOAD_SESSION = /([?&]upload_id=)[^&]*/;
 
 export interface TextMask {
+  /** The patterns that have not matched so far. */
+  readonly unmatched: readonly string[];
   mask(text: string): string;
 }
 
@@ -52,6 +56,8 @@ export interface MatchedRequest {
   readonly key: string;
   /** The hash with all text, and with numbers only in `messages`. It tells equal files apart. */
   readonly exactKey: string;
+  /** The hash of `compared` with its ignored text. */
+  readonly textKey: string;
   readonly kind: RequestKind;
   /** Whether the body names state on the server, even in an ignored field. */
   readonly namesState: boolean;
@@ -94,11 +100,17 @@ export class RequestMatcher {
     const exactEdits = thirdVersionEdits(kind.api, edits);
     const exact = canonical(exactEdits);
     const numbered = (exactEdits.length < edits.length ? canonical(edits) : exact)
-      .replace(INVENTED_NAME, "");
-    const compared = { ...written, text: this.#ignoredText?.mask(numbered) ?? numbered };
-    const key = keyOf(written, compared.text);
-    const exactKey = compared.text === exact ? key : keyOf(written, exact);
-    return { written, compared, key, exactKey, kind, namesState: namesState(parsed), credentials };
+      .replace(INVENTED_NAME, "$1");
+    const compared = {
+      ...written,
+      url: url.replace(UPLOAD_SESSION, "$1"),
+      text: this.#ignoredText?.mask(numbered) ?? numbered,
+    };
+    const key = keyOf(compared, compared.text);
+    const textKey = compared.text === numbered ? key : keyOf(compared, numbered);
+    const exactKey = numbered === exact && compared.url === url ? textKey : keyOf(written, exact);
+    const keys = { key, exactKey, textKey };
+    return { written, compared, ...keys, kind, namesState: namesState(parsed), credentials };
   }
 
   /** Returns the headers of an answer that are written. */

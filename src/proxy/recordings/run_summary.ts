@@ -71,31 +71,41 @@ export class RunSummary {
     };
   }
 
-  message(folder: Pick<RecordingFolder, "files" | "replacedPaths">): SummaryMessage {
+  /** `unmatched` are the patterns that have hidden nothing. */
+  message(
+    folder: Pick<RecordingFolder, "files" | "replacedPaths">,
+    unmatched: readonly string[],
+  ): SummaryMessage {
     const { hasFailed } = this;
     const texts = new Map(this.#problems);
     for (const failures of this.#failures.values()) {
       for (const { text } of failures) count(texts, `not recorded: ${text}`);
     }
-    // A run that replaces files is of a few tests, so the other files are not known to be unused.
+    // Such a run is of a few tests, so the other files are not known to be unused.
     const isReplacing = this.#mode === "rerecord";
-    const state = isReplacing ? "replaced" : "unused";
-    const paths = isReplacing
-      ? [...folder.replacedPaths]
-      : [...folder.files].filter(({ isUsed }) => !isUsed).map(({ path }) => path);
-    const lines: SummaryMessage["lines"] = paths.map((path) => ["info", `${state}: ${path}`]);
+    const unused = isReplacing ? [] : [...folder.files].filter(({ isUsed }) => !isUsed);
+    const replaced = [...folder.replacedPaths];
+    const lines: SummaryMessage["lines"] = [
+      ...replaced.map((path) => `replaced: ${path}`),
+      ...unused.map(({ path }) => `unused: ${path}`),
+    ].map((text) => ["info", text]);
+    for (const pattern of unmatched) {
+      lines.push(["warning", `--proxy-ignore-text ${pattern} matched no text of any request`]);
+    }
     for (const text of this.#warnings.values()) lines.push(["warning", text]);
     for (const [text, times] of texts) {
       lines.push(["warning", times === 1 ? text : `${text} (${times} times)`]);
     }
-    if (isReplacing && paths.length > 0) {
+    if (isReplacing && replaced.length > 0) {
       const advice = "now run the whole suite once with --proxy-record";
       lines.push(["warning", `other tests may have shared the replaced files: ${advice}`]);
     }
     const problems = this.#mode === "replay"
       ? counted(this.#problemCount, "miss", "misses")
       : `${this.recordedCount} recorded, ${this.#problemCount + this.#failureCount} not recorded`;
-    const files = counted(paths.length, `${state} file`);
+    const files = isReplacing
+      ? counted(replaced.length, "replaced file")
+      : counted(unused.length, "unused file");
     const totals = `recordings: ${this.replayedCount} replayed, ${problems}, ${files}`;
     lines.push([hasFailed ? "error" : "info", totals]);
     return { type: "summary", lines, hasFailed };

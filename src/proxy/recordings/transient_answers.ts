@@ -42,6 +42,14 @@ const EXCEPTION_BYTES_MAX = 8192;
 /** Errors in the events of other APIs have one of the forms that this one has. */
 const EVENT_API = apiNamed("OpenAI completions");
 
+export interface CheckedRequest {
+  readonly api: Api;
+  readonly isInference: boolean;
+  readonly isSequenced: boolean;
+  /** Whether it uses an ID that the provider has just issued to the same API key. */
+  usesOwnId(): boolean;
+}
+
 /** Watches one answer. Each method returns why it must not be recorded, or null. */
 export class TransientCheck {
   readonly #api: Api;
@@ -49,13 +57,14 @@ export class TransientCheck {
   readonly #type: string;
   /** Null unless the answer is a model's, and has status 200. */
   readonly #check: AnswerCheck | null;
-  readonly #isSequenced: boolean;
+  readonly #request: CheckedRequest;
 
-  constructor(api: Api, head: AnswerHead, isInference: boolean, isSequenced: boolean) {
+  constructor(request: CheckedRequest, head: AnswerHead) {
+    const { api, isInference } = request;
     this.#api = api;
     this.#head = head;
     this.#type = headerValue(head.headers, "content-type") ?? "";
-    this.#isSequenced = isSequenced;
+    this.#request = request;
     this.#check = isInference && head.status === 200
       ? new AnswerCheck(api.generation ? api : EVENT_API, this.#type)
       : null;
@@ -63,10 +72,14 @@ export class TransientCheck {
 
   ofHead(): string | null {
     const { status, headers } = this.#head;
+    // Gemini answers 403 for a deleted file.
+    if (status === 403 && this.#request.usesOwnId()) return null;
     // SDKs retry these too. In a sequence, the retry has a file of its own.
     const isRetried = status === 409 ||
       status >= 400 && headerValue(headers, "x-should-retry") === "true";
-    return isTransientStatus(status) || isRetried && !this.#isSequenced ? `status ${status}` : null;
+    return isTransientStatus(status) || isRetried && !this.#request.isSequenced
+      ? `status ${status}`
+      : null;
   }
 
   /** A client may retry as soon as it has an error's event, even if the stream goes on. */

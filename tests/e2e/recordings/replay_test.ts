@@ -189,6 +189,11 @@ Deno.test("the server refuses a folder or flags that it cannot use", async () =>
       2,
       /"\(a" is not valid.*missing/,
     ],
+    [
+      [...proxy, "--proxy-replay", ".", "--proxy-ignore-text", "(?<=a)b"],
+      2,
+      /no lookahead or lookbehind/,
+    ],
     [[...proxy, "--proxy-record-header", "X-Api-Key"], 2, /no credential/],
   ];
   for (const [flags, exitCode, message] of cases) {

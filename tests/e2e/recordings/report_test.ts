@@ -120,6 +120,24 @@ Deno.test("--proxy-ignore-text applies to existing files, and reports two that i
   assert.deepEqual([after.result, runs.paths().length], ["4 2 5", 3]);
 });
 
+Deno.test("a pattern that matches too much, or nothing, is reported", async () => {
+  await using runs = await RecordingRuns.start();
+  const { log } = await runs.run("record", async (proxy) => {
+    for (const prompt of ["Today is 2026-01-02", "Today is 2026-01-02"]) {
+      await proxy.post(CHAT, chat(prompt));
+    }
+    for (const prompt of ["Sales on 2024-01-01", "Sales on 2025-06-30"]) {
+      await proxy.post(CHAT, chat(prompt));
+    }
+  }, { flags: [...DATE_FLAGS, "--proxy-ignore-text", "/run-[0-9]+/"] });
+  assert.deepEqual(log.split("stopping")[1].match(/--proxy-ignore-text .*?(?:: |$)/gm), [
+    "--proxy-ignore-text /run-[0-9]+/ matched no text of any request",
+    `--proxy-ignore-text made different requests of this run equal, as for ${
+      runs.pathsWith("Sales")
+    }: `,
+  ]);
+});
+
 Deno.test("--proxy-ignore-text does not apply to the cache", async () => {
   await using setup = await startProxy({ flags: DATE_FLAGS });
   for (const date of ["2026-01-02", "2027-03-04"]) await setup.proxy.post(CHAT, chat(date));

@@ -183,7 +183,7 @@ Deno.test("--proxy-rerecord replaces the files of one test, and keeps the others
   assert.deepEqual(result, [200, "15 16", "17 17"]);
   const replaced = before.filter((path) => !runs.paths().includes(path));
   assert.deepEqual([...log.matchAll(/replaced: (.*)/g)].map(([, path]) => path).sort(), replaced);
-  assert.match(log, /whole suite once with --proxy-record\n.*1 not recorded, 5 replaced files/);
+  assert.match(log, /whole suite once with --proxy-record\n.*1 not recorded, 6 replaced files/);
   assert.doesNotMatch(log, /unused/);
   await runs.run("replay", async (proxy) => {
     assert.deepEqual(await suite(proxy), result);

@@ -18,7 +18,7 @@ async function add(dir: string, input: string, sequence: number, answer: string)
   await folder.scanned;
   const request = match(input);
   const response = { status: 200, headers: [], body: new TextEncoder().encode(answer) };
-  const text = formatRecording({ sequence, request: request.written, response });
+  const text = formatRecording({ sequence, replaces: 0, request: request.written, response });
   return folder.write(request, sequence, text);
 }
 

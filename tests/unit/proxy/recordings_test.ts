@@ -51,6 +51,7 @@ function form(boundary: string, ...parts: [name: string, latin1: string][]): Mat
 function recording(body: Uint8Array, type = "application/json"): Recording {
   return {
     sequence: 2,
+    replaces: 3,
     request: match(body).written,
     response: { status: 200, headers: [["content-type", type]], body: new Uint8Array(body) },
   };
@@ -87,7 +88,10 @@ Deno.test("any body survives its file, and can be compared with any other", () =
         { compared } = match(other, CHAT, { "content-type": type });
       assert.deepEqual(parseRecording(Buffer.from(formatRecording(given))), given);
       assert.notEqual(nearest(compared, [{ sketch: sketchOf(given.request) }]), null);
-      assert.match(firstDifference(compared, given.request), /^at \$|^in the header content-type$/);
+      assert.match(
+        firstDifference(compared, given.request),
+        /^at \$|^in its body$|^in the header content-type$/,
+      );
     }),
     { numRuns: 500 },
   );
@@ -197,7 +201,7 @@ Deno.test("every other difference counts, and is named", () => {
       (v) => match(v === "1" ? { a: 1, b: 2 } : { b: 2, a: 1 }, "/columns"),
       "at $ (in the order of its fields)",
     ],
-    [(v) => match(Uint8Array.of(255, +v)), "at $"],
+    [(v) => match(Uint8Array.of(255, +v)), "in its body"],
     [(v) => form("b", ["a", v], ["a", "c"]), "at $"],
     [(v) => match({}, `/${v}`), "in its path"],
     [(v) => match({}, `/?pageToken=${v}`), "in the query parameter pageToken"],

@@ -43,7 +43,12 @@ function isKept({ api, body, status, headers }: Answer, isInference = true): boo
     lengthBytes: Infinity,
     isCloseDelimited: false,
   };
-  const check = new TransientCheck(apiNamed(api), head, isInference, !isInference);
+  const check = new TransientCheck({
+    api: apiNamed(api),
+    isInference,
+    isSequenced: !isInference,
+    usesOwnId: () => false,
+  }, head);
   return check.ofHead() === null &&
     bytes.every((byte) => check.ofPiece(Uint8Array.of(byte)) === null) &&
     check.ofBody(bytes) === null;
