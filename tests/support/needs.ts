@@ -97,6 +97,12 @@ export function needsTmpfs(): Need {
   }
 }
 
+/** Requires the privilege to create mount namespaces, and to run programs as other users. */
+export function needsNamespaces(): Need {
+  const works = Deno.uid() === 0 && succeeds("unshare", "--mount", "--net", "true");
+  return needsPlatform(works, "root on Linux, to create namespaces");
+}
+
 /** Those of `programs` of which no alternative is on PATH. */
 export function missingPrograms(programs: readonly string[]): string[] {
   return programs.filter((choice) => choice.split("|").every((name) => findProgram(name) === null));

@@ -1,7 +1,7 @@
 // Writes the npm package's contents other than the launcher: the bundle and Deno's arguments.
 
 import { cpSync, rmSync } from "node:fs";
-import { ROOT, runtimeFlags } from "./runtime_flags.ts";
+import { denoRunArguments, ROOT } from "./runtime_flags.ts";
 import { currentBundle } from "./server_bundle.ts";
 
 /** The output folder. `package.json` and the launcher also refer to this path. */
@@ -11,8 +11,7 @@ const bundle = await currentBundle(ROOT);
 // Remove the previous build, because its chunks have other names and would not be overwritten.
 rmSync(OUTPUT, { recursive: true, force: true });
 cpSync(ROOT + bundle, OUTPUT, { recursive: true });
-const denoArguments = ["run", "--no-config", ...runtimeFlags()];
 Deno.writeTextFileSync(
   `${OUTPUT}/deno_arguments.json`,
-  `${JSON.stringify({ denoArguments }, null, 2)}\n`,
+  `${JSON.stringify({ denoArguments: denoRunArguments() }, null, 2)}\n`,
 );

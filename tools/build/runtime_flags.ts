@@ -44,3 +44,8 @@ export function runtimeFlags(): string[] {
   // response, with a warning.
   return [V8_ARGUMENT, "--unstable-net", "--unstable-no-legacy-abort", ...permissions];
 }
+
+/** Returns Deno's arguments before the entry module, for a bundle outside a checkout. */
+export function denoRunArguments(): string[] {
+  return ["run", "--no-config", ...runtimeFlags()];
+}

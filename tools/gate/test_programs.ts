@@ -12,8 +12,11 @@ interface Packages {
  * `tests/support/needs.ts` derives for a Python or PHP module.
  */
 export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
+  "buildah": { apt: "buildah" },
+  "busybox": { apt: "busybox" },
   "chromium": { apt: "chromium" },
   "curl": { apt: "curl", brew: "curl" },
+  "debootstrap": { apt: "debootstrap" },
   "git": { apt: "git", brew: "git" },
   "llama-server": { conda: "'llama.cpp=*=cpu*'" },
   "mlflow": { conda: "python=3.12 mlflow scikit-learn pandas" },

@@ -1,19 +1,8 @@
-// The build's advice after a failed download, and what the container builds on.
+// The Dockerfile's text and its entry script. `image_test.ts` builds and runs the image.
 
 import assert from "node:assert/strict";
-import { downloadHint } from "../../../tools/build/compile.ts";
 import { needsUnix } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
-
-Deno.test("downloadHint() explains how to supply the runtime, only after a failed download", () => {
-  const said =
-    "error sending request for url (.../release/v1.2.3/denort-x86_64-unknown-linux-gnu.zip)";
-  assert.match(
-    downloadHint(said, "1.2.3")!,
-    /denort of Deno 1\.2\.3[^]*DENORT_BIN=\S+ deno task compile/,
-  );
-  assert.equal(downloadHint("TS2304 [ERROR]: Cannot find name 'x'.", "1.2.3"), null);
-});
 
 Deno.test("Dockerfile copies existing files, runs unprivileged and has a health check", async () => {
   const text = (await Deno.readTextFile(`${ROOT}Dockerfile`)).replace(/\\\n\s*/g, " ");
@@ -22,7 +11,7 @@ Deno.test("Dockerfile copies existing files, runs unprivileged and has a health 
     lines.filter((line) => line.startsWith(`${word} `)).map((line) => line.slice(word.length + 1));
   const [build, last] = of("FROM");
   assert.match(build, / AS build$/);
-  assert.doesNotMatch(last, /node|deno/, "the last stage holds the executable, not the tools");
+  assert.doesNotMatch(last, /node|deno/, "the last stage holds the server, not the build tools");
   const ignored = await Deno.readTextFile(`${ROOT}.dockerignore`);
   for (const copy of of("COPY").filter((each) => !each.startsWith("--from="))) {
     for (const source of copy.split(" ").slice(0, -1)) {
@@ -30,12 +19,8 @@ Deno.test("Dockerfile copies existing files, runs unprivileged and has a health 
       assert.ok(ignored.includes(`\n!${source}\n`), `${source} is ignored`);
     }
   }
-  const { tasks } = JSON.parse(await Deno.readTextFile(`${ROOT}deno.json`));
-  for (const run of of("RUN")) {
-    const task = /deno task (\S+)/.exec(run)?.[1];
-    if (task !== undefined) assert.ok(task in tasks, task);
-  }
-  // The version that the tests run with is the one that is compiled.
+  await Deno.stat(ROOT + /deno run -A (\S+)/.exec(of("RUN").join("\n"))![1]);
+  // The version that the tests run with is the one in the image.
   assert.ok(of("RUN").some((run) => run.includes(`deno@${Deno.version.deno}`)));
   assert.deepEqual(of("USER"), ["mayfly"]);
   assert.deepEqual(of("ENTRYPOINT").map((each) => JSON.parse(each)), [[
@@ -49,25 +34,6 @@ Deno.test("Dockerfile copies existing files, runs unprivileged and has a health 
   assert.ok(
     lines.indexOf("USER mayfly") < lines.findIndex((line) => line.startsWith("ENTRYPOINT")),
   );
-});
-
-Deno.test({
-  name: "container_entry.sh raises the soft limit of open files to the hard one",
-  ...needsUnix("a POSIX shell"),
-  async fn() {
-    const folder = await Deno.makeTempDir();
-    try {
-      await Deno.writeTextFile(`${folder}/mayfly`, "#!/bin/sh\nulimit -S -n\n", { mode: 0o755 });
-      const limited = 'ulimit -S -n 100 && ulimit -H -n 200 && exec sh "$0" /nonexistent';
-      const { stdout } = await new Deno.Command("sh", {
-        args: ["-c", limited, `${ROOT}tools/build/container_entry.sh`],
-        env: { PATH: `${folder}:${Deno.env.get("PATH")}` },
-      }).output();
-      assert.equal(new TextDecoder().decode(stdout), "200\n");
-    } finally {
-      await Deno.remove(folder, { recursive: true });
-    }
-  },
 });
 
 Deno.test(
