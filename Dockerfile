@@ -1,4 +1,4 @@
-# mayfly as one executable on a small base, for a user without rights.
+# mayfly as Deno and one bundle on a small base, for an unprivileged user. It also runs with --read-only.
 #
 #   docker build --tag mayfly .
 #   docker run --publish 6379:6379 --volume mayfly:/data --env MAYFLY_REQUIREPASS=... mayfly
@@ -18,12 +18,12 @@ RUN npm install --global deno@2.9.6
 COPY deno.json deno.lock ./
 COPY src ./src
 COPY tools/build ./tools/build
-# Tracing cannot be switched on after compilation.
+# Whether the image traces by default. The variable of the same name overrides it in a container.
 ARG OTEL_DENO=false
-RUN deno task compile
+RUN deno run -A tools/build/portable_folder.ts dist/image
 
 FROM debian:bookworm-slim
-COPY --from=build /build/dist/mayfly /usr/local/bin/mayfly
+COPY --from=build /build/dist/image /usr/local
 COPY --from=build /build/tools/build/container_entry.sh /usr/local/lib/mayfly/container_entry.sh
 RUN useradd --system --uid 65532 --no-create-home mayfly && install --directory --owner mayfly /data
 USER mayfly

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The container image's entry point: passes the container's limits on to mayfly.
+# The container image's entry point: passes the container's memory limit on to mayfly.
 limit_file=${1:?the file with the limit}
 shift
 
@@ -9,9 +9,5 @@ if [ -z "$MAYFLY_MEMORY_LIMIT" ] && [ -r "$limit_file" ]; then
   # Without a limit the number is near 2^63.
   [ ${#limit} -gt 15 ] || export MAYFLY_MEMORY_LIMIT="$limit"
 fi
-
-# Each client needs an open file. `deno run` raises the soft limit to the hard one, but a compiled executable does not,
-# and container runtimes may set it as low as 1024.
-ulimit -S -n "$(ulimit -H -n)" 2>/dev/null
 
 exec mayfly "$@"
