@@ -80,7 +80,9 @@ jobs:
           merge-multiple: true
       - run: |
           (cd executables && sha256sum -- * > SHA256SUMS)
-          gh release create "$GITHUB_REF_NAME" --generate-notes executables/*
+          flags=(--generate-notes)
+          if [[ "$GITHUB_REF_NAME" == *-* ]]; then flags+=(--prerelease); fi
+          gh release create "$GITHUB_REF_NAME" "${flags[@]}" executables/*
         env:
           GH_TOKEN: ${{ github.token }}
 
@@ -101,6 +103,8 @@ jobs:
           npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
           # Provenance requires package.json to name the repository that publishes it.
           npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
-          npm publish --provenance --access public
+          # `npm install mayfly` takes the tag `latest`, which a prerelease must not get.
+          if [[ "$GITHUB_REF_NAME" == *-* ]]; then tag=next; else tag=latest; fi
+          npm publish --provenance --access public --tag "$tag"
         env:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}

@@ -8,8 +8,10 @@ import { ConfigMap } from "kubernetes-models/v1/ConfigMap";
 import { Service } from "kubernetes-models/v1/Service";
 import { parse, parseAllDocuments } from "yaml";
 import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
-import { findProgram, needs, needsPlatform } from "../../support/needs.ts";
+import { findProgram, needs, needsAll, needsPlatform, needsUnix } from "../../support/needs.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
+import { outputOf } from "./program_run.ts";
 
 const read = (path: string) => Deno.readTextFileSync(`${ROOT}${path}`);
 // deno-lint-ignore no-explicit-any
@@ -224,6 +226,27 @@ Deno.test("a release pushes the image that passed the smoke check, with no other
   );
   assert.equal(release.steps[1].with.pattern, "mayfly-*", "the image is not an executable");
 });
+
+Deno.test(
+  "a release marks a prerelease as one, on GitHub and on npm",
+  needsAll(needsUnix("a shell"), needs("bash")),
+  async () => {
+    const { release, npm } = parse(read(".github/workflows/release.yaml")).jobs;
+    const stubs = 'gh() { echo "gh $*"; }; npm() { echo "npm $*"; }; sha256sum() { :; }';
+    const script = [stubs, release.steps.at(-1).run, npm.steps.at(-1).run].join("\n");
+    using folder = new DataDirectory();
+    Deno.mkdirSync(`${folder.path}/executables`);
+    const callsFor = (tag: string) =>
+      outputOf(["bash", "-ec", script], { cwd: folder.path, env: { GITHUB_REF_NAME: tag } });
+    assert.match(
+      await callsFor("v1.0.0-rc.1"),
+      /^gh release create .* --prerelease .*^npm publish .* --tag next$/ms,
+    );
+    const stable = await callsFor("v1.0.0");
+    assert.match(stable, /^gh release create v1.0.0 .*^npm publish .* --tag latest$/ms);
+    assert.doesNotMatch(stable, /--prerelease/);
+  },
+);
 
 const actionlint = needsPlatform(findProgram("actionlint") !== null, "actionlint (not in Debian)");
 
