@@ -116,7 +116,7 @@ Deno.test(
   needsLinux("/proc"),
   async () => {
     const cwd = newFolder();
-    // Deno would fail on each of these files.
+    // The files of the user's own project must not matter.
     for (const name of ["deno.json", "package.json", "deno.lock", ".npmrc"]) {
       Deno.writeTextFileSync(`${cwd}/${name}`, "{ invalid");
     }
