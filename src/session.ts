@@ -142,6 +142,8 @@ export interface Session {
   name: string;
   libraryName: string;
   libraryVersion: string;
+  /** Whether the client has announced a GLIDE library. See `glide_clients.ts`. */
+  isGlide: boolean;
   /** The letters of the capabilities that CLIENT CAPA has declared. */
   capabilities?: string;
   /** One of REPLY_ON, REPLY_OFF, REPLY_SKIP. */

@@ -5,6 +5,9 @@ export const VERSION = "0.4.0";
 /** The default of `--redis-version`. Client libraries choose their commands by it. */
 export const REDIS_VERSION = "8.4.0";
 
+/** The `valkey_version` of INFO for GLIDE clients: the release whose commands are supported. */
+export const VALKEY_VERSION = "9.1.0";
+
 /**
  * The Redis modules whose commands are built in. Client libraries choose features by these names
  * and versions.

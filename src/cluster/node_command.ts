@@ -4,6 +4,7 @@
 //   command   int32 group · consistency level · database · count
 //             | each argument: int32 length, bytes
 //             | int32 lease holders: the connection · its user (absent from version 0.1.0)
+//             | int32 1 if the client is GLIDE, otherwise absent
 //   reply     RESP3
 const NODE_BYTES = 40;
 const WORKER_AT = 40;
@@ -26,11 +27,16 @@ export interface NodeCommand {
   readonly args: readonly Uint8Array[];
   /** Identifies the client in the leases of cache rules. */
   readonly holders?: readonly [connection: number, user: number];
+  /** Whether the client needs GLIDE's replies. It is sent only together with `holders`. */
+  readonly isGlide?: boolean;
 }
 
-export function encodeCommand({ group, level, database, args, holders }: NodeCommand): Uint8Array {
+export function encodeCommand(command: NodeCommand): Uint8Array {
+  const { group, level, database, args, holders, isGlide } = command;
+  const trailer = holders === undefined ? [] : [...holders, ...isGlide ? [1] : []];
   const length = args.reduce((sum, arg) => sum + 4 + arg.length, ARGUMENTS_AT);
-  const bytes = new Uint8Array(length + (holders === undefined ? 0 : 8)), view = viewOf(bytes);
+  const bytes = new Uint8Array(length + 4 * trailer.length);
+  const view = viewOf(bytes);
   view.setInt32(GROUP_AT, group, true);
   view.setInt32(LEVEL_AT, level, true);
   view.setInt32(DATABASE_AT, database, true);
@@ -41,7 +47,7 @@ export function encodeCommand({ group, level, database, args, holders }: NodeCom
     bytes.set(arg, at + 4);
     at += 4 + arg.length;
   }
-  holders?.forEach((holder, i) => view.setInt32(at + 4 * i, holder, true));
+  trailer.forEach((word, i) => view.setInt32(at + 4 * i, word, true));
   return bytes;
 }
 
@@ -59,6 +65,7 @@ export function decodeCommand(bytes: Uint8Array): NodeCommand {
     database: view.getInt32(DATABASE_AT, true),
     args,
     ...at < bytes.length && { holders: [view.getInt32(at, true), view.getInt32(at + 4, true)] },
+    ...at + 8 < bytes.length && { isGlide: view.getInt32(at + 8, true) === 1 },
   };
 }
 

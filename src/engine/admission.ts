@@ -3,6 +3,7 @@
 // memory, and space in the WAL. It takes no write lock and runs nothing.
 import { defaultLevel } from "../commands/cluster/consistency_choice.ts";
 import type { Command } from "../commands/command.ts";
+import { noteLibrary } from "../commands/connection/glide_clients.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { KEYS, RESOURCE, Wait, WORK } from "../commands/context/wait.ts";
 import * as errors from "../protocol/error_replies.ts";
@@ -136,7 +137,7 @@ export class Admission {
     }
     if (session.permissions !== null) {
       const denial = session.permissions.denial(command, c.batch, c.first, c.argCount);
-      if (denial !== null) return this.#deny(denial, path);
+      if (denial !== null) return this.#deny(command, denial, path);
     }
     const isFromClient = path <= QUEUEING;
     if (
@@ -413,11 +414,12 @@ export class Admission {
     return loading === null ? this.pause.check(command) : Wait.toRetry(WORK, loading);
   }
 
-  #deny(denial: Denial, path: EntryPath): string {
+  #deny(command: Command, denial: Denial, path: EntryPath): string {
     const { session, services } = this.#context;
     const isInMulti = path === QUEUEING || path === IN_EXEC;
     const context = path === IN_SCRIPT ? "lua" : isInMulti ? "multi" : "toplevel";
     services.denials.note(session, reasonWord(denial), context, denial.object);
+    if (command.name === "client|setinfo") noteLibrary(this.#context);
     if (path === IN_SCRIPT) return scriptDenialText(denial, session.user);
     return path === IN_EXEC ? queuedDenialText(denial) : denialText(denial, session.user);
   }

@@ -33,6 +33,7 @@ export abstract class ClientSession implements Session {
   name = "";
   libraryName = "";
   libraryVersion = "";
+  isGlide = false;
   replyMode = REPLY_ON;
   consistency: SessionConsistency | null = null;
   isNoTouch = false;

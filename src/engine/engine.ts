@@ -562,6 +562,7 @@ export class Engine implements Runners {
     c.batch = batch;
     c.first = batch.commandArg[index];
     c.isLocked = c.isInTransaction = false;
+    c.isInScript = false;
     const reply = c.reply = c.reply === this.silent
       ? this.silent
       : batch.commandStyle[index] === STYLE_TEXT

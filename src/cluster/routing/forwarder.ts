@@ -50,6 +50,7 @@ interface ForwardOptions {
   readonly level: number;
   readonly database: number;
   readonly holders: LeaseHolders;
+  readonly isGlide: boolean;
   readonly isRead: boolean;
   readonly isScript?: boolean;
   readonly endsAtMs: number;
@@ -161,6 +162,7 @@ export class Forwarder implements ShardGroups {
       level: session.consistency?.upcoming ?? this.#defaultLevel,
       database: session.databaseNumber,
       holders: holdersOf(session),
+      isGlide: session.isGlide,
       isRead,
       endsAtMs: performance.now() + FORWARD_MS_MAX,
     };
@@ -243,7 +245,7 @@ export class Forwarder implements ShardGroups {
   async #askOnce(
     group: number,
     args: readonly Uint8Array[],
-    { level, database, holders, isRead, isScript, endsAtMs }: ForwardOptions,
+    { level, database, holders, isGlide, isRead, isScript, endsAtMs }: ForwardOptions,
   ): Promise<Uint8Array | null> {
     const isOver = () => performance.now() >= endsAtMs;
     const members = this.#membersOf(group);
@@ -251,7 +253,7 @@ export class Forwarder implements ShardGroups {
     const isServed = members.some((member) => isLeading(member) && member.isSwitching !== true);
     if (!isServed) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
     const reply = await this.#requests.ask(
-      { group, level, database, holders, args },
+      { group, level, database, holders, isGlide, args },
       FORWARD_ANSWER_MS,
     );
     const error = reply?.[0] === MINUS ? decoder.decode(reply) : "";

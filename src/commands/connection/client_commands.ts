@@ -12,6 +12,7 @@ import {
 } from "./client_filter.ts";
 import { isClientName, writeClientLine } from "./client_line.ts";
 import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client_requests.ts";
+import { noteLibrary } from "./glide_clients.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isNameTooLong } from "./client_name.ts";
 import { beginReport, replyReport } from "../context/report_reply.ts";
@@ -51,6 +52,7 @@ function setInfo(c: CommandContext): void {
   }
   if (isName) c.session.libraryName = c.argText(3);
   else c.session.libraryVersion = c.argText(3);
+  noteLibrary(c);
   c.reply.ok();
 }
 

@@ -197,6 +197,8 @@ export class CommandContext extends KeyAccess {
   command!: AclCommand;
   /** The writer for replies that are sent even after CLIENT REPLY OFF. */
   loudReply!: ReplyWriter;
+  /** True while a script or function runs, and so reads the replies. */
+  isInScript = false;
   /**
    * A counter that `each()` handlers add to, such as the number of keys that DEL has deleted. It is
    * rolled back when a group of keys is read again.

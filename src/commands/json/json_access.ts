@@ -4,6 +4,7 @@ import { JsonError, JsonNode, type JsonType } from "../../json/json_node.ts";
 import { type ParsedPath, parsePath } from "../../json/path_parser.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import {} from "../../store/store.ts";
+import { repliesToGlide } from "../connection/glide_clients.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { SizeLimit } from "../../json/json_output.ts";
 import { atomicReplyTooLarge, SYNTAX } from "../../protocol/error_replies.ts";
@@ -96,6 +97,11 @@ export function mapMatches<Value>(
 
 export function isResp3({ session }: CommandContext): boolean {
   return session.protocolVersion === 3 && !session.speaksJson;
+}
+
+/** Whether replies have the shapes that Redis's modules use in RESP3, and not those of RESP2. */
+export function hasResp3Shapes(c: CommandContext): boolean {
+  return isResp3(c) && !repliesToGlide(c);
 }
 
 export function noSuchPath({ source }: ParsedPath): JsonError {

@@ -266,7 +266,7 @@ export function arrindex(c: CommandContext): void {
 export function type(c: CommandContext): void {
   const path = json.pathAt(c, 2, 3), ref = c.findOfType(1, TYPE_JSON);
   const reply = (result: json.Result) =>
-    json.writeResult(c.reply, json.isResp3(c) ? [result] : result);
+    json.writeResult(c.reply, json.hasResp3Shapes(c) ? [result] : result);
   if (ref === 0) reply(null);
   if (ref <= 0) return;
   json.withDocument(c, (root) => {

@@ -195,7 +195,8 @@ function changeEach<Result extends json.Result>(
 }
 
 function arithmetic(c: CommandContext, event: ChangeEvent, operator: operations.Operator): Update {
-  const operand = compactJson(c.argBytes(3)).root, isResp3 = json.isResp3(c);
+  const operand = compactJson(c.argBytes(3)).root;
+  const isResp3 = json.hasResp3Shapes(c);
   if (!operand.isNumber) throw json.wrongType("number", operand);
   return changeEach(event, json.pathAt(c, 2), "number", (node, edits) => {
     const text = operations.calculate(node, operator, operand);

@@ -1,6 +1,11 @@
 // FT.INFO, FT.TAGVALS and FT.ALIASLIST.
 import { CursorStore } from "../../search/cursor_store.ts";
-import { fieldByAlias, type IndexDefinition, type IndexField } from "../../search/definition.ts";
+import {
+  fieldByAlias,
+  type IndexDefinition,
+  type IndexField,
+  type VectorField,
+} from "../../search/definition.ts";
 import { TERM_WORDS } from "../../search/documents/document_view.ts";
 import { SLOT } from "../../search/memory/index_memory.ts";
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
@@ -9,6 +14,7 @@ import { termKey } from "../../search/text/term_dictionary.ts";
 import { fail, textOf } from "./argument_reader.ts";
 import { noSuchIndex } from "./index_access.ts";
 import type { QueryPlan } from "./query_plan.ts";
+import type { ReplyFormat } from "./result_list.ts";
 import { Decimal, mapOf, type Tree, writeTree } from "./search_replies.ts";
 
 const MEBIBYTE = 2 ** 20;
@@ -68,7 +74,7 @@ export function planInfo(
     *summarize(index, openSnapshot) {
       return statisticsOf(index, index.isUsable ? yield* openSnapshot().countForeign() : 0);
     },
-    finish({ summaries, context: { index, results: { isResp3 } } }) {
+    finish({ summaries, context: { index, results: { format } } }) {
       const sum = (name: string) =>
         summaries.reduce((total, { counts }) => total + (counts[name] ?? 0), 0);
       const megabytes = (bytes: number) => new Decimal(bytes / MEBIBYTE);
@@ -90,7 +96,7 @@ export function planInfo(
           score_field: definition.scoreField?.name,
           indexes_all: "false",
         }),
-        attributes: fields.map((field) => describeField(field, isResp3)),
+        attributes: fields.map((field) => describeField(field, format)),
         num_docs: documents,
         max_doc_id: documents,
         num_terms: sum("terms"),
@@ -122,7 +128,7 @@ export function planInfo(
         }),
         stopwords_list: stopwords ?? undefined,
       });
-      return finishedWork((reply) => writeTree(reply, tree, isResp3));
+      return finishedWork((reply) => writeTree(reply, tree, format.isResp3));
     },
   };
 }
@@ -130,7 +136,7 @@ export function planInfo(
 /**
  * Describes a field for FT.INFO. In RESP2 its flags follow its name-value pairs in the same array.
  */
-function describeField(field: IndexField, isResp3: boolean): Tree {
+function describeField(field: IndexField, { isResp3, isGlide }: ReplyFormat): Tree {
   const pairs = mapOf({ identifier: field.name, attribute: field.alias, type: field.type });
   const flags = [...field.flags];
   if (field.type === "TEXT") pairs.set("WEIGHT", String(field.weight));
@@ -146,8 +152,19 @@ function describeField(field: IndexField, isResp3: boolean): Tree {
         Number.isInteger(value) ? value : String(value),
       );
     }
+    if (isGlide) pairs.set("index", describeVectorsAsValkey(field));
   }
   return isResp3 ? pairs.set("flags", flags) : [...[...pairs].flat(), ...flags];
+}
+
+/** Open WebUI reads `dimensions` here, to reject the vectors of another embedding model. */
+function describeVectorsAsValkey({ dimensions, metric, numbers, algorithm }: VectorField): Tree {
+  return mapOf({
+    dimensions,
+    distance_metric: metric,
+    data_type: numbers,
+    algorithm: mapOf({ name: algorithm }),
+  });
 }
 
 export function planTagValues(

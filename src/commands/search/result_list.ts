@@ -2,6 +2,7 @@
 // holds only its bytes, and needs no encoding time at the end.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { QueryBudget } from "../../search/query/query_budget.ts";
+import { repliesToGlide } from "../connection/glide_clients.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { isResp3 } from "../json/json_access.ts";
 import { isBeforeExec } from "./index_access.ts";
@@ -20,7 +21,10 @@ const UNBUFFERED_COPIES = 3;
 
 /** How a client wants its replies. */
 export interface ReplyFormat {
+  /** Whether the reply has the shape that RediSearch uses in RESP3. */
   readonly isResp3: boolean;
+  /** Whether the reply also has what applications read from Valkey's search module. */
+  readonly isGlide: boolean;
   /** The client's writer if it is known yet, and its version of RESP. */
   readonly reply: ReplyWriter | null;
   readonly version: number;
@@ -28,7 +32,9 @@ export interface ReplyFormat {
 
 export function replyFormatOf(c: CommandContext): ReplyFormat {
   const reply = isBeforeExec(c) ? null : c.reply;
-  return { isResp3: isResp3(c), reply, version: c.reply.isResp3 ? 3 : 2 };
+  // Valkey has no FT.HYBRID, so GLIDE passes its reply on as it is.
+  const isGlide = repliesToGlide(c) && c.command.name !== "ft.hybrid";
+  return { isResp3: isResp3(c) && !isGlide, isGlide, reply, version: c.reply.isResp3 ? 3 : 2 };
 }
 
 export class ResultList {

@@ -6,6 +6,7 @@ import type { IndexDefinition } from "../../search/definition.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import { groupReply } from "../cluster/slot_deletion.ts";
+import { repliesToGlide } from "../connection/glide_clients.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { QUERY, Wait } from "../context/wait.ts";
 import { CHANGES, READS } from "../prefix_permissions.ts";
@@ -108,9 +109,11 @@ export const handlers = {
   /** FT._LIST */
   list(c: CommandContext): Outcome {
     const mayRead = mayAccess(c, READS);
+    const isGlide = repliesToGlide(c);
     const finish = (list: DefinitionList): Finish => (reply) => {
       const visible = list.filter(([, definition]) => mayRead(definition));
-      reply.set(visible.length);
+      if (isGlide) reply.array(visible.length);
+      else reply.set(visible.length);
       for (const [name] of visible) reply.bulkText(name);
     };
     return ClusterSearch.of(c)?.definitions().then(finish) ?? finish(localDefinitions(c));

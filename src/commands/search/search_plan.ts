@@ -20,13 +20,13 @@ import type { Finish } from "../context/context.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { QueryArguments, readLimit } from "./query_arguments.ts";
 import { forEach, type Page, type QueryPlan } from "./query_plan.ts";
-import type { ResultList } from "./result_list.ts";
+import type { ReplyFormat, ResultList } from "./result_list.ts";
 import { Decimal, mapOf, type Tree } from "./search_replies.ts";
 import { toBase64 } from "./shard_protocol.ts";
 
 const encoder = new TextEncoder();
 
-type HitFormat = (hit: Hit, isResp3: boolean) => Map<Tree, Tree>;
+type HitFormat = (hit: Hit, format: ReplyFormat) => Map<Tree, Tree>;
 
 interface ReturnField {
   readonly name: string;
@@ -158,11 +158,16 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
     readsAll: hasContent && returned === null,
     returnsArrays: options.dialect >= 3,
   };
-  const contentOf = ({ distances, values, all, sortKey }: Hit) => {
+  const contentOf = ({ distances, values, all, sortKey }: Hit, isGlide: boolean) => {
     const content = new Map<Tree, Tree>();
     distanceNames.forEach((name, i) => {
       if (name === null || Number.isNaN(distances[i])) return;
-      content.set(name, numberText(reportedDistance(distances[i], query.vectors[i].field)));
+      const { field, distanceName } = query.vectors[i];
+      const distance = numberText(reportedDistance(distances[i], field));
+      content.set(name, distance);
+      // Valkey ignores AS for a distance, and Haystack reads it under its original name.
+      const isRenamed = typeof name !== "string" && textOf(name) !== distanceName;
+      if (isGlide && isRenamed) content.set(distanceName, distance);
     });
     // A node of late 0.1.0 also sends the repeated fields, and does not send the sort field.
     const sent = values.length > stored.length ? listed : stored;
@@ -176,7 +181,7 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
     }
     return content;
   };
-  const partsOf = (hit: Hit, isResp3: boolean) => {
+  const partsOf = (hit: Hit, { isResp3, isGlide }: ReplyFormat) => {
     const key = options.sortBy === null ? null : hit.sortKey;
     const sortKey = typeof key === "number"
       ? `#${numberText(key)}`
@@ -192,7 +197,7 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
         : numberText(hit.score),
       payload: options.hasPayloads ? null : undefined,
       sortkey: options.hasSortKeys ? sortKey : undefined,
-      extra_attributes: hasContent ? contentOf(hit) : undefined,
+      extra_attributes: hasContent ? contentOf(hit, isGlide) : undefined,
       values: isResp3 ? [] : undefined,
     });
   };
@@ -243,7 +248,7 @@ function* replyHits(
   let rank = 0;
   yield* forEach(found.flow, (hit) => {
     if (rank++ < offset || rank > offset + count) return;
-    const parts = partsOf(hit, results.isResp3);
+    const parts = partsOf(hit, results.format);
     if (results.isResp3) results.add(parts);
     else for (const part of parts.values()) results.add(part);
   });

@@ -7,8 +7,9 @@ import { type InfoLine, writeInfoLines, writeInfoSection } from "../../telemetry
 import { METRIC_GROUPS } from "../../telemetry/metric_table.ts";
 import { MetricSource } from "../../telemetry/metric_source.ts";
 import { quoted } from "../../telemetry/table/metric_names.ts";
-import { MODULES } from "../../version.ts";
+import { MODULES, VALKEY_VERSION } from "../../version.ts";
 import { nodeReplicationLines } from "../cluster/replication_info.ts";
+import { repliesToGlide } from "../connection/glide_clients.ts";
 import type { CommandContext } from "../context/context.ts";
 import { beginReport, replyReport } from "../context/report_reply.ts";
 import type { Services } from "../services.ts";
@@ -95,6 +96,7 @@ function writeLeadingLines(text: TextBuffer, c: CommandContext, title: string): 
   switch (title) {
     case "Server":
       writeIdentity(text, c.services);
+      if (repliesToGlide(c)) writeInfoLines(text, [["valkey_version", VALKEY_VERSION]]);
       return writeInfoLines(text, serverLines(c));
     case "Expiry":
       return writeInfoLines(text, expirySettingLines(c));

@@ -374,6 +374,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#hasWritten = this.#ranOutOfMemory = this.#isInterrupted = false;
     this.#beganAtMs = 0;
     c.isInTransaction = c.isLocked = true;
+    c.isInScript = true;
     if (!this.#isNested) {
       this.#effects?.beginAtomic(0);
       this.#reservation.beginAtomic();
@@ -390,6 +391,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#isShort = this.#beganAtMs === 0;
     this.#kind = RUNNING_SCRIPT;
     this.#outer.restore(c);
+    c.isInScript = false;
     this.#accounts.endScript(c, this.#errorsBefore);
     this.#releaseLargeInterpreter();
     if (session.databaseNumber !== this.#databaseNumber) {
