@@ -635,10 +635,10 @@ export const JSON_PATHS_LENGTH_MAX = 1_048_576;
 /** The steps of all paths of one command. */
 export const JSON_COMMAND_STEPS_MAX = 100_000_000;
 /**
- * The number of search indexes. Each has a slot in shared memory, and every write is compared with
- * the prefixes of all indexes.
+ * The number of search indexes. Each one with documents takes at least a page of the memory for
+ * indexes, and this many take half of its smallest reservation.
  */
-export const SEARCH_INDEXES_MAX = 128;
+export const SEARCH_INDEXES_MAX = 2048;
 /**
  * The most characters of one document that an index accepts. They are limited because they are
  * split into words while the shard is locked.

@@ -1,11 +1,12 @@
-// Replicates what a primary's clients change outside the keyspace: ACL users, loaded scripts and the
-// proxy's model versions.
+// Replicates what a primary's clients change outside the keyspace: ACL users, loaded scripts, the
+// proxy's model versions and the format level.
 //
 // Workers change these on their own node. The primary compares them with what it has logged, and
 // appends the difference. Snapshots do not contain the catalog; all of it is logged again after each
 // snapshot's position instead.
 //
 //   record   index of the piece, number of pieces, piece of the update's JSON in Base64
+import { FIRST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import type { SharedVersions } from "../process/shared_versions.ts";
 import type { Store } from "../store/store.ts";
 import type { ControlRecord } from "./batch_sender.ts";
@@ -23,6 +24,7 @@ export interface CatalogOptions {
   readonly store: Store;
   readonly users: UserText;
   readonly versions: SharedVersions;
+  readonly clusterState: { formatLevel: number };
   readonly recordBytesMax: number;
   /** Notifies the workers that users have changed, so that they update their connections. */
   onUsersChanged(): void;
@@ -40,6 +42,7 @@ export class Catalog {
   readonly #scripts = new Set<string>();
   /** When each model version that this node has logged was saved, by its ID. */
   #loggedVersions = new Map<string, number>();
+  #loggedFormatLevel = FIRST_FORMAT_LEVEL;
   #pieces: string[] = [];
 
   constructor(options: CatalogOptions) {
@@ -55,10 +58,12 @@ export class Catalog {
   /** The whole catalog, as an update. */
   get contents(): CatalogUpdate {
     const scripts = [...this.#scripts].map((sha1) => [sha1, this.#scriptText(sha1)] as const);
+    const { formatLevel } = this.#options.clusterState;
     return {
       users: [...this.#overrides],
       scripts: scripts.filter(([, text]) => text !== null),
       versions: [...this.#options.versions.byId.values()],
+      ...formatLevel > FIRST_FORMAT_LEVEL && { formatLevel },
     };
   }
 
@@ -76,17 +81,20 @@ export class Catalog {
     const loaded = new Set(this.#options.store.scripts.pinnedNames);
     const scripts = [...loaded.symmetricDifference(this.#scripts)]
       .map((sha1) => [sha1, loaded.has(sha1) ? this.#scriptText(sha1) : null] as const);
-    this.#remember({ users, scripts });
+    const level = this.#options.clusterState.formatLevel;
+    const formatLevel = level === this.#loggedFormatLevel ? undefined : level;
+    this.#remember({ users, scripts, formatLevel });
     const all = [...this.#options.versions.byId.values()];
     const versions = all.filter(({ id, savedAtMs }) => this.#loggedVersions.get(id) !== savedAtMs);
     this.#loggedVersions = new Map(all.map(({ id, savedAtMs }) => [id, savedAtMs]));
-    return this.encode({ users, scripts, versions });
+    return this.encode({ users, scripts, versions, formatLevel });
   }
 
   /** Splits an update into control records. An empty update needs none. */
   encode(update: CatalogUpdate): ControlRecord[] {
-    const { users, scripts, versions = [] } = update;
-    if (users.length + scripts.length + versions.length === 0) return [];
+    const { users, scripts, versions = [], formatLevel } = update;
+    const isEmpty = users.length + scripts.length + versions.length === 0;
+    if (isEmpty && formatLevel === undefined) return [];
     const text = new TextEncoder().encode(JSON.stringify(update)).toBase64();
     const step = this.#options.recordBytesMax >> 1, count = Math.ceil(text.length / step);
     return Array.from({ length: count }, (_, i) => ({
@@ -111,8 +119,9 @@ export class Catalog {
     this.#remember(update);
   }
 
-  /** Changes this node's users, scripts and model versions as a client would. */
-  install({ users, scripts, versions = [] }: CatalogUpdate): void {
+  /** Changes this node's catalog as a client would. */
+  install({ users, scripts, versions = [], formatLevel }: CatalogUpdate): void {
+    if (formatLevel !== undefined) this.#options.clusterState.formatLevel = formatLevel;
     const { store, users: userText, onUsersChanged, onVersionChanged } = this.#options;
     for (const line of this.#options.versions.merge(versions) ?? []) onVersionChanged(line);
     for (const [sha1, text] of scripts) {
@@ -126,7 +135,8 @@ export class Catalog {
     onUsersChanged();
   }
 
-  #remember({ users, scripts }: CatalogUpdate): void {
+  #remember({ users, scripts, formatLevel }: CatalogUpdate): void {
+    this.#loggedFormatLevel = formatLevel ?? this.#loggedFormatLevel;
     update(this.#lines, users);
     for (const [name, line] of users) this.#overrides.set(name, line);
     for (const [sha1, text] of scripts) {

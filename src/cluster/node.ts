@@ -5,13 +5,16 @@
 // store for snapshots. A loading node serves nobody and may block.
 import { fromWallMs, toWallMs } from "../clock.ts";
 import { HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
+import { FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import * as states from "../process/shared_cluster_state.ts";
 import { BackupSource } from "./backup_source.ts";
 import { BatchSender, type ControlRecord } from "./batch_sender.ts";
 import { Catalog } from "./catalog.ts";
 import { ClientAccess } from "./client_access.ts";
+import { FormatGuard } from "./format_guard.ts";
 import { type InitialState, loadInitialState } from "./initial_state.ts";
 import { LogCompactor } from "./log_compactor.ts";
+import type { CatalogUpdate } from "./migration/definitions.ts";
 import { SnapshotCorrupt } from "./migration/group_snapshots.ts";
 import { SlotManager } from "./migration/slot_manager.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
@@ -46,6 +49,7 @@ export class Node implements StateActions {
   readonly slots: SlotManager;
   readonly backups: BackupSource;
   readonly switchOver: SwitchOver;
+  readonly format: FormatGuard;
   readonly #options: NodeOptions;
   readonly #heartbeats: Heartbeats;
   readonly #sender: BatchSender;
@@ -60,6 +64,8 @@ export class Node implements StateActions {
   #startedAtMs = Infinity;
   #hasEnded = false;
   #loadCount = 0;
+  /** Whether the store was last loaded from a backup, which has a format level of its own. */
+  #isFromBackup = false;
   /**
    * The log sequence of the last loaded snapshot, or null once the node has caught up from there.
    */
@@ -109,10 +115,7 @@ export class Node implements StateActions {
       send: () => sender.send(),
       catalog: () => catalog.contents,
       catalogVersion: () => this.#catalogVersion ?? -1,
-      installCatalog: (update) => {
-        catalog.install(update);
-        this.#catalogVersion = null;
-      },
+      installCatalog: (update) => this.#installCatalog(update),
     });
     this.#compactor = new LogCompactor({
       ...options,
@@ -130,6 +133,12 @@ export class Node implements StateActions {
       publish: () => this.#publish(),
     });
     this.switchOver = new SwitchOver({ ...parts, announce: () => this.#beat() });
+    this.format = new FormatGuard({
+      ...parts,
+      isPrimary: () => member.role === "primary",
+      install: (formatLevel) => this.#installCatalog({ users: [], scripts: [], formatLevel }),
+      flush: () => sender.flush(),
+    });
     this.backups = new BackupSource({ group, slots, sender, catalog });
   }
 
@@ -206,6 +215,7 @@ export class Node implements StateActions {
   /** Receives the heartbeat of any node, including this one. */
   onHeartbeat(heartbeat: Heartbeat, group = this.#options.group): void {
     const { node, role, maxmemoryBytes } = heartbeat;
+    this.format.onHeartbeat(heartbeat);
     if (this.#heartbeats.onHeartbeat(heartbeat, group, nowMs())) {
       // A node that has just started needs the slot tables before it can direct clients.
       this.#slotsAnnouncedAtMs = -Infinity;
@@ -225,8 +235,10 @@ export class Node implements StateActions {
     if (!this.#isClean) return;
     const { clusterState, onBroken } = this.#options;
     if (batch.kind === BATCH_SLOTS) this.#applySlots(decodeText(batch));
-    else if (batch.kind === BATCH_CATALOG) this.#catalog.applyRecord(decodeText(batch));
-    else {
+    else if (batch.kind === BATCH_CATALOG) {
+      this.#catalog.applyRecord(decodeText(batch));
+      this.#checkFormatLevel();
+    } else {
       const error = this.#applier.apply(batch);
       // Skipping a change would make this node diverge for good.
       if (error !== null) return onBroken(`cannot apply a record of the replication log: ${error}`);
@@ -270,6 +282,9 @@ export class Node implements StateActions {
     this.#isClean = false;
     this.#catalogVersion = null;
     catalog.logVersionsAgain();
+    // Other groups take their level from the slots that they get.
+    const isFirstPrimary = this.#options.group === 1 && this.member.last.epoch.number === 1;
+    if (isFirstPrimary && !this.#isFromBackup) this.format.startCluster();
     this.#health.committedAtMs = nowMs();
     // A key that the previous primary reported as expired must not reappear.
     const raisedMs = clock.raise(fromWallMs(this.member.clockMs));
@@ -363,6 +378,8 @@ export class Node implements StateActions {
       this.#sender.reset();
       this.#applier.reset();
       this.slots.load(null);
+      // The log has the level again after each snapshot, and this node's may be uncommitted.
+      this.#catalog.apply({ users: [], scripts: [], formatLevel: FIRST_FORMAT_LEVEL });
       store.ruleState.hasTransientKeys = false;
       store.account.limitBytes = REPLICA_LIMIT_BYTES;
       const state = await loadInitialState(this.#options, renewal).catch((error) => {
@@ -386,7 +403,9 @@ export class Node implements StateActions {
     this.#loadedSequence = position;
     this.#applyDatabaseTable();
     this.slots.load(slots ?? seed?.slots ?? null);
+    this.#isFromBackup = seed?.catalog !== undefined;
     if (seed?.catalog !== undefined) this.#catalog.apply(seed.catalog);
+    this.#checkFormatLevel();
     this.#isClean = seed === undefined;
     this.member.loaded(records, coveredBy, nowMs(), seed?.snapshot);
   }
@@ -437,6 +456,18 @@ export class Node implements StateActions {
       for (const database of swapped) store.listeners.replaced(database);
     });
     loader.table = null;
+  }
+
+  #installCatalog(update: CatalogUpdate): void {
+    this.#catalog.install(update);
+    this.#catalogVersion = null;
+  }
+
+  /** Stops a node that has been rolled back to a release before the cluster's format level. */
+  #checkFormatLevel(): void {
+    const { clusterState: { formatLevel }, onBroken } = this.#options;
+    if (formatLevel <= LATEST_FORMAT_LEVEL) return;
+    onBroken(`the cluster has format level ${formatLevel}, which needs a newer release`);
   }
 
   #takeCatalogChanges(): ControlRecord[] {

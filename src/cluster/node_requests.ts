@@ -27,6 +27,8 @@ export async function answerRequest(node: Node, request: ClusterRequest): Promis
         return { error: await node.slots.setRetired(request.isRetired) };
       case "recover":
         return { error: await node.recover() };
+      case "set-format":
+        return { error: await node.format.raise(request.level) };
       case "promote":
         return { error: null, value: await node.switchOver.promote(request.isForced) };
       case "switch-over":

@@ -7,6 +7,7 @@ export type ClusterRequest =
   | { readonly type: "cancel"; readonly group: number }
   | { readonly type: "retire"; readonly isRetired: boolean }
   | { readonly type: "recover" }
+  | { readonly type: "set-format"; readonly level: number }
   /** Makes this replica the primary. A failure has its complete error reply as the value. */
   | { readonly type: "promote"; readonly isForced: boolean }
   /** Asks a group's primary to hand over to any replica. The value is as for "promote". */

@@ -5,6 +5,7 @@
 
 import type { SlotRange } from "../bytes/slots.ts";
 import { loadFloat, readSequenced, storeFloat, writeSequenced } from "../runtime/seqlock.ts";
+import { FIRST_FORMAT_LEVEL } from "./format_levels.ts";
 import { SLOT_ROUTES_BYTES, SlotRoutes } from "./slot_routes.ts";
 import { UNCOMMITTED_KEYS_BYTES, UncommittedKeys } from "./uncommitted_keys.ts";
 
@@ -43,6 +44,8 @@ const CATALOG_VERSION = 21;
 const ARE_USERS_CANONICAL = 22;
 const BARRIERS = 23;
 const BARRIER_PASSES = 24;
+/** The format level, counted from the first. */
+const FORMAT_STEPS = 25;
 const REPLICA_COUNT = 31;
 const REPLICA_CURSORS = 32;
 /** The most replicas whose progress is recorded, and so the most that WAIT can count. */
@@ -215,6 +218,14 @@ export class SharedClusterState {
   }
   set areUsersCanonical(areCanonical: boolean) {
     Atomics.store(this.#words, ARE_USERS_CANONICAL, areCanonical ? 1 : 0);
+  }
+
+  /** The shard group's format level. See `format_levels.ts`. */
+  get formatLevel(): number {
+    return FIRST_FORMAT_LEVEL + Atomics.load(this.#words, FORMAT_STEPS);
+  }
+  set formatLevel(level: number) {
+    Atomics.store(this.#words, FORMAT_STEPS, level - FIRST_FORMAT_LEVEL);
   }
 
   get catalogVersion(): number {

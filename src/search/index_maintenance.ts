@@ -1,6 +1,6 @@
-// The background work of an index: linking vectors, stemming new terms and expiring cursors. One
-// worker at a time does this work, and serves its clients between the steps. The module is loaded
-// only once an index exists.
+// The background work of the indexes: linking vectors, stemming new terms and expiring cursors. One
+// worker at a time does an index's work. Its indexes take turns, and it serves its clients between
+// the steps. The module is loaded only once an index exists.
 import { CursorStore } from "./cursor_store.ts";
 import { SearchError } from "./definition.ts";
 import { SLOT } from "./memory/index_memory.ts";
@@ -9,21 +9,50 @@ import type { IndexHost, SearchIndex } from "./search_index.ts";
 import { completeTerms, loadLanguage } from "./text/word_forms.ts";
 import { GraphBuilder } from "./vectors/graph_builder.ts";
 
-export async function maintain(host: IndexHost, index: SearchIndex): Promise<void> {
-  const { memory: { words }, slot } = index;
-  await loadLanguage(index.definition.language);
-  if (!index.isUsable || Atomics.exchange(words, slot + SLOT.isMaintained, 1) === 1) return;
-  try {
+/** The work that each thread has begun, in the order of its next steps. */
+const queues = new WeakMap<IndexHost, Work[]>();
+
+/** Takes on the indexes that have work and no worker. Runs the queue unless it is running. */
+export async function maintain(host: IndexHost, indexes: readonly SearchIndex[]): Promise<void> {
+  const due = indexes.filter((index) => hasWork(index, host.graphVectorsMin()));
+  for (const language of new Set(due.map(({ definition }) => definition.language))) {
+    await loadLanguage(language);
+  }
+  const queue = queues.getOrInsertComputed(host, () => []);
+  const isRunning = queue.length > 0;
+  for (const index of due.filter(claim)) queue.push(claimedWork(host, index));
+  if (isRunning) return;
+  while (queue.length > 0) {
     startStep();
-    for (const _ of pendingWork(host, index)) {
-      await host.pause();
-      startStep();
-    }
+    const work = queue.shift()!;
+    if (!work.next().done) queue.push(work);
+    // Never pause with an empty queue, or the next call would run it too.
+    if (queue.length === 0) return;
+    await host.pause();
+  }
+}
+
+/** Takes no lock, so it may miss work that the next call finds. */
+function hasWork(index: SearchIndex, graphVectorsMin: number): boolean {
+  if (index.word(SLOT.cursors) !== 0 || index.dictionary.hasNewTerms) return true;
+  for (const store of index.vectors.values()) {
+    if (store.deletedCount > 0 || store.hasNodesToLink(graphVectorsMin)) return true;
+  }
+  return false;
+}
+
+function claim({ isUsable, memory, slot }: SearchIndex): boolean {
+  return isUsable && Atomics.exchange(memory.words, slot + SLOT.isMaintained, 1) === 0;
+}
+
+function* claimedWork(host: IndexHost, index: SearchIndex): Work {
+  try {
+    yield* pendingWork(host, index);
   } catch (error) {
     // The index has become unusable.
     if (!(error instanceof SearchError)) throw error;
   } finally {
-    if (index.exists) Atomics.store(words, slot + SLOT.isMaintained, 0);
+    if (index.exists) Atomics.store(index.memory.words, index.slot + SLOT.isMaintained, 0);
   }
 }
 

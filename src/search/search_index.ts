@@ -7,7 +7,7 @@ import { DocumentParser, type ParsedDocument } from "./documents/document_parser
 import type { DocumentSource } from "./documents/document_source.ts";
 import { DocumentTable } from "./documents/document_table.ts";
 import { IndexHeap, IndexOverflow, type MemoryAccount, UNIT_BYTES } from "./memory/index_heap.ts";
-import { type IndexMemory, SLOT, SLOT_WORDS } from "./memory/index_memory.ts";
+import { type IndexMemory, SLOT } from "./memory/index_memory.ts";
 import { TermDictionary } from "./text/term_dictionary.ts";
 import { VectorStore } from "./vectors/vector_store.ts";
 
@@ -260,5 +260,5 @@ export function releaseSlot(heap: IndexHeap, epoch: number): void {
 
 function clearSlot(heap: IndexHeap): void {
   heap.freeAll();
-  heap.words.fill(0, heap.slot + SLOT.keys, heap.slot + SLOT_WORDS);
+  heap.words.fill(0, heap.slot + SLOT.keys, heap.slot + SLOT.end);
 }

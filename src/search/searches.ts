@@ -11,11 +11,16 @@ import {
   type Shard,
   type Store,
 } from "../store/store.ts";
-import { decodeDefinition } from "./definition.ts";
 import { DocumentSource, viewOfKey } from "./documents/document_source.ts";
-import { IndexHeap } from "./memory/index_heap.ts";
+import { IndexDirectory } from "./index_directory.ts";
+import { IndexLoader } from "./index_loader.ts";
 import { IndexMemory, SLOT } from "./memory/index_memory.ts";
-import { type IndexHost, type IndexNumbers, releaseSlot, SearchIndex } from "./search_index.ts";
+import {
+  type IndexHost,
+  type IndexNumbers,
+  releaseSlot,
+  type SearchIndex,
+} from "./search_index.ts";
 import { runNow, runPaced, type Work } from "../runtime/pacing.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { lateImport, LoadFailure } from "../runtime/late_import.ts";
@@ -51,7 +56,8 @@ export class Searches implements ChangeListener, IndexHost {
   readonly nowMs: () => number;
   readonly pause: () => Promise<void>;
   readonly graphVectorsMin: () => number;
-  #indexes: SearchIndex[] = [];
+  readonly #loader: IndexLoader | null;
+  #indexes = new IndexDirectory([]);
   /** The value of `store.searches.changes` when `#indexes` was read. */
   #changes = 0;
   #isStale = false;
@@ -64,6 +70,7 @@ export class Searches implements ChangeListener, IndexHost {
   constructor({ store, memory, nowMs, pause, graphVectorsMin = () => 0 }: SearchesOptions) {
     this.store = store;
     this.memory = memory === null ? null : new IndexMemory(memory);
+    this.#loader = this.memory && new IndexLoader(store, this.memory);
     this.source = new DocumentSource(store);
     this.nowMs = nowMs;
     this.pause = pause;
@@ -71,15 +78,24 @@ export class Searches implements ChangeListener, IndexHost {
     store.listeners.add(this);
   }
 
-  /** The indexes of all databases, the oldest first. */
-  get all(): readonly SearchIndex[] {
+  get #directory(): IndexDirectory {
     this.refresh();
     return this.#indexes;
   }
 
+  /** The indexes of all databases, the oldest first. */
+  get all(): readonly SearchIndex[] {
+    return this.#directory.all;
+  }
+
+  /** The distinct languages of the indexes. */
+  get languages(): ReadonlySet<string | undefined> {
+    return this.#directory.languages;
+  }
+
   /** The indexes of a database, the newest first. */
   list(database: number): SearchIndex[] {
-    return this.all.filter((index) => index.database === database).reverse();
+    return this.#directory.list(database);
   }
 
   numbers(): IndexNumbers[] {
@@ -88,14 +104,7 @@ export class Searches implements ChangeListener, IndexHost {
 
   /** Finds an index by its name or an alias. */
   find(database: number, name: string): SearchIndex | null {
-    const all = this.all.filter((each) => each.database === database);
-    return all.find((each) => each.name === name) ??
-      all.find(({ definition: { aliases } }) => aliases?.includes(name)) ?? null;
-  }
-
-  /** Whether any index covers the key. */
-  covers(database: number, key: Uint8Array): boolean {
-    return this.all.some((index) => index.covers(database, key));
+    return this.#directory.named(database, name) ?? null;
   }
 
   /**
@@ -116,11 +125,9 @@ export class Searches implements ChangeListener, IndexHost {
   /** Starts any due background work. Workers call it once a second, after the data is loaded. */
   tend(): void {
     if (this.memory === null || this.store.searches.isEmpty) return;
-    for (const index of this.all) {
-      if (index.word(SLOT.scanning) < index.scanMark) void this.fill(index);
-    }
+    void this.#scanPaced(claimScans(this.all));
     void importMaintenance()
-      .then(({ maintain }) => Promise.all(this.all.map((index) => maintain(this, index))))
+      .then(({ maintain }) => maintain(this, this.all))
       .catch((error) => {
         // The next call loads it again.
         if (!(error instanceof LoadFailure)) throw error;
@@ -129,12 +136,10 @@ export class Searches implements ChangeListener, IndexHost {
 
   /**
    * Scans the existing keys unless another worker does. Resolves when the index is complete, or
-   * dropped.
+   * dropped. The scan also fills those of `companions` that no worker is scanning yet.
    */
-  async fill(index: SearchIndex): Promise<void> {
-    if (index.markScan(SLOT.scanning)) {
-      await runPaced(this.#scan(index), { sliceMs: SCAN_SLICE_MS, pause: () => this.pause() });
-    }
+  async fill(index: SearchIndex, companions: readonly SearchIndex[] = this.all): Promise<void> {
+    if (index.markScan(SLOT.scanning)) await this.#scanPaced([index, ...claimScans(companions)]);
     while (!index.isFilled && index.exists) {
       await sleep(POLL_MS);
     }
@@ -147,26 +152,42 @@ export class Searches implements ChangeListener, IndexHost {
   fillNow(index: SearchIndex, reportAlive: () => void): void {
     if (index.isFilled) return;
     index.markScan(SLOT.scanning);
-    runNow(this.#scan(index), reportAlive);
+    runNow(this.#scan(index.database, [index]), reportAlive);
   }
 
-  *#scan(index: SearchIndex): Work {
+  async #scanPaced(indexes: readonly SearchIndex[]): Promise<void> {
+    const pace = { sliceMs: SCAN_SLICE_MS, pause: () => this.pause() };
+    const byDatabase = [...Map.groupBy(indexes, ({ database }) => database)];
+    await Promise.all(byDatabase.map((each) => runPaced(this.#scan(...each), pace)));
+  }
+
+  /** Fills the indexes of a database in one pass over its keys. It consumes `indexes`. */
+  *#scan(database: number, indexes: SearchIndex[]): Work {
     const { store, source } = this;
+    const ids = new Set(indexes.map(({ definition }) => definition.id));
     const visit = (shard: Shard, ref: number) => {
-      const start = record.keyStartOf(shard, ref), nowMs = this.nowMs();
+      const start = record.keyStartOf(shard, ref);
       const key = shard.u8.subarray(start, start + record.keyBytesOf(shard, ref));
-      if (!index.covers(record.databaseOf(shard, ref), key)) return;
-      if (record.isExpired(shard, ref, nowMs) || !source.open(shard, ref, nowMs)) return;
-      this.current(index).update(key, store.hashOfRecord(shard, ref), source);
+      for (const index of this.#directory.covering(record.databaseOf(shard, ref), key)) {
+        if (!ids.has(index.definition.id)) continue;
+        const nowMs = this.nowMs();
+        if (record.isExpired(shard, ref, nowMs) || !source.open(shard, ref, nowMs)) return;
+        index.update(key, store.hashOfRecord(shard, ref), source);
+      }
     };
-    const steps = store.scanInSteps(CHAINS_PER_HOLD, visit, index.database);
-    for (; !index.isFilled && index.exists; yield null) {
-      if (steps.next().done) return void index.markScan(SLOT.scanned);
+    const steps = store.scanInSteps(CHAINS_PER_HOLD, visit, database);
+    // The scan ends early once every index is dropped, or filled by a transaction.
+    while (indexes.length > 0) {
+      const { isFilled, exists } = indexes.at(-1)!;
+      if (isFilled || !exists) indexes.pop();
+      else if (steps.next().done) break;
+      else yield null;
     }
+    for (const index of indexes) index.markScan(SLOT.scanned);
   }
 
   current(index: SearchIndex): SearchIndex {
-    return this.all.find(({ definition }) => definition.id === index.definition.id) ?? index;
+    return this.#directory.withId(index.definition.id) ?? index;
   }
 
   // ---- changes ----------------------------------------------------------------------------------
@@ -177,8 +198,7 @@ export class Searches implements ChangeListener, IndexHost {
 
   changed(event: ChangeEvent, database: number, key: Uint8Array): void {
     let source: DocumentSource | null | undefined, hash = 0;
-    for (const index of this.all) {
-      if (!index.covers(database, key)) continue;
+    for (const index of this.#directory.covering(database, key)) {
       if (source === undefined) {
         hash = this.store.hash(viewOfKey(key), 0, key.length, database);
         // Expiry and eviction are reported before the key is removed, so it would still be found.
@@ -220,9 +240,7 @@ export class Searches implements ChangeListener, IndexHost {
       const shard = this.store.shardOf(hash);
       this.store.lockRead(shard);
       if (this.open(database, key, hash) === null) {
-        for (const index of this.all) {
-          if (index.covers(database, key)) index.update(key, hash, null);
-        }
+        for (const index of this.#directory.covering(database, key)) index.update(key, hash, null);
       }
       this.store.unlockRead(shard);
     }
@@ -247,26 +265,14 @@ export class Searches implements ChangeListener, IndexHost {
 
   /** Reads the definitions again if they have changed, and frees the memory of dropped indexes. */
   refresh(): void {
-    const { store: { searches, account }, memory } = this;
-    if (searches.changes === this.#changes || memory === null) return;
-    // Read the slots before the definitions. In the other order, an index that is created in
-    // between would have a slot but no definition, and would be taken for a dropped one.
-    const slots = memory.slots();
-    this.#changes = searches.changes;
-    const listed = searches.list().map((each) => ({
-      ...each,
-      definition: decodeDefinition(each.text),
-    }));
-    const ids = new Set(listed.map(({ definition }) => definition.id));
-    for (const { slot, id, epoch } of slots) {
-      if (!ids.has(id)) releaseSlot(new IndexHeap(memory, slot, account), epoch);
-    }
-    const known = new Map(this.#indexes.map((index) => [JSON.stringify(index.definition), index]));
-    this.#indexes = listed.flatMap(({ database, name, definition }) => {
-      const old = known.get(JSON.stringify(definition));
-      if (old?.exists) return [old];
-      const slot = memory.slotOf(definition.id);
-      return slot === 0 ? [] : [new SearchIndex(database, name, definition, memory, slot, account)];
-    });
+    const { changes } = this.store.searches;
+    if (changes === this.#changes || this.#loader === null) return;
+    this.#changes = changes;
+    this.#indexes = this.#loader.load();
   }
+}
+
+/** Returns the indexes that need a scan which no worker has started, and marks it as started. */
+function claimScans(indexes: readonly SearchIndex[]): SearchIndex[] {
+  return indexes.filter((index) => index.markScan(SLOT.scanning));
 }

@@ -2,6 +2,7 @@
 import { Command, CommanderError } from "commander";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
 import { GROUPS_MAX } from "../../limits.ts";
+import { FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../../process/format_levels.ts";
 import {
   addClientOptions,
   type ClientOptions,
@@ -11,6 +12,7 @@ import {
 import { askOnce } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { backUp } from "./backup.ts";
+import { setFormatLevel } from "./format_level.ts";
 import { cancelMigrations, reshard } from "./resharding.ts";
 import { clusterStatus } from "./status.ts";
 import { dropStrayKeys } from "./stray_keys.ts";
@@ -63,6 +65,18 @@ export function clusterCommand(output: ToolOutput): Command {
   add("drop-stray-keys", "Delete a primary's keys in slots that its shard group does not own")
     .action(async (options: ClientOptions) =>
       output.print(await dropStrayKeys(endpointOf(options)))
+    );
+  add(
+    "set-format",
+    "Allow the data of a format level, once every node is upgraded; it is permanent",
+  )
+    .argument(
+      "<level>",
+      `at most ${LATEST_FORMAT_LEVEL}`,
+      integerParser(FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL),
+    )
+    .action(async (level: number, options: ClientOptions) =>
+      output.print(await setFormatLevel(endpointOf(options), level))
     );
   const names = cluster.commands.map((each) => each.name()).join(", ");
   return cluster.action(() => {

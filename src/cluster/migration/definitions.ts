@@ -10,6 +10,8 @@ export interface CatalogUpdate {
   readonly scripts: readonly (readonly [sha1: string, text: string | null])[];
   /** Releases up to 0.4.0 omit and ignore them. */
   readonly versions?: readonly VersionRecord[] | undefined;
+  /** Absent if unchanged, and from a whole catalog at the first level. 0.4.0 ignores it. */
+  readonly formatLevel?: number | undefined;
 }
 
 /** What a group has besides its keys. Library code and index definitions are in Base64. */

@@ -1,6 +1,7 @@
 // Sends this node's heartbeats, and tracks the other nodes' health, roles and replication progress.
 import { slotCount, SLOTS } from "../../bytes/slots.ts";
 import type { Settings } from "../../config/settings.ts";
+import { LATEST_FORMAT_LEVEL } from "../../process/format_levels.ts";
 import {
   type GroupFacts,
   type GroupOfSlots,
@@ -90,6 +91,11 @@ export class Heartbeats {
     return this.members.current.filter((peer) =>
       peer.node !== this.#options.node && healthOf(peer, nowMs) !== "dead"
     );
+  }
+
+  /** The nodes of all shard groups that have not been forgotten, whatever their health. */
+  get knownNodes(): Peer[] {
+    return [this.members, ...this.#otherGroups.values()].flatMap(({ current }) => current);
   }
 
   /** Returns the node of a group that reports itself as its latest primary, if it is alive. */
@@ -257,6 +263,7 @@ export class Heartbeats {
       last,
       ports,
       takesUsers: true,
+      formatLevelMax: LATEST_FORMAT_LEVEL,
       maxmemoryBytes: settings.maxmemoryBytes,
       canSwitch: true,
       ...condition === null ? {} : { condition },

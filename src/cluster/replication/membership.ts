@@ -41,6 +41,8 @@ export interface Heartbeat {
   readonly ports?: PortAddresses;
   /** The node checks a forwarded script against the permissions sent with it. Absent up to 0.3.0. */
   readonly takesUsers?: boolean;
+  /** The highest format level that the sender supports. Absent up to 0.4.0. */
+  readonly formatLevelMax?: number;
   readonly maxmemoryBytes?: number;
   readonly condition?: Condition;
   /** The sender's version supports planned switch-overs. */

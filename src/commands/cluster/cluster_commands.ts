@@ -5,7 +5,15 @@ import { type CommandRow, defineCommands, OWN_SINCE } from "../define_command.ts
 import { CLUSTER_DISABLED } from "../../protocol/error_replies.ts";
 import { inCluster, outsideTransaction } from "./client_view.ts";
 import { clusterFailover } from "./failover_commands.ts";
-import { backup, cancelGive, give, recover, retire, slotStates } from "./operator_commands.ts";
+import {
+  backup,
+  cancelGive,
+  give,
+  recover,
+  retire,
+  setFormat,
+  slotStates,
+} from "./operator_commands.ts";
 import { countKeysInSlot, getKeysInSlot } from "./slot_keys.ts";
 import { strayKeys } from "./stray_keys.ts";
 import {
@@ -249,6 +257,15 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
     name: "cluster|set-config-epoch",
     syntax: "config-epoch:integer",
     complexity: "O(1)",
+  }),
+  subcommand({
+    name: "cluster|setformat",
+    syntax: "level:integer",
+    flags: ["admin", "noscript", "stale", "slow"],
+    since: OWN_SINCE,
+    complexity: "O(N) where N is the number of nodes.",
+    summary: "Raise the format level of this primary's shard group",
+    run: outsideTransaction(setFormat),
   }),
   unsupported({
     name: "cluster|setslot",

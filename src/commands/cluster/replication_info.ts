@@ -10,7 +10,8 @@ import { type Client, clientView } from "./client_view.ts";
 import { shardIdOf } from "./topology_replies.ts";
 
 export function nodeReplicationLines(client: Client): InfoLine[] {
-  const { slots } = client.services.cluster!, facts = clientView(client) ?? STARTING_FACTS;
+  const { slots, formatLevel } = client.services.cluster!;
+  const facts = clientView(client) ?? STARTING_FACTS;
   const { name, epoch, members: [own, ...others], skipped, loads, problem } = facts;
   return [
     ...own!.role === "primary" ? primaryLines(facts) : replicaLines(facts),
@@ -28,6 +29,7 @@ export function nodeReplicationLines(client: Client): InfoLine[] {
     ["cluster_epoch", epoch],
     ["cluster_records_skipped", skipped],
     ["cluster_loads", loads],
+    ["cluster_format_level", formatLevel],
     ["cluster_stray_keys", slots.strayKeyCount],
     ["cluster_problem", problem ?? "none"],
     ...durabilityLines(facts),

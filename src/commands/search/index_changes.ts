@@ -1,7 +1,6 @@
 // The commands that create, change and drop indexes, as one shard group runs them.
 import { slotCount, SLOTS } from "../../bytes/slots.ts";
 import { settleChanges } from "../../keyspace/bulk_delete.ts";
-import { SEARCH_INDEXES_MAX } from "../../limits.ts";
 import { OUT_OF_MEMORY, SYNTAX, walFailed } from "../../protocol/error_replies.ts";
 import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
@@ -12,6 +11,7 @@ import { CHANGES, READS } from "../prefix_permissions.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { deleteDocuments } from "./document_deletion.ts";
 import { checkPermissions, mayAccess, noSuchIndex, openIndex } from "./index_access.ts";
+import { checkIndexCount } from "./index_limit.ts";
 import { readAlteration, readDefinition } from "./schema_arguments.ts";
 
 /**
@@ -42,6 +42,8 @@ export interface IndexChange {
   prepare?(): Promise<void>;
   /** Returns whether the index leaves out existing keys. */
   skipsScan?(name: string): boolean;
+  /** Whether another shard group has made the change, and so has checked the format level. */
+  readonly isCopy?: boolean;
   /** For FT.DROPINDEX DD: the index whose documents are deleted first. */
   readonly emptiedIndex?: SearchIndex;
 }
@@ -169,19 +171,29 @@ export function applyChange(
     );
   const commit = (): Outcome => {
     const names = storeDefinitions(c, database, change, isInTransaction);
-    const scans = names.flatMap((name) => {
+    const unfilled: SearchIndex[] = [];
+    for (const name of names) {
       const index = searches.find(database, name);
-      if (index === null || index.isFilled) return [];
-      if (change.skipsScan?.(name)) return index.skipScan(), [];
-      // In a transaction, defer the scan so that it does not run under the transaction's locks.
-      return isInTransaction
-        ? searches.pause().then(() => searches.fill(index))
-        : searches.fill(index);
-    });
-    if (scans.length === 0 || isInTransaction) return OK;
+      if (index === null || index.isFilled) continue;
+      if (change.skipsScan?.(name)) index.skipScan();
+      else unfilled.push(index);
+    }
+    if (unfilled.length === 0) return OK;
+    const fill = async (companions?: readonly SearchIndex[]) => {
+      for (const index of unfilled) await searches.fill(index, companions);
+    };
+    if (isInTransaction) {
+      // Defer the scan so that it does not run under the transaction's locks. It then also fills
+      // the transaction's other indexes.
+      void searches.pause().then(() => fill());
+      return OK;
+    }
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve(OK), SCAN_WAIT_MS);
-      void Promise.all(scans).then(() => (clearTimeout(timer), resolve(OK)));
+      void fill(unfilled).then(() => {
+        clearTimeout(timer);
+        resolve(OK);
+      });
     });
   };
   const bytes = logBytes(), { emptiedIndex } = change;
@@ -223,7 +235,7 @@ function encode(definitions: Definitions): { name: string; text: Uint8Array }[] 
  * shards, so that an index sees every later write.
  */
 function storeDefinitions(
-  { store, effects, services: { searches } }: CommandContext,
+  { store, effects, services: { searches, cluster } }: CommandContext,
   database: number,
   change: IndexChange,
   isInTransaction: boolean,
@@ -236,9 +248,8 @@ function storeDefinitions(
         text.length > 0 && searches.find(database, name)?.name !== name
       );
       const dropped = changes.filter(({ text }) => text.length === 0);
-      if (searches.all.length + added.length - dropped.length > SEARCH_INDEXES_MAX) {
-        fail(`ERR a server can have at most ${SEARCH_INDEXES_MAX} search indexes`);
-      }
+      const growth = added.length - dropped.length;
+      if (growth > 0) checkIndexCount(searches.all.length + growth, change.isCopy ? null : cluster);
       for (const { name, text } of changes) {
         if (text.length === 0) store.searches.remove(database, name);
         else if (!store.searches.put(database, name, text)) fail(OUT_OF_MEMORY);

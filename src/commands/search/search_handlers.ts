@@ -43,9 +43,7 @@ const CURSOR_CANNOT_WAIT =
  */
 export function loadLanguages(c: CommandContext): Promise<void> | null {
   let loading: Promise<void> | null = null;
-  for (const { definition } of c.services.searches.all) {
-    loading ??= loadLanguage(definition.language);
-  }
+  for (const language of c.services.searches.languages) loading ??= loadLanguage(language);
   for (let i = 2; i < c.argCount - 1; i++) {
     if (c.argIs(i, "LANGUAGE")) loading ??= loadLanguage(c.argText(i + 1).toLowerCase());
   }
@@ -193,6 +191,7 @@ export const handlers = {
     if (definitions().size === 0) return (reply) => reply.ok();
     return applyChange(c, {
       definitions,
+      isCopy: true,
       prepare: async () => void (list = await new ClusterSearch(c).definitions()),
       skipsScan: (name) => list.some(([each, , skipsScan]) => each === name && skipsScan),
     });

@@ -11,6 +11,7 @@ import {
   type VectorField,
 } from "../definition.ts";
 import { numberOf, tagsOf, Tokenizer } from "../text/tokenizer.ts";
+import { scratchVector } from "../vectors/shared_vectors.ts";
 import { decodeVector, encodeVector, vectorBytesOf } from "../vectors/vector_math.ts";
 import type { DocumentSource } from "./document_source.ts";
 import {
@@ -77,7 +78,6 @@ export function positionOf(text: string): [number, number] | null {
 export class DocumentParser {
   readonly #tokenizer: Tokenizer;
   readonly #weights: readonly number[];
-  #vector = new Float64Array(0);
   #lengthLeft = 0;
 
   constructor(readonly definition: IndexDefinition) {
@@ -182,8 +182,8 @@ export class DocumentParser {
     const blob = value instanceof JsonNode ? jsonVector(value, field) : value.text.slice();
     const bytes = vectorBytesOf(field);
     if (blob.length !== bytes) fail(field, `the vector has ${blob.length} bytes, not ${bytes}`);
-    if (this.#vector.length !== field.dimensions) this.#vector = new Float64Array(field.dimensions);
-    if (!decodeVector(blob, field, this.#vector)) fail(field, "the vector is not finite");
+    const isFinite = decodeVector(blob, field, scratchVector(field.dimensions));
+    if (!isFinite) fail(field, "the vector is not finite");
     return blob;
   }
 }

@@ -1,15 +1,19 @@
-// The allocator of one index: slabs of size classes, and runs of pages for large objects. The
-// caller holds the index's lock for writing. Memory counts toward maxmemory in units of 4 KiB, as
-// it is first used.
+// The allocator of one index: mixed pages for its first objects, then slabs of size classes, and
+// runs of pages for large objects. The caller holds the index's lock for writing. Memory counts
+// toward maxmemory in units of 4 KiB, as it is first used.
 import { type IndexMemory, PAGE_WORDS, SLOT } from "./index_memory.ts";
+import { MixedPages, type PageSource } from "./mixed_pages.ts";
 
 export const UNIT_BYTES = 4096;
 const UNIT_WORDS = UNIT_BYTES / 4;
 const SLAB_WORDS_MAX = PAGE_WORDS / 2;
 
 // Word offsets in a page's table entry. The last two link the slabs of one size class that have
-// free space.
+// free space, or the mixed pages.
 const OBJECT_WORDS_AT = 1, USED_AT = 2, UNTOUCHED_AT = 3, FREE_AT = 4, NEXT_AT = 5, PREVIOUS_AT = 6;
+
+/** The object size of a mixed page. */
+const MIXED = 0;
 
 /** Thrown when the memory that is reserved for all indexes is exhausted. */
 export class IndexOverflow extends Error {}
@@ -22,8 +26,9 @@ export interface MemoryAccount {
   force(units: number): void;
 }
 
-export class IndexHeap {
+export class IndexHeap implements PageSource {
   readonly words: Int32Array;
+  readonly #mixed: MixedPages;
 
   constructor(
     readonly memory: IndexMemory,
@@ -31,22 +36,24 @@ export class IndexHeap {
     readonly account: MemoryAccount,
   ) {
     this.words = memory.words;
+    this.#mixed = new MixedPages(memory, slot, this);
   }
 
   /** Returns the even address of at least `wordCount` uninitialized words. Throws IndexOverflow. */
   allocate(wordCount: number): number {
     if (wordCount > SLAB_WORDS_MAX) return this.#allocateRun(wordCount);
-    const { words } = this, size = roundToClass(wordCount), head = this.#slabListOf(size);
+    const size = roundToClass(wordCount);
+    return this.#mixed.allocate(size, classOf(size)) || this.#allocateInSlab(size);
+  }
+
+  #allocateInSlab(size: number): number {
+    const { words } = this;
+    const head = this.#slabListOf(size);
     if (words[head] === 0) this.#link(this.#takePages(1, size), head);
     const page = words[head], entry = this.memory.entryOf(page);
     let address = words[entry + FREE_AT];
     if (address !== 0) words[entry + FREE_AT] = words[address];
-    else {
-      const at = words[entry + UNTOUCHED_AT];
-      address = page * PAGE_WORDS + at;
-      words[entry + UNTOUCHED_AT] = at + size;
-      this.#charge(unitsOf(at + size) - unitsOf(at));
-    }
+    else address = this.extend(page, size);
     if (++words[entry + USED_AT] === Math.floor(PAGE_WORDS / size)) this.#unlink(page, head);
     return address;
   }
@@ -56,6 +63,7 @@ export class IndexHeap {
     if (address === 0) return;
     const { words } = this, page = Math.floor(address / PAGE_WORDS);
     const entry = this.memory.entryOf(page), size = words[entry + OBJECT_WORDS_AT];
+    if (size === MIXED) return this.#mixed.free(address, classOf(this.#mixed.sizeOf(address)));
     if (size > SLAB_WORDS_MAX) return this.#release(page, size);
     const head = this.#slabListOf(size);
     if (words[entry + USED_AT]-- === Math.floor(PAGE_WORDS / size)) this.#link(page, head);
@@ -70,6 +78,31 @@ export class IndexHeap {
   freeAll(): void {
     this.memory.releasePages(this.slot);
     this.#charge(-this.words[this.slot + SLOT.accountUnits]);
+  }
+
+  extend(page: number, wordCount: number): number {
+    const entry = this.memory.entryOf(page);
+    const at = this.words[entry + UNTOUCHED_AT];
+    if (at + wordCount > PAGE_WORDS) return 0;
+    this.words[entry + UNTOUCHED_AT] = at + wordCount;
+    this.#charge(unitsOf(at + wordCount) - unitsOf(at));
+    return page * PAGE_WORDS + at;
+  }
+
+  takeMixedPage(previous: number): number {
+    const page = this.#takePages(1, MIXED);
+    this.words[this.memory.entryOf(page) + PREVIOUS_AT] = previous;
+    return page;
+  }
+
+  releaseMixedPages(page: number): void {
+    while (page !== 0) {
+      const entry = this.memory.entryOf(page);
+      // Another index may take the page as soon as it is released.
+      const previous = this.words[entry + PREVIOUS_AT];
+      this.#release(page, this.words[entry + UNTOUCHED_AT]);
+      page = previous;
+    }
   }
 
   #allocateRun(wordCount: number): number {
@@ -98,8 +131,7 @@ export class IndexHeap {
   }
 
   #slabListOf(size: number): number {
-    const shift = stepShift(size);
-    return this.slot + SLOT.sizeClasses + (shift - 1) * 8 + (size >> shift);
+    return this.slot + SLOT.sizeClasses + classOf(size);
   }
 
   #link(page: number, head: number): void {
@@ -124,6 +156,12 @@ export class IndexHeap {
  */
 function stepShift(wordCount: number): number {
   return Math.max(1, 28 - Math.clz32(wordCount - 1));
+}
+
+/** Returns the number, from 1 to 80, of the size class that has this size. */
+function classOf(size: number): number {
+  const shift = stepShift(size);
+  return (shift - 1) * 8 + (size >> shift);
 }
 
 export function roundToClass(wordCount: number): number {

@@ -11,8 +11,8 @@ export const PAGE_BYTES = 65_536;
 export const PAGE_WORDS = PAGE_BYTES / 4;
 const BYTES_MAX = 2 ** 32 - PAGE_BYTES;
 /**
- * The smallest reservation. It is generous because each index has a partly used page for each size
- * class, of which only the used part counts as memory.
+ * The smallest reservation. It is generous because each index has partly used pages, of which only
+ * the used part counts as memory.
  */
 const BYTES_MIN = 2 ** 28;
 
@@ -29,6 +29,8 @@ const FREE_FROM_AT = 2;
 /** The high-water mark of pages. Pages from this number on have never been used. */
 const USED_TO_AT = 3;
 const LAST_EPOCH_AT = 4;
+/** The high-water mark of slots. Later ones are not even read, so that they take no memory. */
+const SLOT_COUNT_AT = 5;
 /**
  * The words of the queries' memory budget (`query_budget.ts`). They are accessed atomically, and
  * have a cache line of their own.
@@ -40,9 +42,6 @@ export const BUDGET = {
   transferUnits: 19,
 } as const;
 
-const SLOTS_AT = 64;
-export const SLOT_WORDS = 512;
-const TABLE_AT = SLOTS_AT + SEARCH_INDEXES_MAX * SLOT_WORDS;
 const ENTRY_WORDS = 8;
 /**
  * The offset of the first word in a page's table entry. It holds the slot of the index that owns
@@ -96,7 +95,12 @@ export const SLOT = {
   lastFailure: 35,
   sizeClasses: 96,
   vectors: 192,
+  mixedPages: 512,
+  end: 688,
 } as const;
+
+const SLOTS_AT = 64;
+const TABLE_AT = SLOTS_AT + SEARCH_INDEXES_MAX * SLOT.end;
 
 const WRITER_BIT = 1 << 30, WRITER_WAITS_BIT = 1 << 29;
 const SPINS_MAX = 1000;
@@ -155,23 +159,35 @@ export class IndexMemory {
 
   /** Returns the slot of the index with this id, assigning one if needed, or 0 if all are taken. */
   slotOf(id: number): number {
-    const { words } = this;
     this.lockWriting(LOCK_AT);
-    let slot = this.#findSlot(id);
-    if (slot === 0 && (slot = this.#findSlot(0)) !== 0) {
-      words.fill(0, slot + SLOT.scanned, slot + SLOT_WORDS);
-      Atomics.store(words, slot + SLOT.epoch, ++words[LAST_EPOCH_AT]);
-      Atomics.store(words, slot + SLOT.id, id);
-    }
+    const slot = this.#findSlot(id) || this.#assignSlot(id);
     this.unlockWriting(LOCK_AT);
     return slot;
+  }
+
+  #assignSlot(id: number): number {
+    const { words } = this;
+    const slot = this.#findSlot(0) || this.#slotsEnd;
+    if (slot === TABLE_AT) return 0;
+    if (slot === this.#slotsEnd) Atomics.add(words, SLOT_COUNT_AT, 1);
+    words.fill(0, slot + SLOT.scanned, slot + SLOT.end);
+    words[LAST_EPOCH_AT]++;
+    Atomics.store(words, slot + SLOT.epoch, words[LAST_EPOCH_AT]);
+    Atomics.store(words, slot + SLOT.id, id);
+    return slot;
+  }
+
+  /** The address after the last slot that has ever been used. */
+  get #slotsEnd(): number {
+    return SLOTS_AT + Atomics.load(this.words, SLOT_COUNT_AT) * SLOT.end;
   }
 
   /** The slots that are in use. */
   slots(): { slot: number; id: number; epoch: number }[] {
     const { words } = this, found = [];
     this.lockRead(LOCK_AT);
-    for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
+    const end = this.#slotsEnd;
+    for (let slot = SLOTS_AT; slot < end; slot += SLOT.end) {
       const id = Atomics.load(words, slot + SLOT.id);
       if (id !== 0) found.push({ slot, id, epoch: words[slot + SLOT.epoch] });
     }
@@ -180,7 +196,8 @@ export class IndexMemory {
   }
 
   #findSlot(id: number): number {
-    for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
+    const end = this.#slotsEnd;
+    for (let slot = SLOTS_AT; slot < end; slot += SLOT.end) {
       if (Atomics.load(this.words, slot + SLOT.id) === id) return slot;
     }
     return 0;
@@ -191,7 +208,8 @@ export class IndexMemory {
   /** The number of pages that the cursors of all indexes take. */
   get cursorPages(): number {
     let pages = 0;
-    for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
+    const end = this.#slotsEnd;
+    for (let slot = SLOTS_AT; slot < end; slot += SLOT.end) {
       pages += Atomics.load(this.words, slot + SLOT.cursorPages);
     }
     return pages;

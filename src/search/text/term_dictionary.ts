@@ -101,6 +101,10 @@ export class TermDictionary {
     return count === 0 ? 0 : words[list.itemsOf(words, this.#newTerms) + count - 1];
   }
 
+  get hasNewTerms(): boolean {
+    return list.countOf(this.#words, this.#newTerms) > 0;
+  }
+
   // ---- with the index locked for writing --------------------------------------------------------
 
   /** Finds or creates a term. A posting must be added before the lock is released. */

@@ -58,14 +58,14 @@ export class GraphBuilder {
   /** Unlinks or links one node. Returns false if there was nothing to do. */
   step(vectorsMin: number): boolean {
     const { index, store } = this, words = this.#words;
-    if (index.read(() => list.countOf(words, store.deleted)) > 0) {
+    if (index.read(() => store.deletedCount) > 0) {
       index.write(() => this.#unlinkLastDeleted());
       return true;
     }
     // The search is the expensive part, so it runs under the read lock, alongside queries.
     const plan = index.read(() => {
+      if (!store.hasNodesToLink(vectorsMin)) return null;
       const count = store.pendingCount;
-      if (count === 0 || vectorsMin === 0 || store.count < vectorsMin) return null;
       // A random insertion order gives a better graph than sorted input does.
       const node = words[list.itemsOf(words, store.pending) + Math.floor(Math.random() * count)];
       return { tag: words[node + TAG], low: words[node], levels: this.#findNeighbours(node) };

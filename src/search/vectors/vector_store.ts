@@ -5,6 +5,7 @@ import { type IndexHeap, IndexOverflow } from "../memory/index_heap.ts";
 import { SLOT } from "../memory/index_memory.ts";
 import * as list from "../memory/shared_list.ts";
 import { decodeVector, vectorBytesOf } from "./vector_math.ts";
+import { scratchVector, zeroVector } from "./shared_vectors.ts";
 import * as N from "./vector_node.ts";
 
 /** Word offsets in the part of the index's header that belongs to this vector field. */
@@ -30,7 +31,7 @@ export class VectorStore {
   readonly deleted: number;
   /** Whether the field gets an HNSW graph once it has many vectors. */
   readonly isApproximate: boolean;
-  /** A buffer for one decoded vector. */
+  /** A buffer for one decoded vector, which other fields share. */
   readonly scratch: Float64Array;
   /**
    * The size in words of the exact vector that ends each node in a JSON index, or 0 in an index of
@@ -50,16 +51,25 @@ export class VectorStore {
     this.isApproximate = field.algorithm !== "FLAT" && !isLegacy(definition);
     this.#blobWords = definition.isJson ? Math.ceil(vectorBytesOf(field) / 4) : 0;
     this.#words = heap.words;
-    this.scratch = new Float64Array(field.dimensions);
-    this.#zeros = new Float64Array(field.dimensions);
+    this.scratch = scratchVector(field.dimensions);
+    this.#zeros = zeroVector(field.dimensions);
   }
 
   get count(): number {
-    return this.nodes.liveCount - list.countOf(this.#words, this.deleted);
+    return this.nodes.liveCount - this.deletedCount;
+  }
+
+  get deletedCount(): number {
+    return list.countOf(this.#words, this.deleted);
   }
 
   get pendingCount(): number {
     return list.countOf(this.#words, this.pending);
+  }
+
+  /** Whether the graph lacks nodes. It exists from `vectorsMin` vectors on, and never for 0. */
+  hasNodesToLink(vectorsMin: number): boolean {
+    return this.pendingCount > 0 && vectorsMin > 0 && this.count >= vectorsMin;
   }
 
   get bytes(): number {

@@ -1,8 +1,15 @@
 // Search index definitions shared by all threads, stored as opaque bytes by database and name.
-import type { StringTable } from "./string_table.ts";
+import type { StringTable, StringTableCursor } from "./string_table.ts";
 
 /** Separates the database number from the index name in a table key. */
 const SEPARATOR = " ";
+
+/** An added or replaced definition, or with a null text a removed one. */
+interface DefinitionChange {
+  readonly database: number;
+  readonly name: string;
+  readonly text: Uint8Array | null;
+}
 
 export class IndexDefinitions {
   readonly #texts: StringTable;
@@ -26,9 +33,23 @@ export class IndexDefinitions {
   /** Returns all definitions in order of creation. */
   list(): { database: number; name: string; text: Uint8Array }[] {
     return this.#texts.names.flatMap((key) => {
-      const text = this.#texts.find(key), at = key.indexOf(SEPARATOR);
-      return text === null ? [] : [{ database: +key.slice(0, at), name: key.slice(at + 1), text }];
+      const { database, name, text } = this.#read(key);
+      return text === null ? [] : [{ database, name, text }];
     });
+  }
+
+  /**
+   * Returns the changes since `cursor` in their order, and advances the cursor. If `isComplete` is
+   * true, they include all definitions, and any other has been removed.
+   */
+  changesSince(cursor: StringTableCursor): { changes: DefinitionChange[]; isComplete: boolean } {
+    const { names, isComplete } = this.#texts.changedNames(cursor);
+    return { changes: [...names].map((key) => this.#read(key)), isComplete };
+  }
+
+  #read(key: string): DefinitionChange {
+    const at = key.indexOf(SEPARATOR);
+    return { database: +key.slice(0, at), name: key.slice(at + 1), text: this.#texts.find(key) };
   }
 
   /**

@@ -1,0 +1,21 @@
+// The format levels of a cluster. Each level allows data that the releases before it cannot hold, so
+// an existing cluster moves to it only when an operator says so. A standalone server has the latest.
+import { SEARCH_INDEXES_MAX } from "../limits.ts";
+
+/** What a level allows. */
+export interface FormatLevel {
+  readonly searchIndexesMax: number;
+}
+
+/** The levels from 1 on. Releases up to 0.4.0 know only the first. */
+const LEVELS: readonly FormatLevel[] = [
+  { searchIndexesMax: 128 },
+  { searchIndexesMax: SEARCH_INDEXES_MAX },
+];
+
+export const FIRST_FORMAT_LEVEL = 1;
+export const LATEST_FORMAT_LEVEL: number = LEVELS.length;
+
+export function allowedAt(level: number): FormatLevel {
+  return LEVELS[Math.min(level, LATEST_FORMAT_LEVEL) - FIRST_FORMAT_LEVEL]!;
+}
