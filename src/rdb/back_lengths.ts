@@ -1,8 +1,8 @@
 // Conversion between the two forms of the length that follows a listpack element.
 //
-// Redis 7.0 pads the lengths 2^14 − 1, 2^21 − 1 and 2^28 − 1 with a leading zero byte. Redis 8.8 and
-// Valkey 9.1 do not. Each server aborts on the other's form, and the RDB version does not show
-// which one a file has.
+// Redis 7.0 and Valkey 9.0 pad the lengths 2^14 − 1, 2^21 − 1 and 2^28 − 1 with a leading zero byte.
+// Redis 8.8 and Valkey 9.1 do not. Each server aborts on the other form, and the RDB version does
+// not show which one a file has.
 import { dataViewOf } from "../bytes/pooled_arrays.ts";
 import { isBoundaryLength, ListpackCursor } from "./listpack.ts";
 import { RdbWriter } from "./writer.ts";

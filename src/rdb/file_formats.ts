@@ -27,8 +27,8 @@ const LISTPACK_OFFSETS: Readonly<Record<number, number>> = { 16: 1, 17: 1, 20: 1
 export interface ConversionListener {
   /** A stream has lost the records of its idempotent producers. */
   onLoss(): void;
-  /** A listpack has got a length on which Redis 8.8 and Valkey 9.1 abort. */
-  onPadded(): void;
+  /** A listpack has a length on which the servers that use its other form abort. */
+  onAmbiguousLength(): void;
 }
 
 /** Returns the payload in an encoding of the format, or null if it has none. */
@@ -58,7 +58,7 @@ export function listpackFor(
   listener: ConversionListener,
 ): Uint8Array {
   const { isPadded } = FILE_FORMATS[format], converted = withBackLengths(listpack, isPadded);
-  if (isPadded && withBackLengths(converted, false) !== converted) listener.onPadded();
+  if (withBackLengths(converted, !isPadded) !== converted) listener.onAmbiguousLength();
   return converted;
 }
 

@@ -34,9 +34,13 @@ interface ExportOptions extends TransferOptions {
 const CONNECTIONS = 8;
 const NO_PRODUCERS = "the stream was written, but its IDMP records need --format redis-8.8";
 const NO_INDEX = "is not exported: create it again after an import (see --skip indexes)";
-const PADDED =
-  "has an element of a length at which Redis 8.8 and Valkey 9.1 abort on this format: " +
-  "for them, pass --format";
+/** The servers that load a format, but abort on its form of a length. See `back_lengths.ts`. */
+const ABORTS: Readonly<Partial<Record<FileFormat, string>>> = {
+  "redis-7.0": "Redis 8.8 and Valkey 9.1 abort on this format: for them, pass --format " +
+    "redis-8.8 or valkey-9",
+  "valkey-9":
+    "Valkey 9.0 aborts on this format, which is for 9.1: for 9.0, pass --format redis-7.0",
+};
 const decoder = new TextDecoder();
 
 /**
@@ -85,14 +89,17 @@ export async function exportTo(
   output: ToolOutput,
 ): Promise<string> {
   const { skipped } = source;
-  let count = 0, paddedKey: string | undefined;
+  let count = 0;
+  let ambiguousKey: string | undefined;
   using line = new ProgressLine(output.progress);
   using file = new NewFile(path);
   const writer = new RdbFileWriter((bytes) => file.write(bytes), FILE_FORMATS[format].header);
   const unsupported = `not representable in ${format} (see --format)`;
   const listenerFor = (key: Uint8Array, database: number): ConversionListener => ({
     onLoss: () => skipped.add(NO_PRODUCERS, decoder.decode(key), database),
-    onPadded: () => paddedKey ??= decoder.decode(key),
+    onAmbiguousLength: () => {
+      ambiguousKey ??= decoder.decode(key);
+    },
   });
   const take: KeyConsumer = (key, dumped, expiresAtMs, database) => {
     const payload = payloadFor(format, dumped, listenerFor(key, database));
@@ -126,7 +133,10 @@ export async function exportTo(
     await (await readers[0]).readLarge(takeLarge, take);
   }
   line.clear();
-  if (paddedKey !== undefined) output.warn(`${JSON.stringify(paddedKey)} ${PADDED}`);
+  if (ambiguousKey !== undefined && format in ABORTS) {
+    const key = JSON.stringify(ambiguousKey);
+    output.warn(`${key} has an element of a length at which ${ABORTS[format]}`);
+  }
   await source.verify();
   const { codes } = await source.definitions();
   for (const code of codes) writer.library(code);

@@ -7,6 +7,7 @@ import {
   needsReference,
   startRedis,
 } from "../../support/servers/redis_server.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { sharedServer } from "../../support/servers/shared_server.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 
@@ -69,10 +70,22 @@ Deno.test(
           "--format",
           format,
         );
-        assert.equal(warnings.length, format === "redis-7.0" ? 1 : 0);
+        assert.equal(warnings.length, format === "redis-8.8" ? 0 : 1);
         await using loaded = await startRedis({ program, config, file });
         assert.ok(await run(loaded, READS) === expected, `from ${version} to ${target}`);
       }
     }
   },
 );
+
+Deno.test("an export for Valkey warns of an element on which 9.0 aborts, and of no other", async () => {
+  await using mayfly = await sharedServer({ workers: 1 });
+  using directory = new DataDirectory();
+  const warningsAfter = async (key: string, length: number) => {
+    await run(mayfly, [["XADD", key, "*", "f", "x".repeat(length)]]);
+    return await tool(mayfly, "export", `${directory.path}/${key}.rdb`, "--format", "valkey-9");
+  };
+  assert.deepEqual(await warningsAfter("harmless", 16_379), []);
+  const [warning] = await warningsAfter("events", 16_378);
+  assert.match(warning, /^"events" .* Valkey 9\.0 aborts .* pass --format redis-7\.0$/);
+});
