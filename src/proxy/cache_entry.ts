@@ -16,6 +16,8 @@ import type { Allocator } from "./store/entry_store.ts";
 /** The cost of computing an answer, which each cache hit saves. */
 export interface Cost {
   readonly tokens: number;
+  /** How many of `tokens` are output. Absent from the outputs of batches, and up to 0.4.0. */
+  readonly outputTokens?: number;
   readonly modelMs: number;
 }
 
@@ -173,7 +175,9 @@ function descriptionOf(json: string): Description | null {
   const description = parseJson(json) as Description;
   const isValid = isObject(description) && isAmount(description.storedAtMs) &&
     isAmount(description.tokens) && isAmount(description.modelMs);
-  return isValid ? description : null;
+  if (!isValid) return null;
+  const { tokens, outputTokens = 0 } = description;
+  return isAmount(outputTokens) && outputTokens <= tokens ? description : null;
 }
 
 function isAmount(value: number): boolean {

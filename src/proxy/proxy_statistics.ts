@@ -102,8 +102,10 @@ export class ProxyStatistics {
     this.#countReason(`unstored-${detail}`);
   }
 
-  saved(model: string, { tokens, modelMs }: Cost, times = 1): void {
+  saved(model: string, { tokens, outputTokens = 0, modelMs }: Cost, times = 1): void {
     this.add(model, "savedTokens", tokens * times);
+    this.add(model, "savedInputTokens", (tokens - outputTokens) * times);
+    this.add(model, "savedOutputTokens", outputTokens * times);
     this.add(model, "savedMs", modelMs * times);
   }
 

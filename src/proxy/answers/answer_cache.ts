@@ -14,6 +14,7 @@ import { lookUpAnswer, type Miss, needsOwnState, OUTDATED } from "./answer_looku
 import type { CallRouter } from "./call_router.ts";
 import type { Following, Joined } from "./running_calls.ts";
 import type { CallHead, CallRequest } from "./shared_answer.ts";
+import { costOf } from "./stored_usage.ts";
 
 /**
  * The attempts to look up a key or join its call. A key that keeps appearing and vanishing is not
@@ -68,14 +69,15 @@ export class AnswerCache {
   }
 
   #respondWithHit(
-    { report, model }: CacheableRequest,
+    { api, report, model }: CacheableRequest,
     key: string,
-    { description, body }: Entry<AnswerDescription>,
+    entry: Entry<AnswerDescription>,
   ): ProxyAnswer {
+    const { description, body } = entry;
     const headers = withCacheStatus(description.headers, "hit", key);
     headers.push(["age", `${ageS(description)}`]);
     this.#parts.statistics.answered(report, "hit");
-    this.#parts.statistics.saved(model, description);
+    this.#parts.statistics.saved(model, costOf(api, key, entry));
     return { status: 200, headers, body: [body] };
   }
 

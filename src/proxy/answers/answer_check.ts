@@ -7,7 +7,13 @@ import { createParser } from "eventsource-parser";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import { hasOutput, outline, reportsError } from "../apis/answer_content.ts";
-import { type Api, type JsonObject, tokenCount, usageFields } from "../apis/api.ts";
+import {
+  type Api,
+  type JsonObject,
+  outputTokenCount,
+  tokenCount,
+  usageFields,
+} from "../apis/api.ts";
 import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION } from "../apis/api_table.ts";
 import { hasFaultyVector } from "../apis/vector_check.ts";
 import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../json_spans.ts";
@@ -82,6 +88,10 @@ export class AnswerCheck {
 
   get tokens(): number {
     return tokenCount(this.#api, this.#usage);
+  }
+
+  get outputTokens(): number {
+    return outputTokenCount(this.#api, this.#usage);
   }
 
   /** Takes the next bytes of a stream. */

@@ -204,6 +204,7 @@ export class SharedAnswer implements CallOwner {
     const description: AnswerDescription = {
       storedAtMs: Date.now(),
       tokens: check.tokens,
+      outputTokens: check.outputTokens,
       modelMs: Math.round(modelMs),
       headers: storedHeaders(headers),
       named: check.named,

@@ -6,6 +6,7 @@ export type FieldPath = string;
 export type JsonObject = Record<string, unknown>;
 /** How requests describe tool calls. OpenAI's chat, Anthropic and Ollama use `messages`. */
 export type CallFormat = "messages" | "responses" | "gemini" | "interactions" | "converse";
+export type Usage = readonly (readonly FieldPath[])[];
 
 export interface Api {
   /** Unique. The manual shows it. */
@@ -29,7 +30,9 @@ export interface Api {
   /** Set if those fields are vectors. */
   readonly hasVectors?: true;
   /** The answer's token counts. The first group whose sum is not 0 counts. */
-  readonly usage?: readonly (readonly FieldPath[])[];
+  readonly usage?: Usage;
+  /** Likewise for the input's share of those tokens. If none is reported, all are input. */
+  readonly inputUsage?: Usage;
   /** Set if the answer describes the server. It is stored, but replayed only on request. */
   readonly isLive?: true;
   /** Set if entries may exist under the first version of the keys. */
@@ -93,6 +96,19 @@ export function usageFields(api: Api): readonly string[] {
 
 /** Returns the tokens that an answer reports, or 0. */
 export function tokenCount({ usage = [] }: Api, answer: JsonObject): number {
+  return firstSum(usage, answer);
+}
+
+/**
+ * Returns how many of `tokenCount()` are output. They are all that are not input, because some
+ * servers report the tokens of reasoning only in the total.
+ */
+export function outputTokenCount(api: Api, answer: JsonObject): number {
+  const input = firstSum(api.inputUsage ?? [], answer);
+  return input === 0 ? 0 : Math.max(0, tokenCount(api, answer) - input);
+}
+
+function firstSum(usage: Usage, answer: JsonObject): number {
   for (const group of usage) {
     let sum = 0;
     for (const path of group) {

@@ -9,8 +9,17 @@ const USAGE = [
   ["prompt_tokens", "completion_tokens"],
   ["input_tokens", "output_tokens", "cache_creation_input_tokens", "cache_read_input_tokens"],
 ].map((names) => names.map((name) => `usage.${name}`));
+const INPUT_USAGE = [
+  ["prompt_tokens"],
+  ["input_tokens", "cache_creation_input_tokens", "cache_read_input_tokens"],
+].map((names) => names.map((name) => `usage.${name}`));
 const OLLAMA_USAGE = [["prompt_eval_count", "eval_count"]];
+const OLLAMA_INPUT_USAGE = [["prompt_eval_count"]];
 const GEMINI_USAGE = [["usageMetadata.totalTokenCount"], ["usageMetadata.promptTokenCount"]];
+const GEMINI_INPUT_USAGE = [[
+  "usageMetadata.promptTokenCount",
+  "usageMetadata.toolUsePromptTokenCount",
+]];
 const COHERE_USAGE = [["meta.billed_units.input_tokens"]];
 
 /** The reasons for reaching a token limit, which are good in every API. */
@@ -45,7 +54,13 @@ const GEMINI: Generation = {
 };
 
 /** Stands for the paths of `--proxy-cache-path`, whose bodies may have any format. */
-export const LISTED: Api = { name: "listed", paths: [], usage: USAGE, hasFirstKeys: true };
+export const LISTED: Api = {
+  name: "listed",
+  paths: [],
+  usage: USAGE,
+  inputUsage: INPUT_USAGE,
+  hasFirstKeys: true,
+};
 
 /** llama.cpp also answers in this format at `/completions`, which ends like OpenAI's path. */
 export const LLAMA_COMPLETION: Api = {
@@ -57,6 +72,7 @@ export const LLAMA_COMPLETION: Api = {
     goodReasons: ["eos", "word"],
   },
   usage: [["tokens_evaluated", "tokens_predicted"]],
+  inputUsage: [["tokens_evaluated"]],
 };
 const INDEXED = { kind: "texts", outputs: "data", vector: "embedding", isIndexed: true } as const;
 const BEDROCK = { paths: ["/model/*/invoke"], encodesModel: true } as const;
@@ -124,6 +140,7 @@ export const APIS: readonly Api[] = [{
     lastEvent: "[DONE]",
   },
   usage: USAGE,
+  inputUsage: INPUT_USAGE,
   hasFirstKeys: true,
 }, {
   name: "OpenAI responses",
@@ -137,6 +154,7 @@ export const APIS: readonly Api[] = [{
     lastEvent: "response.completed",
   },
   usage: USAGE,
+  inputUsage: INPUT_USAGE,
   hasFirstKeys: true,
 }, {
   name: "Anthropic messages",
@@ -144,6 +162,7 @@ export const APIS: readonly Api[] = [{
   requires: "messages",
   generation: ANTHROPIC,
   usage: USAGE,
+  inputUsage: INPUT_USAGE,
   hasFirstKeys: true,
 }, {
   name: "Ollama chat",
@@ -151,24 +170,28 @@ export const APIS: readonly Api[] = [{
   requires: "messages",
   generation: OLLAMA,
   usage: OLLAMA_USAGE,
+  inputUsage: OLLAMA_INPUT_USAGE,
 }, {
   name: "Ollama generate",
   paths: ["/api/generate"],
   requires: "prompt",
   generation: OLLAMA,
   usage: OLLAMA_USAGE,
+  inputUsage: OLLAMA_INPUT_USAGE,
 }, {
   name: "Gemini content",
   paths: ["/*:generateContent"],
   requires: "contents",
   generation: GEMINI,
   usage: GEMINI_USAGE,
+  inputUsage: GEMINI_INPUT_USAGE,
 }, {
   name: "Gemini stream",
   paths: ["/*:streamGenerateContent"],
   requires: "contents",
   generation: { ...GEMINI, streamsByDefault: true },
   usage: GEMINI_USAGE,
+  inputUsage: GEMINI_INPUT_USAGE,
 }, {
   name: "Cohere chat",
   paths: ["/v2/chat"],
@@ -181,6 +204,7 @@ export const APIS: readonly Api[] = [{
     lastEvent: "message-end",
   },
   usage: [["usage.billed_units.input_tokens", "usage.billed_units.output_tokens"]],
+  inputUsage: [["usage.billed_units.input_tokens"]],
 }, {
   name: "Cohere chat, version 1",
   paths: ["/v1/chat"],
@@ -192,12 +216,14 @@ export const APIS: readonly Api[] = [{
     goodReasons: ["complete", "stop_sequence"],
   },
   usage: [["meta.billed_units.input_tokens", "meta.billed_units.output_tokens"]],
+  inputUsage: COHERE_USAGE,
 }, LLAMA_COMPLETION, {
   ...BEDROCK,
   name: "Bedrock, Anthropic messages",
   requires: "anthropic_version",
   generation: ANTHROPIC,
   usage: USAGE,
+  inputUsage: INPUT_USAGE,
 }, {
   ...BEDROCK,
   name: "Bedrock converse",
@@ -212,6 +238,7 @@ export const APIS: readonly Api[] = [{
     goodReasons: [...ANTHROPIC.goodReasons, "guardrail_intervened", "content_filtered"],
   },
   usage: [["usage.totalTokens"]],
+  inputUsage: [["usage.inputTokens", "usage.cacheReadInputTokens", "usage.cacheWriteInputTokens"]],
 }, {
   ...BEDROCK,
   name: "Bedrock, Cohere embed",

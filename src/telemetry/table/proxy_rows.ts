@@ -43,5 +43,9 @@ export const MODEL_COUNTERS = {
     info: "inputs", prometheus: "mayfly_proxy_inputs_total" },
   savedInputs: { help: "Those inputs that were answered without being sent to the model.",
     info: "inputs_saved", prometheus: "mayfly_proxy_inputs_saved_total" },
+  savedInputTokens: { help: "The saved tokens that were input: prompts, including those that the provider had cached, and texts to embed.",
+    info: { input_tokens_saved: Math.round }, prometheus: "mayfly_proxy_input_tokens_saved_total" },
+  savedOutputTokens: { help: "The saved tokens that were output, including reasoning.",
+    info: { output_tokens_saved: Math.round }, prometheus: "mayfly_proxy_output_tokens_saved_total" },
 } as const satisfies Record<string, MetricNames>;
 export type ModelCounter = keyof typeof MODEL_COUNTERS;

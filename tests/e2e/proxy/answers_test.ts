@@ -1,6 +1,8 @@
 // The model proxy's cache of whole answers: what is stored, what is part of the key, and what passes through.
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { brotliCompressSync, gzipSync } from "node:zlib";
+import { connect } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
 import { EVENT_HEADERS, sendJson } from "../../support/proxy/mock_model.ts";
 import { answerEvents, CHAT_APIS, wholeAnswer } from "../../support/proxy/model_answers.ts";
@@ -52,6 +54,8 @@ Deno.test("the proxy caches whole answers", async (t) => {
         /^proxy_model0:name="m",hits=6,collapsed=0,partial=0,misses=6,.*model_calls=6,.*tokens_saved=78,/m,
       );
       assert.equal(await proxy.metric('mayfly_proxy_requests_total{model="m",result="hit"}'), 6);
+      assert.equal(await proxy.metric("mayfly_proxy_input_tokens_saved_total"), 6 * 10);
+      assert.equal(await proxy.metric("mayfly_proxy_output_tokens_saved_total"), 6 * 3);
     },
 
     async "the query, the fields and all but harmless headers are part of the key"() {
@@ -68,10 +72,9 @@ Deno.test("the proxy caches whole answers", async (t) => {
       assert.equal(await statusOf(chat("a", { unknown: 1 })), STORED);
       assert.equal(await statusOf(`${JSON.stringify(chat("a"))} `), "hit");
       const keys = await proxy.command("KEYS", "*") as string[];
-      assert.doesNotMatch(
-        `${await proxy.command("MGET", ...keys)}${server.output().stderr}`,
-        /secret/,
-      );
+      using client = await connect(server.port);
+      const values = await client.command("MGET", ...keys) as Uint8Array[];
+      assert.doesNotMatch(`${Buffer.concat(values)}${server.output().stderr}`, /secret/);
     },
 
     async "sampled requests pass through unless they opt in, and the first logs how"() {

@@ -49,6 +49,26 @@ for (const [commit, flags] of [["1d10fb2", SECOND_FLAGS], ["76a9a8f", THIRD_FLAG
   });
 }
 
+Deno.test("the entries of 76a9a8f count their input and output tokens", async () => {
+  using data = new DataDirectory();
+  using clock = new ServerClock();
+  await using server = await startOnFixture("76a9a8f", data, THIRD_FLAGS, { clock });
+  const proxy = await ProxyClient.of(server);
+  const counted = /^\/(?:v1\/(?:chat|messages|responses|embeddings)|api\/(?:chat|generate))/;
+  for (const [path, body] of SECOND_REQUESTS.filter(([path]) => counted.test(path))) {
+    await proxy.command("CONFIG", "RESETSTAT");
+    for (const times of [1, 2]) {
+      await proxy.post(path, body, HEADERS);
+      const [all, input, output] = await Promise.all(
+        ["", "input_", "output_"].map((kind) => proxy.metric(`mayfly_proxy_${kind}tokens_saved`)),
+      );
+      const expected = path === EMBEDDINGS ? [all, 0] : [10 * times, 3 * times];
+      assert.ok(all > 0 && all === input + output, path);
+      assert.deepEqual([input, output], expected, path);
+    }
+  }
+});
+
 Deno.test("a row that 76a9a8f stored without its label answers no request", async () => {
   using data = new DataDirectory();
   await using server = await startOnFixture("76a9a8f", data, THIRD_FLAGS);
