@@ -29,6 +29,7 @@ import { VERSION } from "../version.ts";
 import { stopOnSignals } from "../process/stop_signals.ts";
 import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT, Supervisor } from "../process/supervisor.ts";
 import { revokeFfi } from "../runtime/libc.ts";
+import { likelyMistakes } from "../config/likely_mistakes.ts";
 import { counted } from "../config/counted.ts";
 import { STARTUP_COMPACTION_MS, threadHeap } from "../runtime/heap_release.ts";
 import { exit, logStream, openServerLog, refuse } from "./process_exit.ts";
@@ -85,6 +86,7 @@ export async function serve(
   const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0, diskCache.options);
   for (const notice of config.notices) logger.info(notice);
   for (const warning of config.warnings) logger.warning(warning);
+  for (const warning of likelyMistakes(config)) logger.warning(warning);
   for (const host of skipped) {
     logger.info(`not listening on ${host}: the machine lacks this address family`);
   }

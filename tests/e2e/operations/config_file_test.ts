@@ -115,6 +115,7 @@ Deno.test("a server with a tiny maxmemory starts, and is full until the limit is
   await withFile("maxmemory 1kb\n", async (path) => {
     await using server = await startServer({ flags: ["--config", path] });
     using client = await connect(server.port);
+    await server.untilLogged(/WARNING .* maxmemory is only 1024 bytes/);
     assert.match(String(plain(await client.command("SET", "a", "b"))), /^-OOM /);
     assert.equal(plain(await client.command("CONFIG", "SET", "maxmemory", "10mb")), "+OK");
     assert.equal(plain(await client.command("SET", "a", "b")), "+OK");
