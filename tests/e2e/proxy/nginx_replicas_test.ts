@@ -1,0 +1,66 @@
+// suite: long
+// The guide's nginx configuration, between the proxy and two replicas of a simulated model.
+import assert from "node:assert/strict";
+import { readPage } from "../../support/manual.ts";
+import { needs, needsAll, needsUnix } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
+import { EVENT_HEADERS, MockModel } from "../../support/proxy/mock_model.ts";
+import { CHAT, chat, ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { freePort, startServer } from "../../support/servers/server.ts";
+import { ShellProcess } from "../../support/servers/shell_process.ts";
+
+/** Starts nginx with the guide's configuration, in which `ports` replace 8000, 8001 and 8002. */
+async function startNginx(folder: string, ports: readonly unknown[]): Promise<ShellProcess> {
+  const recipe = /^```nginx\n([^]*?)^```$/m.exec(readPage("docs/proxy.md"))![1]
+    .replace(/:800(\d)/g, (_, number) => `:${ports[number]}`);
+  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+    .map((name) => `${name}_temp_path ${folder};`);
+  const main = "daemon off; master_process off; pid nginx.pid; events {}";
+  const http = `http { access_log off; ${paths.join(" ")} ${recipe} }`;
+  Deno.writeTextFileSync(`${folder}/nginx.conf`, `${main} ${http}`);
+  const nginx = new ShellProcess('exec nginx -e stderr -p "$FOLDER" -c nginx.conf', {
+    FOLDER: folder,
+  });
+  await until(
+    () => `nginx listens: ${nginx.output}`,
+    () => Deno.readDirSync(folder).some(({ name }) => name === "nginx.pid"),
+  );
+  return nginx;
+}
+
+Deno.test(
+  "replicas behind nginx share the misses and one cache, stream, and cover for each other",
+  needsAll(needsUnix("a POSIX shell"), needs("nginx")),
+  async () => {
+    await using first = await MockModel.start();
+    await using second = await MockModel.start();
+    using folder = new DataDirectory();
+    const port = freePort();
+    const replicaPorts = [first, second].map(({ url }) => new URL(url).port);
+    await using _nginx = await startNginx(folder.path, [port, ...replicaPorts]);
+    await using server = await startServer({ flags: proxyFlags(`http://127.0.0.1:${port}`) });
+    const proxy = await ProxyClient.of(server);
+
+    // One prompt exceeds nginx's default limit of 1 MB.
+    for (const expected of ["fwd=miss; stored", "hit"]) {
+      for (const prompt of ["a", "b", "c", "d".repeat(1_100_000)]) {
+        assert.equal((await proxy.post(CHAT, chat(prompt))).cache, expected);
+      }
+    }
+    assert.deepEqual([first.calls.length, second.calls.length], [2, 2]);
+
+    await second[Symbol.asyncDispose]();
+    for (const prompt of ["e", "f"]) {
+      assert.equal((await proxy.post(CHAT, chat(prompt))).cache, "fwd=miss; stored");
+    }
+
+    // The model never ends this stream, so a buffer would keep its first event.
+    first.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).write("data: {}\n\n");
+    const { body } = await proxy.open(CHAT, chat("g", { stream: true }));
+    const reader = body!.getReader();
+    assert.equal(new TextDecoder().decode((await reader.read()).value), "data: {}\n\n");
+    await reader.cancel();
+    await server.kill();
+  },
+);
