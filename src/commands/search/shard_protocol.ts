@@ -62,8 +62,15 @@ type WireHit = readonly [
   jsonNumbers?: readonly number[],
 ];
 
+/** Remembered, because a copy between groups compares all definitions several times. */
+const fingerprints = new WeakMap<IndexDefinition, string>();
+
 export function fingerprintOf(definition: IndexDefinition | undefined): string {
-  return definition === undefined ? "" : `${definition.id}:${crc32(encodeDefinition(definition))}`;
+  if (definition === undefined) return "";
+  return fingerprints.getOrInsertComputed(
+    definition,
+    () => `${definition.id}:${crc32(encodeDefinition(definition))}`,
+  );
 }
 
 export function toBase64(bytes: Uint8Array): string {
