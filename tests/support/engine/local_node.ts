@@ -93,6 +93,10 @@ export class LocalCluster implements AsyncDisposable {
   beforeRequest: (request: MigrationRequest) => Promise<void> | void = () => {};
   /** Returns the heartbeat as its receiver gets it, or null to lose it. */
   carry: (heartbeat: Heartbeat) => Heartbeat | null = (heartbeat) => heartbeat;
+  /** Called when a node would exit. */
+  onBroken: (why: string) => void = (why) => {
+    throw new Error(why);
+  };
   /** Appends time out while this is set. */
   isLogDown = false;
   /** Holds the scans of migrations. */
@@ -248,9 +252,7 @@ export class LocalNode {
         settings.state = ProcessState.READY;
         this.isReady = true;
       },
-      onBroken: (why) => {
-        throw new Error(why);
-      },
+      onBroken: (why) => cluster.onBroken(why),
       serverLog: (level, text) => void this.logLines.push(`${level}: ${text}`),
     });
   }

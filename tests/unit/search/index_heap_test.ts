@@ -11,7 +11,12 @@ import { SEED } from "../../support/seed.ts";
 
 function createHeap(): { heap: IndexHeap; account: { units: number } } {
   const memory = new IndexMemory(createIndexMemory(2 ** 20)!);
-  const account = { units: 0, force: (units: number) => void (account.units += units) };
+  const account = {
+    units: 0,
+    force(units: number): void {
+      this.units += units;
+    },
+  };
   return { heap: new IndexHeap(memory, memory.slotOf(1), account), account };
 }
 
