@@ -815,7 +815,7 @@ export const FLAGS = {
     group: "Cluster",
     fallback: "auto",
     help: "how a replica of the only shard group rejects a write: moved, readonly or auto, " +
-      "which is readonly in a group created by early 0.1.0 and moved otherwise",
+      "which is moved unless the group was created by a release that always replied readonly",
   },
   "cluster-credentials": {
     ...path("the path of a file"),
