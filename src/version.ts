@@ -1,6 +1,6 @@
 // The version of this build. This is the only place that states it.
 
-export const VERSION = "0.4.0";
+export const VERSION = "0.5.0";
 
 /** The default of `--redis-version`. Client libraries choose their commands by it. */
 export const REDIS_VERSION = "8.4.0";
