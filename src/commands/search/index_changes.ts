@@ -19,6 +19,8 @@ import { readAlteration, readDefinition } from "./schema_arguments.ts";
  * background.
  */
 const SCAN_WAIT_MS = 1000;
+/** GLIDE gives up after 250 ms by default, since Valkey does not wait at all. */
+const GLIDE_SCAN_WAIT_MS = 20;
 const DEFINITION_BYTES_MAX = 262_144;
 const ALIASES_MAX = 100;
 /** The WAL bytes that an effect needs in addition to the definition. */
@@ -159,6 +161,7 @@ export function applyChange(
 ): Outcome {
   const { store, services: { searches }, session: { database }, isInTransaction } = c;
   const effects = c.effects as EffectLog | null;
+  const scanWaitMs = c.session.isGlide ? GLIDE_SCAN_WAIT_MS : SCAN_WAIT_MS;
   if (searches.memory === null) {
     fail(
       "ERR search is unavailable: address space for its indexes could not be reserved at startup",
@@ -189,7 +192,7 @@ export function applyChange(
       return OK;
     }
     return new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(OK), SCAN_WAIT_MS);
+      const timer = setTimeout(() => resolve(OK), scanWaitMs);
       void fill(unfilled).then(() => {
         clearTimeout(timer);
         resolve(OK);

@@ -101,3 +101,18 @@ Deno.test("GLIDE gets its replies from the node to which a command is forwarded"
   await first.ask("CLIENT SETINFO LIB-NAME GlideJS");
   assert.equal(await first.ask("JSON.TYPE k{a}"), "integer");
 });
+
+Deno.test("FT.CREATE answers GLIDE before a long scan ends, and its queries wait for the scan", async () => {
+  const busy = new SearchEngine();
+  const glide = busy.connect();
+  await busy.run("CLIENT SETINFO LIB-NAME GlideJS", glide);
+  await busy.repeat(20_000, (i) => `HSET k${i} t a`);
+  const scan = Promise.withResolvers<void>();
+  Object.assign(busy.path.searches, { pause: () => scan.promise });
+  const other = busy.run("FT.CREATE first SCHEMA t TAG").then(() => "other");
+  const own = busy.run("FT.CREATE second SCHEMA t TAG", glide).then(() => "GLIDE");
+  assert.equal(await Promise.race([other, own]), "GLIDE");
+  const count = busy.run("FT.SEARCH second @t:{a} LIMIT 0 0", glide);
+  scan.resolve();
+  assert.deepEqual([await count, await other], [[20_000], "other"]);
+});
