@@ -15,6 +15,8 @@ const CHECKSUMS_MAX = 512;
 /** How much of each end of a list, and of a text, is part of a sketch. */
 const END_ITEMS = 4, END_BYTES = 160;
 const NAME_LENGTH_MAX = 64;
+/** What `IgnoredText` leaves of a match in a JSON string. */
+const ESCAPED_PLACEHOLDER = "\\u0000";
 
 export function sketchOf({ method, url, headers, text }: RecordedRequest): Sketch {
   const checksums = new Set([crc32(`${method} ${url.split("?")[0]}`)]);
@@ -87,7 +89,9 @@ function valueDifference(sent: Buffer, recorded: Buffer, depth: number): string 
   if (sent[0] !== recorded[0] || depth > DEPTH_MAX) return "";
   if (typeOf(sent, wholeSpan(sent)) === "string") {
     const offset = sent.findIndex((byte, i) => byte !== recorded[i]);
-    return ` (from character ${sent.toString("utf8", 0, offset).replace(/\\./g, " ").length})`;
+    const start = sent.toString("utf8", 0, offset);
+    const note = start.includes(ESCAPED_PLACEHOLDER) ? ", counting each ignored text as one" : "";
+    return ` (from character ${start.replace(/\\(?:u....|.)/g, " ").length}${note})`;
   }
   const a = childrenOf(sent), b = childrenOf(recorded);
   for (const [step, value] of a) {

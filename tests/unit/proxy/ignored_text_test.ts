@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { IgnoredText } from "../../../src/proxy/recordings/ignored_text.ts";
+import { firstDifference } from "../../../src/proxy/recordings/request_difference.ts";
 import { RequestMatcher } from "../../../src/proxy/recordings/request_matcher.ts";
 import { NO_MATCHING_FLAGS } from "../../support/proxy/matching_flags.ts";
 import fc from "../../support/seeded_fast_check.ts";
@@ -48,6 +49,15 @@ Deno.test("a pattern hides neither a model's name, nor a number, nor a file's di
   assert.ok(!areEqual([DATE], { file: line("2024-08-06") }, { file: line("2024-11-20") }));
   assert.ok(!areEqual([String.raw`\d+`], { max_tokens: 1 }, { max_tokens: 2 }));
   assert.ok(!areEqual(["[0-9a-f]{32}"], Uint8Array.of(255, 1), Uint8Array.of(255, 2)));
+});
+
+Deno.test("a miss says how it counts the characters before the difference", () => {
+  const matcher = new RequestMatcher(NO_MATCHING_FLAGS, new IgnoredText([DATE]));
+  const [sent, recorded] = ["2027-03-01 a", "2026-01-15 b"].map((prompt) =>
+    matcher.match({ method: "POST", url: "/", headers: [] }, JSON.stringify({ prompt })).compared
+  );
+  const expected = "at $.prompt (from character 3, counting each ignored text as one)";
+  assert.equal(firstDifference(sent, recorded), expected);
 });
 
 Deno.test("a pattern that would make a backtracking engine hang ends", () => {
