@@ -7,6 +7,8 @@ import { shellTemplate } from "./shell_template.ts";
 
 /** The script is padded to this size, so that it can contain the archive's position. */
 const SCRIPT_BYTES = 8192;
+/** The space that the unpacked folder needs in addition, for Deno's cache and for partial blocks. */
+const CACHE_BYTES = 8 * 2 ** 20;
 
 /** Writes the file to `output`. It needs `tar` and `cksum`, and throws if either fails. */
 export async function writeSelfExtractingFile(output: string): Promise<void> {
@@ -18,17 +20,21 @@ export async function writeSelfExtractingFile(output: string): Promise<void> {
     Deno.writeFileSync(`${folder}/checksums`, await outputOf("cksum", paths, folder));
     Deno.renameSync(folder, `${staging}/${name}`);
     const archive = await outputOf("tar", ["-cf", "-", name], staging);
-    Deno.writeFileSync(output, paddedScript(name), { mode: 0o755 });
-    const compressed = new Blob([archive]).stream().pipeThrough(new CompressionStream("gzip"));
-    await Deno.writeFile(output, compressed, { append: true });
+    const stream = new Blob([archive]).stream().pipeThrough(new CompressionStream("gzip"));
+    const compressed = await new Response(stream).bytes();
+    const script = paddedScript(name, archive.length, compressed.length);
+    Deno.writeFileSync(output, script, { mode: 0o755 });
+    Deno.writeFileSync(output, compressed, { append: true });
   } finally {
     Deno.removeSync(staging, { recursive: true });
   }
 }
 
-function paddedScript(name: string): Uint8Array {
+function paddedScript(name: string, folderBytes: number, compressedBytes: number): Uint8Array {
   const script = shellTemplate("self_extractor.sh", {
     NAME: name,
+    FILE_BYTES: `${SCRIPT_BYTES + compressedBytes}`,
+    FOLDER_KIB: `${Math.ceil((folderBytes + CACHE_BYTES) / 1024)}`,
     TARGET: Deno.build.target,
     // `tail -c` counts from 1.
     ARCHIVE_START: `${SCRIPT_BYTES + 1}`,

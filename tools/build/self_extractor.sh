@@ -1,11 +1,8 @@
 #!/bin/sh
 # The start of mayfly's self-extracting file: unpacks the archive that follows it, and replaces itself with the server.
 # self_extracting_file.ts fills in the placeholders.
-
-fail() {
-  printf 'mayfly: %s\n' "$1" >&2
-  exit 1
-}
+fail() { printf 'mayfly: %s\n' "$1" >&2; exit 1; }
+[ "$(PATH=$PATH:/usr/bin:/bin wc -c <"$0")" -ge @FILE_BYTES@ ] || fail "cannot unpack $0: it is damaged or incomplete"
 
 # Prints the first folder from $1 upwards in which another user could replace files. A sticky folder is safe.
 exposed_ancestor() {
@@ -15,7 +12,7 @@ exposed_ancestor() {
     set -- "$path" "$@"
     path=${path%/*}
   done
-  find "$@" -prune \( ! -user "$uid" ! -user 0 -o \( -perm -020 -o -perm -002 \) ! -perm -1000 \) -print | tail -n 1
+  cd / && find "$@" -prune \( ! -user "$uid" ! -user 0 -o \( -perm -020 -o -perm -002 \) ! -perm -1000 \) -print | tail -n 1
 }
 
 # Sets $root to the real path of $1. If that folder is unusable, sets $problem and returns 1.
@@ -23,11 +20,20 @@ use_root() {
   problem=$(mkdir -p -- "$1" 2>&1) && root=$(cd -P -- "$1" 2>/dev/null && pwd -P) ||
     { problem="cannot create $1: ${problem:-Permission denied}"; return 1; }
   exposed=$(exposed_ancestor "$root")
-  problem="cannot use $1: another user owns or can write $exposed"
+  problem="cannot use $1: another user owns or can write $exposed; if it is yours, run chmod go-w on it"
   [ -z "$exposed" ] || return 1
   problem="cannot unpack into $1: it is read-only"
   [ -w "$root" ] || [ -d "$root/$name" ]
 }
+
+# Whether $root allows programs, and has the unpacked folder or space for it.
+can_hold() {
+  [ -x "$root/$name/bin/mayfly" ] && return
+  probe=$(mktemp "$root/mayfly-unpacking.XXXXXX") && chmod u+x "$probe" && [ -x "$probe" ]
+  set -- "$?" $(df -Pk "$root" | tail -n 1)
+  rm -f "$probe"
+  [ "$1" = 0 ] && ! [ "$5" -lt @FOLDER_KIB@ ]
+} 2>/dev/null
 
 is_intact() (
   cd "$1" && [ -s checksums ] && [ "$(cut -d ' ' -f 3 checksums | xargs cksum)" = "$(cat checksums)" ]
@@ -68,6 +74,7 @@ prepare() {
   for program in cksum find gzip mktemp tar xargs; do
     command -v "$program" >/dev/null || fail "cannot unpack $0: the program $program is not installed"
   done
+  [ "$(uname -s)" != Linux ] || [ -e /proc/self/exe ] || fail "cannot run without /proc: mount it"
   name=@NAME@
   uid=$(id -u)
   temporary=
@@ -75,8 +82,9 @@ prepare() {
   if [ -n "$MAYFLY_UNPACK_DIR" ]; then
     use_root "$MAYFLY_UNPACK_DIR"
   else
-    # Under sudo, HOME may belong to another user.
-    { [ -O "$HOME" ] && use_root "${XDG_CACHE_HOME:-$HOME/.cache}/mayfly"; } || use_root "${TMPDIR:-/tmp}/mayfly-$uid"
+    # Under sudo, HOME may belong to another user. A cache folder would not do, because users empty it at any time.
+    { [ -O "$HOME" ] && use_root "${XDG_DATA_HOME:-$HOME/.local/share}/mayfly" && can_hold; } ||
+      use_root "${TMPDIR:-/tmp}/mayfly-$uid"
   fi || fail "$problem; $advice"
 
   folder=$root/$name
@@ -102,4 +110,6 @@ prepare() {
 trap 'exit 130' INT
 trap 'exit 143' TERM
 mayfly_folder=$(prepare </dev/null) || exit 1
+# The server loads code on demand. systemd does not clean a temporary folder that is locked.
+if command -v flock >/dev/null && ! { true <&9; } 2>/dev/null; then exec 9<"$mayfly_folder" && flock -n -s 9 2>/dev/null; fi
 exec "$mayfly_folder/bin/mayfly" "$@"

@@ -13,20 +13,24 @@ const FOLDER = "dist/serve";
  * bundle must not be deleted at once.
  */
 const BUNDLES_KEPT = 8;
-/** The time limit for bundling, including the download of the bundler. */
-const BUNDLE_MS_MAX = 120_000;
+/** The default time limit for bundling, including the download of the packages and the bundler. */
+const BUNDLE_MS_MAX = 600_000;
 /**
  * The age at which a temporary folder counts as abandoned. A process ID would not show that, because
  * containers that share a checkout cannot see each other's processes.
  */
-const ABANDONED_AFTER_MS = 5 * BUNDLE_MS_MAX;
+const ABANDONED_AFTER_MS = BUNDLE_MS_MAX;
 const TEMPORARY_SUFFIX = ".tmp";
 
 /**
  * Returns the folder of the current bundle, relative to `root`, which ends with a separator. Its
  * entry is `main.js`. If there is none, calls `onBuild` and builds it. Throws if that fails.
  */
-export async function currentBundle(root: string, onBuild?: () => void): Promise<string> {
+export async function currentBundle(
+  root: string,
+  onBuild?: () => void,
+  msMax: number = BUNDLE_MS_MAX,
+): Promise<string> {
   const fingerprint = fingerprintOf(root), folder = `${FOLDER}/${fingerprint}`;
   const temporary = temporaryPath(FOLDER);
   const isBuilt = () => existsSync(`${root}${folder}/main.js`);
@@ -35,7 +39,7 @@ export async function currentBundle(root: string, onBuild?: () => void): Promise
   try {
     Deno.mkdirSync(root + temporary, { recursive: true });
     onBuild?.();
-    await bundle(root, temporary);
+    await bundle(root, temporary, msMax);
     if (fingerprintOf(root) !== fingerprint) throw new Error("the source changed meanwhile");
     Deno.renameSync(root + temporary, root + folder);
     await warmModuleCache(root, folder);
@@ -60,8 +64,8 @@ export function filesIn(root: string, folder: string): string[] {
     .sort();
 }
 
-async function bundle(root: string, output: string): Promise<void> {
-  const signal = AbortSignal.timeout(BUNDLE_MS_MAX);
+async function bundle(root: string, output: string, msMax: number): Promise<void> {
+  const signal = AbortSignal.timeout(msMax);
   const { success, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
       "bundle",
@@ -82,7 +86,9 @@ async function bundle(root: string, output: string): Promise<void> {
     stdin: "null",
     signal,
   }).output();
-  if (signal.aborted) throw new Error("bundling timed out");
+  if (signal.aborted) {
+    throw new Error(`bundling timed out after ${msMax / 1000} s: check the npm registry`);
+  }
   if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
   // Imported here, so that a start with an existing bundle does not load the parser.
   const { rewriteBundle } = await import("./bundle_rewrites.ts");

@@ -11,6 +11,8 @@ import { currentBundle } from "./server_bundle.ts";
 export const SOURCE_ENTRY = "src/main.ts";
 /** The test runner passes the bundle's entry to the tests in this variable. */
 export const TEST_ENTRY_VARIABLE = "MAYFLY_TEST_ENTRY";
+/** A start can run the source instead, so it waits less long for a bundle than a build does. */
+const START_MS_MAX = 120_000;
 /** This program, and its path in earlier releases. The first release has no bundle. */
 const ENTRY_PROGRAMS = ["tools/build/server_entry.ts", "tools/server_entry.ts"];
 
@@ -24,7 +26,7 @@ export async function serverEntry(
   onBuild?: () => void,
 ): Promise<string> {
   try {
-    return `${await currentBundle(root, onBuild)}/main.js`;
+    return `${await currentBundle(root, onBuild, START_MS_MAX)}/main.js`;
   } catch (error) {
     warn((error as Error).message.split("\n")[0]);
     return SOURCE_ENTRY;

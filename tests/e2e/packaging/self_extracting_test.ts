@@ -65,14 +65,14 @@ Deno.test(
     for (const result of await Promise.all([1, 2, 3].map(() => version({ HOME }, command)))) {
       assert.deepEqual(result, PRINTS_VERSION);
     }
-    const root = `${HOME}/.cache/mayfly`;
+    const root = `${HOME}/.local/share/mayfly`;
     assert.match(readdirSync(root).join(), RegExp(`^mayfly-${VERSION}-[0-9a-f]{16}$`));
     const folder = `${root}/${readdirSync(root)[0]}`;
     for (const path of [root, folder]) assert.equal(Deno.statSync(path).mode! & 0o777, 0o700);
     const { ino } = Deno.statSync(folder);
     assert.deepEqual(await version({ HOME }), PRINTS_VERSION);
     assert.equal(Deno.statSync(folder).ino, ino);
-    assert.deepEqual(readdirSync(HOME), [".cache"]);
+    assert.deepEqual(readdirSync(HOME), [".local"]);
   },
 );
 
@@ -212,7 +212,13 @@ Deno.test("the file reports a damaged folder, and unpacks it again", UNIX, async
 Deno.test("an incomplete file says so, and leaves nothing behind", UNIX, async () => {
   const root = newFolder();
   const path = `${newFolder()}/mayfly`;
-  Deno.writeFileSync(path, Deno.readFileSync(FILE).subarray(0, 1 << 20), { mode: 0o755 });
+  const bytes = Deno.readFileSync(FILE);
+  await sharedFolder();
+  for (const length of [1500, 1 << 20, bytes.length - 1]) {
+    Deno.writeFileSync(path, bytes.subarray(0, length), { mode: 0o755 });
+    for (const each of [root, SHARED]) await assertRefuses(each, /damaged or incomplete/, [path]);
+  }
+  Deno.writeFileSync(path, bytes.fill(0, 1 << 20));
   await assertRefuses(root, /it is damaged or incomplete/, [path]);
   assert.deepEqual(readdirSync(root), []);
 });
@@ -281,3 +287,49 @@ Deno.test("the file names a program that it lacks", needsNamespaces(), async () 
   const hidden = withMounts([["--bind", "/dev/null", findProgram("find", PATH)!]], [FILE]);
   await assertRefuses(SHARED, /the program find is not installed/, hidden);
 });
+
+Deno.test(
+  "the file uses the temporary folder if the home is noexec or full",
+  needsNamespaces(),
+  async () => {
+    const env = { HOME: newFolder(), TMPDIR: newFolder() };
+    for (const option of ["noexec", "size=50m"]) {
+      const command = withMounts([["-t", "tmpfs", "-o", `mode=700,${option}`, "test", env.HOME]], [
+        FILE,
+      ]);
+      assert.deepEqual(await version(env, command), PRINTS_VERSION);
+    }
+    assert.equal(readdirSync(`${env.TMPDIR}/mayfly-${Deno.uid()}`).length, 1);
+  },
+);
+
+Deno.test("the file says that it needs /proc", needsNamespaces(), async () => {
+  const hidden = withMounts([["-t", "tmpfs", "test", "/proc"]], [FILE]);
+  await assertRefuses(SHARED, /cannot run without \/proc/, hidden);
+});
+
+Deno.test(
+  "systemd does not clean the folder of a running server",
+  needs("systemd-analyze"),
+  async () => {
+    const root = Deno.makeTempDirSync({ dir: scratch.path });
+    const rules = `${scratch.path}/clean.conf`;
+    Deno.writeTextFileSync(rules, `e ${root} - - - 0\n`);
+    const clean = () => outputOf(["systemd-tmpfiles", "--clean", rules]);
+    const command = [
+      "env",
+      `MAYFLY_UNPACK_DIR=${root}`,
+      FILE,
+      ...serveFlags(),
+      "--persistence",
+      "off",
+    ];
+    {
+      await using _server = await PackagedServer.start(command);
+      await clean();
+      assert.ok(existsSync(`${root}/${readdirSync(root)[0]}/lib/mayfly/bundle/main.js`));
+    }
+    await clean();
+    assert.deepEqual(readdirSync(root), []);
+  },
+);
