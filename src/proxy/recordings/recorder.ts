@@ -142,8 +142,9 @@ export class Recorder {
       if (client.hasLeft) throw ProxyError.departed();
       const running = isSequenced ? undefined : this.#calls.get(key)?.get(0);
       const answer = await (running ?? this.#call(request, body)).follow(client);
-      // That call may have had another API key.
-      if (running && ACCOUNT_STATUSES.includes(answer.status) && "close" in answer.body) {
+      // That call may have had another API key. It is still shared if its answer is being recorded.
+      const hasEnded = running !== undefined && this.#calls.get(key)?.get(0) !== running;
+      if (hasEnded && ACCOUNT_STATUSES.includes(answer.status) && "close" in answer.body) {
         answer.body.close();
         continue;
       }

@@ -106,3 +106,17 @@ Deno.test("uploads replay in any order, and their sessions need no password", as
   assert.doesNotMatch(log.split("stopping")[1], /WARN/);
   await runs.run("replay", suite("right", "left"), options);
 });
+
+Deno.test("an equal request shares a 403 that is being recorded", async () => {
+  await using runs = await RecordingRuns.start();
+  await runs.run("record", async (proxy) => {
+    runs.model.behave = (call) => sendJson(call, { id: "file-1" });
+    await proxy.post("/v1/files", {});
+    runs.model.behave = ({ response }) => response.writeHead(403).write("no ");
+    const first = await proxy.open("/v1/responses", { input: "file-1" });
+    const second = await proxy.open("/v1/responses", { input: "file-1" });
+    runs.model.calls[1].response.end("such file");
+    assert.deepEqual([await first.text(), await second.text()], ["no such file", "no such file"]);
+  });
+  assert.equal(runs.pathsWith("no such file").length, 1);
+});
