@@ -12,6 +12,7 @@ import { type Header, headerValue } from "../proxy_headers.ts";
 import { FIELDS_MAX } from "../proxy_limits.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { routeOf } from "../upstream/upstream_url.ts";
+import type { KnownRequest } from "./client_request.ts";
 
 export const FOLLOWED_HEADERS: readonly string[] = ["operation-location", "x-goog-upload-url"];
 /** Anthropic's batches, the queues of fal, Black Forest Labs and Replicate, and Azure's lists. */
@@ -36,10 +37,12 @@ export interface LinkOptions {
   onForeign?(name: string, origin: string): void;
 }
 
-/** Whether the body of an answer that is no model's may have a URL to rewrite. */
-export function mayHaveLinks({ status, headers }: Head, method: string, path: string): boolean {
+/** Whether an answer's body may have a URL to rewrite. A model's answer never has. */
+export function mayHaveLinks(request: KnownRequest, { status, headers }: Head): boolean {
+  const { isInference, target: { method }, report: { path } } = request;
   const has = (name: string) => headerValue(headers, name) !== undefined;
-  return method !== "HEAD" && status >= 200 && status <= 202 && !DOWNLOAD.test(path) &&
+  return !isInference && method !== "HEAD" && status >= 200 && status <= 202 &&
+    !DOWNLOAD.test(path) &&
     /^application\/json\b(?!-)/i.test(headerValue(headers, "content-type") ?? "") &&
     !has("content-encoding") && !has("content-disposition");
 }

@@ -190,7 +190,7 @@ export class Recorder {
     inputCount: number,
   ): Promise<ProxyAnswer> {
     const { budget, statistics } = this.#parts;
-    const { charge, report, target, isInference } = request;
+    const { charge, report, target } = request;
     const wasUsed = file.isUsed;
     const reservedBytes = Math.min(sizeBytes, budget.bytesMax);
     file.isUsed = true;
@@ -212,8 +212,7 @@ export class Recorder {
     const headers = withCacheStatus(relinkedHeaders(answer, links), "hit", name);
     this.uploads.add(headers);
     if (target.method === "HEAD") return { status, headers, body: sourceOf([]) };
-    const hasLinks = !isInference && mayHaveLinks(answer, target.method, report.path);
-    const body = hasLinks ? relinkedBody(answer.body, links) : answer.body;
+    const body = mayHaveLinks(request, answer) ? relinkedBody(answer.body, links) : answer.body;
     return {
       status,
       headers: without(headers, "content-length", "transfer-encoding"),
@@ -222,7 +221,7 @@ export class Recorder {
   }
 
   #call(request: KnownRequest, body: Bytes): RecordedCall {
-    const { matched, target, report, isInference, isSequenced } = request;
+    const { matched, target, isInference, isSequenced } = request;
     const { key, kind } = matched;
     const calls = this.#calls.getOrInsert(key, new Map());
     // A file without a number is the first of its sequence.
@@ -240,10 +239,8 @@ export class Recorder {
       isSequenced,
       checkFor: (head) =>
         new TransientCheck({ api: kind.api, isInference, isSequenced, usesOwnId }, head),
-      rewriterFor: (head) => {
-        const hasLinks = !isInference && mayHaveLinks(head, target.method, report.path);
-        return hasLinks ? (answer) => relinkedBody(answer, links) : null;
-      },
+      rewriterFor: (head) =>
+        mayHaveLinks(request, head) ? (answer) => relinkedBody(answer, links) : null,
       settle: (outcome) => {
         calls.delete(sequence);
         if (calls.size === 0) this.#calls.delete(key);

@@ -60,16 +60,15 @@ export class RecordingWriter {
     { head, body }: WholeAnswer,
     given: LinkOptions,
   ): RecordedAnswer {
-    const { matched, isInference, target } = request;
+    const { matched } = request;
     const { routes, path, clientOrigin } = given;
     const urlOf = (proxied: string) => FILE_ORIGIN + matched.credentials.stripUrl(proxied);
     const links = { routes, path, clientOrigin, urlOf };
     const headers = relinkedHeaders(withProxyLocation({ ...head, body: [] }, routes, path), links);
-    const hasLinks = !isInference && mayHaveLinks(head, target.method, path);
     return {
       status: head.status,
       headers: this.#parts.matcher.answerHeaders(matched, headers),
-      body: hasLinks ? relinkedBody(body, links) : body,
+      body: mayHaveLinks(request, head) ? relinkedBody(body, links) : body,
     };
   }
 
