@@ -18,10 +18,12 @@ export class BufferPool {
 
   /** Returns a buffer with undefined contents. */
   take(lengthBytes: number): Bytes {
-    const index = this.#buffers.findLastIndex(({ length }) => length === lengthBytes);
+    const buffers = this.#buffers;
+    let index = buffers.length - 1;
+    while (index >= 0 && buffers[index].length !== lengthBytes) index--;
     if (index < 0) return new Uint8Array(lengthBytes);
     this.#bytes -= lengthBytes;
-    return this.#buffers.splice(index, 1)[0];
+    return index === buffers.length - 1 ? buffers.pop()! : buffers.splice(index, 1)[0];
   }
 
   add(buffer: Bytes): void {

@@ -163,12 +163,11 @@ export function connectionFiles(
 }
 
 /** Returns the descriptors that the server needs for itself. */
-function serverFiles(
-  { workerCount, isPersistent, diskCacheBytes, hosts, unixSocket, ...ports }: FileConfig,
-): number {
+function serverFiles(config: FileConfig): number {
+  const { workerCount, isPersistent, diskCacheBytes, hosts, unixSocket } = config;
   const threads = workerCount + (isPersistent ? 2 : 0) + (diskCacheBytes > 0 ? 1 : 0);
   const cacheFiles = diskCacheBytes > 0 ? workerCount * (DISK_READS_MAX + 1) + 2 : 0;
-  const { port, httpPort, tlsPort, httpsPort, proxyPort } = ports;
+  const { port, httpPort, tlsPort, httpsPort, proxyPort } = config;
   const open =
     [port, httpPort, tlsPort, httpsPort, proxyPort].filter((each) => each !== null).length;
   const listeners = hosts.length * open * workerCount;

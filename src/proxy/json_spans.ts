@@ -23,6 +23,7 @@ export interface Edit extends Span {
 }
 
 const QUOTE = 34, COMMA = 44, COLON = 58, BACKSLASH = 92;
+const ZERO = 48;
 const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 /** The longest name or scalar that is decoded. */
 const DECODED_BYTES_MAX = 4096;
@@ -64,6 +65,8 @@ export function elementsOf(bytes: Uint8Array, span: Span, countMax: number): Spa
 /** Parses a short value. Returns undefined if it is missing, long or invalid. */
 export function shortValue(bytes: Uint8Array, span: Span | undefined): unknown {
   if (span === undefined || span.end - span.start > DECODED_BYTES_MAX) return undefined;
+  // The usual temperature is not worth two native calls.
+  if (span.end - span.start === 1 && bytes[span.start] === ZERO) return 0;
   return plainString(bytes, span) ??
     parseJson(utf8Text(bytes, span.start, Math.min(span.end, bytes.length)));
 }

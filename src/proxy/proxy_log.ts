@@ -1,11 +1,13 @@
 // The proxy's lines in the server log: notices that appear once per process, and `--proxy-log`.
 import { crc32 } from "node:zlib";
+import { memoized } from "../bytes/memoized.ts";
 import type { Logger } from "../process/logger.ts";
 import { explanationOf } from "../telemetry/proxy_reasons.ts";
 import { type ProxyRequest, REQUEST_TEXT_LENGTH_MAX } from "../telemetry/proxy_requests.ts";
 
 /** Reasons that need no remedy. */
 const EXPECTED_REASONS: readonly string[] = ["new", "live", "check", "request"];
+const checksumOf = memoized((text: string): number => crc32(text) || 1);
 
 export class ProxyLog {
   readonly #logger: Pick<Logger, "info" | "warning">;
@@ -56,7 +58,7 @@ export class ProxyLog {
 
 /** Adds a text to a shared list. Returns false if it is there already, or the list is full. */
 function isFirst(list: Uint32Array, text: string): boolean {
-  const checksum = crc32(text) || 1;
+  const checksum = checksumOf(text);
   for (let i = 0; i < list.length; i++) {
     const found = list[i] || Atomics.compareExchange(list, i, 0, checksum);
     if (found === 0 || found === checksum) return found === 0;

@@ -43,7 +43,9 @@ export class ProxyRequests {
     const slot = (ticket & SLOTS - 1) * SLOT_BYTES, start = (slot + TEXT_AT) / 2;
     Atomics.store(words, slot / 4, 0);
     afterMark(words, slot / 4);
-    this.#floats.set([atMs, durationMs, status], slot / 8 + 1);
+    this.#floats[slot / 8 + 1] = atMs;
+    this.#floats[slot / 8 + 2] = durationMs;
+    this.#floats[slot / 8 + 3] = status;
     let at = start;
     for (const text of [outcome, reason, path, model]) {
       const length = Math.min(text.length, REQUEST_TEXT_LENGTH_MAX);

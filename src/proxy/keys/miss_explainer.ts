@@ -36,6 +36,12 @@ const LOOP_LENGTH_MAX = 256;
 const CREDENTIAL_VALUE = /^(?:bearer |basic |eyJ|sk-)/i;
 /** If parts of several kinds differ, the first of these kinds is reported. */
 const KINDS = ["credential", "query", "field", "header", "version"];
+const labelsOf = memoized((name: string) =>
+  PLAIN_NAME.test(name)
+    ? { credential: `credential ${name}`, field: `field ${name}`, header: `header ${name}` }
+    : null
+);
+const labelChecksum = memoized(checksumOf);
 
 export class MissExplainer {
   readonly #words: Uint32Array;
@@ -55,8 +61,8 @@ export class MissExplainer {
     const values = new Map<number, number>();
     let owned = mixed(prompt, 1);
     if (this.#labels.size > LABELS_MAX) this.#labels.clear();
-    for (const [label, value] of parts) {
-      const name = checksumOf(label);
+    for (const { 0: label, 1: value } of parts) {
+      const name = labelChecksum(label);
       this.#labels.set(name, label);
       values.set(name, value);
       if (label.startsWith("credential")) owned = mixed(mixed(owned, name), value);
@@ -84,10 +90,11 @@ export class MissExplainer {
     for (let i = 0; earlier && i < words[slot + 1]; i++) {
       earlier.set(words[at + 2 * i], words[at + 2 * i + 1]);
     }
-    for (const [name, value] of values) {
-      words[at++] = name;
-      words[at++] = value;
-    }
+    values.forEach((value, name) => {
+      words[at] = name;
+      words[at + 1] = value;
+      at += 2;
+    });
     words[slot + 1] = values.size;
     words[slot] = tag;
     return earlier;
@@ -104,9 +111,9 @@ function partsOf(
   const parts: Part[] = query < 0 ? [] : [["query", crc32(upstream.url.slice(query))]];
   parts.push(["version", version.epoch >>> 0]);
   let prompt = mixed(checksumOf(report.path), checksumOf(model));
-  const add = (kind: string | null, name: string, checksum: number) => {
-    const isNamed = kind !== null && parts.length < PARTS_MAX && PLAIN_NAME.test(name);
-    if (isNamed) parts.push([`${kind} ${name}`, checksum]);
+  const add = (kind: "credential" | "field" | "header" | null, name: string, checksum: number) => {
+    const labels = parts.length < PARTS_MAX ? labelsOf(name) : null;
+    if (kind !== null && labels !== null) parts.push([labels[kind], checksum]);
     // A sum does not depend on the order of the fields.
     else prompt = prompt + mixed(checksumOf(name), checksum) & 0x7fffffff;
   };
