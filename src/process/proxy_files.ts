@@ -1,8 +1,8 @@
 // The model proxy's share of the file descriptors, as one worker sees it.
 //
 // A request counts as two sockets from its start, because its call opens later and possibly on
-// another worker. The runtime does not report idle connections, so they cannot be counted. Where
-// possible, the descriptors that are really unused are checked too.
+// another worker. Idle connections are not counted. Where possible, the
+// descriptors that are really unused are checked too.
 import type { Settings } from "../config/settings.ts";
 import { hasUnusedFiles, openFilesMax } from "../runtime/file_table.ts";
 import { connectionFiles, type FileConfig } from "./open_files.ts";

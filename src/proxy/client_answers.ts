@@ -2,7 +2,7 @@
 import type { ProxyRoute } from "../config/proxy_settings.ts";
 import { parseJson } from "./json_spans.ts";
 import { ProxyError } from "./proxy_error.ts";
-import { headerValue, without } from "./proxy_headers.ts";
+import { headerValue, withCacheStatus, without } from "./proxy_headers.ts";
 import type { ProxyLog } from "./proxy_log.ts";
 import type { ProxyAnswer } from "./proxy_parts.ts";
 import { isBelow, routeOf } from "./upstream/upstream_url.ts";
@@ -14,6 +14,10 @@ const OLLAMA_PATH =
 /** Vercel's SDK shows no message unless the body fits its provider, and AWS's look only at the top. */
 const STRICT_AGENT = /\bai-sdk|^Boto|\baws-sdk/;
 const OWN_ERROR_BYTES_MAX = 4096;
+
+export function errorAnswer({ status, headers, body, detail }: ProxyError): ProxyAnswer {
+  return { status, headers: withCacheStatus(headers, `detail=${detail}`), body: [body] };
+}
 
 /** Rewrites a redirect to the upstream's own address. `path` is the client's. */
 export function withProxyLocation(

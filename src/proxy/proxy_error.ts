@@ -7,11 +7,13 @@ const KINDS = {
   forbidden: [403, "permission_error"],
   notFound: [404, "not_found_error"],
   uploadTimeout: [408, "timeout_error"],
+  urlTooLong: [414, "invalid_request_error"],
   // The providers' SDKs do not retry this status, and no test expects it of a model server.
   notRecorded: [424, "not_recorded_error"],
   damagedRecording: [424, "not_recorded_error"],
   // A client that can use HTTP instead of a WebSocket, such as Codex, does so at once.
   unsupported: [426, "invalid_request_error"],
+  headersTooLarge: [431, "invalid_request_error"],
   internal: [500, "api_error"],
   upstreamFailed: [502, "upstream_error"],
   overloaded: [503, "overloaded_error"],
@@ -48,6 +50,11 @@ export class ProxyError extends Error {
   /** Ends a request whose client has left, and so never sees it. */
   static departed(): ProxyError {
     return new ProxyError("invalid", "the client has disconnected");
+  }
+
+  /** Ends a request whose body has stalled or was cut. */
+  static incomplete(): ProxyError {
+    return new ProxyError("uploadTimeout", "the request body is incomplete");
   }
 
   /** Whether the request has no usable recording. */

@@ -1,6 +1,7 @@
 // Decides who may use the proxy. Without `--proxy-password` the rules of protected mode apply, even
 // if the server has a password of its own.
 import { createHash, timingSafeEqual } from "node:crypto";
+import { remembered } from "../bytes/memoized.ts";
 import type { Config } from "../config/config.ts";
 import type { Settings } from "../config/settings.ts";
 import {
@@ -11,15 +12,28 @@ import {
   originRefusal,
 } from "../server/http/client_checks.ts";
 import type { RemoteClient } from "../server/http/request_context.ts";
+import type { RequestHead } from "./front/client_exchange.ts";
 import { ProxyError } from "./proxy_error.ts";
-import { type Header, headerValue, withCacheStatus } from "./proxy_headers.ts";
+import {
+  type Header,
+  headerValue,
+  joinedValue,
+  withCacheStatus,
+  without,
+} from "./proxy_headers.ts";
+import type { ProxyAnswer } from "./proxy_parts.ts";
 import type { UpstreamRequest } from "./upstream/upstream.ts";
 
 const PREFLIGHT_SECONDS = "600";
+const ALLOW_ORIGIN = "access-control-allow-origin";
+const EXPOSE_HEADERS = "access-control-expose-headers";
 const REMEDY = "set --proxy-password to allow it, or start mayfly with --protected-mode no";
 const PASSWORD_HEADER = "x-mayfly-password";
 /** Where the SDKs put an API key. Gemini's API also takes it as the query parameter `key`. */
 const KEY_HEADERS: readonly string[] = ["authorization", "x-api-key", "api-key", "x-goog-api-key"];
+const hasLocalName = remembered((url: string, ownNames: readonly string[]): boolean =>
+  isLocalName(hostOf(url), ownNames)
+);
 
 export class ProxyGuard {
   readonly #config: Config;
@@ -39,18 +53,18 @@ export class ProxyGuard {
   }
 
   /** Throws if the request is refused. */
-  check(request: Request, client: RemoteClient): void {
+  check({ url, lines }: RequestHead, client: RemoteClient): void {
     const config = this.#config;
     if (this.#settings.isProtected && this.#passwordDigest === null) {
       if (config.listensBeyondLoopback && !isLocalClient(client)) {
         throw new ProxyError("forbidden", `the client is on another machine; ${REMEDY}`);
       }
-      if (!isLocalName(hostOf(request.url), config.hosts)) {
+      if (!hasLocalName(url, config.hosts)) {
         const problem = "the Host header is not an IP address, localhost or a name from --host";
         throw new ProxyError("forbidden", `${problem}; ${REMEDY}`);
       }
     }
-    const refusal = originRefusal(request, config.httpOrigins);
+    const refusal = originRefusal(url, (name) => joinedValue(lines, name), config.httpOrigins);
     if (refusal !== null) throw new ProxyError("forbidden", `foreign web page: ${refusal}`);
   }
 
@@ -114,14 +128,13 @@ export class ProxyGuard {
   }
 
   /** Lets a page of an allowed origin read the response. */
-  withOrigin(request: Request, response: Response): Response {
+  withOrigin({ lines }: RequestHead, answer: ProxyAnswer): ProxyAnswer {
     const { httpOrigins } = this.#config;
-    const origin = httpOrigins.length === 0 ? null : request.headers.get("origin");
-    if (origin === null || !isAllowedOrigin(origin, httpOrigins)) return response;
-    response.headers.set("access-control-allow-origin", origin);
-    response.headers.set("access-control-expose-headers", "*");
-    response.headers.append("vary", "origin");
-    return response;
+    const origin = httpOrigins.length === 0 ? null : joinedValue(lines, "origin");
+    if (origin === null || !isAllowedOrigin(origin, httpOrigins)) return answer;
+    const headers = without(answer.headers, ALLOW_ORIGIN, EXPOSE_HEADERS);
+    headers.push([ALLOW_ORIGIN, origin], [EXPOSE_HEADERS, "*"], ["vary", "origin"]);
+    return { ...answer, headers };
   }
 }
 

@@ -1,5 +1,4 @@
 // Which headers are forwarded and stored, and the cache's own: Cache-Control and Cache-Status.
-import { requestHeaderLines } from "../runtime/request_parts.ts";
 
 /** An HTTP header, with its name in lower case. */
 export type Header = [name: string, value: string];
@@ -33,7 +32,7 @@ function endToEnd(lines: readonly Header[], dropped: ReadonlySet<string>): Heade
   const kept: Header[] = [];
   let named = "";
   for (const line of lines) {
-    const name = line[0].toLowerCase(), value = line[1];
+    const name = line[0], value = line[1];
     if (name === "connection" && value !== "keep-alive") named += `,${value}`;
     if (dropped.has(name)) continue;
     let at = kept.length;
@@ -49,8 +48,8 @@ function endToEnd(lines: readonly Header[], dropped: ReadonlySet<string>): Heade
 }
 
 /** Returns the request headers for the upstream, sorted by name. */
-export function forwardedHeaders(request: Request): Header[] {
-  return endToEnd(requestHeaderLines(request), NOT_FORWARDED);
+export function forwardedHeaders(lines: readonly Header[]): Header[] {
+  return endToEnd(lines, NOT_FORWARDED);
 }
 
 /** Returns the response headers for the client, sorted by name. */
@@ -78,6 +77,15 @@ export function without(headers: readonly Header[], ...names: string[]): Header[
 export function headerValue(headers: readonly Header[], name: string): string | undefined {
   for (let i = 0; i < headers.length; i++) if (headers[i][0] === name) return headers[i][1];
   return undefined;
+}
+
+/** Returns the values of all lines with this name, joined as `Headers` does, or null. */
+export function joinedValue(lines: readonly Header[], name: string): string | null {
+  let joined: string | null = null;
+  for (const line of lines) {
+    if (line[0] === name) joined = joined === null ? line[1] : `${joined}, ${line[1]}`;
+  }
+  return joined;
 }
 
 function listItems(value: string): string[] {

@@ -14,16 +14,24 @@ export const BUFFERED_BYTES_MAX = 256 * 2 ** 20;
 export const BUFFER_SHARES = 2.5;
 /** How long large requests wait for buffers while none are freed. */
 export const BUFFER_WAIT_MS_MAX = 1000;
-/**
- * A response is handed to the runtime in pieces of this size, because the runtime buffers unread
- * bytes.
- */
+/** A body is sent in pieces of this size, which bounds the copy that a slow client holds. */
 export const PIECE_BYTES_MAX = 256 * 1024;
 /** The most inputs of a batch. A larger batch passes through uncached. OpenAI accepts 2,048. */
 export const INPUTS_MAX = 65_536;
 /** The most top-level fields, or tools, of a request. One with more passes through uncached. */
 export const FIELDS_MAX = 4096;
 export { MODEL_NAME_BYTES_MAX } from "../config/model_prefix.ts";
+
+/** The limit on a request line and its headers together. It must fit llhttp's input. */
+export const REQUEST_HEAD_BYTES_MAX = 65_536;
+export const REQUEST_HEADERS_MAX = 256;
+/** The time for a TLS handshake, and for a request's head from its first byte. */
+export const REQUEST_HEAD_MS_MAX = 60_000;
+/**
+ * How long a client's connection may be idle. Pools must close first, or a request could cross the
+ * close. Java's waits 20 minutes, and Envoy's an hour.
+ */
+export const CLIENT_IDLE_MS_MAX = 75 * 60_000;
 
 /** The limits on the headers of an answer. */
 export const ANSWER_HEAD_BYTES_MAX = 512 * 1024, ANSWER_HEADERS_MAX = 256;
@@ -37,8 +45,8 @@ export const UNREPEATABLE_IDLE_MS_MAX = 500;
 export const UPSTREAM_CLOSE_MS_MAX = 50;
 /** The silence after which a call that a client has left no longer captures equal requests. */
 export const ABANDONED_AFTER_MS = 2000;
-/** How soon a client's departure is noticed at the latest, once it has waited for a second. */
-export const DEPARTURE_POLL_MS = 100;
+/** How long the news of a client's departure may take to reach its call, on any worker. */
+export const DEPARTURE_MS_MAX = 150;
 /** The abandoned calls per key that continue without a client. */
 export const ABANDONED_CALLS_MAX = 3;
 /** How long an answer is held back for its end, and then for the store. */

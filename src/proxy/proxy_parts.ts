@@ -7,7 +7,7 @@ import type { Bytes } from "./body_source.ts";
 import type { BufferBudget, Charge } from "./buffer_budget.ts";
 import type { CacheKeys } from "./keys/cache_key.ts";
 import type { ProxyLog } from "./proxy_log.ts";
-import type { Presence } from "./departures.ts";
+import type { Presence } from "./presence.ts";
 import type { CacheDirectives, Header } from "./proxy_headers.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
 import type { RequestPacer } from "./request_pacer.ts";
@@ -48,8 +48,6 @@ export interface CacheableRequest extends RequestKind, ParsedBody {
   readonly body: Bytes;
   readonly directives: CacheDirectives;
   readonly report: ProxyRequest;
-  /** Whether this is an SDK's retry, and its first attempt may have ended unnoticed. */
-  readonly impliesDeparture: boolean;
   /**
    * Accounts for the memory needed to answer the request. Released when the answer has been sent.
    */

@@ -9,12 +9,12 @@ import { credentialsDoubt } from "../config/proxy_settings.ts";
 import type { Engine } from "../engine/engine.ts";
 import { HTTP_REQUESTS_MAX } from "../limits.ts";
 import type { Logger } from "../process/logger.ts";
-import { headerOf } from "../runtime/request_parts.ts";
+import type { EventLoop } from "../runtime/io/event_loop.ts";
 import type { WorkerMetrics } from "../telemetry/metrics.ts";
 import { type ProxyRequest, ProxyRequests } from "../telemetry/proxy_requests.ts";
 import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
 import type { AnswerGate } from "../server/command_runner.ts";
-import type { HandlerLog, HttpHandler } from "../server/http/http_handler.ts";
+import type { HandlerLog } from "../server/http/http_handler.ts";
 import type { RemoteClient } from "../server/http/request_context.ts";
 import type { Turns } from "../server/loop_turns.ts";
 import { AnswerCache } from "./answers/answer_cache.ts";
@@ -27,9 +27,15 @@ import { InputBatch } from "./batches/input_batch.ts";
 import { type BodySource, type Bytes, NO_BYTES, totalBytes } from "./body_source.ts";
 import { BufferBudget, type Charge } from "./buffer_budget.ts";
 import { passThrough } from "./calls/pass_through.ts";
-import { withClientError, withNotFoundCause, withProxyLocation } from "./client_answers.ts";
-import { ClientTransfers } from "./client_transfers.ts";
-import { ClientSockets, WatchedClient } from "./departures.ts";
+import {
+  errorAnswer,
+  withClientError,
+  withNotFoundCause,
+  withProxyLocation,
+} from "./client_answers.ts";
+import type { ClientExchange } from "./front/client_exchange.ts";
+import { requestBody } from "./front/request_body.ts";
+import { WebExchange } from "./front/web_exchange.ts";
 import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
 import { formerKeysOf } from "./keys/former_keys.ts";
 import { MissExplainer } from "./keys/miss_explainer.ts";
@@ -37,8 +43,8 @@ import { ProxyError } from "./proxy_error.ts";
 import { ProxyGuard } from "./proxy_guard.ts";
 import {
   type CacheDirectives,
-  forwardedHeaders,
   headerValue,
+  joinedValue,
   withCacheStatus,
 } from "./proxy_headers.ts";
 import { BUFFER_SHARES, BUFFERED_BYTES_MAX } from "./proxy_limits.ts";
@@ -67,6 +73,8 @@ export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly metrics: WorkerMetrics;
   readonly gate: AnswerGate | null;
   readonly turns: Turns;
+  /** The native event loop, if the worker has one. */
+  readonly loop?: EventLoop | null;
   /** Whether the proxy's share of file descriptors allows this worker so many sockets. */
   hasFiles(socketCount: number): boolean;
   /** Reports large buffers that were freed, whose requests have also left garbage. */
@@ -95,7 +103,7 @@ const ONLY_IF_CACHED = "the request has Cache-Control: only-if-cached";
 /** The status in the report of a request whose client left first, as in nginx's log. */
 const STATUS_DEPARTED = 499;
 
-export class ProxyService implements HttpHandler {
+export class ProxyService {
   readonly #options: ProxyServiceOptions;
   readonly #parts: ProxyParts & { readonly versions: ModelVersions };
   readonly #store: StoreClient;
@@ -103,14 +111,14 @@ export class ProxyService implements HttpHandler {
   /** The client for the proxy's own requests, which are neither counted nor a model's work. */
   readonly #polls: UpstreamClient;
   readonly #guard: ProxyGuard;
-  readonly #transfers: ClientTransfers;
-  readonly #sockets: ClientSockets;
   readonly #answers: AnswerCache;
   readonly #requests: ProxyRequests;
   readonly #router: RequestRouter;
   readonly #recorder: Recorder | null;
   /** Requests that wait for their response's headers. */
   #pendingCount = 0;
+  /** Requests whose response has begun, but not ended. */
+  #sendingCount = 0;
 
   constructor(options: ProxyServiceOptions) {
     const { engine, metrics, gate, turns, fail, logError, onFreed, replaced } = options;
@@ -136,7 +144,11 @@ export class ProxyService implements HttpHandler {
       logError,
       sweep,
     };
-    this.#upstream = new UpstreamClient(upstreamOptions);
+    this.#upstream = new UpstreamClient({
+      ...upstreamOptions,
+      // The runtime serves TLS clients, and a token is cheapest if one loop serves both sides.
+      loop: config.isProxyTls ? null : options.loop ?? null,
+    });
     this.#polls = new UpstreamClient({
       ...upstreamOptions,
       statistics: { upstreamAnswered() {}, upstreamFailed() {} },
@@ -168,8 +180,6 @@ export class ProxyService implements HttpHandler {
       logError,
     };
     this.#guard = new ProxyGuard(config, settings, wrongPassword);
-    this.#transfers = new ClientTransfers(metrics.counters, budget, sweep);
-    this.#sockets = new ClientSockets(config.proxyPort!);
     this.#requests = new ProxyRequests(shared.requests);
     const homes = new CallHomes(allMetrics.memory.callHomes, workerIndex);
     this.#answers = new AnswerCache(this.#parts, new CallRouter(this.#parts, bus, homes));
@@ -180,10 +190,19 @@ export class ProxyService implements HttpHandler {
       : null;
   }
 
-  async handle(request: Request, remote: RemoteClient): Promise<Response> {
-    const { budget, statistics, log, pacer, sweep } = this.#parts, { method, url } = request;
+  /** Answers a request of the runtime's server. Calls `onEnd` once that has the whole response. */
+  async handle(request: Request, remote: RemoteClient, onEnd?: () => void): Promise<Response> {
+    const { counters } = this.#options.metrics;
+    const client = new WebExchange(request, remote, counters, this.#parts.sweep, onEnd);
+    await this.serve(client);
+    return client.response!;
+  }
+
+  /** Resolves when the response has begun. */
+  async serve(client: ClientExchange): Promise<void> {
+    const { budget, statistics, log, pacer, sweep } = this.#parts;
+    const { method, url, lines } = client.head;
     const charge = budget.open(), startedAtMs = sweep.nowMs();
-    const client = new WatchedClient(this.#sockets, request, remote, startedAtMs);
     const report: ProxyRequest = {
       atMs: Date.now(),
       durationMs: 0,
@@ -195,9 +214,8 @@ export class ProxyService implements HttpHandler {
     };
     let answer: ProxyAnswer, failure: unknown = null;
     this.#pendingCount++;
-    sweep.add(client);
     try {
-      answer = await this.#answer(request, client, charge, report);
+      answer = await this.#answer(client, charge, report);
       const { proxyRoutes } = this.#options.engine.services.config, { status } = answer;
       if (status === 404) answer = withNotFoundCause(answer, proxyRoutes, report.path, log);
       // A recorded redirect already leads through the proxy.
@@ -206,21 +224,17 @@ export class ProxyService implements HttpHandler {
       }
     } catch (error) {
       if (!(error instanceof ProxyError)) failure = error;
-      const { status, headers, body, detail, isMiss } = ProxyError.of(error);
+      const known = ProxyError.of(error);
       const { proxyMissStatus } = this.#options.engine.services.config;
-      answer = {
-        status: (isMiss ? missStatus(request, proxyMissStatus) : null) ?? status,
-        headers: withCacheStatus(headers, `detail=${detail}`),
-        body: [body],
-      };
-      if (report.outcome !== "error") report.reason = detail;
+      const status = known.isMiss ? missStatus(lines, proxyMissStatus) : null;
+      answer = { ...errorAnswer(known), status: status ?? known.status };
+      if (report.outcome !== "error") report.reason = known.detail;
       report.outcome = "error";
     }
     if (answer.status >= 400) {
-      answer = withClientError(answer, report.path, headerOf(request, "user-agent") ?? "");
+      answer = withClientError(answer, report.path, joinedValue(lines, "user-agent") ?? "");
     }
     this.#pendingCount--;
-    sweep.delete(client);
     report.status = answer.status;
     if (!("next" in answer.body)) pacer.noteAnswer(totalBytes(answer.body));
     if (client.hasLeft) {
@@ -229,18 +243,19 @@ export class ProxyService implements HttpHandler {
       if (failure !== null) this.#options.logError(failure);
       statistics.responded(answer.status);
     }
-    const response = this.#transfers.respond(answer, () => {
+    this.#sendingCount++;
+    client.respond(this.#guard.withOrigin(client.head, answer), () => {
+      this.#sendingCount--;
       charge.release();
       report.durationMs = sweep.nowMs() - startedAtMs;
       this.#requests.add(report);
       if (this.#options.engine.services.settings.logsProxyRequests) log.request(method, report);
     });
-    return this.#guard.withOrigin(request, response);
   }
 
   /** The requests of this worker's clients that have not been answered or recorded in full. */
   get openCount(): number {
-    return this.#pendingCount + this.#transfers.openCount + (this.#recorder?.unattendedCount ?? 0);
+    return this.#pendingCount + this.#sendingCount + (this.#recorder?.unattendedCount ?? 0);
   }
 
   sweep(): void {
@@ -264,40 +279,35 @@ export class ProxyService implements HttpHandler {
     if (this.#recorder !== null) this.#options.onSummary?.(this.#recorder.summary);
     await this.#parts.versions.stop();
     this.#store.close();
-    this.#transfers.endAll();
   }
 
   async #answer(
-    request: Request,
-    client: WatchedClient,
+    client: ClientExchange,
     charge: Charge,
     report: ProxyRequest,
   ): Promise<ProxyAnswer> {
-    const { method } = request;
+    const { method, url, forwarded: sent } = client.head;
     const { budget } = this.#parts;
-    const sent = forwardedHeaders(request);
-    this.#admit(request, client.remote, headerValue(sent, "via"));
+    this.#admit(client, headerValue(sent, "via"));
     const preflight = this.#guard.preflight(method, sent);
     if (preflight !== null) {
       Object.assign(report, { outcome: "bypass", reason: "preflight" });
       return { status: 204, headers: preflight, body: [] };
     }
-    const received = { method, url: request.url, headers: sent };
+    const received = { method, url, headers: sent };
     const recorder = this.#recorder;
     const admitted = this.#guard.authenticate(received) ??
       (recorder?.uploads.admits(received) ? received : await this.#guard.refuse(received));
     const routed = this.#route(admitted, report);
     const { endpoints } = routed;
     const mayBeKept = endpoints.length > 0 || recorder !== null;
-    const reading = this.#transfers.readBody(request, mayBeKept, charge);
+    const reading = requestBody(client, mayBeKept, charge);
     const body = reading instanceof Promise ? await reading : reading;
     if (recorder !== null) return recorder.answer({ ...routed, client, charge, report }, body);
     let result: CacheResult;
     if (endpoints.length === 0) result = { kind: "bypass", reason: "path" };
     else if (body instanceof Uint8Array) {
-      const impliesDeparture = !this.#sockets.isReliable &&
-        Number(headerValue(sent, "x-stainless-retry-count")) > 0;
-      result = await this.#useCache(routed, body, impliesDeparture, { client, charge, report });
+      result = await this.#useCache(routed, body, { client, charge, report });
     } else result = { kind: "bypass", reason: budget.isSpent ? "memory" : "size" };
     if (result.kind === "answer") return result.answer;
     if (result.kind === "notCached") {
@@ -320,7 +330,6 @@ export class ProxyService implements HttpHandler {
   async #useCache(
     { target, base, endpoints, directives }: RoutedRequest,
     body: Bytes,
-    impliesDeparture: boolean,
     { client, charge, report }: RequestState,
   ): Promise<CacheResult> {
     const { pacer, versions, statistics, explain } = this.#parts;
@@ -348,7 +357,6 @@ export class ProxyService implements HttpHandler {
       upstream: isStateful ? { ...target, isUnrepeatable: true } : target,
       version: version instanceof Promise ? await version : version,
       directives,
-      impliesDeparture,
       charge,
       report,
       client,
@@ -392,12 +400,12 @@ export class ProxyService implements HttpHandler {
     return { status: passed.status, headers, body: passed.body };
   }
 
-  #admit(request: Request, client: RemoteClient, via: string | undefined): void {
-    this.#guard.check(request, client);
+  #admit({ head, remote }: ClientExchange, via: string | undefined): void {
+    this.#guard.check(head, remote);
     if (via?.includes(this.#upstream.via)) {
       throw new ProxyError("loop", "the request has returned to this proxy: check --proxy");
     }
-    if (headerOf(request, "upgrade")?.toLowerCase().includes("websocket")) {
+    if (joinedValue(head.lines, "upgrade")?.toLowerCase().includes("websocket")) {
       throw new ProxyError("unsupported", "WebSocket is not proxied: connect to the model server");
     }
     if (!this.#options.hasFiles(this.openCount + this.#upstream.socketCount + 1)) {

@@ -5,19 +5,42 @@
 // detail of those packages.
 import { isPublicOnly } from "./public_only.ts";
 
-/** What is used of OpenTelemetry's API. */
+export type Attributes = Readonly<Record<string, string | number>>;
+
 interface Span {
   updateName(name: string): void;
   setAttribute(name: string, value: string): void;
+  setStatus(status: { code: number }): void;
+  end(): void;
 }
-interface TelemetryApi {
-  readonly context: { active(): { getValue(key: symbol): unknown } };
+interface Context {
+  getValue(key: symbol): unknown;
+  setValue(key: symbol, value: unknown): Context;
+}
+interface Tracer {
+  startSpan(name: string, options: { kind: number; attributes: Attributes }, parent: Context): Span;
+}
+type Measure = (value: number, attributes: Attributes) => void;
+interface Meter {
+  createHistogram(name: string, options: object): { record: Measure };
+  createUpDownCounter(name: string, options: object): { add: Measure };
+}
+/** What is used of OpenTelemetry's API. */
+export interface TelemetryApi {
+  readonly context: { active(): Context; with(context: Context, run: () => void): void };
+  readonly propagation: { extract(context: Context, carrier: unknown, getter: object): Context };
+  readonly trace: { getTracer(name: string, version: string): Tracer };
+  readonly metrics: { getMeter(name: string, version: string): Meter };
 }
 
 const API = Symbol.for("opentelemetry.js.api.1");
-const ACTIVE_SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
+export const ACTIVE_SPAN: symbol = Symbol.for("OpenTelemetry Context Key SPAN");
 
 export const isTracing: boolean = API in globalThis;
+
+/** Null unless the runtime traces. */
+export const telemetry: TelemetryApi | null =
+  (globalThis as unknown as Record<symbol, TelemetryApi | undefined>)[API] ?? null;
 
 /** Returns the active span, if any. Null unless the runtime traces. */
 export const activeSpan: (() => Span | undefined) | null = findSpans();
@@ -30,8 +53,7 @@ export function isTracingIgnored(): boolean {
 
 function findSpans(): (() => Span | undefined) | null {
   if (isPublicOnly) return null;
-  const api = (globalThis as unknown as Record<symbol, Partial<TelemetryApi> | undefined>)[API];
-  if (typeof api?.context?.active !== "function") return null;
-  const { context } = api;
+  if (typeof telemetry?.context?.active !== "function") return null;
+  const { context } = telemetry;
   return () => context.active().getValue(ACTIVE_SPAN) as Span | undefined;
 }

@@ -1,8 +1,9 @@
-// The kernel's count of the bytes received on a TCP connection that the runtime reads by itself.
+// Access through the kernel to a TCP connection that the runtime reads by itself.
 import { SocketAddress } from "./io/socket_address.ts";
 import { boundLibc } from "./libc.ts";
 
 const IPPROTO_TCP = 6, TCP_INFO = 11;
+const SHUT_RDWR = 2;
 /** The index of `tcpi_bytes_received` in `struct tcp_info`, in 64-bit words. */
 const BYTES_RECEIVED = 16;
 /** How far the search for a descriptor goes in each direction. A step takes about 0.2 µs. */
@@ -16,12 +17,17 @@ let lastFd = 0;
  * is none, or the C library is not bound. The runtime does not reveal the descriptor, but it is
  * usually next to the one found last.
  */
-export function findConnection(peer: Deno.NetAddr, localPorts: readonly (number | null)[]): number {
+export function findConnection(
+  peer: Deno.NetAddr,
+  localPorts: readonly (number | null)[],
+  nearFd: number = lastFd,
+  distanceMax: number = DISTANCE_MAX,
+): number {
   const libc = boundLibc();
   if (libc === null) return -1;
   const address = new SocketAddress(libc);
-  for (let step = 0; step < 2 * DISTANCE_MAX; step++) {
-    const fd = lastFd + (step % 2 === 0 ? -step / 2 : (step + 1) / 2);
+  for (let step = 0; step < 2 * distanceMax; step++) {
+    const fd = nearFd + (step % 2 === 0 ? -step / 2 : (step + 1) / 2);
     const found = fd < 0 ? null : address.peerOf(fd);
     if (found?.port !== peer.port || found.hostname !== peer.hostname) continue;
     if (localPorts.includes(address.localOf(fd)?.port ?? -1)) return lastFd = fd;
@@ -35,4 +41,10 @@ export function receivedBytes(fd: number): number {
   infoLength[0] = info.byteLength;
   boundLibc()!.getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, infoLength);
   return Number(info[BYTES_RECEIVED]);
+}
+
+/** Ends the operations that keep a connection open after `close()`, if its descriptor is found. */
+export function shutDownConnection({ remoteAddr, localAddr }: Deno.Conn<Deno.NetAddr>): void {
+  const fd = findConnection(remoteAddr, [localAddr.port]);
+  if (fd >= 0) boundLibc()!.shutdown(fd, SHUT_RDWR);
 }

@@ -8,7 +8,6 @@ import { isPublicOnly } from "./public_only.ts";
 /** The used part of `Deno.serve`'s inner request. */
 interface InnerRequest {
   readonly headerList?: [string, string][];
-  readonly body?: { streamOrStatic?: { body?: unknown } } | null;
   header?(name: string): string | null;
   consumeTextBody?(): string | null;
 }
@@ -41,12 +40,6 @@ export function wholeText(request: Request, lengthBytes: number): string | null 
 /** Returns the header lines as they were received. */
 export function requestHeaderLines(request: Request): [string, string][] {
   return (request as unknown as Opaque)[INNER]?.headerList ?? [...request.headers];
-}
-
-/** Returns the body if all of it has arrived, or null if it must be read asynchronously. */
-export function wholeBytes(request: Request): Uint8Array<ArrayBuffer> | null {
-  const body = (request as unknown as Opaque)[INNER]?.body?.streamOrStatic?.body;
-  return body instanceof Uint8Array ? body as Uint8Array<ArrayBuffer> : null;
 }
 
 function innerSymbol(): symbol {

@@ -36,6 +36,13 @@ export interface Socket {
     onWritten: (count: number) => void,
     onFailed: (error: unknown) => void,
   ): void;
+  /**
+   * Writes as much of `bytes[0..count)` as fits without waiting, and returns that number. It is 0
+   * after an error, which `write()` then reports. The runtime's sockets lack this method.
+   */
+  sendNow?(bytes: Uint8Array, count: number): number;
+  /** Whether a read would not have to wait. The runtime's sockets lack this method. */
+  isReadable?(): boolean;
   /** Shuts down the sending side. Rejects if the client has disconnected. */
   closeWrite(): Promise<void>;
   close(): void;
@@ -43,6 +50,22 @@ export interface Socket {
 
 /** Whether the fast path is available. */
 export const hasFastPath = runtimeCore !== null;
+
+/** Whether the native event loop serves a socket. */
+export function isNative(socket: Socket): boolean {
+  return socket.send !== undefined;
+}
+
+/** Writes all bytes. Returns null if that needed no wait. */
+export function writeAll(socket: Socket, bytes: Uint8Array): Promise<void> | null {
+  const sentBytes = bytes.length === 0 ? 0 : socket.sendNow?.(bytes, bytes.length) ?? 0;
+  return sentBytes === bytes.length ? null : writeFrom(socket, bytes, sentBytes);
+}
+
+async function writeFrom(socket: Socket, bytes: Uint8Array, start: number): Promise<void> {
+  let at = start;
+  while (at < bytes.length) at += await socket.write(at === 0 ? bytes : bytes.subarray(at));
+}
 
 export function socketOf(conn: Deno.Conn): Socket {
   if (runtimeCore === null) return new PublicSocket(conn);

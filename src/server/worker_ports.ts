@@ -12,7 +12,7 @@ export interface WorkerServers {
   readonly tcp: TcpServer;
   readonly http: HttpServer;
   /** The model proxy's server, or null without `--proxy`. */
-  readonly proxy: HttpServer | null;
+  readonly proxy: Pick<HttpServer, "listen" | "closeSecure"> | null;
 }
 
 /** Whether a worker listens on the proxy's port. Sequences of recordings are counted by only one. */

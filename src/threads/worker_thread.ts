@@ -52,6 +52,7 @@ import { createTlsPorts, openPlainPorts, type WorkerServers } from "../server/wo
 import { LoopTurns, type Turns } from "../server/loop_turns.ts";
 import { clientsAllowed } from "../process/open_files.ts";
 import { ProxyFiles } from "../process/proxy_files.ts";
+import type { ProxyServer } from "../proxy/front/proxy_server.ts";
 import { lateImport } from "../runtime/late_import.ts";
 import { TcpServer } from "../server/tcp/tcp_server.ts";
 import { IdMap } from "../runtime/id_map.ts";
@@ -76,7 +77,6 @@ import type {
 } from "../process/worker_messages.ts";
 import { type Backend, openBackend } from "../runtime/io/backend.ts";
 import { ClientBalancer } from "../server/tcp/client_balancer.ts";
-import { closeListenersOnPort } from "../runtime/io/socket_options.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { bindLibc, boundLibc } from "../runtime/libc.ts";
 import { configureAllocator, HeapRelease, threadHeap } from "../runtime/heap_release.ts";
@@ -167,23 +167,19 @@ async function start(message: StartMessage): Promise<void> {
   };
   warnOfEviction(parts);
   const sweeper = createSweeper(parts, services);
-  const servers = createServers(message, parts, services, log, engine, sweeper);
+  const servers = await createServers(message, parts, services, log, engine, sweeper);
   const { tcp, http, proxy } = servers;
-  // Load the proxy now rather than on first use, because other workers send this worker the model
-  // calls for its keys.
-  await proxy?.load();
   const refused = openPlainPorts(config, workerIndex, servers);
   if (refused !== null) return refuse(refused);
   const tls = await createTlsPorts(config, workerIndex, settings, servers, parts.logger);
   const opened = tls?.open() ?? Promise.resolve();
-  const stopPeriodicTasks = startPeriodicTasks(parts, services, log, nodes, engine, sweeper);
+  const stopPeriodicTasks = startPeriodicTasks(parts, services, log, nodes, engine, sweeper, proxy);
   drain = async () => {
     const report = (isDone: boolean) =>
       scope.postMessage({ type: "draining", openCount: proxy!.openCount, isDone });
     report(false);
     // A new certificate would open the port again.
     tls?.close();
-    if (workerIndex === 0) await closeListenersOnPort(config.proxyPort!);
     await proxy!.drain();
     report(true);
   };
@@ -451,14 +447,16 @@ function createSweeper(parts: Parts, services: Services): ExpirySweeper {
 }
 
 /** Creates the TCP, HTTP and proxy servers, without listening yet. */
-function createServers(
-  { config, clientCapacity, workerIndex }: StartMessage,
-  { settings, metrics, turns, logger, sessions, users, io, bus, heap }: Parts,
+async function createServers(
+  message: StartMessage,
+  parts: Parts,
   services: Services,
   log: Log,
   engine: Engine,
   sweeper: ExpirySweeper,
-): WorkerServers {
+): Promise<WorkerServers & { proxy: ProxyServer | null }> {
+  const { config, clientCapacity, workerIndex } = message;
+  const { settings, metrics, turns, logger, sessions, users, io, bus, heap } = parts;
   transactionBuffers.bytesMax = config.bufferBytes;
   const inputs = new InputBudget(
     () => Math.min(config.bufferBytes, settings.inputBudgetBytes(config.workerCount)),
@@ -485,13 +483,14 @@ function createServers(
     log: (level, text, client) => logger[level](text, client === "" ? {} : { client }),
     onShort,
   });
-  const shared = { engine, turns, fail: reportError };
   const http = new HttpServer({
     log: (level, text) => logger[level](text),
     async load(handlerLog) {
       const { RequestService } = await importHttpApi();
       return new RequestService({
-        ...shared,
+        engine,
+        turns,
+        fail: reportError,
         ...handlerLog,
         services,
         counters: metrics.counters,
@@ -502,37 +501,60 @@ function createServers(
       });
     },
   });
-  const proxyFiles = new ProxyFiles({
+  const proxy = config.proxyPort === null
+    ? null
+    : await createProxyServer(message, parts, log, engine, onShort);
+  return { tcp, http, proxy };
+}
+
+/** Loads the model proxy. It cannot wait for a request, because other workers send it model calls. */
+async function createProxyServer(
+  { config, clientCapacity, workerIndex }: StartMessage,
+  { settings, metrics, turns, logger, io, heap }: Parts,
+  log: Log,
+  engine: Engine,
+  onShort: () => void,
+): Promise<ProxyServer> {
+  const front = await awaitInRuntime(import("../proxy/front/proxy_server.ts"));
+  const { ProxyService } = await awaitInRuntime(import("../proxy/proxy_service.ts"));
+  const patterns = config.recordings === null ? [] : config.proxyIgnoredTexts;
+  const masks = patterns.length === 0
+    ? null
+    : await awaitInRuntime(import("../proxy/recordings/ignored_text.ts"));
+  const files = new ProxyFiles({
     config,
     capacity: clientCapacity,
     settings,
     workerIndex,
-    openCount: (): number => proxy!.openCount,
+    openCount: () => server.openCount,
     onShort,
   });
-  const proxy: HttpServer | null = config.proxyPort === null ? null : new HttpServer({
+  const server: ProxyServer = new front.ProxyServer({
+    loop: io.loop,
+    turns,
+    counters: metrics.counters,
+    lingeringMax: clientCapacity.lingeringMax,
+    keepaliveS: () => settings.tcpKeepaliveS,
     isDraining: () => settings.isDraining !== 0,
-    log: (level, text) => logger[level](text),
-    async load(handlerLog) {
-      const { ProxyService } = await import("../proxy/proxy_service.ts");
-      const patterns = config.recordings === null ? [] : config.proxyIgnoredTexts;
-      const ignoredText = patterns.length === 0
-        ? null
-        : new (await import("../proxy/recordings/ignored_text.ts")).IgnoredText(patterns);
-      return new ProxyService({
-        ...shared,
-        ignoredText,
-        logError: handlerLog.logError,
+    warn: (text) => logger.warning(text),
+    onShort,
+    createService: (logError) =>
+      new ProxyService({
+        engine,
+        turns,
+        fail: reportError,
+        loop: io.loop,
+        ignoredText: masks && new masks.IgnoredText(patterns),
+        logError,
         logger,
         metrics,
         gate: log.createGate(engine),
-        hasFiles: (socketCount) => proxyFiles.allows(socketCount),
+        hasFiles: (socketCount) => files.allows(socketCount),
         onSummary: (summary) => scope.postMessage(summary),
         onFreed: (bytes) => heap.noteRequest(bytes),
-      });
-    },
+      }),
   });
-  return { tcp, http, proxy };
+  return server;
 }
 
 /**
@@ -546,6 +568,7 @@ function startPeriodicTasks(
   nodes: NodeLink | null,
   engine: Engine,
   sweeper: ExpirySweeper,
+  proxy: ProxyServer | null,
 ): () => void {
   const { config, workerIndex, searches, latencyEvents } = services;
   const activity = () => allMetrics.counter("commands") + store.account.usedBytes;
@@ -594,7 +617,8 @@ function startPeriodicTasks(
   ticker.repeat(() => {
     // A request that passes through the proxy runs no command, but the thread is not quiet.
     const work = metrics.counters[COUNTER.commands] + metrics.counters[COUNTER.upstreamResponses];
-    return heap.run(work, services.sessions.size, performance.now());
+    const clientCount = services.sessions.size + (proxy?.connectionCount ?? 0);
+    return heap.run(work, clientCount, performance.now());
   });
   const endSampling = workerIndex === 0
     ? startSampling(services, store, () => clock.nowMs())

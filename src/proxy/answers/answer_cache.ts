@@ -4,7 +4,7 @@ import { shortLived } from "../../runtime/short_lived.ts";
 import type { Piece } from "../answer_source.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { ageS, type AnswerDescription, type Entry } from "../cache_entry.ts";
-import type { Presence } from "../departures.ts";
+import type { Presence } from "../presence.ts";
 import { formerKeysOf } from "../keys/former_keys.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
@@ -91,7 +91,7 @@ export class AnswerCache {
   }
 
   #callOf(request: CacheableRequest, key: string, miss: Miss): CallRequest {
-    const { api: { name, generation }, model, isListed, impliesDeparture, upstream } = request;
+    const { api: { name, generation }, model, isListed, upstream } = request;
     const counts = generation?.choiceCount?.map((path) => Number(valueAt(request, path)) || 1) ??
       [];
     const replaced = miss.kind === "outdated" ? formerKeysOf(this.#parts.keys, request) : [];
@@ -107,7 +107,6 @@ export class AnswerCache {
       choices: Math.max(1, ...counts),
       isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
       needsOwnState: needsOwnState(request),
-      impliesDeparture,
       upstream,
     };
   }

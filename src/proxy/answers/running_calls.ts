@@ -6,7 +6,7 @@ import type { Bytes } from "../body_source.ts";
 import type { CallEnding } from "../calls/call_owner.ts";
 import { passThrough } from "../calls/pass_through.ts";
 import { DeferredSource } from "../deferred_source.ts";
-import { Presence } from "../departures.ts";
+import { Presence } from "../presence.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import type { CallHomes } from "./call_homes.ts";
 import { type CallHead, type CallRequest, SharedAnswer } from "./shared_answer.ts";
@@ -43,13 +43,12 @@ export class RunningCalls {
 
   /** Joins the call for the request's key, or starts one. It leaves the home that was entered. */
   follow(request: CallRequest, body: Bytes): Following {
-    const { key, refreshes, impliesDeparture, model } = request;
+    const { key, refreshes, model } = request;
     let reader: AnswerSource | null = null, isClosed = false;
     const join = shortLived(async (): Promise<Joined> => {
       let answer = refreshes ? undefined : this.#answers.get(key);
       // After a rollback or a mismatch the key is the same, but the call may be of another version.
       if (answer && !this.#parts.versions.isCurrent(answer.request)) answer = undefined;
-      if (impliesDeparture) answer?.call.noteDeparture();
       while (answer !== undefined && !(await answer.call.isCurrent() && answer.call.isOpen)) {
         this.#forget(answer);
         answer = this.#answers.get(key);
@@ -61,7 +60,6 @@ export class RunningCalls {
       if (needsOwnState && this.#keepingModels.has(model)) return STATEFUL;
       answer ??= this.#start(request, body);
       reader = answer.addReader();
-      if (impliesDeparture && !isCollapsed) answer.call.noteDeparture();
       const result = await answer.result.promise;
       if (typeof result === "string") return { kind: "ended", ending: result };
       if (needsOwnState) {

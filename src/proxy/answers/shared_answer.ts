@@ -56,7 +56,6 @@ export interface CallRequest {
   readonly isStreamed: boolean;
   /** Whether the model server may keep the answer, and the client has not agreed to share one. */
   readonly needsOwnState: boolean;
-  readonly impliesDeparture: boolean;
   readonly upstream: UpstreamRequest;
 }
 

@@ -78,7 +78,7 @@ export class BatchCall implements CallOwner {
       waitMsMax: mode === "original" ? 0 : Infinity,
       bytesMax: this.#bytesMax,
     }, this);
-    if (request.impliesDeparture || request.client.hasLeft) onLeft();
+    if (request.client.hasLeft) onLeft();
   }
 
   get hasClients(): boolean {

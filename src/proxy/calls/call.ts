@@ -11,7 +11,7 @@ import { ProxyError } from "../proxy_error.ts";
 import {
   ABANDONED_AFTER_MS,
   ABANDONED_CALLS_MAX,
-  DEPARTURE_POLL_MS,
+  DEPARTURE_MS_MAX,
   HOLD_MS,
   LEASE_RENEWAL_MS,
   PROGRESS_MS,
@@ -93,7 +93,7 @@ export class Call implements AnswerSink, Swept {
     const { sweep } = this.#parts;
     if (!this.#isCalling) return this.isOpen;
     // A retry can arrive before the news that its client has left.
-    if (this.#silentMs >= ABANDONED_AFTER_MS / 2) await sweep.sleep(DEPARTURE_POLL_MS + SWEEP_MS);
+    if (this.#silentMs >= ABANDONED_AFTER_MS / 2) await sweep.sleep(DEPARTURE_MS_MAX);
     this.#isInDoubt ||= this.#isStalled;
     while (this.#isInDoubt && this.#isCalling) await sweep.sleep(0);
     const state = await this.#update(this.#leases, "renew");

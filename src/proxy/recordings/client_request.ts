@@ -1,7 +1,7 @@
 // A request to the recorder, before and after its body has been matched.
 import type { ProxyRequest } from "../../telemetry/proxy_requests.ts";
 import type { Charge } from "../buffer_budget.ts";
-import type { Presence } from "../departures.ts";
+import type { Presence } from "../presence.ts";
 import type { RoutedRequest } from "../request_router.ts";
 import type { MatchedRequest } from "./request_matcher.ts";
 

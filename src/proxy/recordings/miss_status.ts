@@ -1,9 +1,9 @@
 // Chooses a status for a miss that its client does not retry.
-import { headerOf } from "../../runtime/request_parts.ts";
+import { type Header, joinedValue } from "../proxy_headers.ts";
 
 /** Returns the status that replaces 424, or null. `setting` is `--proxy-miss-status`. */
-export function missStatus(request: Request, setting: number | null): number | null {
-  return setting ?? (isLangChain(request) ? 400 : null);
+export function missStatus(lines: readonly Header[], setting: number | null): number | null {
+  return setting ?? (isLangChain(lines) ? 400 : null);
 }
 
 /**
@@ -11,9 +11,9 @@ export function missStatus(request: Request, setting: number | null): number | n
  * itself. That of Anthropic always sends the header for browsers, and that of Gemini uses Google's
  * former SDK.
  */
-function isLangChain(request: Request): boolean {
-  const agent = headerOf(request, "user-agent") ?? "";
-  const allowsBrowsers = headerOf(request, "anthropic-dangerous-direct-browser-access") === "true";
+function isLangChain(lines: readonly Header[]): boolean {
+  const agent = joinedValue(lines, "user-agent") ?? "";
+  const allowsBrowsers = joinedValue(lines, "anthropic-dangerous-direct-browser-access") === "true";
   return agent.startsWith("langchainjs") || agent.startsWith("Anthropic/JS") && allowsBrowsers ||
-    /(?:^| )genai-js\//.test(headerOf(request, "x-goog-api-client") ?? "");
+    /(?:^| )genai-js\//.test(joinedValue(lines, "x-goog-api-client") ?? "");
 }

@@ -4,12 +4,12 @@ import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import type { Bytes } from "../body_source.ts";
 import type { Charge } from "../buffer_budget.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
-import type { Presence } from "../departures.ts";
+import type { Presence } from "../presence.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { without } from "../proxy_headers.ts";
-import { ABANDONED_AFTER_MS, DEPARTURE_POLL_MS } from "../proxy_limits.ts";
+import { ABANDONED_AFTER_MS, DEPARTURE_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
-import { SWEEP_MS, type Swept } from "../sweep.ts";
+import type { Swept } from "../sweep.ts";
 import type { AnswerHead, AnswerSink, Exchange, UpstreamRequest } from "../upstream/upstream.ts";
 import type { TransientCheck } from "./transient_answers.ts";
 
@@ -93,7 +93,7 @@ export class RecordedCall implements AnswerSink, Swept {
     const { sweep } = this.#parts, silentMs = () => sweep.nowMs() - this.#heardAtMs;
     if (silentMs() < ABANDONED_AFTER_MS) return;
     // A retry can arrive before the news that its client has left.
-    await sweep.sleep(DEPARTURE_POLL_MS + SWEEP_MS);
+    await sweep.sleep(DEPARTURE_MS_MAX);
     if (!this.hasClients && silentMs() >= ABANDONED_AFTER_MS) this.#fail("the upstream hung");
   }
 

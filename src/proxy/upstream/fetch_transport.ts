@@ -31,6 +31,7 @@ export class FetchRoute {
 }
 
 export class FetchTransport extends PauseGate implements Transport {
+  readonly needsRuntime = true;
   readonly decodes = true;
   isConnecting = false;
   readonly #abort = new AbortController();

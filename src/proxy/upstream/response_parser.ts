@@ -1,15 +1,13 @@
 // Parses the responses of one connection with llhttp, the parser of Node.js.
-/*! llhttp: Copyright Fedor Indutny. undici: Copyright Matteo Collina and contributors. MIT License. */
 import { Buffer } from "node:buffer";
-import wasm from "llhttp";
+import { Llhttp, OK, PAUSED, REFUSED, withoutTrailingBlanks } from "../llhttp.ts";
 import { type Header, headerValue, returnedHeaders, without } from "../proxy_headers.ts";
 import { ANSWER_HEAD_BYTES_MAX, ANSWER_HEADERS_MAX } from "../proxy_limits.ts";
 import type { AnswerHead } from "./upstream.ts";
 
-export const INPUT_BYTES_MAX = 65_536;
 const DECODED_BYTES_MIN = 256;
-const TYPE_RESPONSE = 2, OK = 0, SKIP_BODY = 1, REFUSED = -1;
-const REPEATED_LENGTH = 4, INVALID_LENGTH = 11, PAUSED = 21;
+const SKIP_BODY = 1;
+const REPEATED_LENGTH = 4, INVALID_LENGTH = 11;
 const LENIENCIES = [
   "chunked_length",
   "keep_alive",
@@ -19,19 +17,15 @@ const LENIENCIES = [
 
 /** The parser that gets the callbacks. */
 let current: ResponseParser | null = null;
-const env: Record<string, (...values: number[]) => number> = {
+const llhttp = new Llhttp({
   wasm_on_message_begin: () => OK,
   wasm_on_url: () => OK,
-  wasm_on_status: () => OK,
   wasm_on_header_field: (_, at, size) => current?.onHeaderPart(0, at, size) ?? OK,
   wasm_on_header_value: (_, at, size) => current?.onHeaderPart(1, at, size) ?? OK,
   wasm_on_headers_complete: (_, status, _upgrade, keeps) => current!.onHead(status, keeps === 1),
-  wasm_on_body: (_, at, size) => current!.onBody(at, size),
   wasm_on_message_complete: () => current!.head === null ? OK : PAUSED,
-};
-const { exports } = new WebAssembly.Instance(new WebAssembly.Module(wasm as BufferSource), { env });
-const llhttp = exports as typeof env, inputAt = llhttp.malloc(INPUT_BYTES_MAX);
-let memory: Buffer = Buffer.alloc(0), bytes: Uint8Array = memory;
+});
+const { api } = llhttp;
 /** A decoded part of the current input, so that one call decodes several headers. */
 let decoded = "", decodedAt = 0;
 
@@ -44,26 +38,19 @@ export class ResponseParser {
   /** Whether the server has announced that it closes the connection after this response. */
   isLast = false;
   error: Error | null = null;
-  readonly #pointer = llhttp.llhttp_alloc(TYPE_RESPONSE);
+  readonly #pointer = llhttp.allocate("response");
   #isHeadRequest = false;
   #lines: Header[] = [];
   #lastPart = 1;
   #headBytes = 0;
-  #bodyStart = 0;
-  #bodyEnd = 0;
 
   constructor() {
-    // Growth of the memory empties its views.
-    if (memory.length === 0) {
-      bytes = new Uint8Array((exports.memory as WebAssembly.Memory).buffer);
-      memory = Buffer.from(bytes.buffer);
-    }
-    for (const name of LENIENCIES) llhttp[`llhttp_set_lenient_${name}`](this.#pointer, 1);
+    for (const name of LENIENCIES) api[`llhttp_set_lenient_${name}`](this.#pointer, 1);
   }
 
   /** Prepares for the response to a request. */
   begin(method: string): void {
-    llhttp.llhttp_reset(this.#pointer);
+    api.llhttp_reset(this.#pointer);
     this.#isHeadRequest = method === "HEAD";
     this.head = null;
     this.isComplete = false;
@@ -71,25 +58,20 @@ export class ResponseParser {
 
   /** Returns the body's bytes in `input`, joined. They are valid until any parser is used again. */
   parse(input: Uint8Array): Uint8Array {
-    this.#bodyStart = this.#bodyEnd = 0;
     const code = execute(this, this.#pointer, input);
     if (code !== OK) {
-      const usedBytes = llhttp.llhttp_get_error_pos(this.#pointer) - inputAt;
+      const usedBytes = llhttp.usedBytes(this.#pointer);
       this.isComplete = code === PAUSED;
       this.isReusable &&= this.isComplete && usedBytes === input.length;
       const isLengthError = code === REPEATED_LENGTH || code === INVALID_LENGTH;
       if (isLengthError && this.#resumeInLength()) return this.parse(input.subarray(usedBytes));
-      if (!this.isComplete) {
-        const at = llhttp.llhttp_get_error_reason(this.#pointer);
-        const reason = memory.toString("latin1", at, memory.indexOf(0, at));
-        this.error ??= new Error(`invalid HTTP (${reason.replace(/[^\w ,-]/g, "")})`);
-      }
+      if (!this.isComplete) this.error ??= new Error(llhttp.errorText(this.#pointer));
     }
-    return bytes.subarray(this.#bodyStart, this.#bodyEnd);
+    return llhttp.body;
   }
 
   free(): void {
-    llhttp.llhttp_free(this.#pointer);
+    api.llhttp_free(this.#pointer);
   }
 
   /** Takes a piece of a name (0) or a value (1). Trailers are dropped. */
@@ -127,16 +109,9 @@ export class ResponseParser {
     const announcesBody = isChunked || length !== undefined && lengthBytes > 0;
     this.isLast = !keepsAlive;
     this.isReusable &&= keepsAlive && (hasBody || !announcesBody);
-    const isCloseDelimited = hasBody && llhttp.llhttp_message_needs_eof(this.#pointer) === 1;
+    const isCloseDelimited = hasBody && api.llhttp_message_needs_eof(this.#pointer) === 1;
     this.head = { status, headers, lengthBytes: hasBody ? lengthBytes : 0, isCloseDelimited };
     return hasBody ? OK : SKIP_BODY;
-  }
-
-  onBody(at: number, size: number): number {
-    if (this.#bodyEnd === 0) this.#bodyStart = this.#bodyEnd = at;
-    else memory.copyWithin(this.#bodyEnd, at, at + size);
-    this.#bodyEnd += size;
-    return OK;
   }
 
   #refuse(reason: string): number {
@@ -151,9 +126,9 @@ export class ResponseParser {
   #resumeInLength(): boolean {
     const length = parseInt(headerValue(this.#lines, "content-length") ?? "");
     if (Number.isNaN(length) || headerValue(this.#lines, "transfer-encoding")) return false;
-    const status = llhttp.llhttp_get_status_code(this.#pointer);
+    const status = api.llhttp_get_status_code(this.#pointer);
     const start = `HTTP/1.1 ${status} \r\ncontent-length: ${length}\r\nx: x`;
-    llhttp.llhttp_reset(this.#pointer);
+    api.llhttp_reset(this.#pointer);
     return execute(null, this.#pointer, Buffer.from(start)) === OK;
   }
 }
@@ -162,21 +137,14 @@ function execute(parser: ResponseParser | null, pointer: number, input: Uint8Arr
   current = parser;
   decoded = "";
   decodedAt = 0;
-  memory.set(input, inputAt);
-  return llhttp.llhttp_execute(pointer, inputAt, input.length);
+  llhttp.bytes.set(input, llhttp.inputAt);
+  return llhttp.execute(pointer, input.length);
 }
 
 function textOf(at: number, size: number): string {
   if (at + size > decodedAt + decoded.length) {
-    decoded = memory.toString("latin1", at, at + Math.max(size, DECODED_BYTES_MIN));
+    decoded = llhttp.text(at, at + Math.max(size, DECODED_BYTES_MIN));
     decodedAt = at;
   }
   return decoded.slice(at - decodedAt, at - decodedAt + size);
-}
-
-/** `trimEnd()` would also remove the byte 0xA0, which may be part of a character in UTF-8. */
-function withoutTrailingBlanks(value: string): string {
-  let end = value.length;
-  while (end > 0 && value.charCodeAt(end - 1) <= 32) end--;
-  return value.slice(0, end);
 }

@@ -5,6 +5,8 @@ import type { AnswerHead, Exchange, UpstreamRequest } from "./upstream.ts";
 /** A transport must not be used after `cancel()`, or after it has called `onEnd()`. */
 export interface Transport extends Exchange {
   readonly isConnecting: boolean;
+  /** Whether it advances only while the runtime's event loop runs. */
+  readonly needsRuntime: boolean;
   /** Whether it decompresses gzip and br itself. It keeps their headers in any case. */
   readonly decodes: boolean;
   /** Starts the request. Throws if it is invalid. */

@@ -1,5 +1,6 @@
 // A worker's HTTP client for model servers.
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
+import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
 import { ProxyError } from "../proxy_error.ts";
 import type { AnswerSink, Exchange, Upstream, UpstreamRequest } from "./upstream.ts";
@@ -15,6 +16,8 @@ export interface UpstreamOptions extends Omit<ExchangeHost, "via" | "running"> {
   readonly id: string;
   readonly routes: readonly ProxyRoute[];
   readonly awaited: SharedArrayBuffer;
+  /** The native event loop, if it is to serve the connections without TLS. */
+  readonly loop?: EventLoop | null;
 }
 
 /** Each URL must belong to one of the routes. */
@@ -25,12 +28,12 @@ export class UpstreamClient implements Upstream {
   readonly #origins = new Map<string, UpstreamOrigin>();
   #stopError: ProxyError | null = null;
 
-  constructor({ id, routes, awaited, ...shared }: UpstreamOptions) {
+  constructor({ id, routes, awaited, loop = null, ...shared }: UpstreamOptions) {
     this.via = `1.1 mayfly-${id}`;
     this.#host = { via: this.via, running: [], ...shared };
     for (const name of new Set(routes.map(({ url }) => originOf(url)))) {
       const counter = new Int32Array(awaited, 4 * this.#origins.size % awaited.byteLength, 1);
-      this.#origins.set(name, new UpstreamOrigin(new URL(name), shared.sweep, counter));
+      this.#origins.set(name, new UpstreamOrigin(new URL(name), shared.sweep, counter, loop));
     }
   }
 

@@ -11,14 +11,16 @@
 // server is known to keep its connections.
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
+import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import { openSocket } from "../../runtime/outgoing_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
-import type { Socket } from "../../runtime/socket.ts";
+import { isNative, type Socket, writeAll } from "../../runtime/socket.ts";
+import { INPUT_BYTES_MAX } from "../llhttp.ts";
 import { UPSTREAM_CLOSE_MS_MAX, UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
 import type { Sweep, Swept } from "../sweep.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { requestHead } from "./request_head.ts";
-import { INPUT_BYTES_MAX, ResponseParser } from "./response_parser.ts";
+import { ResponseParser } from "./response_parser.ts";
 import type { Transport, TransportUser } from "./transport.ts";
 
 /** A connection waits with a short buffer, and borrows a block while its reads fill their buffer. */
@@ -31,6 +33,7 @@ const spareBlocks: Uint8Array[] = [], encoder = new TextEncoder();
 export interface ConnectionPool {
   readonly server: URL;
   readonly sweep: Sweep;
+  readonly loop: EventLoop | null;
   /** The most recently used connection is last. */
   readonly idle: UpstreamConnection[];
   /** The connections that wait for the server to close them. */
@@ -62,6 +65,10 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
 
   get isConnecting(): boolean {
     return this.#opening !== null;
+  }
+
+  get needsRuntime(): boolean {
+    return this.#socket === null || !isNative(this.#socket);
   }
 
   /** The time since the end of the last answer. */
@@ -112,7 +119,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   async #open(head: string, user: TransportUser): Promise<void> {
     this.#opening = new AbortController();
     try {
-      this.#socket = await openSocket(this.#pool.server, this.#opening.signal);
+      this.#socket = await openSocket(this.#pool.server, this.#opening.signal, this.#pool.loop);
     } catch (error) {
       return this.#user?.onEnd({ kind: "connect", error });
     }
@@ -127,16 +134,17 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     this.#parser!.begin(request.method);
     this.#isSent = false;
     try {
-      if (body instanceof Uint8Array) await writeAll(socket, head, body);
+      if (body instanceof Uint8Array) await writeFramed(socket, head, body);
       else {
         const isChunked = body.lengthBytes === undefined;
-        await writeAll(socket, head);
+        await writeFramed(socket, head);
         for (let piece; this.#user !== null && (piece = await body.read()) !== null;) {
           if (piece.length === 0) continue;
-          if (isChunked) await writeAll(socket, `${piece.length.toString(16)}\r\n`, piece, "\r\n");
-          else await writeAll(socket, "", piece);
+          if (isChunked) {
+            await writeFramed(socket, `${piece.length.toString(16)}\r\n`, piece, "\r\n");
+          } else await writeFramed(socket, "", piece);
         }
-        if (isChunked) await writeAll(socket, "0\r\n\r\n");
+        if (isChunked) await writeFramed(socket, "0\r\n\r\n");
       }
       this.#isSent = true;
     } catch {
@@ -157,7 +165,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
         const count: number = await socket.read(buffer);
         if (count === 0) break;
         if (this.#user === null) throw new Error("unexpected bytes");
-        this.#receive(this.#user, parser, buffer.subarray(0, count));
+        this.#receive(this.#user, parser, buffer.subarray(0, count), count === buffer.length);
         if (isBehind && spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(buffer);
         isBehind = count === buffer.length;
       }
@@ -185,13 +193,14 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   }
 
   /** Passes one read on. Each callback may cancel the exchange. */
-  #receive(user: TransportUser, parser: ResponseParser, input: Uint8Array): void {
+  #receive(user: TransportUser, parser: ResponseParser, input: Uint8Array, isFull: boolean): void {
     const hadHead = parser.head !== null, piece = parser.parse(input);
     this.#mayBeStale = false;
     if (!hadHead && parser.head !== null) user.onHead(parser.head);
     if (piece.length > 0) this.#user?.onData(piece);
     if (parser.error !== null) throw parser.error;
     if (!parser.isComplete || this.#user === null) return;
+    if (isFull && this.#socket!.isReadable?.()) parser.isReusable = false;
     if ((parser.isReusable || parser.isLast) && this.#isSent) void this.#release(parser.isLast);
     else this.cancel();
     user.onEnd(null);
@@ -206,8 +215,8 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     this.#isClosing = isClosing;
     this.#idleAtMs = sweep.nowMs();
     this.isPaused = false;
-    // Surplus bytes may follow a full buffer or a TLS record, so the next read goes first.
-    for (let i = 0; i < READ_MICROTASKS_MAX; i++) await null;
+    // Surplus bytes may follow a full buffer or a TLS record, so the runtime's next read goes first.
+    for (let i = 0; this.needsRuntime && i < READ_MICROTASKS_MAX; i++) await null;
     if (this.#socket === null || this.#pool.isClosed) return this.cancel();
     // The next read may have released the connection again.
     if (this.sweepIndex < 0) this.#list.push(this);
@@ -227,18 +236,19 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
 }
 
 /** Writes bytes between two Latin-1 texts. Short bytes are copied, to save system calls. */
-async function writeAll(
+function writeFramed(
   socket: Socket,
   before: string,
   body = NO_BYTES,
   after = "",
-): Promise<void> {
-  const parts = body.length <= SHORT_BUFFER_BYTES
-    ? [joined(before, body, after)]
-    : [joined(before, NO_BYTES, ""), body, latin1Bytes(after)];
-  for (const part of parts) {
-    for (let at = 0; at < part.length;) at += await socket.write(at ? part.subarray(at) : part);
-  }
+): Promise<void> | null {
+  return body.length <= SHORT_BUFFER_BYTES
+    ? writeAll(socket, joined(before, body, after))
+    : writeParts(socket, [joined(before, NO_BYTES, ""), body, latin1Bytes(after)]);
+}
+
+async function writeParts(socket: Socket, parts: readonly Uint8Array[]): Promise<void> {
+  for (const part of parts) await writeAll(socket, part);
 }
 
 function joined(before: string, body: Uint8Array, after: string): Uint8Array {

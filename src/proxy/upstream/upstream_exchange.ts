@@ -49,6 +49,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   #isAwaiting = true;
   #isPaused = false;
   #isCancelled = false;
+  #holdsRuntime = false;
 
   constructor(
     host: ExchangeHost,
@@ -71,11 +72,11 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     this.#runningIndex = host.running.push(this) - 1;
     host.sweep.add(this);
     Atomics.add(origin.awaited, 0, 1);
-    runtimeWork.awaitedCount++;
   }
 
   send(transport: Transport): void {
     this.#transport = transport;
+    this.#holdRuntime(transport.needsRuntime);
     if (this.#isPaused) this.#transport.pause();
     try {
       this.#transport.send(this);
@@ -130,6 +131,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     const encoding = headerValue(headers, "content-encoding")?.toLowerCase();
     const isDecoded = (encoding === "gzip" || encoding === "br") &&
       headerValue(this.request.headers, "range") === undefined;
+    this.#holdRuntime(isDecoded || this.#transport!.needsRuntime);
     this.#notify(this.#sink.onHead, isDecoded ? this.#startDecoding(head, encoding) : head);
   }
 
@@ -191,6 +193,12 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     }
   }
 
+  /** Keeps the native event loop from blocking the thread, or allows that again. */
+  #holdRuntime(isNeeded: boolean): void {
+    runtimeWork.awaitedCount += Number(isNeeded) - Number(this.#holdsRuntime);
+    this.#holdsRuntime = isNeeded;
+  }
+
   #hear(): void {
     this.#heardAtMs = this.#host.sweep.nowMs();
   }
@@ -231,7 +239,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     if (last !== this) running[last.#runningIndex = this.#runningIndex] = last;
     this.#runningIndex = -1;
     sweep.delete(this);
-    runtimeWork.awaitedCount--;
+    this.#holdRuntime(false);
     this.#stopAwaiting();
     this.#transport?.cancel();
     this.#decoder?.cancel();

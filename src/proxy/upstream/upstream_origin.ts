@@ -1,5 +1,6 @@
 // One model server, as a worker sees it: the way to reach it, and its idle connections.
 import { isTracing } from "../../runtime/active_span.ts";
+import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import { UNREPEATABLE_IDLE_MS_MAX } from "../proxy_limits.ts";
 import type { Sweep } from "../sweep.ts";
 import { FetchRoute, FetchTransport } from "./fetch_transport.ts";
@@ -16,7 +17,12 @@ export class UpstreamOrigin implements ConnectionPool {
   readonly #fetchRoute: FetchRoute | null = null;
 
   /** `awaited[0]` counts the requests of all workers that await the first byte of a body. */
-  constructor(readonly server: URL, readonly sweep: Sweep, readonly awaited: Int32Array) {
+  constructor(
+    readonly server: URL,
+    readonly sweep: Sweep,
+    readonly awaited: Int32Array,
+    readonly loop: EventLoop | null,
+  ) {
     this.name = server.origin;
     const proxy = forwardProxyOf(server);
     if (proxy === "" && !isTracing) return;

@@ -98,6 +98,17 @@ export class EventLoop implements SocketLoop {
     return new NativeSocket(this, fd);
   }
 
+  /** Serves a connection of the runtime. Returns null if it stays there. Closes it before a throw. */
+  takeOver(conn: Deno.Conn): Socket | null {
+    const fd = this.detach(conn);
+    try {
+      return fd < 0 ? null : this.adopt(fd);
+    } catch (error) {
+      this.libc.close(fd);
+      throw error;
+    }
+  }
+
   /** Takes over a listener's descriptor from the runtime. See `RuntimeLink.detachWhere()`. */
   detachWhere(isWanted: (fd: number) => boolean): number {
     return this.#link.detachWhere(isWanted);

@@ -3,12 +3,13 @@
 // An operation settles only after the kernel has finished with its buffers, and the descriptor is
 // closed only when no operation is in flight. So neither a buffer nor a descriptor number can be
 // reused while the kernel refers to it.
-import { ECANCELED, type Libc, systemError } from "../libc.ts";
+import { ECANCELED, type Libc, MSG_NOSIGNAL, systemError } from "../libc.ts";
 import type { InputHandler, Socket } from "../socket.ts";
 import type { CompletedSocket, Completions } from "./completions.ts";
 import type { Buffers, PolledSocket, Poller } from "./poller.ts";
 
 const SHUT_WR = 1, SHUT_RDWR = 2;
+const POLLIN = 1;
 
 /** What a socket needs from its loop. */
 export interface SocketLoop {
@@ -84,6 +85,15 @@ export class NativeSocket implements Socket, PolledSocket, CompletedSocket {
     this.writing = bytes;
     this.#loop.poller.startWrite(this);
     this.#loop.schedule();
+  }
+
+  sendNow(bytes: Uint8Array, count: number): number {
+    if (this.#isClosed || this.writing !== null) return 0;
+    return Math.max(0, this.#loop.libc.send(this.fd, bytes as BufferSource, count, MSG_NOSIGNAL));
+  }
+
+  isReadable(): boolean {
+    return this.#loop.libc.poll(Int32Array.of(this.fd, POLLIN), 1, 0) > 0;
   }
 
   finishRead(result: number): void {

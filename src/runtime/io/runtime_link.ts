@@ -3,6 +3,7 @@
 import process from "node:process";
 import { runtimeCore } from "../core.ts";
 import { checked, EEXIST, errno, type Libc, O_CLOEXEC, O_NONBLOCK } from "../libc.ts";
+import { findConnection } from "../received_bytes.ts";
 import { EPOLL_CTL_ADD, EPOLL_CTL_DEL, epollControl } from "./epoll_events.ts";
 
 /** The handle of `node:net` for a pipe. It can wait for any descriptor that can be read. */
@@ -22,6 +23,8 @@ interface LoopCore {
 const CLOCK_MONOTONIC = 1, F_DUPFD_CLOEXEC = 1030;
 /** Descriptors that are opened while a thread starts are below this number. */
 const STARTUP_FD_MAX = 16_384;
+/** Bounds the search for a new connection, to about the time that connecting takes. */
+const NEW_FD_DISTANCE_MAX = 256;
 
 export class RuntimeLink {
   onSignal: () => void = () => {};
@@ -84,8 +87,9 @@ export class RuntimeLink {
    */
   detach(conn: Deno.Conn): number {
     const libc = this.#libc;
-    const fd = (conn as unknown as Record<symbol, unknown>)[this.core.internalFdSymbol];
-    if (typeof fd !== "number" || fd < 0) return -1;
+    const known = (conn as unknown as Record<symbol, unknown>)[this.core.internalFdSymbol];
+    const fd = typeof known === "number" && known >= 0 ? known : this.#findNew(conn);
+    if (fd < 0) return -1;
     const own = libc.fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (own < 0) return -1;
     epollControl(libc, this.epollFd, EPOLL_CTL_DEL, fd, 0);
@@ -96,6 +100,18 @@ export class RuntimeLink {
     epollControl(libc, this.epollFd, EPOLL_CTL_ADD, fd, 0);
     conn.close();
     return own;
+  }
+
+  /**
+   * Returns the descriptor of a new outgoing connection, which the runtime does not reveal, or −1.
+   * It was the lowest unused one, so it is usually just below the one that is now.
+   */
+  #findNew({ localAddr, remoteAddr }: Deno.Conn): number {
+    if (localAddr.transport !== "tcp" || remoteAddr.transport !== "tcp") return -1;
+    const unused = this.#libc.fcntl(this.#timerFd, F_DUPFD_CLOEXEC, 0);
+    if (unused < 0) return -1;
+    this.#libc.close(unused);
+    return findConnection(remoteAddr, [localAddr.port], unused, NEW_FD_DISTANCE_MAX);
   }
 
   /**

@@ -1,7 +1,7 @@
 // A buffer for a `struct sockaddr`, and its conversion to the form that Deno uses.
 import type { Libc } from "../libc.ts";
 
-const AF_INET = 2, AF_INET6 = 10, SOL_SOCKET = 1, SO_PEERNAME = 28;
+const AF_INET = 2, AF_INET6 = 10;
 /** The sizes of `struct sockaddr_in6`, and of the longest IPv6 address as text. */
 const ADDRESS_BYTES = 28, TEXT_BYTES = 46;
 
@@ -26,16 +26,6 @@ export class SocketAddress {
   /** Returns the address of a descriptor's peer, or null if it is not a connected IP socket. */
   peerOf(fd: number): Deno.NetAddr | null {
     return this.libc.getpeername(fd, this.bytes, this.resetLength()) === 0 ? this.parse() : null;
-  }
-
-  /** Like `peerOf()` for a socket with this local port, but also after a reset. */
-  peerOnPort(fd: number, port: number): Deno.NetAddr | null {
-    const { libc, bytes } = this, length = this.resetLength();
-    if (libc.getsockname(fd, bytes, length) !== 0 || (bytes[2] << 8 | bytes[3]) !== port) {
-      return null;
-    }
-    // This option needs the exact length of the address, which `getsockname()` has set.
-    return libc.getsockopt(fd, SOL_SOCKET, SO_PEERNAME, bytes, length) === 0 ? this.parse() : null;
   }
 
   /** Returns the address in `bytes`, or null if it is not an IP address. */

@@ -2,7 +2,7 @@
 import { SECONDS_MAX } from "../keepalive.ts";
 import { boundLibc, type Libc } from "../libc.ts";
 import { sleep } from "../sleep.ts";
-import { socketsOnPort } from "./tcp_states.ts";
+import { socketsOnPort } from "./port_sockets.ts";
 
 const SOL_SOCKET = 1, SO_KEEPALIVE = 9, IPPROTO_TCP = 6, TCP_NODELAY = 1, TCP_KEEPIDLE = 4;
 const SO_ACCEPTCONN = 30, POLLIN = 1, SHUT_RD = 0;
@@ -36,11 +36,8 @@ export function setNoDelayOnPort(port: number): void {
 }
 
 /**
- * Closes the listeners of all threads on a port, if the C library is bound. Their servers fail, but
- * keep their connections.
- *
- * The runtime can only close a listener together with its idle connections. That also resets the
- * connections that are queued or have just been accepted, whose requests are on their way.
+ * Shuts down the listeners of all threads on a port, if the C library is bound. Each goes at a moment
+ * when its queue is empty, because the kernel resets the queued connections.
  */
 export async function closeListenersOnPort(port: number): Promise<void> {
   const libc = boundLibc(), length = Int32Array.of(4);

@@ -1,6 +1,5 @@
 // The checks of a client's address, Host header and origin, for the HTTP API and the model proxy.
 import { isLoopback } from "../../config/loopback.ts";
-import { headerOf } from "../../runtime/request_parts.ts";
 import type { RemoteClient } from "./request_context.ts";
 
 /** Host names that DNS rebinding cannot produce. */
@@ -16,15 +15,22 @@ export function isLocalName(host: string, ownNames: readonly string[]): boolean 
   return ADDRESS_OR_LOCAL.test(name) || ownNames.includes(name);
 }
 
-/** Returns the reason for refusing a request from a page whose origin is not allowed, or null. */
-export function originRefusal(request: Request, allowed: readonly string[]): string | null {
-  const origin = headerOf(request, "origin");
+/**
+ * Returns the reason for refusing a request from a page whose origin is not allowed, or null.
+ * `header` returns the request's value for a name.
+ */
+export function originRefusal(
+  url: string,
+  header: (name: string) => string | null,
+  allowed: readonly string[],
+): string | null {
+  const origin = header("origin");
   if (origin !== null) {
     const isOwn = /^https?:\/\//.test(origin) &&
-      hostOf(`${origin}/`).toLowerCase() === hostOf(request.url).toLowerCase();
+      hostOf(`${origin}/`).toLowerCase() === hostOf(url).toLowerCase();
     return isOwn || isAllowedOrigin(origin, allowed) ? null : "add the origin to --http-cors";
   }
-  const site = headerOf(request, "sec-fetch-site");
+  const site = header("sec-fetch-site");
   return site === null || site === "same-origin" || site === "none"
     ? null
     : `sec-fetch-site is ${site.slice(0, 20)}`;

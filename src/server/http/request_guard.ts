@@ -86,7 +86,11 @@ export class RequestGuard {
     const { method } = request;
     const isSafe = method === "GET" ? !takesLease(url, path) : SAFE_METHODS.has(method);
     if (path === SOCKET_PATH || !isSafe) {
-      const refusal = originRefusal(request, this.#config.httpOrigins);
+      const refusal = originRefusal(
+        url,
+        (name) => headerOf(request, name),
+        this.#config.httpOrigins,
+      );
       if (refusal !== null) return problem("origin-refused", refusal);
     }
     const isPreflight = method === "OPTIONS" &&

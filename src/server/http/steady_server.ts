@@ -26,7 +26,6 @@ interface Retired {
 export class SteadyServer {
   readonly #serve: (service: ServerState) => Server;
   readonly #log: (text: string) => void;
-  readonly #isDraining: () => boolean;
   /** The listening server, which may be retired, or null during the pause before a restart. */
   #current: { readonly server: Server; readonly service: ServerState } | null = null;
   readonly #retired = new Set<Retired>();
@@ -38,11 +37,9 @@ export class SteadyServer {
   constructor(
     serve: (service: ServerState) => Server,
     log: (text: string) => void,
-    isDraining = () => false,
   ) {
     this.#serve = serve;
     this.#log = log;
-    this.#isDraining = isDraining;
     this.#listen();
   }
 
@@ -100,7 +97,7 @@ export class SteadyServer {
 
   #listenLater(why: string): void {
     this.#current = null;
-    if (this.#isStopping || this.#isDraining()) return;
+    if (this.#isStopping) return;
     const pauseMs = this.#pauseMs;
     this.#pauseMs = Math.min(HTTP_LISTEN_PAUSE_MS_MAX, pauseMs * 2);
     this.#log(`HTTP listener closed: ${why}; retrying in ${pauseMs} ms`);

@@ -3,7 +3,6 @@ import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import {
-  ACCEPT_PAUSE_MS,
   ARGUMENTS_MAX,
   CONNECTION_SWEEP_MS,
   INLINE_BYTES_MAX,
@@ -29,10 +28,10 @@ import { ReplyChunkPool } from "../chunk_pool.ts";
 import { LingeringClose } from "./lingering_close.ts";
 import type { Turns } from "../loop_turns.ts";
 import { IdMap } from "../../runtime/id_map.ts";
-import { keepAlive } from "../../runtime/keepalive.ts";
 import { ReadBufferPool } from "./read_buffer.ts";
 import type { ReplyGate } from "../reply_gate.ts";
 import type { ClientSession } from "../../engine/client_session.ts";
+import { acceptClients, setSocketOptions } from "./accept_loop.ts";
 import { Connection } from "./connection.ts";
 import { OutputBudget } from "./output_budget.ts";
 import { SendRound } from "./send_round.ts";
@@ -44,11 +43,9 @@ import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import { NativeListener } from "../../runtime/io/native_listener.ts";
 import { MSG_NOSIGNAL } from "../../runtime/libc.ts";
 import { setTcpOptions } from "../../runtime/io/socket_options.ts";
-import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import type { AcceptedClient, ClientBalancer } from "./client_balancer.ts";
 import type { Chore, ConnectionHost } from "./connection_host.ts";
 import { KeyPrefetch } from "./key_prefetch.ts";
-import { sleep } from "../../runtime/sleep.ts";
 import type { InputBudget } from "../input_budget.ts";
 
 const INLINE_REPLIES = {
@@ -70,25 +67,6 @@ const PROTECTED_MODE_REPLY = "-DENIED Redis is running in protected mode because
   "the '--protected-mode no' option. 4) Setup a an authentication password for the default user. NOTE: " +
   "You only need to do one of the above things in order for the server to start accepting connections " +
   "from the outside.\r\n";
-
-/**
- * Errors of `accept()` that concern only one client. Load balancers cause ENOTCONN many times a
- * second, because their health checks connect and reset.
- */
-const CLIENT_ERRORS = new Set([
-  "ENOTCONN",
-  "ECONNABORTED",
-  "ECONNRESET",
-  "EINTR",
-  "EAGAIN",
-  "EPERM",
-  "EPROTO",
-  "ENETDOWN",
-  "ENETUNREACH",
-  "EHOSTDOWN",
-  "EHOSTUNREACH",
-  "ETIMEDOUT",
-]);
 
 interface TcpServerOptions {
   readonly config: Config;
@@ -192,7 +170,13 @@ export class TcpServer {
   /** Serves a listener's clients. With `isPlain` (no TLS), the native event loop can serve them. */
   serve(listener: Acceptor, isPlain = false): void {
     this.#add(listener);
-    void this.#accept(listener, isPlain ? this.#options.loop : null);
+    const loop = isPlain ? this.#options.loop : null;
+    void acceptClients(listener, {
+      isClosed: () => this.#isStopping,
+      // Nothing else would close a client that is accepted after `stop()`.
+      onClient: (socket) => this.#isStopping ? socket.close() : this.#start(socket, loop),
+      onResourceError: (error) => this.#reportShortage(error),
+    });
   }
 
   #add(listener: { close(): void }): void {
@@ -216,26 +200,6 @@ export class TcpServer {
       clearInterval(timer);
       clearInterval(this.#sweepTimer);
     });
-  }
-
-  async #accept(listener: Acceptor, loop: EventLoop | null): Promise<void> {
-    while (!this.#isStopping) {
-      let socket: Deno.Conn;
-      try {
-        socket = await listener.accept();
-      } catch (error) {
-        if (this.#isStopping) return;
-        if (CLIENT_ERRORS.has((error as { code?: string }).code ?? "")) continue;
-        // The system is out of descriptors or memory, so an immediate retry would fail too.
-        this.#reportShortage(error as Error);
-        await sleep(ACCEPT_PAUSE_MS);
-        continue;
-      }
-      noteRuntimeWork();
-      // It was accepted after `stop()`, so nothing else would close it.
-      if (this.#isStopping) socket.close();
-      else await this.#start(socket, loop);
-    }
   }
 
   #reportShortage(error: Error): void {
@@ -380,18 +344,6 @@ export class TcpServer {
     }
     counters[COUNTER.inputBytesMaxNow] = inputMax;
     counters[COUNTER.outputBytesMaxNow] = outputMax;
-  }
-}
-
-/** Sets the TCP options. If the client has already left, closes the socket and returns false. */
-function setSocketOptions(socket: Deno.TcpConn, keepaliveS: number): boolean {
-  try {
-    socket.setNoDelay(true);
-    keepAlive(socket, keepaliveS);
-    return true;
-  } catch {
-    socket.close();
-    return false;
   }
 }
 

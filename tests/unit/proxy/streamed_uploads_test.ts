@@ -1,7 +1,8 @@
 // Request bodies that are not buffered, on both transports.
 import assert from "node:assert/strict";
 import { BufferBudget } from "../../../src/proxy/buffer_budget.ts";
-import { ClientTransfers } from "../../../src/proxy/client_transfers.ts";
+import { requestBody } from "../../../src/proxy/front/request_body.ts";
+import { WebExchange } from "../../../src/proxy/front/web_exchange.ts";
 import { CACHED_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
 import { Sweep } from "../../../src/proxy/sweep.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
@@ -14,11 +15,11 @@ import {
   upstreamTest as test,
 } from "../../support/proxy/raw_upstream.ts";
 
-Deno.test("readBody() keeps the length of a body that is too large, or finds no buffers", async () => {
+Deno.test("requestBody() keeps the length of a body that is too large, or finds no buffers", async () => {
   const counters = new Float64Array(Math.max(COUNTER.proxyBytesNow, COUNTER.bytesIn) + 1);
   const sweep = new Sweep({ nowMs: () => 0, schedule() {} });
   const budget = new BufferBudget(counters, 1);
-  const transfers = new ClientTransfers(counters, budget, sweep);
+  const remoteAddr = { transport: "tcp", hostname: "127.0.0.1", port: 1 } as const;
   for (const lengthBytes of [CACHED_BYTES_MAX + 1, 5 << 20, undefined]) {
     for (const mayBeCached of [false, true]) {
       const request = new Request("http://127.0.0.1/", {
@@ -27,7 +28,8 @@ Deno.test("readBody() keeps the length of a body that is too large, or finds no 
         body: ReadableStream.from([new Uint8Array(1 << 20), new Uint8Array(4 << 20)]),
       });
       const charge = budget.open();
-      const body = await transfers.readBody(request, mayBeCached, charge);
+      const client = new WebExchange(request, { remoteAddr }, counters, sweep);
+      const body = await requestBody(client, mayBeCached, charge);
       assert.ok("read" in body);
       assert.equal(body.lengthBytes, lengthBytes);
       body.close();

@@ -1,0 +1,129 @@
+// A request on an HTTP/1 connection. It collects the body that the connection passes to it.
+import type { RemoteClient } from "../../server/http/request_context.ts";
+import type { BodySource, Bytes } from "../body_source.ts";
+import { Presence } from "../presence.ts";
+import type { ProxyError } from "../proxy_error.ts";
+import type { ProxyAnswer } from "../proxy_parts.ts";
+import type { ClientExchange } from "./client_exchange.ts";
+import type { Http1Head } from "./http1_head.ts";
+
+/** A slab is small, because one request that waits for its model keeps all of it alive. */
+const SLAB_BYTES = 16_384;
+const SLAB_BODY_BYTES_MAX = 2048;
+let slab = new ArrayBuffer(SLAB_BYTES);
+let slabUsedBytes = 0;
+
+/** What an exchange needs from its connection. */
+export interface ExchangeConnection extends RemoteClient {
+  /** Passes the body to the current exchange, now and later, while that `wantsBody`. */
+  requestBody(): void;
+  respond(answer: ProxyAnswer, onEnd: () => void): void;
+}
+
+export class Http1Exchange extends Presence implements ClientExchange {
+  /** Whether a read waits, or the body is discarded. */
+  wantsBody = false;
+  isDiscarding = false;
+  /** The lengths of both bodies so far. */
+  receivedBytes = 0;
+  sentBytes = 0;
+  /** Called at the end of the response. Only tracing sets it. */
+  onEnded: (() => void) | null = null;
+  status = 0;
+  #isStreamed = false;
+  #isComplete: boolean;
+  #error: ProxyError | null = null;
+  /** The whole body, or the next piece of a stream. */
+  #bytes: Bytes | null = null;
+  #reader: PromiseWithResolvers<Bytes | null> | null = null;
+
+  constructor(readonly head: Http1Head, readonly remote: ExchangeConnection) {
+    super();
+    this.#isComplete = head.lengthBytes === 0;
+  }
+
+  readBody(): Bytes | Promise<Bytes> {
+    this.#bytes = allocateBody(this.head.lengthBytes);
+    return this.#read() as Bytes | Promise<Bytes>;
+  }
+
+  streamBody(): BodySource {
+    const { lengthBytes } = this.head;
+    this.#isStreamed = true;
+    return {
+      lengthBytes: lengthBytes < 0 ? undefined : lengthBytes,
+      read: () => Promise.resolve(this.isDiscarding ? null : this.#read()),
+      close: () => this.#discardBody(),
+    };
+  }
+
+  respond(answer: ProxyAnswer, onEnd: () => void): void {
+    this.status = answer.status;
+    // A model server may answer while it still reads a streamed body.
+    if (!this.#isStreamed) this.#discardBody();
+    this.remote.respond(answer, onEnd);
+  }
+
+  /** Copies the next bytes of the body. */
+  receive(piece: Uint8Array, isComplete: boolean): void {
+    this.#isComplete = isComplete;
+    if (this.isDiscarding) return;
+    if (!this.#isStreamed) this.#bytes!.set(piece, this.receivedBytes);
+    else if (piece.length > 0) this.#bytes = piece.slice();
+    this.receivedBytes += piece.length;
+    if (isComplete || this.#isStreamed && piece.length > 0) this.#endRead();
+  }
+
+  /** Fails the current and all later reads, unless the body is complete. */
+  failBody(error: ProxyError): void {
+    if (this.#isComplete) return;
+    this.#error ??= error;
+    this.wantsBody = false;
+    this.#reader?.reject(error);
+    this.#reader = null;
+  }
+
+  #read(): Bytes | null | Promise<Bytes | null> {
+    this.#requestBody();
+    if (this.#error !== null) return Promise.reject(this.#error);
+    if (!this.wantsBody) return this.#takeBytes();
+    this.#reader = Promise.withResolvers();
+    return this.#reader.promise;
+  }
+
+  #requestBody(): void {
+    if (this.#isComplete || this.#error !== null) return;
+    this.wantsBody = true;
+    this.remote.requestBody();
+  }
+
+  #endRead(): void {
+    this.wantsBody = false;
+    this.#reader?.resolve(this.#takeBytes());
+    this.#reader = null;
+  }
+
+  #takeBytes(): Bytes | null {
+    const bytes = this.#bytes;
+    this.#bytes = null;
+    return bytes;
+  }
+
+  /** Reads on, because many clients read no response before they have sent their whole body. */
+  #discardBody(): void {
+    this.isDiscarding = true;
+    this.#endRead();
+    this.#requestBody();
+  }
+}
+
+/** Cuts a short body from a common slab, because a buffer for each costs a twentieth of a hit. */
+function allocateBody(lengthBytes: number): Bytes {
+  if (lengthBytes > SLAB_BODY_BYTES_MAX) return new Uint8Array(lengthBytes);
+  if (slabUsedBytes + lengthBytes > SLAB_BYTES) {
+    slab = new ArrayBuffer(SLAB_BYTES);
+    slabUsedBytes = 0;
+  }
+  slabUsedBytes += lengthBytes;
+  return new Uint8Array(slab, slabUsedBytes - lengthBytes, lengthBytes);
+}

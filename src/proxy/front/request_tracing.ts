@@ -1,0 +1,75 @@
+// Gives an HTTP/1 request the span and the metrics that `Deno.serve` gives its own requests.
+import { ACTIVE_SPAN, type Attributes, type TelemetryApi } from "../../runtime/active_span.ts";
+import { VERSION } from "../../version.ts";
+import { type Header, joinedValue } from "../proxy_headers.ts";
+import type { Http1Exchange } from "./http1_exchange.ts";
+
+type Serve = (exchange: Http1Exchange) => void;
+
+const KIND_SERVER = 1;
+const STATUS_ERROR = 2;
+const SECONDS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
+const BYTES = [0, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
+const HEADER_GETTER = {
+  get: (lines: readonly Header[], name: string) => joinedValue(lines, name) ?? undefined,
+  keys: (lines: readonly Header[]) => lines.map(([name]) => name),
+};
+
+/** Returns a function that runs `serve` in the request's span. Call it outside of any span. */
+export function traced(api: TelemetryApi, serve: Serve): Serve {
+  const root = api.context.active();
+  const tracer = api.trace.getTracer("mayfly", VERSION);
+  const measure = requestMeter(api);
+  return (exchange) => {
+    const { method, url, lines } = exchange.head;
+    const parsed = URL.parse(url);
+    const labels = { "http.request.method": method, "url.scheme": url.slice(0, url.indexOf(":")) };
+    const attributes = {
+      ...labels,
+      "url.full": url,
+      "url.path": parsed?.pathname ?? "",
+      "url.query": parsed?.search.slice(1) ?? "",
+    };
+    const parent = api.propagation.extract(root, lines, HEADER_GETTER);
+    const span = tracer.startSpan(method, { kind: KIND_SERVER, attributes }, parent);
+    const record = measure(exchange, labels);
+    exchange.onEnded = () => {
+      span.setAttribute("http.response.status_code", `${exchange.status}`);
+      if (exchange.status >= 500) {
+        span.setAttribute("error.type", `${exchange.status}`);
+        span.setStatus({ code: STATUS_ERROR });
+      }
+      span.end();
+      record();
+    };
+    api.context.with(parent.setValue(ACTIVE_SPAN, span), () => serve(exchange));
+  };
+}
+
+/** Returns a function for the start of a request, which returns one for its end. */
+function requestMeter(
+  api: TelemetryApi,
+): (exchange: Http1Exchange, labels: Attributes) => () => void {
+  const meter = api.metrics.getMeter("mayfly", VERSION);
+  const histogram = (name: string, unit: string, explicitBucketBoundaries: number[]) =>
+    meter.createHistogram(`http.server.${name}`, { unit, advice: { explicitBucketBoundaries } });
+  const active = meter.createUpDownCounter("http.server.active_requests", { unit: "{request}" });
+  const durations = histogram("request.duration", "s", SECONDS);
+  const requestSizes = histogram("request.body.size", "By", BYTES);
+  const responseSizes = histogram("response.body.size", "By", BYTES);
+  return (exchange, labels) => {
+    const startedAtMs = performance.now();
+    active.add(1, labels);
+    return () => {
+      const all = {
+        ...labels,
+        "http.response.status_code": exchange.status,
+        "network.protocol.version": exchange.head.version,
+      };
+      active.add(-1, labels);
+      durations.record((performance.now() - startedAtMs) / 1000, all);
+      requestSizes.record(exchange.receivedBytes, all);
+      responseSizes.record(exchange.sentBytes, all);
+    };
+  };
+}

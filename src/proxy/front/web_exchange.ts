@@ -1,0 +1,169 @@
+// A request that the runtime's server has received as a `Request`, which is how HTTP/2 arrives.
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
+import { HTTP_STALL_MS_MAX } from "../../limits.ts";
+import { requestHeaderLines } from "../../runtime/request_parts.ts";
+import { ownedResponse } from "../../runtime/response_parts.ts";
+import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
+import { contentLength } from "../../server/http/content_length.ts";
+import type { RemoteClient } from "../../server/http/request_context.ts";
+import { COUNTER } from "../../telemetry/metrics.ts";
+import { type AnswerSource, type Piece, sourceOf } from "../answer_source.ts";
+import { type BodySource, type Bytes, partsReader, totalBytes } from "../body_source.ts";
+import { BLOCK_BYTES, freePiece } from "../buffer_budget.ts";
+import { Presence } from "../presence.ts";
+import { ProxyError } from "../proxy_error.ts";
+import { forwardedHeaders, without } from "../proxy_headers.ts";
+import type { ProxyAnswer } from "../proxy_parts.ts";
+import { type Sweep, SWEEP_MS, type Swept } from "../sweep.ts";
+import { type ClientExchange, type RequestHead, STATUSES_WITHOUT_BODY } from "./client_exchange.ts";
+
+/** The runtime's signal is costly, so a request that ends within this time never creates it. */
+const UNWATCHED_MS = 100;
+
+/** The error that ends a response's body on purpose, which resets its stream. It is not logged. */
+export class AnswerCut extends Error {}
+
+/** A wait for the client. */
+interface Stall {
+  waitedMs: number;
+  end(): void;
+}
+
+export class WebExchange extends Presence implements ClientExchange, Swept {
+  sweepIndex = -1;
+  readonly head: RequestHead;
+  /** Set by `respond()`. */
+  response: Response | null = null;
+  #ageMs = 0;
+  #upload: Stall | null = null;
+  #download: Stall | null = null;
+
+  constructor(
+    readonly request: Request,
+    readonly remote: RemoteClient,
+    readonly counters: Float64Array,
+    readonly sweep: Sweep,
+    readonly onEnded?: () => void,
+  ) {
+    super();
+    const { method, url } = request;
+    const announced = contentLength(request);
+    // `request.body` would double the cost of a request that has a length.
+    const lengthBytes = announced < 0 && request.body === null ? 0 : announced;
+    const lines = requestHeaderLines(request);
+    this.head = { method, url, lines, forwarded: forwardedHeaders(lines), lengthBytes };
+    sweep.add(this);
+  }
+
+  readBody(): Promise<Bytes> {
+    this.counters[COUNTER.bytesIn] += this.head.lengthBytes;
+    return this.#awaitClient(this.request.bytes());
+  }
+
+  streamBody(): BodySource {
+    const { lengthBytes } = this.head;
+    const reader = (this.request.body ?? ReadableStream.from<Bytes>([])).getReader();
+    return {
+      lengthBytes: lengthBytes < 0 ? undefined : lengthBytes,
+      read: async () => {
+        const piece = (await this.#awaitClient(reader.read())).value ?? null;
+        this.counters[COUNTER.bytesIn] += piece?.length ?? 0;
+        return piece;
+      },
+      close: () => void reader.cancel().catch(() => {}),
+    };
+  }
+
+  respond(answer: ProxyAnswer, onEnd: () => void): void {
+    noteRuntimeWork();
+    this.response = this.#responseOf(answer, () => {
+      this.sweep.delete(this);
+      onEnd();
+      this.onEnded?.();
+    });
+  }
+
+  onSweep(): void {
+    this.#ageMs += SWEEP_MS;
+    const isWatched = this.response === null && this.#ageMs >= UNWATCHED_MS;
+    if (isWatched && this.request.signal.aborted) this.leave();
+    for (const stall of [this.#upload, this.#download]) {
+      if (stall === null) continue;
+      stall.waitedMs += SWEEP_MS;
+      if (stall.waitedMs > HTTP_STALL_MS_MAX) stall.end();
+    }
+  }
+
+  #responseOf({ status, headers, body }: ProxyAnswer, onEnd: () => void): Response {
+    if (STATUSES_WITHOUT_BODY.includes(status)) {
+      if ("next" in body) body.close();
+      onEnd();
+      return new Response(null, { status, headers });
+    }
+    if ("next" in body) return new Response(this.#send(body, onEnd), { status, headers });
+    const lengthBytes = totalBytes(body);
+    if (lengthBytes > BLOCK_BYTES) {
+      const sized = [...without(headers, "content-length"), ["content-length", `${lengthBytes}`]];
+      return new Response(this.#send(sourceOf(body), onEnd), { status, headers: sized });
+    }
+    const buffer = pooledBytes(lengthBytes);
+    partsReader(body)(buffer);
+    onEnd();
+    this.counters[COUNTER.bytesOut] += lengthBytes;
+    return status === 200
+      ? ownedResponse(buffer, headers)
+      : new Response(buffer, { status, headers });
+  }
+
+  /** Returns a body that takes each piece from `source` when the client is ready for it. */
+  #send(source: AnswerSource, onEnd: () => void): ReadableStream<Bytes> {
+    let controller: ReadableStreamDefaultController<Bytes>;
+    let isOpen = true;
+    const handed: Bytes[] = [];
+    const close = (): boolean => {
+      noteRuntimeWork();
+      if (!isOpen) return false;
+      isOpen = false;
+      source.close();
+      onEnd();
+      return true;
+    };
+    const cut = (): void => void (close() && controller.error(new AnswerCut()));
+    const deliver = (piece: Piece): void => {
+      if (piece === "cut") return cut();
+      if (piece === "end") return void (close() && controller.close());
+      if (!isOpen) return;
+      this.#download = { waitedMs: 0, end: cut };
+      this.counters[COUNTER.bytesOut] += piece.length;
+      handed.push(piece);
+      controller.enqueue(piece);
+      noteRuntimeWork();
+    };
+    this.#download = { waitedMs: 0, end: cut };
+    return new ReadableStream<Bytes>({
+      start(started) {
+        controller = started;
+      },
+      pull: () => {
+        if (this.#download === null) return;
+        this.#download = null;
+        // The runtime reads one piece ahead of the one that it sends.
+        if (handed.length > 1) freePiece(handed.shift()!);
+        source.next(deliver);
+      },
+      cancel: () => void close(),
+    }, { highWaterMark: 0 });
+  }
+
+  async #awaitClient<Value>(pending: Promise<Value>): Promise<Value> {
+    const { promise, resolve, reject } = Promise.withResolvers<Value>();
+    const end = (): void => reject(ProxyError.incomplete());
+    this.#upload = { waitedMs: 0, end };
+    pending.then(resolve, end);
+    try {
+      return await awaitInRuntime(promise);
+    } finally {
+      this.#upload = null;
+    }
+  }
+}
