@@ -119,6 +119,8 @@ export class ProxyService {
   #pendingCount = 0;
   /** Requests whose response has begun, but not ended. */
   #sendingCount = 0;
+  /** Whether such a request has arrived since the last sweep. */
+  #servesHttp2 = false;
 
   constructor(options: ProxyServiceOptions) {
     const { engine, metrics, gate, turns, fail, logError, onFreed, replaced } = options;
@@ -146,8 +148,8 @@ export class ProxyService {
     };
     this.#upstream = new UpstreamClient({
       ...upstreamOptions,
-      // The runtime serves TLS clients, and a token is cheapest if one loop serves both sides.
-      loop: config.isProxyTls ? null : options.loop ?? null,
+      // The runtime serves TLS and HTTP/2, and a token is cheapest if one loop serves both sides.
+      loop: () => config.isProxyTls || this.#servesHttp2 ? null : options.loop ?? null,
     });
     this.#polls = new UpstreamClient({
       ...upstreamOptions,
@@ -194,6 +196,7 @@ export class ProxyService {
   async handle(request: Request, remote: RemoteClient, onEnd?: () => void): Promise<Response> {
     const { counters } = this.#options.metrics;
     const client = new WebExchange(request, remote, counters, this.#parts.sweep, onEnd);
+    this.#servesHttp2 = true;
     await this.serve(client);
     return client.response!;
   }
@@ -263,6 +266,7 @@ export class ProxyService {
     // The value at startup has had its warning.
     const doubt = names === config.proxyIgnoredHeaders.join(" ") ? null : credentialsDoubt(names);
     if (doubt !== null) this.#parts.log.warnOnce(`proxy-ignore-header ${doubt}`);
+    this.#servesHttp2 = false;
     this.#parts.budget.trim();
     queueMicrotask(() => this.#parts.versions.sweep());
   }

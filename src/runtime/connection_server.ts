@@ -2,9 +2,11 @@
 //
 // An internal function does that directly, if nothing has been read from the connection. Otherwise
 // the bytes are relayed to a `Deno.serve` on loopback, which answers no other client.
+import { runtimeCore } from "./core.ts";
 import { isPublicOnly } from "./public_only.ts";
 import { closeQuietly } from "./quiet_close.ts";
 import { type Socket, socketOf, writeAll } from "./socket.ts";
+import { tcpBinding } from "./tcp_binding.ts";
 
 const RELAY_BYTES = 32_768;
 const LOOPBACK = "127.0.0.1";
@@ -31,6 +33,22 @@ type ServeOnConnection = (
 ) => Deno.HttpServer;
 
 const serveOnConnection = findInternal();
+
+/** Whether `serveDescriptor()` is available. */
+export const servesDescriptors: boolean = serveOnConnection !== null && runtimeCore !== null &&
+  typeof tcpBinding?.TCP.prototype.takeStream === "function";
+
+/** Takes over the descriptor of a TCP connection from which nothing has been read. May throw. */
+export function serveDescriptor(fd: number, handlers: RequestHandlers): ConnectionServer {
+  const handle = new tcpBinding!.TCP(tcpBinding!.socketType.SOCKET);
+  try {
+    if (handle.open(fd) !== 0) throw new Error("the runtime has refused its descriptor");
+    const conn = { [runtimeCore!.internalRidSymbol]: handle.takeStream!() };
+    return serveConnection(conn as unknown as Deno.Conn, handlers);
+  } finally {
+    handle.close();
+  }
+}
 
 /** Takes over a connection from which nothing has been read. */
 export function serveConnection(conn: Deno.Conn, handlers: RequestHandlers): ConnectionServer {

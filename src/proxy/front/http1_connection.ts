@@ -52,7 +52,6 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     this.#parser = new RequestParser(origin);
     this.output = new SocketOutput(socket, host.pool, this);
     this.#input = new SocketInput(socket, host, this);
-    this.#input.read(false);
   }
 
   onInput(bytes: Uint8Array): void {
@@ -62,7 +61,7 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     this.#parser.retain();
   }
 
-  /** Starts a read if more input can be used. */
+  /** Starts a read if more input can be used. The server makes the first call. */
   read(): void {
     if (this.#isClosed) return;
     const { isInBody, unparsed } = this.#parser;

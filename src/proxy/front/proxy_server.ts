@@ -17,9 +17,12 @@ import {
   type ConnectionServer,
   type RequestHandlers,
   serveConnection,
+  serveDescriptor,
   serveRelayed,
+  servesDescriptors,
 } from "../../runtime/connection_server.ts";
 import { IdMap } from "../../runtime/id_map.ts";
+import { NativeSocket } from "../../runtime/io/native_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import { sleep } from "../../runtime/sleep.ts";
@@ -45,6 +48,7 @@ const POOLED_BYTES_MAX = 4 * 2 ** 20;
 /** While file descriptors are short, a connection may be idle for this long. */
 const SHORTAGE_MS = HTTP_RETIRED_SWEEPS_MAX * CONNECTION_SWEEP_MS;
 const HTTP2_PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+const HTTP2_METHOD = Buffer.from("PRI ");
 
 type Service = Pick<ProxyService, "serve" | "handle" | "openCount" | "sweep" | "stop">;
 
@@ -145,7 +149,16 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
   }
 
   onClient(socket: Socket, remoteAddr: Deno.Addr, origin: ListenerOrigin): void {
-    this.#add(new Http1Connection(this, socket, remoteAddr, origin));
+    const connection = new Http1Connection(this, socket, remoteAddr, origin);
+    this.#add(connection);
+    if (!servesDescriptors || !(socket instanceof NativeSocket)) return connection.read();
+    // Once the preface has been read, HTTP/2 needs a relay, which takes half as much CPU again.
+    socket.startsWith(HTTP2_METHOD).then((isHttp2) => {
+      const fd = isHttp2 ? socket.giveUp() : -1;
+      if (fd < 0) return connection.read();
+      connection.close();
+      this.#openHttp2(socket, remoteAddr, (handlers) => serveDescriptor(fd, handlers));
+    }, () => connection.close());
   }
 
   onTlsClient(conn: Deno.TlsConn, origin: ListenerOrigin): void {

@@ -16,8 +16,8 @@ export interface UpstreamOptions extends Omit<ExchangeHost, "via" | "running"> {
   readonly id: string;
   readonly routes: readonly ProxyRoute[];
   readonly awaited: SharedArrayBuffer;
-  /** The native event loop, if it is to serve the connections without TLS. */
-  readonly loop?: EventLoop | null;
+  /** Returns the native event loop, if it is to serve a new connection without TLS. */
+  readonly loop?: () => EventLoop | null;
 }
 
 /** Each URL must belong to one of the routes. */
@@ -28,7 +28,7 @@ export class UpstreamClient implements Upstream {
   readonly #origins = new Map<string, UpstreamOrigin>();
   #stopError: ProxyError | null = null;
 
-  constructor({ id, routes, awaited, loop = null, ...shared }: UpstreamOptions) {
+  constructor({ id, routes, awaited, loop = () => null, ...shared }: UpstreamOptions) {
     this.via = `1.1 mayfly-${id}`;
     this.#host = { via: this.via, running: [], ...shared };
     for (const name of new Set(routes.map(({ url }) => originOf(url)))) {

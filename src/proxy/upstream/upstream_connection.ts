@@ -33,7 +33,7 @@ const spareBlocks: Uint8Array[] = [], encoder = new TextEncoder();
 export interface ConnectionPool {
   readonly server: URL;
   readonly sweep: Sweep;
-  readonly loop: EventLoop | null;
+  loop(): EventLoop | null;
   /** The most recently used connection is last. */
   readonly idle: UpstreamConnection[];
   /** The connections that wait for the server to close them. */
@@ -119,7 +119,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   async #open(head: string, user: TransportUser): Promise<void> {
     this.#opening = new AbortController();
     try {
-      this.#socket = await openSocket(this.#pool.server, this.#opening.signal, this.#pool.loop);
+      this.#socket = await openSocket(this.#pool.server, this.#opening.signal, this.#pool.loop());
     } catch (error) {
       return this.#user?.onEnd({ kind: "connect", error });
     }

@@ -21,7 +21,7 @@ export class UpstreamOrigin implements ConnectionPool {
     readonly server: URL,
     readonly sweep: Sweep,
     readonly awaited: Int32Array,
-    readonly loop: EventLoop | null,
+    readonly loop: () => EventLoop | null,
   ) {
     this.name = server.origin;
     const proxy = forwardProxyOf(server);

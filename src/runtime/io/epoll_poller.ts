@@ -12,6 +12,7 @@ import {
 } from "../libc.ts";
 import {
   EPOLL_CTL_ADD,
+  EPOLL_CTL_DEL,
   EPOLL_CTL_MOD,
   epollControl,
   EPOLLERR,
@@ -84,11 +85,9 @@ export class EpollPoller implements Poller {
     this.#entries[fd] = { socket, awaitsInput: false, awaitsOutput: false, hasEnded: false };
   }
 
-  /**
-   * Forgets the socket. No system call is needed, because closing the descriptor removes it from
-   * the epoll instance.
-   */
-  remove(socket: PolledSocket): void {
+  /** Forgets the socket. Closing its descriptor removes it from the epoll instance. */
+  remove(socket: PolledSocket, staysOpen: boolean = false): void {
+    if (staysOpen) epollControl(this.#libc, this.#fd, EPOLL_CTL_DEL, socket.fd, 0);
     this.#entries[socket.fd] = null;
   }
 

@@ -1,0 +1,34 @@
+// The runtime's internal handle of `node:net`, which converts between descriptors and resources.
+import process from "node:process";
+import { isPublicOnly } from "./public_only.ts";
+
+/** The results of opening and of setting an option are 0 on success. */
+interface TcpHandle {
+  open(fd: number): number;
+  /** Moves the socket into a new resource, and returns its ID. Older versions lack this. */
+  takeStream?(): number;
+  openFromRid(resource: number): number;
+  setKeepAlive(isOn: boolean, seconds: number): number;
+  close(): void;
+}
+
+interface TcpBinding {
+  readonly TCP: new (type: number) => TcpHandle;
+  readonly socketType: { readonly SOCKET: number };
+}
+
+export const tcpBinding: TcpBinding | null = findBinding();
+
+/** Returns null if the runtime lacks the expected binding. */
+function findBinding(): TcpBinding | null {
+  if (isPublicOnly) return null;
+  try {
+    const { binding } = process as unknown as { binding(name: string): Partial<TcpBinding> };
+    const { TCP, socketType } = binding("tcp_wrap");
+    const isKnown = typeof TCP?.prototype.openFromRid === "function" &&
+      typeof TCP.prototype.setKeepAlive === "function" && typeof socketType?.SOCKET === "number";
+    return isKnown ? { TCP, socketType } : null;
+  } catch {
+    return null;
+  }
+}
