@@ -15,7 +15,6 @@ import { type ProxyRequest, ProxyRequests } from "../telemetry/proxy_requests.ts
 import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
 import type { AnswerGate } from "../server/command_runner.ts";
 import type { HandlerLog } from "../server/http/http_handler.ts";
-import type { RemoteClient } from "../server/http/request_context.ts";
 import type { Turns } from "../server/loop_turns.ts";
 import { AnswerCache } from "./answers/answer_cache.ts";
 import { CallHomes } from "./answers/call_homes.ts";
@@ -35,7 +34,7 @@ import {
 } from "./client_answers.ts";
 import type { ClientExchange } from "./front/client_exchange.ts";
 import { requestBody } from "./front/request_body.ts";
-import { WebExchange } from "./front/web_exchange.ts";
+import { type WebClient, WebExchange } from "./front/web_exchange.ts";
 import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
 import { formerKeysOf } from "./keys/former_keys.ts";
 import { MissExplainer } from "./keys/miss_explainer.ts";
@@ -119,7 +118,7 @@ export class ProxyService {
   #pendingCount = 0;
   /** Requests whose response has begun, but not ended. */
   #sendingCount = 0;
-  /** Whether such a request has arrived since the last sweep. */
+  /** Whether a request of HTTP/2 has arrived since the last sweep. */
   #servesHttp2 = false;
 
   constructor(options: ProxyServiceOptions) {
@@ -192,10 +191,10 @@ export class ProxyService {
       : null;
   }
 
-  /** Answers a request of the runtime's server. Calls `onEnd` once that has the whole response. */
-  async handle(request: Request, remote: RemoteClient, onEnd?: () => void): Promise<Response> {
+  /** Answers a request of HTTP/2, which the runtime's server has received. */
+  async handle(request: Request, remote: WebClient): Promise<Response> {
     const { counters } = this.#options.metrics;
-    const client = new WebExchange(request, remote, counters, this.#parts.sweep, onEnd);
+    const client = new WebExchange(request, remote, counters, this.#parts.sweep);
     this.#servesHttp2 = true;
     await this.serve(client);
     return client.response!;

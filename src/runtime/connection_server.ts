@@ -3,8 +3,11 @@
 // An internal function does that directly, if nothing has been read from the connection. Otherwise
 // the bytes are relayed to a `Deno.serve` on loopback, which answers no other client.
 import { runtimeCore } from "./core.ts";
+import { SocketAddress } from "./io/socket_address.ts";
+import { boundLibc } from "./libc.ts";
 import { isPublicOnly } from "./public_only.ts";
 import { closeQuietly } from "./quiet_close.ts";
+import { shutDownConnection } from "./received_bytes.ts";
 import { type Socket, socketOf, writeAll } from "./socket.ts";
 import { tcpBinding } from "./tcp_binding.ts";
 
@@ -21,12 +24,13 @@ export interface ConnectionServer {
   readonly finished: Promise<unknown>;
   /** Asks the client to send no further requests, and closes after the last response. */
   shutdown(): void;
+  /** Closes the connection now. Unless it is relayed, that needs the C library. */
   abort(): void;
 }
 
 type ServeOnConnection = (
-  conn: Deno.Conn,
-  signal: AbortSignal,
+  conn: Deno.Conn<Deno.NetAddr>,
+  signal: undefined,
   onRequest: RequestHandlers["onRequest"],
   onError: RequestHandlers["onError"],
   onListen: () => void,
@@ -39,24 +43,31 @@ export const servesDescriptors: boolean = serveOnConnection !== null && runtimeC
   typeof tcpBinding?.TCP.prototype.takeStream === "function";
 
 /** Takes over the descriptor of a TCP connection from which nothing has been read. May throw. */
-export function serveDescriptor(fd: number, handlers: RequestHandlers): ConnectionServer {
+export function serveDescriptor(
+  fd: number,
+  remoteAddr: Deno.Addr,
+  handlers: RequestHandlers,
+): ConnectionServer {
+  const localAddr = new SocketAddress(boundLibc()!).localOf(fd);
   const handle = new tcpBinding!.TCP(tcpBinding!.socketType.SOCKET);
   try {
     if (handle.open(fd) !== 0) throw new Error("the runtime has refused its descriptor");
-    const conn = { [runtimeCore!.internalRidSymbol]: handle.takeStream!() };
-    return serveConnection(conn as unknown as Deno.Conn, handlers);
+    const conn = { localAddr, remoteAddr, [runtimeCore!.internalRidSymbol]: handle.takeStream!() };
+    return serveConnection(conn as unknown as Deno.Conn<Deno.NetAddr>, handlers);
   } finally {
     handle.close();
   }
 }
 
 /** Takes over a connection from which nothing has been read. */
-export function serveConnection(conn: Deno.Conn, handlers: RequestHandlers): ConnectionServer {
+export function serveConnection(
+  conn: Deno.Conn<Deno.NetAddr>,
+  handlers: RequestHandlers,
+): ConnectionServer {
   if (serveOnConnection === null) return serveRelayed(socketOf(conn), new Uint8Array(0), handlers);
-  const aborting = new AbortController();
   const server = serveOnConnection(
     conn,
-    aborting.signal,
+    undefined,
     (request) => handlers.onRequest(request),
     (error) => handlers.onError(error),
     () => {},
@@ -64,7 +75,8 @@ export function serveConnection(conn: Deno.Conn, handlers: RequestHandlers): Con
   return {
     finished: server.finished.catch(() => {}),
     shutdown: () => void server.shutdown().catch(() => {}),
-    abort: () => aborting.abort(),
+    // After `shutdown()`, an aborted signal would throw an error that nothing can catch.
+    abort: () => shutDownConnection(conn),
   };
 }
 

@@ -4,6 +4,7 @@
 // streams is not needed here, and took 8 % of the server's CPU for GETs in batches of 16. So the
 // core is called directly, with the public API as the fallback for other versions.
 import { type RuntimeCore, runtimeCore } from "./core.ts";
+import { shutDownConnection } from "./received_bytes.ts";
 import { noteRuntimeWork } from "./runtime_work.ts";
 
 /** Takes input directly from the native event loop, which saves a promise for each request. */
@@ -45,6 +46,8 @@ export interface Socket {
   isReadable?(): boolean;
   /** Shuts down the sending side. Rejects if the client has disconnected. */
   closeWrite(): Promise<void>;
+  /** Fails a blocked write if possible. On the runtime's sockets, `close()` leaves it pending. */
+  abortWrite?(): void;
   close(): void;
 }
 
@@ -93,6 +96,10 @@ export class PublicSocket implements Socket {
 
   closeWrite(): Promise<void> {
     return (this.#conn as Deno.TcpConn).closeWrite();
+  }
+
+  abortWrite(): void {
+    shutDownConnection(this.#conn as Deno.TcpConn);
   }
 
   close(): void {

@@ -13,6 +13,7 @@ interface Packages {
  */
 export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "buildah": { apt: "buildah" },
+  "javac": { apt: "default-jdk-headless" },
   "busybox": { apt: "busybox" },
   "chromium": { apt: "chromium" },
   "curl": { apt: "curl", brew: "curl" },

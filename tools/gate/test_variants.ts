@@ -14,6 +14,8 @@ const PUBLIC_RUNTIME_TESTS = testsIn("e2e", [
   "http/http",
   "http/http_limits",
   "proxy/answers",
+  "proxy/front_end",
+  "proxy/http2",
   "tcp/large_value",
   "tcp/large_value_memory",
   "tcp/last_reply",
@@ -24,6 +26,8 @@ const PUBLIC_RUNTIME_TESTS = testsIn("e2e", [
 const BACKEND_TESTS = testsIn("e2e", [
   "operations/ending",
   "operations/ending_faults",
+  "proxy/front_end",
+  "proxy/http2",
   "tcp/client_timeouts",
   "tcp/connections",
   "tcp/connections_load",

@@ -1,10 +1,10 @@
 // What the proxy's server and its connections need from each other.
 import type { BufferPool } from "../../bytes/buffer_pool.ts";
 import type { Socket } from "../../runtime/socket.ts";
-import type { RemoteClient } from "../../server/http/request_context.ts";
 import type { Turns } from "../../server/loop_turns.ts";
 import type { LingeringClose } from "../../server/tcp/lingering_close.ts";
 import type { Http1Exchange } from "./http1_exchange.ts";
+import type { WebClient } from "./web_exchange.ts";
 
 export interface FrontConnection {
   /** The key in the server's table. */
@@ -28,8 +28,8 @@ export interface ConnectionHost {
   /** Whether responses ask their clients to disconnect. */
   readonly isShedding: boolean;
   serve(exchange: Http1Exchange): void;
-  /** Answers a request of HTTP/2. Calls `onEnd` once the runtime has the whole response. */
-  handle(request: Request, remote: RemoteClient, onEnd: () => void): Promise<Response>;
+  /** Answers a request of HTTP/2. */
+  handle(request: Request, remote: WebClient): Promise<Response>;
   /** Takes over a socket from which HTTP/2's preface and `input` have been read. */
   relayHttp2(socket: Socket, remoteAddr: Deno.Addr, input: Uint8Array): void;
   remove(connection: FrontConnection): void;

@@ -128,7 +128,10 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     this.#waitedMs += CONNECTION_SWEEP_MS;
     if (this.output.isWriting) {
       this.output.stalledMs += CONNECTION_SWEEP_MS;
-      if (this.output.stalledMs > HTTP_STALL_MS_MAX) return this.close();
+      if (this.output.stalledMs > HTTP_STALL_MS_MAX) {
+        this.socket.abortWrite?.();
+        return this.close();
+      }
     }
     if (this.#isBroken) return;
     if (isInHead && this.#waitedMs > Math.min(REQUEST_HEAD_MS_MAX, idleMsMax)) {
@@ -182,7 +185,6 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
       this.#release();
       return this.host.relayHttp2(this.socket, this.remoteAddr, parser.unparsed.slice());
     }
-    if (head.lengthBytes === 0) parser.parseBody();
     this.#hasServed = true;
     this.#owesContinue = head.expectsContinue;
     this.#exchange = new Http1Exchange(head, this);

@@ -18,6 +18,7 @@ export interface ExchangeConnection extends RemoteClient {
   /** Passes the body to the current exchange, now and later, while that `wantsBody`. */
   requestBody(): void;
   respond(answer: ProxyAnswer, onEnd: () => void): void;
+  close(): void;
 }
 
 export class Http1Exchange extends Presence implements ClientExchange {

@@ -27,8 +27,9 @@ export interface ListenerOrigin {
   readonly host: string;
 }
 
-/** In a Host header, these would become a part of the path or query. */
-const ENDS_HOST = /[/\\?#]/;
+/** A host is ASCII, and must not reach into the path or query. */
+const NOT_IN_HOST = /[/\\?#\x80-\xff]/;
+const ABSOLUTE_URL = /^https?:\/\/[^/?#]+(\/|$)/i;
 const NOT_ASCII = /[\x80-\xff]/;
 
 /** Throws a `ProxyError` if another server might read the head differently. */
@@ -46,7 +47,7 @@ export function http1Head(parsed: ParsedHead, origin: ListenerOrigin): Http1Head
   let expectsContinue = false;
   for (const { 0: name, 1: value } of lines) {
     if (name === "host") {
-      if (host !== undefined || ENDS_HOST.test(value)) refuse("has a repeated or invalid Host");
+      if (host !== undefined || NOT_IN_HOST.test(value)) refuse("has a repeated or invalid Host");
       host = value;
     } else if (name === "content-length") {
       lengthBytes = Number(value);
@@ -81,7 +82,8 @@ function urlOf(target: string, scheme: string, host: string): string {
   }
   if (target[0] === "/") return `${scheme}://${host}${target}`;
   if (target === "*") return `${scheme}://${host}/*`;
-  return /^https?:\/\//i.test(target) ? target : refuse("has neither a path nor an HTTP URL");
+  const parts = ABSOLUTE_URL.exec(target) ?? refuse("has neither a path nor an HTTP URL");
+  return parts[1] === "" ? `${target}/` : target;
 }
 
 function withJoinedCookies(lines: readonly Header[]): Header[] {

@@ -8,15 +8,15 @@ import { callInMicrotask } from "../../runtime/microtask_call.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import { ProxyError } from "../proxy_error.ts";
 import type { ConnectionHost, FrontConnection } from "./front_connection.ts";
-import { AnswerCut } from "./web_exchange.ts";
+import { AnswerCut, type WebClient } from "./web_exchange.ts";
 
-export class Http2Connection implements FrontConnection, RequestHandlers {
+export class Http2Connection implements FrontConnection, RequestHandlers, WebClient {
   id = 0;
+  isClosed = false;
   readonly #server: ConnectionServer;
   #openCount = 0;
   #idleMs = 0;
   #isRetired = false;
-  readonly #onEnd = (): void => void this.#openCount--;
 
   /** Throws if `serve` does. */
   constructor(
@@ -25,14 +25,21 @@ export class Http2Connection implements FrontConnection, RequestHandlers {
     serve: (handlers: RequestHandlers) => ConnectionServer,
   ) {
     this.#server = serve(this);
-    void this.#server.finished.then(() => host.remove(this));
+    void this.#server.finished.then(() => {
+      this.isClosed = true;
+      host.remove(this);
+    });
   }
 
   onRequest(request: Request): Response | Promise<Response> {
     noteRuntimeWork();
     this.#openCount++;
     this.#idleMs = 0;
-    return callInMicrotask(() => this.host.handle(request, this, this.#onEnd));
+    return callInMicrotask(() => this.host.handle(request, this));
+  }
+
+  onResponseEnd(): void {
+    this.#openCount--;
   }
 
   onError(error: unknown): Response {

@@ -27,7 +27,6 @@ import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { type Socket, socketOf } from "../../runtime/socket.ts";
-import type { RemoteClient } from "../../server/http/request_context.ts";
 import type { Turns } from "../../server/loop_turns.ts";
 import { LingeringClose } from "../../server/tcp/lingering_close.ts";
 import type { TlsPem } from "../../server/tls/tls_files.ts";
@@ -41,6 +40,7 @@ import { Http2Connection } from "./http2_connection.ts";
 import { type ListenerOptions, type ListenerUser, ProxyListeners } from "./proxy_listeners.ts";
 import { traced } from "./request_tracing.ts";
 import { TlsHandshake } from "./tls_handshake.ts";
+import type { WebClient } from "./web_exchange.ts";
 
 const POLL_MS = 10;
 /** The free buffers that are kept for reads and writes. */
@@ -91,7 +91,10 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
     this.#listeners = new ProxyListeners(options, this);
     const serve = (exchange: Http1Exchange): void => {
       this.#noteRequest();
-      void this.#service.serve(exchange);
+      this.#service.serve(exchange).catch((error) => {
+        this.logError(error);
+        exchange.remote.close();
+      });
     };
     this.serve = telemetry === null ? serve : traced(telemetry, serve);
   }
@@ -157,7 +160,7 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
       const fd = isHttp2 ? socket.giveUp() : -1;
       if (fd < 0) return connection.read();
       connection.close();
-      this.#openHttp2(socket, remoteAddr, (handlers) => serveDescriptor(fd, handlers));
+      this.#openHttp2(socket, remoteAddr, (handlers) => serveDescriptor(fd, remoteAddr, handlers));
     }, () => connection.close());
   }
 
@@ -179,9 +182,9 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
     this.#openHttp2(socket, remoteAddr, (handlers) => serveRelayed(socket, all, handlers));
   }
 
-  handle(request: Request, remote: RemoteClient, onEnd: () => void): Promise<Response> {
+  handle(request: Request, remote: WebClient): Promise<Response> {
     this.#noteRequest();
-    return this.#service.handle(request, remote, onEnd);
+    return this.#service.handle(request, remote);
   }
 
   remove({ id }: FrontConnection): void {

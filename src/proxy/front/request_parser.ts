@@ -99,8 +99,8 @@ export class RequestParser {
   }
 
   /** Returns the next bytes of the body, if any. They are valid until any parser is used again. */
-  parseBody(): Uint8Array {
-    const { length } = this.#load(INPUT_BYTES_MAX);
+  parseBody(bytesMax: number = INPUT_BYTES_MAX): Uint8Array {
+    const { length } = this.#load(bytesMax);
     current = null;
     const code = llhttp.execute(this.#pointer, length);
     if (code !== OK && code !== PAUSED) throw this.#error();
@@ -146,6 +146,11 @@ export class RequestParser {
     HeadSpans.release(spans);
     this.#spans = null;
     this.isInBody = true;
+    if (head.lengthBytes <= 0) this.parseBody(0);
+    // llhttp sees no body in an upgrade whose "chunked" ends with a tab, for example.
+    if (this.isInBody === (head.lengthBytes === 0)) {
+      throw new ProxyError("invalid", "the request has an ambiguous Transfer-Encoding");
+    }
     return head;
   }
 

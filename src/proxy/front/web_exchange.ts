@@ -17,11 +17,18 @@ import type { ProxyAnswer } from "../proxy_parts.ts";
 import { type Sweep, SWEEP_MS, type Swept } from "../sweep.ts";
 import { type ClientExchange, type RequestHead, STATUSES_WITHOUT_BODY } from "./client_exchange.ts";
 
-/** The runtime's signal is costly, so a request that ends within this time never creates it. */
+/** A request's signal is polled from this age on, which is cheaper than a listener. */
 const UNWATCHED_MS = 100;
 
 /** The error that ends a response's body on purpose, which resets its stream. It is not logged. */
 export class AnswerCut extends Error {}
+
+export interface WebClient extends RemoteClient {
+  /** Whether its connection has ended. The runtime then ignores a response, and its body. */
+  readonly isClosed?: boolean;
+  /** Called once the runtime has a whole response. */
+  onResponseEnd?(): void;
+}
 
 /** A wait for the client. */
 interface Stall {
@@ -34,16 +41,16 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
   readonly head: RequestHead;
   /** Set by `respond()`. */
   response: Response | null = null;
+  readonly #signal: AbortSignal;
   #ageMs = 0;
   #upload: Stall | null = null;
   #download: Stall | null = null;
 
   constructor(
     readonly request: Request,
-    readonly remote: RemoteClient,
+    readonly remote: WebClient,
     readonly counters: Float64Array,
     readonly sweep: Sweep,
-    readonly onEnded?: () => void,
   ) {
     super();
     const { method, url } = request;
@@ -52,6 +59,8 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     const lengthBytes = announced < 0 && request.body === null ? 0 : announced;
     const lines = requestHeaderLines(request);
     this.head = { method, url, lines, forwarded: forwardedHeaders(lines), lengthBytes };
+    // A signal that is created later misses a departure that has already happened.
+    this.#signal = request.signal;
     sweep.add(this);
   }
 
@@ -79,18 +88,18 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     this.response = this.#responseOf(answer, () => {
       this.sweep.delete(this);
       onEnd();
-      this.onEnded?.();
+      this.remote.onResponseEnd?.();
     });
   }
 
   onSweep(): void {
     this.#ageMs += SWEEP_MS;
     const isWatched = this.response === null && this.#ageMs >= UNWATCHED_MS;
-    if (isWatched && this.request.signal.aborted) this.leave();
+    if (isWatched && (this.#signal.aborted || this.remote.isClosed)) this.leave();
     for (const stall of [this.#upload, this.#download]) {
       if (stall === null) continue;
       stall.waitedMs += SWEEP_MS;
-      if (stall.waitedMs > HTTP_STALL_MS_MAX) stall.end();
+      if (stall.waitedMs > HTTP_STALL_MS_MAX || this.remote.isClosed) stall.end();
     }
   }
 

@@ -33,11 +33,9 @@ Deno.test("a call that hangs captures no retry, also at full memory", async () =
 });
 
 for (const isPublic of [false, true]) {
-  const need = isPublic ? {} : needsLinux("the state of sockets");
-  const title = isPublic ? "by an SDK's retry, without the C library" : "by its socket";
+  const title = isPublic ? "without the C library" : "with the native loop";
   Deno.test(
     `a client whose body came after its headers is seen to leave ${title}`,
-    need,
     async () => {
       await using setup = await startProxy({
         env: isPublic ? { MAYFLY_PUBLIC_RUNTIME: "yes" } : {},
@@ -48,20 +46,20 @@ for (const isPublic of [false, true]) {
       await Promise.all(requests.map(async ([path, json]) => {
         const body = JSON.stringify(json),
           calls = () => model.calls.filter(({ url }) => url === path);
-        const send = async (retries: number) => {
+        const send = async () => {
           const socket = await Deno.connect({ hostname: "127.0.0.1", port: proxy.port });
           const head = `POST ${path} HTTP/1.1\r\nhost: localhost\r\nexpect: 100-continue\r\n` +
-            `x-stainless-retry-count: ${retries}\r\ncontent-length: ${body.length}\r\n\r\n`;
+            `content-length: ${body.length}\r\n\r\n`;
           await socket.write(new TextEncoder().encode(head));
           await socket.read(new Uint8Array(100));
           await socket.write(new TextEncoder().encode(body));
           return socket;
         };
-        const first = await send(0), hung = await until("a call", () => calls()[0]);
+        const first = await send(), hung = await until("a call", () => calls()[0]);
         first.close();
-        if (path === "/other") return isPublic || await hung.closed;
+        if (path === "/other") return await hung.closed;
         await sleep(ABANDONED_AFTER_MS);
-        using _retry = await send(isPublic ? 1 : 0);
+        using _retry = await send();
         await model.answer(await until("another call", () => calls()[1]));
       }));
     },

@@ -5,7 +5,10 @@ import { HTTP_REQUESTS_MAX } from "../../../src/limits.ts";
 import { ProxyService } from "../../../src/proxy/proxy_service.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { EVENT_HEADERS, MockModel } from "../../support/proxy/mock_model.ts";
-import { chat } from "../../support/proxy/proxy_client.ts";
+import { CHAT, chat } from "../../support/proxy/proxy_client.ts";
+import { sized } from "../../support/proxy/raw_upstream.ts";
+import { ScriptedFront } from "../../support/proxy/scripted_front.ts";
+import { until } from "../../support/polling.ts";
 
 /** The proxy answers this request itself, with 204, if it admits it. */
 const PREFLIGHT = new Request("http://localhost/v1/models", {
@@ -22,10 +25,10 @@ async function passTurn(): Promise<void> {
   await setImmediate();
 }
 
-function createProxy(...flags: string[]): (peer: string, request?: Request) => Promise<Response> {
+function createService(...flags: string[]): ProxyService {
   const { engine } = new EnginePath(null, ["--proxy", "http://model.invalid", ...flags]);
   const fail = (error: unknown) => assert.fail(String(error));
-  const service = new ProxyService({
+  return new ProxyService({
     engine,
     metrics: engine.metrics,
     gate: null,
@@ -35,6 +38,10 @@ function createProxy(...flags: string[]): (peer: string, request?: Request) => P
     hasFiles: () => true,
     fail,
   });
+}
+
+function createProxy(...flags: string[]): (peer: string, request?: Request) => Promise<Response> {
+  const service = createService(...flags);
   return (hostname, request = PREFLIGHT) =>
     service.handle(request, { remoteAddr: { transport: "tcp", hostname, port: 50_000 } });
 }
@@ -76,6 +83,23 @@ Deno.test("ProxyService relays tokens without waiting for the turns of other cli
     assert.deepEqual((await reader.read()).value, Uint8Array.of(i));
   }
   await reader.cancel();
+});
+
+Deno.test("a hit over HTTP/1.1 builds no object of the Fetch API, and takes one write", async () => {
+  await using model = await MockModel.start();
+  await using front = new ScriptedFront(createService("--proxy", `/m=${model.url}`));
+  const request = `POST /m${CHAT} HTTP/1.1\r\n${sized(JSON.stringify(chat("a")))}`;
+  const miss = await front.connect(request);
+  await until("the answer is stored", () => miss.output.includes("call-1"));
+  const classes = { Request, Response, Headers, ReadableStream };
+  try {
+    for (const name in classes) Object.assign(globalThis, { [name]: undefined });
+    const hit = await front.connect(request);
+    assert.match(hit.output, /mayfly; hit.*call-1.*}$/s);
+    assert.equal(hit.writeCount, 1);
+  } finally {
+    Object.assign(globalThis, classes);
+  }
 });
 
 const texts = (count: number) => Array.from({ length: count }, (_, i) => `text ${i}`);

@@ -1,0 +1,63 @@
+// suite: long
+// The proxy traces HTTP/1 itself, and must do so as the runtime does for HTTP/2.
+import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
+import { sendJson } from "../../support/proxy/mock_model.ts";
+import { startProxy } from "../../support/proxy/proxy_client.ts";
+
+const KIND_SERVER = 2;
+const PARENT = "b".repeat(16);
+
+Deno.test("a request has the same span and metrics in both versions of HTTP", async () => {
+  const spans: Record<string, unknown>[] = [];
+  const metrics = new Map<string, string[]>();
+  const address = { hostname: "127.0.0.1", port: 0, onListen() {} };
+  await using collector = Deno.serve(address, async (request) => {
+    const { resourceSpans, resourceMetrics } = await request.json();
+    for (const each of resourceSpans?.[0].scopeSpans ?? []) spans.push(...each.spans);
+    for (const each of resourceMetrics?.[0].scopeMetrics ?? []) {
+      const found: string[] = [];
+      for (const { name, unit, histogram } of each.metrics) {
+        if (name.startsWith("http.")) {
+          found.push(`${name} ${unit} ${histogram?.dataPoints[0].explicitBounds}`);
+        }
+      }
+      if (found.length === 4) metrics.set(each.scope.name, found.sort());
+    }
+    return Response.json({});
+  });
+  await using setup = await startProxy({
+    workers: 1,
+    env: {
+      OTEL_DENO: "true",
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${collector.addr.port}`,
+      OTEL_EXPORTER_OTLP_PROTOCOL: "http/json",
+      OTEL_BSP_SCHEDULE_DELAY: "50",
+      OTEL_METRIC_EXPORT_INTERVAL: "200",
+    },
+  });
+  const { model, proxy } = setup;
+  using http1 = Deno.createHttpClient({});
+  using http2 = Deno.createHttpClient({ http1: false });
+  /** Returns the server's span in the trace that the model has seen. */
+  const spanOf = async (client: Deno.HttpClient, headers: Record<string, string>) => {
+    await (await fetch(`${proxy.url}/a?b=1`, { method: "POST", body: "c", headers, client }))
+      .text();
+    const traceId = String(model.calls.at(-1)!.headers.traceparent).split("-").at(-3);
+    const { name, parentSpanId, attributes, status } = await until(
+      "the span",
+      () => spans.find((span) => span.traceId === traceId && span.kind === KIND_SERVER),
+    );
+    return { name, parentSpanId, attributes: new Set(attributes as object[]), status };
+  };
+  const inTrace = (id: string) => ({ traceparent: `00-${id.repeat(8)}-${PARENT}-01` });
+  for (const status of [200, 404, 500]) {
+    model.behave = (call) => sendJson(call, {}, status);
+    const span = await spanOf(http1, inTrace(`1${status}`));
+    assert.equal(span.parentSpanId, PARENT);
+    assert.deepEqual(span, await spanOf(http2, inTrace(`2${status}`)));
+  }
+  for (const client of [http1, http2]) assert.equal((await spanOf(client, {})).parentSpanId, "");
+  await until("the metrics", () => metrics.size === 2);
+  assert.deepEqual(metrics.get("mayfly"), metrics.get("deno"));
+});
