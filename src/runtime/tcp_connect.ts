@@ -14,7 +14,7 @@ export async function connectTcp(
   port: number,
   signal: AbortSignal,
 ): Promise<Deno.TcpConn> {
-  if (!TRIES_ONE_ADDRESS || isIP(hostname) !== 0) return Deno.connect({ hostname, port, signal });
+  if (!TRIES_ONE_ADDRESS || isIP(hostname) !== 0) return connectToOne(hostname, port, signal);
   // If the lookup fails, `Deno.connect()` reports why.
   const found = await lookup(hostname, { all: true }).catch(() => [{ address: hostname }]);
   return connectToAny(found.map(({ address }) => address), port, signal);
@@ -27,12 +27,12 @@ export async function connectToAny(
   signal: AbortSignal,
 ): Promise<Deno.TcpConn> {
   const losers = new AbortController();
-  const options = { port, signal: AbortSignal.any([signal, losers.signal]) };
+  const ending = AbortSignal.any([signal, losers.signal]);
   const attempts: Promise<Deno.TcpConn>[] = [];
   let winner: Deno.TcpConn | undefined;
   try {
     for (const hostname of addresses) {
-      const attempt = Deno.connect({ hostname, ...options });
+      const attempt = connectToOne(hostname, port, ending);
       const delay = Promise.withResolvers<undefined>();
       const timer = setTimeout(() => delay.resolve(undefined), ATTEMPT_DELAY_MS);
       attempts.push(attempt);
@@ -48,5 +48,25 @@ export async function connectToAny(
     for (const attempt of attempts) {
       attempt.then((conn) => conn === winner || closeQuietly(conn), () => {});
     }
+  }
+}
+
+/**
+ * `Deno.connect()` checks its signal once more after it has connected, and then throws without
+ * closing the socket. So that check is made here instead.
+ */
+async function connectToOne(
+  hostname: string,
+  port: number,
+  signal: AbortSignal,
+): Promise<Deno.TcpConn> {
+  signal.throwIfAborted();
+  const unchecked = Object.assign(AbortSignal.any([signal]), { throwIfAborted(): void {} });
+  try {
+    const conn = await Deno.connect({ hostname, port, signal: unchecked });
+    if (signal.aborted) conn.close();
+    return conn;
+  } finally {
+    signal.throwIfAborted();
   }
 }

@@ -1,6 +1,7 @@
 // Connecting to a name with several addresses, on a Deno that tries only the first.
 import assert from "node:assert/strict";
-import { connectToAny } from "../../../src/runtime/tcp_connect.ts";
+import { connectTcp, connectToAny } from "../../../src/runtime/tcp_connect.ts";
+import { RawServer } from "../../support/proxy/raw_upstream.ts";
 import { until } from "../../support/polling.ts";
 
 const NEVER: AbortSignal = new AbortController().signal;
@@ -47,4 +48,21 @@ Deno.test("connectToAny() overtakes a silent address, and closes its late connec
   silent.resolve(connTo("silent"));
   await until("a close", () => closed.length > 0);
   assert.deepEqual(closed, ["silent"]);
+});
+
+Deno.test("connectTcp() closes a socket that connects just as it is aborted", async () => {
+  using server = await new RawServer().listen();
+  const port = Number(new URL(server.url).port);
+  for (let i = 0; i < 5; i++) {
+    const leaving = new AbortController();
+    const attempt = connectTcp("127.0.0.1", port, leaving.signal).catch(() => null);
+    setTimeout(() => leaving.abort(), 0);
+    // The thread blocks, so that the timer and the connection become ready together.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+    (await attempt)?.close();
+  }
+  using last = await Deno.connect({ hostname: "127.0.0.1", port });
+  await last.write(Uint8Array.of(36));
+  const { peer } = await server.next("$");
+  for (const other of server.peers) if (other !== peer) await other.closed();
 });
