@@ -10,8 +10,9 @@
 // Each worker has a share of the process's budget, and borrows what the others do not use. The size
 // of the largest answer that can be stored therefore does not depend on the number of workers.
 import { BufferPool } from "../bytes/buffer_pool.ts";
+import { HTTP_STALL_MS_MAX } from "../limits.ts";
 import { COUNTER, type Metrics } from "../telemetry/metrics.ts";
-import { BUFFER_WAIT_MS_MAX } from "./proxy_limits.ts";
+import { BUFFER_WAIT_MS_MAX, UNREAD_MS_MAX } from "./proxy_limits.ts";
 import { Sweep, type Swept } from "./sweep.ts";
 
 export const BLOCK_BYTES = 128 * 1024;
@@ -62,6 +63,11 @@ export class BufferBudget implements Swept {
 
   get freeBytes(): number {
     return this.bytesMax - this.#workers.counterAt(COUNTER.proxyBytesNow);
+  }
+
+  /** How long a client may hold its response's memory without reading. */
+  get unreadMsMax(): number {
+    return this.freeBytes < this.bytesMax / 2 ? HTTP_STALL_MS_MAX : UNREAD_MS_MAX;
   }
 
   open(): Charge {

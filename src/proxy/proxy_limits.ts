@@ -28,6 +28,11 @@ export const REQUEST_HEADERS_MAX = 256;
 /** The time for a TLS handshake, and for a request's head from its first byte. */
 export const REQUEST_HEAD_MS_MAX = 60_000;
 /**
+ * How long a response may make no progress while memory is plentiful. A socket takes megabytes at a
+ * time, so even a client that reads steadily can seem stalled for minutes.
+ */
+export const UNREAD_MS_MAX = 10 * 60_000;
+/**
  * How long a client's connection may be idle. Pools must close first, or a request could cross the
  * close. Java's waits 20 minutes, and Envoy's an hour.
  */

@@ -194,7 +194,7 @@ export class ProxyService {
   /** Answers a request of HTTP/2, which the runtime's server has received. */
   async handle(request: Request, remote: WebClient): Promise<Response> {
     const { counters } = this.#options.metrics;
-    const client = new WebExchange(request, remote, counters, this.#parts.sweep);
+    const client = new WebExchange(request, remote, counters, this.#parts.budget);
     this.#servesHttp2 = true;
     await this.serve(client);
     return client.response!;
@@ -258,6 +258,10 @@ export class ProxyService {
   /** The requests of this worker's clients that have not been answered or recorded in full. */
   get openCount(): number {
     return this.#pendingCount + this.#sendingCount + (this.#recorder?.unattendedCount ?? 0);
+  }
+
+  get unreadMsMax(): number {
+    return this.#parts.budget.unreadMsMax;
   }
 
   sweep(): void {

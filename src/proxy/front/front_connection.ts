@@ -11,9 +11,9 @@ export interface FrontConnection {
   id: number;
   /**
    * Enforces the deadlines. Called every CONNECTION_SWEEP_MS. `idleMsMax` limits the time without a
-   * request.
+   * request, and `unreadMsMax` that of a blocked write.
    */
-  sweep(idleMsMax: number): void;
+  sweep(idleMsMax: number, unreadMsMax: number): void;
   /** Closes the connection as soon as it has answered the requests that have begun. */
   retire(): void;
   /** Closes the connection now. Idempotent. */

@@ -34,7 +34,7 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
   readonly #parser: RequestParser;
   #exchange: Http1Exchange | null = null;
   #response: Http1Response | null = null;
-  /** How long the connection has been idle, or has waited for the head or a read of the body. */
+  /** How long the connection has been idle, or has waited for the head or more of the body. */
   #waitedMs = 0;
   #hasServed = false;
   #owesContinue = false;
@@ -81,7 +81,8 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
   requestBody(): void {
     this.#waitedMs = 0;
     this.#parse();
-    if (this.#owesContinue && this.#parser.isInBody && !this.#exchange!.isDiscarding) {
+    // A refused request gets it too, because Java 17 hangs or throws on any other first status.
+    if (this.#owesContinue) {
       this.#owesContinue = false;
       this.output.addText("HTTP/1.1 100 Continue\r\n\r\n");
       this.output.flush();
@@ -122,13 +123,13 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     } else this.send();
   }
 
-  sweep(idleMsMax: number): void {
+  sweep(idleMsMax: number, unreadMsMax: number): void {
     const { isInHead, isInBody } = this.#parser;
     if (this.#waitedMs > 0) this.#parser.recent = null;
     this.#waitedMs += CONNECTION_SWEEP_MS;
     if (this.output.isWriting) {
       this.output.stalledMs += CONNECTION_SWEEP_MS;
-      if (this.output.stalledMs > HTTP_STALL_MS_MAX) {
+      if (this.output.stalledMs > unreadMsMax) {
         this.socket.abortWrite?.();
         return this.close();
       }
@@ -196,6 +197,7 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     while (parser.isInBody && exchange.wantsBody && parser.unparsed.length > 0) {
       const piece = parser.parseBody();
       if (!exchange.isDiscarding) this.host.counters[COUNTER.bytesIn] += piece.length;
+      if (piece.length > 0) this.#waitedMs = 0;
       exchange.receive(piece, !parser.isInBody);
     }
   }

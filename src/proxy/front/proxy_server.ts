@@ -50,7 +50,10 @@ const SHORTAGE_MS = HTTP_RETIRED_SWEEPS_MAX * CONNECTION_SWEEP_MS;
 const HTTP2_PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const HTTP2_METHOD = Buffer.from("PRI ");
 
-type Service = Pick<ProxyService, "serve" | "handle" | "openCount" | "sweep" | "stop">;
+type Service = Pick<
+  ProxyService,
+  "serve" | "handle" | "openCount" | "unreadMsMax" | "sweep" | "stop"
+>;
 
 export interface ProxyServerOptions extends ListenerOptions {
   readonly counters: Float64Array;
@@ -145,8 +148,9 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
     this.#logLines = 0;
     this.#idleSweeps++;
     const idleMsMax = this.#isShort ? SHORTAGE_MS : CLIENT_IDLE_MS_MAX;
+    const unreadMsMax = this.#isShort ? HTTP_STALL_MS_MAX : this.#service.unreadMsMax;
     this.#sweepsSinceShortage++;
-    for (const connection of this.#connections) connection.sweep(idleMsMax);
+    for (const connection of this.#connections) connection.sweep(idleMsMax, unreadMsMax);
     this.pool.trim();
     this.#service.sweep();
   }

@@ -9,12 +9,12 @@ import type { RemoteClient } from "../../server/http/request_context.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import { type AnswerSource, type Piece, sourceOf } from "../answer_source.ts";
 import { type BodySource, type Bytes, partsReader, totalBytes } from "../body_source.ts";
-import { BLOCK_BYTES, freePiece } from "../buffer_budget.ts";
+import { BLOCK_BYTES, type BufferBudget, freePiece } from "../buffer_budget.ts";
 import { Presence } from "../presence.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { forwardedHeaders, without } from "../proxy_headers.ts";
 import type { ProxyAnswer } from "../proxy_parts.ts";
-import { type Sweep, SWEEP_MS, type Swept } from "../sweep.ts";
+import { SWEEP_MS, type Swept } from "../sweep.ts";
 import { type ClientExchange, type RequestHead, STATUSES_WITHOUT_BODY } from "./client_exchange.ts";
 
 /** A request's signal is polled from this age on, which is cheaper than a listener. */
@@ -50,7 +50,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     readonly request: Request,
     readonly remote: WebClient,
     readonly counters: Float64Array,
-    readonly sweep: Sweep,
+    readonly budget: BufferBudget,
   ) {
     super();
     const { method, url } = request;
@@ -61,7 +61,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     this.head = { method, url, lines, forwarded: forwardedHeaders(lines), lengthBytes };
     // A signal that is created later misses a departure that has already happened.
     this.#signal = request.signal;
-    sweep.add(this);
+    budget.sweep.add(this);
   }
 
   readBody(): Promise<Bytes> {
@@ -86,7 +86,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
   respond(answer: ProxyAnswer, onEnd: () => void): void {
     noteRuntimeWork();
     this.response = this.#responseOf(answer, () => {
-      this.sweep.delete(this);
+      this.budget.sweep.delete(this);
       onEnd();
       this.remote.onResponseEnd?.();
     });
@@ -96,11 +96,13 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     this.#ageMs += SWEEP_MS;
     const isWatched = this.response === null && this.#ageMs >= UNWATCHED_MS;
     if (isWatched && (this.#signal.aborted || this.remote.isClosed)) this.leave();
-    for (const stall of [this.#upload, this.#download]) {
-      if (stall === null) continue;
-      stall.waitedMs += SWEEP_MS;
-      if (stall.waitedMs > HTTP_STALL_MS_MAX || this.remote.isClosed) stall.end();
-    }
+    if (this.#upload !== null) this.#advance(this.#upload, HTTP_STALL_MS_MAX);
+    if (this.#download !== null) this.#advance(this.#download, this.budget.unreadMsMax);
+  }
+
+  #advance(stall: Stall, waitMsMax: number): void {
+    stall.waitedMs += SWEEP_MS;
+    if (stall.waitedMs > waitMsMax || this.remote.isClosed) stall.end();
   }
 
   #responseOf({ status, headers, body }: ProxyAnswer, onEnd: () => void): Response {

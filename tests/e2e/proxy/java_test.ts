@@ -13,7 +13,8 @@ Deno.test("Java's HttpClient is answered over HTTP/1.1, and hits", needs("javac"
   const { stdout } = await new Deno.Command("java", { args, stderr: "inherit" }).output();
   assert.deepEqual(
     new TextDecoder().decode(stdout).trim().split(/\r?\n/),
-    ["fwd=miss", "hit", "hit"].map((cache) => `HTTP_1_1 200 mayfly; ${cache} true`),
+    ["fwd=miss", "hit", "hit"].map((cache) => `HTTP_1_1 200 mayfly; ${cache} true`)
+      .concat("HTTP_1_1 403 mayfly; detail=forbidden false"),
   );
   assert.doesNotMatch(Object.keys(setup.model.calls[0].headers).join(), /upgrade|http2/);
 });

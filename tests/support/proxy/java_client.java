@@ -1,4 +1,4 @@
-// Posts a body three ways with Java's default HttpClient, and prints a line for each response.
+// Posts a body in four ways with Java's default HttpClient, and prints a line for each response.
 import java.io.ByteArrayInputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -13,7 +13,9 @@ class JavaClient {
     var body = args[1].getBytes();
     var sized = HttpRequest.newBuilder(URI.create(args[0])).POST(BodyPublishers.ofByteArray(body));
     var chunked = sized.copy().POST(BodyPublishers.ofInputStream(() -> new ByteArrayInputStream(body)));
-    for (var request : List.of(sized, chunked, sized.copy().expectContinue(true))) {
+    var expecting = sized.copy().expectContinue(true);
+    var refused = expecting.copy().header("origin", "https://page.example");
+    for (var request : List.of(sized, chunked, expecting, refused)) {
       var response = client.send(request.build(), BodyHandlers.ofString());
       var cache = response.headers().firstValue("cache-status").orElse("").replaceAll("; key=.*", "");
       var isWhole = response.body().contains("[DONE]");

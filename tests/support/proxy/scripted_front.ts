@@ -22,7 +22,7 @@ export const POST = "POST / HTTP/1.1\r\nhost: a\r\n";
 export const bytesOf = (text: string): Bytes => new Uint8Array(Buffer.from(text, "latin1"));
 export const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 const counters = new Float64Array(Math.max(...Object.values(COUNTER)) + 1);
-const budget = new BufferBudget(counters, 2 ** 30);
+export const budget = new BufferBudget(counters, 2 ** 30);
 
 export class ScriptedSocket implements Socket {
   /** What the server has written, and in how many writes. */
@@ -121,6 +121,9 @@ export class ScriptedFront {
           serve: (client) => this.#serve(client),
           handle: () => assert.fail("a request of HTTP/2"),
           openCount: 0,
+          get unreadMsMax() {
+            return budget.unreadMsMax;
+          },
           sweep() {},
           stop: () => Promise.resolve(),
         }),

@@ -1,12 +1,12 @@
 // Model calls that hang, stall, lose their clients or meet a slow store, on a simulated clock.
 import assert from "node:assert/strict";
-import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
 import {
   ABANDONED_AFTER_MS,
   ABANDONED_CALLS_MAX,
   CACHED_BYTES_MAX,
   LEASE_MS,
   LEASE_RENEWAL_MS,
+  UNREAD_MS_MAX,
 } from "../../../src/proxy/proxy_limits.ts";
 import type { SimulatedCall } from "../../support/proxy/simulation/simulated_model.ts";
 import {
@@ -236,8 +236,8 @@ test("a client that reads nothing pauses an answer that passes through", STREAM,
 
 test("a client that reads nothing for long is cut", STREAM, async (it) => {
   const stalled = await it.first(), other = await it.again();
-  stalled.busy = it.clock.sleep(HTTP_STALL_MS_MAX + 100);
-  await it.answer(0, HTTP_STALL_MS_MAX + 100);
+  stalled.busy = it.clock.sleep(UNREAD_MS_MAX + 100);
+  await it.answer(0, UNREAD_MS_MAX + 100);
   assert.deepEqual([stalled.ending, other.ending], ["cut", "end"]);
 });
 

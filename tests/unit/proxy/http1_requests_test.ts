@@ -108,32 +108,32 @@ test("a head may reach its limits, but not exceed them", async (front) => {
   }
 });
 
-test("a slow head or a stalled body gets 408, although bytes keep arriving", async (front) => {
+test("a slow head or a stalled body gets 408, even if other bytes arrive", async (front) => {
   const cases = [
     [`${GET}a: `, REQUEST_HEAD_MS_MAX],
-    [`${POST}content-length: 9\r\n\r\n`, HTTP_STALL_MS_MAX],
+    [`${POST}content-length: 9\r\n\r\na`, HTTP_STALL_MS_MAX, ""],
     [`${POST}${CHUNKED}1;extension`, HTTP_STALL_MS_MAX],
     [`${POST}${CHUNKED}0\r\ntrailer`, HTTP_STALL_MS_MAX],
   ] as const;
-  for (const [start, durationMs] of cases) {
+  for (const [start, durationMs, more = "x"] of cases) {
     const socket = await front.connect();
     await front.advance(10 * durationMs);
     await socket.feed(start);
     await front.advance(durationMs);
-    assert.deepEqual((await socket.feed("x")).statuses, []);
+    assert.deepEqual((await socket.feed(more)).statuses, []);
     await front.advance(1);
     assert.deepEqual([socket.statuses, socket.hasEnded], [[408], true]);
   }
 });
 
 test("neither a steady upload nor a slow model has a deadline", async (front) => {
-  const socket = await front.connect(POST + CHUNKED);
+  const socket = await front.connect(`${POST}content-length: 6\r\n\r\n`);
   for (let i = 0; i < 5; i++) {
     await front.advance(HTTP_STALL_MS_MAX);
-    await socket.feed(chunk("a"));
+    await socket.feed("a");
   }
   front.behave = never;
-  await socket.feed(`${END}${GET}\r\n${GET}`);
+  await socket.feed(`a${GET}\r\n${GET}`);
   await front.advance(2 * CLIENT_IDLE_MS_MAX);
   assert.deepEqual([socket.statuses, socket.hasEnded], [[200], false]);
 });
@@ -151,7 +151,7 @@ test("an idle connection is closed silently, and sooner if descriptors are short
   assert.deepEqual([silent.output, silent.isClosed], ["", true]);
 });
 
-test("a body is neither invited nor read before the service asks for it", async (front) => {
+test("a body is not read before the service wants it, and a refused one is dropped", async (front) => {
   const head = `${POST}expect: 100-continue\r\ncontent-length: 100000\r\n\r\n`;
   const body = `${GET}\r\n`.padEnd(100_000);
   const admitted = await front.connect(head);
@@ -163,7 +163,7 @@ test("a body is neither invited nor read before the service asks for it", async 
   assert.deepEqual([refused.output, refused.unread], ["", [body]]);
   refusal.resolve({ status: 401, headers: [], body: [] });
   const { statuses, unread, hasEnded, isClosed } = await refused.feed();
-  assert.deepEqual([statuses, unread, hasEnded, isClosed], [[401], [], true, false]);
+  assert.deepEqual([statuses, unread, hasEnded, isClosed], [[100, 401], [], true, false]);
   assert.equal(front.exchanges.length, 2);
 });
 

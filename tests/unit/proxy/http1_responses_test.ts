@@ -2,8 +2,15 @@
 import assert from "node:assert/strict";
 import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
 import type { Header } from "../../../src/proxy/proxy_headers.ts";
+import { UNREAD_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
 import type { ProxyAnswer } from "../../../src/proxy/proxy_parts.ts";
-import { bytesOf, frontTest as test, GET, streamOf } from "../../support/proxy/scripted_front.ts";
+import {
+  budget,
+  bytesOf,
+  frontTest as test,
+  GET,
+  streamOf,
+} from "../../support/proxy/scripted_front.ts";
 
 const OLD = "GET / HTTP/1.0\r\nconnection: keep-alive\r\n";
 const HEAD = "HEAD / HTTP/1.1\r\n";
@@ -51,7 +58,7 @@ test("a long answer arrives intact through a narrow window", async (front) => {
   await socket.feed(`${GET}connection: close\r\n\r\n`);
   assert.equal(front.sendingCount, 1);
   while (!socket.hasEnded) {
-    await front.advance(HTTP_STALL_MS_MAX);
+    await front.advance(UNREAD_MS_MAX);
     socket.windowBytes = 70_001;
     await socket.feed();
   }
@@ -59,22 +66,31 @@ test("a long answer arrives intact through a narrow window", async (front) => {
 });
 
 test("a client that does not read holds one piece, until it is disconnected", async (front) => {
-  const body = streamOf(...Array(10).fill("a".repeat(100_000)));
-  front.behave = () => ok(body);
-  const socket = await front.connect();
-  socket.windowBytes = 1000;
-  await socket.feed(`${GET}\r\n${GET}\r\n`);
-  await front.advance(HTTP_STALL_MS_MAX);
-  assert.deepEqual([body.pieces.length, body.isClosed], [9, false]);
-  await front.advance(1);
-  assert.deepEqual([body.isClosed, socket.isClosed, front.exchanges.length], [true, true, 1]);
+  for (const [takenShare, durationMs] of [[0.4, UNREAD_MS_MAX], [0.6, HTTP_STALL_MS_MAX]]) {
+    const charge = budget.open();
+    charge.add(Math.round(takenShare * budget.bytesMax));
+    const body = streamOf(...Array(10).fill("a".repeat(100_000)));
+    front.behave = () => ok(body);
+    const socket = await front.connect();
+    socket.windowBytes = 1000;
+    await socket.feed(`${GET}\r\n${GET}\r\n`);
+    await front.advance(durationMs);
+    assert.deepEqual([body.pieces.length, body.isClosed], [9, false]);
+    await front.advance(1);
+    assert.deepEqual([body.isClosed, socket.isClosed, front.exchanges.splice(0).length], [
+      true,
+      true,
+      1,
+    ]);
+    charge.release();
+  }
 });
 
 test("a silent stream is closed as soon as its client leaves", async (front) => {
   const body = streamOf("a");
   front.behave = () => ok(body);
   const socket = await front.connect(`${GET}\r\n`);
-  await front.advance(10 * HTTP_STALL_MS_MAX);
+  await front.advance(2 * UNREAD_MS_MAX);
   assert.equal(body.isClosed, false);
   await socket.feed(null);
   assert.deepEqual([body.isClosed, socket.isClosed], [true, true]);

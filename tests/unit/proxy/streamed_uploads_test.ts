@@ -18,7 +18,7 @@ import {
 Deno.test("requestBody() keeps the length of a body that is too large, or finds no buffers", async () => {
   const counters = new Float64Array(Math.max(COUNTER.proxyBytesNow, COUNTER.bytesIn) + 1);
   const sweep = new Sweep({ nowMs: () => 0, schedule() {} });
-  const budget = new BufferBudget(counters, 1);
+  const budget = new BufferBudget(counters, 1, undefined, undefined, sweep);
   const remoteAddr = { transport: "tcp", hostname: "127.0.0.1", port: 1 } as const;
   for (const lengthBytes of [CACHED_BYTES_MAX + 1, 5 << 20, undefined]) {
     for (const mayBeCached of [false, true]) {
@@ -28,7 +28,7 @@ Deno.test("requestBody() keeps the length of a body that is too large, or finds 
         body: ReadableStream.from([new Uint8Array(1 << 20), new Uint8Array(4 << 20)]),
       });
       const charge = budget.open();
-      const client = new WebExchange(request, { remoteAddr }, counters, sweep);
+      const client = new WebExchange(request, { remoteAddr }, counters, budget);
       const body = await requestBody(client, mayBeCached, charge);
       assert.ok("read" in body);
       assert.equal(body.lengthBytes, lengthBytes);
