@@ -20,11 +20,16 @@ const encoder = new TextEncoder(), HEX_DIGITS = encoder.encode("0123456789abcdef
 const joined = new Uint8Array(16_384), view = new DataView(joined.buffer);
 const state = new Int32Array(8), schedule = new Int32Array(64);
 let length = 0, native: Hash | null = null;
+let currentHead: Uint8Array = joined;
+/** The state after the whole blocks of a head, which a client's requests have in common. */
+const headState = new Int32Array(8);
+let hashedHead: Uint8Array | null = null;
 
-/** Starts a hash with these bytes. There is one hash at a time. */
+/** Starts a hash with these bytes, which must never change. There is one hash at a time. */
 export function beginHash(head: Uint8Array): void {
   native = null;
   length = 0;
+  currentHead = head;
   addToHash(head);
 }
 
@@ -54,12 +59,24 @@ export function endHash(prefix: string): string {
   for (let i = length; i < end; i++) joined[i] = 0;
   joined[length] = 0x80;
   view.setUint32(end - 4, 8 * length);
-  for (let i = 0; i < state.length; i++) state[i] = INITIAL[i];
-  for (let at = 0; at < end; at += BLOCK_BYTES) compress(at);
+  for (let at = skipHead(); at < end; at += BLOCK_BYTES) compress(at);
   let at = 0;
   for (; at < prefix.length; at++) joined[at] = prefix.charCodeAt(at);
   for (let i = 0; i < 64; i++) joined[at++] = HEX_DIGITS[state[i >> 3] >>> 28 - 4 * (i & 7) & 15];
   return asciiText(joined, 0, at);
+}
+
+/** Sets the state to that after the head's whole blocks, and returns their length. */
+function skipHead(): number {
+  const end = currentHead.length - currentHead.length % BLOCK_BYTES;
+  if (currentHead !== hashedHead) {
+    state.set(INITIAL);
+    for (let at = 0; at < end; at += BLOCK_BYTES) compress(at);
+    headState.set(state);
+    hashedHead = currentHead;
+  }
+  for (let i = 0; i < state.length; i++) state[i] = headState[i];
+  return end;
 }
 
 function rotate(word: number, bits: number): number {

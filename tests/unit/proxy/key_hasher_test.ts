@@ -23,3 +23,15 @@ Deno.test("endHash() returns SHA-256 for every length and any division into part
     }
   }
 });
+
+Deno.test("hashes that share a head equal SHA-256", () => {
+  for (const headBytes of [0, 63, 64, 65, 128, 200]) {
+    const head = new Uint8Array(headBytes).fill(headBytes);
+    for (const restBytes of [1, 40, 300, 2]) {
+      const rest = new Uint8Array(restBytes).fill(restBytes);
+      beginHash(head);
+      addToHash(rest);
+      assert.equal(endHash(""), createHash("sha256").update(head).update(rest).digest("hex"));
+    }
+  }
+});
