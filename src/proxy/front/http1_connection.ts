@@ -81,7 +81,6 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
   requestBody(): void {
     this.#waitedMs = 0;
     this.#parse();
-    // A refused request gets it too, because Java 17 hangs or throws on any other first status.
     if (this.#owesContinue) {
       this.#owesContinue = false;
       this.output.addText("HTTP/1.1 100 Continue\r\n\r\n");

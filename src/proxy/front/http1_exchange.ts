@@ -1,4 +1,5 @@
 // A request on an HTTP/1 connection. It collects the body that the connection passes to it.
+import { sleep } from "../../runtime/sleep.ts";
 import type { RemoteClient } from "../../server/http/request_context.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
 import { Presence } from "../presence.ts";
@@ -7,6 +8,8 @@ import type { ProxyAnswer } from "../proxy_parts.ts";
 import type { ClientExchange } from "./client_exchange.ts";
 import type { Http1Head } from "./http1_head.ts";
 
+/** How long a refusal waits for the body that `100 Continue` has invited. */
+const CONTINUE_MS_MAX = 500;
 /** A slab is small, because one request that waits for its model keeps all of it alive. */
 const SLAB_BYTES = 16_384;
 const SLAB_BODY_BYTES_MAX = 2048;
@@ -60,6 +63,8 @@ export class Http1Exchange extends Presence implements ClientExchange {
 
   respond(answer: ProxyAnswer, onEnd: () => void): void {
     this.status = answer.status;
+    const awaitsContinue = this.head.expectsContinue && !this.#isComplete && !this.#isStreamed;
+    if (awaitsContinue) return void this.#respondAfterContinue(answer, onEnd);
     // A model server may answer while it still reads a streamed body.
     if (!this.#isStreamed) this.#discardBody();
     this.remote.respond(answer, onEnd);
@@ -82,6 +87,16 @@ export class Http1Exchange extends Presence implements ClientExchange {
     this.wantsBody = false;
     this.#reader?.reject(error);
     this.#reader = null;
+  }
+
+  /**
+   * Lets the body of a refused request begin. Java 17 hangs or throws if the first status is not
+   * 100, and loses a response that arrives together with it.
+   */
+  async #respondAfterContinue(answer: ProxyAnswer, onEnd: () => void): Promise<void> {
+    await Promise.race([this.streamBody().read().catch(() => {}), sleep(CONTINUE_MS_MAX)]);
+    this.#discardBody();
+    this.remote.respond(answer, onEnd);
   }
 
   #read(): Bytes | null | Promise<Bytes | null> {

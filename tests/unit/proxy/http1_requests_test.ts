@@ -165,6 +165,9 @@ test("a body is not read before the service wants it, and a refused one is dropp
   const { statuses, unread, hasEnded, isClosed } = await refused.feed();
   assert.deepEqual([statuses, unread, hasEnded, isClosed], [[100, 401], [], true, false]);
   assert.equal(front.exchanges.length, 2);
+  const waiting = await front.connect(head);
+  assert.deepEqual(waiting.statuses, [100]);
+  await until("the refusal, even without a body", () => waiting.statuses.includes(401));
 });
 
 test("a streamed body is read at its consumer's pace, also during the response", async (front) => {

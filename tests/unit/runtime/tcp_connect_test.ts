@@ -1,7 +1,7 @@
 // Connecting to a name with several addresses, on a Deno that tries only the first.
 import assert from "node:assert/strict";
 import { connectTcp, connectToAny } from "../../../src/runtime/tcp_connect.ts";
-import { RawServer } from "../../support/proxy/raw_upstream.ts";
+import { socketOf } from "../../../src/runtime/socket.ts";
 import { until } from "../../support/polling.ts";
 
 const NEVER: AbortSignal = new AbortController().signal;
@@ -51,18 +51,17 @@ Deno.test("connectToAny() overtakes a silent address, and closes its late connec
 });
 
 Deno.test("connectTcp() closes a socket that connects just as it is aborted", async () => {
-  using server = await new RawServer().listen();
-  const port = Number(new URL(server.url).port);
-  for (let i = 0; i < 5; i++) {
-    const leaving = new AbortController();
-    const attempt = connectTcp("127.0.0.1", port, leaving.signal).catch(() => null);
-    setTimeout(() => leaving.abort(), 0);
-    // The thread blocks, so that the timer and the connection become ready together.
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
-    (await attempt)?.close();
-  }
-  using last = await Deno.connect({ hostname: "127.0.0.1", port });
-  await last.write(Uint8Array.of(36));
-  const { peer } = await server.next("$");
-  for (const other of server.peers) if (other !== peer) await other.closed();
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  using sender = await Deno.connect(listener.addr);
+  using receiver = await listener.accept();
+  const byte = new Uint8Array(1);
+  const leaving = new AbortController();
+  // The read and the connection become ready together, and the read is handled first.
+  const aborted = socketOf(receiver).read(byte).then(() => leaving.abort());
+  const sent = sender.write(byte);
+  const attempt = connectTcp("127.0.0.1", listener.addr.port, leaving.signal).catch(() => null);
+  using peer = await listener.accept();
+  await Promise.all([sent, aborted]);
+  (await attempt)?.close();
+  assert.equal(await peer.read(byte).catch(() => null), null);
 });
