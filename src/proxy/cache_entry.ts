@@ -6,6 +6,7 @@
 import { Buffer } from "node:buffer";
 import { memoized } from "../bytes/memoized.ts";
 import { utf8Text } from "../runtime/byte_text.ts";
+import { keepClassOf } from "../runtime/kept_classes.ts";
 import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.ts";
 import { type Bytes, NO_BYTES } from "./body_source.ts";
 import { isObject, parseJson } from "./json_spans.ts";
@@ -118,6 +119,7 @@ export function decodeAnswer(
   if (entry === null) return null;
   const { description } = entry, { headers, plainBytes } = description;
   if (!Array.isArray(headers) || !headers.every(isHeader)) return null;
+  keepClassOf(description);
   if (plainBytes === undefined) return entry;
   if (!isBetween(plainBytes, 0, CACHED_BYTES_MAX + 1)) return null;
   // The spare byte shows that the frame has ended.

@@ -5,6 +5,7 @@
 // wants it, which is never before authentication. After a complete request a read stays pending,
 // so a departure is seen at once. If the end of a request is in any doubt, no other follows it.
 import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_MAX } from "../../limits.ts";
+import { keepClassOf, KEPT_BYTES_MAX } from "../../runtime/kept_classes.ts";
 import { RESOLVED } from "../../runtime/microtask_call.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { sleep } from "../../runtime/sleep.ts";
@@ -241,7 +242,12 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     this.#exchange = null;
     this.#response = null;
     response.finish("cut");
-    exchange?.onEnded?.();
+    if (exchange === null) return;
+    exchange.onEnded?.();
+    const isShort = exchange.receivedBytes + exchange.sentBytes <= KEPT_BYTES_MAX;
+    if (!isShort || response.ending === "cut") return;
+    keepClassOf(exchange);
+    keepClassOf(response);
   }
 
   /** Frees everything except the socket. Returns false if it has done so before. */

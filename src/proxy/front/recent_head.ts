@@ -1,5 +1,6 @@
 // The last head of a connection. An SDK repeats it with only another Content-Length, so what has
 // been derived from it can serve again. llhttp still checks every head.
+import { keepClassOf } from "../../runtime/kept_classes.ts";
 import type { Http1Head } from "./http1_head.ts";
 
 const LENGTH_LINE = /\r\ncontent-length: (\d+)/i;
@@ -23,6 +24,7 @@ export class RecentHead {
     this.#before = before;
     this.#after = after;
     this.#head = head;
+    keepClassOf(this);
   }
 
   /** Returns the meaning of a head, or null if more than its length differs. */

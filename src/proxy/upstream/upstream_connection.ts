@@ -12,6 +12,7 @@
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
+import { keepClassOf } from "../../runtime/kept_classes.ts";
 import { openSocket } from "../../runtime/outgoing_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { isNative, type Socket, writeAll } from "../../runtime/socket.ts";
@@ -126,6 +127,8 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     this.#opening = null;
     if (this.#user === null) return this.cancel();
     this.#parser = new ResponseParser();
+    keepClassOf(this);
+    keepClassOf(this.#parser);
     void this.#read(this.#socket, this.#parser);
     void this.#write(this.#socket, head, user);
   }

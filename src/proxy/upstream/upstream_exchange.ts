@@ -1,4 +1,5 @@
 // One request to a model server, on any transport: its deadlines, statistics and single ending.
+import { keepClassOf, KEPT_BYTES_MAX } from "../../runtime/kept_classes.ts";
 import { runtimeWork } from "../../runtime/runtime_work.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../body_source.ts";
 import { ProxyError } from "../proxy_error.ts";
@@ -46,6 +47,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   #transport: Transport | null = null;
   #decoder: BodyDecoder | null = null;
   #uploadedBytes = 0;
+  #deliveredBytes = 0;
   #isAwaiting = true;
   #isPaused = false;
   #isCancelled = false;
@@ -204,6 +206,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   }
 
   #deliver(piece: Uint8Array): void {
+    this.#deliveredBytes += piece.length;
     this.#stopAwaiting();
     if (this.#runningIndex >= 0) this.#notify(this.#sink.onData, piece);
   }
@@ -211,6 +214,8 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   #end(breakage: Breakage | null): void {
     if (this.#runningIndex < 0) return;
     if (breakage === null) {
+      const sentBytes = this.body instanceof Uint8Array ? this.body.length : Infinity;
+      if (sentBytes + this.#deliveredBytes <= KEPT_BYTES_MAX) keepClassOf(this);
       this.#release();
       return this.#notify(this.#sink.onEnd, undefined);
     }
