@@ -101,7 +101,7 @@ for (const [scheme, version] of [["http", "2"], ["https", "2"], ["https", "1.1"]
 for (const os of new Set([Deno.build.os, "darwin"])) {
   Deno.test(`a new certificate interrupts no answer, as on ${os}`, needs("openssl"), async () => {
     using folder = new DataDirectory();
-    const env = { MAYFLY_TEST_PLATFORM: `${os}-${Deno.build.arch}` };
+    const env = { MAYFLY_TEST_PLATFORM: `${os}-${Deno.build.arch}`, MAYFLY_IO: "auto" };
     await using setup = await startWith("https", folder.path, env);
     const { model, proxy } = setup;
     const ask = async (http2: boolean) => {

@@ -94,6 +94,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "quiet_close.ts",
     "seqlock.ts",
     "short_lived.ts",
+    "kept_classes.ts",
     "id_map.ts",
     "sleep.ts",
     "file_errors.ts",
