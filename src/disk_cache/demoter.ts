@@ -132,6 +132,7 @@ export class Demoter {
     }
     this.#busyAtMs = nowMs;
     this.#warnings.check();
+    if (store.hasPendingFrees && this.#compact()) return 0;
     this.#limitKeyMemory();
     if (this.#compact()) return 0;
 

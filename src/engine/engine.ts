@@ -708,7 +708,10 @@ export class Engine implements Runners {
    */
   makeRoomAhead(shard: Shard): boolean {
     this.#reservation.begin(this.clock.nowMs());
-    if (this.#effects?.rejectionReason() != null || this.#isPaused) return false;
+    // Freeing changes no key, so it goes on where eviction must not, as on a replica.
+    if (this.#effects?.rejectionReason() != null || this.#isPaused) {
+      return this.store.freeBriefly(shard);
+    }
     const isMore = this.#reservation.evictor.runBackgroundStep(shard);
     this.#settle();
     return isMore;

@@ -111,8 +111,9 @@ export class MemoryAdmission {
   /** Returns the error for a transaction whose `denyoom` commands store about `bytes`, or null. */
   checkTransaction(bytes: number): string | null {
     if (bytes > 0 && this.#storageError !== null) return this.#storageError;
-    const fits = bytes === 0 ||
-      !this.#isFull && (this.#reservation.evictor.isOn || this.#account.hasHeadroom(bytes));
+    const { evictor } = this.#reservation;
+    if (!evictor.isOn && !this.#account.hasHeadroom(bytes)) evictor.reclaimPending(bytes);
+    const fits = bytes === 0 || !this.#isFull && (evictor.isOn || this.#account.hasHeadroom(bytes));
     return fits && this.#hasHeadroom ? null : this.#reject();
   }
 

@@ -32,6 +32,11 @@ const SPARE_BYTES = 2 ** 15;
 const SPARE_FRACTION_MAX = 1 / 4;
 /** Each failed attempt raises the estimate of a write's size by this fraction. */
 const ESTIMATE_STEP = 1 / 8;
+/**
+ * A write that has failed this often is far larger than estimated, or needs pages of one bank. All
+ * memory that is about to be freed is then freed for it.
+ */
+const TRIES_BEFORE_FREEING_ALL = 8;
 
 /** Gets memory and WAL space for writes, evicting if necessary. One per worker. */
 export class MemoryReservation {
@@ -178,6 +183,7 @@ export class MemoryReservation {
    * false if nothing could be freed.
    */
   reclaim(command: Command, tries: number): boolean {
+    if (tries >= TRIES_BEFORE_FREEING_ALL) this.evictor.finishPending();
     // The number of pages that a write needs is not known in advance, so each attempt frees more.
     const { limitBytes } = this.#context.store.account;
     const spareBytes = Math.min(2 ** tries * SPARE_BYTES, limitBytes * SPARE_FRACTION_MAX);

@@ -329,7 +329,8 @@ export class Staging {
    * reserved for this thread until the account's `endReserve()`.
    *
    * Keys are evicted only if that can make `neededBytes` fit; see `Evictor.canFree()`. Otherwise
-   * this deletes expired keys and compacts. After a failure, that work is not repeated for a while.
+   * this frees deleted values, deletes expired keys and compacts. After a failure, the last two are
+   * not repeated for a while.
    */
   reclaim(
     nowMs: number,
@@ -342,6 +343,10 @@ export class Staging {
     if (evictor?.isOn && evictor.canFree(neededBytes, keepsSpared)) {
       return evictor.reclaim(bytes, isReserved);
     }
+    const { usedBytes } = this.#store.account;
+    if (evictor?.reclaimPending(bytes, isReserved)) return true;
+    // `bytes` is a generous estimate, so less may be enough.
+    if (this.#store.account.usedBytes < usedBytes) return true;
     // `store.reclaim()` locks every shard in turn, which would deadlock in EXEC.
     if (this.#store.isHolding) return false;
     if (nowMs < this.#reclaimAfterMs) return false;

@@ -11,6 +11,8 @@ export const ALIGN_BYTES = 48;
 /** The seqlock. Bit 0 is the write lock, bit 1 the read lock, and the other bits count changes. */
 export const LOCK = 0;
 export const WAITERS = 1;
+/** 1 if pending frees may have left free slots that are not compacted yet. See `pending_frees.ts`. */
+export const COMPACTION_DUE = 2;
 /** The number of keys in the shard. */
 export const ENTRIES = 4;
 /**

@@ -45,6 +45,7 @@ import * as L from "./layout.ts";
 import { List } from "./list/list.ts";
 import * as record from "./record.ts";
 import { hasLazyFreeWork } from "./memory/lazy_free.ts";
+import { freePending, hasPendingFrees } from "./pending_frees.ts";
 import { IndexDefinitions } from "./tables/index_definitions.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
@@ -669,7 +670,7 @@ export class Store {
    * pages will become empty anyway.
    */
   compactInBackground(shard: Shard, nowMs: number): void {
-    if (hasLazyFreeWork(shard)) return this.#lazyFreeStep(shard);
+    if (this.freeBriefly(shard)) return;
     if (!isFragmented(shard) || this.isDue(shard, nowMs - MASS_EXPIRY_LAG_MS)) return;
     lock.lockWrite(shard.words);
     this.#compact(shard, BACKGROUND_MOVES);
@@ -694,16 +695,17 @@ export class Store {
   }
 
   /**
-   * Moves a few records out of a sparse page, under the shard's lock. Returns false if no record
-   * could be moved.
+   * Does a step of pending frees, and moves a few records out of a sparse page, under the shard's
+   * lock. Returns false if neither was possible.
    */
   compactBriefly(shard: Shard): boolean {
     const { words } = shard;
-    if (words[L.FREE_SLOT_UNITS] < L.PAGE_UNITS) return false;
+    const hasFreed = this.freeBriefly(shard);
+    if (words[L.FREE_SLOT_UNITS] < L.PAGE_UNITS) return hasFreed;
     lock.lockWrite(words);
     const moved = shard.counts[L.RECORDS_MOVED];
     this.#compact(shard, LONG_MOVES);
-    const isMore = shard.counts[L.RECORDS_MOVED] !== moved;
+    const isMore = hasFreed || shard.counts[L.RECORDS_MOVED] !== moved;
     lock.unlockWrite(words);
     return isMore;
   }
@@ -715,10 +717,18 @@ export class Store {
     lock.unlockWrite(shard.words);
   }
 
-  #lazyFreeStep(shard: Shard): void {
-    lock.lockWrite(shard.words);
-    lazyFreeStep(shard, BACKGROUND_FREES);
-    lock.unlockWrite(shard.words);
+  /** Does a step of pending frees under the shard's lock. Returns false if there were none. */
+  freeBriefly(shard: Shard): boolean {
+    if (!hasPendingFrees(shard)) return false;
+    lock.enterWrite(shard.words);
+    freePending(shard, BACKGROUND_FREES);
+    lock.leaveWrite(shard.words);
+    return true;
+  }
+
+  /** Whether any shard has memory that no key needs, and that is not freed yet. */
+  get hasPendingFrees(): boolean {
+    return this.shards.some(hasPendingFrees);
   }
 
   /** Evacuates sparse pages, for about `movesMax` moves. Requires the write lock. */

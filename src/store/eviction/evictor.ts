@@ -10,6 +10,7 @@
 // are logged through a `VictimSink`, and eviction stops while the WAL has no space for them.
 // Evicting small keys only frees slots, so pages are then compacted, or as a last resort emptied.
 // Expiry and compaction lose no key, so both come before further evictions.
+// Memory that is about to be freed in any shard (`pending_memory.ts`) comes before the first one.
 import {
   ALLKEYS_LRU,
   ALLKEYS_SIEVE,
@@ -72,6 +73,8 @@ import { CacheRules } from "../../config/cache_rules.ts";
 import type { DiskEvictionCause, DiskState } from "../tables/disk_state.ts";
 import { evictionCause, exemptionWithDisk, releaseBacked } from "./disk_candidates.ts";
 import type { RuleState } from "../tables/rule_state.ts";
+import { freePending, hasPendingFrees } from "../pending_frees.ts";
+import { PendingMemory } from "./pending_memory.ts";
 import { sweepExpired } from "../buckets/expiry_sweep.ts";
 
 /** Keys evicted when a write finds no memory, so that the next writes find some. */
@@ -200,6 +203,9 @@ export class Evictor {
   readonly #store: EvictableStore;
   readonly #sink: VictimSink | null;
   readonly #ages: ShardAges;
+  readonly #pending: PendingMemory;
+  /** Set if `makeRoom()` gave up only so that `reclaim()` deletes other shards' expired keys. */
+  #awaitsExpiry = false;
   /** The next shard for `reclaim()`. */
   #nextShard = 0;
   /** The shards that the running transaction has locked only in order to evict from them. */
@@ -211,6 +217,10 @@ export class Evictor {
     this.#store = store;
     this.#sink = sink;
     this.#ages = new ShardAges(store.shards, store.eviction);
+    this.#pending = new PendingMemory(
+      store,
+      (shard, change) => mutating(() => this.#withLock(shard, isHolding(), change)),
+    );
     this.evictable = new EvictableMemory(store.shards);
     this.#resetExemption();
   }
@@ -220,6 +230,7 @@ export class Evictor {
     this.#choice.policy = policy;
     this.#choice.nowMs = nowMs;
     this.#choice.isAdmitting = isAdmitting;
+    this.#awaitsExpiry = false;
   }
 
   /** Sets the cache rules. Keys under a rule with `evict=no` are then exempt from eviction. */
@@ -249,23 +260,36 @@ export class Evictor {
   canFree(bytes: number, keepsSpared = false): boolean {
     const kept = keepsSpared ? this.spared : NONE_SPARED, { policy } = this.#choice;
     if (policy === NO_EVICTION || this.evictable.covers(bytes, policy, kept)) return true;
-    return this.#finishLazyFreeing() && this.evictable.covers(bytes, policy, kept);
+    if (bytes > this.#store.account.ceilingBytes) return false;
+    return this.reclaimPending(bytes) || this.evictable.covers(bytes, policy, kept);
   }
 
   /**
-   * Frees the deleted values of all shards, if this thread may lock them. Returns whether there
-   * were any.
+   * Like `reclaim()`, but takes only memory that is about to be freed, and so works under any
+   * policy. Returns whether `bytes` are free now.
    */
-  #finishLazyFreeing(): boolean {
-    const { shards } = this.#store, isInTransaction = isHolding();
-    if (isInTransaction ? !this.#mayHoldExtra : shards.some((shard) => shard.isWriteLocked)) {
-      return false;
-    }
-    const pending = shards.filter(hasLazyFreeWork);
-    for (const shard of pending) {
-      mutating(() => this.#freePages(shard, () => !hasLazyFreeWork(shard), isInTransaction));
-    }
-    return pending.length > 0;
+  reclaimPending(bytes: number, isReserved = false): boolean {
+    if (!this.#mayLockShards) return false;
+    const { account, shards } = this.#store;
+    const pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
+    const units = pages * L.PAGE_ACCOUNT_UNITS;
+    const hasRoom = (): boolean =>
+      shards[0].banks.freePages >= pages &&
+      (isReserved ? account.reserve(units) : account.hasRoom(units));
+    if (hasRoom()) return true;
+    this.#pending.expire(this.expiryBoundMs);
+    this.#pending.freeUntil(hasRoom);
+    return hasRoom();
+  }
+
+  /** Frees all memory that is about to be freed, if this thread may lock the shards. */
+  finishPending(): void {
+    if (this.#mayLockShards) this.#pending.freeUntil(() => false);
+  }
+
+  get #mayLockShards(): boolean {
+    if (isHolding()) return this.#mayHoldExtra;
+    return !this.#store.shards.some((shard) => shard.isWriteLocked);
   }
 
   /** Whether the disk thread frees memory, by moving values instead of evicting them. */
@@ -288,14 +312,22 @@ export class Evictor {
   }
 
   #makeRoom(shard: Shard, tries: number, units: number): boolean {
-    if (lazyFreeStep(shard, PARTS_PER_LOCK) > 0) return true;
+    // A write of many keys would go on to evict in its other shards.
+    if (tries === 0 && units === 0 && freePending(shard, PARTS_PER_LOCK)) return true;
     if (this.#choice.policy === NO_EVICTION || this.#isDiskReady) return false;
+    if (this.#pending.hasWork) return false;
     // Pages that are freed here would go to the backlog, and not to this write.
     if (tries > 0 && this.#store.account.backlogUnits > 0) return false;
     if (hasFewCandidates(this.#store.shards, this.#choice.policy)) return false;
     if (
       this.#prefersOldestShard(shard) && this.#ages.isYoung(shard, this.#store.accessClock.tick)
     ) {
+      return false;
+    }
+    if (this.#pending.hasExpired(this.expiryBoundMs)) {
+      const usedMin = usedUnits(shard.words) - Math.max(units, L.PAGE_UNITS);
+      if (tries === 0 && this.#expire(shard, usedMin) > 0) return true;
+      this.#awaitsExpiry = true;
       return false;
     }
     const victims = tries === 0 ? this.#batchSize(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
@@ -353,14 +385,20 @@ export class Evictor {
    */
   reclaim(bytes: number, isReserved = false): boolean {
     const isInTransaction = isHolding();
-    if (this.#choice.policy === NO_EVICTION || (isInTransaction && !this.#mayHoldExtra)) {
-      return false;
-    }
+    if (isInTransaction && !this.#mayHoldExtra) return false;
     const { account, disk } = this.#store, pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
     // Evict nothing for a value that can never fit.
     if (pages * L.PAGE_BYTES > account.limitBytes) return false;
+    if (this.#choice.policy === NO_EVICTION) return this.reclaimPending(bytes, isReserved);
+    // The write returns to `makeRoom()`, because slots are cheaper to free than pages.
+    if (this.#awaitsExpiry && isReserved) {
+      this.#awaitsExpiry = false;
+      this.#pending.expire(this.expiryBoundMs);
+      return true;
+    }
     account.toleratedUnits = account.backlogUnits;
     try {
+      if (this.reclaimPending(bytes, isReserved)) return true;
       return disk.isOn
         ? this.#reclaimWithDisk(pages, isReserved, isInTransaction)
         : this.#reclaimSparedLast(pages, isReserved, isInTransaction);
@@ -475,6 +513,7 @@ export class Evictor {
     const { account, accessClock } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
     for (let steps = 0; steps < pages * OLDEST_STEPS_PER_PAGE && !hasRoom(); steps++) {
+      if (this.#pending.freeUntil(hasRoom) && hasRoom()) break;
       const shard = this.#ages.oldest(accessClock.tick);
       if (
         !this.#withLock(shard, false, () => this.evict(shard, VICTIMS_PER_WRITE, L.PAGE_UNITS) > 0)
@@ -519,12 +558,13 @@ export class Evictor {
         pool.add(shard);
         return true;
       });
-      if (hasLazyFreeWork(shard) && this.#freePages(shard, hasRoom, isInTransaction)) {
-        isFreed = true;
-      }
     }
     const { size } = pool;
     while (removed < victimsMax && !this.isStarved && !(isFreed && hasRoom())) {
+      if (this.#pending.freeUntil(hasRoom)) {
+        isFreed = true;
+        if (hasRoom()) break;
+      }
       const victim = pool.take();
       if (victim === null) break;
       if (!this.#withLock(victim.shard, isInTransaction, () => this.#removeCandidate(victim))) {
@@ -590,6 +630,8 @@ export class Evictor {
       const missingPages = Math.ceil(account.missingBytes(units) / L.PAGE_BYTES);
       let left = (missingPages > 0 ? Math.min(missingPages, pages) : pages) * L.PAGE_UNITS;
       for (let i = 0; i < shards.length && left > 0; i++) {
+        // Another thread may have deleted or evicted a large value meanwhile.
+        if (this.#pending.freeUntil(hasRoom) && hasRoom()) return true;
         const shard = shards[this.#nextShard++ & this.#store.shardMask];
         candidates += candidateCount(shard, this.#choice.policy);
         if (!isInTransaction) this.#store.lockWrite(shard);
@@ -642,7 +684,7 @@ export class Evictor {
 
   /** Runs one step of background work for a shard. Returns whether more remains. */
   runBackgroundStep(shard: Shard): boolean {
-    if (hasLazyFreeWork(shard)) {
+    if (hasPendingFrees(shard)) {
       this.#store.compactInBackground(shard, this.#choice.nowMs);
       return true;
     }
@@ -659,6 +701,8 @@ export class Evictor {
       !account.hasRoom(0) || !account.hasRoom(L.PAGE_ACCOUNT_UNITS) &&
         words[L.FREE_SLOT_UNITS] < (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> HIGH_WATER_SHIFT;
     if (account.hasRoom(L.PAGE_ACCOUNT_UNITS) || account.isAsLoaded) return false;
+    if (this.#pending.freeUntil(() => true)) return true;
+    this.#pending.expire(this.expiryBoundMs);
     account.isAsLoaded = false;
     if (hasFewCandidates(this.#store.shards, this.#choice.policy)) {
       // Each key is a large part of the cache, so none is evicted before it has to be.
@@ -670,6 +714,7 @@ export class Evictor {
     const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> LOW_WATER_SHIFT;
     if (account.hasRoom(0) && words[L.FREE_SLOT_UNITS] >= low) return false;
     for (let holds = 0; holds < LOCKS_PER_STEP && isLowOnMemory(); holds++) {
+      if (this.#pending.hasWork) return true;
       // Freed pages go to any shard, so skip a shard that has already evicted its share. Otherwise
       // the shard that is visited first could lose all its keys.
       const isSpared = this.#prefersOldestShard(shard)
@@ -722,10 +767,10 @@ export class Evictor {
   #evict(shard: Shard, count: number, unitsMax: number): number {
     this.isStarved = false;
     const state = this.#store.eviction[shard.number], usedMin = usedUnits(shard.words) - unitsMax;
-    // Finish lazy freeing before evicting more.
-    if (lazyFreeStep(shard, PARTS_PER_LOCK) > 0 && usedUnits(shard.words) <= usedMin) return 1;
+    if (freePending(shard, PARTS_PER_LOCK)) return 1;
     const expired = this.#expire(shard, usedMin);
-    const hasMore = expired > 0 && this.#store.isDue(shard, this.expiryBoundMs);
+    const hasMore = expired > 0 &&
+      (hasLazyFreeWork(shard) || this.#store.isDue(shard, this.expiryBoundMs));
     if (hasMore || expired >= count || usedUnits(shard.words) <= usedMin) return expired;
     this.#applyPolicy(shard);
     const kind = clockKindOf(this.#choice.policy, this.#choice.isAdmitting);
@@ -737,6 +782,7 @@ export class Evictor {
     let removed = expired;
     for (let tries = 0; tries < count; tries++) {
       if (shard.words[L.ENTRIES] === 0 || usedUnits(shard.words) <= usedMin) break;
+      if (hasLazyFreeWork(shard)) break;
       let slot = chooseVictim(shard, state.words, this.#choice, this.spared);
       if (slot === 0) break;
       if (this.#choice.isAdmitting) {
@@ -810,7 +856,7 @@ export class Evictor {
       state[VICTIM_TICK] = shard.clocks[clockOf(slot)];
       if (this.#remove(shard, slot)) removed++;
       else if (this.isStarved) break;
-      if (usedUnits(words) <= usedMin) break;
+      if (usedUnits(words) <= usedMin || hasLazyFreeWork(shard)) break;
       // The next victim may have been the removed key, or may have moved into its slot.
       if (next !== 0 && buckets[next + L.BUCKET_REFS] !== nextRef) {
         next = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys) : 0;
@@ -892,7 +938,7 @@ export class Evictor {
     // If some keys are not evictable, the page may have such a key, and could not be emptied.
     if (this.#hasUnevictableKeys || this.isStarved) return 0;
     // Parts of deleted values may be on any page, and no key refers to them.
-    if (hasLazyFreeWork(shard)) return lazyFreeStep(shard, PARTS_PER_LOCK) > 0 ? 1 : 0;
+    if (freePending(shard, PARTS_PER_LOCK)) return 1;
     const { pages, i32 } = shard;
     const page = choosePageToEmpty(shard);
     if (page < 0) return 0;

@@ -53,6 +53,7 @@ export function lazyFreeStep(shard: Shard, partsMax: number): number {
     freePart(shard, part);
     freed++;
   }
+  if (freed > 0) words[L.COMPACTION_DUE] = 1;
   return freed;
 }
 
