@@ -46,13 +46,18 @@ export function selectDatabase(session: Session, settings: Settings, number: num
   session.database = settings.databaseAt(number);
 }
 
-/** Deletes all keys of a database, or of all databases for −1. */
-export function flushDatabase(c: CommandContext, database: number): void {
-  c.store.flush(database, () => {
+/**
+ * Deletes all keys of a database, or of all databases for −1. With `isLazy` their memory may be
+ * freed later.
+ */
+export function flushDatabase(c: CommandContext, database: number, isLazy: boolean): void {
+  const whileLocked = (): void => {
     // As in Redis, flushing a database also drops its search indexes.
     c.store.searches.removeAll(database);
     logChange(c, () => c.effects?.flush(database));
-  });
+  };
+  if (isLazy) c.store.flushLazily(database, whileLocked);
+  else c.store.flush(database, whileLocked);
 }
 
 export function swapDatabases(c: CommandContext, first: number, second: number): void {

@@ -45,6 +45,7 @@ import {
   type ValueRange,
 } from "../store/store.ts";
 import { compressValue, decompressValue } from "../bytes/value_codec.ts";
+import { FlushBacklog } from "./flush_backlog.ts";
 import { LongNames } from "./long_names.ts";
 import { createDecoders } from "./value_codecs.ts";
 
@@ -67,6 +68,7 @@ export class EntryLoader implements RecordTarget {
   readonly #store: Store;
   readonly #decoders;
   readonly #prefetcher: KeyPrefetcher;
+  readonly #flushes: FlushBacklog;
   readonly #keyBytesMax: number;
   readonly #clockKind: number;
   readonly #compressMinBytes: number;
@@ -106,6 +108,7 @@ export class EntryLoader implements RecordTarget {
     this.longNames = new LongNames(keyBytesMax);
     this.#decoders = createDecoders(store, this.longNames);
     this.#prefetcher = store.createPrefetcher(LOAD_GROUP);
+    this.#flushes = new FlushBacklog(store);
     this.#keyBytesMax = keyBytesMax;
     this.#clockKind = clockKind;
   }
@@ -125,8 +128,10 @@ export class EntryLoader implements RecordTarget {
     }
     const reader = this.#reader;
     for (let at = start; at < end;) {
+      const effectStart = at;
       at = reader.next(at, end);
       if (at < 0) return reader.error;
+      this.#flushes.makeRoom(at - effectStart);
       const problem = this.#apply(reader);
       if (problem !== null) return problem;
     }
@@ -206,7 +211,7 @@ export class EntryLoader implements RecordTarget {
     const problem = this.#flushBatch();
     if (problem !== null) return problem;
     if (kind === FLUSH) {
-      this.#store.flush(reader.database);
+      this.#flushes.flush(reader.database);
       this.#store.searches.removeAll(reader.database);
     } else if (kind === DATABASES) {
       this.table = this.#bytes.slice(reader.valueStart, reader.valueEnd);

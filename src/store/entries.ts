@@ -27,14 +27,14 @@ import {
   bucketNumber,
   chargeIndex,
   insertEntry,
-  nextCursor,
   removeEntry,
   slotOfRef,
-  visitCursor,
 } from "./buckets/bucket_index.ts";
 import { countCompressed } from "./string/compressed.ts";
-import { clearDatabaseBit, setDatabaseBit, skipToDatabase } from "./buckets/database_groups.ts";
+import { setDatabaseBit } from "./buckets/database_groups.ts";
 import { lowerBound } from "./buckets/expiry_index.ts";
+import { stripeOf } from "./buckets/flush_stripes.ts";
+import { freeStripe, hasFlushedKeys, uncountFlushed } from "./flushed_keys.ts";
 import { hashKeyWords } from "./key_hash.ts";
 import { shrinkSegment } from "./hash/segment_compaction.ts";
 import * as L from "./layout.ts";
@@ -51,6 +51,7 @@ import {
   inlineBytesOf,
   isBacked,
   isBlock,
+  isFlushed,
   isLong,
   isOnDisk,
   keyBytesOf,
@@ -509,27 +510,6 @@ function lowerBoundAndCharge(shard: Shard, bucket: number, expiresAtMs: number):
 }
 
 /**
- * Deletes a database's keys from a shard that also has keys of other databases. It uses a SCAN
- * cursor, because the index shrinks during the deletion.
- */
-export function removeDatabase(shard: Shard, database: number): void {
-  const { buckets, words, addressShift } = shard, found: number[] = [];
-  for (let cursor = 0; words[L.DB_ENTRIES + database] > 0; cursor = nextCursor(shard, cursor)) {
-    cursor = skipToDatabase(shard, cursor, database);
-    if (cursor < 0) throw new Error(`shard ${shard.number}: database ${database} is not all there`);
-    visitCursor(shard, cursor, (slot) => {
-      const ref = buckets[slot + L.BUCKET_REFS];
-      if (databaseOf(shard, ref) === database) found.push(buckets[slot], ref);
-    });
-    while (found.length > 0) {
-      const ref = found.pop()!, hash = found.pop()!;
-      removeAt(shard, slotOfRef(shard, hash >>> addressShift, ref), ref);
-    }
-  }
-  clearDatabaseBit(shard, database);
-}
-
-/**
  * Does a step of lazy freeing if any is pending, and otherwise moves records out of the page that
  * is being evacuated. Returns the number of slots examined.
  */
@@ -556,7 +536,8 @@ export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: numb
 
 /** Deletes the key at index `slot`, whose record is `ref`. */
 export function removeAt(shard: Shard, slot: number, ref: number): void {
-  adjustKeyCounts(shard, ref, -1, expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
+  if (isFlushed(shard, shard.buckets[slot], ref)) uncountFlushed(shard, ref);
+  else adjustKeyCounts(shard, ref, -1, expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
   removeEntry(shard, slot);
   freeRecord(shard, ref);
 }
@@ -583,6 +564,7 @@ function linkRecord(
 ): void {
   const words = shard.words, expiresAtMs = expiresAtMsOf(shard, created);
   if (old === 0) {
+    if (hasFlushedKeys(shard)) prepareStripe(shard, key);
     adjustKeyCounts(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
     setDatabaseBit(shard, key.hash >>> shard.addressShift, key.database);
     insertEntry(shard, key.hash, created, stamp);
@@ -602,6 +584,12 @@ function linkRecord(
     reportTypeChange(shard, key, old, shard.i32[created * 2] & L.TYPE_MASK);
   }
   freeRecord(shard, old);
+}
+
+/** Frees the flushed keys of a new key's stripe, and looks up where the key goes. */
+function prepareStripe(shard: Shard, key: KeyRange): void {
+  freeStripe(shard, stripeOf(shard, key.hash), removeAt);
+  findKey(shard, key);
 }
 
 function reportTypeChange(shard: Shard, key: KeyRange, old: number, type: number): void {

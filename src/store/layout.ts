@@ -13,7 +13,7 @@ export const LOCK = 0;
 export const WAITERS = 1;
 /** 1 if pending frees may have left free slots that are not compacted yet. See `pending_frees.ts`. */
 export const COMPACTION_DUE = 2;
-/** The number of keys in the shard. */
+/** The number of keys in the index, including FLUSHED_KEYS. */
 export const ENTRIES = 4;
 /**
  * The lowest overflow bucket. Overflow buckets are allocated downwards from the end of the bucket
@@ -91,6 +91,12 @@ export const DISK_VALUE_KIB = WATCHED_KEYS + 2;
 export const DISK_KEY_UNITS = WATCHED_KEYS + 3;
 /** The bytes beyond DISK_VALUE_KIB: 0 to 1,023. */
 export const DISK_VALUE_REST = WATCHED_KEYS + 4;
+/** The number of flushed keys that are not freed yet. See `flushed_keys.ts`. */
+export const FLUSHED_KEYS = WATCHED_KEYS + 13;
+/** The number of flushed keys that have a TTL. */
+export const FLUSHED_EXPIRING = WATCHED_KEYS + 14;
+/** The stripe at which the freeing of flushed keys continues. */
+export const NEXT_STRIPE = WATCHED_KEYS + 15;
 /**
  * The ID of the cache rules for which the next two counts are valid, or 0 if no rule protects keys
  * from eviction. See `protected_keys.ts`.
@@ -107,6 +113,13 @@ export const PROTECTED_EXPIRING = PROTECTION_ID + 2;
 export const BUCKETS = PROTECTION_ID + 12;
 /** The lowest power of two above the number of primary buckets, minus one. */
 export const HIGH_MASK = BUCKETS + 1;
+/**
+ * One bit for each database that may have flushed keys. Every lookup reads it too. While it is 0,
+ * the stripes are not valid. See `flush_stripes.ts`.
+ */
+export const FLUSHED_DATABASES = BUCKETS + 14;
+/** The number of flush stripes, a power of two, minus one. */
+export const STRIPE_MASK = BUCKETS + 15;
 /** The first word of the counts. */
 export const COUNTS = BUCKETS + 16;
 export const HEADER_WORDS = PROTECTION_ID + 48;

@@ -3,6 +3,7 @@
 // These functions may run without the lock, and then see torn data. Each length and reference is
 // therefore loaded once and masked into the view, and the caller validates the seqlock afterwards.
 import { bucketWord, CHAIN_READ_MAX, nextBucketWord } from "./buckets/bucket_index.ts";
+import { isStripeFlushed } from "./buckets/flush_stripes.ts";
 import * as L from "./layout.ts";
 import type { Shard } from "./shard.ts";
 
@@ -49,7 +50,7 @@ function findRecord(
 /**
  * Like `findRecord()`, but first tries `slotHint`, where the prefetch saw this hash (0 for no
  * hint). A stale hint is harmless, because vacated slots are zeroed. If the hinted slot holds this
- * key, it is therefore the key's current entry.
+ * key, it is therefore the key's current entry. A flushed key is a miss that sets no place to insert.
  */
 export function findHinted(
   shard: Shard,
@@ -60,6 +61,7 @@ export function findHinted(
   end: number,
   slotHint: number,
 ): number {
+  if (isStripeFlushed(shard, hash, database)) return 0;
   if (slotHint !== 0 && shard.buckets[slotHint] === hash) {
     const ref = shard.buckets[slotHint + L.BUCKET_REFS] & shard.unitMask;
     const name = ((end - start) << L.KEY_SHIFT) | (database << L.DATABASE_SHIFT);
@@ -89,6 +91,7 @@ export function hintedRecord(
 ): number {
   const buckets = shard.buckets;
   if (slotHint === 0 || buckets[slotHint] !== hash) return 0;
+  if ((buckets[L.FLUSHED_DATABASES] & (1 << database)) !== 0) return 0;
   const i32 = shard.i32, ref = buckets[slotHint + L.BUCKET_REFS] & shard.unitMask;
   let word = ref * 2;
   // One comparison checks the key's length, database, type and flags.
@@ -299,6 +302,12 @@ export function keyBytesOf(shard: Shard, ref: number): number {
 
 export function databaseOf(shard: Shard, ref: number): number {
   return (shard.i32[ref * 2] >>> L.DATABASE_SHIFT) & 15;
+}
+
+/** Returns whether a key was flushed, given its hash in the index. See `flush_stripes.ts`. */
+export function isFlushed(shard: Shard, hash: number, ref: number): boolean {
+  return shard.words[L.FLUSHED_DATABASES] !== 0 &&
+    isStripeFlushed(shard, hash, databaseOf(shard, ref));
 }
 
 /** Returns the first page of the value's block. */

@@ -1,5 +1,5 @@
 // Incremental scans for SCAN, snapshots and reports, and the choice of a random key. Each step
-// holds one shard's read lock.
+// holds one shard's read lock. Flushed keys are skipped, but count towards a step's length.
 //
 // The functions are documented in `store.ts`, through which they are called.
 import { pooledCopy } from "../bytes/pooled_arrays.ts";
@@ -53,6 +53,7 @@ export function scan(
     visitCursor(shard, bucket, (slot) => {
       const ref = shard.buckets[slot + L.BUCKET_REFS];
       seen++;
+      if (record.isFlushed(shard, shard.buckets[slot], ref)) return;
       if (database >= 0 && record.databaseOf(shard, ref) !== database) return;
       const expiresAtMs = record.expiresAtMsOf(shard, ref);
       if (expiresAtMs !== 0 && expiresAtMs <= nowMs) return;
@@ -75,7 +76,10 @@ export function scanShard(
   const buckets = shard.buckets;
   lock.lockRead(shard.words);
   for (let i = 0; i < chains; i++) {
-    visitCursor(shard, cursor, (slot) => visit(shard, buckets[slot + L.BUCKET_REFS]));
+    visitCursor(shard, cursor, (slot) => {
+      const ref = buckets[slot + L.BUCKET_REFS];
+      if (!record.isFlushed(shard, buckets[slot], ref)) visit(shard, ref);
+    });
     cursor = nextCursor(shard, cursor);
     if (cursor === 0) break;
   }
@@ -147,6 +151,7 @@ function visitUnpassed(
       const ref = buckets[slot + L.BUCKET_REFS];
       if (ref === 0) return found;
       if (hasPassed(cursor, buckets[slot] >>> addressShift)) continue;
+      if (record.isFlushed(shard, buckets[slot], ref)) continue;
       if (record.databaseOf(shard, ref) === database) found++;
       visit(shard, ref);
     }
@@ -199,6 +204,7 @@ function scanDueBuckets(
     visitChain(shard, bucket++, (slot) => {
       const ref = shard.buckets[slot + L.BUCKET_REFS];
       seen++;
+      if (record.isFlushed(shard, shard.buckets[slot], ref)) return;
       visit(ref, record.expiresAtMsOf(shard, ref));
     });
   }
@@ -256,7 +262,7 @@ class KeyChoice {
     for (let i = 0; i < EMPTY_CHAINS_MAX && isEmptyAt(shard, cursor); i++) cursor += stride;
     visitCursor(shard, cursor, (slot) => {
       const ref = buckets[slot + L.BUCKET_REFS];
-      if (this.prefers(shard, ref)) chosen = ref;
+      if (!record.isFlushed(shard, buckets[slot], ref) && this.prefers(shard, ref)) chosen = ref;
     });
     if (chosen !== 0) this.take(shard, chosen);
     lock.unlockRead(words);

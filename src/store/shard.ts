@@ -10,6 +10,8 @@ import * as L from "./layout.ts";
 
 /** Arena bytes per bucket. With this ratio, the index can hold as many keys as fit in the arena. */
 const BYTES_PER_BUCKET = 128;
+/** Reserved buckets per flush stripe. A shard that is full of 100-byte keys has 20 in a stripe. */
+const BUCKETS_PER_STRIPE = 16;
 
 /** A region's offset is a multiple of this, which keeps the alignment that `layout.ts` assumes. */
 const REGION_ALIGN_BYTES = 4096;
@@ -33,16 +35,17 @@ export interface ShardMemory {
 
 /**
  * Returns the byte offsets of a shard's regions. They are, in order: header and buckets, expiry
- * index, watch table, admission sketch and window.
+ * index, watch table, flush stripes, admission sketch and window.
  */
 function regionsOf(bucketCount: number) {
   const align = (bytes: number) => Math.ceil(bytes / REGION_ALIGN_BYTES) * REGION_ALIGN_BYTES;
   const reachBytes = bucketCount * BYTES_PER_BUCKET;
   const bounds = align((L.BUCKET_BASE + bucketCount * L.BUCKET_WORDS) * 4);
   const watches = bounds + align(L.ALIGN_BYTES + L.boundLevels(bucketCount)[3] * 8);
-  const admission = watches + align(L.WATCH_TABLE_BYTES);
+  const stripes = watches + align(L.WATCH_TABLE_BYTES);
+  const admission = stripes + align(bucketCount / BUCKETS_PER_STRIPE * 2);
   const end = admission + align((sketchEnd(reachBytes) + windowWords(reachBytes)) * 4);
-  return { bounds, watches, admission, end };
+  return { bounds, watches, stripes, admission, end };
 }
 
 /** Returns the address space of one shard whose index is sized for `reachBytes` of records. */
@@ -117,6 +120,8 @@ export class Shard {
   readonly view: DataView<SharedArrayBuffer>;
   /** The change counters for WATCH. See `watch_table.ts`. */
   readonly watches: Int32Array<SharedArrayBuffer>;
+  /** The flushed databases of each stripe. See `flush_stripes.ts`. */
+  readonly stripes: Uint16Array<SharedArrayBuffer>;
   /** The admission filter's estimates of how often keys are accessed. See `frequency_sketch.ts`. */
   readonly sketch: Int32Array<SharedArrayBuffer>;
   /** The most blocks of counters that `sketch` may grow to. */
@@ -188,6 +193,11 @@ export class Shard {
     this.u8 = this.home.u8;
     this.view = this.home.view;
     this.watches = new Int32Array(buffer, start + regions.watches, L.WATCH_TABLE_BYTES / 4);
+    this.stripes = new Uint16Array(
+      buffer,
+      start + regions.stripes,
+      bucketCount / BUCKETS_PER_STRIPE,
+    );
     this.bucketMask = bucketCount - 1;
     [this.boundsFirst, this.boundsSecond, this.boundsThird] = levels;
     this.sketch = new Int32Array(buffer, start + regions.admission, sketchEnd(reachBytes));

@@ -46,6 +46,7 @@ import { List } from "./list/list.ts";
 import * as record from "./record.ts";
 import { hasLazyFreeWork } from "./memory/lazy_free.ts";
 import { freePending, hasPendingFrees } from "./pending_frees.ts";
+import { forgetFlushed, freeFlushedDatabase, hideDatabase } from "./flushed_keys.ts";
 import { IndexDefinitions } from "./tables/index_definitions.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
@@ -655,6 +656,7 @@ export class Store {
     for (const shard of this.shards) {
       lock.enterWrite(shard.words);
       removed += sweepExpired(shard, SWEEP_ENTRIES, nowMs);
+      if (freePending(shard, MOVES_PER_RECLAIM)) removed++;
       this.#compact(shard, MOVES_PER_RECLAIM);
       lock.leaveWrite(shard.words);
     }
@@ -713,6 +715,7 @@ export class Store {
   /** Frees all deleted values and every page that compaction can free, under one lock acquisition. */
   compactFully(shard: Shard): void {
     lock.lockWrite(shard.words);
+    while (freePending(shard, MOVES_PER_RECLAIM));
     this.#compact(shard, Infinity, ANY_FILL);
     lock.unlockWrite(shard.words);
   }
@@ -797,6 +800,16 @@ export class Store {
    * it unlocks the shards.
    */
   flush(database: number, whileLocked: () => void = () => {}): void {
+    this.flushLazily(database, () => {
+      if (database >= 0) {
+        for (const shard of this.shards) freeFlushedDatabase(shard, database, entries.removeAt);
+      }
+      whileLocked();
+    });
+  }
+
+  /** Like `flush()`, but only hides keys that would have to be freed one by one. */
+  flushLazily(database: number, whileLocked: () => void = () => {}): void {
     for (const shard of this.shards) lock.enterWrite(shard.words);
     const { slotCounts } = this.shards[0], flushed: number[] = [];
     for (let each = 0; slotCounts !== null && each < DATABASE_COUNT; each++) {
@@ -948,7 +961,7 @@ export class Store {
   diskTotals(): { entries: number; values: number; valueBytes: number; keyBytes: number } {
     const sum = (word: number) => this.shards.reduce((total, { words }) => total + words[word], 0);
     return {
-      entries: sum(L.ENTRIES),
+      entries: sum(L.ENTRIES) - sum(L.FLUSHED_KEYS),
       values: sum(L.DISK_VALUES),
       valueBytes: sum(L.DISK_VALUE_KIB) * 1024 + sum(L.DISK_VALUE_REST),
       keyBytes: sum(L.DISK_KEY_UNITS) * 8,
@@ -966,10 +979,13 @@ export class Store {
 
   #flushShard(shard: Shard, database: number): void {
     const words = shard.words;
-    if (database >= 0 && words[L.ENTRIES] > words[L.DB_ENTRIES + database]) {
-      entries.removeDatabase(shard, database);
+    if (
+      database >= 0 && words[L.ENTRIES] - words[L.FLUSHED_KEYS] > words[L.DB_ENTRIES + database]
+    ) {
+      hideDatabase(shard, database);
       return;
     }
+    forgetFlushed(shard);
     clearIndex(shard);
     clearArena(shard);
     clearWords(words, L.DB_ENTRIES, L.DB_EXPIRING + DATABASE_COUNT);

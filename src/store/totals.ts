@@ -43,9 +43,9 @@ export interface StoreTotals {
   expiredFields: number;
   expiredFieldsActively: number;
   watchedKeys: number;
-  /** The number of deleted values that await lazy freeing. */
+  /** The number of deleted values and flushed keys that await lazy freeing. */
   lazyFreePending: number;
-  /** The number of deleted values that have been freed lazily. */
+  /** The number of deleted values and flushed keys that have been freed lazily. */
   lazyFreed: number;
   evicted: number;
   /** The number of evicted keys that the admission filter had rejected. */
@@ -82,7 +82,7 @@ export function entryCounts(
 
 export function shardStats(shards: readonly Shard[]): ShardStats[] {
   return shards.map(({ words }) => ({
-    entries: Atomics.load(words, L.ENTRIES),
+    entries: Math.max(0, Atomics.load(words, L.ENTRIES) - Atomics.load(words, L.FLUSHED_KEYS)),
     pageBytes: Atomics.load(words, L.PAGES_USED) * L.PAGE_BYTES,
     lockWaits: readCount(words, L.LOCK_WAITS),
     readRetries: readCount(words, L.READ_RETRIES),
@@ -155,7 +155,7 @@ function addShard(sums: StoreTotals, { words, counts, sketch }: Shard): void {
   sums.admissionBytes += sketchBytes(sketch);
   const lazyFreed = counts[words[L.LAZY_FREE_HEAD] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED];
   sums.lazyFreed += lazyFreed;
-  sums.lazyFreePending += counts[L.LAZY_VALUES] - lazyFreed;
+  sums.lazyFreePending += counts[L.LAZY_VALUES] - lazyFreed + words[L.FLUSHED_KEYS];
   for (let database = 0; database < DATABASE_COUNT; database++) {
     if (loadAcquire(words, L.DB_ENTRIES + database) !== 0) sums.usedDatabases |= 1 << database;
   }

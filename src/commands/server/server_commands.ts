@@ -19,7 +19,7 @@ function dbsize(c: CommandContext): void {
 
 /**
  * FLUSHDB [ASYNC | SYNC], FLUSHALL [ASYNC | SYNC]. In both modes the keys are gone before the
- * reply.
+ * reply. With ASYNC their memory may be freed after it.
  */
 function flush(all: boolean): (c: CommandContext) => void {
   return (c) => {
@@ -27,7 +27,7 @@ function flush(all: boolean): (c: CommandContext) => void {
     if (!isPlain && (c.argCount > 2 || !(c.argIs(1, "ASYNC") || c.argIs(1, "SYNC")))) {
       return c.reply.error(SYNTAX);
     }
-    flushDatabase(c, all ? ALL_DATABASES : c.session.database);
+    flushDatabase(c, all ? ALL_DATABASES : c.session.database, !isPlain && c.argIs(1, "ASYNC"));
     c.reply.ok();
   };
 }

@@ -7,7 +7,7 @@ import { notifyRecordChange } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import { lowerBound, takeDueBucket } from "./expiry_index.ts";
 import * as L from "../layout.ts";
-import { expiresAtMsOf, isExpired, typeOf } from "../record.ts";
+import { expiresAtMsOf, isExpired, isFlushed, typeOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { type ValueType, valueTypeOf } from "../value_types.ts";
 import { noteChange } from "../tables/watch_table.ts";
@@ -46,6 +46,7 @@ export function sweepExpired(
   // The records are read in a loop of their own, so that their cache misses overlap.
   for (let i = 0; i < count; i++) {
     const hash = dueHash[i], ref = dueRef[i], expiresAtMs = expiresAtMsOf(shard, ref);
+    if (isFlushed(shard, hash, ref)) continue;
     const isKeyExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs && !filter?.keepsKey(hash);
     if (!isKeyExpired) {
       if (expiresAtMs !== 0) restoreBound(shard, hash, expiresAtMs);

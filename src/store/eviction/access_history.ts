@@ -12,7 +12,7 @@ import { BY_FREQUENCY } from "../../config/eviction_policies.ts";
 import { CHAIN_READ_MAX, clockOf, nextBucketWord, visitChain } from "../buckets/bucket_index.ts";
 import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
-import { databaseOf, hasDiskReference, keyBytesOf, keyStartOf } from "../record.ts";
+import { databaseOf, hasDiskReference, isFlushed, keyBytesOf, keyStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { lockWrite, unlockWrite } from "../shard_lock.ts";
 import { readsOf, setReads } from "../string/disk_reference.ts";
@@ -53,6 +53,7 @@ export function collectEntries(
         for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
           const hash = buckets[slot], ref = buckets[slot + L.BUCKET_REFS];
           if (ref === 0) break;
+          if (isFlushed(shard, hash, ref)) continue;
           const uses = hasSketch ? estimateUses(shard, hash) : 0;
           const reads = hasDisk && hasDiskReference(shard, ref) ? readsOf(shard, ref) & 7 : 0;
           buffer[length++] = hash;

@@ -8,7 +8,7 @@
 
 import { bucketNumber, clockOf, slotOfHash, visitChain } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
-import { isBacked, isOnDisk, typeOf, valueBytesOf } from "../record.ts";
+import { isBacked, isFlushed, isOnDisk, typeOf, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { lockRead, unlockRead } from "../shard_lock.ts";
 import { stringLength } from "../string/string_copy.ts";
@@ -87,7 +87,8 @@ export function findByHash(
   let found = 0;
   visitChain(shard, bucketNumber(shard, hash >>> shard.addressShift), (slot) => {
     const ref = shard.buckets[slot + L.BUCKET_REFS];
-    if (found !== 0 || shard.buckets[slot] !== hash || !test(ref, slot)) return;
+    if (found !== 0 || shard.buckets[slot] !== hash) return;
+    if (isFlushed(shard, hash, ref) || !test(ref, slot)) return;
     found = ref;
     shard.slot = slot;
   });
@@ -170,6 +171,7 @@ export class CandidateSampler {
       const ref = shard.buckets[slot + L.BUCKET_REFS], clock = shard.clocks[clockOf(slot)];
       const isOther = !isCandidate(disk, shard, ref);
       keys++;
+      if (isFlushed(shard, shard.buckets[slot], ref)) return;
       if (isOther && (others.length === OTHERS_SAMPLED_MAX || isOnDisk(shard, ref))) return;
       if (shard.protection?.covers(shard, ref)) return;
       if (isOther) return void others.push(staleness(clock, stamp));

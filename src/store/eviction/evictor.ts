@@ -41,6 +41,7 @@ import {
   expiresAtMsOf,
   isBlock,
   isExpired,
+  isFlushed,
   isOnDisk,
   isTransient,
   keyBytesOf,
@@ -873,6 +874,8 @@ export class Evictor {
   #remove(shard: Shard, slot: number): boolean {
     if (this.spared.length > 0 && this.spared.includes(shard.buckets[slot])) return false;
     const ref = shard.buckets[slot + L.BUCKET_REFS], { isExempt, nowMs } = this.#choice;
+    // The victim may have been chosen before another thread flushed its database.
+    if (isFlushed(shard, shard.buckets[slot], ref)) return false;
     if (isExempt !== null && !isExpired(shard, ref, nowMs) && isExempt(shard, ref)) return false;
     return releaseBacked(this.#store.disk, shard, slot) || this.#evictSlot(shard, slot, null);
   }

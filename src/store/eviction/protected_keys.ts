@@ -70,12 +70,12 @@ export function visitBucket(
 }
 
 /**
- * Returns how many keys of a shard the policy could evict if there were no cache rules. Takes no
- * lock.
+ * Returns how many keys of a shard the policy could evict if there were no cache rules. Flushed
+ * keys are included, as they are in the counts of protected keys. Takes no lock.
  */
 export function policyKeyCount({ words }: Shard, policy: number): number {
   if (!isVolatile(policy)) return words[L.ENTRIES];
-  let count = 0;
+  let count = words[L.FLUSHED_EXPIRING];
   for (let i = 0; i < DATABASE_COUNT; i++) count += words[L.DB_EXPIRING + i];
   return count;
 }

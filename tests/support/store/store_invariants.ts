@@ -196,6 +196,8 @@ class ShardCheck {
   /** Linked blocks, and whether a record refers to them. */
   readonly #blocks = new Map<number, boolean>();
   #anchors = 0;
+  #flushed = 0;
+  #flushedExpiring = 0;
   #remoteSlots = 0;
   #onDisk = 0;
   #onDiskBytes = 0;
@@ -589,11 +591,19 @@ class ShardCheck {
     const home = high < this.#words[L.BUCKETS] ? high : address & (mask >>> 1);
     this.#same(`${where}: chain`, bucket, home);
     const databases = this.#words[L.DATABASE_GROUPS + address % L.GROUP_COUNT];
-    if ((databases & (1 << database)) === 0) this.#fail(`${where}: not noted for ${database}`);
-    entries[database]++;
+    const isFlushed = this.#words[L.FLUSHED_DATABASES] !== 0 &&
+      (this.shard.stripes[address & this.#words[L.STRIPE_MASK]] & (1 << database)) !== 0;
+    const noted = isFlushed ? this.#words[L.FLUSHED_DATABASES] : databases;
+    if ((noted & (1 << database)) === 0) this.#fail(`${where}: not noted for ${database}`);
     let expiresAtMs = expires ? this.shard.f64[ref + 1] : 0;
     const bound = this.shard.bounds[bucket];
-    if (expiresAtMs !== 0) expiring[database]++;
+    if (isFlushed) {
+      this.#flushed++;
+      if (expiresAtMs !== 0) this.#flushedExpiring++;
+    } else {
+      entries[database]++;
+      if (expiresAtMs !== 0) expiring[database]++;
+    }
     const checkValue = VALUE_CHECKS.get(word & L.TYPE_MASK);
     if (checkValue !== undefined) {
       const deadlineBytes = deadlineBytesOf(word);
@@ -607,7 +617,7 @@ class ShardCheck {
       this.census.fields += found.fields;
       expiresAtMs = earlier(expiresAtMs, found.earliestMs);
     }
-    if (expiresAtMs === 0) return;
+    if (expiresAtMs === 0 || isFlushed) return;
     if (bound === 0 || bound > expiresAtMs) {
       this.#fail(`${where}: ${expiresAtMs} with bound ${bound}`);
     }
@@ -644,7 +654,10 @@ class ShardCheck {
       this.#same(`expiring ${where}`, this.#words[L.DB_EXPIRING + database], expiring[database]);
       total += entries[database];
     }
-    this.#same("entries", this.#words[L.ENTRIES], total);
+    this.#same("entries", this.#words[L.ENTRIES], total + this.#flushed);
+    this.#same("flushed keys", this.#words[L.FLUSHED_KEYS], this.#flushed);
+    this.#same("flushed keys with a TTL", this.#words[L.FLUSHED_EXPIRING], this.#flushedExpiring);
+    if (this.#flushed === 0) this.#same("flushed databases", this.#words[L.FLUSHED_DATABASES], 0);
     this.census.entries += total;
   }
 }

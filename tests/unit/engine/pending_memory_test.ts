@@ -26,6 +26,12 @@ const CAUSES: Record<string, [Commands, Commands]> = {
   "DEL": [HASH, [["DEL", "old"]]],
   "UNLINK": [times(ELEMENTS, (i) => ["SADD", "old", i + ELEMENT]), [["UNLINK", "old"]]],
   "an overwrite": [HASH, [["SET", "old", "v"]]],
+  // Every page of the flushed keys also holds keys that stay.
+  "FLUSHDB ASYNC": [
+    times(ELEMENTS * 1.2, (i) => [["SELECT", i % 6 === 5 ? "0" : "1"], ["SET", `${i}`, ELEMENT]])
+      .flat(),
+    [["SELECT", "1"], ["FLUSHDB", "ASYNC"], ["SELECT", "0"]],
+  ],
   "expiry": [HASH, [["PEXPIRE", "old", "1"]]],
   "LTRIM": [times(ELEMENTS, () => ["RPUSH", "old", ELEMENT]), [["LTRIM", "old", "0", "0"]]],
   "XTRIM": [
@@ -63,8 +69,8 @@ async function fill(client: EngineClient, store: Store, commands: Commands): Pro
 const CAUSES_BY_POLICY: Record<string, string[]> = {
   "allkeys-lru": Object.keys(CAUSES),
   "allkeys-lfu": ["DEL"],
-  "volatile-lru": ["DEL"],
-  "noeviction": ["DEL", "expiry"],
+  "volatile-lru": ["DEL", "FLUSHDB ASYNC"],
+  "noeviction": ["DEL", "expiry", "FLUSHDB ASYNC"],
 };
 
 for (const [policy, causes] of Object.entries(CAUSES_BY_POLICY)) {
@@ -104,7 +110,7 @@ for (const [cause, [build, drop]] of Object.entries(CAUSES)) {
     const logged = new LoggedPath(["--disk-cache", "256mb"], 2 ** 25);
     const client = new EngineClient(logged.path.engine, () => logged.write());
     const { store } = logged.path.engine;
-    await fill(client, store, [...build, ...times(50, (i) => ["SET", `${i}`, VALUE.repeat(8)])]);
+    await fill(client, store, [...build, ...times(50, (i) => ["SET", `l${i}`, VALUE.repeat(8)])]);
     await run(client, drop);
     store.disk.demandBytes = 3e6;
     const mover = new DiskMover(logged);

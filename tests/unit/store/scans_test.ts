@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import { entries, record, type Shard } from "../../../src/store/store.ts";
+import { freeFlushedDatabase, hideDatabase } from "../../../src/store/flushed_keys.ts";
 import { randomKey } from "../../../src/store/scans.ts";
 import { openStore, type StoreAccess } from "../../support/store/store_access.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
@@ -97,7 +98,7 @@ Deno.test("scanDatabase() misses no key while the index grows and shrinks", () =
   checkInvariants(access.store);
 });
 
-Deno.test("removeDatabase() searches only the parts of the index that have the database's keys", () => {
+Deno.test("a flush searches only the parts of the index that have the database's keys", () => {
   const access = openMixed(MANY, ["a", "b", "c"]), { store } = access;
   for (const database of [1, 2]) {
     for (const shard of store.shards) {
@@ -109,7 +110,8 @@ Deno.test("removeDatabase() searches only the parts of the index that have the d
         },
       });
       store.lockWrite(shard);
-      entries.removeDatabase(counted, database);
+      hideDatabase(counted, database);
+      freeFlushedDatabase(counted, database, entries.removeAt);
       store.unlockWrite(shard);
       assert.ok(looks < MANY / 10, `${looks} looks at the index for database ${database}`);
     }
@@ -119,7 +121,7 @@ Deno.test("removeDatabase() searches only the parts of the index that have the d
   checkInvariants(store);
 });
 
-Deno.test("removeDatabase() deletes most of a shard while its index shrinks, and nothing else", () => {
+Deno.test("flush() deletes most of a shard while its index shrinks, and nothing else", () => {
   const few = ["a", "b", "c"], access = openMixed(MANY, few), { store } = access;
   store.flush(0);
   assert.deepEqual(walkSmall(access, 100).names, few);
