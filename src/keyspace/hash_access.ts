@@ -23,12 +23,16 @@ export { KEEP_EXPIRY };
 
 /** The distance from one value argument to the next, in a list of field-value pairs. */
 const PAIR_STEP = 2;
+/** The first argument that can name a field. */
+const FIELD_INDEX = 2;
 
 /** Changes the fields of one hash at a time. The shard must be locked for writing. */
 export class HashAccess extends HashReader {
   readonly #changes: HashChanges;
   /** Whether `commit()` has to release a memory reservation. */
   #hasReservation = false;
+  /** Whether `findForWrite()` may have left expired fields in the hash. */
+  #hasBacklog = false;
   /** The buffer into which a handler writes a value for `setComputed()`. */
   readonly computed: PaddedBytes = new PaddedBytes();
   /** Preallocated long values, as triples of argument index, length and reference. */
@@ -42,12 +46,14 @@ export class HashAccess extends HashReader {
 
   /**
    * Like `find()`, but deletes expired keys and fields, and counts no hit or miss. A missing hash
-   * is created by the first `set()`. Pass `hasValues` if the arguments end in field-value pairs.
+   * is created by the first `set()`. Pass `hasValues` if field-value pairs precede argument
+   * `pairsEnd`. Otherwise the command may set only the field at argument 2.
    */
-  findForWrite(keyIndex: number, hasValues = false): number {
+  findForWrite(keyIndex: number, hasValues = false, pairsEnd: number = this.c.argCount): number {
     const c = this.c, hash = this.hash;
     this.exists = false;
     this.isNew = false;
+    this.#hasBacklog = false;
     this.#changes.clear();
     const ref = c.findOfTypeForWrite(keyIndex, TYPE_HASH);
     this.#names.clear();
@@ -55,19 +61,40 @@ export class HashAccess extends HashReader {
     if (ref === 0) return 0;
     const { hash: keyHash } = c.key(keyIndex);
     hash.openForWrite(c.shard, ref, c.shard.slot, keyHash, c.nowMs);
-    if (hash.isDue) {
-      mutating(() => hash.reap());
-      c.ref = hash.ref;
-      c.notify("hexpired", keyIndex);
-      if (hash.fieldCount === 0) {
-        // Readers already saw the key as expired, so the deletion is not logged.
-        mutating(() => entries.removeAt(c.shard, hash.slot, hash.ref));
-        c.notify("del", keyIndex);
-        return c.ref = 0;
-      }
-    }
+    const lastField = hasValues ? pairsEnd - PAIR_STEP : FIELD_INDEX;
+    if (hash.isDue && !this.#expireFields(keyIndex, lastField)) return 0;
     this.exists = true;
     return c.ref;
+  }
+
+  /** Deletes expired fields. If no others exist, deletes the key and returns false. */
+  #expireFields(keyIndex: number, lastField: number): boolean {
+    const { c, hash } = this;
+    const removed = mutating(() => hash.reapBriefly() + this.#reapArguments(lastField));
+    const isLive = hash.hasLiveField();
+    this.#hasBacklog = hash.isDue;
+    c.ref = hash.ref;
+    if (removed > 0 || !isLive) c.notify("hexpired", keyIndex);
+    if (isLive) return true;
+    hash.countAllExpired();
+    // Readers already saw the key as expired, so the deletion is not logged.
+    mutating(() => entries.removeAt(c.shard, hash.slot, hash.ref));
+    c.notify("del", keyIndex);
+    c.ref = 0;
+    return false;
+  }
+
+  /**
+   * Deletes the expired fields named by argument `lastField` and every second one before it, and
+   * returns how many were deleted. Taking an option for a name does no harm.
+   */
+  #reapArguments(lastField: number): number {
+    const { c: { batch: { view, argStart, argEnd }, first }, hash } = this;
+    let removed = 0;
+    for (let i = lastField; i >= FIELD_INDEX && hash.isDue; i -= PAIR_STEP) {
+      removed += hash.reapField(view, argStart[first + i], argEnd[first + i]);
+    }
+    return removed;
   }
 
   /**
@@ -384,7 +411,8 @@ export class HashAccess extends HashReader {
       hash.endReservation();
     }
     if (this.#changes.isEmpty) return false;
-    if (hash.fieldCount === 0) {
+    if (hash.fieldCount === 0 || this.#hasBacklog && !hash.hasLiveField()) {
+      hash.countAllExpired();
       this.exists = false;
       this.#changes.clear();
       c.removeEmpty(keyIndex, hash.shard, hash.slot, hash.ref, event);

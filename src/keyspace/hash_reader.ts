@@ -18,6 +18,9 @@ export const VALUES = 2;
 /** The maximum WAL overhead of a field, in addition to its size in memory. */
 export const LOG_BYTES_PER_FIELD = 8;
 
+/** If less than one field in this many is unexpired, random draws may fail to find any. */
+const DRAWN_SHARE_DIVISOR = 128;
+
 export class HashReader {
   /** The number of fields that `scan()` has collected for `openScanned()`. */
   scannedCount = 0;
@@ -143,8 +146,16 @@ export class HashReader {
   count(): number {
     if (!this.isOpen) return 0;
     const hash = this.hash;
-    if (hash.isDue && !this.#mayIterate()) return 0;
-    return hash.liveCount();
+    // Without the lock, `isDue` may differ when `liveCount()` reads it again.
+    if (!hash.isDue) return hash.fieldCount;
+    return this.#mayIterate() ? hash.liveCount() : 0;
+  }
+
+  /** Whether so many fields have expired that `draws` random draws cost more than one scan. */
+  isMostlyExpired(liveCount: number, draws: number): boolean {
+    const { fieldCount } = this.hash;
+    return liveCount * DRAWN_SHARE_DIVISOR < fieldCount ||
+      liveCount * 2 < fieldCount && draws > liveCount;
   }
 
   /** The number of fields, or −1 if any has a TTL. */

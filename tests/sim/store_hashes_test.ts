@@ -9,6 +9,7 @@ import { bytesOf, HashModel } from "../support/store/hash_model.ts";
 import { openStore, randomFrom, valueRange } from "../support/store/store_access.ts";
 import { nameRange } from "../support/store/store_hashes.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
+import { SEED } from "../support/seed.ts";
 
 const SMALL_STORE = { maxmemoryBytes: 7 * 2 ** 20, shardCount: 1 };
 
@@ -145,6 +146,47 @@ Deno.test("fields expire in a sweep or on a write, and the key is deleted with t
     assert.equal(checkInvariants(access.store).entries, 0);
   }
 });
+
+for (const [memory, maxmemoryBytes] of [["free", 2 ** 25], ["full", 3 * 2 ** 20]] as const) {
+  Deno.test(`a hash of many leaves changes while expired fields remain, with ${memory} memory`, () => {
+    const access = openStore({ maxmemoryBytes, shardCount: 1 });
+    const { store } = access;
+    const [shard] = store.shards;
+    const model = new HashModel(access, "hash");
+    const random = randomFrom(SEED);
+    const field = (): Uint8Array => bytesOf(`field:${random.below(20_000)}`);
+    const value = (): Uint8Array => new Uint8Array(random.below(random.below(50) ? 400 : 2_000));
+    // The times cross a carry into the upper half of a bound.
+    let nowMs = 2 ** 41 - 3_000;
+    let backlogs = 0;
+    for (let round = 0; round < 6; round++) {
+      const spreadMs = [1, 40, 1_000][round % 3];
+      const expiry = (): number =>
+        round > 2 && random.below(200) === 0 ? 0 : nowMs + 100 + random.below(spreadMs);
+      for (let i = 0; i < 20_000; i++) model.set(field(), value(), expiry(), nowMs);
+      nowMs += 99;
+      for (let step = 0; step < 4; step++) {
+        nowMs += 1 + random.below(Math.ceil(spreadMs / 2));
+        for (let left = random.below(40); left > 0; left--) {
+          const roll = random.below(12);
+          if (roll < 3) model.set(field(), value(), expiry(), nowMs);
+          else if (roll < 4 && round > 2) model.set(field(), value(), -1, nowMs);
+          else if (roll < 7) model.expire(field(), expiry(), nowMs);
+          else if (roll < 10) model.remove(field(), nowMs);
+          else if (roll < 11) store.sweep(shard, 64, nowMs);
+          else store.compactBriefly(shard);
+        }
+        model.compare(nowMs);
+        if (checkInvariants(store).fields > model.live(nowMs).length) backlogs++;
+      }
+      store.sweepAll(shard, nowMs);
+      store.compactFully(shard);
+      assert.equal(checkInvariants(store).fields, model.live(nowMs).length, `seed ${SEED}`);
+    }
+    assert.ok(backlogs > 0, `${backlogs} backlogs with seed ${SEED}`);
+    assert.equal(model.refused > 0, memory === "full");
+  });
+}
 
 Deno.test("a field whose TTL was removed can get a new one, after any change of form", () => {
   const access = openStore(SMALL_STORE), random = randomFrom(11);

@@ -164,7 +164,7 @@ function hsetex(c: CommandContext): void {
   const options = readAccessOptions(c, "hsetex");
   if (options === null) return;
   const { needsKey, needsFields, expiresAtMs, from, end } = options;
-  const { hash, reply } = c, found = hash.findForWrite(1, true);
+  const { hash, reply } = c, found = hash.findForWrite(1, true, end);
   if (found < 0 || !c.mayGrow()) return;
   if (needsKey !== null && (found !== 0) !== needsKey) return reply.integer(0);
   for (let i = from; i < end && needsFields !== null; i += 2) {

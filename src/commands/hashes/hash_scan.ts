@@ -83,10 +83,12 @@ function hrandfield(c: CommandContext): void {
   const hasValues = c.argCount === 4, found = hash.find(1);
   if (found < 0) return;
   if (found === 0 || count === 0) return c.reply.array(0);
-  if (count < 0) return replyWithRepeats(c, -count, hasValues);
   const fields = hash.count();
   if (c.needsLock) return;
-  if (count * FULL_SCAN_RATIO < fields) replyDistinct(c, count, hasValues);
+  if (fields === 0) return c.reply.array(0);
+  const needsScan = hash.isMostlyExpired(fields, Math.abs(count));
+  if (count < 0) replyWithRepeats(c, -count, hasValues, needsScan);
+  else if (count * FULL_SCAN_RATIO < fields && !needsScan) replyDistinct(c, count, hasValues);
   else replySample(c, Math.min(count, fields), fields, hasValues);
 }
 
@@ -103,13 +105,21 @@ export function readCount(c: CommandContext, pairsWord: string): number {
   return c.fail(error, NaN);
 }
 
-/** Replies with `count` random fields, which may repeat. */
-function replyWithRepeats(c: CommandContext, count: number, hasValues: boolean): void {
+/** Replies with `count` random fields, which may repeat. `needsScan` lists the fields first. */
+function replyWithRepeats(
+  c: CommandContext,
+  count: number,
+  hasValues: boolean,
+  needsScan: boolean,
+): void {
   const { hash } = c;
+  if (needsScan) hash.scan(0, Infinity);
+  const listed = needsScan ? hash.scannedCount : 0;
   beginFields(c, count, hasValues);
   for (let i = 0; i < count; i++) {
     if (isReplyTooLarge(c)) return failReadTooLarge(c);
-    if (hash.openRandom()) replyField(c, hasValues);
+    if (listed > 0) hash.openScanned(Math.floor(Math.random() * listed));
+    if (listed > 0 || hash.openRandom()) replyField(c, hasValues);
     else if (c.needsLock) return;
     else replyNils(c, hasValues);
   }

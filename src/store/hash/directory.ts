@@ -9,15 +9,16 @@
 //   word 2      size of all parts, in 8-byte units
 //   word 3      size of all entries and their slots, in words (unsigned)
 //   words 4, 5  lower bound of the fields' expiry times, or 0
-//   word 6      the segment at which the current expiry pass resumes
-//   words 7, 8  the earliest expiry time that this pass has seen
+//   word 6      number of fields with a TTL
+//   words 7, 8  upper bound of their expiry times
 //   word 9      size of the names and values stored outside the segments, in 8-byte units
 //   word 10     the word after the list of `field_order.ts`, or 0 if the fields have no order
 //   word 11...  references to the leaves
 //
 // A leaf is a part with references to 64 segments, which are 0 for empty ones. A segment's parts
 // carry its number, and leaf n has the number −1 − n. Each leaf links to the previous leaf, so that
-// all of them can be queued for lazy freeing in constant time.
+// all of them can be queued for lazy freeing in constant time. The top bits of a leaf's words
+// belong to `expiry_tree.ts`, so a reference is always masked.
 import { TYPE_HASH } from "../layout.ts";
 import { valueStartOf } from "../record.ts";
 import { freeChainLazily } from "../memory/lazy_free.ts";
@@ -38,15 +39,18 @@ export const SEGMENTS = 1;
 const UNITS = 2;
 export const WORDS = 3;
 export const EARLIEST = 4;
-export const REAP_AT = 6;
-export const REAP_EARLIEST = 7;
+export const EXPIRING = 6;
+export const LATEST = 7;
 /**
  * The size of the names and values that are stored outside the segments. See `outside_fields.ts`.
  */
 export const OUTSIDE = 9;
 export const ORDER_END = 10;
 const LEAVES_AT = 11;
-const LEAF_SHIFT = 6;
+/** A reference counts 8-byte units in a bank, whose byte offsets are below 2³¹. */
+export const REF_BITS = 28;
+export const REF_MASK = (1 << REF_BITS) - 1;
+export const LEAF_SHIFT = 6;
 const LEAF_REFS = 1 << LEAF_SHIFT;
 /**
  * The most leaves that fit in a record: 8 million fields at 32 per segment. Beyond that, segments
@@ -111,6 +115,23 @@ function segmentWord(shard: Shard, header: number, number: number): number {
   return partBase(shard, leaf) + (number & (LEAF_REFS - 1));
 }
 
+/** Returns the index of a leaf's first word. Requires the lock. */
+export function leafBase(shard: Shard, header: number, leaf: number): number {
+  return partBase(shard, shard.i32[header + LEAVES_AT + leaf]);
+}
+
+export function leafCount(shard: Shard, header: number): number {
+  return (shard.i32[header + SEGMENTS] + LEAF_REFS - 1) >>> LEAF_SHIFT;
+}
+
+function referenceAt({ i32 }: Shard, word: number): number {
+  return i32[word] & REF_MASK;
+}
+
+function setReference({ i32 }: Shard, word: number, ref: number): void {
+  i32[word] = i32[word] & ~REF_MASK | ref;
+}
+
 /** Returns a segment's first part, or 0 if it is empty. Safe without a lock. */
 export function firstPart(shard: Shard, header: number, number: number): number {
   return shard.i32[segmentWord(shard, header, number)] & shard.unitMask;
@@ -153,8 +174,8 @@ export function dropLeaf(shard: Shard, header: number, number: number): void {
 /** Prepends a part to a segment's chain. */
 export function addPart(shard: Shard, header: number, number: number, ref: number): void {
   const word = segmentWord(shard, header, number);
-  setNextPart(shard, ref, shard.i32[word]);
-  shard.i32[word] = ref;
+  setNextPart(shard, ref, referenceAt(shard, word));
+  setReference(shard, word, ref);
   shard.i32[header + UNITS] += partUnits(shard, ref);
 }
 
@@ -181,8 +202,8 @@ export function replacePart(
 /** Frees all parts of a segment, leaving it empty. */
 export function dropChain(shard: Shard, header: number, number: number): void {
   const word = segmentWord(shard, header, number);
-  let ref = shard.i32[word];
-  shard.i32[word] = 0;
+  let ref = referenceAt(shard, word);
+  setReference(shard, word, 0);
   while (ref !== 0) {
     const next = nextPart(shard, ref);
     shard.i32[header + UNITS] -= partUnits(shard, ref);
@@ -193,7 +214,7 @@ export function dropChain(shard: Shard, header: number, number: number): void {
 
 /** Makes the chain at `head` the contents of an empty segment. */
 export function linkChain(shard: Shard, header: number, number: number, head: number): void {
-  shard.i32[segmentWord(shard, header, number)] = head;
+  setReference(shard, segmentWord(shard, header, number), head);
   for (let part = head; part !== 0; part = nextPart(shard, part)) {
     shard.i32[header + UNITS] += partUnits(shard, part);
   }
@@ -209,10 +230,10 @@ export function moveChain(
 ): void {
   const fromWord = segmentWord(shard, header, from), intoWord = segmentWord(shard, header, into);
   if (last !== 0) {
-    setNextPart(shard, last, shard.i32[intoWord]);
-    shard.i32[intoWord] = shard.i32[fromWord];
+    setNextPart(shard, last, referenceAt(shard, intoWord));
+    setReference(shard, intoWord, referenceAt(shard, fromWord));
   }
-  shard.i32[fromWord] = 0;
+  setReference(shard, fromWord, 0);
 }
 
 /** Frees all segments and leaves, but not outside names and values. The record is freed next. */
@@ -230,16 +251,16 @@ export function freeLeavesLazily(shard: Shard, ref: number): void {
 }
 
 function lastLeaf(shard: Shard, ref: number): number {
-  return ((shard.i32[headerOf(shard, ref) + SEGMENTS] + LEAF_REFS - 1) >>> LEAF_SHIFT) - 1;
+  return leafCount(shard, headerOf(shard, ref)) - 1;
 }
 
 /** Unlinks the parts below a queued leaf and passes each to `free()`, until that returns false. */
 export function drainLeaf(shard: Shard, leaf: number, free: (part: number) => boolean): void {
-  const { i32 } = shard, base = partBase(shard, leaf);
+  const base = partBase(shard, leaf);
   for (let word = base; word < base + LEAF_REFS; word++) {
-    while (i32[word] !== 0) {
-      const part = i32[word];
-      i32[word] = nextPart(shard, part);
+    while (referenceAt(shard, word) !== 0) {
+      const part = referenceAt(shard, word);
+      setReference(shard, word, nextPart(shard, part));
       if (!free(part)) return;
     }
   }
@@ -250,23 +271,14 @@ export function segmentBytes(shard: Shard, ref: number): number {
   return shard.i32[headerOf(shard, ref) + UNITS] * 8;
 }
 
-/** Lowers the hash's expiry bound, and that of the current expiry pass, to `expiresAtMs`. */
-export function lowerExpiryBound(shard: Shard, header: number, expiresAtMs: number): void {
-  lowerTimeAt(shard, header + EARLIEST, expiresAtMs);
-  lowerTimeAt(shard, header + REAP_EARLIEST, expiresAtMs);
-}
-
-/**
- * Lowers the earliest expiry time that the current expiry pass has seen. Call it for a field in a
- * segment that the pass has already visited.
- */
-export function lowerPassBound(shard: Shard, header: number, expiresAtMs: number): void {
-  lowerTimeAt(shard, header + REAP_EARLIEST, expiresAtMs);
-}
-
-function lowerTimeAt(shard: Shard, word: number, expiresAtMs: number): void {
-  const earliestMs = readTime(shard.i32, word);
-  if (earliestMs === 0 || earliestMs > expiresAtMs) writeTime(shard.i32, word, expiresAtMs);
+/** Updates the totals for a field whose expiry time changes. 0 stands for no TTL, or no field. */
+export function countExpiry({ i32 }: Shard, header: number, oldMs: number, newMs: number): void {
+  if (oldMs !== 0) i32[header + EXPIRING]--;
+  if (newMs === 0) return;
+  if (i32[header + EXPIRING] === 0 || newMs > readTime(i32, header + LATEST)) {
+    writeTime(i32, header + LATEST, newMs);
+  }
+  i32[header + EXPIRING]++;
 }
 
 /**
@@ -305,11 +317,11 @@ function replaceReference(
   created: number,
 ): void {
   const word = segmentWord(shard, header, number);
-  if (shard.i32[word] === old) {
-    shard.i32[word] = created;
+  if (referenceAt(shard, word) === old) {
+    setReference(shard, word, created);
     return;
   }
-  let part = shard.i32[word];
+  let part = referenceAt(shard, word);
   while (nextPart(shard, part) !== old) part = nextPart(shard, part);
   setNextPart(shard, part, created);
 }

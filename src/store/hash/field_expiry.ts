@@ -5,14 +5,15 @@ import { EXPIRED_FIELDS, LISTENERS } from "../layout.ts";
 import type { Shard, ShardBank } from "../shard.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as D from "./directory.ts";
-import { isSparse, merge } from "./large_hash.ts";
+import * as tree from "./expiry_tree.ts";
+import { mergeWhileSparse } from "./large_hash.ts";
 import { isOutsideName, outsideName } from "../memory/outside_name.ts";
 import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
-/** Segments of a large hash per sweep: about 100 µs if all their fields have expired. */
-const SEGMENTS_PER_SWEEP = 64;
+/** Due parts of a large hash per sweep: about 100 µs if all their fields have expired. */
+const PARTS_PER_SWEEP = 32;
 
 /** A test of a field's name. For a name outside its segment, only the length is valid. */
 export type FieldTest = (view: DataView, start: number, end: number) => boolean;
@@ -24,6 +25,8 @@ const location = new S.FieldLocation();
  */
 let reapedWords = 0;
 let reapedUnits = 0;
+/** The number of due parts that `reapChain()` may still read. */
+let partsLeft = 0;
 
 /** Deletes a segment's expired fields and recomputes its expiry bound. Returns how many. */
 export function reapSegment(
@@ -68,45 +71,68 @@ function copyName(bank: ShardBank): Uint8Array {
 }
 
 /**
- * Deletes the expired fields of up to `segmentsMax` segments of a large hash, resuming where the
- * last call ended, and returns how many. The hash's expiry bound is updated only when a pass over
- * all segments is complete.
+ * Deletes the expired fields in up to `partsMax` due parts of a large hash, and returns how many.
+ * It starts with the last segments, so that they are empty by the time they are merged.
  */
 export function reapLarge(
   shard: Shard,
   header: number,
   nowMs: number,
-  segmentsMax: number,
+  partsMax: number,
   isKept?: FieldTest,
 ): number {
-  const i32 = shard.i32, segments = i32[header + D.SEGMENTS];
-  // A call that covers all segments starts a new pass.
-  let number = segmentsMax >= segments ? 0 : i32[header + D.REAP_AT], removed = 0;
-  if (number === 0) S.writeTime(i32, header + D.REAP_EARLIEST, 0);
-  for (let seen = 0; seen < segmentsMax && number < segments; seen++, number++) {
-    for (let part = D.firstPart(shard, header, number); part !== 0;) {
-      const bank = payloadBank(shard, part), base = payloadBase(shard, part);
-      const next = nextPart(shard, part);
-      let earliestMs = S.earliestOf(bank.i32, base);
-      if (earliestMs !== 0 && earliestMs <= nowMs) {
-        const count = reapSegment(bank, base, partWords(shard, part), nowMs, isKept);
-        i32[header + D.FIELDS] -= count;
-        i32[header + D.WORDS] -= reapedWords;
-        i32[header + D.OUTSIDE] -= reapedUnits;
-        removed += count;
-        earliestMs = S.earliestOf(bank.i32, base);
-        if (S.countOf(bank.i32, base) === 0) D.replacePart(shard, header, number, part, 0);
-      }
-      if (earliestMs !== 0) D.lowerPassBound(shard, header, earliestMs);
-      part = next;
+  const before = shard.i32[header + D.FIELDS];
+  partsLeft = partsMax;
+  let group = tree.lastDueGroup(shard, header, nowMs);
+  while (group >= 0) {
+    const first = group * tree.GROUP_SEGMENTS;
+    let earliestMs = 0;
+    for (let number = first + tree.GROUP_SEGMENTS - 1; number >= first; number--) {
+      earliestMs = tree.earlierBound(earliestMs, reapChain(shard, header, number, nowMs, isKept));
     }
+    tree.setGroupBound(shard, header, group, earliestMs);
+    // A group counts as a part, because it may have had no due parts.
+    partsLeft--;
+    group = partsLeft > 0 ? tree.dueGroupBefore(shard, header, group, nowMs) : -1;
   }
-  if (number >= segments) {
-    S.writeTime(i32, header + D.EARLIEST, S.readTime(i32, header + D.REAP_EARLIEST));
-    number = 0;
+  return before - shard.i32[header + D.FIELDS];
+}
+
+/** Deletes the expired fields in segment `number` of a large hash, and returns how many. */
+export function reapNumbered(shard: Shard, header: number, number: number, nowMs: number): number {
+  const before = shard.i32[header + D.FIELDS];
+  partsLeft = Infinity;
+  reapChain(shard, header, number, nowMs);
+  return before - shard.i32[header + D.FIELDS];
+}
+
+/** Deletes the expired fields in a segment's parts, within `partsLeft`. Returns its new bound. */
+function reapChain(
+  shard: Shard,
+  header: number,
+  number: number,
+  nowMs: number,
+  isKept?: FieldTest,
+): number {
+  const { i32 } = shard;
+  let earliestMs = 0;
+  for (let part = D.firstPart(shard, header, number); part !== 0;) {
+    const bank = payloadBank(shard, part);
+    const base = payloadBase(shard, part);
+    const next = nextPart(shard, part);
+    if (partsLeft > 0 && tree.hasPassed(S.earliestOf(bank.i32, base), nowMs)) {
+      partsLeft--;
+      const count = reapSegment(bank, base, partWords(shard, part), nowMs, isKept);
+      i32[header + D.FIELDS] -= count;
+      i32[header + D.EXPIRING] -= count;
+      i32[header + D.WORDS] -= reapedWords;
+      i32[header + D.OUTSIDE] -= reapedUnits;
+    }
+    earliestMs = tree.earlierBound(earliestMs, S.earliestOf(bank.i32, base));
+    if (S.countOf(bank.i32, base) === 0) D.replacePart(shard, header, number, part, 0);
+    part = next;
   }
-  i32[header + D.REAP_AT] = number;
-  return removed;
+  return earliestMs;
 }
 
 /** Returns a lower bound of the fields' expiry times, or 0 for none. Safe without a lock. */
@@ -120,7 +146,7 @@ export function earliestFieldMs(shard: Shard, ref: number): number {
 /**
  * Deletes a bounded number of expired fields for active expiry, and returns how many. If more
  * remain, `earliestFieldMs()` still returns a time in the past. With `isKept`, it examines all
- * fields and deletes those that fail the test.
+ * expired fields and deletes those that fail the test.
  */
 export function sweepFields(
   shard: Shard,
@@ -133,11 +159,9 @@ export function sweepFields(
   if (!hasParts(shard, ref)) {
     return reapSegment(shard.home, header, valueBytesOf(shard, ref) >>> 2, nowMs, isKept);
   }
-  const segmentsMax = isKept === undefined ? SEGMENTS_PER_SWEEP : Infinity;
-  const removed = reapLarge(shard, header, nowMs, segmentsMax, isKept);
-  for (let steps = 0; steps < segmentsMax && isSparse(shard, header); steps++) {
-    merge(shard, header, ownerHash);
-  }
+  const partsMax = isKept === undefined ? PARTS_PER_SWEEP : Infinity;
+  const removed = reapLarge(shard, header, nowMs, partsMax, isKept);
+  mergeWhileSparse(shard, header, ownerHash, removed);
   return removed;
 }
 

@@ -15,7 +15,8 @@ import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { compactSegment } from "./segment_compaction.ts";
 import * as D from "./directory.ts";
-import { reapLarge, reapSegment } from "./field_expiry.ts";
+import { hasPassed, lowerBounds } from "./expiry_tree.ts";
+import { reapLarge, reapNumbered, reapSegment } from "./field_expiry.ts";
 import * as O from "./field_order.ts";
 import { prepareCopy } from "./hash_copy.ts";
 import { convertToLarge, convertToSmall } from "./hash_forms.ts";
@@ -45,10 +46,8 @@ const SMALL_LONG_FIELDS_MAX = 128;
 /** Below both of these limits, a large hash is converted back to a small one. */
 const TO_SMALL_FIELDS = 48;
 const TO_SMALL_WORDS = 768;
-/**
- * The most segments that one change splits or merges. The largest inline values cause three splits.
- */
-const RESIZE_STEPS_MAX = 4;
+/** The due parts from which `reapBriefly()` deletes fields: about 10 µs. */
+const BRIEF_REAP_PARTS = 4;
 /** A segment shrinks when less than a quarter of it is used, unless it is small anyway. */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 64;
@@ -177,7 +176,8 @@ export class Hash extends HashReader {
 
   /**
    * Sets a field's value and expiry time (0 for none, or KEEP_EXPIRY). Returns 1 if the field is
-   * new, 0 if it existed, and −1 if out of memory, with nothing changed.
+   * new, 0 if it existed, and −1 if out of memory, with nothing changed. An expired field of that
+   * name must have been deleted by `reap()` or `reapField()`.
    *
    * Views must be readable for 3 bytes past the end, and `bytes` and `valueView` cover the same
    * buffer. `created` is the value's memory from `allocateValue()`, or a block that holds the
@@ -244,6 +244,7 @@ export class Hash extends HashReader {
    */
   #createOrResizeEntry(exists: boolean, valueBytes: number, expiresAtMs: number): boolean {
     const { shard, bank, location } = this, i32 = shard.i32;
+    const oldMs = exists ? location.expiresAtMs : 0;
     if (exists) {
       const before = location.entryWords;
       if (!S.rewriteInPlace(bank.i32, this.base, this.index, valueBytes, expiresAtMs, location)) {
@@ -261,6 +262,7 @@ export class Hash extends HashReader {
         if (i32[this.header + D.ORDER_END] !== 0) this.#addToOrder();
       }
     }
+    if (oldMs !== expiresAtMs) this.#countExpiry(oldMs, expiresAtMs);
     return true;
   }
 
@@ -396,6 +398,7 @@ export class Hash extends HashReader {
     if (expiresAtMs === 0 && location.expiresAtMs === 0) return 1;
     if (location.isOutside) return this.#setOutsideExpiry(expiresAtMs);
     if (location.hasExpiry) {
+      this.#countExpiry(location.expiresAtMs, expiresAtMs);
       S.rewriteInPlace(bank.i32, this.base, this.index, valueBytes, expiresAtMs, location);
       if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
       return 1;
@@ -430,7 +433,10 @@ export class Hash extends HashReader {
   remove(view: DataView, start: number, end: number): boolean {
     if (!this.find(view, start, end)) return false;
     const { shard, bank, location } = this, i32 = shard.i32;
-    if (location.isLong) this.#addOutsideUnits(-dropField(bank, location));
+    if (location.isLong) {
+      this.#countExpiry(location.expiresAtMs, 0);
+      this.#addOutsideUnits(-dropField(bank, location));
+    }
     S.removeField(bank.i32, this.base, this.capacity, this.index, location);
     if (this.isInParts) {
       i32[this.header + D.FIELDS]--;
@@ -444,16 +450,39 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Deletes all expired fields, and returns how many. */
-  reap(): number {
+  /** Deletes the expired fields, in at most `partsMax` parts of a large hash. Returns how many. */
+  reap(partsMax: number = Infinity): number {
     if (!this.isDue) return 0;
     const { shard } = this;
     const removed = this.isInParts
-      ? reapLarge(shard, this.header, this.nowMs, Infinity)
+      ? reapLarge(shard, this.header, this.nowMs, partsMax)
       : reapSegment(shard.home, this.base, this.capacity, this.nowMs);
-    if (removed > 0) this.shrink();
+    return this.#endReap(removed);
+  }
+
+  /** Like `reap()`, but a hash of more than one leaf leaves a backlog to active expiry. */
+  reapBriefly(): number {
+    const isLong = this.isInParts && D.leafCount(this.shard, this.header) > 1;
+    return this.reap(isLong ? BRIEF_REAP_PARTS : Infinity);
+  }
+
+  /** Deletes a field if it has expired, along with the others in its segment. Returns how many. */
+  reapField(view: DataView, start: number, end: number): number {
+    if (!this.isInParts) return this.reap();
+    this.name.set(view, start, end);
+    if (!this.locate() || !hasPassed(this.location.expiresAtMs, this.nowMs)) return 0;
+    return this.#endReap(reapNumbered(this.shard, this.header, this.number, this.nowMs));
+  }
+
+  #endReap(removed: number): number {
+    if (removed > 0) this.shrink(removed);
     this.openRecord();
     return removed;
+  }
+
+  /** Counts all remaining fields as expired. The caller deletes the key next. */
+  countAllExpired(): void {
+    this.shard.counts[L.EXPIRED_FIELDS] += this.fieldCount;
   }
 
   /** Returns the most words that a field of these lengths takes in its segment, with its slot. */
@@ -543,8 +572,8 @@ export class Hash extends HashReader {
     else freeSlot(shard, created);
   }
 
-  /** Shrinks the hash after deletions, if possible. */
-  shrink(): void {
+  /** Shrinks the hash after `removed` fields were deleted, if possible. */
+  shrink(removed: number = 1): void {
     const { shard } = this, i32 = shard.i32;
     if (!this.isInParts) {
       const used = this.#usedWords();
@@ -554,9 +583,7 @@ export class Hash extends HashReader {
       return;
     }
     const header = this.header;
-    for (let steps = 0; steps < RESIZE_STEPS_MAX && large.isSparse(shard, header); steps++) {
-      large.merge(shard, header, this.#ownerHash);
-    }
+    large.mergeWhileSparse(shard, header, this.#ownerHash, removed);
     if (i32[header + D.FIELDS] < TO_SMALL_FIELDS && i32[header + D.WORDS] < TO_SMALL_WORDS) {
       this.#convertToSmall();
     }
@@ -778,7 +805,11 @@ export class Hash extends HashReader {
   /** Splits segments while they are too full on average. Stops if out of memory. */
   #splitWhileCrowded(): void {
     const { shard } = this, i32 = shard.i32;
-    for (let steps = 0; steps < RESIZE_STEPS_MAX && large.isCrowded(shard, this.header); steps++) {
+    for (
+      let left = large.RESIZE_STEPS_MAX;
+      left > 0 && large.isCrowded(shard, this.header);
+      left--
+    ) {
       const isTooLong = !O.fitsOrder(0, i32[this.header + D.WORDS]);
       if (isTooLong && O.hasOrder(shard, this.header)) this.#dropOrder();
       const bytes = D.directoryBytes(i32[this.header + D.SEGMENTS] + 1);
@@ -799,11 +830,15 @@ export class Hash extends HashReader {
     return true;
   }
 
+  #countExpiry(oldMs: number, newMs: number): void {
+    if (this.isInParts) D.countExpiry(this.shard, this.header, oldMs, newMs);
+  }
+
   /** Lowers the expiry bounds of the segment, the hash and the shard for the field just written. */
   #noteExpiry(expiresAtMs: number): void {
     const { shard } = this;
     S.lowerEarliest(this.bank.i32, this.base, expiresAtMs);
-    if (this.isInParts) D.lowerExpiryBound(shard, this.header, expiresAtMs);
+    if (this.isInParts) lowerBounds(shard, this.header, this.number, expiresAtMs);
     if (this.isLinked) entries.noteExpiry(shard, this.#ownerHash, expiresAtMs);
   }
 }

@@ -5,6 +5,7 @@ import * as L from "../layout.ts";
 import { hasParts, typeOf, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard, ShardBank } from "../shard.ts";
 import * as D from "./directory.ts";
+import { lowerBounds } from "./expiry_tree.ts";
 import {
   allocateDataPart,
   nextPart,
@@ -78,7 +79,8 @@ function copyLarge(
   copyOrder(shard, from, target, header);
   target.i32[header + D.FIELDS] = shard.i32[from + D.FIELDS];
   target.i32[header + D.WORDS] = shard.i32[from + D.WORDS];
-  S.writeTime(target.i32, header + D.EARLIEST, S.readTime(shard.i32, from + D.EARLIEST));
+  target.i32[header + D.EXPIRING] = shard.i32[from + D.EXPIRING];
+  S.writeTime(target.i32, header + D.LATEST, S.readTime(shard.i32, from + D.LATEST));
   return created;
 }
 
@@ -104,6 +106,7 @@ function copyChain(
     const toBank = payloadBank(target, created);
     const to = payloadBase(target, created), toCapacity = partWords(target, created);
     copySegment(bank, base, partWords(shard, part), toBank, to, toCapacity);
+    lowerBounds(target, header, number, S.earliestOf(bank.i32, base));
     setNextPart(target, created, head);
     head = created;
     if (!copyValues(shard, toBank, ownerHash, to, toCapacity)) {

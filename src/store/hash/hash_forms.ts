@@ -10,6 +10,7 @@ import * as L from "../layout.ts";
 import { typeOf, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
+import { lowerBounds } from "./expiry_tree.ts";
 import * as O from "./field_order.ts";
 import { partWithSpace, segmentsFor } from "./large_hash.ts";
 import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
@@ -53,6 +54,8 @@ export function convertToLarge(
         partWords(shard, part),
         bits,
       );
+      D.countExpiry(shard, header, 0, location.expiresAtMs);
+      lowerBounds(shard, header, number, location.expiresAtMs);
       units += fieldUnits(shard.home, location);
       if (isOrdered) O.appendToOrder(shard, header, hash);
     }
@@ -65,8 +68,6 @@ export function convertToLarge(
   i32[header + D.FIELDS] = count;
   i32[header + D.WORDS] = words;
   i32[header + D.OUTSIDE] = units;
-  const earliestMs = S.earliestOf(i32, base);
-  if (earliestMs !== 0) D.lowerExpiryBound(shard, header, earliestMs);
   return created;
 }
 

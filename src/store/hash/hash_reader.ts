@@ -11,6 +11,7 @@ import type { Shard, ShardBank } from "../shard.ts";
 import * as D from "./directory.ts";
 import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import * as O from "./field_order.ts";
+import { countLive, hasLive, liveSegment } from "./live_fields.ts";
 import { FieldName } from "./field_name.ts";
 import {
   blockPageAt,
@@ -135,12 +136,20 @@ export class HashReader {
     return earliestMs !== 0 && earliestMs <= this.nowMs;
   }
 
-  /** Returns the number of unexpired fields. Iterates over all fields if some may have expired. */
+  /** Returns the number of unexpired fields. A large hash that is due requires the lock. */
   liveCount(): number {
     if (!this.isDue) return this.fieldCount;
+    if (this.isInParts) return countLive(this.shard, this.header, this.nowMs);
     let count = 0;
     for (this.rewind(0, D.SEGMENTS_MAX); this.next();) count++;
     return count;
+  }
+
+  /** Like `liveCount() > 0`, but does not count the expired fields of a large hash. */
+  hasLiveField(): boolean {
+    return this.isInParts && this.isDue
+      ? hasLive(this.shard, this.header, this.nowMs)
+      : this.liveCount() > 0;
   }
 
   /**
@@ -487,9 +496,12 @@ export class HashReader {
    * lock.
    */
   random(): boolean {
+    const wasLarge = this.isInParts;
     if (this.draw(RANDOM_TRIES_MAX)) return true;
     // Almost all fields have expired, or the read is torn.
-    this.rewind();
+    const from = wasLarge && this.isDue ? liveSegment(this.shard, this.header, this.nowMs) : 0;
+    if (from < 0) return false;
+    this.rewind(from);
     return this.next();
   }
 

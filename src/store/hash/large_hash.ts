@@ -7,6 +7,7 @@ import type { Shard } from "../shard.ts";
 import { ChainBuilder } from "./chain_builder.ts";
 import { compactSegment } from "./segment_compaction.ts";
 import * as D from "./directory.ts";
+import { dropSegmentBound, lowerBounds } from "./expiry_tree.ts";
 import {
   allocateDataPart,
   nextPart,
@@ -25,6 +26,10 @@ import * as S from "./segment.ts";
 const FIELDS_PER_SEGMENT = 32;
 const WORDS_PER_SEGMENT = 1024;
 const MERGE_DIVISOR = 3;
+/**
+ * The most segments that one change splits or merges. The largest inline values cause three splits.
+ */
+export const RESIZE_STEPS_MAX = 4;
 /**
  * The most parts in one segment. A segment reaches this only if it cannot be split for lack of
  * memory, and then rejects new fields. Lock-free readers follow twice as many parts.
@@ -49,7 +54,7 @@ export function isCrowded(shard: Shard, header: number): boolean {
     i32[header + D.WORDS] >>> 0 > segments * WORDS_PER_SEGMENT);
 }
 
-export function isSparse(shard: Shard, header: number): boolean {
+function isSparse(shard: Shard, header: number): boolean {
   const i32 = shard.i32, segments = i32[header + D.SEGMENTS] * (1 / MERGE_DIVISOR);
   return i32[header + D.SEGMENTS] > 1 && i32[header + D.FIELDS] < segments * FIELDS_PER_SEGMENT &&
     i32[header + D.WORDS] >>> 0 < segments * WORDS_PER_SEGMENT;
@@ -195,6 +200,7 @@ export function split(
   shard.i32[header + D.SEGMENTS] = added + 1;
   D.linkChain(shard, header, from, keptChain.head);
   D.linkChain(shard, header, added, movedChain.head);
+  lowerBounds(shard, header, added, movedChain.earliestMs);
   return true;
 }
 
@@ -223,8 +229,20 @@ function partitionFields(shard: Shard, first: number, added: number, k0: number,
   }
 }
 
+/** Merges sparse segments, with effort in proportion to the number of fields just `removed`. */
+export function mergeWhileSparse(
+  shard: Shard,
+  header: number,
+  ownerHash: number,
+  removed: number,
+): void {
+  for (let left = removed * RESIZE_STEPS_MAX; left > 0 && isSparse(shard, header); left--) {
+    merge(shard, header, ownerHash);
+  }
+}
+
 /** Merges the last segment into the one that it was split from. */
-export function merge(shard: Shard, header: number, ownerHash: number): void {
+function merge(shard: Shard, header: number, ownerHash: number): void {
   const i32 = shard.i32, removed = i32[header + D.SEGMENTS] - 1;
   const into = removed - (1 << (31 - Math.clz32(removed)));
   let last = 0;
@@ -232,11 +250,10 @@ export function merge(shard: Shard, header: number, ownerHash: number): void {
   for (let part = head; part !== 0; part = nextPart(shard, part)) {
     setPartNumber(shard, part, into);
     last = part;
-    // Lower the expiry bound now, because the running expiry pass may already have visited the
-    // target segment, and would miss these fields.
     const earliestMs = S.earliestOf(payloadBank(shard, part).i32, payloadBase(shard, part));
-    if (earliestMs !== 0) D.lowerExpiryBound(shard, header, earliestMs);
+    lowerBounds(shard, header, into, earliestMs);
   }
+  dropSegmentBound(shard, header, removed);
   D.moveChain(shard, header, removed, into, last);
   if (D.needsLeaf(removed)) D.dropLeaf(shard, header, removed);
   i32[header + D.SEGMENTS] = removed;

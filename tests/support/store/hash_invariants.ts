@@ -12,6 +12,7 @@ import {
   readStub,
   slotUnits,
 } from "./long_invariants.ts";
+import { checkExpiryTree } from "./expiry_tree_invariants.ts";
 import { payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
 
 /** Receives a name or value outside its segment: the field's name, the length and the reference. */
@@ -26,7 +27,7 @@ export interface HashCensus {
 
 /**
  * Throws if the segment of `capacity` words at `base` is corrupt. Calls `name()` for each name, and
- * `outside()` for each name or value that is stored outside.
+ * `outside()` for each name or value that is stored outside. Adds expiry times to `timesMs`.
  */
 export function checkSegment(
   store: Store,
@@ -36,6 +37,7 @@ export function checkSegment(
   where: string,
   name: (bytes: Uint8Array) => void,
   outside: Outside,
+  timesMs: number[] = [],
 ): HashCensus {
   const i32 = bank.i32, count = i32[base] & 0xffff, heap = i32[base] >>> 16;
   const dead = i32[base + 1] & 0xffff, expires = (i32[base + 1] & 0x10000) !== 0;
@@ -66,6 +68,7 @@ export function checkSegment(
         const expiresAtMs = moment(i32, word);
         word += 2;
         if (expiresAtMs !== 0) {
+          timesMs.push(expiresAtMs);
           if (bound === 0 || bound > expiresAtMs) {
             throw new Error(`${at}: expires at ${expiresAtMs}, the segment says ${bound}`);
           }
@@ -161,6 +164,7 @@ export function checkHash(
     }
     units += slotUnits(shard, at);
   };
+  const timesMs: number[][] = Array.from({ length: segments }, () => []);
   const high = 2 ** Math.ceil(Math.log2(segments + 1)) - 1;
   for (let number = 0; number < segments; number++) {
     const leaf = i32[top + 11 + (number >>> 6)];
@@ -171,7 +175,7 @@ export function checkHash(
         throw new Error(`${where}: leaf ${leaf} refers to ${i32[leaf * 2 + 4]}, not to ${before}`);
       }
     }
-    for (let at = i32[leaf * 2 + 5 + number % 64]; at !== 0; at = i32[at * 2 + 4]) {
+    for (let at = i32[leaf * 2 + 5 + number % 64] & 0xfffffff; at !== 0; at = i32[at * 2 + 4]) {
       part(at, number);
       const words = (i32[at * 2 + 1] >>> 2) - 3;
       const census = checkSegment(
@@ -187,6 +191,7 @@ export function checkHash(
           if (home !== number) throw new Error(`${where}: a field of ${home} lies in ${number}`);
         },
         outside,
+        timesMs[number],
       );
       if (census.fields === 0) throw new Error(`${where}: part ${at} is empty`);
       found.fields += census.fields;
@@ -199,6 +204,7 @@ export function checkHash(
       ["fields", i32[top], found.fields],
       ["units of parts", i32[top + 2], units],
       ["words", i32[top + 3], found.words],
+      ["fields with a TTL", i32[top + 6], timesMs.reduce((sum, each) => sum + each.length, 0)],
       ["units outside", i32[top + 9], outsideUnits],
     ] as const
   ) {
@@ -206,9 +212,10 @@ export function checkHash(
       throw new Error(`${where}: ${what}: ${stored} stored, ${counted} found`);
     }
   }
-  const bound = moment(i32, top + 4);
-  if (found.earliestMs !== 0 && (bound === 0 || bound > found.earliestMs)) {
-    throw new Error(`${where}: a field expires at ${found.earliestMs}, the hash says ${bound}`);
+  checkExpiryTree(shard, top, moment(i32, top + 4), timesMs, where);
+  const latestMs = moment(i32, top + 7);
+  if (timesMs.some((each) => each.some((atMs) => atMs > latestMs))) {
+    throw new Error(`${where}: a field expires after the upper bound, ${latestMs}`);
   }
   return found;
 }

@@ -25,8 +25,9 @@ export class HashModel {
 
   /**
    * Opens the hash, removes expired fields and runs `change`. Deletes the hash if it is then empty.
+   * `written` is the field that `change` sets, if any.
    */
-  #change(nowMs: number, change: (exists: boolean) => void): void {
+  #change(nowMs: number, written: Uint8Array | null, change: (exists: boolean) => void): void {
     const { store } = this.access, key = this.access.key(this.name, this.database);
     const shard = store.shardOf(key.hash), hash = this.hash;
     if (this.#expiresAtMs <= nowMs) this.#expire(nowMs);
@@ -35,9 +36,13 @@ export class HashModel {
     if (ref !== 0) {
       assert.equal(record.typeOf(shard, ref), TYPE_HASH);
       hash.openForWrite(shard, ref, shard.slot, key.hash, nowMs);
-      hash.reap();
+      hash.reapBriefly();
+      if (written !== null && hash.isDue) {
+        const { view, start, end } = valueRange(written);
+        hash.reapField(view, start, end);
+      }
       ref = hash.ref;
-      if (hash.fieldCount === 0) {
+      if (!hash.hasLiveField()) {
         entries.removeAt(shard, hash.slot, ref);
         ref = 0;
       }
@@ -46,7 +51,7 @@ export class HashModel {
     if (ref === 0 && this.#isMade) {
       if (hash.fieldCount > 0) hash.link(key, 0);
       else hash.discard();
-    } else if (ref !== 0 && hash.fieldCount === 0) entries.removeAt(shard, hash.slot, hash.ref);
+    } else if (ref !== 0 && !hash.hasLiveField()) entries.removeAt(shard, hash.slot, hash.ref);
     this.#isMade = false;
     store.unlockWrite(shard);
   }
@@ -69,7 +74,7 @@ export class HashModel {
   /** Returns false if out of memory, in which case nothing may have changed. */
   set(field: Uint8Array, value: Uint8Array, expiresAtMs: number, nowMs = 0): boolean {
     let result = -1;
-    this.#change(nowMs, (exists) => {
+    this.#change(nowMs, field, (exists) => {
       const key = this.access.key(this.name, this.database), name = valueRange(field);
       const range = valueRange(value), shard = this.access.shardOf(key);
       if (!exists) {
@@ -104,7 +109,7 @@ export class HashModel {
 
   remove(field: Uint8Array, nowMs = 0): void {
     let isRemoved = false;
-    this.#change(nowMs, (exists) => {
+    this.#change(nowMs, null, (exists) => {
       const name = valueRange(field);
       if (exists) isRemoved = this.hash.remove(name.view, name.start, name.end);
     });
@@ -113,7 +118,7 @@ export class HashModel {
 
   expire(field: Uint8Array, expiresAtMs: number, nowMs = 0): void {
     let result = 0;
-    this.#change(nowMs, (exists) => {
+    this.#change(nowMs, null, (exists) => {
       const name = valueRange(field);
       if (exists) result = this.hash.setExpiry(name.view, name.start, name.end, expiresAtMs);
     });
@@ -146,6 +151,7 @@ export class HashModel {
     if (ref === 0) return assert.equal(live.length, 0, "the key is gone, fields are not");
     hash.open(shard, ref, nowMs);
     assert.equal(hash.liveCount(), live.length, "fields");
+    assert.equal(hash.hasLiveField(), live.length > 0);
     for (const [text, { value, expiresAtMs }] of live) {
       const name = valueRange(bytesOf(text));
       assert.ok(hash.find(name.view, name.start, name.end), `field ${JSON.stringify(text)}`);

@@ -1,0 +1,68 @@
+// Counting and finding the unexpired fields of a large hash that still holds expired ones. Requires
+// the lock.
+import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
+import type { Shard } from "../shard.ts";
+import * as D from "./directory.ts";
+import { dueGroupBefore, GROUP_SEGMENTS, hasPassed, lastDueGroup } from "./expiry_tree.ts";
+import * as S from "./segment.ts";
+
+/**
+ * The segments in which this thread last found an unexpired field, by the address of the hash. They
+ * spare each command a search through the same expired fields. The length is a prime.
+ */
+const liveSegmentHints = new Int32Array(251);
+
+/** Returns the number of unexpired fields. Reads only the segments that are due. */
+export function countLive(shard: Shard, header: number, nowMs: number): number {
+  if (haveAllTtlsPassed(shard, header, nowMs)) return persistentCount(shard, header);
+  let live = shard.i32[header + D.FIELDS];
+  let group = lastDueGroup(shard, header, nowMs);
+  while (group >= 0) {
+    for (let number = group * GROUP_SEGMENTS; number < (group + 1) * GROUP_SEGMENTS; number++) {
+      const first = D.firstPart(shard, header, number);
+      for (let part = first; part !== 0; part = nextPart(shard, part)) {
+        live -= expiredIn(shard, part, nowMs);
+      }
+    }
+    group = dueGroupBefore(shard, header, group, nowMs);
+  }
+  return live;
+}
+
+export function hasLive(shard: Shard, header: number, nowMs: number): boolean {
+  return persistentCount(shard, header) > 0 || liveSegment(shard, header, nowMs) >= 0;
+}
+
+/** Returns the number of a segment with an unexpired field, or −1 if there is none. */
+export function liveSegment(shard: Shard, header: number, nowMs: number): number {
+  if (persistentCount(shard, header) === 0 && haveAllTtlsPassed(shard, header, nowMs)) return -1;
+  const segments = shard.i32[header + D.SEGMENTS];
+  const hint = header % liveSegmentHints.length;
+  // If the hinted segment has been merged, this is the segment that received its fields.
+  const start = D.segmentNumber(liveSegmentHints[hint], segments);
+  for (let seen = 0; seen < segments; seen++) {
+    const number = (start + seen) % segments;
+    for (let part = D.firstPart(shard, header, number); part !== 0; part = nextPart(shard, part)) {
+      const count = S.countOf(payloadBank(shard, part).i32, payloadBase(shard, part));
+      if (expiredIn(shard, part, nowMs) === count) continue;
+      liveSegmentHints[hint] = number;
+      return number;
+    }
+  }
+  return -1;
+}
+
+function persistentCount({ i32 }: Shard, header: number): number {
+  return i32[header + D.FIELDS] - i32[header + D.EXPIRING];
+}
+
+function haveAllTtlsPassed({ i32 }: Shard, header: number, nowMs: number): boolean {
+  return S.readTime(i32, header + D.LATEST) <= nowMs;
+}
+
+function expiredIn(shard: Shard, part: number, nowMs: number): number {
+  const { i32 } = payloadBank(shard, part);
+  const base = payloadBase(shard, part);
+  if (!hasPassed(S.earliestOf(i32, base), nowMs)) return 0;
+  return S.countExpired(i32, base, partWords(shard, part), nowMs);
+}
