@@ -18,7 +18,7 @@
 // A leaf is a part with references to 64 segments, which are 0 for empty ones. A segment's parts
 // carry its number, and leaf n has the number −1 − n. Each leaf links to the previous leaf, so that
 // all of them can be queued for lazy freeing in constant time. The top bits of a leaf's words
-// belong to `expiry_tree.ts`, so a reference is always masked.
+// belong to `expiry_tree.ts`, so a reference is always masked. A version follows the references.
 import { TYPE_HASH } from "../layout.ts";
 import { valueStartOf } from "../record.ts";
 import { freeChainLazily } from "../memory/lazy_free.ts";
@@ -52,6 +52,9 @@ export const REF_BITS = 28;
 export const REF_MASK = (1 << REF_BITS) - 1;
 export const LEAF_SHIFT = 6;
 const LEAF_REFS = 1 << LEAF_SHIFT;
+/** The leaf's word that changes with the expiry times below it. The size class has it to spare. */
+export const LEAF_VERSION = LEAF_REFS;
+const LEAF_WORDS = LEAF_VERSION + 1;
 /**
  * The most leaves that fit in a record: 8 million fields at 32 per segment. Beyond that, segments
  * grow instead of splitting.
@@ -148,10 +151,12 @@ export function isWithinChainLimit(parts: number): boolean {
  */
 export function addLeaf(shard: Shard, header: number, ownerHash: number, number: number): boolean {
   const leaf = number >>> LEAF_SHIFT,
-    ref = allocatePart(shard, ownerHash, -1 - leaf, LEAF_REFS, LEAF_REFS);
+    ref = allocatePart(shard, ownerHash, -1 - leaf, LEAF_WORDS, LEAF_WORDS);
   if (ref === 0) return false;
   const base = partBase(shard, ref);
   shard.i32.fill(0, base, base + LEAF_REFS);
+  // A random start distinguishes the leaf from earlier ones at this address.
+  shard.i32[base + LEAF_VERSION] = Math.random() * 2 ** 32;
   if (leaf > 0) setNextPart(shard, ref, shard.i32[header + LEAVES_AT + leaf - 1]);
   shard.i32[header + LEAVES_AT + leaf] = ref;
   shard.i32[header + UNITS] += partUnits(shard, ref);
@@ -269,6 +274,11 @@ export function drainLeaf(shard: Shard, leaf: number, free: (part: number) => bo
 /** Returns the size of all segments and leaves. Safe without a lock. */
 export function segmentBytes(shard: Shard, ref: number): number {
   return shard.i32[headerOf(shard, ref) + UNITS] * 8;
+}
+
+/** Invalidates the counts of `expired_counts.ts` after segment `number` gained or lost a TTL. */
+export function advanceVersion(shard: Shard, header: number, number: number): void {
+  shard.i32[leafBase(shard, header, number >>> LEAF_SHIFT) + LEAF_VERSION]++;
 }
 
 /** Updates the totals for a field whose expiry time changes. 0 stands for no TTL, or no field. */

@@ -17,7 +17,7 @@ import { writeTime } from "./segment.ts";
 const GROUP_SHIFT = 4;
 export const GROUP_SEGMENTS = 1 << GROUP_SHIFT;
 const LEAF_GROUP_SHIFT = D.LEAF_SHIFT - GROUP_SHIFT;
-const LEAF_GROUPS = 1 << LEAF_GROUP_SHIFT;
+export const LEAF_GROUPS = 1 << LEAF_GROUP_SHIFT;
 const DIGIT_BITS = 32 - D.REF_BITS;
 /** A bound is handled in two halves, so that each is a small integer. */
 const HALF_WORDS = 6;

@@ -127,6 +127,7 @@ function reapChain(
       i32[header + D.EXPIRING] -= count;
       i32[header + D.WORDS] -= reapedWords;
       i32[header + D.OUTSIDE] -= reapedUnits;
+      D.advanceVersion(shard, header, number);
     }
     earliestMs = tree.earlierBound(earliestMs, S.earliestOf(bank.i32, base));
     if (S.countOf(bank.i32, base) === 0) D.replacePart(shard, header, number, part, 0);

@@ -831,7 +831,9 @@ export class Hash extends HashReader {
   }
 
   #countExpiry(oldMs: number, newMs: number): void {
-    if (this.isInParts) D.countExpiry(this.shard, this.header, oldMs, newMs);
+    if (!this.isInParts || oldMs === newMs) return;
+    D.countExpiry(this.shard, this.header, oldMs, newMs);
+    D.advanceVersion(this.shard, this.header, this.number);
   }
 
   /** Lowers the expiry bounds of the segment, the hash and the shard for the field just written. */

@@ -201,6 +201,8 @@ export function split(
   D.linkChain(shard, header, from, keptChain.head);
   D.linkChain(shard, header, added, movedChain.head);
   lowerBounds(shard, header, added, movedChain.earliestMs);
+  D.advanceVersion(shard, header, from);
+  D.advanceVersion(shard, header, added);
   return true;
 }
 
@@ -254,6 +256,8 @@ function merge(shard: Shard, header: number, ownerHash: number): void {
     lowerBounds(shard, header, into, earliestMs);
   }
   dropSegmentBound(shard, header, removed);
+  D.advanceVersion(shard, header, removed);
+  D.advanceVersion(shard, header, into);
   D.moveChain(shard, header, removed, into, last);
   if (D.needsLeaf(removed)) D.dropLeaf(shard, header, removed);
   i32[header + D.SEGMENTS] = removed;

@@ -3,7 +3,8 @@
 import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
-import { dueGroupBefore, GROUP_SEGMENTS, hasPassed, lastDueGroup } from "./expiry_tree.ts";
+import { expiredInLeaf } from "./expired_counts.ts";
+import { dueGroupBefore, hasPassed, lastDueGroup, LEAF_GROUPS } from "./expiry_tree.ts";
 import * as S from "./segment.ts";
 
 /**
@@ -12,19 +13,15 @@ import * as S from "./segment.ts";
  */
 const liveSegmentHints = new Int32Array(251);
 
-/** Returns the number of unexpired fields. Reads only the segments that are due. */
+/** Returns the number of unexpired fields. Reads only the leaves that are due. */
 export function countLive(shard: Shard, header: number, nowMs: number): number {
   if (haveAllTtlsPassed(shard, header, nowMs)) return persistentCount(shard, header);
   let live = shard.i32[header + D.FIELDS];
   let group = lastDueGroup(shard, header, nowMs);
   while (group >= 0) {
-    for (let number = group * GROUP_SEGMENTS; number < (group + 1) * GROUP_SEGMENTS; number++) {
-      const first = D.firstPart(shard, header, number);
-      for (let part = first; part !== 0; part = nextPart(shard, part)) {
-        live -= expiredIn(shard, part, nowMs);
-      }
-    }
-    group = dueGroupBefore(shard, header, group, nowMs);
+    const leaf = Math.floor(group / LEAF_GROUPS);
+    live -= expiredInLeaf(shard, header, leaf, nowMs);
+    group = dueGroupBefore(shard, header, leaf * LEAF_GROUPS, nowMs);
   }
   return live;
 }
@@ -43,8 +40,7 @@ export function liveSegment(shard: Shard, header: number, nowMs: number): number
   for (let seen = 0; seen < segments; seen++) {
     const number = (start + seen) % segments;
     for (let part = D.firstPart(shard, header, number); part !== 0; part = nextPart(shard, part)) {
-      const count = S.countOf(payloadBank(shard, part).i32, payloadBase(shard, part));
-      if (expiredIn(shard, part, nowMs) === count) continue;
+      if (!isPartLive(shard, part, nowMs)) continue;
       liveSegmentHints[hint] = number;
       return number;
     }
@@ -60,9 +56,13 @@ function haveAllTtlsPassed({ i32 }: Shard, header: number, nowMs: number): boole
   return S.readTime(i32, header + D.LATEST) <= nowMs;
 }
 
-function expiredIn(shard: Shard, part: number, nowMs: number): number {
+function isPartLive(shard: Shard, part: number, nowMs: number): boolean {
   const { i32 } = payloadBank(shard, part);
   const base = payloadBase(shard, part);
-  if (!hasPassed(S.earliestOf(i32, base), nowMs)) return 0;
-  return S.countExpired(i32, base, partWords(shard, part), nowMs);
+  const end = base + partWords(shard, part);
+  const slots = S.slotsAt(i32, base);
+  for (let at = slots + S.countOf(i32, base) - 1; at >= slots; at--) {
+    if (!hasPassed(S.expiryOfSlot(i32, end, i32[at]), nowMs)) return true;
+  }
+  return false;
 }

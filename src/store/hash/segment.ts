@@ -284,24 +284,11 @@ export function readEntry(
   location.entryWords = word + ((valueBytes + 3) >>> 2) - location.entryWord;
 }
 
-/** Returns the number of expired fields, without decoding their entries. Requires the lock. */
-export function countExpired(
-  i32: Int32Array,
-  base: number,
-  capacity: number,
-  nowMs: number,
-): number {
-  const slots = slotsAt(i32, base);
-  const end = slots + countOf(i32, base);
-  let expired = 0;
-  for (let at = slots; at < end; at++) {
-    const slot = i32[at];
-    if (((slot >>> NAME_SHIFT) & NAME_MASK) !== LONG) continue;
-    const word = base + capacity - (slot & OFFSET_MASK);
-    if ((i32[word] & LONG_EXPIRES) === 0 || !hasTime(i32, word + 1)) continue;
-    expired += Number(readTime(i32, word + 1) <= nowMs);
-  }
-  return expired;
+/** Returns a slot's expiry time, or 0. `end` is the word after the segment. Requires the lock. */
+export function expiryOfSlot(i32: Int32Array, end: number, slot: number): number {
+  if (((slot >>> NAME_SHIFT) & NAME_MASK) !== LONG) return 0;
+  const word = end - (slot & OFFSET_MASK);
+  return (i32[word] & LONG_EXPIRES) === 0 ? 0 : readTime(i32, word + 1);
 }
 
 /** Returns a slot without its entry offset, for `addCopy()`. */

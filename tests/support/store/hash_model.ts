@@ -47,6 +47,7 @@ export class HashModel {
         ref = 0;
       }
     }
+    if (ref !== 0 && hash.isDue) assert.equal(hash.liveCount(), this.fields.size, "fields");
     change(ref !== 0);
     if (ref === 0 && this.#isMade) {
       if (hash.fieldCount > 0) hash.link(key, 0);

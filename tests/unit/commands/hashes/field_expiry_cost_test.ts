@@ -81,6 +81,29 @@ Deno.test("writes search only once for the last unexpired field", () => {
   assertFlat(hashes, "HDEL", (hash) => hash.run("HDEL h f2"));
 });
 
+Deno.test("HLEN counts expired fields once, and stays exact while they are moved and deleted", () => {
+  const hash = new ExpiringHash(64_000, 10);
+  hash.run("HSETEX h EX 100 FIELDS 1 stays 1");
+  hash.path.clock.advance(10);
+  const first = hash.accessesOf(() => hash.run("HLEN h"));
+  sweepStep(hash);
+  const second = hash.accessesOf(() => hash.run("HLEN h"));
+  assert.ok(second < first / 4, `${second} accesses after ${first}`);
+  let live = 1;
+  // Each write adds more fields than it deletes, so segments with expired fields are split.
+  for (; live < 5_000; live += 500) {
+    hash.run(`HSET h ${Array.from({ length: 500 }, (_, i) => `new${live + i} 1`).join(" ")}`);
+    assert.equal(hash.run("HLEN h"), `:${live + 500}`);
+  }
+  for (let step = 0; step < 100; step++) {
+    hash.run(`HSETEX h PX 1 FIELDS 1 brief${step} 1`);
+    assert.equal(hash.run("HLEN h"), `:${live + 1}`);
+    hash.path.clock.advance(1);
+    sweepStep(hash);
+    assert.equal(hash.run("HLEN h"), `:${live}`);
+  }
+});
+
 Deno.test("a write replaces a hash of expired fields without visiting them", () => {
   const hashes = [16_000, 256_000].map((fields) => new ExpiringHash(fields, 10));
   assertFlat(
