@@ -25,6 +25,8 @@ export { KEEP_EXPIRY };
 const PAIR_STEP = 2;
 /** The first argument that can name a field. */
 const FIELD_INDEX = 2;
+/** The due parts that a write frees when it first lacks memory: a few milliseconds. */
+const RETRY_REAP_PARTS = 1024;
 
 /** Changes the fields of one hash at a time. The shard must be locked for writing. */
 export class HashAccess extends HashReader {
@@ -33,6 +35,9 @@ export class HashAccess extends HashReader {
   #hasReservation = false;
   /** Whether `findForWrite()` may have left expired fields in the hash. */
   #hasBacklog = false;
+  /** The due parts to free in this attempt of the command, and in the next. 0 means only a few. */
+  #reapParts = 0;
+  #nextReapParts = 0;
   /** The buffer into which a handler writes a value for `setComputed()`. */
   readonly computed: PaddedBytes = new PaddedBytes();
   /** Preallocated long values, as triples of argument index, length and reference. */
@@ -54,6 +59,8 @@ export class HashAccess extends HashReader {
     this.exists = false;
     this.isNew = false;
     this.#hasBacklog = false;
+    this.#reapParts = this.#nextReapParts;
+    this.#nextReapParts = 0;
     this.#changes.clear();
     const ref = c.findOfTypeForWrite(keyIndex, TYPE_HASH);
     this.#names.clear();
@@ -70,9 +77,12 @@ export class HashAccess extends HashReader {
   /** Deletes expired fields. If no others exist, deletes the key and returns false. */
   #expireFields(keyIndex: number, lastField: number): boolean {
     const { c, hash } = this;
-    const removed = mutating(() => hash.reapBriefly() + this.#reapArguments(lastField));
+    const removed = mutating(() => {
+      const reaped = this.#reapParts === 0 ? hash.reapBriefly() : hash.reap(this.#reapParts);
+      return reaped + this.#reapArguments(lastField);
+    });
     const isLive = hash.hasLiveField();
-    this.#hasBacklog = hash.isDue;
+    this.#hasBacklog = isLive && hash.isDue;
     c.ref = hash.ref;
     if (removed > 0 || !isLive) c.notify("hexpired", keyIndex);
     if (isLive) return true;
@@ -95,6 +105,19 @@ export class HashAccess extends HashReader {
       removed += hash.reapField(view, argStart[first + i], argEnd[first + i]);
     }
     return removed;
+  }
+
+  /**
+   * Requests a retry with more memory. The hash's expired fields are used first, some and then all,
+   * because the alternative is to reject the write or to evict keys, perhaps this one.
+   */
+  #requestMemory(bytes: number): false {
+    if (!this.#hasBacklog) return this.c.requestMemory(bytes);
+    const parts = this.#reapParts === 0 ? RETRY_REAP_PARTS : Infinity;
+    return this.c.retry.after(() => {
+      this.#nextReapParts = parts;
+      return true;
+    });
   }
 
   /**
@@ -166,7 +189,7 @@ export class HashAccess extends HashReader {
   #admit(words: number, wordsEach: number, fields: number): boolean {
     if (words === 0) return true;
     this.#hasReservation = this.hash.reserve(words, wordsEach, fields, this.#names.pages);
-    return this.#hasReservation || this.c.requestMemory(words * 4 + this.#names.bytes);
+    return this.#hasReservation || this.#requestMemory(words * 4 + this.#names.bytes);
   }
 
   /** Creates a hash for `commit()` to link. Returns false if out of memory. */
@@ -189,7 +212,7 @@ export class HashAccess extends HashReader {
     if (this.staging.of(index) !== null) return true;
     const allocated = this.hash.allocateValue(view, argStart[at], argEnd[at], valueBytes);
     if (allocated > 0) this.#preallocated.push(index, valueBytes, allocated);
-    return allocated >= 0 || this.c.requestMemory(valueBytes);
+    return allocated >= 0 || this.#requestMemory(valueBytes);
   }
 
   /**
@@ -306,7 +329,7 @@ export class HashAccess extends HashReader {
     );
     if (result < 0) {
       if (typeof allocated === "number" && allocated !== 0) hash.freeValue(valueBytes, allocated);
-      this.c.requestMemory(valueBytes + Math.max(end - start, this.#names.bytes));
+      this.#requestMemory(valueBytes + Math.max(end - start, this.#names.bytes));
       this.#discard();
     } else this.#changes.add(SET, fieldIndex, valueIndex, hash.location.expiresAtMs);
     return result;
@@ -329,7 +352,7 @@ export class HashAccess extends HashReader {
   setFieldExpiry(fieldIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     if (this.hash.setFoundExpiry(expiresAtMs) < 0) {
-      this.c.retry.forMemory();
+      this.#requestMemory(0);
       this.#discard();
       return false;
     }

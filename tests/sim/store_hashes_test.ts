@@ -188,6 +188,35 @@ for (const [memory, maxmemoryBytes] of [["free", 2 ** 25], ["full", 3 * 2 ** 20]
   });
 }
 
+Deno.test("liveCount() stays exact while replay, which expires nothing, splits and merges", () => {
+  const access = openStore(SMALL_STORE);
+  const model = new HashModel(access, "hash");
+  const key = access.key("hash");
+  const shard = access.shardOf(key);
+  const reader = access.store.createHash();
+  const countAt = (nowMs: number): number => {
+    reader.open(shard, entries.findKey(shard, key), nowMs);
+    return reader.liveCount();
+  };
+  const value = new Uint8Array(200);
+  model.set(bytesOf("stays"), value, 9_000);
+  for (let i = 0; i < 600; i++) model.set(bytesOf(`expired:${i}`), value, 1_000);
+  for (let i = 0; i < 4_000; i++) {
+    model.set(bytesOf(`field:${i}`), value, 0);
+    assert.equal(countAt(2_000), i + 2);
+  }
+  for (let i = 3_999; i >= 0; i--) {
+    model.remove(bytesOf(`field:${i}`));
+    assert.equal(countAt(2_000), i + 1);
+  }
+  for (let i = 0; i < 600; i++) {
+    model.expire(bytesOf(`expired:${i}`), i % 2 === 0 ? 0 : 3_000);
+    assert.equal(countAt(2_000), i + 2);
+  }
+  assert.deepEqual([countAt(3_000), countAt(2_000)], [301, 601]);
+  checkInvariants(access.store);
+});
+
 Deno.test("a field whose TTL was removed can get a new one, after any change of form", () => {
   const access = openStore(SMALL_STORE), random = randomFrom(11);
   for (const [few, many] of [[20, 200], [200, 900], [600, 40], [100, 20]]) {

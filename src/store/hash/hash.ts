@@ -15,7 +15,7 @@ import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { compactSegment } from "./segment_compaction.ts";
 import * as D from "./directory.ts";
-import { hasPassed, lowerBounds } from "./expiry_tree.ts";
+import { lowerBounds } from "./expiry_tree.ts";
 import { reapLarge, reapNumbered, reapSegment } from "./field_expiry.ts";
 import * as O from "./field_order.ts";
 import { prepareCopy } from "./hash_copy.ts";
@@ -466,12 +466,12 @@ export class Hash extends HashReader {
     return this.reap(isLong ? BRIEF_REAP_PARTS : Infinity);
   }
 
-  /** Deletes a field if it has expired, along with the others in its segment. Returns how many. */
+  /** Deletes the expired fields of the segment that a name belongs to. Returns how many. */
   reapField(view: DataView, start: number, end: number): number {
     if (!this.isInParts) return this.reap();
-    this.name.set(view, start, end);
-    if (!this.locate() || !hasPassed(this.location.expiresAtMs, this.nowMs)) return 0;
-    return this.#endReap(reapNumbered(this.shard, this.header, this.number, this.nowMs));
+    const nameHash = hashKey(view, start, end - start, this.k0, this.k1, 0);
+    const number = D.segmentNumber(nameHash, this.segmentCount);
+    return this.#endReap(reapNumbered(this.shard, this.header, number, this.nowMs));
   }
 
   #endReap(removed: number): number {
