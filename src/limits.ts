@@ -35,8 +35,6 @@ export const DISK_VALUE_FRACTION_MAX = 1 / 4;
  * is EVICTION_TURN_MS.
  */
 export const EVICTION_POLL_MS = 50;
-/** Appends up to this size are done under the lock. The copy takes about 50 µs. */
-export const APPEND_LOCKED_BYTES_MAX = 262_144;
 
 /**
  * The longest field name or member that is stored in its segment; longer ones are stored outside,

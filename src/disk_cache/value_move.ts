@@ -130,7 +130,7 @@ export class ValueMover {
 
   #isUnchanged({ keyBytes, pin, stored, reference }: Move, shard: Shard, ref: number): boolean {
     if (record.keyBytesOf(shard, ref) !== keyBytes) return false;
-    if (record.isBlock(shard, ref)) return record.blockPageOf(shard, ref) === pin?.firstPage;
+    if (record.isBlock(shard, ref)) return pin !== null && pin.isValueOf(shard, ref);
     if (record.isEncoded(shard, ref)) {
       return stored !== null && compressed.storedEquals(shard, ref, stored);
     }

@@ -97,7 +97,7 @@ export class HashChanges {
     const { batch: { view }, effects } = this.c;
     if (hash.find(view, start, end) && hash.isBlock) {
       const { shard: { number }, lengthBytes } = hash;
-      effects!.fieldInBlock(view, start, end, expiresAtMs, number, hash.pinForWal(), lengthBytes);
+      effects!.fieldInBlock(view, start, end, expiresAtMs, number, hash.blockPage, lengthBytes);
     } else {
       // The command has since overwritten the field, and a later effect logs the final value. An
       // empty value will do here.

@@ -37,7 +37,6 @@ import {
   TYPE_STRING,
 } from "../store/store.ts";
 import { CommandArguments } from "./arguments.ts";
-import { PinnedRange } from "./pinned_range.ts";
 import { DecompressedValues } from "./decompressed_values.ts";
 import type { DiskCopy } from "../disk_cache/disk_copy.ts";
 import { DiskValues } from "./disk_values.ts";
@@ -346,7 +345,7 @@ export class KeyReader extends CommandArguments {
     const { store, shard, ref, reply } = this, { out } = reply;
     if (to - from <= COPIED_RANGE_BYTES_MAX && out.segmentBytes < out.copiedBytesMax) {
       reply.bulkPieces(store.blockAt(shard, record.blockPageOf(shard, ref), to), from, to);
-    } else if (this.isLocked) reply.bulkSource(new PinnedRange(store.pin(shard, ref), from, to));
+    } else if (this.isLocked) reply.bulkSource(store.pin(shard, ref, from, to));
     else this.needsLock = true;
   }
 

@@ -12,6 +12,7 @@ import { isStaged } from "./large_arguments.ts";
 import type { Staging } from "./staging.ts";
 import type { RestoredElements } from "../rdb/list.ts";
 import { collectionFull } from "../protocol/error_replies.ts";
+import { EFFECT_OVERHEAD_BYTES } from "../wal/record.ts";
 
 /** The maximum WAL overhead of an element, in addition to its size in memory. */
 const LOG_BYTES_PER_ELEMENT = 16;
@@ -251,22 +252,37 @@ export class ListAccess {
     if (!isStaged(c, this.staging, index)) return false;
     list.seek(position);
     let number = list.adjacentNumber(isAfter);
-    const isRenumbered = number !== number;
-    if (isRenumbered) {
-      if (!c.hasLogSpace(list.bytesBound(LOG_BYTES_PER_ELEMENT) + c.argLength(index))) return false;
-      list.renumber();
+    const at = isAfter ? position + 1 : position;
+    if (Number.isNaN(number)) {
+      if (!this.#openGap(keyIndex, at, c.argLength(index))) return false;
       list.seek(position);
       number = list.adjacentNumber(isAfter);
     }
     this.#setPendingElement(index);
-    const isDone = list.insertAdjacent(isAfter, number);
-    if (isRenumbered) {
-      this.#noteChange();
-      c.effects?.put(list.shard.number, c.key(keyIndex));
-      c.store.endUnloggedChange();
-      if (isDone) c.notify("linsert", keyIndex);
-    } else if (isDone) this.#logElements(keyIndex, isAfter ? position + 1 : position, 1, "linsert");
-    return isDone || this.c.requestMemory(c.argLength(index));
+    if (!list.insertAdjacent(isAfter, number)) return c.requestMemory(c.argLength(index));
+    this.#logElements(keyIndex, at, 1, "linsert");
+    return true;
+  }
+
+  /** Renumbers the elements around index `at` for a new one, and logs them as removed and added. */
+  #openGap(keyIndex: number, at: number, addedBytes: number): boolean {
+    const { c, list } = this;
+    const plan = list.planRenumbering(at);
+    let logBytes = addedBytes + 2 * (c.argLength(keyIndex) + EFFECT_OVERHEAD_BYTES);
+    list.seek(plan.from);
+    const first = list.number;
+    for (let i = 0; i < plan.count; i++) {
+      if (i > 0) list.next();
+      logBytes += LOG_BYTES_PER_ELEMENT + list.lengthBytes;
+    }
+    const last = list.number;
+    if (!c.hasLogSpace(logBytes)) return false;
+    if (!list.renumber(plan)) return c.requestMemory(INLINE_VALUE_BYTES_MAX);
+    this.#noteChange();
+    c.effects?.elements(REMOVE_ELEMENTS, c.key(keyIndex), 1);
+    c.effects?.numberRange(first, last);
+    c.effects?.listElements(list.shard.number, c.key(keyIndex), plan.from, plan.count);
+    return true;
   }
 
   /** Removes the current element, which must be the head or the tail. */

@@ -2,11 +2,10 @@
 // key under the lock.
 //
 // Methods that allocate return false or null if out of memory.
-import { APPEND_LOCKED_BYTES_MAX, RECLAIM_TRIES_MAX } from "../limits.ts";
+import { RECLAIM_TRIES_MAX } from "../limits.ts";
 import { clearPieces, copyPieces, fillPieces } from "../bytes/piecewise_bytes.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import {
-  blockIdOf,
   type Evictor,
   type KeyRange,
   LONG_VALUE_BYTES_MAX,
@@ -16,7 +15,6 @@ import {
   type Shard,
   type StagedBlock,
   type Store,
-  stringValue,
 } from "../store/store.ts";
 
 /** The pause after eviction has failed to free memory, because each attempt takes milliseconds. */
@@ -32,12 +30,9 @@ interface ValuePositions {
 export interface Staged {
   readonly argument: number;
   readonly block: StagedBlock;
-  /** For an append: the length of the old value, and its first page (−1 if it was not a block). */
+  /** For a string that grows into a block: its old length. */
   readonly oldBytes: number;
-  readonly oldPage: number;
-  /** A pin that keeps the old block from being modified in place until the new one is linked. */
-  readonly old?: PinnedBlock | null;
-  /** Like `old`, for a block that is computed from several source blocks. */
+  /** Pins on the values that the block was computed from, which show whether those have changed. */
   readonly pins?: readonly PinnedBlock[];
 }
 
@@ -107,20 +102,6 @@ export class Staging {
     return bytes === 0 || this.evictor === null || this.evictor.canFree(bytes);
   }
 
-  /** Moves each staged block to its key's shard, if it was allocated in another one. */
-  moveToKeyShards(batch: RequestBatch, command: ValuePositions, nowMs: number): boolean {
-    for (let i = 0; i < this.#staged.length; i++) {
-      const { argument, block } = this.#staged[i];
-      const key = command.valueArgument < 0 ? argument - 1 : command.firstKey;
-      const shard = this.#store.shardOf(batch.argHash[key]);
-      if (block.shard === shard || block.lengthBytes <= LONG_VALUE_BYTES_MAX) continue;
-      const copied = this.#moveToShard(block, shard, nowMs);
-      if (copied === null) return false;
-      this.#staged[i] = { ...this.#staged[i], block: copied };
-    }
-    return true;
-  }
-
   /**
    * Stages one argument for a key in `shard`. `argument` is its index in the command, and `at` its
    * index in the batch.
@@ -135,95 +116,45 @@ export class Staging {
     let block: StagedBlock | null;
     if (batch.stagedArg === at) {
       block = batch.stagedValue as StagedBlock;
-      if (block.lengthBytes <= LONG_VALUE_BYTES_MAX) {
-        // The value is too short to stay in a block, so it will be copied into the key's record.
-        // Until then the block counts as client memory.
-      } else if (block.shard !== shard) {
-        // The block was received into the wrong shard, because a SELECT has run since.
-        block = this.#moveToShard(block, shard, nowMs);
-      } else if (!this.#charge(block, nowMs)) return false;
+      // A shorter value will be copied into the key's record, and is client memory until then.
+      if (block.lengthBytes > LONG_VALUE_BYTES_MAX && !this.#charge(block, nowMs)) return false;
     } else {
       const bytes = batch.bytes.subarray(batch.argStart[at], batch.argEnd[at]);
       block = this.stage(shard, bytes.length, nowMs);
       if (block !== null) fillPieces(block, 0, bytes);
     }
     if (block === null) return false;
-    this.#staged.push({ argument, block, oldBytes: 0, oldPage: -1 });
+    this.#staged.push({ argument, block, oldBytes: 0 });
     return true;
   }
 
   /**
-   * Stages the current value followed by `added`. If the current value is not a block,
-   * `finishAppend()` copies it later, under the lock.
+   * Stages the block of `newBytes` that a string of `oldBytes` grows into. The new bytes are `added`,
+   * or zeros. The caller copies the old ones later, under the lock.
    */
-  stageAppend(
+  stageGrown(
     shard: Shard,
-    key: KeyRange,
     argument: number,
-    added: Uint8Array,
+    oldBytes: number,
+    newBytes: number,
+    added: Uint8Array | null,
     nowMs: number,
   ): boolean {
-    const { oldBytes, old } = this.#pinCurrent(shard, key, nowMs);
-    const block = this.stage(shard, oldBytes + added.length, nowMs, oldBytes);
-    if (block !== null) {
-      if (old !== null) copyPieces(old, block, oldBytes);
-      fillPieces(block, oldBytes, added);
-      this.#staged.push({ argument, block, oldBytes, oldPage: old === null ? -1 : old.firstPage });
-    }
-    old?.release();
-    return block !== null;
-  }
-
-  /**
-   * Stages a copy of the current value for modification, padded with zeros to at least `bytesMin`.
-   * `finishAppend()` must complete it.
-   */
-  stageOpen(
-    shard: Shard,
-    key: KeyRange,
-    argument: number,
-    bytesMin: number,
-    nowMs: number,
-  ): boolean {
-    const { oldBytes, old } = this.#pinCurrent(shard, key, nowMs);
-    const block = this.stage(shard, Math.max(oldBytes, bytesMin), nowMs, oldBytes);
-    if (block === null) {
-      old?.release();
-      return false;
-    }
-    if (old !== null) copyPieces(old, block, oldBytes);
-    // Pages are not zeroed on allocation.
-    clearPieces(block, oldBytes, block.lengthBytes);
-    const oldPage = old === null ? -1 : old.firstPage;
-    this.#staged.push({ argument, block, oldBytes, oldPage, old });
+    const block = this.stage(shard, newBytes, nowMs, oldBytes);
+    if (block === null) return false;
+    if (added === null) clearPieces(block, oldBytes, newBytes);
+    else fillPieces(block, oldBytes, added);
+    this.#staged.push({ argument, block, oldBytes });
     return true;
   }
 
-  /** Stages a copy in `shard` of the block that the key `from` holds in shard `fromShard`. */
-  stageCopy(
-    fromShard: Shard,
-    from: KeyRange,
-    shard: Shard,
-    argument: number,
-    nowMs: number,
-  ): boolean {
-    const { old } = this.#pinCurrent(fromShard, from, nowMs);
+  /** Stages a copy in `shard` of the block that the key `from` holds. */
+  stageCopy(from: KeyRange, shard: Shard, argument: number, nowMs: number): boolean {
+    const old = this.#pinCurrent(from, nowMs);
     if (old === null) return true; // no longer a block; the command notices when it retries
-    const block = this.stage(shard, old.lengthBytes, nowMs, old.lengthBytes);
-    if (block === null) {
-      old.release();
-      return false;
-    }
-    const oldBytes = old.lengthBytes;
-    copyPieces(old, block, oldBytes);
-    this.#staged.push({ argument, block, oldBytes, oldPage: old.firstPage, old });
-    return true;
-  }
-
-  /** Whether the staged block is a copy of the current value. Needs the lock. */
-  isCopy(staged: Staged, shard: Shard, ref: number): boolean {
-    return staged.old?.shard === shard && staged.oldBytes === record.valueBytesOf(shard, ref) &&
-      staged.oldPage === record.blockPageOf(shard, ref);
+    const block = this.stageComputed(shard, argument, old.lengthBytes, [old], nowMs);
+    if (block !== null) copyPieces(old, block, old.lengthBytes);
+    return block !== null;
   }
 
   /**
@@ -240,7 +171,7 @@ export class Staging {
     const sourceBytes = pins.reduce((longest, pin) => Math.max(longest, pin.lengthBytes), 0);
     const block = this.stage(shard, lengthBytes, nowMs, sourceBytes);
     if (block === null) { for (const pin of pins) pin.release(); }
-    else this.#staged.push({ argument, block, oldBytes: 0, oldPage: -1, pins });
+    else this.#staged.push({ argument, block, oldBytes: 0, pins });
     return block;
   }
 
@@ -248,28 +179,8 @@ export class Staging {
   stageFresh(shard: Shard, argument: number, lengthBytes: number, nowMs: number): boolean {
     const block = this.stage(shard, lengthBytes, nowMs);
     if (block === null) return false;
-    this.#staged.push({ argument, block, oldBytes: 0, oldPage: -1 });
+    this.#staged.push({ argument, block, oldBytes: 0 });
     return true;
-  }
-
-  /**
-   * Completes a staged append by copying the old value to the start of the block. An old value that
-   * is itself a block was already copied during staging. Returns false if the value has changed
-   * since it was staged. Needs the lock.
-   */
-  finishAppend(staged: Staged, shard: Shard, ref: number): boolean {
-    const page = blockIdOf(shard, ref);
-    if (staged.oldBytes !== record.valueBytesOf(shard, ref) || staged.oldPage !== page) {
-      return false;
-    }
-    if (page < 0) copyPieces(stringValue(shard, ref), staged.block, staged.oldBytes);
-    return true;
-  }
-
-  /** Whether this append is small enough to be done in place, under the lock. */
-  isAppendSmall(shard: Shard, ref: number, addedBytes: number): boolean {
-    if (record.isBlock(shard, ref)) return addedBytes <= APPEND_LOCKED_BYTES_MAX;
-    return record.valueBytesOf(shard, ref) + addedBytes <= LONG_VALUE_BYTES_MAX;
   }
 
   /**
@@ -316,9 +227,8 @@ export class Staging {
   /** Frees the blocks that were not linked. */
   discard(): void {
     if (this.#staged.length === 0) return;
-    for (const { block, old, pins } of this.#staged) {
+    for (const { block, pins } of this.#staged) {
       block.discard();
-      old?.release();
       if (pins !== undefined) { for (const pin of pins) pin.release(); }
     }
     this.#staged.length = 0;
@@ -355,25 +265,15 @@ export class Staging {
     return false;
   }
 
-  /** Returns the length of the key's value (0 if missing), and pins its block if it has one. */
-  #pinCurrent(
-    shard: Shard,
-    key: KeyRange,
-    nowMs: number,
-  ): { oldBytes: number; old: PinnedBlock | null } {
-    this.#store.lockRead(shard);
-    const ref = this.#store.find(shard, key, nowMs, NOT_NOTED);
-    const oldBytes = ref === 0 ? 0 : record.valueBytesOf(shard, ref);
-    const old = ref !== 0 && record.isBlock(shard, ref) ? this.#store.pin(shard, ref) : null;
-    this.#store.unlockRead(shard);
-    return { oldBytes, old };
-  }
-
-  #moveToShard(from: StagedBlock, shard: Shard, nowMs: number): StagedBlock | null {
-    const block = this.stage(shard, from.lengthBytes, nowMs);
-    if (block !== null) copyPieces(from, block, from.lengthBytes);
-    from.discard();
-    return block;
+  /** Pins the key's block. Returns null if it has none. */
+  #pinCurrent(key: KeyRange, nowMs: number): PinnedBlock | null {
+    const store = this.#store;
+    const shard = store.shardOf(key.hash);
+    store.lockRead(shard);
+    const ref = store.find(shard, key, nowMs, NOT_NOTED);
+    const pin = ref !== 0 && record.isBlock(shard, ref) ? store.pin(shard, ref) : null;
+    store.unlockRead(shard);
+    return pin;
   }
 }
 

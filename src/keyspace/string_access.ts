@@ -1,10 +1,11 @@
 // Write access to strings (`c.string`).
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { createFastCopyBytes } from "../bytes/shared_copy.ts";
-import { APPEND_LOCKED_BYTES_MAX, COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
+import { COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
 import {
   type Block,
   type ChangeEvent,
+  copyPinnedPages,
   diskReferences,
   entries,
   INLINE_VALUE_BYTES_MAX,
@@ -19,9 +20,9 @@ import {
 } from "../store/store.ts";
 import { VALUE_CORRUPT } from "../protocol/error_replies.ts";
 import type { KeyAccess } from "./key_access.ts";
-import type { Staged } from "./staging.ts";
 import { EMPTY_VIEW } from "./key_reader.ts";
 import { keyOnDisk } from "../disk_cache/reference_eviction.ts";
+import { clearPieces, copyPieces } from "../bytes/piecewise_bytes.ts";
 
 const { overwriteString } = entries;
 
@@ -43,8 +44,8 @@ function createScratch() {
 
 export class StringAccess {
   readonly #value: ValueRange = { bytes: new Uint8Array(0), view: EMPTY_VIEW, start: 0, end: 0 };
-  /** Whether `openString()` created the key. */
-  #isNew = false;
+  /** Whether `openString()` found or created the key, until its first change is logged. */
+  #opened: "old" | "new" | "logged" = "old";
   readonly #digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
   readonly #digitsView = new DataView(this.#digits.buffer);
 
@@ -223,23 +224,18 @@ export class StringAccess {
     const { c } = this;
     c.store.beginUnloggedChange();
     if (!this.isPlain(keyIndex)) return false;
-    const key = c.key(keyIndex), value = this.#value, at = c.first + valueIndex;
+    const value = this.#value, at = c.first + valueIndex;
     value.bytes = c.batch.bytes;
     value.view = c.batch.view;
     value.start = c.batch.argStart[at];
     value.end = c.batch.argEnd[at];
-    const staged = c.staging.of(valueIndex);
-    if (staged === null) {
-      if (!c.staging.isAppendSmall(c.shard, c.ref, value.end - value.start)) {
-        return this.#retryWithStagedAppend(keyIndex, valueIndex);
-      }
-    } else if (!c.staging.finishAppend(staged, c.shard, c.ref)) {
-      return this.#retryWithStagedAppend(keyIndex, valueIndex);
+    const from = c.valueBytes;
+    const to = from + value.end - value.start;
+    if (to > LONG_VALUE_BYTES_MAX && !record.isBlock(c.shard, c.ref)) {
+      if (!this.#growIntoBlock(keyIndex, from, to, c.argBytes(valueIndex))) return false;
+    } else if (!entries.appendString(c.shard, c.key(keyIndex), c.ref, value, null)) {
+      return this.#requestGrowth(from, to);
     }
-    const block = staged?.block ?? null,
-      from = c.valueBytes,
-      to = from + value.end - value.start;
-    if (!entries.appendString(c.shard, key, c.ref, value, block)) return this.#requestMemory(to);
     if (c.effects !== null) this.#logRange(keyIndex, to, from, to);
     c.store.endUnloggedChange();
     c.notify("append", keyIndex);
@@ -247,39 +243,39 @@ export class StringAccess {
   }
 
   /**
-   * Opens the string that `findForWrite()` found for modification in place through `cursor()`. It
-   * is created or padded with zeros to at least `bytesMin`, which is positive. Call `changed()`
-   * afterwards.
+   * Opens bytes `[from, to)` of the string that `findForWrite()` found for modification in place
+   * through `cursor()`. The string is created or padded with zeros to at least `to`, which is
+   * positive. Call `changed()` afterwards.
    */
-  openString(keyIndex: number, bytesMin: number): boolean {
+  openString(keyIndex: number, from: number, to: number): boolean {
     const { c } = this;
     c.store.beginUnloggedChange();
-    if (!this.isPlain(keyIndex)) return false;
-    this.#isNew = c.ref === 0;
-    const shard = c.shard, oldBytes = c.ref === 0 ? 0 : c.valueBytes;
-    const growth = Math.max(0, bytesMin - oldBytes);
-    // The common cases: a value that is already long enough.
-    if (growth === 0 && !record.isBlock(shard, c.ref)) return true;
-    if (growth === 0 && c.staging.isEmpty && !c.store.isPinned(shard, c.ref)) return true;
-    const key = c.key(keyIndex), staged = c.staging.of(keyIndex);
-    let isOpen = true;
-    if (staged !== null) {
-      if (!this.#isCurrent(staged)) return this.#retryWithStagedCopy(keyIndex, bytesMin);
-      isOpen = this.#linkStagedCopy(shard, key, staged, keyIndex);
-    } else if (c.ref !== 0 && record.isBlock(shard, c.ref)) {
-      if (c.store.isPinned(shard, c.ref) || growth > APPEND_LOCKED_BYTES_MAX) {
-        return this.#retryWithStagedCopy(keyIndex, bytesMin);
-      }
-      if (growth > 0) isOpen = this.#grow(shard, key, growth);
-    } else if (bytesMin > LONG_VALUE_BYTES_MAX) {
-      return this.#retryWithStagedCopy(keyIndex, bytesMin);
-    } else if (c.ref === 0) {
-      const expiresAtMs = c.defaultExpiry(keyIndex);
-      isOpen = entries.putString(shard, key, this.#zeros(bytesMin), expiresAtMs, c.accessClock);
-    } else if (growth > 0) isOpen = this.#grow(shard, key, growth);
-    if (!isOpen) return this.#requestMemory(bytesMin);
+    if (!this.isPlain(keyIndex) || !this.openRange(from, to)) return false;
+    const { shard, ref } = c;
+    const oldBytes = ref === 0 ? 0 : c.valueBytes;
+    this.#opened = ref === 0 ? "new" : "old";
+    if (to <= oldBytes) return true;
+    if (ref !== 0 && record.isBlock(shard, ref)) {
+      if (!entries.growBlockString(shard, ref, to)) return this.#requestGrowth(oldBytes, to);
+      clearPieces(c.value, oldBytes, to);
+    } else if (to > LONG_VALUE_BYTES_MAX) {
+      if (!this.#growIntoBlock(keyIndex, oldBytes, to, null)) return false;
+    } else {
+      const key = c.key(keyIndex);
+      const added = this.#zeros(to - oldBytes);
+      const isGrown = ref === 0
+        ? entries.putString(shard, key, added, c.defaultExpiry(keyIndex), c.accessClock)
+        : entries.appendString(shard, key, ref, added, null);
+      if (!isGrown) return this.#requestMemory(to);
+    }
     c.findForWrite(keyIndex);
     return true;
+  }
+
+  /** Opens a further range for modification. Call it before `openString()`, which may grow the value. */
+  openRange(from: number, to: number): boolean {
+    const { shard, ref, retry } = this.c;
+    return ref === 0 || copyPinnedPages(shard, ref, from, to) || retry.forMemory();
   }
 
   /**
@@ -325,10 +321,13 @@ export class StringAccess {
   changed(keyIndex: number, from: number, to: number): void {
     const { c } = this;
     if (c.effects !== null) {
-      if (!this.#isNew) this.#logRange(keyIndex, c.valueBytes, from, to);
-      else if (!isCopiedToLog(to)) c.effects.put(c.shard.number, c.key(keyIndex));
-      else c.effects.putEnd(c.shard.number, c.key(keyIndex), from, to);
+      if (this.#opened === "logged") c.effects.range(c.shard.number, c.key(keyIndex), from, to);
+      else if (this.#opened === "old") this.#logRange(keyIndex, c.valueBytes, from, to);
+      else if (c.valueBytes <= INLINE_VALUE_BYTES_MAX) {
+        c.effects.put(c.shard.number, c.key(keyIndex));
+      } else c.effects.putEnd(c.shard.number, c.key(keyIndex), from, to);
     }
+    this.#opened = "logged";
     c.store.endUnloggedChange();
   }
 
@@ -447,14 +446,13 @@ export class StringAccess {
     if (!record.isBlock(c.shard, c.ref)) {
       return this.#putValue(toIndex, this.#foundValue(), expiresAtMs, type, softEndsAtMs);
     }
-    const staged = c.staging.of(toIndex);
-    if (staged !== null && c.staging.isCopy(staged, c.shard, c.ref)) {
+    if (c.staging.of(toIndex)?.pins?.[0].isValueOf(c.shard, c.ref) === true) {
       return this.putFresh(toIndex, expiresAtMs, type, softEndsAtMs);
     }
-    return this.#retryStaged(toIndex, (shard) => {
-      const from = c.key(fromIndex), fromShard = c.store.shardOf(from.hash);
-      return c.staging.stageCopy(fromShard, from, shard, toIndex, c.nowMs);
-    });
+    return this.#retryStaged(
+      toIndex,
+      (shard) => c.staging.stageCopy(c.key(fromIndex), shard, toIndex, c.nowMs),
+    );
   }
 
   /** Returns the plain string that was found last, in place. It must not be a block. */
@@ -531,7 +529,7 @@ export class StringAccess {
     const { c } = this;
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const staged = c.staging.of(valueIndex);
-    if (staged === null || staged.oldBytes !== 0) {
+    if (staged === null) {
       return this.#retryStaged(
         keyIndex,
         (shard) =>
@@ -569,52 +567,50 @@ export class StringAccess {
    * Requests a retry after `stage` has built a block in the shard of the key at argument
    * `keyIndex`.
    */
-  #retryStaged(keyIndex: number, stage: (shard: Shard, key: KeyRange) => boolean): false {
+  #retryStaged(keyIndex: number, stage: (shard: Shard) => boolean): false {
     const { c } = this;
     return c.retry.after(() => {
       c.staging.discard();
-      const key = c.key(keyIndex);
-      return stage(c.store.shardOf(key.hash), key);
+      return stage(c.store.shardOf(c.key(keyIndex).hash));
     });
   }
 
-  #retryWithStagedAppend(keyIndex: number, valueIndex: number): false {
+  /** Turns a shorter or missing string into a block that continues with `added`, or with zeros. */
+  #growIntoBlock(
+    keyIndex: number,
+    oldBytes: number,
+    newBytes: number,
+    added: Uint8Array | null,
+  ): boolean {
     const { c } = this;
-    return this.#retryStaged(
-      keyIndex,
-      (shard, key) =>
-        c.staging.stageAppend(shard, key, valueIndex, c.argBytes(valueIndex), c.nowMs),
-    );
-  }
-
-  #retryWithStagedCopy(keyIndex: number, bytesMin: number): false {
-    return this.#retryStaged(
-      keyIndex,
-      (shard, key) => this.c.staging.stageOpen(shard, key, keyIndex, bytesMin, this.c.nowMs),
-    );
-  }
-
-  /** Completes a staged copy, or returns false if the value has changed since. */
-  #isCurrent(staged: Staged): boolean {
-    const { c } = this;
-    if (c.ref === 0) return staged.oldBytes === 0;
-    return c.staging.finishAppend(staged, c.shard, c.ref);
-  }
-
-  /** Makes a staged copy the key's value. Returns false if out of memory. */
-  #linkStagedCopy(shard: Shard, key: KeyRange, staged: Staged, keyIndex: number): boolean {
-    const { c } = this;
-    if (c.ref === 0) {
-      const allocated = entries.prepareStaged(shard, key, staged.block, c.defaultExpiry(keyIndex));
-      if (allocated === 0) return false;
-      entries.linkPrepared(shard, key, allocated, staged.block, c.accessClock);
-      return true;
+    const { shard, ref, staging } = c;
+    const staged = staging.of(keyIndex);
+    if (staged === null || staged.oldBytes !== oldBytes) {
+      return this.#retryStaged(
+        keyIndex,
+        (target) => staging.stageGrown(target, keyIndex, oldBytes, newBytes, added, c.nowMs),
+      );
     }
-    return entries.appendString(shard, key, c.ref, this.#zeros(0), staged.block);
+    const key = c.key(keyIndex);
+    if (ref !== 0) {
+      copyPieces(c.value, staged.block, oldBytes);
+      return entries.appendString(shard, key, ref, this.#zeros(0), staged.block) ||
+        c.retry.forMemory();
+    }
+    const allocated = entries.prepareStaged(shard, key, staged.block, c.defaultExpiry(keyIndex));
+    if (allocated === 0) return c.retry.forMemory();
+    entries.linkPrepared(shard, key, allocated, staged.block, c.accessClock);
+    return true;
   }
 
-  #grow(shard: Shard, key: KeyRange, bytes: number): boolean {
-    return entries.appendString(shard, key, this.c.ref, this.#zeros(bytes), null);
+  /** Requests memory for a growing string. A block is never evicted for its own growth. */
+  #requestGrowth(oldBytes: number, newBytes: number): false {
+    if (newBytes <= LONG_VALUE_BYTES_MAX) return this.#requestMemory(newBytes);
+    const { retry, store, staging, nowMs } = this.c;
+    const bytes = newBytes - oldBytes;
+    // The index and the record need memory too, and eviction frees more than it is asked for.
+    const canFit = newBytes + 2 * SIZE_CLASS_MARGIN_BYTES <= store.account.limitBytes;
+    return retry.after(() => canFit && staging.reclaim(nowMs, bytes, true, bytes, true));
   }
 
   #zeros(count: number): ValueRange {

@@ -325,7 +325,7 @@ export class EffectRecorder implements EffectLog {
     const ref = this.#find(shard, key), type = record.typeOf(shard, ref);
     const encoder = this.#encoders[type];
     if (encoder !== undefined) {
-      encoder.put(writer, shard, ref, 0, this.#referPinned);
+      encoder.put(writer, shard, ref, 0, this.#referElement);
       return;
     }
     // A value is logged right after it is stored, and compressed only later.
@@ -496,7 +496,7 @@ export class EffectRecorder implements EffectLog {
     writer.bin(nameView, nameStart, nameEnd);
     writer.time(expiresAtMs);
     writer.binHeader(lengthBytes);
-    this.#referPinned(shardNumber, firstPage, lengthBytes);
+    this.#referElement(shardNumber, firstPage, lengthBytes);
   }
 
   fieldName(view: DataView, start: number, end: number): void {
@@ -516,7 +516,7 @@ export class EffectRecorder implements EffectLog {
     lists.open(shard, this.#find(shard, key));
     writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
     writer.elements(SET_ELEMENTS, key, count);
-    lists.elements(writer, from, count, this.#referPinned);
+    lists.elements(writer, from, count, this.#referElement);
   }
 
   memberScore(view: DataView, start: number, end: number, score: number): void {
@@ -635,12 +635,16 @@ export class EffectRecorder implements EffectLog {
     return ref;
   }
 
-  /** Adds a reference to a block to the record. The block is already pinned for the WAL. */
-  readonly #referPinned: BlockSink = (shardNumber, firstPage, lengthBytes) => {
-    this.#writer.refer(shardNumber, firstPage, 0, lengthBytes);
+  readonly #referElement: BlockSink = (shardNumber, firstPage, lengthBytes) => {
+    this.#writer.refer(this.#store.shards[shardNumber], firstPage, 0, lengthBytes);
   };
 
   #refer(shard: Shard, ref: number, offsetBytes: number, lengthBytes: number): void {
-    this.#writer.refer(shard.number, this.#store.pinForWal(shard, ref), offsetBytes, lengthBytes);
+    this.#writer.refer(
+      shard,
+      record.blockPageOf(shard, ref),
+      offsetBytes,
+      offsetBytes + lengthBytes,
+    );
   }
 }

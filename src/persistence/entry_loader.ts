@@ -30,6 +30,7 @@ import { fillPieces, joinPieces } from "../bytes/piecewise_bytes.ts";
 import {
   accessStamp,
   compressed,
+  copyPinnedPages,
   diskReferences,
   entries,
   INLINE_VALUE_BYTES_MAX,
@@ -327,7 +328,8 @@ export class EntryLoader implements RecordTarget {
         : noMemory(newBytes);
     }
     const zeros = valueOf(new Uint8Array(growth + WORD_PADDING_BYTES));
-    const isGrown = growth === 0 || entries.appendString(shard, key, ref, zeros, null);
+    const isGrown = copyPinnedPages(shard, ref, offset, end) &&
+      (growth === 0 || entries.appendString(shard, key, ref, zeros, null));
     if (isGrown) {
       ref = entries.findKey(shard, key);
       fillPieces(stringValue(shard, ref), offset, bytes);

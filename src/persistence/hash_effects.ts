@@ -120,7 +120,7 @@ export class HashEffects {
       return;
     }
     this.#referredBytes += lengthBytes;
-    this.#refer!(shard.number, hash.pinForWal(), lengthBytes);
+    this.#refer!(shard.number, hash.blockPage, lengthBytes);
   }
 
   #end(before: number): boolean {

@@ -64,7 +64,7 @@ export class ListEffects {
     writer.binHeader(lengthBytes);
     if (!isBlock) return writeShared(writer, list.outsideValue, 0, lengthBytes);
     this.#referredBytes += lengthBytes;
-    refer(shard.number, list.pinForWal(), lengthBytes);
+    refer(shard.number, list.blockPage, lengthBytes);
   }
 
   /**

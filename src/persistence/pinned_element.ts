@@ -1,10 +1,7 @@
 // Collection elements that are stored in blocks. Encoders pin them instead of copying them.
 import type { PinnedBlock } from "../store/store.ts";
 
-/**
- * Called at the position in an effect where a block's bytes belong. The block is pinned for the
- * WAL.
- */
+/** Called at the position in an effect where a block's bytes belong. */
 export type BlockSink = (shardNumber: number, firstPage: number, lengthBytes: number) => void;
 
 /**

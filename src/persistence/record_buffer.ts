@@ -3,6 +3,7 @@ import { drainBuffer, freeMapped, mappedBytes } from "../bytes/mapped_bytes.ts";
 import { createFastCopyBytes } from "../bytes/shared_copy.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import type { RingPart } from "../wal/ring.ts";
+import { pinForWal, type Shard } from "../store/store.ts";
 
 /** Holds any one value that is copied into a record. Its pages use memory only once written. */
 const START_BYTES = 524_288;
@@ -26,10 +27,18 @@ export class RecordBuffer extends EffectWriter {
     return this.length + this.referredBytes;
   }
 
-  /** Continues the record with a range of a block that is pinned for the WAL. */
-  refer(shardNumber: number, firstPage: number, offsetBytes: number, lengthBytes: number): void {
-    this.parts.push({ at: this.length, shardNumber, firstPage, offsetBytes, lengthBytes });
-    this.referredBytes += lengthBytes;
+  /** Continues the record with bytes `[from, to)` of a block, and pins them. Requires the lock. */
+  refer(shard: Shard, blockPage: number, from: number, to: number): void {
+    for (const { firstPage, offsetBytes, lengthBytes } of pinForWal(shard, blockPage, from, to)) {
+      this.parts.push({
+        at: this.length,
+        shardNumber: shard.number,
+        firstPage,
+        offsetBytes,
+        lengthBytes,
+      });
+    }
+    this.referredBytes += to - from;
   }
 
   /** Starts the next record. */

@@ -4,7 +4,14 @@
 // key are much longer than its current value, they are replaced by one put of that value, or by one
 // deletion. A script that rewrites a key a million times thus needs no more memory than the key.
 // The shards of all keys in the record must be held, and no command may be running.
-import { entries, type KeyRange, record, type Shard, type Store } from "../store/store.ts";
+import {
+  entries,
+  type KeyRange,
+  record,
+  releaseForWal,
+  type Shard,
+  type Store,
+} from "../store/store.ts";
 import { EFFECT_KINDS, KEY, LIBRARY, SEARCH_INDEX } from "../wal/effect_kinds.ts";
 import * as R from "../wal/record.ts";
 import type { RingPart } from "../wal/ring.ts";
@@ -154,9 +161,9 @@ export class RecordCompaction {
     buffer.parts = kept;
   }
 
-  #release({ shardNumber, firstPage, lengthBytes }: RingPart): void {
-    this.#buffer.referredBytes -= lengthBytes;
-    this.#store.releaseForWal(this.#store.shards[shardNumber], firstPage);
+  #release(part: RingPart): void {
+    this.#buffer.referredBytes -= part.lengthBytes;
+    releaseForWal(this.#store.shards[part.shardNumber], part);
   }
 }
 

@@ -9,7 +9,7 @@
 import type { RingPart } from "../wal/ring.ts";
 import type { PartSource } from "../wal/writer/frame_appender.ts";
 import { joinPieces, piecesOf, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import type { Block, Store } from "../store/store.ts";
+import { type Block, bytesOfRun, releaseForWal, type Store } from "../store/store.ts";
 
 export const PARTS_HEAD_BYTES = 8;
 export const PART_BYTES = 20;
@@ -73,9 +73,8 @@ export class StoreParts implements PartSource {
     const start = carrier?.offsetBytes ?? PARTS_HEAD_BYTES + parts.length * PART_BYTES;
     let done = start;
     for (const part of parts) {
-      const { offsetBytes, lengthBytes } = part;
       pieces.push(piecesOf(own, done, done = start + part.at));
-      pieces.push(piecesOf(this.#blockOf(part), offsetBytes, offsetBytes + lengthBytes));
+      pieces.push([bytesOfRun(this.#store.shards[part.shardNumber], part)]);
     }
     pieces.push(
       piecesOf(own, done, carrier === null ? record.length : start + carrier.lengthBytes),
@@ -85,7 +84,7 @@ export class StoreParts implements PartSource {
 
   release(record: Uint8Array): void {
     const { parts, carrier } = this.#decode(record), { shards } = this.#store;
-    for (const part of parts) this.#store.releaseForWal(shards[part.shardNumber], part.firstPage);
+    for (const part of parts) releaseForWal(shards[part.shardNumber], part);
     if (carrier !== null) this.#store.freeStaged(shards[carrier.shardNumber], carrier.firstPage);
   }
 

@@ -22,7 +22,7 @@ import {
 import { copyPieces, fillPieces, FlatBytes } from "../bytes/piecewise_bytes.ts";
 import { copyIn } from "../bytes/shared_copy.ts";
 import { copyShort } from "../bytes/short_copy.ts";
-import { appendToBlock, linkBlock, type StagedBlock } from "./memory/block.ts";
+import { growBlock, linkBlock, type StagedBlock } from "./memory/block.ts";
 import {
   bucketNumber,
   chargeIndex,
@@ -244,7 +244,7 @@ function allocateString(
 /**
  * Like `prepareString()`, for a value in a staged block. If the value is longer than
  * LONG_VALUE_BYTES_MAX, the record refers to the block. Otherwise the value is copied, and the
- * caller keeps the block, which may then belong to any shard.
+ * caller keeps the block.
  */
 export function prepareStaged(
   shard: Shard,
@@ -258,7 +258,7 @@ export function prepareStaged(
     if (created !== 0) copyPieces(block, stringValue(shard, created), block.lengthBytes);
     return created;
   }
-  assertOwnBlock(shard, block);
+  assertCharged(block);
   const storedBytes = L.REFERENCE_BYTES + (softEndsAtMs === 0 ? 0 : L.SOFT_TTL_BYTES);
   const units = recordUnits(key.end - key.start, storedBytes, expiresAtMs !== 0);
   const ref = allocateSlot(shard, units);
@@ -268,15 +268,8 @@ export function prepareStaged(
   return ref;
 }
 
-/**
- * Throws unless the block belongs to this shard and is charged to the account. A record does not
- * store its block's shard, so deleting the key would free a foreign block in the wrong shard. An
- * uncharged block would never count towards `maxmemory`.
- */
-function assertOwnBlock(shard: Shard, { shard: { number }, firstPage }: StagedBlock): void {
-  if (number !== shard.number) {
-    throw new Error(`a block of shard ${number} for a record of shard ${shard.number}`);
-  }
+/** Throws unless the block is charged to the account, or it would never count towards `maxmemory`. */
+function assertCharged({ shard, firstPage }: StagedBlock): void {
   const state = shard.pages[firstPage * L.PAGE_WORDS + L.PAGE_SLOTS];
   if (state !== L.BLOCK_STAGED) throw new Error(`a block in state ${state} for a record`);
 }
@@ -361,7 +354,7 @@ export function linkPrepared(
   stamp: number,
 ): void {
   const ref = findKey(shard, key);
-  if (block !== null && isBlock(shard, created)) linkBlock(block);
+  if (block !== null && isBlock(shard, created)) linkBlock(shard, block);
   linkRecord(shard, key, ref, created, stamp);
 }
 
@@ -387,15 +380,14 @@ export function appendString(
   if (block !== null) {
     const created = prepareStaged(shard, key, block, expiresAtMsOf(shard, ref), softEndsAtMs);
     if (created === 0) return false;
-    if (isBlock(shard, created)) linkBlock(block);
+    if (isBlock(shard, created)) linkBlock(shard, block);
     linkRecord(shard, key, ref, created, NO_STAMP);
     return true;
   }
   const newBytes = oldBytes + addedBytes, { bytes, start, end } = value;
   if (isBlock(shard, ref)) {
-    const added = bytes.subarray(start, end);
-    if (!appendToBlock(shard, blockPageOf(shard, ref), oldBytes, added)) return false;
-    shard.i32[ref * 2 + 1] = newBytes;
+    if (!growBlockString(shard, ref, newBytes)) return false;
+    fillPieces(stringValue(shard, ref), oldBytes, bytes, start, end);
     return true;
   }
   if (isLong(shard, ref)) {
@@ -418,6 +410,13 @@ export function appendString(
   copyPieces(stringValue(shard, ref), to, oldBytes);
   fillPieces(to, oldBytes, bytes, start, end);
   linkRecord(shard, key, ref, created, NO_STAMP);
+  return true;
+}
+
+/** Extends a string in a block, whose new bytes the caller fills. Returns false if out of memory. */
+export function growBlockString(shard: Shard, ref: number, newBytes: number): boolean {
+  if (!growBlock(shard, blockPageOf(shard, ref), newBytes)) return false;
+  shard.i32[ref * 2 + 1] = newBytes;
   return true;
 }
 
@@ -663,9 +662,9 @@ export function moveToMemory(shard: Shard, ref: number, value: StringValue): num
   const word = valueStartOf(shard, created) >>> 2;
   if (isInBlock) {
     const block = value as StagedBlock;
-    assertOwnBlock(shard, block);
+    assertCharged(block);
     shard.i32[word] = block.firstPage + 1;
-    linkBlock(block);
+    linkBlock(shard, block);
   } else {
     if (isInParts) shard.i32[word] = part;
     copyPieces(value, stringValue(shard, created), lengthBytes);

@@ -45,11 +45,11 @@ export const COMPRESSED_UNITS = 13;
 export const PAGES_UNKEYED = 14;
 /** Head of the list of parts that await lazy freeing, or 0. See `lazy_free.ts`. */
 export const LAZY_FREE_HEAD = 15;
-/** Head of the list of the shard's slab pages and blocks, as page number + 1. */
+/** Head of the list of the shard's slab pages and linked blocks, as page number + 1. */
 export const OWN_PAGES = 16;
 /** The resident index memory: the peak of INDEX_UNITS since unused memory was last released. */
 export const INDEX_UNITS_PEAK = 17;
-/** Pages that hold keys and values, including staged blocks. */
+/** Pages that hold keys and values, including staged blocks. Changed atomically. */
 export const PAGES_USED = 18;
 export const SLAB_PAGES = 19;
 /** Free slots in slab pages, in 8-byte units. This is what compaction could recover. */
@@ -173,21 +173,23 @@ export const PAGE_WORDS = 16;
 export const PAGE_KIND = 0;
 export const KIND_BLOCK = -1;
 export const KIND_BLOCK_CONTINUATION = -2;
+/** A pinned page that has left its block. See `page_pins.ts`. */
+export const KIND_ORPHAN = -3;
+/** An orphan that an edit has replaced, and that does not count against the memory of keys. */
+export const KIND_REPLACED = -4;
 /** In a slab page, the number of live slots. In a block's first page, the number of its pages. */
 export const PAGE_LIVE = 1;
 /** In a slab page, the first free slot or 0. In a block's first page, its BLOCK_ state. */
 export const PAGE_SLOTS = 2;
 /** In a slab page, the offset in units from which no slot has been allocated yet. */
 export const PAGE_FILLED = 3;
-/** In a block's first page, how many of its pins belong to the WAL. */
-export const PAGE_WAL_PINS = 3;
 /**
  * The next and previous page in the size class's list or the block's chain, as page number + 1. The
  * head of a list has the last page as its previous one.
  */
 export const PAGE_NEXT = 4;
 export const PAGE_PREVIOUS = 5;
-/** In a block's first page, the number of pins by readers and the WAL. */
+/** The number of pins by readers and the WAL. */
 export const PAGE_PINS = 6;
 /** In a block's first page, the block's last page, as page number + 1. */
 export const PAGE_LAST = 7;
@@ -198,9 +200,10 @@ export const PAGE_OWN_NEXT = 9;
 export const PAGE_OWN_PREVIOUS = 10;
 /** In a free page, 1 if its memory was returned to the operating system. */
 export const PAGE_RELEASED = 11;
+/** How many of the page's pins belong to the WAL. */
+export const PAGE_WAL_PINS = 12;
 export const BLOCK_STAGED = 1;
 export const BLOCK_LINKED = 2;
-export const BLOCK_DEAD = 3;
 /** The block holds a WAL record. */
 export const BLOCK_WAL_RECORD = 4;
 /** The block holds a value from a client whose command has not run yet. */
@@ -355,5 +358,7 @@ export const ACCOUNT_RING = 21;
 export const ACCOUNT_UNWRITTEN = 22;
 /** The limit on ACCOUNT_UNWRITTEN, at which writers wait. */
 export const ACCOUNT_UNWRITTEN_MAX = 23;
+/** The size of the pages of KIND_REPLACED. */
+export const ACCOUNT_REPLACED = 31;
 export const ACCOUNT_UNIT_BYTES = 4096;
 export const PAGE_ACCOUNT_UNITS = PAGE_BYTES / ACCOUNT_UNIT_BYTES;

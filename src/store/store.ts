@@ -17,17 +17,7 @@ import { noteAccess } from "./eviction/access.ts";
 import { AccessClock } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
 import { ANY_FILL, beginEvacuation, clearArena, isFragmented } from "./memory/arena.ts";
-import {
-  Block,
-  chargeBlock,
-  isBlockPinned,
-  pinBlock,
-  pinForWal,
-  PinnedBlock,
-  releaseForWal,
-  stageBlock,
-  StagedBlock,
-} from "./memory/block.ts";
+import { Block, chargeBlock, stageBlock, StagedBlock } from "./memory/block.ts";
 import { clearIndex, clockOf } from "./buckets/bucket_index.ts";
 import { notifyChange, notifyRecordChange } from "./change_hook.ts";
 import { type ChangeEvent, type ChangeListener, ChangeListeners } from "./change_listeners.ts";
@@ -73,14 +63,22 @@ import { DiskState } from "./tables/disk_state.ts";
 import { protectionOf } from "./eviction/protected_keys.ts";
 import { CacheRules } from "../config/cache_rules.ts";
 import { incrementCount } from "./atomic_count.ts";
+import { PinnedBlock } from "./memory/page_pins.ts";
 
 export type { ChangeEvent, ChangeListener, KeyPrefetcher, KeyRange, Shard, ValueRange };
 export type { AwaitedKey, WaitEntry, WaitTable } from "./tables/wait_table.ts";
 export type { LeasedKey } from "./tables/lease_table.ts";
 export { ATOMIC_OVERDRAFT, DRAINING_OVERDRAFT, NO_OVERDRAFT } from "./memory/account.ts";
 export { createStoreMemory, type StoreMemory } from "./store_memory.ts";
-export type { Block, PinnedBlock, StagedBlock } from "./memory/block.ts";
-export { blockIdOf, slotValue, type StringValue, stringValue } from "./string/string_value.ts";
+export type { Block, StagedBlock } from "./memory/block.ts";
+export {
+  bytesOfRun,
+  copyPinnedPages,
+  pinForWal,
+  type PinnedBlock,
+  releaseForWal,
+} from "./memory/page_pins.ts";
+export { slotValue, type StringValue, stringValue } from "./string/string_value.ts";
 export * from "./string/string_copy.ts";
 export { accessStamp, countAt, NOT_NOTED, setCounting, stampWithCount } from "./eviction/access.ts";
 export { AccessHistory, collectEntries, HAND_WORDS } from "./eviction/access_history.ts";
@@ -472,30 +470,20 @@ export class Store {
     return new Stream(this.#k0, this.#k1);
   }
 
-  /** Returns whether the record's block is pinned, and so must not change. Requires the lock. */
-  isPinned(shard: Shard, ref: number): boolean {
-    return isBlockPinned(shard, record.blockPageOf(shard, ref));
+  /** Pins bytes `[from, to)` of the record's block. Requires the read or write lock. */
+  pin(
+    shard: Shard,
+    ref: number,
+    from = 0,
+    to: number = record.valueBytesOf(shard, ref),
+  ): PinnedBlock {
+    return new PinnedBlock(shard, record.blockPageOf(shard, ref), from, to);
   }
 
-  /** Pins the record's block. Requires the read or write lock. */
-  pin(shard: Shard, ref: number): PinnedBlock {
-    return pinBlock(shard, record.blockPageOf(shard, ref), record.valueBytesOf(shard, ref));
-  }
-
-  /** Pins the record's block for the WAL until `releaseForWal()`. Returns its first page. */
-  pinForWal(shard: Shard, ref: number): number {
-    const firstPage = record.blockPageOf(shard, ref);
-    pinForWal(shard, firstPage);
-    return firstPage;
-  }
-
-  /** Returns the pinned block that a WAL record refers to by first page and length. */
+  /** Returns a cursor over the block that starts at this page. */
   blockAt(shard: Shard, firstPage: number, lengthBytes: number): Block {
     return new Block(shard, firstPage, lengthBytes);
   }
-
-  /** Unpins a block that the WAL has written. Takes the shard's lock. */
-  readonly releaseForWal = releaseForWal;
 
   /** Frees a block that another thread staged. Takes the shard's lock. */
   freeStaged(shard: Shard, firstPage: number): void {

@@ -74,10 +74,7 @@ export interface EffectSink {
     valueStart: number,
     valueEnd: number,
   ): void;
-  /**
-   * Like `field()`, for a value in a block. The block must be pinned for the WAL, so that it cannot
-   * change.
-   */
+  /** Like `field()`, for a value in a block. */
   fieldInBlock(
     nameView: DataView,
     nameStart: number,

@@ -66,15 +66,15 @@ export const LOG_FAILED = 1;
 export const LOG_REJECTING = 2;
 
 /**
- * A "part": a large value that a record refers to instead of copying it into the ring. The value
- * stays pinned in the store until it has been written.
+ * A "part": consecutive pages of a large value that a record refers to instead of copying them into
+ * the ring. They stay pinned in the store until they have been written.
  */
 export interface RingPart {
   /** The offset in the record at which the value's bytes belong. */
   readonly at: number;
   readonly shardNumber: number;
   readonly firstPage: number;
-  /** The offset in the value at which the part starts. */
+  /** The offset of the bytes from the start of `firstPage`. */
   readonly offsetBytes: number;
   readonly lengthBytes: number;
 }

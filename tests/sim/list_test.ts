@@ -73,7 +73,7 @@ class ListUnderTest {
       list.seek(index);
       let number = list.adjacentNumber(isBehind);
       if (number !== number) {
-        list.renumber();
+        assert.ok(list.renumber(list.planRenumbering(isBehind ? index + 1 : index)));
         list.seek(index);
         number = list.adjacentNumber(isBehind);
       }

@@ -93,7 +93,7 @@ function checkEnd(access: StoreAccess, reports: LoadReport[], label: string): vo
     }
   }
   const census = checkInvariants(store);
-  assert.equal(census.stagedBlocks + census.deadBlocks + store.totals().pinnedBlocks, 0, label);
+  assert.equal(census.stagedBlocks + census.orphanPages + store.totals().pinnedBlocks, 0, label);
 }
 
 /** Each run's share of the time, and the events that must occur in it. */

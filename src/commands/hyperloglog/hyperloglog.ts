@@ -76,7 +76,7 @@ function store(c: CommandContext, sketch: Sketch): boolean {
 function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
   const { changedFrom, changedTo, bytes } = sketch;
   if (changedTo > 0 && !c.hasLogSpace(changedTo - changedFrom)) return false;
-  if (!c.string.openString(1, DENSE_BYTES)) return false;
+  if (!c.string.openString(1, 0, DENSE_BYTES)) return false;
   sketch.invalidateCount();
   const stored = c.cursor();
   if (byteAt(stored, STALE_AT) !== bytes[STALE_AT]) {

@@ -7,7 +7,7 @@ import { JsonError, JsonNode } from "../../json/json_node.ts";
 import { TextEdits } from "../../json/text_edits.ts";
 import { type NewDocument, putDocuments } from "../../keyspace/document_access.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { blockIdOf, type ChangeEvent, TYPE_JSON } from "../../store/store.ts";
+import { type ChangeEvent, record, TYPE_JSON } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { orError, readDocument } from "./json_access.ts";
 import { StepCounter } from "../../json/path_selection.ts";
@@ -96,7 +96,7 @@ export function runUpdate(c: CommandContext): void {
 function reusableOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): Outcome | null {
   if (lastAttempt === null || c.findForWrite(keyIndex) === 0 || c.type !== TYPE_JSON) return null;
   const { outcome, text } = lastAttempt;
-  if (blockIdOf(c.shard, c.ref) < 0 || c.valueBytes !== text.length) return null;
+  if (!record.isBlock(c.shard, c.ref) || c.valueBytes !== text.length) return null;
   if (outcome.documents[0]?.expiresAtMs !== c.expiresAtMs) return null;
   for (let at = 0, { value } = c; at < text.length;) {
     const piece = value.piece(at, text.length - at);

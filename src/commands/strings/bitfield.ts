@@ -15,7 +15,7 @@ import {
   type PieceLocator,
   setByte,
 } from "../../bytes/piecewise_bytes.ts";
-import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../../store/store.ts";
+import { INLINE_VALUE_BYTES_MAX } from "../../store/store.ts";
 import { CHANGE, defineCommands, type Invocation, isWord, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
@@ -46,6 +46,14 @@ const SIGNED = 105, UNSIGNED = 117, FIELD_INDEX = 35;
 const WORD_BITS = 32;
 const NO_VALUE = locatorOf(new FlatBytes(new Uint8Array(0)));
 
+/** The most that the WAL needs for a changed range, in addition to its key and its bytes. */
+const RANGE_EFFECT_BYTES = 64;
+
+interface ByteRange {
+  readonly from: number;
+  to: number;
+}
+
 /**
  * BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type
  * offset n ...]
@@ -55,20 +63,11 @@ function bitfield(c: CommandContext): void {
   if (operations === null) return;
   const exists = c.findForWrite(1) !== 0;
   if (exists && !c.requireString()) return;
-  let bytesMin = 0, from = Infinity;
-  for (const { name, offset, bits } of operations) {
-    if (name === "GET") continue;
-    bytesMin = Math.max(bytesMin, Math.floor((offset + bits - 1) / 8) + 1);
-    from = Math.min(from, Math.floor(offset / 8));
-  }
+  const ranges = writtenRanges(operations, RANGE_EFFECT_BYTES + c.argLength(1));
+  const bytesMin = ranges.at(-1)?.to ?? 0;
   if (bytesMin > c.services.settings.valueBytesMax) return c.reply.error(BIT_OFFSET);
   const grows = bytesMin > (exists ? c.valueBytes : 0);
-  const span = bytesMin - from;
-  // Reserve WAL space for the whole changed span, which can be much longer than the arguments.
-  if (span > INLINE_VALUE_BYTES_MAX && bytesMin <= LONG_VALUE_BYTES_MAX && !c.hasLogSpace(span)) {
-    return;
-  }
-  if (bytesMin > 0 ? !c.string.openString(1, bytesMin) : exists && c.openRead() < 0) return;
+  if (bytesMin > 0 ? !openRanges(c, ranges) : exists && c.openRead() < 0) return;
   c.reply.array(operations.length);
   const bitmap = bitmapOf(c);
   let hasChanged = false;
@@ -93,9 +92,38 @@ function bitfield(c: CommandContext): void {
     if (grows || value !== old) hasChanged = true;
     c.reply.bigInteger(operation.name === "SET" ? old : value);
   }
-  if (hasChanged || grows) c.string.changed(1, from, bytesMin);
+  if (hasChanged || grows) {
+    for (const { from, to } of ranges) c.string.changed(1, from, to);
+  }
   // As in Redis, there is no event if the value grew but every operation failed.
   if (hasChanged) c.notify("setbit", 1);
+}
+
+/** Returns the bytes that the operations write, in order. Gaps of up to `gapBytes` are included. */
+function writtenRanges(operations: readonly Operation[], gapBytes: number): ByteRange[] {
+  const writes = operations.filter(({ name }) => name !== "GET");
+  const ranges: ByteRange[] = [];
+  if (writes.length > 1) writes.sort((a, b) => a.offset - b.offset);
+  for (const { offset, bits } of writes) {
+    const from = Math.floor(offset / 8);
+    const to = Math.ceil((offset + bits) / 8);
+    const last = ranges.at(-1);
+    if (last === undefined || from > last.to + gapBytes) ranges.push({ from, to });
+    else last.to = Math.max(last.to, to);
+  }
+  return ranges;
+}
+
+/** Reserves WAL space for the ranges, each of which repeats the key, and opens them for writing. */
+function openRanges(c: CommandContext, ranges: readonly ByteRange[]): boolean {
+  let logBytes = INLINE_VALUE_BYTES_MAX;
+  for (const { from, to } of ranges) {
+    if (!c.string.openRange(from, to)) return false;
+    logBytes += RANGE_EFFECT_BYTES + c.argLength(1) + 2 * (to - from);
+  }
+  const { from, to } = ranges.at(-1)!;
+  const isReserved = ranges.length === 1 && to - from <= INLINE_VALUE_BYTES_MAX;
+  return (isReserved || c.hasLogSpace(logBytes)) && c.string.openString(1, from, to);
 }
 
 /** BITFIELD_RO key [GET type offset ...] */

@@ -11,7 +11,6 @@ import { copyIn, copyOut, isFastCopy, localScratch } from "../../bytes/shared_co
 import { FlatBytes, locatorOf, startsWith } from "../../bytes/piecewise_bytes.ts";
 import {
   type Block,
-  blockIdOf,
   LONG_VALUE_BYTES_MAX,
   type PinnedBlock,
   type Shard,
@@ -42,10 +41,12 @@ const CHUNK_BYTES = 65_536;
 /** The size of each of the two bitmaps of ONE. Together they fill `localScratch()`. */
 const TALLY_BYTES = 8192;
 
-/** A source string. `page` is the first page of its block, or −1 if it is not a block. */
+/** A source string. */
 interface Source {
   readonly value: StringValue;
-  readonly page: number;
+  /** Its record, while its shard is locked. Otherwise 0. */
+  readonly ref: number;
+  readonly pin: PinnedBlock | null;
   /** The shard in which the value is read in place, or null. */
   readonly shard: Shard | null;
 }
@@ -61,7 +62,7 @@ function chunkOf(bytes: Uint8Array): Chunk {
   return { bytes, view: dataViewOf(bytes), end: bytes.length };
 }
 
-const ABSENT: Source = { value: new FlatBytes(new Uint8Array(0)), page: -1, shard: null };
+const ABSENT: Source = { value: new FlatBytes(new Uint8Array(0)), ref: 0, pin: null, shard: null };
 
 /**
  * The sources from which `stageResult()` computed its result. One variable suffices, because a
@@ -116,7 +117,7 @@ function bitop(c: CommandContext): void {
 /** Returns the string that `findForWrite()` found. It is valid only while the lock is held. */
 function currentSource(c: CommandContext): Source {
   if (c.ref === 0) return ABSENT;
-  return { value: c.value, page: blockIdOf(c.shard, c.ref), shard: c.shard };
+  return { value: c.value, ref: c.ref, pin: null, shard: c.shard };
 }
 
 /**
@@ -135,10 +136,12 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
     const shard = c.lockRead(index), pin = c.pinFound();
     if (pin !== null) {
       pins.push(pin);
-      sources.push({ value: pin, page: pin.firstPage, shard });
+      sources.push({ value: pin, ref: 0, pin, shard });
     } else {
       sources.push(
-        c.ref === 0 ? ABSENT : { value: new FlatBytes(c.valueCopy()), page: -1, shard: null },
+        c.ref === 0
+          ? ABSENT
+          : { value: new FlatBytes(c.valueCopy()), ref: 0, pin: null, shard: null },
       );
     }
     c.unlockRead(shard);
@@ -287,15 +290,12 @@ function longest(sources: readonly Source[]): number {
   return sources.reduce((most, { value }) => Math.max(most, value.lengthBytes), 0);
 }
 
-/**
- * Whether the sources are unchanged. A pinned block never changes, so its page and length identify
- * its content.
- */
 function areUnchanged(now: readonly Source[], then: readonly Source[]): boolean {
-  return now.every(({ value, page }, i) => {
+  return now.every(({ value, shard, ref }, i) => {
     const was = then[i];
-    if (page !== was.page || value.lengthBytes !== was.value.lengthBytes) return false;
-    return page >= 0 || startsWith(value, was.value.piece(0, value.lengthBytes));
+    if (value.lengthBytes !== was.value.lengthBytes) return false;
+    if (was.pin !== null) return was.pin.isValueOf(shard!, ref);
+    return startsWith(value, was.value.piece(0, value.lengthBytes));
   });
 }
 

@@ -31,7 +31,7 @@ function setbit(c: CommandContext): void {
   if (exists && !c.requireString()) return;
   const at = Math.floor(offset / 8), mask = 128 >> offset % 8;
   const grows = !exists || at >= c.valueBytes;
-  if (!c.string.openString(1, at + 1)) return;
+  if (!c.string.openString(1, at, at + 1)) return;
   const value = c.cursor(), old = byteAt(value, at), byte = bit === 1 ? old | mask : old & ~mask;
   // As in Redis, setting a bit to its current value is not logged and does not trigger WATCH.
   if (grows || byte !== old) {

@@ -55,7 +55,7 @@ function setrange(c: CommandContext): void {
   if (exists && !c.requireString()) return;
   if (added === 0) return c.reply.integer(exists ? c.valueBytes : 0);
   if (offset + added > c.services.settings.valueBytesMax) return c.reply.error(STRING_TOO_LONG);
-  if (!c.string.openString(1, offset + added)) return;
+  if (!c.string.openString(1, offset, offset + added)) return;
   fillPieces(c.value, offset, c.bytes, c.argStart(3), c.argEnd(3));
   c.string.changed(1, offset, offset + added);
   c.notify("setrange", 1);

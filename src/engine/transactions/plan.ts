@@ -37,8 +37,6 @@ export class TransactionPlan {
   readonly #batch = new RequestBatch();
   /** The shards that `hold()` has locked. */
   readonly shards: HeldShards;
-  /** The version of the database mapping when the large values were staged. */
-  #stagedVersion = 0;
 
   constructor(
     store: Store,
@@ -121,7 +119,6 @@ export class TransactionPlan {
    */
   stage(c: CommandContext, transaction: Transaction): boolean {
     if (transaction.referredBytes > 0 && !this.#canFitBlocks(c, transaction)) return false;
-    this.#stagedVersion = c.services.settings.databaseVersion;
     if (transaction.hasLargeArguments && !this.#stageAll(c, transaction)) return false;
     // Evicting with the shards held would stall other clients. Values that were read from disk
     // count as used memory, so evicting ahead would then remove the transaction's own keys.
@@ -186,45 +183,18 @@ export class TransactionPlan {
 
   // ---- the locks --------------------------------------------------------------------------------
 
-  /**
-   * Locks the shards of all keys until `release()`. Returns false, with nothing locked, if out of
-   * memory.
-   */
-  hold(c: CommandContext, transaction: Transaction): boolean {
+  /** Locks the shards of all keys until `release()`. */
+  hold(c: CommandContext, transaction: Transaction): void {
     const { settings } = c.services;
     for (;;) {
-      // After a SWAPDB the keys hash to other shards than their staged blocks. Holding all shards
-      // prevents another SWAPDB.
-      const version = settings.databaseVersion, isMoved = version !== this.#stagedVersion;
+      // After a SWAPDB the keys hash to other shards.
+      const version = settings.databaseVersion;
       this.shards.clear();
-      if (isMoved || !this.#addShards(c, transaction)) this.shards.addAll();
+      if (!this.#addShards(c, transaction)) this.shards.addAll();
       this.shards.hold();
-      if (isMoved ? this.#moveToKeyShards(c, transaction) : version === settings.databaseVersion) {
-        return true;
-      }
+      if (version === settings.databaseVersion) return;
       this.release();
-      if (isMoved) return false;
     }
-  }
-
-  /**
-   * Moves staged blocks to their keys' shards. All shards must be held. Returns false if out of
-   * memory.
-   */
-  #moveToKeyShards(c: CommandContext, transaction: Transaction): boolean {
-    const databases = new DatabaseTracker(c);
-    for (const queued of transaction.commands) {
-      this.load(c, transaction, queued);
-      if (queued.blocks.length > 0) {
-        hashKeys(c, queued.command, databases.database);
-        c.staging.restore(queued.blocks.splice(0));
-        const hasMoved = c.staging.moveToKeyShards(c.batch, queued.command, c.nowMs);
-        queued.blocks = c.staging.take();
-        if (!hasMoved) return false;
-      }
-      databases.pass(c, queued.command);
-    }
-    return true;
   }
 
   release(): void {

@@ -105,7 +105,8 @@ export class TransactionRunner implements Transactions {
     }
     const refusal = this.#refusal(transaction);
     if (refusal !== null) c.reply.error(refusal);
-    else if (this.#plan.stage(c, transaction) && this.#plan.hold(c, transaction)) {
+    else if (this.#plan.stage(c, transaction)) {
+      this.#plan.hold(c, transaction);
       if (this.#waitsForDisk(c, transaction)) return;
       this.#runHeld(c, transaction);
     } else {

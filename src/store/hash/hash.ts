@@ -323,7 +323,7 @@ export class Hash extends HashReader {
     else {
       bank.i32[word] = lengthBytes;
       bank.i32[word + 1] = created;
-      if (typeof preallocated !== "number") linkBlock(preallocated);
+      if (typeof preallocated !== "number") linkBlock(this.shard, preallocated);
       else fillPieces(valueAt(bank, word), 0, value);
     }
     if (old !== 0 && !isInPlace) freeValue(shard, oldBytes, old);

@@ -3,7 +3,6 @@
 // It may run without a lock. Torn offsets and lengths are then clamped to the view, and the caller
 // validates the seqlock. Iterating over a large hash requires the lock. A position is valid until
 // the next lookup or change.
-import { pinForWal, type PinnedBlock } from "../memory/block.ts";
 import { cursorAfter } from "../buckets/bucket_index.ts";
 import { hashKey } from "../key_hash.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
@@ -27,6 +26,7 @@ import { unitsOutside } from "./outside_fields.ts";
 import * as plain from "./plain_slots.ts";
 import * as S from "./segment.ts";
 import { TagFilter } from "./tag_filter.ts";
+import type { PinnedBlock } from "../memory/page_pins.ts";
 
 /**
  * A random field is drawn from this many slots of a segment, and redrawn if the slot is unused.
@@ -202,11 +202,9 @@ export class HashReader {
     return pinAt(this.bank, this.location.valueWord);
   }
 
-  /** Pins the current value's block for the WAL, and returns its first page. */
-  pinForWal(): number {
-    const firstPage = blockPageAt(this.bank, this.location.valueWord);
-    pinForWal(this.shard, firstPage);
-    return firstPage;
+  /** The first page of the current value's block. */
+  get blockPage(): number {
+    return blockPageAt(this.bank, this.location.valueWord);
   }
 
   /** Moves to the field with this name. Returns false if it is missing or expired. */

@@ -21,6 +21,7 @@ import type { Shard } from "../shard.ts";
 import { ListLayout, SMALL_BYTES_MAX, STEPS_MAX } from "./list_layout.ts";
 import * as P from "./list_parts.ts";
 import { entryBytes, HEADER_BYTES, ListSegment, writeElement } from "./segment.ts";
+import type { Renumbering } from "./element_numbers.ts";
 
 /** Longer elements are stored outside their segment. */
 const INLINE_BYTES_MAX = 1024;
@@ -179,17 +180,29 @@ export class List extends ListLayout {
     return this.#store(number);
   }
 
-  /** Gives all elements consecutive numbers, starting at 0. */
-  renumber(): void {
-    const segment = this.segment, tree = this.tree;
-    if (!this.isLarge) return segment.renumber(0);
-    let number = 0;
-    for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
-      this.enterLeaf();
-      segment.renumber(number);
-      tree.changeKey(number);
-      number += segment.count;
+  /** Gives elements their planned numbers. Returns false, and changes none, if out of memory. */
+  renumber({ from, count, first, step }: Renumbering): boolean {
+    const segment = this.segment;
+    for (let at = from; at < from + count;) {
+      this.seek(at);
+      if (segment.isNumbered) at += segment.count - this.index;
+      else if (!this.#makeSpaceForNumbers()) return false;
     }
+    this.seek(from);
+    for (let i = 0; i < count; i++) {
+      if (i > 0) this.next();
+      segment.setNumber(this.index, first + i * step);
+      if (this.isLarge && this.index === 0) this.tree.changeKey(first + i * step);
+    }
+    return true;
+  }
+
+  /** Stores a number with each element of the current segment, or divides it if they do not fit. */
+  #makeSpaceForNumbers(): boolean {
+    const { count } = this.segment;
+    const need = this.segment.bytesWith(0, 0, true);
+    if (this.repack(need, need + (need >>> 3), true, -1)) return true;
+    return this.isLarge ? count > 1 && this.split(count >>> 1) : this.becomeLarge();
   }
 
   /**
@@ -255,7 +268,7 @@ export class List extends ListLayout {
     const { shard } = this;
     P.refer(this.segment, at, lengthBytes, value);
     if (!isBlockLength(lengthBytes)) P.adoptValue(shard, this.tree.leaf, value);
-    else if (this.#elementBlock !== null) linkBlock(this.#elementBlock);
+    else if (this.#elementBlock !== null) linkBlock(shard, this.#elementBlock);
     this.#addOutsideUnits(valueUnits(lengthBytes));
   }
 

@@ -15,12 +15,13 @@
 // validates the seqlock.
 import { isBlockLength, type OutsideValue, valueOf } from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
-import { pinBlock, pinForWal, type PinnedBlock } from "../memory/block.ts";
 import { AFTER, OrderedTree } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as P from "./list_parts.ts";
 import { ListSegment, type SegmentMemory } from "./segment.ts";
+import { PinnedBlock } from "../memory/page_pins.ts";
+import { numberBetween, planRenumbering, type Renumbering } from "./element_numbers.ts";
 
 export class ListReader {
   shard!: Shard;
@@ -169,12 +170,19 @@ export class ListReader {
     const index = this.index, { number } = this;
     const hasOther = isAfter ? this.next() : this.previous();
     if (!hasOther) return isAfter ? number + 1 : number - 1;
-    const between = (number + this.number) / 2,
-      isDistinct = between !== number && between !== this.number;
+    const between = numberBetween(number, this.number);
     if (isAfter) this.previous();
     else this.next();
     this.index = index;
-    return isDistinct ? between : NaN;
+    return between;
+  }
+
+  /** Plans the new numbers that allow an insertion before the element at `index`. Moves the cursor. */
+  planRenumbering(index: number): Renumbering {
+    return planRenumbering(this.count, index, (at) => {
+      this.seek(at);
+      return this.number;
+    });
   }
 
   /** The current element's index in the list. */
@@ -199,16 +207,11 @@ export class ListReader {
 
   /** Pins the current element's block. Requires the read or write lock. */
   pinElement(): PinnedBlock {
-    return pinBlock(this.shard, this.#blockPage, this.lengthBytes);
+    return new PinnedBlock(this.shard, this.blockPage, 0, this.lengthBytes);
   }
 
-  /** Pins the current element's block for the WAL, and returns its first page. */
-  pinForWal(): number {
-    pinForWal(this.shard, this.#blockPage);
-    return this.#blockPage;
-  }
-
-  get #blockPage(): number {
+  /** The first page of the current element's block. */
+  get blockPage(): number {
     return P.referenceAt(this.segment, this.index) - 1;
   }
 }

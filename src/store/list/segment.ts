@@ -380,17 +380,9 @@ export class ListSegment {
     return true;
   }
 
-  /** Gives all elements consecutive numbers, starting at `number`. */
-  renumber(number: number): void {
-    const { view, count } = this;
-    if (this.isNumbered) {
-      for (let i = 0; i < count; i++) {
-        view.setFloat64(this.#entry(this.#slotOf(i)) + 2, number + i, true);
-      }
-    }
-    const first = this.#first;
-    const ofSlot0 = this.isBackwards ? number + first + count - 1 : number - first;
-    view.setFloat64(this.base + BASE_NUMBER_AT, ofSlot0, true);
+  /** Sets an element's number. The segment must be numbered. */
+  setNumber(index: number, number: number): void {
+    this.view.setFloat64(this.#entry(this.#slotOf(index)) + 2, number, true);
   }
 }
 

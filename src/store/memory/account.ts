@@ -21,6 +21,7 @@ import {
   ACCOUNT_LIMIT,
   ACCOUNT_LOADED,
   ACCOUNT_PLANNED,
+  ACCOUNT_REPLACED,
   ACCOUNT_RING,
   ACCOUNT_UNIT_BYTES,
   ACCOUNT_UNKEYED_MAX,
@@ -378,6 +379,15 @@ export class Account {
   /** Adjusts the units that only clients need. */
   addForClients(units: number): void {
     Atomics.add(this.#words, ACCOUNT_CLIENTS, units);
+  }
+
+  /** Adjusts the units of the pages that edits have replaced while they were pinned. */
+  addReplaced(units: number): void {
+    Atomics.add(this.#words, ACCOUNT_REPLACED, units);
+  }
+
+  get replacedBytes(): number {
+    return Atomics.load(this.#words, ACCOUNT_REPLACED) * ACCOUNT_UNIT_BYTES;
   }
 
   /** Adjusts the index memory that is resident but unused. */

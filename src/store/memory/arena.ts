@@ -328,7 +328,7 @@ export function oldestPages(shard: Shard, count: number): number[] {
   return found;
 }
 
-/** Frees all slab pages and linked blocks. Pinned and staged blocks stay with their holders. */
+/** Frees all slab pages and linked blocks. Pinned pages and staged blocks remain. */
 export function clearArena(shard: Shard): void {
   const { words, pages } = shard;
   clearWords(words, L.CLASS_HEADS, L.CLASS_HEADS + LIST_COUNT);
@@ -339,7 +339,7 @@ export function clearArena(shard: Shard): void {
   for (let page = words[L.OWN_PAGES] - 1; page >= 0;) {
     const meta = page * L.PAGE_WORDS, next = pages[meta + L.PAGE_OWN_NEXT] - 1;
     if (pages[meta + L.PAGE_KIND] > 0) freeSlabPage(shard, page);
-    else if (pages[meta + L.PAGE_SLOTS] === L.BLOCK_LINKED) dropBlock(shard, page);
+    else dropBlock(shard, page);
     page = next;
   }
 }

@@ -1,16 +1,22 @@
 // Blocks: large values stored as chains of whole pages, which can be pinned and sent in place.
 //
-// A block is staged while one thread fills it, linked once a record refers to it, and dead if it is
-// replaced while pinned. A dead block is freed with its last pin. Dead blocks, blocks being
+// A block is staged while one thread fills it, and linked once a record refers to it. Blocks being
 // received and blocks of WAL records do not count as used memory; the account tracks them
 // separately.
 //
-// Bytes are changed in place only under the lock, and only if the block is not pinned. Appending is
-// always allowed, because each pin remembers its own length.
-import { fillPieces, type PieceLocator, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
+// Bytes are changed only under the lock, and never in a pinned page (see `page_pins.ts`). Appending
+// is always allowed, because each pin remembers its own length.
+import { type PieceLocator, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { evacuateIfFragmented } from "./arena.ts";
 import * as L from "../layout.ts";
-import { addOwnPage, freeBlockPages, takeBlockPage, takeUnkeyedPage } from "./page.ts";
+import {
+  addOwnPage,
+  dropBlock,
+  nextPage,
+  pageStart,
+  takeBlockPage,
+  takeUnkeyedPage,
+} from "./page.ts";
 import { lockRead, unlockRead } from "../shard_lock.ts";
 import type { Shard } from "../shard.ts";
 
@@ -18,7 +24,7 @@ import type { Shard } from "../shard.ts";
 const PAGES_PER_LOCK = 256;
 
 /**
- * A cursor over a block's bytes, for which sequential access is cheap. Without a lock or a pin the
+ * A cursor over a block's bytes, for which sequential access is cheap. Without the lock, the
  * data may be torn. Each piece (contiguous byte range) is then still nonempty and within the view,
  * and the caller validates the seqlock.
  */
@@ -91,48 +97,6 @@ export class Block implements PiecewiseBytes, PieceLocator {
   }
 }
 
-/** A block that is pinned while a reply is sent from it. */
-export class PinnedBlock extends Block {
-  #isReleased = false;
-
-  /**
-   * Unpins the block, and frees it if it is dead and this was its last pin. Idempotent. Takes the
-   * shard's lock.
-   */
-  release(): void {
-    if (this.#isReleased) return;
-    this.#isReleased = true;
-    const { words, pages } = this.shard, meta = this.firstPage * L.PAGE_WORDS;
-    lockRead(words);
-    words[L.PINNED]--;
-    if (--pages[meta + L.PAGE_PINS] === 0 && pages[meta + L.PAGE_SLOTS] === L.BLOCK_DEAD) {
-      freeBlockPages(this.shard, this.firstPage);
-    }
-    unlockRead(words);
-  }
-}
-
-/** Releases one of the WAL's pins, as `release()` does for a reader. Takes the shard's lock. */
-export function releaseForWal(shard: Shard, firstPage: number): void {
-  const { words, pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
-  lockRead(words);
-  words[L.PINNED]--;
-  const pins = --pages[meta + L.PAGE_PINS], walPins = --pages[meta + L.PAGE_WAL_PINS];
-  if (walPins === 0) account.addUnwritten(-pages[meta + L.PAGE_LIVE] * L.PAGE_ACCOUNT_UNITS);
-  if (walPins === 0 && pages[meta + L.PAGE_SLOTS] === L.BLOCK_DEAD) {
-    if (pins === 0) {
-      pages[meta + L.PAGE_SLOTS] = L.BLOCK_WAL_RECORD;
-      freeBlockPages(shard, firstPage);
-    } else {
-      // Only readers hold the block now.
-      const units = pages[meta + L.PAGE_LIVE] * L.PAGE_ACCOUNT_UNITS;
-      account.addForClients(units);
-      account.addForLog(-units);
-    }
-  }
-  unlockRead(words);
-}
-
 /** A block that is being filled. The holder of this object owns it until a record refers to it. */
 export class StagedBlock extends Block {
   isLinked = false;
@@ -149,7 +113,7 @@ export class StagedBlock extends Block {
     if (this.isLinked) return;
     this.isLinked = true;
     lockRead(this.shard.words);
-    freeBlockPages(this.shard, this.firstPage);
+    dropBlock(this.shard, this.firstPage);
     unlockRead(this.shard.words);
   }
 }
@@ -183,7 +147,7 @@ export function stageBlock(
     for (let i = 0; i < PAGES_PER_LOCK && taken < count; i++, taken++) {
       const page = isUnkeyed ? takeUnkeyedPage(shard, bank) : takeBlockPage(shard, bank);
       if (page < 0) {
-        if (first >= 0 && base === null) freeBlockPages(shard, first);
+        if (first >= 0 && base === null) dropBlock(shard, first);
         unlockRead(words);
         return null;
       }
@@ -217,62 +181,49 @@ export function chargeBlock({ shard, firstPage }: StagedBlock, makeRoom: () => b
   lockRead(words);
   pages[meta + L.PAGE_SLOTS] = L.BLOCK_STAGED;
   words[L.PAGES_UNKEYED] -= count;
-  words[L.PAGES_USED] += count;
+  Atomics.add(words, L.PAGES_USED, count);
   unlockRead(words);
   return true;
 }
 
-/** Pins a block. Requires the lock. */
-export function pinBlock(shard: Shard, firstPage: number, lengthBytes: number): PinnedBlock {
-  shard.pages[firstPage * L.PAGE_WORDS + L.PAGE_PINS]++;
-  shard.words[L.PINNED]++;
-  return new PinnedBlock(shard, firstPage, lengthBytes);
-}
-
-/** Pins a block for the WAL, until `releaseForWal()`. Requires the lock. */
-export function pinForWal(shard: Shard, firstPage: number): void {
-  const { pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
-  pages[meta + L.PAGE_PINS]++;
-  if (pages[meta + L.PAGE_WAL_PINS]++ === 0) {
-    account.addUnwritten(pages[meta + L.PAGE_LIVE] * L.PAGE_ACCOUNT_UNITS);
-  }
-  shard.words[L.PINNED]++;
-}
-
-/** Returns whether the block is pinned. Requires the lock, which prevents new pins. */
-export function isBlockPinned(shard: Shard, firstPage: number): boolean {
-  return shard.pages[firstPage * L.PAGE_WORDS + L.PAGE_PINS] > 0;
-}
-
-/** Marks the block as owned by a record. Requires the lock. */
-export function linkBlock(block: StagedBlock): void {
+/**
+ * Marks the block as owned by a record of `shard`, whose lock is required. The block may have been
+ * staged in another shard, because SELECT, SWAPDB or RENAME has run since.
+ */
+export function linkBlock(shard: Shard, block: StagedBlock): void {
+  const { pages } = shard;
+  const meta = block.firstPage * L.PAGE_WORDS;
   block.isLinked = true;
-  block.shard.pages[block.firstPage * L.PAGE_WORDS + L.PAGE_SLOTS] = L.BLOCK_LINKED;
+  pages[meta + L.PAGE_SLOTS] = L.BLOCK_LINKED;
+  addOwnPage(shard, block.firstPage);
+  if (block.shard === shard) return;
+  Atomics.sub(block.shard.words, L.PAGES_USED, pages[meta + L.PAGE_LIVE]);
+  Atomics.add(shard.words, L.PAGES_USED, pages[meta + L.PAGE_LIVE]);
+  for (let page = block.firstPage; page >= 0; page = pages[page * L.PAGE_WORDS + L.PAGE_NEXT] - 1) {
+    pages[page * L.PAGE_WORDS + L.PAGE_OWNER] = shard.number + 1;
+  }
 }
 
 /**
- * Appends to a linked block of `lengthBytes`. The caller holds the lock and stores the new length.
- * Returns false, with no visible change, if out of memory.
+ * Gives a linked block the pages for `lengthBytes`. Requires the lock. Returns false, with no visible
+ * change, if out of memory.
  */
-export function appendToBlock(
-  shard: Shard,
-  firstPage: number,
-  lengthBytes: number,
-  bytes: Uint8Array,
-): boolean {
+export function growBlock(shard: Shard, firstPage: number, lengthBytes: number): boolean {
   const meta = firstPage * L.PAGE_WORDS;
-  const needed = Math.ceil((lengthBytes + bytes.length) / L.PAGE_BYTES);
+  const missing = Math.ceil(lengthBytes / L.PAGE_BYTES) - shard.pages[meta + L.PAGE_LIVE];
+  if (missing <= 0) return true;
+  if (!shard.account.reserve(missing * L.PAGE_ACCOUNT_UNITS - shard.grantedUnits)) return false;
   const bank = shard.banks.bankForBlock();
-  if (shard.pages[meta + L.PAGE_LIVE] < needed) evacuateIfFragmented(shard);
-  while (shard.pages[meta + L.PAGE_LIVE] < needed) {
+  evacuateIfFragmented(shard);
+  for (let i = 0; i < missing; i++) {
     const page = takeBlockPage(shard, bank);
-    // Pages already added stay in the chain, and the next append uses them.
-    if (page < 0) return false;
-    if (shard.pages[meta + L.PAGE_WAL_PINS] > 0) shard.account.addUnwritten(L.PAGE_ACCOUNT_UNITS);
+    if (page < 0) {
+      // The address space is exhausted. The next growth uses the pages that were added.
+      shard.account.endReserve();
+      return false;
+    }
     addToChain(shard, firstPage, shard.pages[meta + L.PAGE_LAST] - 1, page);
   }
-  const target = new Block(shard, firstPage, lengthBytes + bytes.length);
-  fillPieces(target, lengthBytes, bytes);
   return true;
 }
 
@@ -282,10 +233,7 @@ function startChain(shard: Shard, page: number, state: number): number {
   pages[meta + L.PAGE_LIVE] = 1;
   pages[meta + L.PAGE_SLOTS] = state;
   pages[meta + L.PAGE_NEXT] = 0;
-  pages[meta + L.PAGE_PINS] = 0;
-  pages[meta + L.PAGE_WAL_PINS] = 0;
   pages[meta + L.PAGE_LAST] = page + 1;
-  addOwnPage(shard, page);
   return page;
 }
 
@@ -296,14 +244,4 @@ function addToChain(shard: Shard, first: number, last: number, page: number): vo
   pages[last * L.PAGE_WORDS + L.PAGE_NEXT] = page + 1;
   pages[first * L.PAGE_WORDS + L.PAGE_LIVE]++;
   pages[first * L.PAGE_WORDS + L.PAGE_LAST] = page + 1;
-}
-
-/** Returns the next page of a block. `page` must not be its last. */
-function nextPage({ pages, pageMask }: Shard, page: number): number {
-  return (pages[page * L.PAGE_WORDS + L.PAGE_NEXT] - 1) & pageMask;
-}
-
-/** Returns the byte offset of a page in its bank. */
-function pageStart(bankMask: number, page: number): number {
-  return L.ALIGN_BYTES + (page & bankMask) * L.PAGE_BYTES;
 }

@@ -7,11 +7,12 @@
 // otherwise.
 import type { PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { dropBlock } from "./page.ts";
-import { Block, linkBlock, pinBlock, type PinnedBlock, stageBlock } from "./block.ts";
+import { Block, linkBlock, stageBlock } from "./block.ts";
 import * as L from "../layout.ts";
 import { allocateLong, dropLong, longBytes, LongValue, PART_VALUE_BYTES } from "./long_value.ts";
 import type { Shard, ShardBank } from "../shard.ts";
 import { withReentrantLock } from "../shard_lock.ts";
+import { PinnedBlock } from "./page_pins.ts";
 
 export interface OutsideValue extends PiecewiseBytes {
   readonly lengthBytes: number;
@@ -38,7 +39,7 @@ export function allocateValue(
   if (!isBlockLength(lengthBytes)) return allocateLong(shard, ownerHash, number, lengthBytes);
   const block = withReentrantLock(shard.words, () => stageBlock(shard, lengthBytes));
   if (block === null) return 0;
-  linkBlock(block);
+  linkBlock(shard, block);
   return block.firstPage + 1;
 }
 
@@ -83,5 +84,5 @@ export function blockPageAt(bank: ShardBank, word: number): number {
 
 /** Pins the block whose two words are at `word`. Requires the read or write lock. */
 export function pinAt(bank: ShardBank, word: number): PinnedBlock {
-  return pinBlock(bank.shard, blockPageAt(bank, word), lengthAt(bank, word));
+  return new PinnedBlock(bank.shard, blockPageAt(bank, word), 0, lengthAt(bank, word));
 }

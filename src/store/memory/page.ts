@@ -34,7 +34,7 @@ function charge(shard: Shard): boolean {
 
 function recordChargedPage(shard: Shard, page: number): number {
   if (page < 0) shard.account.give(L.PAGE_ACCOUNT_UNITS);
-  else shard.words[L.PAGES_USED]++;
+  else Atomics.add(shard.words, L.PAGES_USED, 1);
   return setOwner(shard, page);
 }
 
@@ -46,7 +46,7 @@ function setOwner({ pages, number }: Shard, page: number): number {
 export function freeSlabPage(shard: Shard, page: number): void {
   removeOwnPage(shard, page);
   returnToBank(shard, page);
-  shard.words[L.PAGES_USED]--;
+  Atomics.sub(shard.words, L.PAGES_USED, 1);
   shard.account.give(L.PAGE_ACCOUNT_UNITS);
 }
 
@@ -54,7 +54,7 @@ export function freeSlabPage(shard: Shard, page: number): void {
  * Returns a page to its bank. The descriptor is cleared first, because another shard may take the
  * page as soon as it is free.
  */
-function returnToBank({ banks, pages }: Shard, page: number): void {
+export function returnToBank({ banks, pages }: Shard, page: number): void {
   pages[page * L.PAGE_WORDS + L.PAGE_KIND] = 0;
   pages[page * L.PAGE_WORDS + L.PAGE_OWNER] = 0;
   banks.give(page);
@@ -115,34 +115,19 @@ export function removeFromList(
   if (follower !== 0) pages[(follower - 1) * L.PAGE_WORDS + links + 1] = previous;
 }
 
-/** Adds a slab page, or a block's first page, to the shard's list of its pages. */
+/** Adds a slab page, or a linked block's first page, to the shard's list of its pages. */
 export function addOwnPage(shard: Shard, page: number): void {
   addToList(shard, L.OWN_PAGES, L.PAGE_OWN_NEXT, page);
 }
 
-function removeOwnPage(shard: Shard, page: number): void {
+export function removeOwnPage(shard: Shard, page: number): void {
   removeFromList(shard, L.OWN_PAGES, L.PAGE_OWN_NEXT, page);
 }
 
 // ---- freeing blocks -----------------------------------------------------------------------------
 
-/**
- * Frees a block that no record refers to any more, or marks it dead if it is pinned. A dead block
- * does not count as used memory, because evicting keys could not free it.
- */
+/** Frees a block that nothing refers to any more. Its pinned pages become orphans. */
 export function dropBlock(shard: Shard, firstPage: number): void {
-  const { pages, words, account } = shard, meta = firstPage * L.PAGE_WORDS;
-  if (pages[meta + L.PAGE_PINS] === 0) return freeBlockPages(shard, firstPage);
-  const count = pages[meta + L.PAGE_LIVE], units = count * L.PAGE_ACCOUNT_UNITS;
-  pages[meta + L.PAGE_SLOTS] = L.BLOCK_DEAD;
-  words[L.PAGES_USED] -= count;
-  words[L.PAGES_UNKEYED] += count;
-  account.give(units);
-  if (pages[meta + L.PAGE_WAL_PINS] > 0) account.addForLog(units);
-  else account.addForClients(units);
-}
-
-export function freeBlockPages(shard: Shard, firstPage: number): void {
   beginMutation();
   const { pages, words, account } = shard, meta = firstPage * L.PAGE_WORDS;
   if (pages[meta + L.PAGE_KIND] !== L.KIND_BLOCK) {
@@ -152,14 +137,19 @@ export function freeBlockPages(shard: Shard, firstPage: number): void {
   }
   const state = pages[meta + L.PAGE_SLOTS], count = pages[meta + L.PAGE_LIVE];
   const units = count * L.PAGE_ACCOUNT_UNITS;
-  removeOwnPage(shard, firstPage);
+  if (state === L.BLOCK_LINKED) removeOwnPage(shard, firstPage);
   for (let page = firstPage; page >= 0;) {
     const next = pages[page * L.PAGE_WORDS + L.PAGE_NEXT] - 1;
-    returnToBank(shard, page);
+    if (pages[page * L.PAGE_WORDS + L.PAGE_PINS] === 0) returnToBank(shard, page);
+    else {
+      pages[page * L.PAGE_WORDS + L.PAGE_KIND] = L.KIND_ORPHAN;
+      words[L.PAGES_UNKEYED]++;
+      countOrphan(shard, page, 1);
+    }
     page = next;
   }
   if (state === L.BLOCK_STAGED || state === L.BLOCK_LINKED) {
-    words[L.PAGES_USED] -= count;
+    Atomics.sub(words, L.PAGES_USED, count);
     account.give(units);
   } else {
     words[L.PAGES_UNKEYED] -= count;
@@ -167,4 +157,26 @@ export function freeBlockPages(shard: Shard, firstPage: number): void {
     else account.addForClients(-units);
   }
   endMutation();
+}
+
+/**
+ * Adds an orphan to the account of its holder, or removes it. It does not count as used memory,
+ * because evicting keys could not free it.
+ */
+export function countOrphan({ pages, account }: Shard, page: number, sign: 1 | -1): void {
+  const meta = page * L.PAGE_WORDS;
+  const units = sign * L.PAGE_ACCOUNT_UNITS;
+  if (pages[meta + L.PAGE_KIND] === L.KIND_REPLACED) account.addReplaced(units);
+  else if (pages[meta + L.PAGE_WAL_PINS] > 0) account.addForLog(units);
+  else account.addForClients(units);
+}
+
+/** Returns the next page of a block. `page` must not be its last. Safe without a lock. */
+export function nextPage({ pages, pageMask }: Shard, page: number): number {
+  return (pages[page * L.PAGE_WORDS + L.PAGE_NEXT] - 1) & pageMask;
+}
+
+/** Returns the byte offset of a page in its bank. */
+export function pageStart(bankMask: number, page: number): number {
+  return L.ALIGN_BYTES + (page & bankMask) * L.PAGE_BYTES;
 }

@@ -19,14 +19,6 @@ export function stringValue(shard: Shard, ref: number): StringValue {
   return new Block(shard, blockPageOf(shard, ref), valueBytesOf(shard, ref));
 }
 
-/**
- * Returns a number that identifies a string's block while it is pinned, or -1 if the string is not
- * a block. A pinned block never changes, so an equal number means an equal value.
- */
-export function blockIdOf(shard: Shard, ref: number): number {
-  return isBlock(shard, ref) ? blockPageOf(shard, ref) : -1;
-}
-
 /** Like `stringValue()`, for a string that is not a block. Safe in a lock-free read. */
 export function slotValue(shard: Shard, ref: number): StringValue {
   const valueBytes = valueBytesOf(shard, ref);

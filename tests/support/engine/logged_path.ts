@@ -83,6 +83,11 @@ export class LoggedPath<WalDisk extends Disk = ByteDisk> {
     return () => ring.returnCredit(units);
   }
 
+  /** The size of the frames written so far. */
+  get writtenBytes(): number {
+    return this.#ring.number("bytes");
+  }
+
   get recordCount(): number {
     return this.#recorder.published;
   }

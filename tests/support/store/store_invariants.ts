@@ -33,7 +33,8 @@ export interface StoreCensus {
   slabPages: number;
   remoteSlots: number;
   stagedBlocks: number;
-  deadBlocks: number;
+  orphanPages: number;
+  replacedBytes: number;
   /** Blocks that only the WAL holds, and those that only clients hold. */
   logBytes: number;
   clientBytes: number;
@@ -71,7 +72,8 @@ export function checkInvariants(store: Store): StoreCensus {
     slabPages: 0,
     remoteSlots: 0,
     stagedBlocks: 0,
-    deadBlocks: 0,
+    orphanPages: 0,
+    replacedBytes: 0,
     logBytes: 0,
     clientBytes: 0,
     unwrittenBytes: 0,
@@ -96,6 +98,9 @@ export function checkInvariants(store: Store): StoreCensus {
       `the account says ${logBytes} bytes for the log and ${clientBytes} for clients, found ` +
         `${census.logBytes} and ${census.clientBytes}`,
     );
+  }
+  if (store.account.replacedBytes !== census.replacedBytes) {
+    throw new Error(`${store.account.replacedBytes} replaced bytes, found ${census.replacedBytes}`);
   }
   if (store.account.unwrittenBytes !== census.unwrittenBytes) {
     throw new Error(
@@ -275,6 +280,7 @@ class ShardCheck {
         this.#slabs.push(page);
         count++;
       } else if (kind === L.KIND_BLOCK) {
+        this.#same(`state of block ${page}`, this.#meta(page, L.PAGE_SLOTS), L.BLOCK_LINKED);
         pins += this.#checkBlock(page);
         count += this.#meta(page, L.PAGE_LIVE);
       } else this.#fail(`its page ${page} is of kind ${kind}`);
@@ -284,10 +290,21 @@ class ShardCheck {
     if (first !== 0) {
       this.#same("the last page", this.#meta(first - 1, L.PAGE_OWN_PREVIOUS), previous);
     }
+    for (let page = 0; page < this.#kinds.length; page++) {
+      if (this.#meta(page, L.PAGE_OWNER) !== this.shard.number + 1) continue;
+      const kind = this.#meta(page, L.PAGE_KIND);
+      if (kind <= L.KIND_ORPHAN) {
+        pins += this.#checkOrphan(page, kind);
+        count++;
+      } else if (kind === L.KIND_BLOCK && this.#meta(page, L.PAGE_SLOTS) !== L.BLOCK_LINKED) {
+        this.#checkBlock(page);
+        count += this.#meta(page, L.PAGE_LIVE);
+      }
+    }
     this.#same("pages used", this.#words[L.PAGES_USED] + this.#words[L.PAGES_UNKEYED], count);
     this.#same("slab pages", this.#words[L.SLAB_PAGES], this.#slabs.length);
     this.#same("free slot units", this.#words[L.FREE_SLOT_UNITS], freeUnits);
-    this.#same("pinned", this.#words[L.PINNED], pins);
+    this.#same("pinned", Math.sign(this.#words[L.PINNED]), Math.sign(pins));
     this.#same("on disk", this.#words[L.DISK_VALUES], this.#onDisk);
     this.#same(
       "bytes on disk",
@@ -412,21 +429,42 @@ class ShardCheck {
     this.#blocks.set(page, true);
   }
 
+  /** Claims a page of a block or an orphan, and returns its pin count. */
+  #checkPins(page: number, where: string): number {
+    const pins = this.#meta(page, L.PAGE_PINS);
+    const logPins = this.#meta(page, L.PAGE_WAL_PINS);
+    this.#own(page, BLOCK, where);
+    if (logPins < 0 || pins < logPins) this.#fail(`${where}: ${pins} pins, ${logPins} of the log`);
+    if (logPins > 0) this.census.unwrittenBytes += L.PAGE_BYTES;
+    return pins;
+  }
+
+  /** Returns the pin count. */
+  #checkOrphan(page: number, kind: number): number {
+    const { census } = this;
+    const pins = this.#checkPins(page, "orphan");
+    if (pins === 0) this.#fail(`orphan ${page} is not pinned, yet not free`);
+    census.orphanPages++;
+    census.blockBytes += L.PAGE_BYTES;
+    if (kind === L.KIND_REPLACED) census.replacedBytes += L.PAGE_BYTES;
+    else if (this.#meta(page, L.PAGE_WAL_PINS) > 0) census.logBytes += L.PAGE_BYTES;
+    else census.clientBytes += L.PAGE_BYTES;
+    return pins;
+  }
+
   /** Returns the pin count. */
   #checkBlock(first: number): number {
     const where = `block of page ${first}`, state = this.#meta(first, L.PAGE_SLOTS);
-    const pins = this.#meta(first, L.PAGE_PINS), logPins = this.#meta(first, L.PAGE_WAL_PINS);
+    let pins = 0;
     let count = 0, last = first;
     for (let page = first; page >= 0; page = this.#meta(page, L.PAGE_NEXT) - 1, count++) {
-      this.#own(page, BLOCK, where);
+      pins += this.#checkPins(page, where);
       const kind = page === first ? L.KIND_BLOCK : L.KIND_BLOCK_CONTINUATION;
       this.#same(`${where}: kind of page ${page}`, this.#meta(page, L.PAGE_KIND), kind);
       last = page;
     }
     this.#same(`${where}: pages`, this.#meta(first, L.PAGE_LIVE), count);
     this.#same(`${where}: last page`, this.#meta(first, L.PAGE_LAST) - 1, last);
-    if (logPins > 0) this.census.unwrittenBytes += count * L.PAGE_BYTES;
-    if (logPins < 0 || pins < logPins) this.#fail(`${where}: ${pins} pins, ${logPins} of the log`);
     if (state === L.BLOCK_STAGED) {
       this.#same(`${where}: pins while staged`, pins, 0);
       this.census.stagedBlocks++;
@@ -434,11 +472,6 @@ class ShardCheck {
       this.#same(`${where}: pins while it is filled`, pins, 0);
       this.census.stagedBlocks++;
       if (state === L.BLOCK_WAL_RECORD) this.census.logBytes += count * L.PAGE_BYTES;
-      else this.census.clientBytes += count * L.PAGE_BYTES;
-    } else if (state === L.BLOCK_DEAD) {
-      if (pins === 0) this.#fail(`${where}: dead and not pinned, yet not free`);
-      this.census.deadBlocks++;
-      if (logPins > 0) this.census.logBytes += count * L.PAGE_BYTES;
       else this.census.clientBytes += count * L.PAGE_BYTES;
     } else if (state === L.BLOCK_LINKED) {
       if (!this.#blocks.has(first)) this.#blocks.set(first, false);

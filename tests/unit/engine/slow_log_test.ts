@@ -67,8 +67,8 @@ Deno.test("large values at a full cache wait for a slow WAL, without rejections 
   }
   assert.ok(behind > 5 && full > 2, `${behind} waits for what it holds, ${full} for its ring`);
   logged.write();
-  const { stagedBlocks, deadBlocks } = checkInvariants(new StoreAccess(logged.path.memory).store);
-  assert.deepEqual([stagedBlocks, deadBlocks], [0, 0]);
+  const { stagedBlocks, orphanPages } = checkInvariants(new StoreAccess(logged.path.memory).store);
+  assert.deepEqual([stagedBlocks, orphanPages], [0, 0]);
 });
 
 Deno.test("writes that wait for a slow WAL continue once it is written, and are rejected if it fails", async () => {

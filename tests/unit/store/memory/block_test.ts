@@ -2,7 +2,7 @@
 // Blocks: a pinned block never changes, whatever happens to its key, and every page is freed.
 import assert from "node:assert/strict";
 import * as L from "../../../../src/store/layout.ts";
-import type { PinnedBlock } from "../../../../src/store/store.ts";
+import { pinForWal, type PinnedBlock, record, releaseForWal } from "../../../../src/store/store.ts";
 import { entries } from "../../../../src/store/store.ts";
 import {
   openStore,
@@ -57,7 +57,7 @@ Deno.test("a pinned block keeps its bytes through overwrite, removal, append and
     assert.deepEqual(read(second, 999), value, `change ${number}, second pin`);
     second.release();
     const census = checkInvariants(access.store);
-    assert.equal(census.deadBlocks, 0);
+    assert.equal(census.orphanPages, 0);
     access.store.flush(-1);
     assert.equal(usedPages(access), 0, `change ${number}: pages left`);
     checkInvariants(access.store);
@@ -153,17 +153,18 @@ Deno.test("a dead block is accounted to the WAL or its reader, not as used memor
   assert.ok(access.put("k", new Uint8Array(pages)));
   const reader = pin(access, "k"), ref = store.find(shard, access.key("k"), 0, 0);
   store.lockRead(shard);
-  const first = store.pinForWal(shard, ref), again = store.pinForWal(shard, ref);
+  const [first] = pinForWal(shard, record.blockPageOf(shard, ref), 0, pages);
+  const [again] = pinForWal(shard, record.blockPageOf(shard, ref), 0, pages);
   store.unlockRead(shard);
-  const held = () => [account.logBytes, account.clientBytes, checkInvariants(store).deadBlocks];
+  const held = () => [account.logBytes, account.clientBytes, checkInvariants(store).orphanPages];
   assert.deepEqual(held(), [0, 0, 0], "it is the cache's as long as it can be read");
   store.flush(-1);
   assert.equal(account.usedBytes, empty);
-  assert.deepEqual(held(), [pages, 0, 1]);
-  store.releaseForWal(shard, first);
-  assert.deepEqual(held(), [pages, 0, 1]);
-  store.releaseForWal(shard, again);
-  assert.deepEqual(held(), [0, pages, 1], "the log has it, the reader does not");
+  assert.deepEqual(held(), [pages, 0, 8]);
+  releaseForWal(shard, first);
+  assert.deepEqual(held(), [pages, 0, 8]);
+  releaseForWal(shard, again);
+  assert.deepEqual(held(), [0, pages, 8], "the log has it, the reader does not");
   reader.release();
   assert.deepEqual(held(), [0, 0, 0]);
   assert.equal(store.totals().pageBytes, 0);
