@@ -35,6 +35,16 @@ export const DISK_VALUE_FRACTION_MAX = 1 / 4;
  * is EVICTION_TURN_MS.
  */
 export const EVICTION_POLL_MS = 50;
+/** RENAME and MOVE copy a smaller value in memory, which takes well under a millisecond. */
+export const TRANSFERRED_BYTES_MIN = 2 ** 19;
+/** They log a smaller value whole, which every release can read. */
+export const RENAME_EFFECT_BYTES_MIN = 2 ** 16;
+/** During a snapshot they log a smaller value whole, instead of restarting it or waiting for it. */
+export const RENAME_WAIT_BYTES_MIN = 2 ** 22;
+/** Their longest wait for each MiB of the value: at least ten times as long as logging it takes. */
+export const RENAME_WAIT_MS_PER_MIB = 100;
+/** An edit of a shorter JSON document logs the whole document. */
+export const PATCHED_DOCUMENT_BYTES_MIN = 4096;
 
 /**
  * The longest field name or member that is stored in its segment; longer ones are stored outside,

@@ -4,12 +4,15 @@ import type { Catalog } from "./catalog.ts";
 import type { BackupManifest } from "./migration/group_snapshots.ts";
 import type { KeyCopy } from "./migration/key_copy.ts";
 import { NOT_PRIMARY, type SlotManager } from "./migration/slot_manager.ts";
+import { commitRenames } from "./rename_barrier.ts";
+import type { Store } from "../store/store.ts";
 
 /** A backup whose client has read nothing for this long is discarded. */
 const BACKUP_IDLE_MS_MAX = 60_000;
 
 export interface BackupOptions {
   readonly group: number;
+  readonly store: Store;
   readonly slots: SlotManager;
   readonly sender: BatchSender;
   readonly catalog: Catalog;
@@ -33,12 +36,18 @@ export class BackupSource {
   }
 
   /** Starts a backup, cancelling any earlier one, and returns its ID. Throws if not primary. */
-  start(): string {
-    const { group, slots, sender, catalog } = this.#options, isPrimary = slots.inTerm();
+  async start(): Promise<string> {
+    const { group, store, slots, sender, catalog } = this.#options, isPrimary = slots.inTerm();
     if (!isPrimary()) throw new Error(NOT_PRIMARY);
+    const openGate = store.renameGate.close();
+    if (!await commitRenames(store, sender) || !isPrimary()) {
+      openGate();
+      throw new Error(NOT_PRIMARY);
+    }
     this.#end();
     const { copy, stopWatching } = slots.startCopy(null);
     const isCommitted = copy.scanned.then(async () => {
+      openGate();
       // Once this flush commits, the copy has collected the effects of every change that the scan
       // has seen.
       await sender.flush();

@@ -16,6 +16,7 @@ import type { GroupMember } from "./replication/group_member.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
 import { containsRecord } from "./replication/log_history.ts";
 import { sleep } from "../runtime/sleep.ts";
+import { commitRenames } from "./rename_barrier.ts";
 
 /**
  * The longest that trimming the replication log waits for replicas that have not read its records.
@@ -205,7 +206,8 @@ export class LogCompactor {
     }
     const factor = peers.some(({ role }) => role === "loading") ? LOADING_FACTOR : 1;
     const recordsMin = this.#snapshotBytes / RECORD_REPLAY_BYTES;
-    return logBytes >= factor * Math.max(CLUSTER_COMPACT_BYTES_MIN, this.#snapshotBytes) ||
+    return logBytes + ring.patchReplayBytes >=
+        factor * Math.max(CLUSTER_COMPACT_BYTES_MIN, this.#snapshotBytes) ||
       logRecords >= factor * Math.max(CLUSTER_COMPACT_RECORDS_MIN, recordsMin);
   }
 
@@ -241,9 +243,16 @@ export class LogCompactor {
     ring.setSpace(Math.min(Number.MAX_SAFE_INTEGER, ring.number("bytes") + room));
   }
 
-  async #compact(): Promise<void> {
-    const { snapshots, member, sender, slots, catalog } = this.#options;
+  #compact(): Promise<void> {
+    const openGate = this.#options.store.renameGate.close();
+    return this.#saveAndTrim(openGate).finally(openGate);
+  }
+
+  async #saveAndTrim(onScanned: () => void): Promise<void> {
+    const { snapshots, member, sender, slots, catalog, store, ring } = this.#options;
     const isPrimary = () => member.role === "primary";
+    if (!isPrimary() || !await commitRenames(store, sender)) throw new Error(NOT_PRIMARY);
+    ring.resetPatched();
     // Replay cannot start in the middle of a WAL record.
     while (isPrimary() && sender.isMidRecord) await sleep(POLL_MS);
     if (!isPrimary()) throw new Error(NOT_PRIMARY);
@@ -251,6 +260,7 @@ export class LogCompactor {
     for (const record of catalog.encode(catalog.contents)) void sender.append(record);
     try {
       const bytes = await snapshots.save(crypto.randomUUID(), async () => {
+        onScanned();
         // The scan may have seen changes that are not committed yet.
         const isCommitted = await sender.flush() && member.last.epoch.id === last.epoch.id;
         return isCommitted ? { records, coveredBy: member.last.sequence, slots: entries } : null;

@@ -139,7 +139,7 @@ export class Node implements StateActions {
       install: (formatLevel) => this.#installCatalog({ users: [], scripts: [], formatLevel }),
       flush: () => sender.flush(),
     });
-    this.backups = new BackupSource({ group, slots, sender, catalog });
+    this.backups = new BackupSource({ group, store: options.store, slots, sender, catalog });
   }
 
   /** Runs until `leave()`. */

@@ -11,13 +11,13 @@ import type { GroupSnapshots, StorageUsage } from "./migration/group_snapshots.t
 import type { MigrationRequest, MigrationResponse } from "./migration/migration_messages.ts";
 import type { KeyCopyOptions } from "./migration/key_copy.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
-import type { ReplicaStore } from "./replication/replica_store.ts";
 import type { ReplicationLog } from "./replication/replication_log.ts";
 import type { SwitchRequest, SwitchResponse } from "./replication/switch_messages.ts";
 import { type HeartbeatOptions } from "./replication/heartbeats.ts";
+import type { Store } from "../store/store.ts";
 
 export interface NodeOptions extends HeartbeatOptions {
-  readonly store: ReplicaStore;
+  readonly store: Store;
   readonly parts: PartSource;
   readonly effects: EffectRecorder;
   readonly loader: EntryLoader;

@@ -40,7 +40,7 @@ export async function answerRequest(node: Node, request: ClusterRequest): Promis
         if (node.member.role !== "primary") return { error: NOT_PRIMARY };
         return { error: null, value: node.slots.entries.flatMap(statesOf) };
       case "backup-start":
-        return { error: null, value: node.backups.start() };
+        return { error: null, value: await node.backups.start() };
       case "backup-read":
         return { error: null, value: await node.backups.read(request.id) };
     }

@@ -36,18 +36,3 @@ export const VALUE_KINDS: Readonly<Record<number, ValueKind | undefined>> = {
 export function kindOf({ type }: CommandContext): ValueKind {
   return VALUE_KINDS[type] ?? STRING_KIND;
 }
-
-/**
- * Returns the most WAL bytes needed to log the whole value of the key at argument `index`, beyond
- * the reservation that every command has. This is nonzero for large collections. Briefly takes the
- * shard's lock.
- */
-export function copiedBytes(c: CommandContext, index: number, database: number): number {
-  c.setTarget(index, index, database);
-  const shard = c.store.shardOf(c.targetHash);
-  c.store.lockRead(shard);
-  const bytes = c.peek(index) === 0 ? 0 : kindOf(c).logBytes(c);
-  c.store.unlockRead(shard);
-  c.targetIndex = 0;
-  return bytes;
-}

@@ -92,7 +92,6 @@ export class ChangeRunner {
    */
   run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, { account } = store;
-    let shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
     if (
       command.valueArgument > 0 && c.staging.isStaged(c.batch, c.first + command.valueArgument) &&
       !command.appends
@@ -101,7 +100,7 @@ export class ChangeRunner {
       if (!this.#reservation.stageArguments(command)) return next;
     }
     c.retry.clear();
-    store.lockWrite(shard);
+    let shard = store.lockKeyWrite(c.batch.argHash[c.first + command.firstKey]);
     c.isLocked = true;
     let group = 1;
     for (let done = 1;; done++, group++) {
@@ -120,13 +119,13 @@ export class ChangeRunner {
       command = following;
       c.first = c.batch.commandArg[next];
       c.argCount = c.batch.commandArg[++next] - c.first;
-      const nextShard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
-      if (nextShard === shard) continue;
+      const hash = c.batch.argHash[c.first + command.firstKey];
+      if (store.shardOf(hash) === shard) continue;
       this.#effects?.publish(group);
       store.unlockWrite(shard);
       this.#countGroup(group);
       group = 0;
-      store.lockWrite(shard = nextShard);
+      shard = store.lockKeyWrite(hash);
     }
     if (this.keys.isDue) {
       this.#shards.setKeys(c, command);
@@ -222,13 +221,12 @@ export class ChangeRunner {
    */
   #releaseMemory(command: Command): void {
     const c = this.#context,
-      store = this.#store,
-      isLoan = command.copiesValue && !command.deniesOom;
-    if (this.#cannotFit || isLoan && store.account.overdraftBytes > 0) {
+      store = this.#store;
+    if (this.#cannotFit || store.account.hasLoan && store.account.overdraftBytes > 0) {
       for (const hash of keyHashesOf(c, command)) store.freeDeleted(store.shardOf(hash));
       if (c.targetIndex !== 0) store.freeDeleted(store.shardOf(c.targetHash));
     }
-    if (isLoan) store.account.endLoan();
+    store.account.endLoan();
   }
 
   /**

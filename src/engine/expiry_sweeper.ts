@@ -130,7 +130,10 @@ export class ExpirySweeper {
     const commands = counters[COUNTER.commands], beganMs = elapsedMs();
     if (beganMs >= this.#leaseCleanupAtMs) {
       this.#leaseCleanupAtMs = beganMs + LEASE_CLEANING_MS;
-      for (const shard of this.#shards) store.cleanLeases(shard);
+      for (const shard of this.#shards) {
+        store.cleanLeases(shard);
+        store.cleanPlacements(shard);
+      }
     }
     if (commands !== this.#lastCommandCount) {
       this.#lastCommandCount = commands;

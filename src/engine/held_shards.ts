@@ -1,6 +1,7 @@
 // The set of shards that one command or transaction locks together.
 //
-// Locks are always taken in ascending shard order, so workers cannot deadlock.
+// Locks are always taken in ascending shard order, so workers cannot deadlock. If RENAME has moved
+// any key to another shard since the set was filled, the set grows to all shards.
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import type { Shard, Store } from "../store/store.ts";
@@ -20,6 +21,8 @@ export class HeldShards {
   #count = 0;
   /** For each entry of `#numbers`, the shard's sequence number at `beginRead()`. */
   readonly #begun: Int32Array;
+  /** The version of the placements when the set was cleared. */
+  #version = 0;
 
   constructor(store: Store) {
     this.#store = store;
@@ -30,12 +33,13 @@ export class HeldShards {
 
   clear(): void {
     for (let i = 0; i < this.#bits.length; i++) this.#bits[i] = 0;
+    this.#version = this.#store.placements.version;
     this.#count = 0;
   }
 
   /** Adds the shard of the key with this hash. */
   add(hash: number): void {
-    const number = hash & this.#store.shardMask;
+    const number = this.#store.placements.shardNumberOf(hash);
     this.#bits[number >>> 5] |= 1 << number;
     this.#count = -1;
   }
@@ -70,12 +74,20 @@ export class HeldShards {
 
   /** Whether the shard of the key with this hash is in the set. */
   has(hash: number): boolean {
-    const number = hash & this.#store.shardMask;
+    const number = this.#store.placements.shardNumberOf(hash);
     return (this.#bits[number >>> 5] & 1 << number) !== 0;
   }
 
   addAll(): void {
-    for (let number = 0; number < this.#numbers.length; number++) this.add(number);
+    for (let number = 0; number < this.#numbers.length; number++) {
+      this.#bits[number >>> 5] |= 1 << number;
+    }
+    this.#count = -1;
+  }
+
+  /** Whether a key of the set may have moved to a shard outside it. */
+  get #isOutdated(): boolean {
+    return this.#version !== this.#store.placements.version && this.#list() < this.#numbers.length;
   }
 
   /** Updates `#numbers`, and returns the number of shards. */
@@ -109,7 +121,11 @@ export class HeldShards {
   /** Returns whether no shard has changed since `beginRead()`. Counts a retry for each that has. */
   validateRead(): boolean {
     const store = this.#store, begun = this.#begun, count = this.#list();
-    if (count === 0 || store.validateReads(this.#numbers, begun, count)) return true;
+    if (count === 0 || store.validateReads(this.#numbers, begun, count)) {
+      if (!this.#isOutdated) return true;
+      this.addAll();
+      return false;
+    }
     for (let i = 0; i < count; i++) {
       if (!store.validateRead(this.#shardAt(i), begun[i])) store.noteRetry(this.#shardAt(i));
     }
@@ -137,6 +153,10 @@ export class HeldShards {
   /** Locks the shards against writers. */
   lockRead(): void {
     for (let i = 0, count = this.#list(); i < count; i++) this.#store.lockRead(this.#shardAt(i));
+    if (!this.#isOutdated) return;
+    this.unlockRead();
+    this.addAll();
+    this.lockRead();
   }
 
   unlockRead(): void {
@@ -146,6 +166,10 @@ export class HeldShards {
   /** Locks the shards for one write command. */
   lockWrite(): void {
     for (let i = 0, count = this.#list(); i < count; i++) this.#store.lockWrite(this.#shardAt(i));
+    if (!this.#isOutdated) return;
+    this.unlockWrite();
+    this.addAll();
+    this.lockWrite();
   }
 
   unlockWrite(): void {
@@ -155,6 +179,10 @@ export class HeldShards {
   /** Locks the shards reentrantly, for several commands in a row. */
   hold(): void {
     for (let i = 0, count = this.#list(); i < count; i++) this.#store.hold(this.#shardAt(i));
+    if (!this.#isOutdated) return;
+    this.release();
+    this.addAll();
+    this.hold();
   }
 
   release(): void {

@@ -132,8 +132,7 @@ export class LongReader implements LongReads {
     await services.yieldToClients();
     for (let wait = session.outputWait; wait; wait = session.outputWait) await wait;
     this.#load(reader, reply);
-    const shard = store.shardOf(c.key(command.firstKey).hash);
-    const watch = store.watch(shard, c.key(command.firstKey), c.nowMs);
+    const watch = store.watch(c.key(command.firstKey), c.nowMs);
     const attempt: Attempt = { read: null, at: 0, changes: 0, isChanged: false };
     try {
       for (;;) {
@@ -142,7 +141,6 @@ export class LongReader implements LongReads {
         this.#readPieces(
           attempt,
           command,
-          shard,
           watch,
           isFinal ? Infinity : beganAtMs + LONG_READ_TURN_MS,
         );
@@ -172,12 +170,11 @@ export class LongReader implements LongReads {
   #readPieces(
     attempt: Attempt,
     command: Command,
-    shard: Shard,
     watch: KeyWatch,
     endsAtMs: number,
   ): void {
     const c = this.#context, { store } = c;
-    this.#lock(shard);
+    const shard = this.#lock(c.key(command.firstKey).hash);
     try {
       if (attempt.read === null) {
         attempt.read = this.#runHandler(command);
@@ -221,11 +218,11 @@ export class LongReader implements LongReads {
     hashKeys(c, command, session.database);
   }
 
-  #lock(shard: Shard): void {
+  #lock(hash: number): Shard {
     const c = this.#context;
-    c.store.lockRead(shard);
     c.isLocked = true;
     c.needsLock = false;
+    return c.store.lockKeyRead(hash);
   }
 
   #unlock(shard: Shard): void {

@@ -1,5 +1,5 @@
 // Reserves memory and WAL space for the running command, before it locks and between its attempts.
-import { copiedBytes } from "../commands/value_kinds.ts";
+import { copiedBytes } from "../commands/keys/value_move.ts";
 import * as errors from "../protocol/error_replies.ts";
 import { BY_FREQUENCY, clockKindOf } from "../config/eviction_policies.ts";
 import type { EffectLog } from "../wal/effects.ts";
@@ -97,8 +97,7 @@ export class MemoryReservation {
 
   /** Returns the WAL size of the value that the running command copies or moves. */
   copiedBytes(command: Command): number {
-    const c = this.#context;
-    return copiedBytes(c, command.firstKey, c.session.database);
+    return copiedBytes(this.#context, !command.deniesOom);
   }
 
   /** Reserves the WAL space that a retry asks for. Returns false if there is none. */

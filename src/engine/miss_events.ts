@@ -13,8 +13,7 @@ export function notifyMisses(c: CommandContext, command: Command): void {
   if (!command.has("readonly") && !command.has("reports_misses")) return;
   const { count, positions } = keysOf(c, command);
   for (const index of positions.slice(0, count)) {
-    const shard = store.shardOf(batch.argHash[first + index]);
-    store.lockRead(shard);
+    const shard = store.lockKeyRead(batch.argHash[first + index]);
     const ref = c.peek(index);
     store.unlockRead(shard);
     if (ref === 0) keyEvents.missed(session.database, c.argBytes(index));

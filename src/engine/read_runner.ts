@@ -81,6 +81,7 @@ export class ReadRunner {
     const begun = this.#groupSequence, hits = c.hits, misses = c.misses, first = next - 1;
     const notesLookups = this.#notesLookups(), { numberOf } = this.#ahead;
     const { out } = c.reply;
+    const { version } = store.placements;
     c.reply.mark();
     c.needsLock = false;
     let group = 0, lockedReads = 0;
@@ -116,7 +117,7 @@ export class ReadRunner {
     }
     if (
       group > 0 && lockedReads === 0 && !this.#isTooLarge() &&
-      store.validateReads(shards, begun, group)
+      this.#isValid(group, version)
     ) {
       if (notesLookups) this.#lookups.countCommands(batch, numberOf, first, next, hits, misses);
       return next;
@@ -128,15 +129,21 @@ export class ReadRunner {
     if (c.diskValues.isRequested || c.decompressedValues.isRequested) lockedReads = 0;
     if (c.diskValues.isRequested) {
       const requests = c.diskValues.takeRequests();
-      if (group > 0 && store.validateReads(shards, begun, group)) c.diskValues.upcoming = requests;
+      if (group > 0 && this.#isValid(group, version)) c.diskValues.upcoming = requests;
     }
     if (c.decompressedValues.isRequested) {
-      if (group > 0 && store.validateReads(shards, begun, group)) c.decompressedValues.decompress();
+      if (group > 0 && this.#isValid(group, version)) c.decompressedValues.decompress();
       else c.decompressedValues.clear();
     }
     const end = this.#runOneByOne(first, next, lockedReads);
     if (notesLookups) this.#lookups.countCommands(batch, numberOf, first, end, hits, misses);
     return end;
+  }
+
+  /** Validates the group's reads. `version` is that of the placements before the first. */
+  #isValid(count: number, version: number): boolean {
+    return this.#store.validateReads(this.#groupShard, this.#groupSequence, count) &&
+      this.#store.placements.version === version;
   }
 
   /**
@@ -221,15 +228,17 @@ export class ReadRunner {
   /** Runs a read up to `triesMax` times without the lock, and then with it. */
   #readOnce(command: Command, triesMax: number): void {
     const c = this.#context, store = this.#store, values = c.decompressedValues;
-    const shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
+    const hash = c.batch.argHash[c.first + command.firstKey];
     const hits = c.hits, misses = c.misses;
     c.reply.mark();
     c.needsLock = false;
     for (let tries = 0; tries < triesMax; tries++) {
+      const { version } = store.placements;
+      const shard = store.shardOf(hash);
       const begun = store.beginRead(shard);
       if ((begun & 1) === 0) {
         this.#runUnlocked(command);
-        if (store.validateRead(shard, begun)) {
+        if (store.validateKeyRead(shard, begun, version)) {
           if (!c.needsLock || values.isRequested || c.diskValues.isRequested) return;
           break;
         }
@@ -248,7 +257,7 @@ export class ReadRunner {
     c.reply.rewind();
     c.hits = hits;
     c.misses = misses;
-    store.lockRead(shard);
+    const shard = store.lockKeyRead(hash);
     c.isLocked = true;
     c.needsLock = false;
     command.run(c);

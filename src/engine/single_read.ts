@@ -108,6 +108,7 @@ export class SingleReader {
     const decision = this.admission.admitSingleRead(GET, session, batch, nowMs);
     if (typeof decision === "string") return this.#reject(decision);
     if (!decision) return UNSURE;
+    const { version } = store.placements;
     const shard = store.shardOf(hash), begun = store.beginRead(shard);
     if ((begun & 1) !== 0) return UNSURE;
     if (settings.databaseAt(session.databaseNumber) !== session.database) return UNSURE;
@@ -122,7 +123,10 @@ export class SingleReader {
     const isInline = ref === 0 ||
       record.typeOf(shard, ref) === TYPE_STRING && !record.isIndirect(shard, ref);
     if (ref !== 0 && isInline) this.#copyValue(c, keyEnd + SINGLE_VALUE_GAP);
-    if (!isInline || accounts.isEach || accounts.logsAll || !store.validateRead(shard, begun)) {
+    if (
+      !isInline || accounts.isEach || accounts.logsAll ||
+      !store.validateKeyRead(shard, begun, version)
+    ) {
       accounts.cancel();
       return UNSURE;
     }

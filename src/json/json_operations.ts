@@ -5,6 +5,10 @@ import { rebuild } from "./compact_json.ts";
 import { JsonError, JsonNode } from "./json_node.ts";
 import { JsonOutput, type SizeLimit } from "./json_output.ts";
 import { MemberIndex } from "./member_index.ts";
+import type { TextEdits } from "./text_edits.ts";
+
+const COMMA = Uint8Array.of(44);
+const ADDED_START_BYTES = 64;
 
 /** RFC 7396. `target` is null if there is no value yet. */
 export function mergePatch(target: JsonNode | null, patch: JsonNode): Uint8Array {
@@ -14,6 +18,26 @@ export function mergePatch(target: JsonNode | null, patch: JsonNode): Uint8Array
   );
   writeMerged(output, target, patch);
   return output.bytes;
+}
+
+/** Like `mergePatch()`, as edits that leave the other members of an object in place. */
+export function mergeByEdits(edits: TextEdits, target: JsonNode, patch: JsonNode): void {
+  if (!target.isObject || !patch.isObject) return edits.replace(target, mergePatch(null, patch));
+  const changes = new MemberIndex(patch);
+  let isEmptied = true;
+  for (const member of target.children()) {
+    const change = changes.find(member);
+    if (change?.type === "null") edits.remove(member);
+    else {
+      isEmptied = false;
+      if (change !== null) mergeByEdits(edits, member, change);
+    }
+  }
+  const added = new JsonOutput(ADDED_START_BYTES);
+  added.ascii("{");
+  writeNewMembers(added, patch, changes);
+  if (!isEmptied && added.length > 1) edits.insert(target.end - 1, COMMA);
+  edits.insert(target.end - 1, added.bytes.subarray(1));
 }
 
 /** Returns the value with the patch applied to each nested value whose offset is in `starts`. */
@@ -41,12 +65,16 @@ function writeMerged(output: JsonOutput, target: JsonNode | null, patch: JsonNod
     if (change === null) output.value(member);
     else writeMerged(output, member, change);
   }
+  writeNewMembers(output, patch, changes);
+  output.ascii("}");
+}
+
+function writeNewMembers(output: JsonOutput, patch: JsonNode, changes: MemberIndex): void {
   for (const change of patch.children()) {
     if (change.type === "null" || changes.wasFound(change)) continue;
     output.name(change);
     writeMerged(output, null, change);
   }
-  output.ascii("}");
 }
 
 export type Operator = "+" | "*" | "**";

@@ -72,7 +72,7 @@ export class BulkDelete {
     return true;
   }
 
-  /** Deletes the given keys if the filter still selects them. */
+  /** Deletes the given keys if the filter still selects them. Most should be in `shard`. */
   *deleteKeys(shard: Shard, keys: readonly KeyRange[], isSelected: RecordFilter): Deletion {
     const { store, effects, clock, ignoresExpiry, mayContinue } = this.#options;
     yield null;
@@ -83,8 +83,13 @@ export class BulkDelete {
     }
     if (!mayContinue()) return false;
     const nowMs = clock.nowMs();
+    const moved: KeyRange[] = [];
     store.enterWrite(shard);
     for (const key of keys) {
+      if (store.shardOf(key.hash) !== shard) {
+        moved.push(key);
+        continue;
+      }
       const ref = ignoresExpiry
         ? entries.findKey(shard, key)
         : store.findForWrite(shard, key, nowMs);
@@ -97,7 +102,8 @@ export class BulkDelete {
     effects?.publish();
     store.leaveWrite(shard);
     settleChanges(store, effects);
-    return true;
+    return moved.length === 0 ||
+      (yield* this.deleteKeys(store.shardOf(moved[0].hash), moved, isSelected));
   }
 }
 

@@ -25,6 +25,8 @@ export interface NewDocument {
   readonly pieces: readonly Uint8Array[];
   readonly lengthBytes: number;
   readonly expiresAtMs: number;
+  /** The patches that lead from the stored document to this one, or null to log all of it. */
+  readonly patches: readonly Uint8Array[] | null;
 }
 
 /**
@@ -50,13 +52,15 @@ export function putDocuments(
     );
   }
   let copiedBytes = 0, logBytes = 0, chains = 0;
-  for (const { keyIndex, lengthBytes } of documents) {
-    logBytes += c.argLength(keyIndex) + EFFECT_BYTES;
+  for (const { keyIndex, lengthBytes, patches } of documents) {
+    const headerBytes = c.argLength(keyIndex) + EFFECT_BYTES;
+    logBytes += patches?.reduce((sum, { length }) => sum + headerBytes + length, 0) ??
+      headerBytes + (lengthBytes > LONG_VALUE_BYTES_MAX ? 0 : lengthBytes);
     if (lengthBytes > LONG_VALUE_BYTES_MAX) continue;
     copiedBytes += lengthBytes;
     if (lengthBytes > PLAIN_VALUE_BYTES_MAX) chains++;
   }
-  if (!c.hasLogSpace(logBytes + copiedBytes)) return false;
+  if (!c.hasLogSpace(logBytes)) return false;
   c.store.beginUnloggedChange();
   const refs: number[] = [];
   for (const document of documents) {
@@ -68,12 +72,13 @@ export function putDocuments(
     }
     refs.push(ref);
   }
-  documents.forEach(({ keyIndex, lengthBytes }, i) => {
+  documents.forEach(({ keyIndex, lengthBytes, patches }, i) => {
     const shard = shardOf(keyIndex), key = c.key(keyIndex);
     const block = lengthBytes > LONG_VALUE_BYTES_MAX ? c.staging.of(keyIndex)!.block : null;
     entries.linkPrepared(shard, key, refs[i], block, c.accessClock);
     entries.setTextType(shard, key, TYPE_JSON);
-    c.effects?.put(shard.number, key);
+    if (patches === null) c.effects?.put(shard.number, key);
+    for (const patch of patches ?? []) c.effects?.patch(shard.number, key, patch, lengthBytes);
     if (lengthBytes >= COMPRESS_BYTES_MIN) c.compressor.enqueue(key, lengthBytes);
   });
   c.store.endUnloggedChange();

@@ -149,8 +149,7 @@ export class KeyReader extends CommandArguments {
    */
   peekLocked(index: number, whileLocked: () => void): void {
     this.setTarget(index, index, this.session.database);
-    const shard = this.store.shardOf(this.targetHash);
-    this.store.lockRead(shard);
+    const shard = this.store.lockKeyRead(this.targetHash);
     this.peek(index);
     whileLocked();
     this.store.unlockRead(shard);
@@ -452,8 +451,7 @@ export class KeyReader extends CommandArguments {
    * command's `prepare()`.
    */
   lockRead(index: number): Shard {
-    const shard = this.store.shardOf(this.key(index).hash);
-    this.store.lockRead(shard);
+    const shard = this.store.lockKeyRead(this.key(index).hash);
     this.isLocked = true;
     this.peek(index);
     return shard;

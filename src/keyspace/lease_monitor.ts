@@ -83,8 +83,7 @@ export class LeaseMonitor {
 
   /** Passes the lease on if it is free. Returns false if no client waits for it. */
   #handOver(key: LeasedKey): boolean {
-    const store = this.#store, shard = store.shardOf(key.hash);
-    store.lockRead(shard);
+    const store = this.#store, shard = store.lockKeyRead(key.hash);
     const isAwaited = store.waits.isAwaited(shard, { ...key, type: 0 });
     const endsAtMs = store.leases.endsAtMs(shard, key);
     store.unlockRead(shard);
@@ -121,8 +120,7 @@ export class LeaseMonitor {
    * client was granted it.
    */
   settle(session: Session, key: LeasedKey, token: number): void {
-    const store = this.#store, { leases } = store, shard = store.shardOf(key.hash);
-    store.lockRead(shard);
+    const store = this.#store, { leases } = store, shard = store.lockKeyRead(key.hash);
     const isHeld = leases.heldMs(shard, key, token) >= 0;
     this.retie(session, token, isHeld ? leases.endsAtMs(shard, key) : 0);
     store.unlockRead(shard);
@@ -138,8 +136,7 @@ export class LeaseMonitor {
 
   /** Ends the lease if it still has this token, and passes it on. */
   release(key: LeasedKey, token: number): void {
-    const store = this.#store, shard = store.shardOf(key.hash);
-    store.lockRead(shard);
+    const store = this.#store, shard = store.lockKeyRead(key.hash);
     const isHeld = store.leases.renew(shard, key, token, 0);
     store.unlockRead(shard);
     if (isHeld) this.#handOver(key);

@@ -12,10 +12,11 @@ import { isStaged } from "./large_arguments.ts";
 import type { Staging } from "./staging.ts";
 import type { RestoredElements } from "../rdb/list.ts";
 import { collectionFull } from "../protocol/error_replies.ts";
-import { EFFECT_OVERHEAD_BYTES } from "../wal/record.ts";
 
 /** The maximum WAL overhead of an element, in addition to its size in memory. */
 const LOG_BYTES_PER_ELEMENT = 16;
+/** The WAL size of an effect, not counting its key and its elements. */
+const LOG_BYTES_PER_EFFECT = 64;
 /** The WAL size of one deleted range of elements. */
 const LOG_BYTES_PER_RANGE = 18;
 /** The number of deleted ranges that fit in the WAL space that every command reserves. */
@@ -268,7 +269,7 @@ export class ListAccess {
   #openGap(keyIndex: number, at: number, addedBytes: number): boolean {
     const { c, list } = this;
     const plan = list.planRenumbering(at);
-    let logBytes = addedBytes + 2 * (c.argLength(keyIndex) + EFFECT_OVERHEAD_BYTES);
+    let logBytes = addedBytes + 2 * (c.argLength(keyIndex) + LOG_BYTES_PER_EFFECT);
     list.seek(plan.from);
     const first = list.number;
     for (let i = 0; i < plan.count; i++) {

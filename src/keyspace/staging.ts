@@ -268,8 +268,7 @@ export class Staging {
   /** Pins the key's block. Returns null if it has none. */
   #pinCurrent(key: KeyRange, nowMs: number): PinnedBlock | null {
     const store = this.#store;
-    const shard = store.shardOf(key.hash);
-    store.lockRead(shard);
+    const shard = store.lockKeyRead(key.hash);
     const ref = store.find(shard, key, nowMs, NOT_NOTED);
     const pin = ref !== 0 && record.isBlock(shard, ref) ? store.pin(shard, ref) : null;
     store.unlockRead(shard);

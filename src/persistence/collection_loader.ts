@@ -29,6 +29,14 @@ export interface OpenValue {
    */
   readonly count?: number;
   openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void;
+  prepareCopy(
+    from: Shard,
+    ref: number,
+    shard: Shard,
+    key: KeyRange,
+    expiresAtMs: number,
+    nowMs: number,
+  ): boolean;
   /** Links the prepared value to its key. */
   link(key: KeyRange, stamp: number): void;
   /** Frees the prepared value. */
@@ -97,6 +105,15 @@ export abstract class CollectionLoader<V extends OpenValue> {
     this.store.noteAccess(shard, value.slot, stamp);
     if (value.count === 0) entries.noteExpiry(shard, key.hash, LONG_AGO_MS);
     return problem;
+  }
+
+  copy(from: Shard, ref: number, shard: Shard, key: KeyRange, stamp: number): boolean {
+    const { value } = this;
+    if (!value.prepareCopy(from, ref, shard, key, record.expiresAtMsOf(from, ref), NO_EXPIRY)) {
+      return false;
+    }
+    value.link(key, stamp);
+    return true;
   }
 
   /** Returns a reader that is positioned before the effect's first element. */

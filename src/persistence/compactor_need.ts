@@ -10,6 +10,7 @@ import { FSYNC_ALWAYS } from "../wal/wal_state.ts";
  */
 export function needsCompactor(ring: Ring, clock: Pick<Clock, "steppedBackMs">): boolean {
   return ring.state !== LOG_WORKING || ring.fsync === FSYNC_ALWAYS || ring.isSpaceMissing ||
-    ring.number("segmentBytes") >= Math.min(SHORT_LOG_BYTES_MIN, ring.compactBytesMin) ||
+    ring.number("segmentBytes") + ring.patchReplayBytes >=
+      Math.min(SHORT_LOG_BYTES_MIN, ring.compactBytesMin) ||
     ring.number("bytes") >= SHORT_LOG_BYTES_MIN || clock.steppedBackMs > 0;
 }

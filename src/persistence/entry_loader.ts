@@ -1,7 +1,7 @@
 // Replay: applies logged effects to the store, in order. It never reads the clock, expires or
 // evicts.
 //
-// Effects are absolute, so applying one twice, or onto a newer state, gives the same result. A
+// Applying an effect twice, or onto a newer state, gives the same result, except for a rename. A
 // partial effect on a missing key is skipped and counted, because a later effect deletes or
 // replaces that key. String puts are applied in small batches, so that their cache misses overlap.
 import { BY_RECENCY } from "../config/eviction_policies.ts";
@@ -17,10 +17,12 @@ import {
   FLUSH,
   LIBRARY,
   OPEN_LIST,
+  PATCH,
   PUT,
   PUT_SOFT,
   RANGE,
   REMOVE,
+  RENAME,
   SEARCH_INDEX,
   VALUE_JSON,
   VALUE_ON_DISK,
@@ -49,6 +51,7 @@ import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import { FlushBacklog } from "./flush_backlog.ts";
 import { LongNames } from "./long_names.ts";
 import { createDecoders } from "./value_codecs.ts";
+import { replayPatch, replayRename, type ReplayTarget } from "./relative_replay.ts";
 
 /** Effects that are loaded together, so that their cache misses overlap. */
 const LOAD_GROUP = 64;
@@ -68,6 +71,7 @@ export class EntryLoader implements RecordTarget {
 
   readonly #store: Store;
   readonly #decoders;
+  readonly #target: ReplayTarget;
   readonly #prefetcher: KeyPrefetcher;
   readonly #flushes: FlushBacklog;
   readonly #keyBytesMax: number;
@@ -108,6 +112,15 @@ export class EntryLoader implements RecordTarget {
     this.#store = store;
     this.longNames = new LongNames(keyBytesMax);
     this.#decoders = createDecoders(store, this.longNames);
+    this.#target = {
+      store,
+      decoders: this.#decoders,
+      valueBytesMax: VALUE_BYTES_MAX,
+      putText: (key, padded, ...rest) => {
+        this.#stamp = this.#newStamp();
+        return this.#put(key, valueOf(padded), ...rest);
+      },
+    };
     this.#prefetcher = store.createPrefetcher(LOAD_GROUP);
     this.#flushes = new FlushBacklog(store);
     this.#keyBytesMax = keyBytesMax;
@@ -219,7 +232,14 @@ export class EntryLoader implements RecordTarget {
     } else if (kind === LIBRARY) return this.#applyLibrary(reader);
     else if (kind === SEARCH_INDEX) return this.#applySearchIndex(reader);
     else if (kind === RANGE) return this.#writeRange(reader);
-    else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
+    else if (kind === RENAME) return this.#rename(reader);
+    else if (kind === PATCH) {
+      return replayPatch(
+        this.#target,
+        this.#keyOf(reader),
+        this.#bytes.subarray(reader.valueStart, reader.valueEnd),
+      );
+    } else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
       return this.#changeExistingKey(reader);
     } else if (kind === PUT) return this.#createCollection(reader, reader.type);
     else if ((parts & OPEN_LIST) !== 0) return this.#createCollection(reader, types[0]);
@@ -238,6 +258,23 @@ export class EntryLoader implements RecordTarget {
     this.#stamp = this.#newStamp();
     const isStored = this.#put(this.#keyOf(reader), value, expiresAtMs, type, softEndsAtMs);
     return isStored ? null : noMemory(end - start);
+  }
+
+  #rename(reader: EffectReader): string | null {
+    const store = this.#store;
+    const view = this.#view;
+    const { newDatabase: database, valueStart: start, valueEnd: end } = reader;
+    if (end - start > KEY_BYTES_BOUND) return `a key of ${end - start} bytes`;
+    if (end - start > this.#keyBytesMax) {
+      this.longNames.reportAboveLimit(database, this.#bytes.subarray(start, end));
+    }
+    const from = this.#keyOf(reader);
+    const to = { hash: store.hash(view, start, end, database), database, view, start, end };
+    return store.changeAtomically(() => {
+      const problem = replayRename(this.#target, from, to, this.#newStamp());
+      for (const key of [from, to]) this.changed(store.shardOf(key.hash), key);
+      return problem;
+    });
   }
 
   #applyLibrary(reader: EffectReader): string | null {
@@ -263,25 +300,34 @@ export class EntryLoader implements RecordTarget {
 
   /** Applies a put or merge effect for a collection. */
   #createCollection(reader: EffectReader, type: number): string | null {
-    const store = this.#store, key = this.#keyOf(reader), shard = store.shardOf(key.hash);
-    store.lockWrite(shard);
+    const key = this.#keyOf(reader);
+    const shard = this.#lock(key);
     const problem = this.#decoders[type]!.create(reader, shard, key, this.#newStamp());
     this.#unlockChanged(shard, key);
     return problem;
   }
 
+  /** Locks the key's shard, unless this thread holds all shards for an atomic change. */
+  #lock({ hash }: KeyRange): Shard {
+    return this.#store.isHolding ? this.#store.shardOf(hash) : this.#store.lockKeyWrite(hash);
+  }
+
+  #unlock(shard: Shard): void {
+    if (!this.#store.isHolding) this.#store.unlockWrite(shard);
+  }
+
   #unlockChanged(shard: Shard, key: KeyRange): void {
     this.changed(shard, key);
-    this.#store.unlockWrite(shard);
+    this.#unlock(shard);
   }
 
   /**
    * Applies an effect to an existing collection. It is skipped unless the key has one of `types`.
    */
   #changeElements(reader: EffectReader, types: readonly number[]): string | null {
-    const store = this.#store, key = this.#keyOf(reader), shard = store.shardOf(key.hash);
+    const key = this.#keyOf(reader);
+    const shard = this.#lock(key);
     let problem: string | null = null;
-    store.lockWrite(shard);
     const ref = entries.findKey(shard, key), type = ref === 0 ? 0 : record.typeOf(shard, ref);
     if (!types.includes(type)) this.ignored++;
     else problem = this.#decoders[type]!.change(reader, shard, ref, key, this.#newStamp());
@@ -294,23 +340,22 @@ export class EntryLoader implements RecordTarget {
   }
 
   #writeRange(reader: EffectReader): string | null {
-    const store = this.#store, { offset } = reader;
+    const { offset } = reader;
     const bytes = this.#bytes.subarray(reader.valueStart, reader.valueEnd);
     const end = offset + bytes.length;
     if (end > VALUE_BYTES_MAX) return `a value of ${end} bytes`;
-    const key = this.#keyOf(reader), shard = store.shardOf(key.hash);
-    store.lockWrite(shard);
+    const key = this.#keyOf(reader), shard = this.#lock(key);
     let ref = entries.findKey(shard, key);
     // If the snapshot saw the value on disk, skip the change: a later put holds its result.
     if (ref === 0 || record.typeOf(shard, ref) !== TYPE_STRING || record.isOnDisk(shard, ref)) {
       this.ignored++;
-      store.unlockWrite(shard);
+      this.#unlock(shard);
       return null;
     }
     const isCompressed = record.isCompressed(shard, ref);
     const old = isCompressed ? decompressValue(compressed.storedCopy(shard, ref)) : null;
     if (isCompressed && old === null) {
-      store.unlockWrite(shard);
+      this.#unlock(shard);
       return "a compressed value is corrupt";
     }
     const oldBytes = old?.length ?? record.valueBytesOf(shard, ref);
@@ -321,7 +366,7 @@ export class EntryLoader implements RecordTarget {
       const softEndsAtMs = record.softEndsAtMsOf(shard, ref);
       whole.set(old ?? joinPieces(stringValue(shard, ref), 0, oldBytes));
       whole.set(bytes, offset);
-      store.unlockWrite(shard);
+      this.#unlock(shard);
       // Leave it uncompressed, as the original command did, because more changes may follow.
       return this.#putPlain(key, valueOf(whole), expiresAtMs, TYPE_STRING, softEndsAtMs)
         ? null
@@ -357,14 +402,14 @@ export class EntryLoader implements RecordTarget {
   }
 
   #changeExistingKey(reader: EffectReader): string | null {
-    const store = this.#store, key = this.#keyOf(reader), shard = store.shardOf(key.hash);
+    const key = this.#keyOf(reader);
+    const shard = this.#lock(key);
     let problem: string | null = null;
-    store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
     if (ref === 0) this.ignored++;
     else if (reader.kind === REMOVE) entries.removeFound(shard, ref);
     else if (reader.kind === DEADLINES) {
-      if (reader.ageEndsAtMs !== 0) store.ruleState.noteMarkedKey();
+      if (reader.ageEndsAtMs !== 0) this.#store.ruleState.noteMarkedKey();
       if (setDeadlines(shard, ref, reader) === 0) problem = noMemory(0);
     } else if (entries.setExpiry(shard, ref, reader.expiresAtMs) === 0) problem = noMemory(0);
     this.#unlockChanged(shard, key);
@@ -384,15 +429,14 @@ export class EntryLoader implements RecordTarget {
     const plain = value.bytes.subarray(value.start, value.end);
     const stored = compressValue(plain, INLINE_VALUE_BYTES_MAX);
     if (stored === null) return true;
-    const store = this.#store, shard = store.shardOf(key.hash);
-    store.lockWrite(shard);
+    const shard = this.#lock(key);
     const ref = entries.findKey(shard, key);
     // Another loading thread may have stored a later version of the key, with another type. If
     // there is no memory for the compressed copy, the value stays uncompressed.
     if (ref !== 0 && record.isText(shard, ref) && !record.isOnDisk(shard, ref)) {
       entries.reencodeString(shard, ref, stored, true);
     }
-    store.unlockWrite(shard);
+    this.#unlock(shard);
     return true;
   }
 
@@ -403,11 +447,11 @@ export class EntryLoader implements RecordTarget {
     type: number,
     softEndsAtMs: number,
   ): boolean {
-    const store = this.#store, shard = store.shardOf(key.hash), stamp = this.#stamp;
+    const stamp = this.#stamp;
     if (value.end - value.start > LONG_VALUE_BYTES_MAX) {
       return this.#putInBlock(key, value, expiresAtMs, type, softEndsAtMs);
     }
-    store.lockWrite(shard);
+    const shard = this.#lock(key);
     const isStored = entries.putString(shard, key, value, expiresAtMs, stamp, softEndsAtMs);
     if (isStored && type === VALUE_ON_DISK) this.#markOnDisk(shard, entries.findKey(shard, key));
     else if (isStored && type !== TYPE_STRING) entries.setTextType(shard, key, type);
@@ -429,11 +473,12 @@ export class EntryLoader implements RecordTarget {
     type: number,
     softEndsAtMs: number,
   ): boolean {
-    const store = this.#store, shard = store.shardOf(key.hash);
-    const lengthBytes = value.end - value.start, block = store.stage(shard, lengthBytes);
+    const store = this.#store;
+    const lengthBytes = value.end - value.start,
+      block = store.stage(store.shardOf(key.hash), lengthBytes);
     if (block === null) return false;
     fillPieces(block, 0, value.bytes.subarray(value.start, value.end));
-    store.lockWrite(shard);
+    const shard = this.#lock(key);
     const prepared = entries.prepareStaged(shard, key, block, expiresAtMs, softEndsAtMs);
     if (prepared !== 0) {
       entries.linkPrepared(shard, key, prepared, block, this.#stamp);

@@ -12,7 +12,7 @@ import {
   type Shard,
   type Store,
 } from "../store/store.ts";
-import { EFFECT_KINDS, KEY, LIBRARY, SEARCH_INDEX } from "../wal/effect_kinds.ts";
+import { EFFECT_KINDS, KEY, LIBRARY, RENAME, SEARCH_INDEX } from "../wal/effect_kinds.ts";
 import * as R from "../wal/record.ts";
 import type { RingPart } from "../wal/ring.ts";
 import type { RecordBuffer } from "./record_buffer.ts";
@@ -100,7 +100,10 @@ export class RecordCompaction {
     const isOnKey = (index: number) => this.#hasKey(index, key);
     let loggedBytes = 0;
     for (let i = 0; i < pairs.length; i += 2) {
-      if (isOnKey(pairs[i])) loggedBytes += this.#lengthOf(pairs[i]);
+      if (!isOnKey(pairs[i])) continue;
+      // Another key's value depends on these effects.
+      if (buffer.bytes[this.#starts[pairs[i]] + 1] === RENAME) return;
+      loggedBytes += this.#lengthOf(pairs[i]);
     }
     const shard = this.#store.shardOf(key.hash), found = entries.findKey(shard, key);
     const ref = found !== 0 && record.isTransient(shard, found) ? 0 : found;

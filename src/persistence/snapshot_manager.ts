@@ -35,6 +35,13 @@ export interface SnapshotManagerOptions {
   readonly onDurable: (written: SnapshotWritten, sequence: number) => void;
 }
 
+interface Scanned {
+  readonly written: SnapshotWritten;
+  readonly sequence: number;
+}
+
+class ScanCancelled extends Error {}
+
 export class SnapshotManager {
   readonly #options: SnapshotManagerOptions;
 
@@ -48,12 +55,13 @@ export class SnapshotManager {
    *
    * `failures` is the WAL's failure count, read before any request was sent to the WAL. It is
    * needed because a failed WAL also completes requests, but without starting the expected segment.
+   * With `mayRestart`, the scan starts again once instead of making a RENAME wait.
    */
-  snapshot(failures: number): string | null {
-    const { disk, log, store, serverId, table, pause, onDurable } = this.#options;
-    if (!log.rotate()) return "the WAL is stalled";
-    const sequence = log.segmentFirst;
-    const written = writeSnapshot({ disk, store, serverId, sequence, table: table(), pause });
+  snapshot(failures: number, mayRestart = true): string | null {
+    const { disk, log, onDurable } = this.#options;
+    const scanned = (mayRestart ? this.#scanUnlessCancelled() : null) ?? this.#scanWithoutRenames();
+    if (typeof scanned === "string") return scanned;
+    const { written, sequence } = scanned;
     // Without this sync, a crash could leave the snapshot with half of a record that the WAL has
     // lost.
     if (!log.sync()) return "the WAL is stalled";
@@ -63,6 +71,50 @@ export class SnapshotManager {
     onDurable(written, sequence);
     this.#deleteObsoleteFiles(sequence, written.name);
     return null;
+  }
+
+  /** Like `#scan()`, but returns null if a RENAME has cancelled the scan. */
+  #scanUnlessCancelled(): Scanned | string | null {
+    const { store: { renameGate }, pause } = this.#options;
+    let scanned: Scanned | string | null = null;
+    renameGate.beginYieldingScan();
+    try {
+      scanned = this.#scan(() => {
+        pause();
+        if (renameGate.isScanCancelled) throw new ScanCancelled();
+      });
+    } catch (error) {
+      if (!(error instanceof ScanCancelled)) throw error;
+    } finally {
+      if (!renameGate.endYieldingScan()) scanned = null;
+    }
+    if (scanned === null) this.removeIncomplete();
+    return scanned;
+  }
+
+  #scanWithoutRenames(): Scanned | string {
+    const openGate = this.#options.store.renameGate.close();
+    try {
+      return this.#scan(this.#options.pause);
+    } finally {
+      openGate();
+    }
+  }
+
+  /** Writes the temporary file, or returns an error message. The rename gate must be closed. */
+  #scan(pause: () => void): Scanned | string {
+    const { disk, log, store, serverId, table } = this.#options;
+    // A rename that has passed the gate must be in an earlier segment.
+    for (const shard of store.shards) {
+      store.lockRead(shard);
+      store.unlockRead(shard);
+    }
+    if (!log.sync() || !log.rotate()) return "the WAL is stalled";
+    const sequence = log.segmentFirst;
+    return {
+      sequence,
+      written: writeSnapshot({ disk, store, serverId, sequence, table: table(), pause }),
+    };
   }
 
   /** Removes incomplete snapshots. */

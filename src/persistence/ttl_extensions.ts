@@ -2,13 +2,14 @@
 //
 // A key that has expired by now can matter again only if a later effect gives it an expiry time in
 // the future, or none. The same holds for a hash field. A hash whose fields have all expired must
-// also stay if it gains a live field, because replay skips changes to a missing key.
+// also stay if it gains a live field, because replay skips changes to a missing key. The source of a
+// rename stays whole, because such effects may follow under its new name.
 //
 // A table of fixed size holds the last record with such an effect, in two slots for each name. Like
 // a Bloom filter, it errs only towards keeping a key, which is then deleted after the last record.
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { type FieldTest, isOutsideName, type Store, type SweepFilter } from "../store/store.ts";
-import { EFFECT_KINDS, EXPIRE_FIELDS, EXPIRY, PUT, PUT_SOFT } from "../wal/effect_kinds.ts";
+import { EFFECT_KINDS, EXPIRE_FIELDS, EXPIRY, PUT, PUT_SOFT, RENAME } from "../wal/effect_kinds.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
 import { ElementReader } from "../wal/encoding/element_reader.ts";
 import type { RecordTarget } from "../wal/files/frame_records.ts";
@@ -16,6 +17,8 @@ import { LongNames } from "./long_names.ts";
 
 /** 2^32 divided by the golden ratio. Multiplying a hash by it gives a second one. */
 const REHASH = 0x9e3779b1;
+/** Turns a key's hash into the one under which its renames are listed. */
+const RENAMED = 0x5555_5555;
 
 export class TtlExtensions implements RecordTarget, SweepFilter {
   readonly skipsSnapshot = true;
@@ -62,7 +65,8 @@ export class TtlExtensions implements RecordTarget, SweepFilter {
         put.database = reader.database;
         put.start = reader.keyStart;
         put.end = reader.keyEnd;
-      } else if (!this.#followsPut()) this.#addEffect(view, sequence);
+      } else if (reader.kind === RENAME) this.#add(this.#keyHash(view) ^ RENAMED, sequence);
+      else if (!this.#followsPut()) this.#addEffect(view, sequence);
     }
     return null;
   }
@@ -73,10 +77,11 @@ export class TtlExtensions implements RecordTarget, SweepFilter {
   }
 
   keepsKey(hash: number): boolean {
-    return this.#isAhead(hash);
+    return this.#isAhead(hash) || this.#isAhead(hash ^ RENAMED);
   }
 
   keptFields(hash: number): FieldTest {
+    if (this.#isAhead(hash ^ RENAMED)) return () => true;
     let needsField = this.#isAhead(~hash);
     return (view, start, end) => {
       const isKept = needsField || this.#isAhead(this.#fieldHash(hash, view, start, end));

@@ -61,6 +61,8 @@ export interface ValueEncoder {
 export interface ValueDecoder {
   /** Sets the buffer for the following effects. It must be readable up to 8 bytes past each. */
   begin(bytes: Uint8Array, view: DataView): void;
+  /** Copies a value and its expiry time to `key`, under both locks. Returns false if out of memory. */
+  copy(from: Shard, ref: number, shard: Shard, key: KeyRange, stamp: number): boolean;
   /** Applies a put or merge effect. It locks the shard itself. */
   create(reader: EffectReader, shard: Shard, key: KeyRange, stamp: number): string | null;
   /**

@@ -58,6 +58,7 @@ interface WalCompactorOptions {
 
 export class WalCompactor {
   readonly #options: WalCompactorOptions;
+  readonly #disk: ReservingDisk;
   readonly #space: SpaceManager;
   readonly #snapshots: SnapshotManager;
   /** The earliest time of the next automatic snapshot, on the `nowMs()` clock. */
@@ -73,6 +74,7 @@ export class WalCompactor {
     const { ring, store, space, nowMs, waitDone } = options;
     const disk = new ReservingDisk(options.disk),
       isDone = (kind: number) => waitDone(kind, ring.request(kind));
+    this.#disk = disk;
     ring.setNumber("snapshotBytes", snapshotBytesOf(disk));
     this.#snapshots = new SnapshotManager({
       ...options,
@@ -147,9 +149,11 @@ export class WalCompactor {
     ring.setNumber("snapshotRunningSinceMs", clock.nowMs());
     this.#startedAtMs = nowMs();
     this.#measureFiles();
+    ring.resetPatched();
     this.#space.begin();
     try {
-      const reason = this.#snapshots.snapshot(failures);
+      // A second attempt would find the reserved disk space spent.
+      const reason = this.#snapshots.snapshot(failures, !this.#disk.isReserveSpentFirst);
       if (reason !== null) return this.#reportFailure(reason);
       this.#setBackMs = steppedBackMs;
       this.#options.onSnapshot?.();
@@ -224,7 +228,7 @@ export class WalCompactor {
 
   #isWalTooLarge(): boolean {
     const { ring } = this.#options, percent = ring.compactPercent;
-    const logBytes = ring.number("sizeBytes") + ring.number("segmentBytes");
+    const logBytes = ring.number("sizeBytes") + ring.number("segmentBytes") + ring.patchReplayBytes;
     return percent > 0 && logBytes >= ring.compactBytesMin &&
       logBytes >= ring.number("snapshotBytes") * (1 + percent / 100);
   }

@@ -5,12 +5,15 @@ import { SEARCH_INDEXES_MAX } from "../limits.ts";
 /** What a level allows. */
 export interface FormatLevel {
   readonly searchIndexesMax: number;
+  /** Whether the log may have renames and patches instead of whole values. */
+  readonly hasRelativeEffects: boolean;
 }
 
 /** The levels from 1 on. Releases up to 0.4.0 know only the first. */
 const LEVELS: readonly FormatLevel[] = [
-  { searchIndexesMax: 128 },
-  { searchIndexesMax: SEARCH_INDEXES_MAX },
+  { searchIndexesMax: 128, hasRelativeEffects: false },
+  { searchIndexesMax: SEARCH_INDEXES_MAX, hasRelativeEffects: false },
+  { searchIndexesMax: SEARCH_INDEXES_MAX, hasRelativeEffects: true },
 ];
 
 export const FIRST_FORMAT_LEVEL = 1;
@@ -18,4 +21,9 @@ export const LATEST_FORMAT_LEVEL: number = LEVELS.length;
 
 export function allowedAt(level: number): FormatLevel {
   return LEVELS[Math.min(level, LATEST_FORMAT_LEVEL) - FIRST_FORMAT_LEVEL]!;
+}
+
+/** `cluster` is null on a standalone server. */
+export function allowsRelativeEffects(cluster: { readonly formatLevel: number } | null): boolean {
+  return cluster === null || allowedAt(cluster.formatLevel).hasRelativeEffects;
 }

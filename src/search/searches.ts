@@ -237,8 +237,7 @@ export class Searches implements ChangeListener, IndexHost {
     if (this.#removals.length === 0) return;
     this.#removalsBytes = 0;
     for (const { database, key, hash } of this.#removals.splice(0)) {
-      const shard = this.store.shardOf(hash);
-      this.store.lockRead(shard);
+      const shard = this.store.lockKeyRead(hash);
       if (this.open(database, key, hash) === null) {
         for (const index of this.#directory.covering(database, key)) index.update(key, hash, null);
       }

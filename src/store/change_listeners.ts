@@ -99,6 +99,8 @@ export interface ChangeListener {
   added?(database: number, view: DataView, start: number, end: number): void;
   /** Called like `added()` when a key's value is replaced by one of another type. */
   retyped?(database: number, view: DataView, start: number, end: number): void;
+  /** Called when RENAME has moved the keys with this hash out of a shard, which is still locked. */
+  left?(shard: number, hash: number): void;
   /** Whether this listener reads `ChangeListeners.subkeys`. */
   wantsSubkeys?(): boolean;
   /** Called when a database (−1 for all) is flushed or swapped. All shards are locked. */
@@ -154,6 +156,10 @@ export class ChangeListeners {
 
   retyped(database: number, view: DataView, start: number, end: number): void {
     for (const listener of this.#list) listener.retyped?.(database, view, start, end);
+  }
+
+  left(shard: number, hash: number): void {
+    for (const listener of this.#list) listener.left?.(shard, hash);
   }
 
   wantsSubkeys(): boolean {

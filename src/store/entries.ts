@@ -545,12 +545,22 @@ export function removeAt(shard: Shard, slot: number, ref: number): void {
  * Adds `keys` to the key count of the record's database, and `expiring` to its count of keys with a
  * TTL.
  */
-function adjustKeyCounts(shard: Shard, ref: number, keys: number, expiring: number): void {
+export function adjustKeyCounts(shard: Shard, ref: number, keys: number, expiring: number): void {
   const words = shard.words, database = databaseOf(shard, ref);
   words[L.DB_ENTRIES + database] += keys;
   if (expiring !== 0) words[L.DB_EXPIRING + database] += expiring;
   if (words[L.PROTECTION_ID] !== 0) countProtected(shard, ref, keys, expiring);
   if (shard.slotCounts !== null) countInSlot(shard, ref, keys, expiring);
+}
+
+/** Links the record of a key that the last lookup has missed. Notifies no listener. */
+export function insertRecord(shard: Shard, key: KeyRange, created: number, stamp: number): void {
+  const expiresAtMs = expiresAtMsOf(shard, created);
+  if (hasFlushedKeys(shard)) prepareStripe(shard, key);
+  adjustKeyCounts(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
+  setDatabaseBit(shard, key.hash >>> shard.addressShift, key.database);
+  insertEntry(shard, key.hash, created, stamp);
+  if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);
 }
 
 /** Links `created` in place of `old`, the result of the last lookup (0 if the key is new). */
@@ -563,11 +573,7 @@ function linkRecord(
 ): void {
   const words = shard.words, expiresAtMs = expiresAtMsOf(shard, created);
   if (old === 0) {
-    if (hasFlushedKeys(shard)) prepareStripe(shard, key);
-    adjustKeyCounts(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
-    setDatabaseBit(shard, key.hash >>> shard.addressShift, key.database);
-    insertEntry(shard, key.hash, created, stamp);
-    if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);
+    insertRecord(shard, key, created, stamp);
     if (words[L.LISTENERS] !== 0) {
       shard.listeners.added(key.database, key.view, key.start, key.end);
     }

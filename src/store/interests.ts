@@ -22,7 +22,12 @@ export function countInterest(shard: Shard, hash: number, count: 1 | -1): void {
 
 /** Returns whether anything may be interested in keys with this hash. Requires the lock. */
 export function hasInterestIn(shard: Shard, hash: number): boolean {
-  return shard.words[L.LISTENERS] !== 0 || shard.watches[counterIndexOf(shard, hash)] !== 0;
+  return shard.words[L.LISTENERS] !== 0 || hasKeyInterestIn(shard, hash);
+}
+
+/** Like `hasInterestIn()`, without the listeners for all keys. */
+export function hasKeyInterestIn(shard: Shard, hash: number): boolean {
+  return shard.watches[counterIndexOf(shard, hash)] !== 0;
 }
 
 function counterIndexOf(shard: Shard, hash: number): number {

@@ -7,6 +7,7 @@ import type { Banks } from "./memory/bank.ts";
 import type { ChangeListeners } from "./change_listeners.ts";
 import { sketchBlocksMax, sketchEnd } from "./eviction/frequency_sketch.ts";
 import * as L from "./layout.ts";
+import type { PlacementTable } from "./tables/placement_table.ts";
 
 /** Arena bytes per bucket. With this ratio, the index can hold as many keys as fit in the arena. */
 const BYTES_PER_BUCKET = 128;
@@ -175,6 +176,7 @@ export class Shard {
     readonly accessClock: AccessClock,
     readonly listeners: ChangeListeners,
     readonly banks: Banks,
+    readonly placements: PlacementTable,
     memory: ShardMemory,
     /** Shared by all shards; see `slot_counts.ts`. Null outside a cluster. */
     readonly slotCounts: Int32Array | null = null,

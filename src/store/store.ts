@@ -64,6 +64,9 @@ import { protectionOf } from "./eviction/protected_keys.ts";
 import { CacheRules } from "../config/cache_rules.ts";
 import { incrementCount } from "./atomic_count.ts";
 import { PinnedBlock } from "./memory/page_pins.ts";
+import type { PlacementTable } from "./tables/placement_table.ts";
+import { RenameGate } from "./tables/rename_gate.ts";
+import { cleanPlacements, lockKeyRead, scanInHashOrder } from "./placed_keys.ts";
 
 export type { ChangeEvent, ChangeListener, KeyPrefetcher, KeyRange, Shard, ValueRange };
 export type { AwaitedKey, WaitEntry, WaitTable } from "./tables/wait_table.ts";
@@ -113,6 +116,7 @@ export {
 } from "./memory/outside_name.ts";
 export type { ShardBank } from "./shard.ts";
 export { isBlockLength, pinAt } from "./memory/outside_value.ts";
+export { transferValue } from "./value_transfer.ts";
 export { mutating };
 export { setDeadlines, setTransient } from "./deadlines.ts";
 export type { Deadlines } from "./record.ts";
@@ -204,6 +208,8 @@ export class Store {
   readonly waits: WaitTable;
   /** Leases of the clients that are computing a key's value. */
   readonly leases: LeaseTable;
+  readonly placements: PlacementTable;
+  readonly renameGate: RenameGate;
   readonly ruleState: RuleState;
   readonly disk: DiskState;
   #rules: CacheRules = CacheRules.NONE;
@@ -224,6 +230,8 @@ export class Store {
     this.searches = new IndexDefinitions(definitions, (count) => this.countInterest(count));
     this.waits = new WaitTable(memory.waits, memory.shards.length);
     this.leases = new LeaseTable(memory.leases, this.shards, this.waits);
+    this.placements = this.shards[0].placements;
+    this.renameGate = new RenameGate(memory.renameGate);
     this.ruleState = new RuleState(memory.ruleState);
     this.disk = new DiskState(memory.disk, memory.shards.length);
     // Added first, so that other listeners see leases already updated for the change.
@@ -242,8 +250,9 @@ export class Store {
     return hashKey(view, start, end - start, this.#k0, this.#k1, database);
   }
 
+  /** Returns the shard of the keys with this hash. Unless it is locked, RENAME may change that. */
   shardOf(hash: number): Shard {
-    return this.shards[hash & this.shardMask];
+    return this.shards[this.placements.shardNumberOf(hash)];
   }
 
   /** Creates a prefetcher for the buckets and records of up to `keysMax` keys at once. */
@@ -261,6 +270,11 @@ export class Store {
     return validateRead(shard.words, begun);
   }
 
+  /** Validates a read of a key. `version` is that of the placements before `shardOf()` was called. */
+  validateKeyRead(shard: Shard, begun: number, version: number): boolean {
+    return validateRead(shard.words, begun) && this.placements.version === version;
+  }
+
   /** Validates `count` lock-free reads at once, given their shards and initial sequence numbers. */
   validateReads(shardNumbers: Int32Array, begun: Int32Array, count: number): boolean {
     const shards = this.shards;
@@ -274,6 +288,30 @@ export class Store {
   lockWrite(shard: Shard): void {
     lockWrite(shard.words);
     shard.isWriteLocked = true;
+  }
+
+  /** Takes the write lock of the shard that has the keys with this hash, and returns the shard. */
+  lockKeyWrite(hash: number): Shard {
+    for (;;) {
+      const shard = this.shardOf(hash);
+      this.lockWrite(shard);
+      if (this.shardOf(hash) === shard) return shard;
+      this.unlockWrite(shard);
+    }
+  }
+
+  /** Like `lockKeyWrite()`, for the read lock. */
+  lockKeyRead(hash: number): Shard {
+    return lockKeyRead(this.shards, hash);
+  }
+
+  /** Returns a test of whether the writes that hold a lock now have ended. It never waits. */
+  watchRunningWrites(): () => boolean {
+    const begun = this.shards.map(({ words }) => Atomics.load(words, L.LOCK));
+    return () =>
+      this.shards.every(({ words }, i) =>
+        (begun[i] & 1) === 0 || Atomics.load(words, L.LOCK) !== begun[i]
+      );
   }
 
   /** Releases the write lock, after a small step of pending lazy freeing or compaction. */
@@ -491,8 +529,8 @@ export class Store {
   }
 
   /** Starts watching a key for changes by any thread. Takes the shard's lock. */
-  watch(shard: Shard, key: KeyRange, nowMs: number): KeyWatch {
-    lock.lockRead(shard.words);
+  watch(key: KeyRange, nowMs: number): KeyWatch {
+    const shard = this.lockKeyRead(key.hash);
     const exists = this.exists(shard, key, nowMs);
     const mark = addWatch(shard, key.hash);
     lock.unlockRead(shard.words);
@@ -504,7 +542,8 @@ export class Store {
    * the shard.
    */
   isWatchBroken({ shard, mark, existed }: KeyWatch, key: KeyRange, nowMs: number): boolean {
-    return hasChanged(shard, mark) || this.exists(shard, key, nowMs) !== existed;
+    return this.shardOf(mark.hash) !== shard || hasChanged(shard, mark) ||
+      this.exists(shard, key, nowMs) !== existed;
   }
 
   /** Ends a watch. Takes the shard's lock. */
@@ -749,6 +788,8 @@ export class Store {
     return removed;
   }
 
+  readonly cleanPlacements = cleanPlacements;
+
   /** Removes the shard's leases that expired long ago. */
   cleanLeases(shard: Shard): void {
     if (this.leases.countIn(shard) === 0) return;
@@ -836,7 +877,8 @@ export class Store {
 
   /**
    * Like `scanShard()`, but skips parts of the index that have no key of `database`. Keys of other
-   * databases may still be visited. No key is visited twice, even if the index shrinks.
+   * databases may still be visited. No key is visited twice, even if the index shrinks. A renamed
+   * key may be in another shard than the one with which it is visited.
    */
   scanDatabase(
     shard: Shard,
@@ -845,7 +887,7 @@ export class Store {
     database: number,
     visit: (shard: Shard, ref: number) => void,
   ): number {
-    return scans.scanDatabase(shard, cursor, chains, database, visit);
+    return scanInHashOrder(this.shards, shard, cursor, chains, database, visit);
   }
 
   /**
@@ -890,6 +932,17 @@ export class Store {
   /** Returns the shard's number of buckets, which is the range for `scanExpiring()`. */
   bucketCount(shard: Shard): number {
     return Atomics.load(shard.words, L.BUCKETS);
+  }
+
+  /** Runs `change` with all shards held. Calls may be nested. */
+  changeAtomically<Result>(change: () => Result): Result {
+    const shards = this.shards.filter((shard) => !this.isHeld(shard));
+    for (const shard of shards) this.hold(shard);
+    try {
+      return change();
+    } finally {
+      for (const shard of shards.reverse()) this.release(shard);
+    }
   }
 
   /** Calls `whileLocked` with every shard write-locked. */

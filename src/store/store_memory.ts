@@ -17,6 +17,8 @@ import { createStringTableMemory, STRING_TABLE_BYTES } from "./tables/string_tab
 import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
 import { createDiskMemory, type DiskOptions } from "./tables/disk_state.ts";
 import { createRuleStateMemory } from "./tables/rule_state.ts";
+import { createPlacementMemory, PlacementTable } from "./tables/placement_table.ts";
+import { createRenameGateMemory } from "./tables/rename_gate.ts";
 
 /** The buffers that are posted to each thread that uses the store. */
 export interface StoreMemory {
@@ -34,6 +36,8 @@ export interface StoreMemory {
   /** Clients that are blocked on keys. */
   readonly waits: SharedArrayBuffer;
   readonly leases: SharedArrayBuffer;
+  readonly placements: SharedArrayBuffer;
+  readonly renameGate: SharedArrayBuffer;
   readonly ruleState: SharedArrayBuffer;
   readonly disk: SharedArrayBuffer;
   /** The number of keys in each hash slot (see `slot_counts.ts`), or null outside a cluster. */
@@ -100,6 +104,8 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
       isKeysOnly ? shardCount * EMPTY_PARTITION_BYTES : waitTableBytes(shardCount),
     ),
     leases: createLeaseMemory(isKeysOnly ? shardCount * EMPTY_PARTITION_BYTES : LEASE_TABLE_BYTES),
+    placements: createPlacementMemory(),
+    renameGate: createRenameGateMemory(),
     ruleState: createRuleStateMemory(),
     disk: createDiskMemory(shardCount, options.disk),
     slotCounts: options.countsSlots ? createSlotCountMemory() : null,
@@ -122,7 +128,18 @@ export function openShards(memory: StoreMemory, listeners: ChangeListeners): Sha
   const account = new Account(memory.account), accessClock = new AccessClock(memory.accessClock);
   const banks = new Banks(memory.banks), addressShift = Math.log2(memory.shards.length);
   const slotCounts = memory.slotCounts && new Int32Array(memory.slotCounts);
+  const placements = new PlacementTable(memory.placements, memory.shards.length);
   return memory.shards.map((each, number) =>
-    new Shard(number, addressShift, account, accessClock, listeners, banks, each, slotCounts)
+    new Shard(
+      number,
+      addressShift,
+      account,
+      accessClock,
+      listeners,
+      banks,
+      placements,
+      each,
+      slotCounts,
+    )
   );
 }

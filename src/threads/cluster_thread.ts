@@ -18,7 +18,6 @@ import { createTransferRunner } from "../cluster/nats/transfer_connection.ts";
 import { Node } from "../cluster/node.ts";
 import { answerRequest } from "../cluster/node_requests.ts";
 import { BlockedKeyNotifier } from "../cluster/replication/blocked_key_notifier.ts";
-import { ReplicaStore } from "../cluster/replication/replica_store.ts";
 import { runSlice } from "../runtime/pacing.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { TrackingInvalidator } from "../cluster/replication/tracking_invalidator.ts";
@@ -46,7 +45,7 @@ import type {
   MessageToSnapshotThread,
 } from "../process/wal_messages.ts";
 import { indexReplicatedChanges } from "../search/replica_indexer.ts";
-import { setCounting, type StoreMemory } from "../store/store.ts";
+import { setCounting, Store, type StoreMemory } from "../store/store.ts";
 import { SharedVersions } from "../process/shared_versions.ts";
 import { SharedUsers } from "../acl/shared_users.ts";
 import { DirectoryDisk, logBytesOf } from "../wal/disk/disk.ts";
@@ -152,7 +151,7 @@ async function localHostTo(server: string): Promise<string> {
 function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats: Nats): Node {
   const { config } = start, { clusterName: name, clusterGroup: group, dataDir } = config;
   const { connection, streams, address, http } = nats, { log, recordBytesMax } = streams;
-  const memory = start.storeMemory as StoreMemory, store = new ReplicaStore(memory);
+  const memory = start.storeMemory as StoreMemory, store = new Store(memory);
   const settings = new Settings(start.settingsMemory), ring = new Ring(start.ringMemory);
   const bus = new ClusterBus(connection, name, group, errors);
   const inboxes = createInboxes(start, connection), users = new SharedUsers(start.usersMemory!);
@@ -318,7 +317,7 @@ function createInboxes(start: LogThreadStart, connection: NatsConnection): NodeI
 /** Creates the loader, and the listeners that pass its changes on to indexes and clients. */
 function createLoader(
   start: LogThreadStart,
-  store: ReplicaStore,
+  store: Store,
   settings: Settings,
   inboxes: NodeInboxes,
 ): ReplicaLoader {
@@ -349,7 +348,7 @@ function createLoader(
 /** Loads a standalone server's data or a backup. Returns null if there is none for this group. */
 function loadDirectory(
   { dataDir, clusterGroup: group, maxmemoryBytes }: Config,
-  store: ReplicaStore,
+  store: Store,
   loader: EntryLoader,
 ): Partial<BackupManifest> | null {
   const disk = new DirectoryDisk(dataDir), path = `${dataDir}/${BACKUP_MANIFEST}`;

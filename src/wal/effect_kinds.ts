@@ -11,6 +11,11 @@
 //   [30, database, name, definition]                     store a search index; empty drops
 //   [34, database, key, expiresAtMs, softEndsAtMs, ageEndsAtMs]     set a cache rule's deadlines
 //
+// Effects that depend on the old value. They need version 2 of a WAL segment.
+//
+//   [7, database, key, newDatabase, newKey]              rename a key; see `rename_gate.ts`
+//   [8, database, key, patch]                            edit a JSON document; see `text_patch.ts`
+//
 // Changes to an existing collection. Deleting its last element is logged as 2 instead.
 //
 //   [16, database, key, [name, expiresAtMs, value, ...]]   set hash fields
@@ -45,6 +50,8 @@ export const EXPIRE = 3;
 export const FLUSH = 4;
 export const DATABASES = 5;
 export const RANGE = 6;
+export const RENAME = 7;
+export const PATCH = 8;
 export const SET_FIELDS = 16;
 export const REMOVE_FIELDS = 17;
 export const EXPIRE_FIELDS = 18;
@@ -93,6 +100,8 @@ export const LIST = 512;
 export const OPEN_LIST = 1024;
 /** The time at which a key reaches its maximum age. It follows SOFT_END, which may then be 0. */
 export const AGE_END = 2048;
+/** The database of the key that VALUE names. It follows KEY. */
+export const NEW_DATABASE = 4096;
 
 /** The layout of each element in an effect's list, or in the value of a collection. */
 export interface ElementLayout {
@@ -183,6 +192,8 @@ export const EFFECT_KINDS: Readonly<Record<number, EffectKind | undefined>> = {
   [FLUSH]: plain("flush", DATABASE_OR_ALL),
   [DATABASES]: plain("databases", TABLE),
   [RANGE]: plain("range", KEYED | OFFSET | VALUE),
+  [RENAME]: plain("rename", KEYED | NEW_DATABASE | VALUE),
+  [PATCH]: plain("patch", KEYED | VALUE),
   [SET_FIELDS]: withList("setFields", KEYED | LIST, FIELDS, [VALUE_HASH]),
   [REMOVE_FIELDS]: withList("removeFields", KEYED | LIST, FIELD_NAMES, [
     VALUE_HASH,
@@ -218,6 +229,11 @@ export const VALUE_LAYOUTS: Readonly<Record<number, ValueLayout | undefined>> = 
   [VALUE_JSON]: { name: "json", elements: null },
   [VALUE_ON_DISK]: { name: "disk", elements: null },
 };
+
+/** Returns whether effects of this kind depend on the old value. */
+export function isRelative(kind: number): boolean {
+  return kind === RENAME || kind === PATCH;
+}
 
 function plain(name: string, parts: number): EffectKind {
   return withList(name, parts, null, []);

@@ -52,6 +52,10 @@ export interface EffectSink {
    * Logs a change to bytes `[from, to)` of an existing string. If the string grew, it ends at `to`.
    */
   range(shardNumber: number, key: EffectKey, from: number, to: number): void;
+  /** Logs that a persistent key's value has moved to `to`. The store's rename gate must be open. */
+  rename(shardNumber: number, to: EffectKey, from: EffectKey): void;
+  /** Logs an edit of an existing JSON document, which now has `documentBytes`. */
+  patch(shardNumber: number, key: EffectKey, patch: Uint8Array, documentBytes: number): void;
   remove(shardNumber: number, key: EffectKey): void;
   expire(shardNumber: number, key: EffectKey, expiresAtMs: number): void;
   deadlines(shardNumber: number, key: EffectKey, deadlines: EffectDeadlines): void;

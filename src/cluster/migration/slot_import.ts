@@ -14,11 +14,11 @@ import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../../wal/record.ts";
 import type { Batcher } from "../replication/batcher.ts";
-import type { ReplicaStore } from "../replication/replica_store.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { changesKey, COPY_HEADER, CopyDecoder, visitEffects, visitRecords } from "./copy_format.ts";
 import type { Definitions } from "./definitions.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import type { Store } from "../../store/store.ts";
 
 /**
  * The bounds on the bytes of effects applied per lock hold. Keys that search indexes cover take far
@@ -37,7 +37,7 @@ const DATABASE_AT = 2;
 
 export interface ImportOptions {
   readonly slots: readonly SlotRange[];
-  readonly store: ReplicaStore;
+  readonly store: Store;
   readonly loader: EntryLoader;
   readonly batcher: Batcher;
   readonly settings: Settings;

@@ -279,10 +279,11 @@ export class SlotManager {
     const { store, settings, catalog, catalogVersion, serverLog } = this.#options;
     let started: ReturnType<SlotManager["startCopy"]> | null = null, hasEnded = false;
     store.ruleState.countMigration(1);
+    const openGate = store.renameGate.close();
     let definedVersion = "", catchUpEndsAtMs = Infinity, isDrained = false;
     const next = async (isHeld: boolean) => {
       // A command that has not seen the migration logs a key that becomes transient as deleted.
-      // The copy must not contain that effect.
+      // The copy must not contain that effect, nor a rename.
       if (started === null && !await this.#drainRunningCommands(isPrimary)) return undefined;
       const { copy } = started ??= this.startCopy(slots);
       copy.check();
@@ -310,6 +311,7 @@ export class SlotManager {
         if (hasEnded) return;
         hasEnded = true;
         store.ruleState.countMigration(-1);
+        openGate();
         started?.stopWatching();
         started?.copy.close();
       },

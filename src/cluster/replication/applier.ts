@@ -3,9 +3,9 @@ import { RECORD_BYTES_MAX, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { paddedTo8, RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
-import type { ReplicaStore } from "./replica_store.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
 import { allocateRecord, freeRecord } from "./record_memory.ts";
+import type { Store } from "../../store/store.ts";
 
 const INVALID_RECORD = "a batch contains an invalid WAL record";
 
@@ -30,7 +30,7 @@ class RecordBytes {
 }
 
 export class Applier {
-  readonly #store: ReplicaStore;
+  readonly #store: Store;
   readonly #loader: EntryLoader;
   /** Reused for every batch of whole records. */
   readonly #batch = new RecordBytes(new Uint8Array(RECORD_BYTES_MAX + WORD_PADDING_BYTES));
@@ -38,7 +38,7 @@ export class Applier {
   #partial: RecordBytes | null = null;
   #epoch: Epoch | null = null;
 
-  constructor(store: ReplicaStore, loader: EntryLoader) {
+  constructor(store: Store, loader: EntryLoader) {
     this.#store = store;
     this.#loader = loader;
   }

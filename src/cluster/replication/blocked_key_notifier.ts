@@ -26,9 +26,13 @@ export class BlockedKeyNotifier implements ChangeListener {
   }
 
   changed(_event: ChangeEvent, database: number, bytes: Uint8Array, hash: number | null): void {
-    if (hash === null || !this.mayWant(hash & this.#store.shardMask, hash)) return;
+    if (hash === null || !this.mayWant(this.#store.shardOf(hash).number, hash)) return;
     const key = bytes.slice();
     this.#defer(`${database} ${key.toBase64()}`, () => this.#target.wake(key, database));
+  }
+
+  left(shard: number, hash: number): void {
+    if (this.mayWant(shard, hash)) this.replaced();
   }
 
   replaced(): void {

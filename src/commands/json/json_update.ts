@@ -2,16 +2,18 @@
 // stored under the lock.
 import { Buffer } from "node:buffer";
 import { latin1 } from "../../bytes/latin1.ts";
-import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { FlatBytes, joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { JsonError, JsonNode } from "../../json/json_node.ts";
 import { TextEdits } from "../../json/text_edits.ts";
 import { type NewDocument, putDocuments } from "../../keyspace/document_access.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { type ChangeEvent, record, TYPE_JSON } from "../../store/store.ts";
+import { type ChangeEvent, LONG_VALUE_BYTES_MAX, TYPE_JSON } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { orError, readDocument } from "./json_access.ts";
 import { StepCounter } from "../../json/path_selection.ts";
-import { JSON_COMMAND_STEPS_MAX } from "../../limits.ts";
+import { JSON_COMMAND_STEPS_MAX, PATCHED_DOCUMENT_BYTES_MIN } from "../../limits.ts";
+import { createPatch } from "../../bytes/text_patch.ts";
+import { allowsRelativeEffects } from "../../process/format_levels.ts";
 
 export type Reply = (reply: ReplyWriter) => void;
 
@@ -96,7 +98,7 @@ export function runUpdate(c: CommandContext): void {
 function reusableOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): Outcome | null {
   if (lastAttempt === null || c.findForWrite(keyIndex) === 0 || c.type !== TYPE_JSON) return null;
   const { outcome, text } = lastAttempt;
-  if (!record.isBlock(c.shard, c.ref) || c.valueBytes !== text.length) return null;
+  if (c.valueBytes <= LONG_VALUE_BYTES_MAX || c.valueBytes !== text.length) return null;
   if (outcome.documents[0]?.expiresAtMs !== c.expiresAtMs) return null;
   for (let at = 0, { value } = c; at < text.length;) {
     const piece = value.piece(at, text.length - at);
@@ -132,11 +134,33 @@ function compute(c: CommandContext, changes: readonly Change[]): Outcome | null 
     const lengthBytes = pieces.reduce((sum, { length }) => sum + length, 0);
     if (lengthBytes > c.services.settings.valueBytesMax) throw documentTooLong();
     const expiresAtMs = ref === 0 ? c.defaultExpiry(keyIndex) : c.expiresAtMs;
-    documents.set(name, { keyIndex, pieces, lengthBytes, expiresAtMs });
+    const patches = patchesOf(c, draft, pieces, lengthBytes, earlier);
+    documents.set(name, { keyIndex, pieces, lengthBytes, expiresAtMs, patches });
   }
   const outcome = { documents: [...documents.values()], removesKey, reply };
   if (isSingle && text !== null) lastAttempt = { outcome, text };
   return outcome;
+}
+
+/**
+ * Returns the patches of the command's changes so far to the document found last, or null if it is
+ * better to log the whole result.
+ */
+function patchesOf(
+  c: CommandContext,
+  draft: Draft,
+  pieces: readonly Uint8Array[],
+  lengthBytes: number,
+  earlier: NewDocument | undefined,
+): Uint8Array[] | null {
+  if (c.effects === null || draft.whole !== undefined || earlier?.patches === null) return null;
+  if (lengthBytes < PATCHED_DOCUMENT_BYTES_MIN || !allowsRelativeEffects(c.services.cluster)) {
+    return null;
+  }
+  const { text } = draft.edits;
+  const patch = createPatch(text, earlier === undefined ? c.value : new FlatBytes(text), pieces);
+  const patches = [...earlier?.patches ?? [], patch];
+  return patches.reduce((sum, { length }) => sum + length, 0) * 2 < lengthBytes ? patches : null;
 }
 
 export function documentTooLong(): JsonError {

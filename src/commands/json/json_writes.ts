@@ -99,6 +99,9 @@ export function mset(c: CommandContext): Update {
   return { event: "json.mset", changes };
 }
 
+/** JSON.MERGE rewrites a value that is at most this many times as long as the patch. */
+const MERGE_EDIT_FACTOR = 8;
+
 /** JSON.MERGE key path value */
 export function merge(c: CommandContext): Update {
   const path = json.pathAt(c, 2),
@@ -106,9 +109,14 @@ export function merge(c: CommandContext): Update {
     deletes = patch.root.type === "null";
   const merged = (node: JsonNode | null) =>
     new CompactJson(operations.mergePatch(node, patch.root), patch.depth);
+  // Edits let the WAL skip the unchanged members, but each takes more memory than its text.
+  const isEditedInPlace = ({ start, end }: JsonNode): boolean =>
+    patch.root.isObject && end - start > patch.bytes.length * MERGE_EDIT_FACTOR;
   return singleKeyUpdate("json.merge", (draft) => {
     const { root, edits } = draft;
-    if (path.isRoot) draft.whole = merged(root).bytes;
+    if (path.isRoot && root !== null && isEditedInPlace(root)) {
+      operations.mergeByEdits(edits, root, patch.root);
+    } else if (path.isRoot) draft.whole = merged(root).bytes;
     else if (root === null) throw new JsonError(NOT_AT_ROOT);
     else {
       const all = path.select(root), matches = outermost(all);
@@ -125,7 +133,10 @@ export function merge(c: CommandContext): Update {
       let bytesLeft = Math.max(maxmemoryBytes, GATHERED_VALUE_BYTES_MIN);
       for (const node of matches) {
         if (deletes && node.parent!.isObject) edits.remove(node);
-        else {
+        else if (starts.size === 0 && isEditedInPlace(node)) {
+          patch.at(node.depth);
+          operations.mergeByEdits(edits, node, patch.root);
+        } else {
           const value = merged(operations.mergeInside(node, starts, patch.root)).at(node.depth);
           if (patch.root.isObject && (bytesLeft -= value.length) < 0) {
             throw new JsonError(OUT_OF_MEMORY);

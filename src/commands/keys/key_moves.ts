@@ -2,7 +2,6 @@
 import { NO_SUCH_KEY, SAME_OBJECTS, SYNTAX } from "../../protocol/error_replies.ts";
 import { CHANGE_ALL, defineCommands, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import type { ChangeEvent } from "../../store/store.ts";
 import {
   isDatabase,
   readDatabase,
@@ -11,6 +10,7 @@ import {
   swapDatabases,
 } from "../databases.ts";
 import { kindOf } from "../value_kinds.ts";
+import { moveValue } from "./value_move.ts";
 
 /** The pseudo argument index by which MOVE and COPY refer to the key in the target database. */
 const TARGET = 64;
@@ -21,28 +21,10 @@ function rename(onlyAbsent: boolean): (c: CommandContext) => void {
     if (c.findForWrite(1) === 0) return c.reply.error(NO_SUCH_KEY);
     if (isSameKey(c, 1, 2)) return onlyAbsent ? c.reply.integer(0) : c.reply.ok();
     if (onlyAbsent && c.findForWrite(2) !== 0) return c.reply.integer(0);
-    if (!moveTo(c, 2, "rename_from", "rename_to")) return;
+    if (!moveValue(c, 2, "rename_from", "rename_to")) return;
     if (onlyAbsent) c.reply.integer(1);
     else c.reply.ok();
   };
-}
-
-/**
- * Moves the key at argument 1 to the key at `toIndex`. Returns false if the value could not be
- * copied, and the caller must then not reply.
- */
-function moveTo(
-  c: CommandContext,
-  toIndex: number,
-  fromEvent: ChangeEvent,
-  toEvent: ChangeEvent,
-): boolean {
-  c.findForWrite(1);
-  if (!kindOf(c).copy(c, 1, toIndex, c.expiresAtMs)) return false;
-  c.findForWrite(1);
-  c.remove(1, fromEvent);
-  c.notify(toEvent, toIndex);
-  return true;
 }
 
 /** Whether two arguments are the same bytes. */
@@ -64,7 +46,7 @@ function prepareMove(c: CommandContext): boolean {
 
 function move(c: CommandContext): void {
   if (c.findForWrite(1) === 0 || c.findForWrite(TARGET) !== 0) return c.reply.integer(0);
-  if (moveTo(c, TARGET, "move_from", "move_to")) c.reply.integer(1);
+  if (moveValue(c, TARGET, "move_from", "move_to")) c.reply.integer(1);
 }
 
 let replaces = false;

@@ -49,8 +49,7 @@ function* deleteEach(
       return address === 0 ? null : { key: keys.keyOf(address), hash: words[address + HASH] };
     });
     if (found === null) continue;
-    const { key, hash } = found, shard = store.shardOf(hash);
-    store.lockRead(shard);
+    const { key, hash } = found, shard = store.lockKeyRead(hash);
     const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
     const keysToDelete = ref === 0 ? [] : [store.copyKey(shard, ref)];
     store.unlockRead(shard);

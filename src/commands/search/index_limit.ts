@@ -1,6 +1,6 @@
 // The limit on the number of search indexes, which in a cluster depends on its format level.
 import { SEARCH_INDEXES_MAX } from "../../limits.ts";
-import { allowedAt, LATEST_FORMAT_LEVEL } from "../../process/format_levels.ts";
+import { allowedAt } from "../../process/format_levels.ts";
 import { hostAndPort, type SharedClusterState } from "../../process/shared_cluster_state.ts";
 import { fail } from "./argument_reader.ts";
 
@@ -16,6 +16,6 @@ export function checkIndexCount(count: number, cluster: SharedClusterState | nul
   fail(
     `ERR a server can have at most ${searchIndexesMax} search indexes at the cluster's format ` +
       `level ${cluster.formatLevel}. Once every node is upgraded, run: mayfly cluster set-format ` +
-      `${LATEST_FORMAT_LEVEL} --host ${host} --port ${port}`,
+      `${cluster.formatLevel + 1} --host ${host} --port ${port}`,
   );
 }

@@ -53,10 +53,10 @@ export class RdbTransfer {
     this.#push(encoder.encode(mark));
   }
 
-  async #sendShard(shard: Shard, number: number, database: number): Promise<void> {
+  async #sendShard(scanned: Shard, number: number, database: number): Promise<void> {
     const { store, session } = this, small: Uint8Array[] = [], large: Uint8Array[] = [];
     let cursor = 0;
-    const visit = (_: Shard, ref: number) => {
+    const visit = (shard: Shard, ref: number) => {
       if (record.databaseOf(shard, ref) !== database || !isInSlots(shard, ref, listedSlots(this))) {
         return;
       }
@@ -69,7 +69,7 @@ export class RdbTransfer {
     };
     do {
       if (session.isClosing) return;
-      cursor = store.scanDatabase(shard, cursor, CHAINS_PER_STEP, database, visit);
+      cursor = store.scanDatabase(scanned, cursor, CHAINS_PER_STEP, database, visit);
       await this.#sendKeys(number, small.splice(0));
       for (const key of large.splice(0)) await this.#sendKeys(number, [key]);
       await this.services.yieldToClients();

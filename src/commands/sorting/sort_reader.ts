@@ -60,7 +60,7 @@ const cursorsOf = new WeakMap<Store, Cursors>();
 
 export class SortReader {
   readonly #store: Store;
-  readonly #shard: Shard;
+  #shard: Shard;
   readonly #key: KeyRange;
   readonly #nowMs: number;
   readonly #request: SortRequest;
@@ -105,7 +105,7 @@ export class SortReader {
    */
   watch(): void {
     if (!this.#isInTransaction) {
-      this.#watch ??= this.#store.watch(this.#shard, this.#key, this.#nowMs);
+      this.#watch ??= this.#store.watch(this.#key, this.#nowMs);
     }
   }
 
@@ -127,15 +127,15 @@ export class SortReader {
 
   /** Copies the elements, or returns an error reply. */
   *read(): Work<SortSource | string> {
-    const store = this.#store, shard = this.#shard;
+    const store = this.#store;
     for (let tries = 0;; yield null) {
       this.#isSingleSlice = this.#isInTransaction || tries > TRIES_MAX;
       // Nothing is reserved for the first slice, which is often short and the only one.
       if (this.#elements.count > 0) this.#elements.reserve(ELEMENTS_PER_SLICE, RESERVED_BYTES);
-      store.lockRead(shard);
+      this.#shard = store.lockKeyRead(this.#key.hash);
       const isUnchanged = this.#isSingleSlice || this.isCurrent();
       const result = isUnchanged ? this.#readSlice() : null;
-      store.unlockRead(shard);
+      store.unlockRead(this.#shard);
       if (result !== null) return result;
       if (isUnchanged && this.#watch !== null) continue;
       // The key has changed, or needs several slices but was not watched. Watch it and start again.

@@ -88,10 +88,10 @@ export class ValueLookup {
    */
   #addValue(keyEnd: number, fieldAt: number, fieldEnd: number, found: ValueTexts): void {
     const { store, database, nowMs } = this, view = this.#view;
-    const hash = store.hash(view, 0, keyEnd, database), shard = store.shardOf(hash);
+    const hash = store.hash(view, 0, keyEnd, database);
     const key: KeyRange = { hash, database, view, start: 0, end: keyEnd, slotHint: 0 };
     let copy: StringCopy | null = null;
-    store.lockRead(shard);
+    const shard = store.lockKeyRead(hash);
     const ref = store.find(shard, key, nowMs, this.stamp);
     if (ref === 0) this.misses++;
     else this.hits++;

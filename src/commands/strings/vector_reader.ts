@@ -10,7 +10,6 @@ import {
   type KeyPrefetcher,
   type KeyRange,
   record,
-  type Shard,
   type Store,
   stringLength,
   TYPE_STRING,
@@ -142,12 +141,13 @@ export class VectorReader {
    */
   #read(index: number): number {
     const to = index * this.#vectorBytes;
+    const { version } = this.#store.placements;
     const store = this.#store,
       shard = store.shardOf(this.#key.hash),
       vectorBytes = this.#vectorBytes;
     for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
-      const version = store.beginRead(shard);
-      if ((version & 1) !== 0) continue;
+      const begun = store.beginRead(shard);
+      if ((begun & 1) !== 0) continue;
       const ref = store.find(shard, this.#key, this.#nowMs, this.#stamp);
       let state = MISSING;
       if (ref !== 0 && record.typeOf(shard, ref) === TYPE_STRING) {
@@ -159,16 +159,16 @@ export class VectorReader {
           this.vectors.set(shard.u8.subarray(start, start + vectorBytes), to);
         }
       }
-      if (store.validateRead(shard, version)) return state;
+      if (store.validateKeyRead(shard, begun, version)) return state;
       this.vectors.fill(0, to, to + vectorBytes);
     }
-    return this.#readLocked(shard, index);
+    return this.#readLocked(index);
   }
 
   /** Reads a vector in any storage form. One that is on disk is added to `onDisk`. */
-  #readLocked(shard: Shard, index: number): number {
+  #readLocked(index: number): number {
     const store = this.#store, vectorBytes = this.#vectorBytes;
-    store.lockRead(shard);
+    const shard = store.lockKeyRead(this.#key.hash);
     const ref = entries.findKey(shard, this.#key);
     const isString = ref !== 0 && !record.isExpired(shard, ref, this.#nowMs) &&
       record.typeOf(shard, ref) === TYPE_STRING;

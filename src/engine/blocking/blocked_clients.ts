@@ -16,6 +16,7 @@ import {
 } from "../../store/store.ts";
 import { IdMap } from "../../runtime/id_map.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
+import { HeldShards } from "../held_shards.ts";
 
 /**
  * A pseudo command number for a coalesced read. Other workers only wake such a read, and it runs
@@ -28,6 +29,7 @@ const encoder = new TextEncoder();
 
 /** A client's entry in the queue of one key. */
 interface QueueEntry {
+  readonly hash: number;
   readonly shard: Shard;
   readonly entry: number;
 }
@@ -126,7 +128,7 @@ export class BlockedClients {
         args: all,
         keyArgument,
       });
-      if (entry !== 0) queueEntries.push({ shard, entry });
+      if (entry !== 0) queueEntries.push({ hash: key.hash, shard, entry });
       else {
         for (const queueEntry of queueEntries.reverse()) {
           waits.free(queueEntry.shard, queueEntry.entry);
@@ -178,27 +180,30 @@ export class BlockedClients {
   }
 
   /**
-   * Moves the clients to the queues of their new databases, after SWAPDB or a flush. Returns the
-   * keys to check again: keys that are now in another database, and keys whose deletion wakes
-   * clients.
+   * Moves the clients to the current queues of their keys, after SWAPDB, a flush or a RENAME. Returns
+   * the keys to check again: keys that are now in another database or shard, and keys whose deletion
+   * wakes clients.
    */
   moveDatabases(databaseAt: (number: number) => number): AwaitedKey[] {
     const moved: AwaitedKey[] = [];
+    const shards = new HeldShards(this.#store);
     for (const client of [...this.#byTicket.values()]) {
       const { session, wait, request, ticket } = client;
       const database = databaseAt(client.databaseNumber);
-      if (database === client.database && !TYPES_WOKEN_BY_DELETION.includes(request.type)) continue;
+      const isInPlace = database === client.database &&
+        client.queueEntries.every(({ hash, shard }) => this.#store.shardOf(hash) === shard);
+      if (isInPlace && !TYPES_WOKEN_BY_DELETION.includes(request.type)) continue;
       const keys = client.keys.map((bytes) => this.keyOf(bytes, database, request.type));
-      const shards = new Set(keys.map(({ hash }) => this.#store.shardOf(hash)));
-      const inOrder = [...shards].sort((a, b) => a.number - b.number);
+      shards.clear();
+      for (const { hash } of keys) shards.add(hash);
       // Claim the ticket, so that no worker serves the client while it is being moved.
       if (!wait.claim!()) continue;
       this.#dequeue(client);
-      for (const shard of inOrder) this.#store.lockRead(shard);
+      shards.lockRead();
       client.database = database;
       const queueEntries = this.#enqueue(session, request, keys, ticket);
       client.queueEntries = queueEntries ?? [];
-      for (const shard of inOrder) this.#store.unlockRead(shard);
+      shards.unlockRead();
       if (queueEntries !== null) { for (const key of keys) moved.push(key); }
       else wait.end(wait.isRetry ? null : (reply) => reply.error(TOO_MANY_BLOCKED));
     }

@@ -197,6 +197,10 @@ export class Unblocker implements ChangeListener, Waits {
     if (!isRepeated) this.#changedKeys.push({ ...key, bytes: key.bytes.slice() });
   }
 
+  left(shard: number, hash: number): void {
+    if (this.mayWant(shard, hash)) this.wakeAll();
+  }
+
   replaced(): void {
     this.wakeAll();
   }
@@ -429,6 +433,7 @@ export class Unblocker implements ChangeListener, Waits {
       const untilMs = performance.now() + LOCK_TRY_MS;
       while (!store.tryHold(shard)) if (performance.now() >= untilMs) return false;
       this.#extraShards.push(shard);
+      if (store.shardOf(hash) !== shard) return false;
     }
     return true;
   }

@@ -145,8 +145,8 @@ export class DiskTier implements DiskActions {
   requestValues(command: Command, isLocked: boolean): void {
     const c = this.#context, { store, diskValues } = c;
     for (const index of keysNeedingValues(c, command)) {
-      const shard = store.shardOf(c.key(index).hash);
-      if (!isLocked) store.lockRead(shard);
+      const { hash } = c.key(index);
+      const shard = isLocked ? store.shardOf(hash) : store.lockKeyRead(hash);
       const ref = c.peek(index);
       if (ref !== 0 && record.isOnDisk(shard, ref)) {
         const copy = diskValues.copyOf(c.session, shard, ref);

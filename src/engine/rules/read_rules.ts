@@ -99,15 +99,21 @@ export class ReadRules {
     if (rule === null || session.readMode === READ_PLAIN || session.transaction !== null) {
       return null;
     }
-    const read = READ_OF[command.number]!, shard = store.shardOf(c.batch.argHash[c.first + 1]);
+    const read = READ_OF[command.number]!;
+    const hash = c.batch.argHash[c.first + 1];
+    const { version } = store.placements;
+    let shard = store.shardOf(hash);
     const begun = store.beginRead(shard);
-    if ((begun & 1) === 0 && !this.#needsLease(rule, read) && store.validateRead(shard, begun)) {
+    if (
+      (begun & 1) === 0 && !this.#needsLease(rule, read) &&
+      store.validateKeyRead(shard, begun, version)
+    ) {
       return null;
     }
     // Grant no lease on a replica or while the WAL is failing, because nobody could store the
     // value.
     if (c.runners.isReplica || this.#effects?.rejectionReason() != null) return null;
-    store.lockRead(shard);
+    shard = store.lockKeyRead(hash);
     const wait = this.#needsLease(rule, read) ? this.#useLease(rule, read, index) : null;
     store.unlockRead(shard);
     return wait;
@@ -202,8 +208,9 @@ export class ReadRules {
   }
 
   #exists({ hash, database, bytes }: LeasedKey): boolean {
-    const { store } = this.#context, shard = store.shardOf(hash), view = new DataView(bytes.buffer);
-    store.lockRead(shard);
+    const { store } = this.#context,
+      shard = store.lockKeyRead(hash),
+      view = new DataView(bytes.buffer);
     const ref = entries.findKey(shard, { hash, database, view, start: 0, end: bytes.length });
     store.unlockRead(shard);
     return ref !== 0;

@@ -7,7 +7,7 @@
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { CacheRule } from "../../config/cache_rules.ts";
 import type { LeaseHolders, Session } from "../../session.ts";
-import { entries, type KeyRange, record } from "../../store/store.ts";
+import { entries, type KeyRange, record, type Shard } from "../../store/store.ts";
 
 /** Holder IDs from this number on identify a user, and lower IDs identify a connection. */
 const FIRST_USER_HOLDER_ID = 2 ** 30;
@@ -55,6 +55,8 @@ export function isMissingForClient(c: CommandContext, index: number, rule: Cache
 
 /** A stale key that is hidden during a write by the client that refreshes it. */
 export class HiddenKey {
+  /** The shard of the hidden value. RENAME may move the key to another. */
+  readonly #shard: Shard;
   readonly #hidden: KeyRange;
 
   /**
@@ -63,7 +65,8 @@ export class HiddenKey {
    */
   constructor(c: CommandContext, readonly index: number, readonly deletes: boolean) {
     const key = c.key(index);
-    this.#hidden = entries.toggleHidden(c.store.shardOf(key.hash), key);
+    this.#shard = c.store.shardOf(key.hash);
+    this.#hidden = entries.toggleHidden(this.#shard, key);
   }
 
   /**
@@ -71,8 +74,9 @@ export class HiddenKey {
    * whether the stale value was restored.
    */
   settle(c: CommandContext, hasSucceeded: boolean): boolean {
-    const shard = c.store.shardOf(c.key(this.index).hash);
-    if (entries.findKey(shard, c.key(this.index)) !== 0) {
+    const shard = this.#shard;
+    const key = c.key(this.index);
+    if (entries.findKey(c.store.shardOf(key.hash), key) !== 0) {
       const ref = entries.findKey(shard, this.#hidden);
       if (ref !== 0) entries.removeFound(shard, ref);
       return false;

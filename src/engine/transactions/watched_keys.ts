@@ -46,7 +46,7 @@ export class WatchedKeys {
     for (let each = previous; each !== undefined; each = each.previous) {
       if (each.databaseNumber === databaseNumber && isSameName(each.key, named)) return false;
     }
-    const watch = store.watch(store.shardOf(named.hash), named, c.nowMs), key = this.#copy(named);
+    const watch = store.watch(named, c.nowMs), key = this.#copy(named);
     const watched = { databaseNumber, key, watch, tenure: tenureOf(c, key), previous };
     this.all.push(watched);
     this.#byHash.set(key.hash, watched);

@@ -84,8 +84,7 @@ export class IndexSnapshot implements Corpus {
       return { key: index.documents.keys.keyOf(record), hash: words[record + HASH], isStale };
     });
     if (found === null) return null;
-    const { key, hash, isStale } = found, shard = store.shardOf(hash);
-    store.lockRead(shard);
+    const { key, hash, isStale } = found, shard = store.lockKeyRead(hash);
     try {
       const source = searches.open(index.database, key, hash);
       if (isStale) searches.current(index).update(key, hash, source);

@@ -25,9 +25,10 @@ import {
   payloadBase,
   setPartNumber,
 } from "../memory/part.ts";
-import { hasParts, typeOf, valueStartOf } from "../record.ts";
+import { hasParts, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { ListSegment } from "./segment.ts";
+import { isPartReference } from "../memory/arena.ts";
 
 /** The word offset, in a large list's record, of the total size of its outside elements. */
 export const OUTSIDE_UNITS = T.TREE_WORDS;
@@ -152,10 +153,10 @@ export function ownsPart(shard: Shard, ref: number, part: number, at: number): b
   if (!hasParts(shard, ref)) return false;
   const header = headerOf(shard, ref);
   if (!isValuePart(shard, at)) return T.ownsPart(shard, header, part, at);
-  // The part may belong to another key with the same hash, whose type numbers parts differently.
+  // The part may belong to another key, whose type numbers parts differently.
   const leaf = partNumber(shard, at);
-  return leaf === (leaf & shard.unitMask) && typeOf(shard, leaf) === L.TYPE_PART &&
-    ownerHashOf(shard, leaf) === ownerHashOf(shard, at) && T.ownsPart(shard, header, leaf, leaf) &&
+  return isPartReference(shard, leaf) && !T.isNode(shard, leaf) &&
+    T.ownsPart(shard, header, leaf, leaf) &&
     referenceOffsetOf(shard, leaf, part) >= 0;
 }
 

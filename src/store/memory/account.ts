@@ -264,6 +264,10 @@ export class Account {
     this.#lentUnits = 0;
   }
 
+  get hasLoan(): boolean {
+    return this.#lentUnits >= 0;
+  }
+
   endLoan(): void {
     if (this.#lentUnits > 0) this.#lend(-this.#lentUnits);
     this.#lentUnits = -1;

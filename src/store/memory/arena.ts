@@ -171,6 +171,18 @@ export function countFreeSlots(
   return free;
 }
 
+/** Returns whether an arbitrary number is the reference of one of the shard's parts. */
+export function isPartReference(shard: Shard, ref: number): boolean {
+  if (ref < L.ARENA_BASE_UNITS || ref > shard.unitMask) return false;
+  const { pages } = shard;
+  const page = pageOf(shard.home, ref);
+  const meta = page * L.PAGE_WORDS;
+  const offset = ref - startOfPage(shard, page);
+  return pages[meta + L.PAGE_OWNER] === shard.number + 1 && pages[meta + L.PAGE_KIND] > 0 &&
+    offset < pages[meta + L.PAGE_FILLED] && offset % slotUnits(shard, ref) === 0 &&
+    (shard.i32[ref * 2] & L.TYPE_MASK) === L.TYPE_PART;
+}
+
 /** Returns the size of an allocated slot. */
 export function slotUnits(shard: Shard, ref: number): number {
   return slotUnitsIn(shard.home, ref);

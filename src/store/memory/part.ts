@@ -1,7 +1,7 @@
 // Parts: arena slots that hold pieces of a value too large for one record. The index does not refer
 // to them, so each has a header that leads back to its owner:
 //
-//   word 0   hash of the owner's key, by which `part_owner.ts` finds the owner
+//   word 0   hash of the owner's key at the time of allocation, for `part_owner.ts`
 //   word 1   the part's number within the value; its meaning depends on the type
 //   word 2   the next part, or 0
 //   payload

@@ -20,7 +20,24 @@ export function ownerSlot(shard: Shard, part: number, at: number): number {
     const first = firstValuePart(shard, at);
     if (first !== at) part = at = first;
   }
-  const buckets = shard.buckets, hash = ownerHashOf(shard, at);
+  return findOwner(shard, ownerHashOf(shard, at), part, at) || findRenamedOwner(shard, part, at);
+}
+
+/** Searches the placed keys, whose parts may have the hash of a former name. */
+function findRenamedOwner(shard: Shard, part: number, at: number): number {
+  const hashes = shard.placements.of(shard.number).inside;
+  for (let i = 0; i < hashes.length; i++) {
+    const slot = findOwner(shard, hashes[i], part, at);
+    if (slot === 0) continue;
+    // The next part of the page probably has the same owner.
+    if (i > 0) hashes.unshift(...hashes.splice(i, 1));
+    return slot;
+  }
+  return 0;
+}
+
+function findOwner(shard: Shard, hash: number, part: number, at: number): number {
+  const { buckets } = shard;
   for (
     let base = bucketWord(shard, hash >>> shard.addressShift);
     base !== 0;

@@ -4,22 +4,17 @@
 // The record of a large set holds the header of the member tree, that of the score table, and the
 // 8-byte units that outside members take. An outside member's first part points back to its leaf
 // through the part number. The caller holds the write lock unless stated otherwise.
-import { TYPE_PART, TYPE_SORTED_SET } from "../layout.ts";
+import { TYPE_SORTED_SET } from "../layout.ts";
 import { isValuePart } from "../memory/long_value.ts";
 import { freeName, referenceOf, setReference } from "../memory/outside_name.ts";
 import { isBlockLength } from "../memory/outside_value.ts";
-import {
-  ownerHashOf,
-  partNumber,
-  payloadBank,
-  payloadBase,
-  setPartNumber,
-} from "../memory/part.ts";
+import { partNumber, payloadBank, payloadBase, setPartNumber } from "../memory/part.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
-import { hasParts, typeOf, valueStartOf } from "../record.ts";
+import { hasParts, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { countOf, stubOf } from "./segment.ts";
+import { isPartReference } from "../memory/arena.ts";
 
 /** Word offsets in a large set's record. */
 export const MEMBERS = 0;
@@ -102,11 +97,9 @@ function treeHeaderOf(shard: Shard, ref: number, at: number): number {
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   if (!hasParts(shard, ref)) return false;
   if (!isValuePart(shard, at)) return T.ownsPart(shard, treeHeaderOf(shard, ref, at), part, at);
-  // The part may belong to another key with the same hash, whose type numbers its parts
-  // differently.
+  // The part may belong to another key, whose type numbers its parts differently.
   const leaf = partNumber(shard, at);
-  return leaf === (leaf & shard.unitMask) && typeOf(shard, leaf) === TYPE_PART &&
-    ownerHashOf(shard, leaf) === ownerHashOf(shard, at) &&
+  return isPartReference(shard, leaf) &&
     T.ownsPart(shard, headerOf(shard, ref) + MEMBERS, leaf, leaf) && chainOf(shard, leaf) === part;
 }
 

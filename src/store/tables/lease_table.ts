@@ -341,13 +341,22 @@ export class LeaseTable implements ChangeListener {
 
   changed(event: ChangeEvent, database: number, bytes: Uint8Array, hash: number | null): void {
     if (hash === null || EVENTS_KEEPING_VALUE.has(event)) return;
-    const shard = this.#shards[hash & (this.#shards.length - 1)];
+    const shard = this.#shards[this.#shards[0].placements.shardNumberOf(hash)];
     const key = { hash, database, bytes }, lease = this.#find(shard, key);
     if (lease === 0) return;
     if (this.#words[lease + HOLDER_AT] !== EXPLICIT_HOLDER && event !== "del") {
       this.onFilled?.(bytes, this.nowMs() - this.#time(lease, START_TIME_AT));
     }
     this.#removeWhere(shard, this.#listOf(shard, hash), (each) => each === lease);
+  }
+
+  left(number: number, hash: number): void {
+    const shard = this.#shards[number];
+    this.#removeWhere(
+      shard,
+      this.#listOf(shard, hash),
+      (lease) => this.#words[lease + HASH_AT] === hash,
+    );
   }
 
   replaced(database: number): void {

@@ -10,6 +10,7 @@ import {
   type ElementLayout,
   EXPIRY,
   KEY,
+  NEW_DATABASE,
   OFFSET,
   SOFT_END,
   TABLE,
@@ -25,6 +26,8 @@ export class EffectReader extends MessageCursor {
   database = 0;
   keyStart = 0;
   keyEnd = 0;
+  /** The database to which a rename effect moves its key. The new name is its value. */
+  newDatabase = 0;
   type = 0;
   /** When the soft TTL and the maximum age end. 0 means none. */
   softEndsAtMs = 0;
@@ -77,6 +80,10 @@ export class EffectReader extends MessageCursor {
   #readParts(parts: number): boolean {
     if ((parts & (DATABASE | DATABASE_OR_ALL)) !== 0 && !this.#readDatabase(parts)) return false;
     if ((parts & KEY) !== 0 && !this.#readKey()) return false;
+    if ((parts & NEW_DATABASE) !== 0) {
+      this.newDatabase = this.byte();
+      if (this.newDatabase < 0 || this.newDatabase >= DATABASE_COUNT) return false;
+    }
     if ((parts & TYPE) !== 0) {
       this.type = this.byte();
       this.elements = VALUE_LAYOUTS[this.type]?.elements ?? null;

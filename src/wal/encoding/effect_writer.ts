@@ -12,10 +12,12 @@ import {
   EXPIRE,
   FLUSH,
   LIBRARY,
+  PATCH,
   PUT,
   PUT_SOFT,
   RANGE,
   REMOVE,
+  RENAME,
   SEARCH_INDEX,
   VALUE_STRING,
 } from "../effect_kinds.ts";
@@ -187,6 +189,23 @@ export class EffectWriter {
     this.view.setUint32(this.length + 1, offset);
     this.length += 5;
     this.binHeader(count);
+  }
+
+  /** Writes a rename effect. Reserves its own space. */
+  rename(from: KeyBytes, to: KeyBytes): void {
+    this.reserve(EFFECT_OVERHEAD_BYTES + from.end - from.start + to.end - to.start);
+    this.#writeKeyHeader(ARRAY_5, RENAME, from);
+    this.bytes[this.length] = to.database;
+    this.length++;
+    this.bin(to.view, to.start, to.end);
+  }
+
+  /** Writes a patch effect. Reserves its own space. */
+  patch(key: KeyBytes, patch: Uint8Array): void {
+    this.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start + patch.length);
+    this.#writeKeyHeader(ARRAY_4, PATCH, key);
+    this.binHeader(patch.length);
+    this.raw(patch);
   }
 
   remove(key: KeyBytes): void {

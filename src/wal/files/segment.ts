@@ -10,7 +10,10 @@
 import { crc32 } from "node:zlib";
 
 export const FILE_HEADER_BYTES = 64;
-export const FORMAT_VERSION = 1;
+/** The version of snapshots, and of the segments that every release can read. */
+export const FIRST_VERSION = 1;
+/** The version of a segment that may have renames and patches. */
+export const RELATIVE_VERSION = 2;
 /**
  * The flag of a segment that was started after a WAL failure. Such a segment is valid only together
  * with a snapshot whose sequence is at least the segment's first.
@@ -53,10 +56,13 @@ function hex(sequence: number): string {
   return sequence.toString(16).padStart(16, "0");
 }
 
-export function encodeFileHeader(header: FileHeader): Uint8Array<ArrayBuffer> {
+export function encodeFileHeader(
+  header: FileHeader,
+  version: number = FIRST_VERSION,
+): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(FILE_HEADER_BYTES), view = new DataView(bytes.buffer);
   bytes.set(new TextEncoder().encode(header.isSnapshot ? MAGIC_SNAPSHOT : MAGIC_WAL));
-  view.setUint32(8, FORMAT_VERSION, true);
+  view.setUint32(8, version, true);
   view.setUint32(12, header.flags, true);
   bytes.set(header.serverId, 16);
   view.setBigUint64(32, BigInt(header.firstSequence), true);
@@ -77,8 +83,8 @@ export function decodeFileHeader(
     return { error: "header checksum mismatch" };
   }
   const version = view.getUint32(8, true);
-  if (version !== FORMAT_VERSION) {
-    return { error: `format version ${version}, this mayfly reads up to ${FORMAT_VERSION}` };
+  if (version !== FIRST_VERSION && version !== RELATIVE_VERSION) {
+    return { error: `format version ${version}, this mayfly reads up to ${RELATIVE_VERSION}` };
   }
   return {
     ok: {

@@ -15,7 +15,7 @@
 // The other effects on hashes are `setFields`, `removeFields` (with a list of names),
 // `expireFields`, and `mergeFields`, which includes the key's expiry time. The effects of a
 // snapshot have sequence 0. Bytes that are not valid UTF-8 appear as {"base64":"..."}.
-import { DATABASE_COUNT } from "../../limits.ts";
+import { DATABASE_COUNT, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { EffectReader } from "../encoding/effect_reader.ts";
 import type { KeyBytes } from "../effects.ts";
 import type { EffectWriter } from "../encoding/effect_writer.ts";
@@ -29,13 +29,16 @@ import {
   EXPIRE,
   EXPIRY,
   FLUSH,
+  isRelative,
   KEY,
   LIBRARY,
   OFFSET,
   OPEN_LIST,
+  PATCH,
   PUT_SOFT,
   RANGE,
   REMOVE,
+  RENAME,
   SEARCH_INDEX,
   SOFT_END,
   TABLE,
@@ -77,7 +80,7 @@ export function writeEffectLine(
   const value = bytes.subarray(reader.valueStart, reader.valueEnd);
   if (reader.elements !== null) writeElements(reader.elements, reader, bytes, write);
   else if ((parts & VALUE) !== 0) {
-    write(`,"value":`);
+    write(reader.kind === RENAME ? `,"newDatabase":${reader.newDatabase},"newKey":` : `,"value":`);
     writeBytes(value, write);
   } else if ((parts & TABLE) !== 0) write(`,"table":[${value.join(",")}]`);
   write("}\n");
@@ -105,6 +108,9 @@ export function readEffectLine(
   if (sequence === null) return `"sequence" is not a non-negative integer`;
   const kind = KINDS.get(fields.effect as string);
   if (kind === undefined) return `"effect" is not one of ${[...KINDS.keys()].join(", ")}`;
+  if (sequence === 0 && isRelative(kind)) {
+    return `a snapshot (sequence 0) cannot have a ${fields.effect}`;
+  }
   if (kind === DATABASES) return readTable(fields, writer) ?? sequence;
   if (kind === LIBRARY) return readLibrary(fields, writer) ?? sequence;
   if (kind !== FLUSH) return readKeyed(kind, fields, writer, limits) ?? sequence;
@@ -157,11 +163,13 @@ function readKeyed(
     return unknownFieldError(fields, ["database", "key"]);
   }
   if (kind === RANGE) return readRange(fields, writer, keyBytes, valueBytesMax);
-  if (kind === SEARCH_INDEX) {
-    const definition = bytesOf(fields.value);
-    if (definition === null) return `"value" is neither text nor {"base64":"..."}`;
-    writer.reserve(EFFECT_OVERHEAD_BYTES + key.length + definition.length);
-    writer.searchIndex(database, key, definition);
+  if (kind === RENAME) return readRename(fields, writer, keyBytes, keyBytesMax);
+  if (kind === SEARCH_INDEX || kind === PATCH) {
+    const value = bytesOf(fields.value);
+    if (value === null) return `"value" is neither text nor {"base64":"..."}`;
+    writer.reserve(EFFECT_OVERHEAD_BYTES + key.length + value.length);
+    if (kind === PATCH) writer.patch(keyBytes, value);
+    else writer.searchIndex(database, key, value);
     return unknownFieldError(fields, ["database", "key", "value"]);
   }
   if (elements !== null && (parts & OPEN_LIST) === 0) {
@@ -238,6 +246,23 @@ function readDeadlines(
     "softEndsAtMs",
     "ageEndsAtMs",
   ]);
+}
+
+function readRename(
+  fields: Record<string, unknown>,
+  writer: EffectWriter,
+  key: KeyBytes,
+  keyBytesMax: number,
+): string | null {
+  const database = integerInRange(fields.newDatabase, 0, DATABASE_COUNT - 1);
+  if (database === null) return `"newDatabase" is not an integer from 0 to 15`;
+  const name = bytesOf(fields.newKey);
+  if (name === null) return `"newKey" is neither text nor {"base64":"..."}`;
+  if (name.length > keyBytesMax) return `"newKey" has ${name.length} bytes, at most ${keyBytesMax}`;
+  const padded = new Uint8Array(name.length + WORD_PADDING_BYTES);
+  padded.set(name);
+  writer.rename(key, { database, view: new DataView(padded.buffer), start: 0, end: name.length });
+  return unknownFieldError(fields, ["database", "key", "newDatabase", "newKey"]);
 }
 
 function readRange(

@@ -180,7 +180,7 @@ export class WriterLoop {
     if (rotate >= 0) {
       hadRequests = true;
       writer.drain();
-      writer.rotate();
+      writer.rotateToNeededVersion();
       ring.complete(REQUEST_ROTATE, rotate);
     }
     if (this.#syncRequest !== null) {

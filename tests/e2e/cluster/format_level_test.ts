@@ -1,5 +1,5 @@
 // suite: long
-// The format level of a cluster, which allows more search indexes than release 0.4.0 can serve.
+// The format level of a cluster, which allows search indexes and effects that 0.4.0 cannot serve.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { needs, needsAll } from "../../support/needs.ts";
@@ -68,7 +68,11 @@ Deno.test("a cluster of 0.4.0 passes 128 indexes only on request, once every nod
   // Until the level is raised, the earlier release can still take over.
   await ask(first, "HSET", "{b}127:a", "t", "x");
   assert.equal(await ask(first, "SAVE"), "+OK");
+  await ask(first, "JSON.SET", "{b}draft", "$", JSON.stringify(["x".repeat(600_000)]));
+  await ask(first, "JSON.ARRAPPEND", "{b}draft", "$", "7");
+  await ask(first, "RENAME", "{b}draft", "{b}final");
   first = await replace(group, first, released);
+  await untilReply(first, /^\[7\]$/, "JSON.GET", "{b}final", "$[1]");
   await untilReply(first, /^1,\{b\}127:a$/, "FT.SEARCH", "i127", "*", "NOCONTENT");
 
   first = await replace(group, first, null);
@@ -80,7 +84,7 @@ Deno.test("a cluster of 0.4.0 passes 128 indexes only on request, once every nod
   );
   assert.equal(await createIndexes(second, 128, 130), "+OK");
   assert.match((await cluster(first, "set-format", "1")).error, /is 2, and cannot be lowered/);
-  assert.match(String(await ask(first, "CLUSTER", "SETFORMAT", "3")), /levels from 1 to 2$/);
+  assert.match(String(await ask(first, "CLUSTER", "SETFORMAT", "4")), /levels from 1 to 3$/);
 
   // The level is in the log, also after a snapshot has replaced the log's start.
   assert.equal(await ask(first, "SAVE"), "+OK");
@@ -101,7 +105,7 @@ Deno.test("a new cluster has the latest level, which replicas, new groups and ba
   await using group = await NodeGroup.start();
   const [primary, replica] = await group.addPair();
   assert.equal(await createIndexes(primary, 0, 130), "+OK");
-  await untilLevel(replica, 2);
+  await untilLevel(replica, 3);
 
   const backup = `${group.nats.directory}/backup`;
   assert.equal((await cluster(primary, "backup", backup)).error, "");

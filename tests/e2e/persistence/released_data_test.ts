@@ -3,7 +3,7 @@
 // search indexes and soft TTLs in both the snapshot and the WAL. tests/release/release_fixture.ts adds one.
 
 import assert from "node:assert/strict";
-import { EFFECT_KINDS } from "../../../src/wal/effect_kinds.ts";
+import { EFFECT_KINDS, isRelative } from "../../../src/wal/effect_kinds.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { checkDataset, RELEASES } from "../../support/data/release_dataset.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
@@ -37,11 +37,12 @@ for (const release of RELEASES) {
   });
 }
 
-Deno.test("the latest release's data has every effect, and deadlines in both of its files", async () => {
+Deno.test("the latest release's data has every effect of version 1, and deadlines in both of its files", async () => {
   using directory = copyOf(RELEASES.at(-1)!);
   const { stdout } = await runMayfly(["wal", "dump", directory.path], { outputCharsMax: 1 << 24 });
   const lines = stdout.trimEnd().split("\n").map((line) => JSON.parse(line));
-  const missing = Object.values(EFFECT_KINDS).map((kind) => kind!.name)
+  const missing = Object.entries(EFFECT_KINDS).filter(([number]) => !isRelative(Number(number)))
+    .map(([, kind]) => kind!.name)
     .filter((name) => !lines.some(({ effect }) => effect === name));
   assert.deepEqual(missing, []);
   const deadlines = lines.filter(({ effect }) => effect === "deadlines");

@@ -23,6 +23,12 @@ export class EffectLines implements EffectLog {
   range(_shard: number, key: EffectKey, from: number, to: number): void {
     this.#tell(`range ${name(key)} ${from} ${to}`);
   }
+  rename(_shard: number, to: EffectKey, from: EffectKey): void {
+    this.#tell(`rename ${name(from)} ${name(to)}`);
+  }
+  patch(_shard: number, key: EffectKey): void {
+    this.#tell(`patch ${name(key)}`);
+  }
   remove(_shard: number, key: EffectKey): void {
     this.#tell(`remove ${name(key)}`);
   }

@@ -2,7 +2,6 @@
 // messages are calls.
 import { splitLengthPrefixed } from "../../../src/bytes/length_prefixed.ts";
 import { TrackingInvalidator } from "../../../src/cluster/replication/tracking_invalidator.ts";
-import { ReplicaStore } from "../../../src/cluster/replication/replica_store.ts";
 import {
   type LogInfo,
   type LogReader,
@@ -25,7 +24,7 @@ import {
   createClusterMemory,
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
-import { slotOfRecord, type Store } from "../../../src/store/store.ts";
+import { slotOfRecord, type Store, Store } from "../../../src/store/store.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { ByteQueue } from "../clients/byte_queue.ts";
 import { ReplyParser } from "../clients/reply_parser.ts";
@@ -127,7 +126,7 @@ export class LocalCluster implements AsyncDisposable {
 export class LocalNode {
   readonly node: Node;
   readonly path: EnginePath;
-  readonly store: ReplicaStore;
+  readonly store: Store;
   readonly clusterState: SharedClusterState;
   /** What the node has written to the server log. */
   readonly logLines: string[] = [];
@@ -150,7 +149,7 @@ export class LocalNode {
       hasIndexMemory: cluster.pubSub !== null,
       clock: cluster.clock,
     });
-    const store = this.store = new ReplicaStore(this.path.memory);
+    const store = this.store = new Store(this.path.memory);
     const { settings } = this.path.engine.services,
       { clock } = this.path.engine,
       { disk } = cluster;

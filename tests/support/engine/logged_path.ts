@@ -1,5 +1,10 @@
 // A worker's request path with a WAL on an in-memory disk.
-import { FSYNC_NEVER, REQUEST_SYNC, ROLE_WAL_THREAD } from "../../../src/wal/wal_state.ts";
+import {
+  FSYNC_NEVER,
+  REQUEST_ROTATE,
+  REQUEST_SYNC,
+  ROLE_WAL_THREAD,
+} from "../../../src/wal/wal_state.ts";
 import { LogWriter } from "../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { WriterLoop } from "../../../src/wal/writer/writer_loop.ts";
@@ -12,6 +17,7 @@ import { SERVER_ID } from "./log_maker.ts";
 import { StoreAccess } from "../store/store_access.ts";
 import { stateOf } from "../store/store_state.ts";
 import type { SharedClusterState } from "../../../src/process/shared_cluster_state.ts";
+import { SnapshotManager } from "../../../src/persistence/snapshot_manager.ts";
 
 const NO_WAITING = { gather: () => {}, rest: () => {}, sleep: () => {} };
 
@@ -57,6 +63,30 @@ export class LoggedPath<WalDisk extends Disk = ByteDisk> {
     const asked = this.#ring.request(REQUEST_SYNC);
     this.#loop.step();
     if (!this.#ring.isDone(REQUEST_SYNC, asked)) throw new Error("the log was not synced");
+  }
+
+  /** Replaces the WAL with a snapshot, as the server does. `pause` runs whenever no lock is held. */
+  compact(pause: () => void = () => {}): void {
+    const ring = this.#ring;
+    const { store, services: { settings } } = this.path.engine;
+    const ask = (kind: number): boolean => {
+      const ticket = ring.request(kind);
+      this.#loop.step();
+      return ring.isDone(kind, ticket);
+    };
+    const log = {
+      rotate: () => ask(REQUEST_ROTATE),
+      sync: () => ask(REQUEST_SYNC),
+      failures: 0,
+      reason: "",
+      get segmentFirst() {
+        return ring.number("segmentFirst");
+      },
+    };
+    const table = () => settings.databaseTable();
+    const options = { disk: this.disk, store, log, serverId: SERVER_ID, table, pause };
+    const problem = new SnapshotManager({ ...options, onDurable: () => {} }).snapshot(0);
+    if (problem !== null) throw new Error(problem);
   }
 
   /** Simulates a disk failure. The ring's present and future contents are discarded. */

@@ -9,6 +9,7 @@ import {
   checkLongValue,
   hashOf,
   INLINE_NAME_BYTES,
+  leadsToOwner,
   readStub,
   slotUnits,
 } from "./long_invariants.ts";
@@ -158,7 +159,9 @@ export function checkHash(
   const part = (at: number, number: number): void => {
     claim(at);
     if ((i32[at * 2] & L.TYPE_MASK) !== L.TYPE_PART) throw new Error(`${where}: ${at} is no part`);
-    if (i32[at * 2 + 2] !== keyHash) throw new Error(`${where}: part ${at} is another hash's`);
+    if (!leadsToOwner(shard, at, keyHash)) {
+      throw new Error(`${where}: part ${at} is another hash's`);
+    }
     if (i32[at * 2 + 3] !== number) {
       throw new Error(`${where}: part ${at} says ${i32[at * 2 + 3]}, it is ${number}`);
     }

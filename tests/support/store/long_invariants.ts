@@ -9,6 +9,7 @@ import * as L from "../../../src/store/layout.ts";
 import type { Shard, ShardBank, Store } from "../../../src/store/store.ts";
 import { dataViewOf, pooledBytes } from "../../../src/bytes/pooled_arrays.ts";
 import { payloadBank, payloadBase } from "../../../src/store/memory/part.ts";
+import { ownerSlot } from "../../../src/store/memory/part_owner.ts";
 
 const PART_BYTES = L.PAGE_BYTES / 8;
 const HEAD_BYTES = 24;
@@ -36,7 +37,7 @@ export function checkLongValue(
     if ((i32[part * 2] & 0xffff) !== (L.TYPE_PART | L.FLAG_VALUE_PART)) {
       fail(`its first word is ${i32[part * 2]}`);
     }
-    if (i32[part * 2 + 2] !== keyHash) fail("another key's");
+    if (!leadsToOwner(shard, part, keyHash)) fail("another key's");
     // The value is found by its first part alone.
     if (before === 0 && i32[part * 2 + 3] !== number) {
       fail(`says ${i32[part * 2 + 3]}, it is ${number}`);
@@ -84,4 +85,10 @@ export function slotUnits(shard: Shard, ref: number): number {
   const page = payloadBank(shard, ref).firstPage +
     Math.floor((slot - L.ARENA_BASE_UNITS) / L.PAGE_UNITS);
   return CLASS_UNITS[shard.pages[page * L.PAGE_WORDS + L.PAGE_KIND] - 1];
+}
+
+/** Returns whether compaction finds a part's key, which may have been renamed. */
+export function leadsToOwner(shard: Shard, part: number, keyHash: number): boolean {
+  return shard.i32[part * 2 + 2] === keyHash ||
+    shard.buckets[ownerSlot(shard, part, part)] === keyHash;
 }

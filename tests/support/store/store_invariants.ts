@@ -618,7 +618,7 @@ class ShardCheck {
     const start = ref * 8 + L.RECORD_HEADER_BYTES + (expires ? L.EXPIRY_BYTES : 0);
     const expected = this.store.hash(this.#view, start, start + keyBytes, database);
     this.#same(`${where}: hash`, hash, expected);
-    this.#same(`${where}: shard`, hash & this.store.shardMask, this.shard.number);
+    this.#same(`${where}: shard`, this.store.shardOf(hash).number, this.shard.number);
     const mask = this.#words[L.HIGH_MASK], address = hash >>> this.shard.addressShift;
     const high = address & mask;
     const home = high < this.#words[L.BUCKETS] ? high : address & (mask >>> 1);

@@ -1,6 +1,6 @@
 // The invariants of an ordered tree in shared memory, for any kind of leaf.
 import { fail } from "node:assert/strict";
-import { slotUnits } from "./long_invariants.ts";
+import { leadsToOwner, slotUnits } from "./long_invariants.ts";
 import * as N from "../../../src/store/ordered/node.ts";
 import * as T from "../../../src/store/ordered/tree_parts.ts";
 import type { Shard } from "../../../src/store/store.ts";
@@ -20,7 +20,7 @@ export function checkTree(
     units += slotUnits(shard, part);
     const where = `part ${part}, ${height} above the leaves`;
     if (T.parentOf(shard, part) !== parent) fail(`${where}: its parent is not ${parent}`);
-    if (i32[part * 2 + 2] !== ownerHash) fail(`${where}: is another key's`);
+    if (!leadsToOwner(shard, part, ownerHash)) fail(`${where}: is another key's`);
     if (T.isNode(shard, part) !== height > 0) fail(`${where}: a node or none`);
     if (height === 0) return leaf(part);
     const count = N.childCount(shard, part);

@@ -2,11 +2,16 @@
 import assert from "node:assert/strict";
 import { HeldShards } from "../../../src/engine/held_shards.ts";
 import type { Store } from "../../../src/store/store.ts";
+import {
+  createPlacementMemory,
+  PlacementTable,
+} from "../../../src/store/tables/placement_table.ts";
 
 Deno.test("HeldShards locks each shard once in ascending order, and releases in reverse", () => {
   const all = [...Array(128).keys()], calls: number[] = [];
   const note = (shard: number) => calls.push(shard);
-  const store = { shards: all, shardMask: 127, hold: note, release: note };
+  const placements = new PlacementTable(createPlacementMemory(), all.length);
+  const store = { shards: all, placements, hold: note, release: note };
   const shards = new HeldShards(store as unknown as Store);
   shards.addAll();
   shards.hold();

@@ -71,7 +71,7 @@ Deno.test("notifyChange() reports keys with a blocked client, lease or watch, an
       return () => store.waits.free(shard, entry);
     },
     watch: () => {
-      const watch = store.watch(shard, own, 0);
+      const watch = store.watch(own, 0);
       return () => store.unwatch(watch);
     },
   };

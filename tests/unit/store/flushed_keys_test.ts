@@ -51,7 +51,7 @@ Deno.test("flushed keys break a watch, and are hidden from reports and lookups b
   const { store } = access;
   const [shard] = store.shards;
   const key = access.key("7", 1);
-  const watch = store.watch(shard, key, 0);
+  const watch = store.watch(key, 0);
   store.flushLazily(1);
   assert.ok(store.isWatchBroken(watch, key, 0));
   assert.equal(findByHash(shard, key.hash, () => true), 0);

@@ -6,7 +6,6 @@ import { copyIn, createSharedBytes, openSharedMemory } from "../../../src/bytes/
 import { Applier } from "../../../src/cluster/replication/applier.ts";
 import { BATCH_PART, NO_RECORD } from "../../../src/cluster/replication/batch.ts";
 import { Batcher } from "../../../src/cluster/replication/batcher.ts";
-import { ReplicaStore } from "../../../src/cluster/replication/replica_store.ts";
 import { replyPayload } from "../../../src/commands/context/long_dump.ts";
 import { EntryLoader } from "../../../src/persistence/entry_loader.ts";
 import { RecordBuffer } from "../../../src/persistence/record_buffer.ts";
@@ -25,6 +24,7 @@ import { command, ReplayedPath } from "../../support/engine/replayed_path.ts";
 import { forbidLongLengths } from "../../support/faults/long_lengths.ts";
 import { openStore } from "../../support/store/store_access.ts";
 import { stateOf } from "../../support/store/store_state.ts";
+import { Store } from "../../../src/store/store.ts";
 
 const FAR = 2 ** 31 + 4096;
 const LONG_BYTES = FAR + 2 ** 23;
@@ -117,7 +117,7 @@ Deno.test("Batcher cuts a record above 2 GiB into parts", () => {
 });
 
 Deno.test("Applier accepts the first part of a record above 2 GiB", () => {
-  const store = new ReplicaStore(openStore().memory);
+  const store = new Store(openStore().memory);
   const applier = new Applier(store, new EntryLoader(store, 1024));
   const bytes = new Uint8Array(
     Int32Array.of(recordFirstWord(FAR, false), recordSecondWord(FAR)).buffer,
