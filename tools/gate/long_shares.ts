@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import type { Step } from "./gate_steps.ts";
 
-/** Raise this when `.ci/run` takes more than 25 minutes on two cores. */
-export const SHARE_COUNT = 4;
+/** Raise this when `.ci/run` takes more than 20 minutes on two cores. */
+export const SHARE_COUNT = 10;
 
 export const CORE: readonly string[] = [
   "crash/kill",
