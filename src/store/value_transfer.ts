@@ -4,8 +4,10 @@
 // record is rewritten. The value's parts keep the old key's hash, which `part_owner.ts` allows for.
 import { COLLECTION_BANKS_MAX, TRANSFERRED_BYTES_MIN } from "../limits.ts";
 import { removeEntry } from "./buckets/bucket_index.ts";
+import { stripeOf } from "./buckets/flush_stripes.ts";
 import * as entries from "./entries.ts";
 import type { KeyRange } from "./entries.ts";
+import { freeStripe, hasFlushedKeys } from "./flushed_keys.ts";
 import * as L from "./layout.ts";
 import { freeSlot } from "./memory/arena.ts";
 import { entryBytes } from "./memory/value_memory.ts";
@@ -32,6 +34,8 @@ export function transferValue(
   to: KeyRange,
   stamp: number,
 ): boolean {
+  // A flushed key of the new name would count as another key with its hash.
+  if (hasFlushedKeys(target)) freeStripe(target, stripeOf(target, to.hash), entries.removeAt);
   const ref = entries.findKey(shard, from);
   const old = entries.findKey(target, to);
   if (!isWorthTransferring(shard, ref, target)) return false;

@@ -1,9 +1,16 @@
 // The keys of a lazily flushed database: what hiding and freeing them costs, and who sees them.
 import assert from "node:assert/strict";
 import { ALLKEYS_LRU } from "../../../src/config/eviction_policies.ts";
+import { TRANSFERRED_BYTES_MIN } from "../../../src/limits.ts";
 import { FlushBacklog } from "../../../src/persistence/flush_backlog.ts";
 import { hideDatabase } from "../../../src/store/flushed_keys.ts";
-import { collectEntries, Evictor, findByHash, type Store } from "../../../src/store/store.ts";
+import {
+  collectEntries,
+  Evictor,
+  findByHash,
+  type Store,
+  transferValue,
+} from "../../../src/store/store.ts";
 import { openStore, type StoreAccess } from "../../support/store/store_access.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
 import { listen } from "../../support/store/store_listeners.ts";
@@ -73,6 +80,22 @@ Deno.test("flushed keys neither expire nor are evicted", () => {
   while (store.hasPendingFrees) evictor.evict(shard, 16);
   store.unlockWrite(shard);
   assert.equal(store.totals().evicted, 0);
+});
+
+Deno.test("transferValue() needs no copy if the new name is that of a flushed key", () => {
+  const access = openStore({ shardCount: 2, maxmemoryBytes: 2 ** 24, maxValueBytes: 2 ** 23 });
+  const { store } = access;
+  const from = access.key("large");
+  const shard = access.shardOf(from);
+  const names = Array.from({ length: 64 }, (_, i) => `${i}`);
+  const to = names.map((name) => access.key(name, 1)).find((key) => access.shardOf(key) !== shard)!;
+  for (const name of names) access.put(name, VALUE);
+  access.putKey(from, new Uint8Array(TRANSFERRED_BYTES_MIN));
+  access.putKey(to, VALUE);
+  store.flushLazily(1);
+  store.withAllLocked(() => assert.ok(transferValue(shard, from, access.shardOf(to), to, 0)));
+  assert.equal(access.getKey(to)?.length, TRANSFERRED_BYTES_MIN);
+  checkInvariants(store);
 });
 
 Deno.test("FlushBacklog frees flushed keys in proportion to the next effect", () => {
