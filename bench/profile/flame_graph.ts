@@ -34,6 +34,17 @@ export function busiestFunctions(stacks: readonly string[][], count: number): [s
     .sort((a, b) => b[1] - a[1]).slice(0, count);
 }
 
+/**
+ * Returns each stack's thread and innermost function of the server as one frame. That function is
+ * thereby charged for its system calls, and for the runtime's code, which has no symbols.
+ */
+export function serverCallers(stacks: readonly string[][]): string[][] {
+  return stacks.map((stack) => {
+    const caller: string = stack.findLast((name) => /(^| )\w+\.ts:/.test(name)) ?? "(runtime)";
+    return [`${stack[0]}: ${caller}`];
+  });
+}
+
 export function flameGraph(stacks: readonly string[][], title: string): string {
   const root: Frame = { name: title, samples: stacks.length, children: new Map() };
   let depth = 0;

@@ -6,7 +6,7 @@ import { killChildren, runChild, startChild } from "../peers/servers/children.ts
 import { mayflyPeer } from "../peers/servers/peers.ts";
 import { fillFor, runScenario, SCENARIOS, startOptionsOf } from "../peers/workloads/scenarios.ts";
 import { FULL_SIZES } from "../peers/workloads/workloads.ts";
-import { busiestFunctions, flameGraph, parseStacks } from "./flame_graph.ts";
+import { busiestFunctions, flameGraph, parseStacks, serverCallers } from "./flame_graph.ts";
 
 const SAMPLES_PER_S = 2000, LISTED_FUNCTIONS = 25;
 
@@ -19,6 +19,12 @@ const command = new Command("profile")
   .parse(Deno.args, { from: "user" });
 const { io, seconds, out } = command.opts<{ io: string; seconds: number; out: string }>();
 const scenario = SCENARIOS.find(({ name }) => name === command.args[0])!;
+
+function printBusiest(stacks: readonly string[][]): void {
+  for (const [name, share] of busiestFunctions(stacks, LISTED_FUNCTIONS)) {
+    console.log(`${(share * 100).toFixed(1).padStart(6)} %  ${name}`);
+  }
+}
 
 const scratchDir = Deno.makeTempDirSync({ prefix: "mayfly-profile-" });
 try {
@@ -44,9 +50,9 @@ try {
   Deno.mkdirSync(out, { recursive: true });
   Deno.writeTextFileSync(path, flameGraph(stacks, title));
   console.log(title);
-  for (const [name, share] of busiestFunctions(stacks, LISTED_FUNCTIONS)) {
-    console.log(`${(share * 100).toFixed(1).padStart(6)} %  ${name}`);
-  }
+  printBusiest(stacks);
+  console.log("By thread and function of the server, including its native code:");
+  printBusiest(serverCallers(stacks));
   console.log(`Saved as ${path}`);
 } catch (error) {
   console.error((error as Error).message);

@@ -144,7 +144,7 @@ function number(figure: number, digits: number): string {
 }
 
 // Returns a Markdown table. Cells are padded, so that it also reads well in a terminal.
-function table(header: readonly string[], rows: readonly string[][]): string {
+export function table(header: readonly string[], rows: readonly string[][]): string {
   const widths = header.map((title, i) =>
     Math.max(title.length, ...rows.map((row) => row[i].length))
   );

@@ -54,6 +54,19 @@ function getAndSet(suffix: string, rest: Omit<Scenario, "name" | "words">): Scen
   ];
 }
 
+function largeWrite(size: string, valueBytes: number): Scenario {
+  const name: string = `set-${size}-everysec`;
+  return { name, words: SET, valueBytes, clients: 8, server: { fsync: "everysec" } };
+}
+
+/** The scenarios that `bench:writes` compares per byte. */
+export const LARGE_WRITES: readonly Scenario[] = [
+  largeWrite("16kb", 16 * KIB),
+  { ...largeWrite("100kb", 100 * KIB), cpuTarget: 1 },
+  largeWrite("400kb", 400 * KIB),
+  largeWrite("1mb", MIB),
+];
+
 export const SCENARIOS: readonly Scenario[] = [
   ...getAndSet("", { cpuTarget: 1 }),
   { name: "get-one-client", words: GET, clients: 1, cpuTarget: 1 },
@@ -99,14 +112,7 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "get-everysec", words: GET, server: { fsync: "everysec" }, p99Target: 1 },
   { name: "set-everysec", words: SET, server: { fsync: "everysec" }, cpuTarget: 1, p99Target: 1 },
   { name: "set-4kb-everysec", words: SET, valueBytes: 4 * KIB, server: { fsync: "everysec" } },
-  {
-    name: "set-100kb-everysec",
-    words: SET,
-    valueBytes: 100 * KIB,
-    clients: 8,
-    server: { fsync: "everysec" },
-    cpuTarget: 1,
-  },
+  ...LARGE_WRITES,
   {
     name: "mset-vectors-everysec",
     words: ["MSET", ...Array(100).fill([KEY, VECTOR]).flat()],
@@ -135,7 +141,7 @@ export function valueBytesOf({ valueBytes }: Scenario): number {
   return valueBytes ?? DEFAULT_VALUE_BYTES;
 }
 
-function keyCountOf({ valueBytes }: Scenario, { manyKeys, largeBytes }: Sizes): number {
+export function keyCountOf({ valueBytes }: Scenario, { manyKeys, largeBytes }: Sizes): number {
   if (valueBytes === undefined) return manyKeys;
   return Math.max(KEYS_MIN, Math.floor(largeBytes * DATA_FACTOR / valueBytes));
 }
@@ -151,7 +157,7 @@ export function fillFor(scenario: Scenario, { port }: RunningServer, sizes: Size
 }
 
 /** Waits until no snapshot or AOF rewrite runs. A forked child's CPU time counts only once it ends. */
-async function untilCompacted({ port }: RunningServer): Promise<void> {
+export async function untilCompacted({ port }: RunningServer): Promise<void> {
   const open = () => openTcp({ hostname: "127.0.0.1", port });
   const endAtMs = performance.now() + COMPACTION_MS_MAX;
   using connection = new Connection({ name: `port ${port}`, login: null, open });

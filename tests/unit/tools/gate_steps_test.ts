@@ -33,6 +33,7 @@ Deno.test("gateSteps() gives each task its suites", () => {
     "bench:growth",
     "bench:commands",
     "bench:large",
+    "bench:writes",
     "bench:threads",
   ];
   assert.deepEqual(names("ok"), [...CHECKS, E2E, SIM, UNIT, ...benchmarks]);
