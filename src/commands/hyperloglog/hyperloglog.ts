@@ -27,6 +27,12 @@ import {
 } from "./sketch.ts";
 import { SketchCopy } from "./sketch_copy.ts";
 
+/** With more changes, even the whole sketch is less than 100 bytes of WAL for each. */
+const LISTED_CHANGES_MAX: number = 128;
+/** An upper bound on the WAL size of one changed register, without its key. */
+const REGISTER_LOG_BYTES: number = 34;
+/** The first registers that the running PFADD has changed. */
+const changedRegisters: Uint16Array = new Uint16Array(LISTED_CHANGES_MAX);
 const hash = new ElementHash();
 /** Scratch buffers, created on first use. */
 let sketchCopy: SketchCopy | null = null, registerBuffer: Uint8Array | null = null;
@@ -60,10 +66,10 @@ function sketchOf(c: CommandContext, copy: SketchCopy | null): Sketch {
 
 /**
  * Stores the changed sketch. Returns false if memory is short, in which case the handler must not
- * reply.
+ * reply. `changedCount` is the number of changes that `changedRegisters` lists, if any.
  */
-function store(c: CommandContext, sketch: Sketch): boolean {
-  if (sketch.wasDense) return storeRegisters(c, sketch);
+function store(c: CommandContext, sketch: Sketch, changedCount: number = Infinity): boolean {
+  if (sketch.wasDense) return storeRegisters(c, sketch, changedCount);
   const exists = c.ref !== 0, expiresAtMs = exists ? c.expiresAtMs : c.defaultExpiry(1);
   const softEndsAtMs = exists ? record.softEndsAtMsOf(c.shard, c.ref) : 0;
   sketch.invalidateCount();
@@ -73,7 +79,7 @@ function store(c: CommandContext, sketch: Sketch): boolean {
 }
 
 /** Stores a sketch that was already dense. Writes and logs only the changed bytes. */
-function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
+function storeRegisters(c: CommandContext, sketch: Sketch, changedCount: number): boolean {
   const { changedFrom, changedTo, bytes } = sketch;
   if (changedTo > 0 && !c.hasLogSpace(changedTo - changedFrom)) return false;
   if (!c.string.openString(1, 0, DENSE_BYTES)) return false;
@@ -85,10 +91,22 @@ function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
   }
   if (changedTo > 0) {
     fillPieces(c.value, changedFrom, bytes, changedFrom, changedTo);
-    c.string.changed(1, changedFrom, changedTo);
+    logRegisters(c, sketch, changedCount);
   }
   c.notify("pfadd", 1);
   return true;
+}
+
+/** Logs each changed register, or the range that spans them all if that is shorter. */
+function logRegisters(c: CommandContext, sketch: Sketch, changedCount: number): void {
+  const separateBytes: number = changedCount * (REGISTER_LOG_BYTES + c.argLength(1));
+  if (changedCount > LISTED_CHANGES_MAX || separateBytes >= sketch.changedTo - sketch.changedFrom) {
+    return c.string.changed(1, sketch.changedFrom, sketch.changedTo);
+  }
+  for (let i: number = 0; i < changedCount; i++) {
+    const at: number = denseOffset(changedRegisters[i]);
+    c.string.changed(1, at, Math.min(at + 2, DENSE_BYTES));
+  }
 }
 
 /** PFADD key [element ...] */
@@ -100,15 +118,18 @@ function pfadd(c: CommandContext): void {
   const isPartial = before !== null && c.argCount === 3 && isDense(before.bytes);
   if (!isPartial) before?.load(c);
   const sketch = sketchOf(c, before);
-  let isChanged = !exists;
+  let changedCount: number = 0;
   for (let i = 2; i < c.argCount; i++) {
     hash.of(view, argStart[first + i], argEnd[first + i]);
     if (isPartial) before.load(c, denseOffset(hash.index), denseOffset(hash.index) + 2);
     const result = sketch.set(hash.index, hash.run);
     if (result < 0) return c.reply.error(CORRUPTED_SKETCH);
-    if (result > 0) isChanged = true;
+    if (result === 0) continue;
+    if (changedCount < LISTED_CHANGES_MAX) changedRegisters[changedCount] = hash.index;
+    changedCount++;
   }
-  if (!isChanged || store(c, sketch)) c.reply.integer(isChanged ? 1 : 0);
+  const isChanged: boolean = !exists || changedCount > 0;
+  if (!isChanged || store(c, sketch, changedCount)) c.reply.integer(isChanged ? 1 : 0);
 }
 
 /** PFCOUNT key [key ...] */

@@ -1,6 +1,7 @@
 // PFADD of many elements at once, against PFADD of one element at a time.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { command, ReplayedPath } from "../../../support/engine/replayed_path.ts";
 
 Deno.test("PFADD stores the same bytes however its elements are batched, sparse or dense", () => {
   const path = new EnginePath();
@@ -12,4 +13,14 @@ Deno.test("PFADD stores the same bytes however its elements are batched, sparse 
     assert.equal(path.replies("DIGEST single\r\n"), path.replies("DIGEST batched\r\n"));
   }
   assert.equal(path.replies("STRLEN single\r\n"), ":12304\r\n");
+});
+
+Deno.test("PFADD logs a dense sketch in proportion to its elements, and replays exactly", () => {
+  const path: ReplayedPath = new ReplayedPath();
+  for (const count of [3000, 2, 10, 140, 160, 400]) {
+    const bytesBefore: number = path.writtenBytes;
+    path.run(command("PFADD", "k", ...Array.from({ length: count }, (_, i) => `${count}:${i}`)));
+    assert.ok(path.writtenBytes - bytesBefore <= 100 * count, `${count} elements`);
+    assert.equal(path.replayed(1), path.state);
+  }
 });
