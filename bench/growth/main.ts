@@ -1,5 +1,6 @@
 // Runs each command family at 1× and 10× of each dimension, and flags what grows faster than its
-// documented complexity.
+// documented complexity. The dimensions "writes: ..." are the sweep of every write command, at 1×
+// and 100×.
 //
 // deno task bench:growth [DIMENSION...]. Exits with 1 if a row is flagged. With MAYFLY_BENCH_TOY=1
 // each script only runs once, at a small size, and an error reply fails the run.
@@ -17,30 +18,46 @@ import {
 } from "./measurement.ts";
 import { type Scenario, SCENARIOS } from "./scenarios.ts";
 import { SizedServer } from "./sized_server.ts";
+import { DATASETS } from "./writes/rows.ts";
+import { SWEEP_HEADER, timeDataset } from "./writes/timed_sweep.ts";
 
 const IS_TOY = Deno.env.get("MAYFLY_BENCH_TOY") === "1";
 const TOY_SIZE = 10;
 /** The least time reported for a setup. It runs only once, so shorter times are mostly noise. */
 const SETUP_MS_MIN = 20;
 
-const unknown = Deno.args.find((part) => !SCENARIOS.some(({ name }) => name.includes(part)));
+const NAMES: readonly string[] = [
+  ...SCENARIOS.map(({ name }) => name),
+  ...DATASETS.map(({ name }) => `writes: ${name}`),
+];
+
+const unknown = Deno.args.find((part) => !NAMES.some((name) => name.includes(part)));
 if (unknown !== undefined) {
-  const names = SCENARIOS.map(({ name }) => name).join(", ");
-  console.error(`No dimension matches "${unknown}". The dimensions are: ${names}`);
+  console.error(`No dimension matches "${unknown}". The dimensions are: ${NAMES.join(", ")}`);
   Deno.exit(2);
 }
 
 let rowCount = 0, flaggedCount = 0;
-console.log("| dimension | commands | µs at 1× | µs at 10× | CPU | memory | expected | |");
-console.log("|---|---|---|---|---|---|---|---|");
-for (const scenario of SCENARIOS) {
-  const isSelected = Deno.args.some((part) => scenario.name.includes(part));
-  if (isSelected || Deno.args.length === 0) await (IS_TOY ? checkScenario : runScenario)(scenario);
+for (const [i, scenario] of SCENARIOS.filter(({ name }) => isSelected(name)).entries()) {
+  if (i === 0) {
+    console.log("| dimension | commands | µs at 1× | µs at 10× | CPU | memory | expected | |");
+    console.log("|---|---|---|---|---|---|---|---|");
+  }
+  await (IS_TOY ? checkScenario : runScenario)(scenario);
+}
+for (const [i, dataset] of DATASETS.filter(({ name }) => isSelected(`writes: ${name}`)).entries()) {
+  if (i === 0) console.log(`\n${SWEEP_HEADER}`);
+  flaggedCount += await timeDataset(dataset);
+  rowCount += dataset.rows.length;
 }
 console.log(
   `\n${flaggedCount} of ${rowCount} rows flagged, ${(cpuMs() / 1000).toFixed(0)} s of CPU`,
 );
 Deno.exit(flaggedCount > 0 ? 1 : 0);
+
+function isSelected(name: string): boolean {
+  return Deno.args.length === 0 || Deno.args.some((part) => name.includes(part));
+}
 
 async function checkScenario({ setup, scripts }: Scenario): Promise<void> {
   const server = new SizedServer(TOY_SIZE);

@@ -11,7 +11,7 @@ export type Complexity = "1" | "log N" | "N" | "N log N";
  * cost 2.5 times as much per element, whereas the next higher complexity class costs `FACTOR` times
  * as much.
  */
-const TOLERANCE = 3;
+export const TOLERANCE = 3;
 const ROUND_MS = 8;
 const ROUNDS_MIN = 4;
 /**
@@ -53,9 +53,13 @@ export function cpuMs(): number {
   return (user + system) / 1000;
 }
 
-export function expectedRatio(complexity: Complexity, size: number): number {
-  const log = Math.log(size * FACTOR) / Math.log(size);
-  return { "1": 1, "log N": log, "N": FACTOR, "N log N": FACTOR * log }[complexity];
+export function expectedRatio(
+  complexity: Complexity,
+  size: number,
+  factor: number = FACTOR,
+): number {
+  const log = Math.log(size * factor) / Math.log(size);
+  return { "1": 1, "log N": log, "N": factor, "N log N": factor * log }[complexity];
 }
 
 /** Compares two costs with the ratios that are expected of CPU time and of memory. */

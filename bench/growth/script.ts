@@ -4,6 +4,7 @@
 //   'a b'       one argument with spaces
 //   {n} {mid}   N, and N / 2
 //   {text}      N letters
+//   {pad}       200 letters
 //   {vector}    one argument of 6 KiB, the size of an embedding
 //   [f# v]      these arguments N times, with # from 1 to N
 //   <t#|>       the same within one argument
@@ -12,6 +13,7 @@
 import { encodeCommands } from "../../tests/support/engine/engine_client.ts";
 
 const VECTOR = "v".repeat(6144);
+const PAD: string = "p".repeat(200);
 
 export interface Request {
   /** The request in RESP, with one character per byte. */
@@ -52,5 +54,5 @@ function numbered(text: string, count: number): string[] {
 
 function wordsOf(line: string): string[] {
   return Array.from(line.matchAll(/'([^']*)'|[^ ]+/g), ([word, quoted]) => quoted ?? word)
-    .map((word) => word === "{vector}" ? VECTOR : word);
+    .map((word) => word === "{vector}" ? VECTOR : word.replaceAll("{pad}", PAD));
 }

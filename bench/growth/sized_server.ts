@@ -56,7 +56,7 @@ export class SizedServer {
   }
 }
 
-function rejectErrors(replies: Uint8Array, request: string): void {
+export function rejectErrors(replies: Uint8Array, request: string): void {
   const error = parseReplies(replies).map(errorOf).find((text) => text !== null);
   if (error !== undefined) throw new Error(`${JSON.stringify(request.slice(0, 120))}: ${error}`);
 }
