@@ -46,7 +46,8 @@ export interface Growth {
 
 /**
  * Returns the process's CPU time, because a thread's clock advances in steps of 10 ms. The task
- * turns V8's helper threads off.
+ * turns V8's helper threads off one by one: under `--single-threaded`, `Atomics.waitAsync()` never
+ * resolves.
  */
 export function cpuMs(): number {
   const { user, system } = process.cpuUsage();

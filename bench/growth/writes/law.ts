@@ -11,7 +11,7 @@ const LOGGED_SLACK_BYTES: number = 128;
 /** A result and its WAL record, whose reservation may be over twice its size. */
 const RESULT_COPIES_MAX: number = 4;
 /** One command with cold CPU caches may take this long, whatever its complexity. */
-const TIME_US_MIN: number = 150;
+const TIME_US_MIN: number = 200;
 
 export interface WriteCost {
   readonly loggedBytes: number;

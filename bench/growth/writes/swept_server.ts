@@ -26,6 +26,8 @@ export interface Situation {
   readonly hasSnapshot: boolean;
   /** Leaves only the memory free that the law allows the command. */
   readonly isFull: boolean;
+  /** Runs between the preparation and the command. */
+  readonly onPrepared?: (() => Promise<void>) | undefined;
 }
 
 export class SweptServer {
@@ -39,19 +41,23 @@ export class SweptServer {
   );
   readonly #peak: MemoryPeak = new MemoryPeak(this.#store.account);
   readonly #size: number;
+  readonly #otherKeys: string;
   #isBuilt: boolean = false;
+  #hasOtherKeys: boolean = false;
   #keyBytes: number = 0;
 
-  constructor(readonly dataset: Dataset, readonly keyCount: number) {
+  constructor(readonly dataset: Dataset, keyCount: number) {
     this.#size = keyCount * (dataset.scale ?? 1);
+    this.#otherKeys = expand(OTHER_KEYS, keyCount)[0].text;
     // FT._SHARD accepts only other nodes.
     this.#client.session.isNode = dataset.isFromNode ?? false;
   }
 
   /** Runs a row once. Throws on an error reply, except for lack of memory in a full cache. */
-  async measure(row: Row, { hasSnapshot, isFull }: Situation): Promise<WriteCost> {
+  async measure(row: Row, { hasSnapshot, isFull, onPrepared }: Situation): Promise<WriteCost> {
     const store: Store = this.#store;
     const request: string = (await this.#prepare(row)).repeat(row.repeats);
+    await onPrepared?.();
     const limitBytes: number = store.account.limitBytes;
     const loggedBefore: number = this.#logged.writtenBytes;
     const evictedBefore: number = store.totals().evicted;
@@ -66,7 +72,8 @@ export class SweptServer {
     const isRejected: boolean = isFull && textOf(reply.subarray(0, 4)) === "-OOM";
     if (!isRejected) rejectErrors(reply, request);
     const evictions: number = isRejected ? Infinity : store.totals().evicted - evictedBefore;
-    if (evictions > 0 || CHANGES_DATABASE.test(row.command)) this.#isBuilt = false;
+    if (evictions > 0) this.#hasOtherKeys = false;
+    if (CHANGES_DATABASE.test(row.command)) this.#isBuilt = false;
     return {
       loggedBytes: (this.#logged.writtenBytes - loggedBefore) / row.repeats,
       peakBytes: this.#peak.extraBytes,
@@ -96,6 +103,8 @@ export class SweptServer {
   async #prepare({ before, command }: Row): Promise<string> {
     await this.#run(CLEAN_UP);
     if (!this.#isBuilt) await this.#build();
+    if (!this.#hasOtherKeys) await this.#client.send(this.#otherKeys);
+    this.#hasOtherKeys = true;
     for (const shard of this.#store.shards) this.#store.compactFully(shard);
     await this.#run("COPY d k");
     await this.#run(this.dataset.reset ?? "");
@@ -105,17 +114,18 @@ export class SweptServer {
   }
 
   async #build(): Promise<void> {
-    await this.#run(`FLUSHALL SYNC; ${OTHER_KEYS}`, this.keyCount);
+    await this.#run("FLUSHALL SYNC");
+    this.#hasOtherKeys = false;
     await this.#run(this.dataset.setup);
     this.#keyBytes = Number(await this.#client.command("MEMORY", "USAGE", "d", "SAMPLES", "0"));
     this.#isBuilt = true;
   }
 
   /** Runs a script, and returns the raw reply to its last command. */
-  async #run(script: string, size: number = this.#size): Promise<string> {
+  async #run(script: string): Promise<string> {
     let reply: Uint8Array = new Uint8Array(0);
     for (const command of script === "" ? [] : script.split("; ")) {
-      reply = await this.#client.send(expand(command, size)[0].text);
+      reply = await this.#client.send(expand(command, this.#size)[0].text);
       rejectErrors(reply, command);
       this.#logged.write();
     }

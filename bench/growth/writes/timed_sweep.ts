@@ -4,7 +4,7 @@ import { isToy } from "../../toy_size.ts";
 import { knownBreaches } from "./known_breaches.ts";
 import { isTooSlow, SWEEP_FACTOR, type WriteCost } from "./law.ts";
 import type { Dataset, Row } from "./rows.ts";
-import { SweptServer } from "./swept_server.ts";
+import { type Situation, SweptServer } from "./swept_server.ts";
 
 const KEY_COUNT: number = isToy ? 10 : 200;
 const ROUNDS_MIN: number = 2;
@@ -44,11 +44,17 @@ async function fastestCosts(
   roundsMax: number,
 ): Promise<WriteCost[]> {
   const fastest: WriteCost[] = [];
+  const run = async (index: number, onPrepared?: () => Promise<void>): Promise<void> => {
+    const situation: Situation = { hasSnapshot, isFull: false, onPrepared };
+    const cost: WriteCost = await servers[index].measure(row, situation);
+    if (cost.cpuUs < (fastest[index]?.cpuUs ?? Infinity)) fastest[index] = cost;
+  };
   for (let round: number = 1; round <= roundsMax; round++) {
-    for (const [i, server] of servers.entries()) {
-      const cost: WriteCost = await server.measure(row, { hasSnapshot, isFull: false });
-      if (round === 1 || cost.cpuUs < fastest[i].cpuUs) fastest[i] = cost;
-    }
+    // Preparing the large key empties the CPU caches. The small runs load the code again.
+    await run(1, async () => {
+      await run(0);
+      await run(0);
+    });
     if (round >= ROUNDS_MIN && !isTooSlow(row, KEY_COUNT, fastest[0], fastest[1])) break;
   }
   return fastest;
