@@ -11,25 +11,17 @@ export interface KnownBreach {
 }
 
 export const KNOWN_BREACHES: readonly KnownBreach[] = [{
-  rows: /: (RENAME|RENAMENX|MOVE) /,
-  measures: ["logged", "memory", "time"],
-  reason: "the value is copied to its new name, and logged whole",
+  rows: /^(?!huge).*: (RENAME|RENAMENX|MOVE) .* during a snapshot$/,
+  measures: ["logged", "time"],
+  reason: "a value below 4 MiB is logged whole, which costs less than starting the snapshot again",
 }, {
-  rows: /^string: (SETRANGE|SETBIT|BITFIELD) .* during a snapshot$/,
-  measures: ["memory", "evictions", "time"],
-  reason: "a pinned string is copied whole before an edit",
-}, {
-  rows: /: LINSERT /,
-  measures: ["logged", "memory"],
-  reason: "the list is renumbered and logged whole when two neighbours have no number between them",
-}, {
-  rows: /: JSON\./,
-  measures: ["logged"],
-  reason: "an edit that changes the length of a document logs all of it",
+  rows: /^(?!huge|string|JSON).*: (RENAME|RENAMENX|MOVE) .* during a snapshot$/,
+  measures: ["memory"],
+  reason: "the WAL record of such a collection is a copy, whereas that of a string refers to it",
 }, {
   rows: /: JSON\./,
   measures: ["memory", "time"],
-  reason: "a document is one text, which an edit scans, and copies if its length changes",
+  reason: "a document is one text, which an edit scans and copies",
 }, {
   rows: /: JSON\.(?!DEL|FORGET|CLEAR|ARRPOP|ARRTRIM)/,
   measures: ["evictions"],

@@ -39,7 +39,7 @@ export function exactBreaches({ change }: Row, small: WriteCost, large: WriteCos
   const copies: number = isEdit ? 0 : change === "removes" ? 1 : RESULT_COPIES_MAX;
   const breaches: Measure[] = [];
   if (large.loggedBytes > loggedBytesMax + LOGGED_SLACK_BYTES) breaches.push("logged");
-  if (large.peakBytes > small.peakBytes + copies * large.keyBytes + SLACK_BYTES) {
+  if (large.peakBytes > copies * large.keyBytes + SLACK_BYTES) {
     breaches.push("memory");
   }
   if (large.evictions > 0) breaches.push("evictions");

@@ -1,38 +1,29 @@
-// The high-water mark of a store's memory, including the blocks that only the WAL or a reader holds.
-import type { Account } from "../../../src/store/memory/account.ts";
-
-/** The methods through which the account grows. */
-const GROWING_METHODS = ["reserve", "force", "addForLog", "addForClients"] as const;
+// The high-water mark of a store's pages, including those that only the WAL or a reader holds.
+import { PAGE_BYTES } from "../../../src/store/layout.ts";
+import type { Banks } from "../../../src/store/memory/bank.ts";
 
 export class MemoryPeak {
-  readonly #account: Account;
-  #startBytes: number = 0;
-  #peakBytes: number = 0;
+  readonly #banks: Banks;
+  #freePagesAtStart: number = 0;
+  #freePagesMin: number = 0;
 
-  constructor(account: Account) {
-    this.#account = account;
-    for (const name of GROWING_METHODS) {
-      const method: (units: number) => unknown = account[name].bind(account);
-      const watched = (units: number): unknown => {
-        const result: unknown = method(units);
-        this.#peakBytes = Math.max(this.#peakBytes, this.#bytes);
-        return result;
-      };
-      Object.assign(account, { [name]: watched });
-    }
+  constructor(banks: Banks) {
+    this.#banks = banks;
+    const take: Banks["take"] = banks.take.bind(banks);
+    banks.take = (bank: number): number => {
+      const page: number = take(bank);
+      this.#freePagesMin = Math.min(this.#freePagesMin, banks.freePages);
+      return page;
+    };
   }
 
   reset(): void {
-    this.#startBytes = this.#bytes;
-    this.#peakBytes = this.#startBytes;
+    this.#freePagesAtStart = this.#banks.freePages;
+    this.#freePagesMin = this.#freePagesAtStart;
   }
 
   /** The most memory since `reset()`, beyond the amount at that time. */
   get extraBytes(): number {
-    return this.#peakBytes - this.#startBytes;
-  }
-
-  get #bytes(): number {
-    return this.#account.usedBytes + this.#account.logBytes + this.#account.clientBytes;
+    return (this.#freePagesAtStart - this.#freePagesMin) * PAGE_BYTES;
   }
 }

@@ -1,20 +1,18 @@
 // A snapshot that stops while it writes a key, so that a command meets it at a repeatable point.
-import { writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
 import { record, type Shard, type Store } from "../../../src/store/store.ts";
 import type { DiskFile } from "../../../src/wal/disk/disk_interface.ts";
-import { SERVER_ID } from "../../../tests/support/engine/log_maker.ts";
+import type { LoggedPath } from "../../../tests/support/engine/logged_path.ts";
 import { ByteDisk } from "../../../tests/support/faults/byte_disk.ts";
 
 const ABANDONED: Error = new Error("the snapshot was abandoned");
-const TABLE: Uint8Array = Uint8Array.from({ length: 16 }, (_, i) => i);
 
-class WatchedDisk extends ByteDisk {
-  constructor(readonly onFileWrite: () => void) {
-    super();
-  }
+/** Discards all writes, and reports those of snapshots. */
+export class WatchedDisk extends ByteDisk {
+  onSnapshotWrite: () => void = () => {};
 
   override create(name: string): DiskFile {
-    return Object.assign(super.create(name), { write: this.onFileWrite });
+    const write: () => void = name.startsWith("snapshot-") ? this.onSnapshotWrite : () => {};
+    return Object.assign(super.create(name), { write });
   }
 }
 
@@ -28,7 +26,8 @@ function isKeyK(shard: Shard, ref: number): boolean {
  * key. A large string is then pinned, and a large collection partly written. The snapshot ends
  * when `run()` returns, so a command that waits for it can finish.
  */
-export function duringSnapshot(store: Store, run: () => void): void {
+export function duringSnapshot(logged: LoggedPath<WatchedDisk>, run: () => void): void {
+  const store: Store = logged.path.engine.store;
   const scanShard: Store["scanShard"] = store.scanShard;
   let isReached: boolean = false;
   const watchedScan: Store["scanShard"] = (shard, cursor, chains, visit) =>
@@ -43,8 +42,8 @@ export function duringSnapshot(store: Store, run: () => void): void {
   };
   Object.assign(store, { scanShard: watchedScan });
   try {
-    const disk: WatchedDisk = new WatchedDisk(pause);
-    writeSnapshot({ disk, store, serverId: SERVER_ID, sequence: 1, table: TABLE, pause });
+    logged.disk.onSnapshotWrite = pause;
+    logged.compact(pause);
     run();
   } catch (error) {
     if (error !== ABANDONED) throw error;

@@ -127,6 +127,12 @@ export const DATASETS: readonly Dataset[] = [{
     ...rows("N", "reuses", ["UNLINK k; SETRANGE t {n}00 v", "DEL k; SET t <#{pad}>"]),
   ],
 }, {
+  // Large enough that a snapshot starts again for a rename.
+  name: "huge hash",
+  scale: 4,
+  setup: "* HSET d f# {pad}",
+  rows: rows("1", "edits", ["RENAME k t", "MOVE k 1"]),
+}, {
   name: "expiring fields",
   setup: "* HSETEX d EX 9999# FIELDS 1 f# {pad}",
   // These fields are due when the command runs.

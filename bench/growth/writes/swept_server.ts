@@ -3,12 +3,11 @@ import { Buffer } from "node:buffer";
 import type { Store } from "../../../src/store/store.ts";
 import { EngineClient } from "../../../tests/support/engine/engine_client.ts";
 import { LoggedPath } from "../../../tests/support/engine/logged_path.ts";
-import { ForgetfulDisk } from "../../../tests/support/faults/forgetful_disk.ts";
 import { expand } from "../script.ts";
 import { rejectErrors } from "../sized_server.ts";
 import { freeBytesFor, type WriteCost } from "./law.ts";
 import { MemoryPeak } from "./memory_peak.ts";
-import { duringSnapshot } from "./paused_snapshot.ts";
+import { duringSnapshot, WatchedDisk } from "./paused_snapshot.ts";
 import type { Dataset, Row } from "./rows.ts";
 import { TurnTimer } from "./turn_timer.ts";
 
@@ -31,15 +30,21 @@ export interface Situation {
 }
 
 export class SweptServer {
-  readonly #logged: LoggedPath = new LoggedPath(FLAGS, RING_BYTES, new ForgetfulDisk(), null, {
-    hasIndexMemory: true,
-  });
+  readonly #logged: LoggedPath<WatchedDisk> = new LoggedPath(
+    FLAGS,
+    RING_BYTES,
+    new WatchedDisk(),
+    null,
+    {
+      hasIndexMemory: true,
+    },
+  );
   readonly #store: Store = this.#logged.path.engine.store;
   readonly #client: EngineClient = new EngineClient(
     this.#logged.path.engine,
     () => this.#logged.write(),
   );
-  readonly #peak: MemoryPeak = new MemoryPeak(this.#store.account);
+  readonly #peak: MemoryPeak = new MemoryPeak(this.#store.shards[0].banks);
   readonly #size: number;
   readonly #otherKeys: string;
   #isBuilt: boolean = false;
@@ -94,7 +99,7 @@ export class SweptServer {
     const start = (): void => {
       reply = timer.timeStart(() => this.#client.send(request));
     };
-    if (hasSnapshot) duringSnapshot(this.#store, start);
+    if (hasSnapshot) duringSnapshot(this.#logged, start);
     else start();
     return timer.timeRest(reply);
   }
