@@ -11,17 +11,24 @@ import { blockBytes, type Staging } from "./staging.ts";
  */
 export function isStaged(c: KeyAccess, staging: Staging, index: number, step = 1): boolean {
   if (c.argLength(index) <= LONG_VALUE_BYTES_MAX || staging.of(index) !== null) return true;
-  return c.retry.after(() => stageLargeArguments(c, staging, step));
+  // Options may follow the last value.
+  const last = c.argCount - 1 - (c.argCount - 1 - index) % step;
+  return c.retry.after(() => stageLargeArguments(c, staging, step, last));
 }
 
 /**
- * Stages the last argument and every `step`th one before it. A step of 2 skips field names. Returns
+ * Stages argument `last` and every `step`th one before it. A step of 2 skips field names. Returns
  * false if out of memory.
  */
-export function stageLargeArguments(c: KeyAccess, staging: Staging, step: number): boolean {
+export function stageLargeArguments(
+  c: KeyAccess,
+  staging: Staging,
+  step: number,
+  last: number = c.argCount - 1,
+): boolean {
   const { batch, first } = c, shard = c.store.shardOf(batch.argHash[first + 1]);
   if (!staging.canFit(blockBytes(batch, first, c.argCount))) return false;
-  for (let i = c.argCount - 1; i >= 2; i -= step) {
+  for (let i = last; i >= 2; i -= step) {
     if (c.argLength(i) <= LONG_VALUE_BYTES_MAX) continue;
     if (!staging.stageArgument(batch, i, first + i, shard, c.nowMs)) return false;
   }

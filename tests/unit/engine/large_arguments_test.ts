@@ -7,6 +7,7 @@ import { EngineClient, errorOf } from "../../support/engine/engine_client.ts";
 import { ReplayedPath } from "../../support/engine/replayed_path.ts";
 import { plain } from "../../support/clients/reply_parser.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 
 function createServer() {
   const replayed = new ReplayedPath(["--maxmemory", "16mb"], 2 ** 22), { engine } = replayed.path;
@@ -96,4 +97,11 @@ Deno.test("a tracking prefix may be as long as a key, and no longer", async () =
     client.command("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "p".repeat(bytes));
   assert.match(errorOf(await track(66_000))!, /prefix.* is too long/);
   assert.equal(plain(await track(32_768)), "+OK");
+});
+
+Deno.test("HSETEX stores a large value that an option follows, also in a transaction", async () => {
+  const client = new EngineClient(new EnginePath().engine);
+  const write = ["HSETEX", "k", "FIELDS", "1", "f", "v".repeat(600_000), "KEEPTTL"];
+  const replies = await client.pipeline([write, ["MULTI"], write, ["EXEC"]]);
+  assert.deepEqual([replies[0], replies[3]], [1, [1]]);
 });
