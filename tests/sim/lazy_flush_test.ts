@@ -11,6 +11,7 @@ import { SEED } from "../support/seed.ts";
 import { type Random, randomFrom } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
 import { listen } from "../support/store/store_listeners.ts";
+import { EnginePath } from "../support/engine/engine_path.ts";
 
 const STEPS = 300;
 const NAMES = 6000;
@@ -164,3 +165,15 @@ for (const [index, flags] of VARIANTS.entries()) {
     checkInvariants(store);
   });
 }
+
+Deno.test("FLUSHDB serves other clients while it frees many keys, and then replies", async () => {
+  const { engine } = new EnginePath();
+  const client = new EngineClient(engine);
+  const sets = (count: number) => Array.from({ length: count }, (_, i) => ["SET", `${i}`, "v"]);
+  await client.pipeline([["SELECT", "1"], ...sets(1000), ["SELECT", "0"], ...sets(100_000)]);
+  const flushed = client.command("FLUSHDB");
+  assert.ok(engine.store.hasPendingFrees);
+  assert.equal(await new EngineClient(engine).command("DBSIZE"), 0);
+  await flushed;
+  assert.equal(engine.store.hasPendingFrees, false);
+});

@@ -4,13 +4,18 @@ import { toWallMs } from "../../clock.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { defineCommands, OWN_SINCE } from "../define_command.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import type { CommandContext, Finish } from "../context/context.ts";
+import { type CommandContext, type Finish } from "../context/context.ts";
 import { flushDatabase } from "../databases.ts";
 import { currentMetrics, replyInfo } from "./info.ts";
 import { isPersistenceOn, requestSnapshot } from "./persistence_commands.ts";
 import { statsJson } from "../../telemetry/stats.ts";
+import { runInTimeSlices } from "../context/turns.ts";
+import type { Store } from "../../store/store.ts";
+import type { Work } from "../../runtime/pacing.ts";
 
 const ALL_DATABASES = -1;
+/** FLUSHDB frees this many keys in a few milliseconds, and more in time slices. */
+const FLUSHED_AT_ONCE_MAX = 5000;
 
 /** DBSIZE */
 function dbsize(c: CommandContext): void {
@@ -27,9 +32,20 @@ function flush(all: boolean): (c: CommandContext) => void {
     if (!isPlain && (c.argCount > 2 || !(c.argIs(1, "ASYNC") || c.argIs(1, "SYNC")))) {
       return c.reply.error(SYNTAX);
     }
-    flushDatabase(c, all ? ALL_DATABASES : c.session.database, !isPlain && c.argIs(1, "ASYNC"));
-    c.reply.ok();
+    const isAsync = !isPlain && c.argIs(1, "ASYNC");
+    const isSliced = !all && !isAsync &&
+      c.store.entryCounts(c.session.database).entries > FLUSHED_AT_ONCE_MAX;
+    flushDatabase(c, all ? ALL_DATABASES : c.session.database, isAsync || isSliced);
+    if (isSliced) runInTimeSlices(c, freeFlushedKeys(c.store));
+    else c.reply.ok();
   };
+}
+
+function* freeFlushedKeys(store: Store): Work<Finish> {
+  for (const shard of store.shards) {
+    while (store.freeBriefly(shard)) yield null;
+  }
+  return (reply) => reply.ok();
 }
 
 /** TIME: seconds and microseconds. */

@@ -52,7 +52,7 @@ export class DocumentSource {
     this.fieldExpiresAtMs = Infinity;
     if (type !== TYPE_HASH) return this.isJson;
     this.#hash.open(shard, ref, nowMs);
-    return this.#hash.liveCount() > 0;
+    return this.#hash.hasLiveField();
   }
 
   /**

@@ -22,6 +22,7 @@ import { staleness } from "./access.ts";
 import type { ExemptionTest } from "./sieve_hand.ts";
 import { moveToDisk } from "../entries.ts";
 import { positionOf, referenceOf } from "../string/disk_reference.ts";
+import { lockKeyRead } from "../placed_keys.ts";
 
 /**
  * A sample ends at SAMPLE_CANDIDATES_MAX candidates, or at SAMPLE_CANDIDATES_MIN once SAMPLE_KEYS
@@ -202,8 +203,7 @@ export class CandidateSampler {
   #checkVictims(keysInMemory: number): void {
     const { shards, disk } = this, victims = disk.victimSample.filter((hash) => hash !== 0);
     const returned = victims.filter((hash) => {
-      const shard = shards[hash & (shards.length - 1)];
-      lockRead(shard.words);
+      const shard = lockKeyRead(shards, hash);
       const slot = slotOfHash(shard, hash);
       unlockRead(shard.words);
       return slot !== 0;

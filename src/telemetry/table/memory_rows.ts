@@ -70,7 +70,7 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
       info: { mem_fragmentation_ratio: fixed(2) }, prometheus: "mayfly_memory_fragmentation_ratio" },
     { read: (s) => s.rssBytes - used(s), info: "mem_fragmentation_bytes" },
     { read: buffers, info: { mem_clients_normal: plain, buffers_bytes: plain } },
-    { help: "Large collections that were deleted and are still being freed.", read: total("lazyFreePending"),
+    { help: "Deleted large collections and flushed keys that are still being freed.", read: total("lazyFreePending"),
       info: "lazyfree_pending_objects" },
     { read: total("lazyFreed"), info: "lazyfreed_objects" },
     { read: () => "mayfly-slab", info: "mem_allocator" },
