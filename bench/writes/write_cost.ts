@@ -14,7 +14,7 @@ import {
 import type { Sizes } from "../peers/workloads/workload.ts";
 
 /** Each key is overwritten this often on average, so that a run spans several snapshots. */
-const OVERWRITES: number = 12;
+const OVERWRITES: number = 20;
 const SECONDS_MAX: number = 120;
 
 export interface WriteCost {
