@@ -44,6 +44,7 @@ export function putDocuments(
   if (largeBytes > 0 && c.effects?.fitsRecord(largeBytes) === false) {
     return c.fail(walRecordTooLarge(WAL_RECORD_BYTES_MAX), false);
   }
+  c.store.account.advance(large.reduce((sum, { keyIndex }) => sum + storedBytes(c, keyIndex), 0));
   if (large.some((each) => c.staging.of(each.keyIndex)?.block.lengthBytes !== each.lengthBytes)) {
     return c.retry.after(() =>
       large.every(({ keyIndex, lengthBytes }) =>
@@ -84,6 +85,10 @@ export function putDocuments(
   c.store.endUnloggedChange();
   for (const { keyIndex } of documents) c.notify(event, keyIndex);
   return true;
+}
+
+function storedBytes(c: KeyAccess, keyIndex: number): number {
+  return c.peek(keyIndex) === 0 ? 0 : c.store.bytesOf(c.shard, c.ref);
 }
 
 /** Allocates a record without linking it to its key. Returns 0 if out of memory. */

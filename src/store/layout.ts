@@ -324,7 +324,7 @@ export const ACCOUNT_STRUCT_BYTES = 192;
 export const ACCOUNT_USED = 0;
 export const ACCOUNT_LIMIT = 1;
 /**
- * Memory that RENAME and MOVE use temporarily for the copy of a key. It is added to the limit until
+ * Memory that RENAME, MOVE and JSON edits use temporarily for a copy. It is added to the limit until
  * they have freed the original.
  */
 export const ACCOUNT_LENT = 2;

@@ -22,10 +22,6 @@ export const KNOWN_BREACHES: readonly KnownBreach[] = [{
   rows: /: JSON\./,
   measures: ["memory", "time"],
   reason: "a document is one text, which an edit scans and copies",
-}, {
-  rows: /: JSON\.(?!DEL|FORGET|CLEAR|ARRPOP|ARRTRIM)/,
-  measures: ["evictions"],
-  reason: "only an edit that removes values may exceed maxmemory for its copy of the document",
 }];
 
 export function titleOf(dataset: Dataset, row: Row, hasSnapshot: boolean): string {

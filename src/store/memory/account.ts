@@ -85,6 +85,8 @@ export class Account {
   #reservedUnits = 0;
   /** The units that this thread has taken since `beginLoan()`, or −1 outside a loan. */
   #lentUnits = -1;
+  /** The units of this thread's `advance()`. */
+  #advancedUnits = 0;
 
   constructor(memory: SharedArrayBuffer) {
     this.#words = new Int32Array(memory);
@@ -264,11 +266,23 @@ export class Account {
     this.#lentUnits = 0;
   }
 
+  /**
+   * Raises the limit until `endLoan()` by the size of values that the running command will replace, so
+   * that only their growth evicts keys. A further call replaces the amount.
+   */
+  advance(bytes: number): void {
+    const units = Math.floor(bytes / ACCOUNT_UNIT_BYTES);
+    if (units === this.#advancedUnits) return;
+    Atomics.add(this.#words, ACCOUNT_LENT, units - this.#advancedUnits);
+    this.#advancedUnits = units;
+  }
+
   get hasLoan(): boolean {
     return this.#lentUnits >= 0;
   }
 
   endLoan(): void {
+    this.advance(0);
     if (this.#lentUnits > 0) this.#lend(-this.#lentUnits);
     this.#lentUnits = -1;
   }
