@@ -6,7 +6,7 @@ import { load } from "../../src/persistence/loading.ts";
 import { entries, record, TYPE_HASH } from "../../src/store/store.ts";
 import { createRingMemory, Ring } from "../../src/wal/ring.ts";
 import { plain } from "../support/clients/reply_parser.ts";
-import { SIZED_VALUES } from "../support/data/sized_values.ts";
+import { VALUE_BUILDERS } from "../support/data/value_builders.ts";
 import { DiskMover } from "../support/engine/disk_mover.ts";
 import { encodeCommands, EngineClient } from "../support/engine/engine_client.ts";
 import { EnginePath } from "../support/engine/engine_path.ts";
@@ -83,7 +83,7 @@ class History {
     const ttlMs = String(1 + this.#random.below(20_000));
     const create = (
       bytes: number,
-    ) => [["DEL", key], ...this.#pick(Object.values(SIZED_VALUES))(key, bytes, tag)];
+    ) => [["DEL", key], ...this.#pick(Object.values(VALUE_BUILDERS))(key, bytes, tag)];
     const choice = this.#random.below(100);
     if (choice < 1) return [...create(4_300_000), ["RENAME", key, other]];
     if (choice < 22) return create(this.#pick(SIZES));

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { RENAME_WAIT_BYTES_MIN } from "../../src/limits.ts";
 import { transferValue } from "../../src/store/store.ts";
 import { plain } from "../support/clients/reply_parser.ts";
-import { SIZED_VALUES } from "../support/data/sized_values.ts";
+import { VALUE_BUILDERS } from "../support/data/value_builders.ts";
 import { EngineClient } from "../support/engine/engine_client.ts";
 import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
 import { StoreAccess } from "../support/store/store_access.ts";
@@ -38,7 +38,7 @@ class Server extends ReplayedPath {
   }
 
   async build(kind: string, key: string, bytes = MIB): Promise<void> {
-    await this.client.pipeline(SIZED_VALUES[kind](key, bytes, "new"));
+    await this.client.pipeline(VALUE_BUILDERS[kind](key, bytes, "new"));
     this.write();
   }
 
@@ -54,7 +54,7 @@ class Server extends ReplayedPath {
   }
 }
 
-for (const kind of Object.keys(SIZED_VALUES)) {
+for (const kind of Object.keys(VALUE_BUILDERS)) {
   test(`a large ${kind} changes its name without a copy, and survives compaction`, async () => {
     const server = new Server();
     const { store } = server;
@@ -69,7 +69,7 @@ for (const kind of Object.keys(SIZED_VALUES)) {
     assert.ok(store.shards[0].banks.touchedOf(0) - touchedPages <= 2);
     assert.equal(await server.ask("DBSIZE"), 0);
     // The parts still have the hash of the first name, which gets values of all other types.
-    for (const other of Object.keys(SIZED_VALUES)) {
+    for (const other of Object.keys(VALUE_BUILDERS)) {
       await server.ask("DEL k0");
       await server.build(other, "k0", 200_000);
       for (const shard of store.shards) store.compactFully(shard);

@@ -1,52 +1,46 @@
-// Commands that build a value of about a given size, for each way in which values are stored.
-type Builder = (key: string, bytes: number, tag: string) => string[][];
+// Self-verifying values of any size.
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { payload } from "./payload.ts";
 
-function elements(bytes: number, eachBytes: number, tag: string): string[] {
-  return Array.from(
-    { length: Math.ceil(bytes / eachBytes) },
-    (_, i) => `${tag}:${i}:`.padEnd(eachBytes, "x"),
-  );
+export const SIZE_MAX = 8 * 2 ** 20;
+const HEAD_BYTES = 8;
+const OFFSETS = 2 ** 20;
+/**
+ * Each value is a header and a slice of these bytes, because generating it would take longer than
+ * storing it.
+ */
+const BYTES = payload(SIZE_MAX + OFFSETS, 1);
+
+/** Returns a log-uniform size from 1 byte to `SIZE_MAX`. `random` returns numbers in [0, 1). */
+export function anySize(random: () => number): number {
+  return Math.floor(SIZE_MAX ** random());
 }
 
-function hashOf(eachBytes: number): Builder {
-  return (
-    key,
-    bytes,
-    tag,
-  ) => [[
-    "HSET",
-    key,
-    "tag",
-    tag,
-    ...elements(bytes, eachBytes, tag).flatMap((value, i) => [`f${i}`, value]),
-  ]];
+/** Returns a value that starts with `number`, unless it is too short for the header. */
+export function sizedValue(sizeBytes: number, number: number): Uint8Array<ArrayBuffer> {
+  if (sizeBytes < HEAD_BYTES) return new Uint8Array(sizeBytes).fill(sizeBytes);
+  const from = offsetOf(number), value = BYTES.slice(from, from + sizeBytes);
+  const view = new DataView(value.buffer);
+  view.setUint32(0, number);
+  view.setUint32(4, sizeBytes);
+  return value;
 }
 
-function sortedSetOf(eachBytes: number): Builder {
-  return (
-    key,
-    bytes,
-    tag,
-  ) => [["ZADD", key, ...elements(bytes, eachBytes, tag).flatMap((member, i) => [`${i}`, member])]];
+/** Throws if the value is corrupt. Returns its number, or -1 if it is too short to have one. */
+export function checkSizedValue(value: Uint8Array, what: string): number {
+  const { length } = value;
+  if (length < HEAD_BYTES) {
+    assert.ok(length > 0 && value.every((byte) => byte === length), `${what}: ${value}`);
+    return -1;
+  }
+  const view = new DataView(value.buffer, value.byteOffset), number = view.getUint32(0);
+  assert.equal(length, view.getUint32(4), `${what}'s length`);
+  const from = offsetOf(number), expected = BYTES.subarray(from + HEAD_BYTES, from + length);
+  assert.ok(Buffer.compare(value.subarray(HEAD_BYTES), expected) === 0, `${what} is torn`);
+  return number;
 }
 
-export const SIZED_VALUES: Readonly<Record<string, Builder>> = {
-  "string": (key, bytes, tag) => [["SET", key, tag.padEnd(bytes, "x")]],
-  "JSON document": (
-    key,
-    bytes,
-    tag,
-  ) => [["JSON.SET", key, "$", JSON.stringify({ n: 0, items: elements(bytes, 900, tag) })]],
-  "hash": hashOf(700),
-  "hash of long values": hashOf(20_000),
-  "hash of blocks": hashOf(500_000),
-  "set": (key, bytes, tag) => [["SADD", key, ...elements(bytes, 700, tag)]],
-  "sorted set": sortedSetOf(700),
-  "sorted set of long members": sortedSetOf(20_000),
-  "list": (key, bytes, tag) => [["RPUSH", key, ...elements(bytes, 700, tag)]],
-  "list of long elements": (key, bytes, tag) => [["RPUSH", key, ...elements(bytes, 9000, tag)]],
-  "stream": (key, bytes, tag) => [
-    ...elements(bytes, 9000, tag).map((value, i) => ["XADD", key, `1-${i}`, "f", value]),
-    ["XGROUP", "CREATE", key, "group", "0"],
-  ],
-};
+function offsetOf(number: number): number {
+  return Math.imul(number, 4_099) & (OFFSETS - 1);
+}
