@@ -14,6 +14,9 @@ const HASH_BYTES = 8;
 const PIECE_HEADER_BYTES = 8;
 const LITERAL = 0xffff_ffff;
 
+/** The last result's buffer. A new one for each patch would cost more than the copy itself. */
+let lastBuffer: WeakRef<Uint8Array> | null = null;
+
 /**
  * Returns the patch that turns `old` into the concatenation of `pieces`. Pieces that are views of
  * `old` become references. `hashed` has the same bytes as `old`, in memory that is faster to hash.
@@ -56,7 +59,7 @@ export function isPatchOf(patch: Uint8Array, old: HashInput): boolean {
 
 /**
  * Returns the new text, followed by WORD_PADDING_BYTES. Returns null if the patch is malformed, or
- * if the text would exceed `bytesMax`.
+ * if the text would exceed `bytesMax`. The next call overwrites the result.
  */
 export function applyPatch(patch: Uint8Array, old: HashInput, bytesMax: number): Uint8Array | null {
   let length = 0;
@@ -64,7 +67,7 @@ export function applyPatch(patch: Uint8Array, old: HashInput, bytesMax: number):
     length += count;
   });
   if (!isValid || length > bytesMax) return null;
-  const text = new Uint8Array(length + WORD_PADDING_BYTES);
+  const text = reusedBytes(length + WORD_PADDING_BYTES);
   let at = 0;
   visitPieces(patch, old, (count, offset, isLiteral) => {
     if (isLiteral) text.set(patch.subarray(offset, offset + count), at);
@@ -74,6 +77,15 @@ export function applyPatch(patch: Uint8Array, old: HashInput, bytesMax: number):
     at += count;
   });
   return text;
+}
+
+function reusedBytes(count: number): Uint8Array {
+  let buffer = lastBuffer?.deref();
+  if (buffer === undefined || buffer.length < count) {
+    buffer = new Uint8Array(2 * count);
+    lastBuffer = new WeakRef(buffer);
+  }
+  return buffer.subarray(0, count);
 }
 
 /** Visits each piece with its offset in the patch or the old text. Returns false if one is invalid. */
