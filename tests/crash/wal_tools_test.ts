@@ -6,7 +6,7 @@ import { crc32 } from "node:zlib";
 import { DirectoryDisk } from "../../src/wal/disk/disk.ts";
 import { FRAME_HEADER_BYTES, readFrameHeader } from "../../src/wal/files/frame.ts";
 import { recover } from "../../src/wal/recovery/recovery.ts";
-import { FILE_HEADER_BYTES, FORMAT_VERSION } from "../../src/wal/files/segment.ts";
+import { FILE_HEADER_BYTES, RELATIVE_VERSION } from "../../src/wal/files/segment.ts";
 import { LogMaker, put, StateModel } from "../support/engine/log_maker.ts";
 import { runHere } from "../support/servers/tool_run.ts";
 
@@ -201,7 +201,7 @@ Deno.test("mayfly wal rejects files from a newer mayfly, and says so", async () 
   // A valid header with another version.
   change(`${data}/${FIRST}`, (bytes) => {
     const view = new DataView(bytes.buffer);
-    view.setUint32(8, FORMAT_VERSION + 1, true);
+    view.setUint32(8, RELATIVE_VERSION + 1, true);
     view.setUint32(60, crc32(bytes.subarray(0, 60)), true);
     return bytes;
   });
@@ -210,7 +210,7 @@ Deno.test("mayfly wal rejects files from a newer mayfly, and says so", async () 
     assert.equal(end.code, 1, args[0]);
     assert.match(
       end.error,
-      /newer version of mayfly|format version 2, this mayfly reads up to 1/,
+      /newer version of mayfly|format version 3, this mayfly reads up to 2/,
       args[0],
     );
   }

@@ -2,6 +2,7 @@
 // The format level among nodes whose heartbeats or logs come from other releases.
 import assert from "node:assert/strict";
 import type { Heartbeat } from "../../../src/cluster/replication/membership.ts";
+import { LATEST_FORMAT_LEVEL } from "../../../src/process/format_levels.ts";
 import { LocalCluster, type LocalNode } from "../../support/engine/local_node.ts";
 import { until } from "../../support/polling.ts";
 
@@ -47,8 +48,9 @@ Deno.test("a node stops when its log has the level of a later release", async ()
   const { promise, resolve } = Promise.withResolvers<string>();
   cluster.onBroken = resolve;
   const { clusterState } = await untilPrimary(cluster.add(1));
-  clusterState.formatLevel = 3;
+  const later = LATEST_FORMAT_LEVEL + 1;
+  clusterState.formatLevel = later;
   clusterState.noteCatalogChange();
   cluster.add(1);
-  assert.equal(await promise, "the cluster has format level 3, which needs a newer release");
+  assert.equal(await promise, `the cluster has format level ${later}, which needs a newer release`);
 });

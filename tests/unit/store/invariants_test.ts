@@ -104,7 +104,7 @@ const DAMAGE: readonly [string, (shard: Shard) => void, RegExp][] = [
     let page = 0;
     while (shard.pages[page * L.PAGE_WORDS] !== L.KIND_BLOCK) page++;
     shard.pages[page * L.PAGE_WORDS + L.PAGE_SLOTS] = L.BLOCK_STAGED;
-  }, /no linked block/],
+  }, /state of block/],
   ["a long value whose end is lost", (shard) => {
     shard.i32[firstPart(shard) * 2 + 4] = 0;
   }, /are missing/],
