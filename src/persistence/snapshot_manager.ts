@@ -55,11 +55,14 @@ export class SnapshotManager {
    *
    * `failures` is the WAL's failure count, read before any request was sent to the WAL. It is
    * needed because a failed WAL also completes requests, but without starting the expected segment.
-   * With `mayRestart`, the scan starts again once instead of making a RENAME wait.
+   * `mayYield` is asked before each attempt whether a RENAME may cancel it, instead of waiting.
    */
-  snapshot(failures: number, mayRestart = true): string | null {
+  snapshot(failures: number, mayYield: (restarts: number) => boolean = () => false): string | null {
     const { disk, log, onDurable } = this.#options;
-    const scanned = (mayRestart ? this.#scanUnlessCancelled() : null) ?? this.#scanWithoutRenames();
+    let scanned: Scanned | string | null = null;
+    for (let restarts = 0; scanned === null; restarts++) {
+      scanned = mayYield(restarts) ? this.#scanUnlessCancelled() : this.#scanWithoutRenames();
+    }
     if (typeof scanned === "string") return scanned;
     const { written, sequence } = scanned;
     // Without this sync, a crash could leave the snapshot with half of a record that the WAL has

@@ -28,6 +28,11 @@ import type { SnapshotWritten } from "./snapshot_writer.ts";
 const RETRY_PAUSE_MS = 1000;
 /** The pause after a failed snapshot, as a multiple of the time that the attempt took. */
 const RETRY_PAUSE_FACTOR = 4;
+/** The pause after a RENAME has cancelled a snapshot. A job often publishes many keys in a row. */
+const RESTART_PAUSE_MS = 250;
+/** After this many restarts, or this much time, a new attempt makes renames wait. */
+const RESTARTS_MAX = 8;
+const RESTARTING_MS_MAX = 30_000;
 /** A smaller backward step of the system clock does not justify a snapshot. */
 const CLOCK_STEP_MS_MIN = 1000;
 /** A WAL segment is prefilled only if the disk has free space for this many segments. */
@@ -51,6 +56,8 @@ interface WalCompactorOptions {
   readonly waitDone: (kind: number, number: number) => boolean;
   /** Called between two holds of a shard's lock. */
   readonly pause: () => void;
+  /** Blocks the thread. */
+  readonly sleep: (ms: number) => void;
   /** Called after each successful snapshot. */
   readonly onSnapshot?: () => void;
   readonly log: (level: "info" | "error", text: string) => void;
@@ -152,8 +159,10 @@ export class WalCompactor {
     ring.resetPatched();
     this.#space.begin();
     try {
-      // A second attempt would find the reserved disk space spent.
-      const reason = this.#snapshots.snapshot(failures, !this.#disk.isReserveSpentFirst);
+      const reason = this.#snapshots.snapshot(
+        failures,
+        (restarts) => this.#prepareAttempt(restarts),
+      );
       if (reason !== null) return this.#reportFailure(reason);
       this.#setBackMs = steppedBackMs;
       this.#options.onSnapshot?.();
@@ -170,6 +179,15 @@ export class WalCompactor {
       this.#measureFiles();
       this.#space.end(ring.number("snapshots") !== count);
     }
+  }
+
+  /** Waits until a snapshot's next attempt is due, and returns whether a RENAME may cancel it. */
+  #prepareAttempt(restarts: number): boolean {
+    const { nowMs, sleep } = this.#options;
+    if (restarts > 0) sleep(RESTART_PAUSE_MS);
+    // A second attempt would find the reserved disk space spent.
+    if (this.#disk.isReserveSpentFirst) return false;
+    return restarts < RESTARTS_MAX && nowMs() - this.#startedAtMs < RESTARTING_MS_MAX;
   }
 
   /** Suspends automatic snapshots for a while. */

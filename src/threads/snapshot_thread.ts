@@ -59,6 +59,7 @@ function start(message: LogThreadStart): WalCompactor {
     nowMs: () => performance.now(),
     waitDone: (what, number) => ring.waitDone(what, number, LOG_WAIT_MS),
     pause: pauses(),
+    sleep,
     onSnapshot: () => accessSaver.save(),
     log: (level, text) => scope.postMessage({ type: "log", level, text }),
   });
@@ -73,13 +74,18 @@ function start(message: LogThreadStart): WalCompactor {
   return compactor;
 }
 
+const sleeper = new Int32Array(new SharedArrayBuffer(4));
+
+function sleep(ms: number): void {
+  Atomics.wait(sleeper, 0, 0, ms);
+}
+
 /** Returns a function that sleeps for `REST_MS` after each `WORK_MS` of work. */
 function pauses(): () => void {
-  const sleeper = new Int32Array(new SharedArrayBuffer(4));
   let restedAtMs = performance.now();
   return () => {
     if (performance.now() - restedAtMs < WORK_MS) return;
-    Atomics.wait(sleeper, 0, 0, REST_MS);
+    sleep(REST_MS);
     restedAtMs = performance.now();
   };
 }

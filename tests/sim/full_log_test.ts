@@ -94,6 +94,7 @@ class CrampedServer {
         while (!ring.isDone(what, number)) this.#others();
         return true;
       },
+      sleep: () => {},
       pause: () => {
         for (let i = random.below(this.#restSteps); i > 0; i--) this.#others();
       },

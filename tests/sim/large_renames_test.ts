@@ -144,7 +144,7 @@ test("values that no longer get a placement are copied, and still logged as rena
   server.check();
 });
 
-test("a rename restarts a snapshot once, and the next one waits without delaying others", async () => {
+test("a rename restarts a snapshot, or waits for its last attempt without delaying others", async () => {
   const server = new Server();
   await server.build("hash", "k0", RENAME_WAIT_BYTES_MIN);
   const { writtenBytes } = server;

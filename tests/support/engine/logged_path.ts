@@ -85,7 +85,8 @@ export class LoggedPath<WalDisk extends Disk = ByteDisk> {
     };
     const table = () => settings.databaseTable();
     const options = { disk: this.disk, store, log, serverId: SERVER_ID, table, pause };
-    const problem = new SnapshotManager({ ...options, onDurable: () => {} }).snapshot(0);
+    const manager = new SnapshotManager({ ...options, onDurable: () => {} });
+    const problem = manager.snapshot(0, (restarts) => restarts === 0);
     if (problem !== null) throw new Error(problem);
   }
 

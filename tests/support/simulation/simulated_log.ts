@@ -118,6 +118,7 @@ export class SimulatedLog {
       clock,
       nowMs,
       waitDone: (what, number) => this.#waitDone(what, number),
+      sleep: () => {},
       pause: () => {
         if (random.below(40) === 0) this.#noting(() => this.command());
         if (random.below(80) === 0) this.#turn();

@@ -1,6 +1,7 @@
 // The snapshot thread's decisions, with the WAL loop on a simulated disk that fails on demand.
 import assert from "node:assert/strict";
 import { Clock } from "../../../src/clock.ts";
+import type { Store } from "../../../src/store/store.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
 import { WalCompactor } from "../../../src/persistence/wal_compactor.ts";
 import { StoreParts } from "../../../src/persistence/ring_parts.ts";
@@ -29,6 +30,7 @@ class KeptLog {
   readonly #loop: WriterLoop;
   isAnswering = true;
   nowMs = 0;
+  onPause: (store: Store) => void = () => {};
 
   constructor(readonly disk: SimulatedDisk, firstSequence = 1) {
     const { ring } = this, { store, memory } = this.#access, parts = new StoreParts(store);
@@ -54,7 +56,10 @@ class KeptLog {
         if (this.isAnswering) this.turn();
         return ring.isDone(what, number);
       },
-      pause: () => {},
+      pause: () => this.onPause(store),
+      sleep: (ms) => {
+        this.nowMs += ms;
+      },
       log,
     });
   }
@@ -147,4 +152,20 @@ Deno.test("a command waits if the remaining space is kept for a snapshot, but ad
   assert.equal(ring.waitingBytes, 0, "who waits holds nothing");
   log.compactor.check();
   assert.ok(log.admits(), "the compactor has found space");
+});
+
+Deno.test("a snapshot yields to a series of renames, but not for ever", () => {
+  for (const [attemptMs, expected] of [[0, 8], [20_000, 2]]) {
+    const log = new KeptLog(new SimulatedDisk());
+    log.set("a");
+    let renames = 0;
+    log.onPause = ({ renameGate }) => {
+      if (!renameGate.forceOpen()) return;
+      renames++;
+      log.nowMs += attemptMs;
+    };
+    assert.equal(log.compactor.snapshot(), null);
+    assert.deepEqual([renames, log.files("snapshot").length], [expected, 1]);
+    assert.equal(log.nowMs, expected * (attemptMs + 250));
+  }
 });
