@@ -20,7 +20,10 @@ function rename(onlyAbsent: boolean): (c: CommandContext) => void {
   return (c) => {
     if (c.findForWrite(1) === 0) return c.reply.error(NO_SUCH_KEY);
     if (isSameKey(c, 1, 2)) return onlyAbsent ? c.reply.integer(0) : c.reply.ok();
-    if (onlyAbsent && c.findForWrite(2) !== 0) return c.reply.integer(0);
+    if (onlyAbsent) {
+      if (c.findForWrite(2) !== 0) return c.reply.integer(0);
+      c.findForWrite(1);
+    }
     if (!moveValue(c, 2, "rename_from", "rename_to")) return;
     if (onlyAbsent) c.reply.integer(1);
     else c.reply.ok();
@@ -46,6 +49,7 @@ function prepareMove(c: CommandContext): boolean {
 
 function move(c: CommandContext): void {
   if (c.findForWrite(1) === 0 || c.findForWrite(TARGET) !== 0) return c.reply.integer(0);
+  c.findForWrite(1);
   if (moveValue(c, TARGET, "move_from", "move_to")) c.reply.integer(1);
 }
 

@@ -20,8 +20,8 @@ const POLL_MS = 5;
 const timedOut = new WeakSet<Session>();
 
 /**
- * Moves the existing key at argument 1 to the key at `toIndex`. Returns false if the command has
- * failed or will run again, and the caller must then not reply.
+ * Moves the key at argument 1, which must be the one found last, to the key at `toIndex`. Returns
+ * false if the command has failed or will run again, and the caller must then not reply.
  */
 export function moveValue(
   c: CommandContext,
@@ -29,7 +29,6 @@ export function moveValue(
   fromEvent: ChangeEvent,
   toEvent: ChangeEvent,
 ): boolean {
-  c.findForWrite(1);
   const bytes = c.store.bytesOf(c.shard, c.ref);
   if (bytes >= RENAME_EFFECT_BYTES_MIN) {
     if (!moveLarge(c, toIndex, bytes)) return false;
@@ -115,7 +114,8 @@ function waitForScan({ store, session }: CommandContext, bytes: number): Wait {
  */
 export function copiedBytes(c: CommandContext, isMove: boolean): number {
   const shard = c.lockRead(1);
-  const bytes = c.ref === 0 || isMove && expectsRenameEffect(c) ? 0 : kindOf(c).logBytes(c);
+  let bytes = c.ref === 0 ? 0 : kindOf(c).logBytes(c);
+  if (bytes > 0 && isMove && expectsRenameEffect(c)) bytes = 0;
   c.unlockRead(shard);
   return bytes;
 }
