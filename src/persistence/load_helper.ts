@@ -39,7 +39,7 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
     options.clockKind,
     options.compressMinBytes,
   );
-  let records = 0, hasWarning = false;
+  let hasWarning = false;
   loader.longNames.onWarning = () => hasWarning = true;
   try {
     const file = disk.openToRead(snapshotName(options.snapshotSequence()));
@@ -52,8 +52,7 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
         // Only the WAL thread logs warnings. Flag an error and leave this frame uncounted, so that
         // the WAL thread loads the snapshot again and logs the warning itself.
         if (hasWarning) return parallel.flagError();
-        parallel.addProgress(share.records - records);
-        records = share.records;
+        share.countFrame();
         await pause();
       }
     } finally {

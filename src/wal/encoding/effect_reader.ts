@@ -72,6 +72,18 @@ export class EffectReader extends MessageCursor {
     return this.#fail(`effect of kind ${number} is malformed`);
   }
 
+  /**
+   * Reads the effect at `start` only as far as its key, so the rest may be missing. Returns false if
+   * it has no key, or if that is incomplete.
+   */
+  readUpToKey(start: number, end: number): boolean {
+    this.at = start + 1;
+    this.end = end;
+    const parts = EFFECT_KINDS[this.byte()]?.parts ?? 0;
+    return (parts & DATABASE) !== 0 && (parts & KEY) !== 0 && this.#readDatabase(parts) &&
+      this.#readKey();
+  }
+
   #fail(error: string): number {
     this.error = error;
     return -1;

@@ -9,6 +9,7 @@ const NEXT_TURN = 1;
 const JOINED_COUNT = 2;
 const HAS_ERROR = 3;
 const RECORDS = 4;
+const KIBIBYTES = 5;
 /** The number of shared words needed. */
 export const PARALLEL_LOAD_WORDS = 8;
 
@@ -21,9 +22,14 @@ export class ParallelLoad {
   /** `words` is PARALLEL_LOAD_WORDS of shared memory, initially zero. */
   constructor(readonly words: Int32Array) {}
 
-  /** The number of records that the helpers have loaded so far. */
+  /** The number of records that all threads have loaded so far. */
   get records(): number {
     return Atomics.load(this.words, RECORDS) >>> 0;
+  }
+
+  /** The approximate size of those records. */
+  get bytes(): number {
+    return (Atomics.load(this.words, KIBIBYTES) >>> 0) * 1024;
   }
 
   get hasError(): boolean {
@@ -36,14 +42,15 @@ export class ParallelLoad {
     Atomics.notify(this.words, STATE);
   }
 
-  /** Stops helpers from joining, and blocks until all have left. */
-  close(): void {
+  /** Stops helpers from joining, and blocks until all have left. Calls `onWait` meanwhile. */
+  close(onWait?: () => void): void {
     Atomics.store(this.words, STATE, CLOSED);
     Atomics.notify(this.words, STATE);
     for (;;) {
       const joined = Atomics.load(this.words, JOINED_COUNT);
       if (joined === 0) return;
       Atomics.wait(this.words, JOINED_COUNT, joined, WAIT_MS);
+      onWait?.();
     }
   }
 
@@ -65,9 +72,9 @@ export class ParallelLoad {
     Atomics.notify(this.words, JOINED_COUNT);
   }
 
-  /** Adds to the number of records that the helpers have loaded. */
-  addProgress(records: number): void {
+  addProgress(records: number, bytes: number): void {
     Atomics.add(this.words, RECORDS, records);
+    Atomics.add(this.words, KIBIBYTES, Math.floor(bytes / 1024));
   }
 
   /** Claims the next turn and returns its number, starting at 0. */

@@ -214,12 +214,16 @@ class Recovery {
       const share = new SnapshotShare(file, header.segmentId, this.#target, parallel);
       this.#helpers.begin(header.firstSequence);
       parallel.open();
+      const report = (): void => this.#progress(parallel.bytes, this.#allBytes);
       try {
-        while (share.step()) this.#progress(share.offset, this.#allBytes);
+        while (share.step()) {
+          share.countFrame();
+          report();
+        }
       } finally {
-        parallel.close();
+        parallel.close(report);
       }
-      const records = share.records + parallel.records;
+      const { records } = parallel;
       if (share.declaredRecords() !== records) return false;
       this.#records = records;
       this.#doneBytes = sizeBytes;
