@@ -6,13 +6,15 @@
 // A patch applies only to the text with its hash. A snapshot holds some whole version of a text, so
 // replay skips the patches before that version, and applies those after it. If an earlier version
 // was equal, the patches from there on lead to the same result.
-import { copyPiece } from "./piecewise_bytes.ts";
+import { copyPiece, FlatBytes, joinBytes, piecesOf } from "./piecewise_bytes.ts";
 import { type HashInput, xxh3Hex } from "./xxh3.ts";
 import { WORD_PADDING_BYTES } from "../limits.ts";
 
 const HASH_BYTES = 8;
 const PIECE_HEADER_BYTES = 8;
 const LITERAL = 0xffff_ffff;
+/** A text with more pieces is joined, because each patch searches them. */
+const PIECES_MAX = 128;
 
 /** The last result's buffer. A new one for each patch would cost more than the copy itself. */
 let lastBuffer: WeakRef<Uint8Array> | null = null;
@@ -53,8 +55,48 @@ function offsetIn(whole: Uint8Array, piece: Uint8Array): number {
   return isInside ? offset : LITERAL;
 }
 
-export function isPatchOf(patch: Uint8Array, old: HashInput): boolean {
-  return patch.subarray(0, HASH_BYTES).toHex() === xxh3Hex(old);
+/** Returns the index of the first patch that applies to `text`, or −1. */
+export function findPatchOf(patches: readonly Uint8Array[], text: HashInput): number {
+  const hash = xxh3Hex(text);
+  return patches.findIndex((patch) => patch.subarray(0, HASH_BYTES).toHex() === hash);
+}
+
+/**
+ * Returns the result of consecutive patches as views of them and of `old`, without checking their
+ * hashes. Returns null if one does not fit its text, or if a text would exceed `bytesMax`.
+ */
+export function viewPatched(
+  patches: readonly Uint8Array[],
+  old: HashInput,
+  bytesMax: number,
+): HashInput | null {
+  let text = old;
+  for (const patch of patches) {
+    const length = patchedLength(patch, text);
+    if (length > bytesMax) return null;
+    const pieces: Uint8Array[] = [];
+    visitPieces(patch, text, (count, offset, isLiteral) => {
+      if (isLiteral) pieces.push(patch.subarray(offset, offset + count));
+      else for (const piece of piecesOf(text, offset, offset + count)) pieces.push(piece);
+    });
+    text = pieces.length > PIECES_MAX
+      ? new FlatBytes(joinBytes(pieces))
+      : new PieceList(pieces, length);
+  }
+  return text;
+}
+
+class PieceList implements HashInput {
+  constructor(readonly pieces: readonly Uint8Array[], readonly lengthBytes: number) {}
+
+  piece(offset: number, bytesMax: number): Uint8Array {
+    for (const piece of this.pieces) {
+      if (offset >= piece.length) offset -= piece.length;
+      else if (offset === 0 && bytesMax >= piece.length) return piece;
+      else return piece.subarray(offset, offset + bytesMax);
+    }
+    throw new RangeError(`Cannot read a patched text: it has only ${this.lengthBytes} bytes`);
+  }
 }
 
 /**
@@ -62,11 +104,8 @@ export function isPatchOf(patch: Uint8Array, old: HashInput): boolean {
  * if the text would exceed `bytesMax`. The next call overwrites the result.
  */
 export function applyPatch(patch: Uint8Array, old: HashInput, bytesMax: number): Uint8Array | null {
-  let length = 0;
-  const isValid = visitPieces(patch, old, (count) => {
-    length += count;
-  });
-  if (!isValid || length > bytesMax) return null;
+  const length = patchedLength(patch, old);
+  if (length > bytesMax) return null;
   const text = reusedBytes(length + WORD_PADDING_BYTES);
   let at = 0;
   visitPieces(patch, old, (count, offset, isLiteral) => {
@@ -77,6 +116,15 @@ export function applyPatch(patch: Uint8Array, old: HashInput, bytesMax: number):
     at += count;
   });
   return text;
+}
+
+/** Returns the length of the new text, or Infinity if the patch is malformed. */
+function patchedLength(patch: Uint8Array, old: HashInput): number {
+  let length = 0;
+  const isValid = visitPieces(patch, old, (count) => {
+    length += count;
+  });
+  return isValid ? length : Infinity;
 }
 
 function reusedBytes(count: number): Uint8Array {

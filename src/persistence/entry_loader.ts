@@ -15,6 +15,7 @@ import {
   EFFECT_KINDS,
   EXPIRE,
   FLUSH,
+  KEY,
   LIBRARY,
   OPEN_LIST,
   PATCH,
@@ -51,7 +52,8 @@ import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import { FlushBacklog } from "./flush_backlog.ts";
 import { LongNames } from "./long_names.ts";
 import { createDecoders } from "./value_codecs.ts";
-import { replayPatch, replayRename, type ReplayTarget } from "./relative_replay.ts";
+import { PatchBacklog } from "./patch_backlog.ts";
+import { replayPatches, replayRename, type ReplayTarget } from "./relative_replay.ts";
 
 /** Effects that are loaded together, so that their cache misses overlap. */
 const LOAD_GROUP = 64;
@@ -68,12 +70,15 @@ export class EntryLoader implements RecordTarget {
   /** The last database map that was read, or null if there was none. */
   table: Uint8Array | null = null;
   readonly longNames: LongNames;
+  /** Whether JSON patches may wait until `applyDeferred()`. */
+  protected readonly defersPatches: boolean = true;
 
   readonly #store: Store;
   readonly #decoders;
   readonly #target: ReplayTarget;
   readonly #prefetcher: KeyPrefetcher;
   readonly #flushes: FlushBacklog;
+  readonly #patches: PatchBacklog;
   readonly #keyBytesMax: number;
   readonly #clockKind: number;
   readonly #compressMinBytes: number;
@@ -123,6 +128,7 @@ export class EntryLoader implements RecordTarget {
     };
     this.#prefetcher = store.createPrefetcher(LOAD_GROUP);
     this.#flushes = new FlushBacklog(store);
+    this.#patches = new PatchBacklog(this.#target);
     this.#keyBytesMax = keyBytesMax;
     this.#clockKind = clockKind;
   }
@@ -146,7 +152,7 @@ export class EntryLoader implements RecordTarget {
       at = reader.next(at, end);
       if (at < 0) return reader.error;
       this.#flushes.makeRoom(at - effectStart);
-      const problem = this.#apply(reader);
+      const problem = this.#applyPatchesBefore(reader) ?? this.#apply(reader);
       if (problem !== null) return problem;
     }
     return null;
@@ -160,6 +166,18 @@ export class EntryLoader implements RecordTarget {
    */
   endFrame(): string | null {
     return this.#flushBatch();
+  }
+
+  applyDeferred(): string | null {
+    return this.#flushBatch() ?? this.#patches.applyAll();
+  }
+
+  /** Applies the deferred patches that must precede the effect. A patch keeps the expiry time. */
+  #applyPatchesBefore(reader: EffectReader): string | null {
+    const { kind } = reader;
+    if (this.#patches.isEmpty || kind === PATCH || kind === EXPIRE) return null;
+    const hasOneKey = (EFFECT_KINDS[kind]!.parts & KEY) !== 0 && kind !== RENAME;
+    return hasOneKey ? this.#patches.applyTo(this.#keyOf(reader)) : this.#patches.applyAll();
   }
 
   #flushBatch(): string | null {
@@ -233,13 +251,8 @@ export class EntryLoader implements RecordTarget {
     else if (kind === SEARCH_INDEX) return this.#applySearchIndex(reader);
     else if (kind === RANGE) return this.#writeRange(reader);
     else if (kind === RENAME) return this.#rename(reader);
-    else if (kind === PATCH) {
-      return replayPatch(
-        this.#target,
-        this.#keyOf(reader),
-        this.#bytes.subarray(reader.valueStart, reader.valueEnd),
-      );
-    } else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
+    else if (kind === PATCH) return this.#patch(reader);
+    else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
       return this.#changeExistingKey(reader);
     } else if (kind === PUT) return this.#createCollection(reader, reader.type);
     else if ((parts & OPEN_LIST) !== 0) return this.#createCollection(reader, types[0]);
@@ -258,6 +271,13 @@ export class EntryLoader implements RecordTarget {
     this.#stamp = this.#newStamp();
     const isStored = this.#put(this.#keyOf(reader), value, expiresAtMs, type, softEndsAtMs);
     return isStored ? null : noMemory(end - start);
+  }
+
+  #patch(reader: EffectReader): string | null {
+    const key = this.#keyOf(reader);
+    const patch = this.#bytes.subarray(reader.valueStart, reader.valueEnd);
+    if (this.defersPatches) return this.#patches.add(key, patch);
+    return replayPatches(this.#target, key, [patch]);
   }
 
   #rename(reader: EffectReader): string | null {

@@ -62,6 +62,10 @@ export class ExpiringReplay implements RecordTarget {
     return null;
   }
 
+  applyDeferred(): string | null {
+    return this.loader.applyDeferred();
+  }
+
   /**
    * Deletes the remaining expired keys and fields after the last record, and frees their pages.
    * Returns how many were deleted during the whole replay.

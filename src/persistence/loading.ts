@@ -108,13 +108,14 @@ function interruptedAfter(
     take(bytes, view, start, end, sequence) {
       if (sequence > bound) {
         bound = Infinity;
-        const problem = replay.loader.endFrame();
+        const problem = replay.applyDeferred();
         if (problem !== null) return problem;
         action();
       }
       return replay.take(bytes, view, start, end, sequence);
     },
     endFrame: () => replay.endFrame(),
+    applyDeferred: () => replay.applyDeferred(),
   };
 }
 

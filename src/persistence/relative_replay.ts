@@ -11,7 +11,7 @@ import {
   transferValue,
   TYPE_JSON,
 } from "../store/store.ts";
-import { applyPatch, isPatchOf } from "../bytes/text_patch.ts";
+import { applyPatch, findPatchOf, viewPatched } from "../bytes/text_patch.ts";
 import type { ValueDecoder } from "./value_codecs.ts";
 
 const NO_MEMORY = "no memory for a renamed or patched value: raise --maxmemory";
@@ -69,21 +69,48 @@ function copyText(target: ReplayTarget, shard: Shard, ref: number, to: KeyRange)
     : NO_MEMORY;
 }
 
-/** Patches the key's document if it is the right version. Returns an error message, or null. */
-export function replayPatch(target: ReplayTarget, key: KeyRange, patch: Uint8Array): string | null {
-  const { store } = target;
+/**
+ * Applies those of a key's patches that follow its document's version. Only the first and the last
+ * are checked, because the hash in the last confirms all before it. Returns an error message, or null.
+ */
+export function replayPatches(
+  target: ReplayTarget,
+  key: KeyRange,
+  patches: readonly Uint8Array[],
+): string | null {
+  const { store, valueBytesMax } = target;
   const shard = store.lockKeyRead(key.hash);
   const ref = entries.findKey(shard, key);
   const old = ref !== 0 && record.typeOf(shard, ref) === TYPE_JSON
     ? decodedBytes(shard, ref)
     : null;
-  if (old === null || !isPatchOf(patch, old)) {
+  const first = old === null ? -1 : findPatchOf(patches, old);
+  if (old === null || first < 0) {
     store.unlockRead(shard);
     return null;
   }
-  const padded = applyPatch(patch, old, target.valueBytesMax);
+  const last = patches[patches.length - 1];
+  const text = viewPatched(patches.slice(first, -1), old, valueBytesMax);
+  if (text === null || text !== old && findPatchOf([last], text) < 0) {
+    store.unlockRead(shard);
+    return replayEachPatch(target, key, patches);
+  }
+  const padded = applyPatch(last, text, valueBytesMax);
   const expiresAtMs = record.expiresAtMsOf(shard, ref);
   store.unlockRead(shard);
   if (padded === null) return "a malformed patch";
   return target.putText(key, padded, expiresAtMs, TYPE_JSON, 0) ? null : NO_MEMORY;
+}
+
+/** For a series with a gap, such as `wal repair` may leave. */
+function replayEachPatch(
+  target: ReplayTarget,
+  key: KeyRange,
+  patches: readonly Uint8Array[],
+): string | null {
+  for (const patch of patches) {
+    const problem = replayPatches(target, key, [patch]);
+    if (problem !== null) return problem;
+  }
+  return null;
 }

@@ -4,6 +4,7 @@ import type { KeyRange, Shard, Store } from "../store/store.ts";
 import { EntryLoader } from "./entry_loader.ts";
 
 export class ReplicaLoader extends EntryLoader {
+  protected override readonly defersPatches = false;
   readonly #store: Store;
 
   constructor(...args: ConstructorParameters<typeof EntryLoader>) {

@@ -28,7 +28,7 @@ const RELATIVE_CONSUMED = 61;
 /** The size of the documents that were patched since the last snapshot, in PATCHED_UNIT_BYTES. */
 const PATCHED_UNITS = 62;
 const PATCHED_UNIT_BYTES = 4096;
-/** Replaying a patch takes about as long as replaying this fraction of its document's size in WAL. */
+/** A lone patch takes about as long to replay as this fraction of its document's size in WAL. */
 const PATCH_REPLAY_FRACTION = 1 / 32;
 const FSYNC = 64;
 const INTERVAL_MS = 65;

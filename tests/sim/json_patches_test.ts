@@ -6,10 +6,15 @@ import { compactJson } from "../../src/json/compact_json.ts";
 import { mergeByEdits, mergePatch } from "../../src/json/json_operations.ts";
 import { TextEdits } from "../../src/json/text_edits.ts";
 import { WORD_PADDING_BYTES } from "../../src/limits.ts";
-import { applyPatch, createPatch } from "../../src/bytes/text_patch.ts";
+import { applyPatch, createPatch, viewPatched } from "../../src/bytes/text_patch.ts";
 import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
 import { SEED } from "../support/seed.ts";
-import { randomFrom } from "../support/store/store_access.ts";
+import { EntryLoader } from "../../src/persistence/entry_loader.ts";
+import { ReplicaLoader } from "../../src/persistence/replica_loader.ts";
+import type { RecordTarget } from "../../src/wal/files/frame_records.ts";
+import { recover } from "../../src/wal/recovery/recovery.ts";
+import { stateOf } from "../support/store/store_state.ts";
+import { openStore, randomFrom } from "../support/store/store_access.ts";
 
 const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 const random = randomFrom(SEED);
@@ -52,6 +57,84 @@ for (const bytes of [10_000, 1_000_000]) {
   });
 }
 
+function createChat(key: string): string {
+  return command(
+    "JSON.SET",
+    key,
+    "$",
+    JSON.stringify({ n: 0, text: "t".repeat(70_000), items: [] }),
+  );
+}
+
+/** Replays the WAL except for record `omitted`. Returns the state, and how many changes it took. */
+function replay(server: ReplayedPath, Loader: typeof EntryLoader, omitted = -1) {
+  const access = openStore({ shardCount: 2, maxmemoryBytes: 2 ** 26 });
+  let changes = 0;
+  const loader = new class extends Loader {
+    protected override changed(): void {
+      changes++;
+    }
+  }(access.store, 1024);
+  const target: RecordTarget = {
+    take: (bytes, view, start, end, sequence) =>
+      sequence === omitted ? null : loader.take(bytes, view, start, end),
+    endFrame: () => loader.endFrame(),
+    applyDeferred: () => loader.applyDeferred(),
+  };
+  server.sync();
+  assert.ok("ok" in recover(server.disk, target));
+  return { state: stateOf(access, null), changes };
+}
+
+Deno.test("a restart stores a document once for a series of edits, and a replica for each edit", () => {
+  const server = new ReplayedPath();
+  server.run(createChat("a") + createChat("b"));
+  for (let i = 0; i < 500; i++) {
+    for (const key of "ab") server.run(command("JSON.ARRAPPEND", key, "$.items", i));
+    if (i === 250) server.run(command("EXPIRE", "a", 1000));
+  }
+  const restart = replay(server, EntryLoader);
+  assert.ok(restart.state === server.state);
+  assert.equal(restart.changes, 5);
+  assert.equal(replay(server, ReplicaLoader).changes, 1003);
+});
+
+Deno.test("a series of patches ends at a missing record", () => {
+  const server = new ReplayedPath();
+  server.run(createChat("k"));
+  const states: string[] = [];
+  for (let i = 0; i < 12; i++) {
+    states.push(server.state);
+    // Every other edit keeps the length, so that only the hash reveals its absence.
+    const words = i % 2 === 0 ? ["JSON.NUMINCRBY", "k", "$.n"] : ["JSON.ARRAPPEND", "k", "$.items"];
+    server.run(command(...words, 1));
+  }
+  // Each increment overwrites the earlier ones, so only the last is needed.
+  for (const i of [1, 5, 9, 10, 11]) {
+    assert.ok(replay(server, EntryLoader, i + 2).state === states[i], `edit ${i}`);
+  }
+});
+
+Deno.test("deferred patches keep their order with the other effects on their keys", () => {
+  const server = new ReplayedPath();
+  const key = (): string => "abc"[random.below(3)];
+  const others = [
+    () => createChat(key()),
+    () => createChat(key()),
+    () => command("FLUSHDB") + createChat(key()),
+    () => command("DEL", key()),
+    () => command("RENAME", key(), key()),
+    () => command("COPY", key(), key(), "REPLACE"),
+    () => command("EXPIRE", key(), 1000 + random.below(1000)),
+    () => command("PERSIST", key()),
+  ];
+  for (let i = 1; i <= 600; i++) {
+    server.run(command("JSON.ARRAPPEND", key(), "$.items", i));
+    if (i % 3 === 0) server.run(others[random.below(others.length)]());
+    if (i % 6 === 0) assert.ok(server.replayed(1) === server.state, `${LABEL}, step ${i}`);
+  }
+});
+
 Deno.test("mergeByEdits() gives the text of mergePatch()", () => {
   const valueOf = (depth: number): unknown =>
     random.below(4) < depth ? [null, null, 1, "s", [null]][random.below(5)] : Object.fromEntries(
@@ -74,7 +157,7 @@ Deno.test("mergeByEdits() gives the text of mergePatch()", () => {
   }
 });
 
-Deno.test("applyPatch() rejects a corrupt patch or stays within its limit", () => {
+Deno.test("a corrupt patch is rejected, or stays within the limit", () => {
   const old = new FlatBytes(Uint8Array.from({ length: 200 }, (_, i) => i));
   const pieces = [old.piece(0, 90), Uint8Array.of(1, 2, 3), old.piece(100, 100)];
   const patch = createPatch(old.bytes, old, pieces);
@@ -83,5 +166,6 @@ Deno.test("applyPatch() rejects a corrupt patch or stays within its limit", () =
     const corrupt = patch.slice(0, patch.length - random.below(2) * random.below(patch.length));
     corrupt[random.below(corrupt.length)] = random.below(256);
     assert.ok((applyPatch(corrupt, old, 200)?.length ?? 0) <= 200 + WORD_PADDING_BYTES, LABEL);
+    assert.ok((viewPatched([corrupt, corrupt], old, 200)?.lengthBytes ?? 0) <= 200, LABEL);
   }
 });

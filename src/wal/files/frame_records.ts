@@ -24,6 +24,8 @@ export interface RecordTarget {
    * received.
    */
   endFrame?(): string | null;
+  /** Called after the last record. The target must apply the effects that it has put off. */
+  applyDeferred?(): string | null;
 }
 
 /** The reason why a frame's records could not be applied. */

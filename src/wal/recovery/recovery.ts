@@ -140,6 +140,10 @@ class Recovery {
       cut = read.cut;
       isClosed = read.isClosed;
     }
+    const problem = this.#target.applyDeferred?.() ?? null;
+    if (problem !== null) {
+      throw new RecoveryError(`${this.#disk.path} cannot be loaded: ${problem}`);
+    }
     if (sequence > next) next = sequence;
     return {
       nextSequence: Math.max(1, next),
