@@ -56,8 +56,8 @@ export class ClientAccess {
     this.#isReady = true;
     this.#isPaused = false;
     announce();
-    if (!wasReady) return onReady();
     clusterState.isPaused = false;
+    if (!wasReady) return onReady();
     if (settings.state === ProcessState.STARTING) settings.state = ProcessState.READY;
   }
 

@@ -12,7 +12,7 @@ import { TlsFiles } from "../server/tls/tls_files.ts";
 import { absolutePath, createBusyTest, isTerminal } from "../process/host.ts";
 import { FSYNC_NAMES, REQUEST_STOP, ROLE_FIRST_WORKER } from "../wal/wal_state.ts";
 import { Ring } from "../wal/ring.ts";
-import { createClusterMemory } from "../process/shared_cluster_state.ts";
+import { createClusterMemory, SharedClusterState } from "../process/shared_cluster_state.ts";
 import { createNodeInboxes } from "../process/node_inboxes.ts";
 import { LogThreads } from "../process/wal_threads.ts";
 import { captureConsole, Logger } from "../process/logger.ts";
@@ -78,6 +78,8 @@ export async function serve(
   );
   const dump = ring !== null && config.cluster === null ? planImport(config, logger) : null;
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
+  // Until the node serves, its -LOADING replies must not wait for the replication log.
+  if (clusterMemory !== null) new SharedClusterState(clusterMemory).isPaused = true;
   const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
   logStartup(config, settings, ring, logger);
   await checkRecordings(config, logger);

@@ -102,6 +102,16 @@ export class NatsServers implements AsyncDisposable {
     await process?.status;
   }
 
+  /** Runs `action` while the servers are suspended. */
+  async whileSuspended<Result>(action: () => Promise<Result>): Promise<Result> {
+    for (const process of this.#processes) process?.kill("SIGSTOP");
+    try {
+      return await action();
+    } finally {
+      for (const process of this.#processes) process?.kill("SIGCONT");
+    }
+  }
+
   /** Restarts a single server without its data. */
   async loseStore(): Promise<void> {
     await this.kill();
