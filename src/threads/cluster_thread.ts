@@ -166,6 +166,11 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
   const loader = createLoader(start, store, settings, inboxes);
   const disk = openScratchDirectory(`${dataDir}/cluster`),
     { walk, saveAccess } = createSnapshotWriter(start, disk.path);
+  // Deleting a large file can take a second, during which this thread must keep committing.
+  const removeFile = (fileName: string): Promise<void> =>
+    Deno.remove(`${disk.path}/${fileName}`).catch((error) =>
+      serverLog("warning", `cannot delete a temporary snapshot: ${messageOf(error)}`)
+    );
   const clock = new Clock(memory.clock);
   let isRestored = false;
   // A store that is loading has no access data yet, and must not replace the file's.
@@ -177,6 +182,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
   const snapshots = new JetStreamSnapshots({
     snapshotStore: streams.snapshots,
     disk,
+    removeFile,
     loader,
     walk: () => {
       if (hasAccessData()) saveAccess(true);
@@ -230,7 +236,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
       const fileName = await walk(slots), file = disk.openToRead(fileName);
       const remove = () => {
         file.close();
-        disk.remove(fileName);
+        void removeFile(fileName);
       };
       return { file, remove };
     },

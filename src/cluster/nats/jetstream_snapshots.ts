@@ -15,6 +15,8 @@ export interface SnapshotOptions {
   readonly snapshotStore: SnapshotStore;
   /** Holds temporary files. */
   readonly disk: Disk;
+  /** Deletes one of them without blocking this thread. */
+  removeFile(name: string): Promise<void>;
   readonly loader: EntryLoader;
   /** Writes a snapshot of the store to `disk` and returns its name. */
   walk(): Promise<string>;
@@ -53,7 +55,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
       if ("error" in result) throw new Error(result.error);
       return manifest;
     } finally {
-      disk.remove(manifest.name);
+      await this.#options.removeFile(manifest.name);
     }
   }
 
@@ -84,7 +86,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
         file.close();
       }
     } finally {
-      disk.remove(temporaryName);
+      await this.#options.removeFile(temporaryName);
     }
   }
 }

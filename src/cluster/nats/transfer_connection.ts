@@ -1,7 +1,16 @@
 // A separate NATS connection for each snapshot transfer. On the node's main connection, appends and
 // heartbeats would queue behind megabytes of chunks, and the lease could expire.
+import type { Readable } from "node:stream";
 import type { NatsConnection } from "@nats-io/transport-node";
+import { sleep } from "../../runtime/sleep.ts";
 import { type ConnectionOptions, connectNats } from "./connection.ts";
+
+/** A download reads for this long, and then rests until the main connection has answered a ping. */
+const READ_MS = 10;
+/** It also reads for this many round trips, so that resting costs little with a distant server. */
+const READ_ROUND_TRIPS = 4;
+/** A paused TLS socket keeps reading until the server's flow control stops it, after up to 32 MB. */
+const REST_MS_MAX = 500;
 
 /** Runs a transfer on a connection that lasts as long as the transfer. */
 export type TransferRunner = <Result>(
@@ -18,12 +27,34 @@ export function createTransferRunner(
       options.errors.report("open a connection for a snapshot, which may delay writes", error);
       return null;
     });
+    if (own !== null) readInSlices(own, main);
     try {
       return await transfer(own ?? main);
     } finally {
       void own?.close().catch(() => {});
     }
   };
+}
+
+/**
+ * While one socket always has data, Deno serves the thread's other sockets only after seconds. The
+ * acknowledgements of appends would wait that long, and with them every write.
+ */
+function readInSlices(connection: NatsConnection, main: NatsConnection): void {
+  // The client library has no public way to pause a connection.
+  const { protocol } = connection as unknown as { protocol: { transport: { socket: Readable } } };
+  const { socket } = protocol.transport;
+  let restsAtMs = 0;
+  let roundTripMs = Infinity;
+  socket.on("data", async () => {
+    const nowMs = performance.now();
+    if (nowMs < restsAtMs) return;
+    socket.pause();
+    await Promise.race([main.flush().catch(() => {}), sleep(REST_MS_MAX)]);
+    roundTripMs = Math.min(roundTripMs, performance.now() - nowMs);
+    restsAtMs = performance.now() + READ_MS + READ_ROUND_TRIPS * roundTripMs;
+    socket.resume();
+  });
 }
 
 /**
