@@ -2,7 +2,7 @@
 import type { Clock } from "../clock.ts";
 import type { Settings } from "../config/settings.ts";
 import type { EffectRecorder } from "../persistence/effect_recorder.ts";
-import type { EntryLoader } from "../persistence/entry_loader.ts";
+import type { ReplicaLoader } from "../persistence/replica_loader.ts";
 import type { Durability } from "../process/shared_cluster_state.ts";
 import type { SharedVersions } from "../process/shared_versions.ts";
 import type { PartSource } from "../wal/writer/frame_appender.ts";
@@ -20,7 +20,7 @@ export interface NodeOptions extends HeartbeatOptions {
   readonly store: Store;
   readonly parts: PartSource;
   readonly effects: EffectRecorder;
-  readonly loader: EntryLoader;
+  readonly loader: ReplicaLoader;
   readonly settings: Settings;
   readonly clock: Clock;
   /** Resolves to true once each worker has finished its running commands and sent due replies. */

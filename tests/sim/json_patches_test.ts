@@ -66,9 +66,17 @@ function createChat(key: string): string {
   );
 }
 
+function openTarget() {
+  return openStore({ shardCount: 2, maxmemoryBytes: 2 ** 26 });
+}
+
 /** Replays the WAL except for record `omitted`. Returns the state, and how many changes it took. */
-function replay(server: ReplayedPath, Loader: typeof EntryLoader, omitted = -1) {
-  const access = openStore({ shardCount: 2, maxmemoryBytes: 2 ** 26 });
+function replay(
+  server: ReplayedPath,
+  Loader: typeof EntryLoader,
+  omitted = -1,
+  access = openTarget(),
+) {
   let changes = 0;
   const loader = new class extends Loader {
     protected override changed(): void {
@@ -97,6 +105,26 @@ Deno.test("a restart stores a document once for a series of edits, and a replica
   assert.ok(restart.state === server.state);
   assert.equal(restart.changes, 5);
   assert.equal(replay(server, ReplicaLoader).changes, 1003);
+});
+
+Deno.test("a restart applies its deferred patches when they reach 16 MiB", () => {
+  const server = new ReplayedPath();
+  server.run(createChat("k"));
+  for (let i = 0; i < 600; i++) {
+    server.run(command("JSON.SET", "k", "$.n", JSON.stringify(`${i}`.padEnd(30_000))));
+  }
+  const restart = replay(server, EntryLoader);
+  assert.ok(restart.state === server.state);
+  assert.equal(restart.changes, 3);
+});
+
+Deno.test("deferred patches of keys with one hash stay apart", () => {
+  const server = new ReplayedPath();
+  server.run(createChat("a") + createChat("b"));
+  for (const key of "aabab") server.run(command("JSON.ARRAPPEND", key, "$.items", `"${key}"`));
+  const target = openTarget();
+  target.store.hash = () => 1;
+  assert.ok(replay(server, EntryLoader, -1, target).state === server.state);
 });
 
 Deno.test("a series of patches ends at a missing record", () => {

@@ -8,7 +8,7 @@ import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { isVolatile, NO_EVICTION } from "../../config/eviction_policies.ts";
 import type { Settings } from "../../config/settings.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
-import type { EntryLoader } from "../../persistence/entry_loader.ts";
+import type { ReplicaLoader } from "../../persistence/replica_loader.ts";
 import * as effects from "../../wal/effect_kinds.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
@@ -38,7 +38,7 @@ const DATABASE_AT = 2;
 export interface ImportOptions {
   readonly slots: readonly SlotRange[];
   readonly store: Store;
-  readonly loader: EntryLoader;
+  readonly loader: ReplicaLoader;
   readonly batcher: Batcher;
   readonly settings: Settings;
   isPrimary(): boolean;

@@ -1,6 +1,6 @@
 // Applies a primary's batches to a replica's store, one WAL record at a time, while clients read.
 import { RECORD_BYTES_MAX, WORD_PADDING_BYTES } from "../../limits.ts";
-import type { EntryLoader } from "../../persistence/entry_loader.ts";
+import type { ReplicaLoader } from "../../persistence/replica_loader.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { paddedTo8, RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
@@ -31,14 +31,14 @@ class RecordBytes {
 
 export class Applier {
   readonly #store: Store;
-  readonly #loader: EntryLoader;
+  readonly #loader: ReplicaLoader;
   /** Reused for every batch of whole records. */
   readonly #batch = new RecordBytes(new Uint8Array(RECORD_BYTES_MAX + WORD_PADDING_BYTES));
   /** The record that is arriving in parts, and their epoch. */
   #partial: RecordBytes | null = null;
   #epoch: Epoch | null = null;
 
-  constructor(store: Store, loader: EntryLoader) {
+  constructor(store: Store, loader: ReplicaLoader) {
     this.#store = store;
     this.#loader = loader;
   }

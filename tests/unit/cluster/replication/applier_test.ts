@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { Applier } from "../../../../src/cluster/replication/applier.ts";
 import { type Batch, BATCH_PART, NO_RECORD } from "../../../../src/cluster/replication/batch.ts";
-import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
+import { ReplicaLoader } from "../../../../src/persistence/replica_loader.ts";
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 import { FRAME_RECORDS } from "../../../../src/wal/files/frame.ts";
 import {
@@ -38,7 +38,7 @@ function createNode() {
   const access = new StoreAccess(
     createStoreMemory({ maxmemoryBytes: 2 ** 24, maxValueBytes: 2 ** 20 }),
   );
-  const store = new Store(access.memory), loader = new EntryLoader(store, 1024);
+  const store = new Store(access.memory), loader = new ReplicaLoader(store, 1024);
   const applier = new Applier(store, loader), warnings: string[] = [];
   loader.longNames.onWarning = (text) => warnings.push(text);
   const get = (key: string) => {
