@@ -659,11 +659,7 @@ export class EffectRecorder implements EffectLog {
   };
 
   #refer(shard: Shard, ref: number, offsetBytes: number, lengthBytes: number): void {
-    this.#writer.refer(
-      shard,
-      record.blockPageOf(shard, ref),
-      offsetBytes,
-      offsetBytes + lengthBytes,
-    );
+    const page = record.blockPageOf(shard, ref);
+    this.#writer.refer(shard, page, offsetBytes, offsetBytes + lengthBytes);
   }
 }

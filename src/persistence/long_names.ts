@@ -2,12 +2,12 @@
 //
 // A name that the store cannot hold is replaced by a short one that depends only on its bytes, so
 // every effect on it, in every replay and on every node, reaches the same key or consumer.
+import { paddedCopy } from "../bytes/padded_copy.ts";
 import { latin1 } from "../bytes/latin1.ts";
 import { sha1Hex } from "../bytes/digest.ts";
 import { slotOf } from "../bytes/slots.ts";
 import { counted } from "../config/counted.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
-import { WORD_PADDING_BYTES } from "../limits.ts";
 import { type KeyRange, STREAM_NAME_BYTES_MAX } from "../store/store.ts";
 
 /** The number of leading bytes of a long name that are kept in its replacement and in warnings. */
@@ -44,9 +44,7 @@ export class LongNames {
       `${describeKey(database, key)} exceeds the maximum of ${KEY_BYTES_BOUND}: ` +
         `it is renamed to ${quoted(short)}, with its value and TTL`,
     );
-    const padded = new Uint8Array(short.length + WORD_PADDING_BYTES);
-    padded.set(short);
-    return { view: new DataView(padded.buffer), start: 0, end: short.length };
+    return { view: paddedCopy(short), start: 0, end: short.length };
   }
 
   /** Returns the name under which a consumer group or consumer of the stream `key` is stored. */

@@ -1,7 +1,7 @@
 // The JSON patches that replay has read but not yet applied. A document is hashed and copied for each
 // series of patches, instead of for each patch.
+import { paddedCopy } from "../bytes/padded_copy.ts";
 import { compareBytes } from "../bytes/piecewise_bytes.ts";
-import { WORD_PADDING_BYTES } from "../limits.ts";
 import type { KeyRange } from "../store/store.ts";
 import { replayPatches, type ReplayTarget } from "./relative_replay.ts";
 
@@ -66,9 +66,5 @@ function isSameKey(a: KeyRange, b: KeyRange): boolean {
 }
 
 function copyOf(key: KeyRange): KeyRange {
-  const { hash, database } = key;
-  const end = key.end - key.start;
-  const padded = new Uint8Array(end + WORD_PADDING_BYTES);
-  padded.set(nameOf(key));
-  return { hash, database, view: new DataView(padded.buffer), start: 0, end };
+  return { ...key, view: paddedCopy(nameOf(key)), start: 0, end: key.end - key.start };
 }

@@ -91,7 +91,8 @@ export function replayPatches(
   }
   const last = patches[patches.length - 1];
   const text = viewPatched(patches.slice(first, -1), old, valueBytesMax);
-  if (text === null || text !== old && findPatchOf([last], text) < 0) {
+  const hasGap = text === null || text !== old && findPatchOf([last], text) < 0;
+  if (hasGap) {
     store.unlockRead(shard);
     return replayEachPatch(target, key, patches);
   }

@@ -1,4 +1,5 @@
 // A reusable reader for hash and JSON documents in the store. The document's shard must be locked.
+import { paddedCopy } from "../../bytes/padded_copy.ts";
 import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../../bytes/shared_copy.ts";
 import { JsonError, JsonNode } from "../../json/json_node.ts";
@@ -131,15 +132,9 @@ function paddedName(name: string): DataView {
   if (view === undefined) {
     // The cache is bounded, because queries may name any field.
     if (paddedNames.size === NAMES_MAX) paddedNames.clear();
-    paddedNames.set(name, view = paddedView(encoder.encode(name)));
+    paddedNames.set(name, view = paddedCopy(encoder.encode(name)));
   }
   return view;
-}
-
-function paddedView(bytes: Uint8Array): DataView {
-  const padded = new Uint8Array(bytes.length + WORD_PADDING_BYTES);
-  padded.set(bytes);
-  return new DataView(padded.buffer);
 }
 
 let keyBuffer = new Uint8Array(256), keyView = new DataView(keyBuffer.buffer);

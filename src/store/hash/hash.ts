@@ -262,7 +262,7 @@ export class Hash extends HashReader {
         if (i32[this.header + D.ORDER_END] !== 0) this.#addToOrder();
       }
     }
-    if (oldMs !== expiresAtMs) this.#countExpiry(oldMs, expiresAtMs);
+    this.#countExpiry(oldMs, expiresAtMs);
     return true;
   }
 

@@ -94,7 +94,7 @@ export class EffectReader extends MessageCursor {
     if ((parts & KEY) !== 0 && !this.#readKey()) return false;
     if ((parts & NEW_DATABASE) !== 0) {
       this.newDatabase = this.byte();
-      if (this.newDatabase < 0 || this.newDatabase >= DATABASE_COUNT) return false;
+      if (this.newDatabase >= DATABASE_COUNT) return false;
     }
     if ((parts & TYPE) !== 0) {
       this.type = this.byte();

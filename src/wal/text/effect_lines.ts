@@ -15,7 +15,8 @@
 // The other effects on hashes are `setFields`, `removeFields` (with a list of names),
 // `expireFields`, and `mergeFields`, which includes the key's expiry time. The effects of a
 // snapshot have sequence 0. Bytes that are not valid UTF-8 appear as {"base64":"..."}.
-import { DATABASE_COUNT, WORD_PADDING_BYTES } from "../../limits.ts";
+import { paddedCopy } from "../../bytes/padded_copy.ts";
+import { DATABASE_COUNT } from "../../limits.ts";
 import type { EffectReader } from "../encoding/effect_reader.ts";
 import type { KeyBytes } from "../effects.ts";
 import type { EffectWriter } from "../encoding/effect_writer.ts";
@@ -259,9 +260,7 @@ function readRename(
   const name = bytesOf(fields.newKey);
   if (name === null) return `"newKey" is neither text nor {"base64":"..."}`;
   if (name.length > keyBytesMax) return `"newKey" has ${name.length} bytes, at most ${keyBytesMax}`;
-  const padded = new Uint8Array(name.length + WORD_PADDING_BYTES);
-  padded.set(name);
-  writer.rename(key, { database, view: new DataView(padded.buffer), start: 0, end: name.length });
+  writer.rename(key, { database, view: paddedCopy(name), start: 0, end: name.length });
   return unknownFieldError(fields, ["database", "key", "newDatabase", "newKey"]);
 }
 
