@@ -24,6 +24,7 @@ import {
   CACHE_BYTES_MIN,
   defaultMaxmemory,
   defaultWorkers,
+  LUA_BYTES,
   processBytes,
 } from "./memory_budget.ts";
 import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
@@ -78,6 +79,8 @@ export interface Config extends Omit<ResolvedFlags, "workerCount"> {
   readonly recordings: Recordings | null;
   /** The memory that the machine or container leaves for each kind of a worker's buffers. */
   readonly bufferBytes: number;
+  /** Whether each worker loads Lua as soon as the server is ready. */
+  readonly preloadsLua: boolean;
   /** The value that a maxmemory of 0 stands for. */
   readonly maxmemoryDefaultBytes: number;
   /** True if maxmemory was not set. */
@@ -364,12 +367,17 @@ function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error
 
 type Sizes = Pick<
   Config,
-  "workerCount" | "maxmemoryBytes" | "maxmemoryDefaultBytes" | "isMaxmemoryDefault" | "bufferBytes"
+  | "workerCount"
+  | "maxmemoryBytes"
+  | "maxmemoryDefaultBytes"
+  | "isMaxmemoryDefault"
+  | "bufferBytes"
+  | "preloadsLua"
 >;
 
 /** Returns the worker count and maxmemory, with defaults that fit the machine. */
 function sizesFor(
-  explicit: Pick<FlagValues, "workerCount" | "maxmemoryBytes">,
+  explicit: Pick<FlagValues, "workerCount" | "maxmemoryBytes" | "luaPreload">,
   limitBytes: number | null,
   facts: HostFacts,
   notices: string[],
@@ -403,5 +411,8 @@ function sizesFor(
     maxmemoryDefaultBytes,
     isMaxmemoryDefault: isDefault,
     bufferBytes: bufferShareBytes(granted, maxmemoryBytes, workerCount),
+    preloadsLua: explicit.luaPreload === "auto"
+      ? needed + workerCount * LUA_BYTES <= granted
+      : explicit.luaPreload === "yes",
   };
 }

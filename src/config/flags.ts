@@ -999,6 +999,13 @@ export const FLAGS = {
     fallback: "none",
     help: "keyspace notification classes, as Redis's letters (KEA is all), or none",
   },
+  "preload-lua": {
+    ...oneOf(["auto", "yes", "no"], "<when>"),
+    field: "luaPreload",
+    group: "Other",
+    fallback: "auto",
+    help: "load Lua before the first script: yes, no, or auto (unless memory is tight)",
+  },
   "redis-version": {
     placeholder: "<x.y.z>",
     accepts: "a version such as 7.2.4, each part at most 255",

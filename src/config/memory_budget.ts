@@ -14,6 +14,8 @@ const MIB = 1024 ** 2;
 const PROCESS_BYTES = 104 * MIB;
 /** The memory of a worker with its share of clients. */
 const WORKER_BYTES = 32 * MIB;
+/** The additional memory of a worker while it loads Lua. */
+export const LUA_BYTES = 16 * MIB;
 /**
  * Values in transit and allocator slack. The estimate is the smaller of
  * `maxmemory * TRAFFIC_RATIO_SMALL` and `TRAFFIC_BYTES + maxmemory * TRAFFIC_RATIO`.

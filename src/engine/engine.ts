@@ -434,6 +434,14 @@ export class Engine implements Runners {
     return loading === null ? null : Wait.toRetry(WORK, loading);
   }
 
+  /** Does the work that would delay this worker's first script. */
+  async preloadScripts(): Promise<void> {
+    await this.scripts.prepare();
+    await this.services.yieldToClients();
+    this.scripts.warmUp();
+    await this.#loadForScripts();
+  }
+
   /**
    * Loads the code that scripts may call, because a running script cannot wait for it. Returns null
    * if it is loaded.

@@ -20,7 +20,7 @@ import { startSampling } from "../telemetry/sampler.ts";
 import { listParameters } from "../config/parameters.ts";
 import type { CacheFile } from "../disk_cache/cache_file.ts";
 import type { ValueReader } from "../disk_cache/value_reader.ts";
-import { DISK_READS_MAX, IDLE_TICK_MS } from "../limits.ts";
+import { DISK_READS_MAX, IDLE_TICK_MS, TICK_MS } from "../limits.ts";
 import { Engine } from "../engine/engine.ts";
 import {
   cpuSeconds,
@@ -598,6 +598,7 @@ function startPeriodicTasks(
     engine.followCluster();
     return HEARTBEAT_MS;
   });
+  if (config.preloadsLua) ticker.repeat(() => preloadLuaWhenReady(engine));
   if (nodes !== null) ticker.repeat(() => nodes.tick(clock.nowMs()));
   ticker.repeat(() => sweeper.slice());
   ticker.repeat(evictionTask({
@@ -627,6 +628,17 @@ function startPeriodicTasks(
     ticker.stop();
     endSampling?.();
   };
+}
+
+/** Starts loading Lua if the server is ready. Returns the delay until the next call, in ms. */
+function preloadLuaWhenReady(engine: Engine): number {
+  const { services } = engine;
+  if (services.settings.state !== ProcessState.READY) return TICK_MS;
+  awaitInRuntime(engine.preloadScripts()).then(
+    () => services.log("debug", "Lua is preloaded"),
+    ({ message }: Error) => services.log("warning", `the first script will load Lua: ${message}`),
+  );
+  return Infinity;
 }
 
 /** Returns why /readyz fails, or null if the server is ready. */

@@ -37,6 +37,7 @@ import type { KeyRange } from "../../scripts/script_analysis.ts";
 import { readScriptFlags } from "../../scripts/script_flags.ts";
 import { FunctionCatalog, type LoadedLibrary } from "./function_catalog.ts";
 import { FunctionLibraries } from "./function_libraries.ts";
+import { runSampleScript } from "./sample_script.ts";
 import { type CachedScript, ScriptCache } from "./script_cache.ts";
 import { stopwatchMs } from "../../runtime/stopwatch.ts";
 import { lateImport } from "../../runtime/late_import.ts";
@@ -129,6 +130,12 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return parts.then(([module, { Interpreter }]) => {
       this.#createInterpreter = () => new Interpreter(module, this);
     });
+  }
+
+  /** Creates and warms up the interpreter, unless a script has done so. Requires `prepare()`. */
+  warmUp(): void {
+    if (this.#interpreter !== null) return;
+    runSampleScript(this.#openInterpreter(), keyRangeOf, this.#silent);
   }
 
   // ---- commands ---------------------------------------------------------------------------------

@@ -38,6 +38,24 @@ Deno.test("a command whose code could not be loaded works later", NEEDS, async (
   assert.equal(await failAndRetry(server, ...create), "+OK");
 });
 
+Deno.test(
+  "the first script loads nothing after a preload, which leaves no trace",
+  NEEDS,
+  async () => {
+    const flags = ["--preload-lua", "yes", "--log-level", "debug"];
+    await using server = await startServer({ workers: 1, flags });
+    await server.untilLogged(/Lua is preloaded/);
+    using client = await connect(server.port);
+    const info = String(plain(await client.command("INFO", "everything")));
+    assert.match(info, /number_of_cached_scripts:0/);
+    assert.doesNotMatch(info, /cmdstat_(eval|set)/);
+    limitFiles(server, FILES_NONE);
+    const reply = plain(await client.command("EVAL", "return 'a'", "0"));
+    limitFiles(server, FILES_ENOUGH);
+    assert.equal(reply, "a");
+  },
+);
+
 Deno.test("an HTTP route whose code could not be loaded works later", NEEDS, async () => {
   await using server = await startServer({ workers: 1 });
   const url = `http://127.0.0.1:${server.httpPort}`;

@@ -250,6 +250,8 @@ export class MayflyProcess {
         ...Object.fromEntries(inherited),
         NO_COLOR: "1",
         MAYFLY_HTTP_PORT: "0",
+        // Most servers run no script. A test that needs the default passes `--preload-lua auto`.
+        MAYFLY_PRELOAD_LUA: "no",
         ...hashSeedEnvironment(),
         ...options.env,
       },

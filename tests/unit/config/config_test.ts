@@ -74,6 +74,8 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyRoutes: [],
     proxyRowRules: [],
     logsProxyRequests: false,
+    luaPreload: "auto",
+    preloadsLua: true,
     proxyPort: null,
     isProxyTls: false,
     proxyPassword: "",
@@ -571,4 +573,13 @@ Deno.test("parseConfig() rejects what the disk cache cannot be combined with", (
       flags,
     );
   }
+});
+
+Deno.test("Lua is preloaded unless memory is tight or --preload-lua decides", () => {
+  const small = { ...FACTS, memoryBytes: 512 * MIB };
+  assert.equal(accepted([]).preloadsLua, true);
+  assert.equal(accepted(["--preload-lua", "no"]).preloadsLua, false);
+  assert.equal(accepted([], {}, small).preloadsLua, false);
+  assert.equal(accepted(["--maxmemory", "64mb"], {}, small).preloadsLua, true);
+  assert.equal(accepted(["--preload-lua", "yes"], {}, small).preloadsLua, true);
 });
