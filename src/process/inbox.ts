@@ -12,7 +12,8 @@ import { awaitInRuntime, sleepUntilWoken, wakeSleeper } from "../runtime/runtime
 /** The size of a worker's inbox. Messages above an eighth of this size are sent in parts. */
 const INBOX_BYTES = 1_048_576;
 
-const UNIT_BYTES = 8;
+/** The unit of the cursors, which is also the size of a frame's header. */
+export const UNIT_BYTES = 8;
 const CONTROL_BYTES = 256;
 
 // The indexes of the control words. Each cache line holds 16 words.
@@ -136,6 +137,16 @@ export class Inbox {
   }
 
   // ---- the reader -------------------------------------------------------------------------------
+
+  /** The cursor after the last frame that a writer has begun to append. */
+  get tail(): number {
+    return Atomics.load(this.#words, TAIL);
+  }
+
+  /** The cursor after the last frame that was taken. */
+  get head(): number {
+    return this.#words[HEAD];
+  }
 
   /**
    * Moves published frames to the start of `into`, which must hold at least `frameBytesMax` + 8

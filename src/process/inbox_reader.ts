@@ -1,5 +1,5 @@
 // Dispatches the messages of a worker's inbox, in short time slices so that clients are served too.
-import { type Inbox, LAST_PART, PART, WITHDRAWN } from "./inbox.ts";
+import { type Inbox, LAST_PART, PART, UNIT_BYTES, WITHDRAWN } from "./inbox.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 
 /** The length of a time slice. */
@@ -15,6 +15,12 @@ export type MessageListener = (
   sender: number,
 ) => void;
 
+/** A wait until all frames before `cursor` have been dispatched. */
+interface Waiter {
+  readonly cursor: number;
+  readonly resolve: () => void;
+}
+
 export class InboxReader {
   readonly #inbox: Inbox;
   readonly #yieldToEventLoop: () => Promise<void>;
@@ -26,6 +32,10 @@ export class InboxReader {
   #end = 0;
   /** The first parts of long messages, by sender. */
   readonly #parts = new Map<number, Uint8Array<ArrayBuffer>[]>();
+  /** In the order of their cursors. A connection has at most one. */
+  readonly #waiters: Waiter[] = [];
+  /** Whether the last time slice ended before the inbox was empty. */
+  #hasBacklog = false;
   #isClosed = false;
 
   /** `yieldToEventLoop` resolves once the worker's ready sockets have been served. */
@@ -42,14 +52,49 @@ export class InboxReader {
   /** Dispatches messages until `close()`. */
   async run(): Promise<void> {
     while (!this.#isClosed) {
-      if (this.#dispatchSlice()) await this.#yieldToEventLoop();
+      this.#runSlice();
+      if (this.#hasBacklog) await this.#yieldToEventLoop();
       else await this.#inbox.filled();
     }
   }
 
+  /**
+   * Dispatches the messages that have been posted so far, and returns false if some remain. A
+   * backlog is left to `run()`, or each caller would add a time slice. Listeners must not call it.
+   */
+  catchUp(): boolean {
+    const { tail } = this.#inbox;
+    if (this.#hasReached(tail)) return true;
+    if (!this.#hasBacklog) this.#runSlice();
+    return this.#hasReached(tail);
+  }
+
+  /** After `catchUp()` has failed, resolves once the messages posted so far are dispatched. */
+  caughtUp(): Promise<void> {
+    return new Promise((resolve) => this.#waiters.push({ cursor: this.#inbox.tail, resolve }));
+  }
+
   close(): void {
     this.#isClosed = true;
+    this.#resolveWaiters();
     this.#inbox.wakeReader();
+  }
+
+  #hasReached(cursor: number): boolean {
+    const dispatched = this.#inbox.head - (this.#end - this.#at) / UNIT_BYTES;
+    return ((dispatched - cursor) | 0) >= 0 || this.#isClosed;
+  }
+
+  #runSlice(): void {
+    this.#hasBacklog = this.#dispatchSlice();
+    if (this.#waiters.length > 0) this.#resolveWaiters();
+  }
+
+  #resolveWaiters(): void {
+    const waiters = this.#waiters;
+    let count = 0;
+    while (count < waiters.length && this.#hasReached(waiters[count].cursor)) count++;
+    for (const { resolve } of waiters.splice(0, count)) resolve();
   }
 
   /** Dispatches for one time slice. Returns whether more messages may be waiting. */

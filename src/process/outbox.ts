@@ -1,6 +1,6 @@
 // Sends messages to other workers' inboxes. Space is reserved in all targets or in none, before any
 // lock is taken. Long messages are sent in parts.
-import { type Inbox, LAST_PART, PART, WHOLE, WITHDRAWN } from "./inbox.ts";
+import { type Inbox, LAST_PART, PART, UNIT_BYTES, WHOLE, WITHDRAWN } from "./inbox.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -58,8 +58,7 @@ export class Outbox {
     if (!this.isLong(bytes.length)) return this.#wait(targets, bytes.length, untilMs);
     if (targets.length === 0) return true;
     while (this.#longMessage !== null) await this.#longMessage.promise;
-    this.#longMessage = Promise.withResolvers();
-    this.#longTargetsLeft = targets.length;
+    this.#beginLongMessage(targets.length);
     const end = this.#lastFrameOffset(bytes.length), step = this.#frameBytesMax;
     for (let at = 0; at < end; at += step) {
       // No timeout after the first part, because the readers are already buffering the message.
@@ -67,11 +66,22 @@ export class Outbox {
         this.#endLongMessage(targets.length);
         return false;
       }
-      for (const target of targets) {
-        this.#inboxes[target].append(this.#sender, topic, PART, bytes, at, at + step);
-      }
+      this.#postPart(targets, topic, bytes, at);
     }
     return this.#wait(targets, bytes.length - end, Infinity);
+  }
+
+  /** Does the work of `prepare()` if that needs no wait. Otherwise does nothing and returns false. */
+  tryPrepare(targets: readonly number[], topic: number, bytes: Uint8Array): boolean {
+    if (!this.isLong(bytes.length)) return this.reserve(targets, bytes.length);
+    if (targets.length === 0) return true;
+    const end = this.#lastFrameOffset(bytes.length);
+    const step = this.#frameBytesMax;
+    const bytesWithHeaders = bytes.length + end / step * UNIT_BYTES;
+    if (this.#longMessage !== null || !this.reserve(targets, bytesWithHeaders)) return false;
+    this.#beginLongMessage(targets.length);
+    for (let at = 0; at < end; at += step) this.#postPart(targets, topic, bytes, at);
+    return true;
   }
 
   /** Puts the message, or the end of a long one, into the reserved space. Never waits. */
@@ -130,6 +140,17 @@ export class Outbox {
       return inbox;
     }
     return null;
+  }
+
+  #beginLongMessage(targetCount: number): void {
+    this.#longMessage = Promise.withResolvers();
+    this.#longTargetsLeft = targetCount;
+  }
+
+  #postPart(targets: readonly number[], topic: number, bytes: Uint8Array, at: number): void {
+    for (const target of targets) {
+      this.#inboxes[target].append(this.#sender, topic, PART, bytes, at, at + this.#frameBytesMax);
+    }
   }
 
   #endLongMessage(count: number): void {

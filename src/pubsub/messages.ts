@@ -6,6 +6,7 @@ import { latin1, latin1Bytes } from "../bytes/latin1.ts";
 import type { TextBuffer } from "../bytes/text_buffer.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Bus } from "../process/bus.ts";
+import type { InboxReader } from "../process/inbox_reader.ts";
 import { TOPIC } from "../process/topics.ts";
 import type { Session, Sessions } from "../session.ts";
 import type { Store } from "../store/store.ts";
@@ -46,7 +47,7 @@ export class Messages {
   readonly #words: Int32Array;
   readonly #interestLock: SharedLock;
   readonly #subscribers = new Subscribers();
-  readonly #outgoing: Outgoing;
+  readonly #inbox: InboxReader;
   readonly #workerIndex: number;
   readonly #metrics: WorkerMetrics;
   readonly #settings: Settings;
@@ -57,6 +58,7 @@ export class Messages {
    */
   #heapBytes = 0;
 
+  readonly outgoing: Outgoing;
   /** Client-side caching. */
   readonly tracking: Tracking;
   /** Set by `listenTo()`. */
@@ -82,14 +84,15 @@ export class Messages {
     this.#words = new Int32Array(memory.state);
     this.#interestLock = new SharedLock(this.#words, INTEREST_LOCK);
     this.#workerIndex = metrics.workerIndex;
+    this.#inbox = bus.reader;
     this.#metrics = metrics;
     this.#settings = settings;
     this.#workerCount = workerCount;
-    this.#outgoing = new Outgoing(bus.outbox, new SharedLock(this.#words, ORDER), (bytes, end) => {
+    this.outgoing = new Outgoing(bus.outbox, new SharedLock(this.#words, ORDER), (bytes, end) => {
       this.#deliver(bytes, 0, end);
     });
     this.tracking = new Tracking({
-      outgoing: this.#outgoing,
+      outgoing: this.outgoing,
       bus,
       sessions,
       settings,
@@ -141,6 +144,17 @@ export class Messages {
     if (subscriber === null) return;
     const text = latin1(name);
     if (subscriber.names[kind]?.has(text)) this.#unsubscribe(subscriber, kind, text, name);
+  }
+
+  /**
+   * Delivers the messages that have been posted to this worker. Call it between batches, after
+   * reading a client's commands. Returns a promise if they must wait, because a backlog remains
+   * that may hold messages for this client.
+   */
+  deliverPosted(session: Session): Promise<void> | null {
+    if (this.#workerCount === 1 || this.#inbox.catchUp()) return null;
+    const mayReceive = session.subscriptions !== null || this.tracking.isReceiver(session);
+    return mayReceive ? this.#inbox.caughtUp() : null;
   }
 
   /** Returns the client's subscriptions of this kind. */
@@ -224,7 +238,7 @@ export class Messages {
     if (kind === CHANNEL) receivers += this.#addMatching(channelFrom, start, end, counts);
     if (receivers > 0) {
       const sourceView = channelFrom === dataFrom ? view : null;
-      this.#outgoing.addFrom(
+      this.outgoing.addFrom(
         kind,
         channelFrom,
         start,
@@ -241,12 +255,12 @@ export class Messages {
 
   /** Whether so many messages are queued for other workers that publishers should wait. */
   get isFull(): boolean {
-    return this.#outgoing.isFull;
+    return this.outgoing.isFull;
   }
 
   /** Resolves once all queued messages have been sent. */
   sent(): Promise<void> {
-    return this.#outgoing.sent();
+    return this.outgoing.sent();
   }
 
   /**

@@ -3,6 +3,10 @@
 // Messages are collected while a batch of commands runs, and sent together. The sender holds one
 // global lock while it appends to the inboxes, so all workers, and therefore all subscribers, see
 // messages in the same order.
+//
+// No reply leaves the worker before the collected messages are posted, unless an inbox is full. A
+// worker reads its inbox before it runs a client's new commands. Together, these rules put a
+// command's messages before the reply to any later command, without acknowledgments.
 import type { Outbox } from "../process/outbox.ts";
 import { TOPIC } from "../process/topics.ts";
 import { MESSAGES_WAITING_BYTES_MAX } from "../limits.ts";
@@ -15,7 +19,15 @@ interface Frame {
   readonly targets: readonly number[];
 }
 
+/** A connection's output, which is sent once the collected messages are posted. */
+interface HeldOutput {
+  send(): void;
+}
+
 export class Outgoing {
+  /** Whether messages have been collected for the inboxes, so that replies must not be sent yet. */
+  hasUnposted = false;
+
   readonly #outbox: Outbox;
   readonly #orderLock: SharedLock;
   readonly #deliver: (bytes: Uint8Array<ArrayBuffer>, end: number) => void;
@@ -31,6 +43,7 @@ export class Outgoing {
   #isSending = false;
   #isDue = false;
   #sent: PromiseWithResolvers<void> | null = null;
+  readonly #held: HeldOutput[] = [];
   readonly #flush = () => this.#sendAll();
 
   /**
@@ -101,6 +114,7 @@ export class Outgoing {
       sourceView,
     );
     for (let i = 0; i < counts.length; i++) if (counts[i] !== 0) this.#isTarget[i] = 1;
+    this.hasUnposted = this.#isTarget.length > 1;
     if (!this.#isDue) {
       this.#isDue = true;
       queueMicrotask(this.#flush);
@@ -108,17 +122,37 @@ export class Outgoing {
     return this.#framesClosed;
   }
 
+  /** Posts the collected messages now, as far as the inboxes have space. Call it between batches. */
+  post(): void {
+    if (!this.hasUnposted) return;
+    this.hasUnposted = false;
+    this.#sendFrames();
+  }
+
+  /**
+   * While `hasUnposted` is set, defers `output` to the microtask that posts. Unlike `post()`, this
+   * lets all clients that became ready together share one frame and one wake-up.
+   */
+  hold(output: HeldOutput): void {
+    this.#held.push(output);
+  }
+
   #sendAll(): void {
     this.#isDue = false;
-    if (this.#outbox.others.length === 0 && !this.#isSending && this.#frames.length === 0) {
+    if (this.#outbox.others.length > 0) {
+      this.post();
+      for (const output of this.#held.splice(0)) output.send();
+    } else if (!this.#isSending && this.#frames.length === 0) {
       // There are no other workers, so deliver the messages without copying them.
       this.#isTarget.fill(0);
       this.#framesClosed++;
       this.#writer.lend(this.#deliver);
       this.#framesSent++;
       this.#resolveSent();
-      return;
-    }
+    } else this.#sendFrames();
+  }
+
+  #sendFrames(): void {
     this.#closeFrame();
     if (!this.#isSending) void this.#send();
   }
@@ -140,7 +174,7 @@ export class Outgoing {
       const { bytes, targets } = frames.shift()!;
       if (outbox.others.length === 0) this.#deliver(bytes, bytes.length);
       else {
-        if (outbox.isLong(bytes.length) || !outbox.reserve(targets, bytes.length)) {
+        if (!outbox.tryPrepare(targets, TOPIC.messages, bytes)) {
           await outbox.prepare(targets, TOPIC.messages, bytes, Infinity);
         }
         this.#orderLock.locked(() => {

@@ -61,6 +61,11 @@ export class Receivers {
     }
   }
 
+  /** Whether another client redirects to this one. */
+  isRedirectTarget(session: Session): boolean {
+    return this.#redirected.has(session);
+  }
+
   /** Returns the receivers of the other clients that redirect to this one. */
   redirectedTo(session: Session): Receiver[] {
     return [...this.#redirected.get(session) ?? []];
@@ -118,7 +123,9 @@ export class Receivers {
     const keys = this.#pending.get(receiver);
     if (keys === undefined) return null;
     this.#pending.delete(receiver);
-    const { session, prefixes } = receiver, isRedirected = session.id !== receiver.readerId;
+    const { session, prefixes } = receiver;
+    const isRedirected = session.id !== receiver.readerId ||
+      session.tracking?.redirectId === session.id;
     // In BCAST mode many keys may have changed, so they share one message.
     const groups = prefixes !== null && !keys.includes(null) ? [keys] : keys.map((key) => [key]);
     for (const each of groups) writeInvalidation(session, isRedirected, each);

@@ -216,6 +216,11 @@ export class Tracking implements ChangeListener {
     }
   }
 
+  /** Whether invalidations are sent on this client's connection. */
+  isReceiver(session: Session): boolean {
+    return this.#ownReceiver(session) !== undefined || this.#receivers.isRedirectTarget(session);
+  }
+
   /** Returns the client's existing prefixes followed by the new ones. */
   #prefixesOf(known: Tracker | null, { prefixes }: TrackingOptions): Uint8Array[] {
     const before = known?.options.prefixes ?? [];

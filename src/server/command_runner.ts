@@ -163,7 +163,7 @@ export class CommandRunner {
       this.#limitReplies(session, writer);
       const waiting = outcome === WAIT
         ? this.#continueAfter(wait, writeReply, session, [commandOf(text)], next, writer)
-        : this.#untilSynced(session);
+        : this.#untilSendable(session);
       return discardOnFailure(waiting, writer);
     } catch (error) {
       fail(error);
@@ -250,15 +250,19 @@ export class CommandRunner {
         return this.#continueAfter(wait, writeReply, session, commands, from, writer);
       }
     }
-    return this.#untilSynced(session, hasWaited);
+    return this.#untilSendable(session, hasWaited);
   }
 
   #limitReplies(session: Session, { out }: ReplyWriter): void {
     if (out.segmentBytes > this.#options.replyBytesMax()) session.kill();
   }
 
-  /** Resolves when the changes that the replies depend on are on disk. Null if they already are. */
-  #untilSynced(session: Session, hasWaited = false): Promise<void> | null {
+  /**
+   * Posts the commands' messages, and resolves when the changes that the replies depend on are on
+   * disk. Returns null if they already are.
+   */
+  #untilSendable(session: Session, hasWaited = false): Promise<void> | null {
+    this.#options.engine.services.messages.outgoing.post();
     const { gate } = this.#options, cursor = gate === null ? null : gate.judge(session, hasWaited);
     if (cursor === null) return null;
     if (Number.isNaN(cursor)) return Promise.reject(new OutcomeUnknown());
@@ -286,7 +290,7 @@ export class CommandRunner {
     if (wait.kind.needsRuntime) void awaitInRuntime(wait.done);
     try {
       // Wait for the WAL to sync the earlier commands' changes first.
-      const before = this.#untilSynced(session);
+      const before = this.#untilSendable(session);
       if (before !== null) await before;
       await wait.done;
       const turn = wait.kind === KEYS || wait.kind === COALESCED ? this.#woken.enter() : null;

@@ -111,10 +111,18 @@ export class Connection extends ClientSession
   constructor(host: ConnectionHost, socket: Socket, start: SessionStart) {
     super(start.isAuthenticated, start.address, start.localAddress, start.createdAtMs);
     const { pool, gate, round, turns } = host;
+    const { bus, messages } = host.engine.services;
+    const outgoing = bus.outbox.others.length > 0 ? messages.outgoing : null;
     this.#host = host;
     this.#socket = socket;
     this.#input = new ReadBuffer(host.readBuffers);
-    this.#output = new OutputQueue(socket, this, { pool, gate, round, turns: round && turns });
+    this.#output = new OutputQueue(socket, this, {
+      pool,
+      gate,
+      round,
+      turns: round && turns,
+      outgoing,
+    });
     this.#limiter = new OutputLimiter(host, this.#output);
     this.id = start.id;
   }
@@ -149,7 +157,7 @@ export class Connection extends ClientSession
         break;
       }
       if (!this.#isHandled && !this.#receiveRequests(count)) continue;
-      if (!this.#isHandled) this.#parked = this.#process();
+      if (!this.#isHandled) this.#parked = this.#processNewInput();
       this.#isHandled = false;
       for (; this.#parked !== null; this.#parked = this.#process()) {
         await this.#parked;
@@ -175,7 +183,7 @@ export class Connection extends ClientSession
   handle(count: number): Uint8Array | null {
     this.#host.prefetch.load();
     const isComplete = this.#receiveRequests(count);
-    if (isComplete) this.#parked = this.#process();
+    if (isComplete) this.#parked = this.#processNewInput();
     this.#isHandled = this.#parked !== null || this.#isReceivingValue || this.#ahead !== null ||
       this.isClosing || this.#isStopping;
     if (this.#isHandled) return null;
@@ -210,6 +218,11 @@ export class Connection extends ClientSession
     if (this.#ahead?.isIdle === false) return this.#ahead.read(into);
     this.#ahead = null;
     return this.#socket.read(into, handler);
+  }
+
+  /** Runs requests that have just been read, after the messages that were posted before them. */
+  #processNewInput(): Promise<void> | null {
+    return this.#host.engine.services.messages.deliverPosted(this) ?? this.#process();
   }
 
   /** Runs all complete requests in the buffer. Returns a promise if one of them must wait. */

@@ -13,6 +13,7 @@ import {
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
 import { gatherPieces } from "../../bytes/piecewise_bytes.ts";
+import type { Outgoing } from "../../pubsub/outgoing.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import {
   type Chunk,
@@ -69,6 +70,8 @@ interface OutputShared {
   readonly turns: Turns | null;
   /** The send round that batches writes, or null to send immediately. */
   readonly round: SendRound | null;
+  /** The messages that must be posted before a reply is sent. Null without other workers. */
+  readonly outgoing: Outgoing | null;
 }
 
 export interface OutputListener {
@@ -245,7 +248,7 @@ export class OutputQueue implements Sender {
     this.#sendOrHold(heldTo);
   }
 
-  /** Called at the end of the send round. */
+  /** Called at the end of the send round, or when the worker's messages have been posted. */
   send(): void {
     if (this.#isClosed) this.#endWriting();
     else this.#write();
@@ -313,6 +316,8 @@ export class OutputQueue implements Sender {
 
   #write(): void {
     this.isWriting = true;
+    const { outgoing } = this.#shared;
+    if (outgoing !== null && outgoing.hasUnposted) return outgoing.hold(this);
     const sink = this.#sink, isSingle = this.#source === null && this.#queue === null;
     if (sink.send === undefined) sink.write(this.#piece()).then(this.#onWritten, this.#onFailed);
     else sink.send(isSingle ? this.#piece() : this.#vector(), this.#onWritten, this.#onFailed);

@@ -99,7 +99,13 @@ Deno.test("replies to a fast reader are sent in time slices, and freed if it dis
     for (let i = 0; i < 20; i++) await Promise.resolve();
   };
   const replyBytes = 1_200_000;
-  const queue = new OutputQueue(sink, listener, { pool, gate: null, turns, round: null });
+  const queue = new OutputQueue(sink, listener, {
+    pool,
+    gate: null,
+    turns,
+    round: null,
+    outgoing: null,
+  });
   out.write(new Uint8Array(replyBytes), 0, replyBytes);
   queue.take(out);
   let waits = 0;

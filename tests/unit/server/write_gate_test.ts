@@ -34,7 +34,8 @@ function start() {
     },
   };
   const listener = { onDrained() {}, onRoom() {}, onWriteFailed: assert.ifError };
-  const connect = () => new OutputQueue(sink, listener, { pool, gate, turns: null, round: null });
+  const connect = () =>
+    new OutputQueue(sink, listener, { pool, gate, turns: null, round: null, outgoing: null });
   const serve = (reply: string, run = () => {}, queue = connect()) => {
     const out = new ReplyBuffer(pool);
     gate.begin();

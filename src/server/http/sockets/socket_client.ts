@@ -8,6 +8,7 @@ import {
 } from "../../../limits.ts";
 import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../protocol/error_replies.ts";
 import { CHANNEL, type NameKind, PATTERN } from "../../../pubsub/messages.ts";
+import { awaitInRuntime } from "../../../runtime/runtime_work.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
 import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
 import { sizeError } from "../argument_size.ts";
@@ -203,8 +204,19 @@ export class SocketClient {
     if (!bodies.hold(this.#runningMemory, text.length + bytes)) {
       return this.close(CLOSE_TRY_LATER, "too much memory is held by pending requests");
     }
-    this.#handle(text);
-    if (!this.#isWaiting) bodies.release(this.#runningMemory);
+    const delivered = this.#tools.services.messages.deliverPosted(this.session);
+    if (delivered === null) return this.#handleAndRelease(text);
+    this.#isWaiting = true;
+    void awaitInRuntime(delivered).then(() => {
+      this.#isWaiting = false;
+      this.#handleAndRelease(text);
+      this.#resume();
+    });
+  }
+
+  #handleAndRelease(text: string): void {
+    if (!this.session.isClosing) this.#handle(text);
+    if (!this.#isWaiting) this.#tools.bodies.release(this.#runningMemory);
   }
 
   #handle(text: string): void {

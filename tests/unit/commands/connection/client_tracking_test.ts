@@ -46,3 +46,20 @@ Deno.test("each of thousands of clients that track one key gets its invalidation
 Deno.test("a key can be tracked after thousands of its readers have left", async () => {
   assert.deepEqual(await readByMany(3_101, 3_100), { early: [], onChange: [3_100] });
 });
+
+Deno.test("a RESP2 subscriber gets invalidations if it redirects them to itself", async () => {
+  const message = "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n*1\r\n$3\r\nkey\r\n";
+  for (const options of ["ON REDIRECT 2", "ON REDIRECT 2 BCAST", "ON"]) {
+    const path = new EnginePath();
+    const client = new ParkingClient(path.engine, 2);
+    const pushed: string[] = [];
+    path.engine.services.sessions.set(2, client.session);
+    client.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
+    await client.run(`CLIENT TRACKING ${options}`);
+    await client.run("GET key");
+    await client.run("SUBSCRIBE __redis__:invalidate");
+    path.replies("SET key value\r\n");
+    await setImmediate();
+    assert.deepEqual(pushed, options === "ON" ? [] : [message]);
+  }
+});

@@ -24,7 +24,13 @@ function start() {
     onRoom: () => {},
     onWriteFailed: (error: unknown) => assert.fail(`${error}`),
   };
-  const queue = new OutputQueue(sink, listener, { pool, gate: hold, turns: null, round: null });
+  const queue = new OutputQueue(sink, listener, {
+    pool,
+    gate: hold,
+    turns: null,
+    round: null,
+    outgoing: null,
+  });
   return {
     reply(text: string, heldTo: number | null): void {
       const bytes = new TextEncoder().encode(text);
@@ -79,7 +85,13 @@ Deno.test("OutputQueue sends a message without copying it, in queue order, also 
     onRoom: () => {},
     onWriteFailed: (error: unknown) => assert.fail(`${error}`),
   };
-  const queue = new OutputQueue(sink, listener, { pool, gate: null, turns: null, round: null });
+  const queue = new OutputQueue(sink, listener, {
+    pool,
+    gate: null,
+    turns: null,
+    round: null,
+    outgoing: null,
+  });
   queue.takeShared(message, null);
   assert.equal(queue.bytes, message.length);
   queue.takeShared(message, null);
@@ -113,7 +125,13 @@ function startVectored(stepBytes: number) {
     write: (bytes) => writev([bytes]),
     send: (bytes, onWritten, onFailed) => void writev([bytes].flat()).then(onWritten, onFailed),
   };
-  const queue = new OutputQueue(sink, listener, { pool, gate: null, turns: null, round: null });
+  const queue = new OutputQueue(sink, listener, {
+    pool,
+    gate: null,
+    turns: null,
+    round: null,
+    outgoing: null,
+  });
   const write = (text: string) => out.write(new TextEncoder().encode(text), 0, text.length);
   for (const value of ["first value", "second value"]) {
     const bytes = new TextEncoder().encode(value);

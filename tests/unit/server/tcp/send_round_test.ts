@@ -136,7 +136,7 @@ Deno.test("a client that disconnects before its round ends is sent nothing, and 
   const queue = new OutputQueue(
     { write: (bytes) => Promise.resolve(sent += bytes.length) },
     { onDrained() {}, onRoom() {}, onWriteFailed: (error) => assert.fail(`${error}`) },
-    { pool, gate: null, turns: null, round },
+    { pool, gate: null, turns: null, round, outgoing: null },
   );
   out.write(new Uint8Array(8), 0, 8);
   queue.take(out);
