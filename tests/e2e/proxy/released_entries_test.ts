@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { embeddingAnswer } from "../../support/proxy/model_answers.ts";
 import { CHAT, EMBEDDINGS, ProxyClient } from "../../support/proxy/proxy_client.ts";
 import {
+  FOURTH_FLAGS,
+  FOURTH_REQUESTS,
   LABELLED_FRAME,
   RECORDED_HEADERS,
   RECORDED_REQUESTS,
@@ -85,6 +87,24 @@ Deno.test("the model versions and checks of 76a9a8f still apply", async () => {
   clock.advance(THIRD_RUN_MS);
   await using server = await startOnFixture("76a9a8f", data, THIRD_FLAGS, { clock });
   const proxy = await ProxyClient.of(server);
+  await assertVersionsApply(proxy);
+});
+
+Deno.test("the entries and the file of versions of cce51f7 still apply", async () => {
+  using data = new DataDirectory();
+  using clock = new ServerClock();
+  await using server = await startOnFixture("cce51f7", data, FOURTH_FLAGS, { clock });
+  const proxy = await ProxyClient.of(server);
+  const answers = JSON.parse(Deno.readTextFileSync(`${data.path}/answers.json`));
+  for (const [i, [path, body]] of FOURTH_REQUESTS.entries()) {
+    const { cache, text } = await proxy.post(path, body, HEADERS);
+    assert.deepEqual([cache, text], ["hit", answers[i]], `${path} ${JSON.stringify(body)}`);
+  }
+  await assertVersionsApply(proxy);
+  assert.doesNotMatch(server.output().stderr, /the proxy ignores/);
+});
+
+async function assertVersionsApply(proxy: ProxyClient): Promise<void> {
   const ask = async (path: string, input: string): Promise<string> => {
     const { cache, text } = await proxy.post(path, versionedRequest(input), HEADERS);
     return outcomeOf(cache, text);
@@ -96,4 +116,4 @@ Deno.test("the model versions and checks of 76a9a8f still apply", async () => {
   assert.equal(await ask("/ollama/api/embed", "c"), "hit 2");
   assert.equal(await proxy.command("MODELVERSION", "1", "/declared"), "+OK");
   assert.equal(await ask(`/declared${CHAT}`, "b"), "hit 1");
-});
+}

@@ -1,6 +1,7 @@
 // The requests whose answers a server of 1533e30 stored in tests/fixtures/proxy-1533e30. It ran with
 // RECORDING_FLAGS in front of a new `MockModel`.
 import { CHAT, chat, EMBEDDINGS } from "./proxy_client.ts";
+import { CACHED_TURNS } from "./tool_turns.ts";
 
 /** The upstream's URL is part of each key. */
 export const RECORDING_FLAGS = ["--proxy", "http://127.0.0.1:18000", "--proxy-ttl", "0"];
@@ -79,3 +80,30 @@ export const LABELLED_FRAME = { dataframe_split: { index: [771950], data: [[52]]
  * later the vector of `a` at `/ollama` passed a check, which vouches for that of `c`.
  */
 export const THIRD_RUN_MS = 2 * 86_400_000 + 60_000;
+
+/**
+ * The further flags of the server of cce51f7 (0.5.0) that wrote tests/fixtures/proxy-cce51f7. It
+ * stored FOURTH_REQUESTS and UNSAFE_REQUESTS, and then the versions as described for THIRD_RUN_MS,
+ * but on a clock that stood still. Its versions are only in `proxy-versions.json`, not in the key.
+ */
+export const FOURTH_FLAGS = [
+  ...THIRD_FLAGS,
+  ...["--proxy-cache-rows", "/own/* rows=results"],
+  ...["--proxy-cache-path", "/own/*,/v2/models/*/infer"],
+];
+
+export const FOURTH_REQUESTS: typeof RECORDED_REQUESTS = [
+  ...SECOND_REQUESTS,
+  ...Object.entries(CACHED_TURNS).map(([path, turn]) => [path, turn("x1", "x1")] as const),
+  ["/invocations", LABELLED_FRAME],
+  ["/own/labels", { rows: ["a", "index"] }],
+  ["/own/speech", { text: "a" }],
+  ["/v2/models/m/infer", { id: "1", inputs: [{ name: "x", shape: [1], data: [1] }] }],
+];
+
+/** Their answers were sorted rows with an `index`, an empty body, and a stream without a type. */
+export const UNSAFE_REQUESTS: typeof RECORDED_REQUESTS = [
+  ["/own/sorted", { rows: ["a", "b"] }],
+  ["/own/empty", { text: "a" }],
+  ["/own/untyped", { text: "a" }],
+];
