@@ -53,6 +53,17 @@ Deno.test("an insertion frees only its stripe, and flush() only its database", (
   assert.equal(pendingOf(access.store), 0);
 });
 
+Deno.test("a flush of another database keeps the first one's keys hidden", () => {
+  const access = openFilled();
+  const { store } = access;
+  store.flushLazily(1);
+  hideDatabase(store.shards[0], 0);
+  assert.equal(pendingOf(store), KEYS + 1);
+  for (let i = 0; i < KEYS; i++) {
+    assert.equal(findByHash(store.shards[0], access.key(`${i}`, 1).hash, () => true), 0);
+  }
+});
+
 Deno.test("flushed keys break a watch, and are hidden from reports and lookups by hash", () => {
   const access = openFilled();
   const { store } = access;

@@ -1,0 +1,31 @@
+// One server records a run, and another replays it without the model.
+import assert from "node:assert/strict";
+import { sendJson } from "../../support/proxy/mock_model.ts";
+import { CHAT, chat } from "../../support/proxy/proxy_client.ts";
+import { RecordingRuns } from "../../support/proxy/recording_runs.ts";
+
+const SECRET = "SECRET-123456789";
+const HEADERS = { authorization: `Bearer ${SECRET}` };
+const STREAM = chat("a", { stream: true, temperature: 1 });
+
+Deno.test("a recorded run warns of files with credentials, and replays", async () => {
+  await using runs = await RecordingRuns.start();
+  const options = { flags: ["--workers", "1"] };
+  const { result, log } = await runs.run("record", async (proxy) => {
+    const { text } = await proxy.post(CHAT, STREAM, HEADERS);
+    await proxy.post("/login", { db_password: "Xq7-suspect-9ZkLm24PwRt" });
+    runs.model.behave = (call) => sendJson(call, SECRET);
+    await proxy.post("/echo", {}, HEADERS);
+    return text;
+  }, options);
+  for (const text of [SECRET, "suspect"]) {
+    const paths = runs.pathsWith(text);
+    assert.equal(paths.length, 1, text);
+    assert.ok(log.includes(`${paths[0]} seems to hold a credential`), log);
+  }
+  assert.equal(log.match(/SECRET|seems to hold/g)?.length, 2, log);
+  assert.match(result, /\[DONE\]/);
+  await runs.run("replay", async (proxy) => {
+    assert.equal((await proxy.post(CHAT, STREAM)).text, result);
+  }, options);
+});
