@@ -1,7 +1,8 @@
 // The check for a version of Deno that is too old to run the server.
 
 const MAJOR_MIN = 2, MINOR_MIN = 7;
-const TESTED_VERSION = "2.9.6";
+/** The version that the packages, the image and CI pin. */
+export const TESTED_VERSION = "2.9.6";
 
 /** Returns the error message if `version` is too old for the task, or else null. */
 export function oldDenoError(version: string, task = "serve"): string | null {

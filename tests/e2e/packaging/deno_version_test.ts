@@ -1,6 +1,6 @@
 // The refusal of a version of Deno that is too old.
 import assert from "node:assert/strict";
-import { oldDenoError } from "../../../src/startup/deno_version.ts";
+import { oldDenoError, TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { mayflyArguments, ROOT } from "../../support/servers/serve_task.ts";
 
 Deno.test("oldDenoError() compares versions as numbers", () => {
@@ -18,7 +18,7 @@ Deno.test("an old Deno gets one line with the command that works", async () => {
   assert.equal(
     new TextDecoder().decode(stderr),
     "mayfly: Deno 2.5.7 is too old, 2.7 or later is needed. " +
-      `Run: npx --yes deno@${Deno.version.deno} task serve\n`,
+      `Run: npx --yes deno@${TESTED_VERSION} task serve\n`,
   );
   assert.equal(code, 1);
 });

@@ -7,6 +7,7 @@ import { PodDisruptionBudget } from "kubernetes-models/policy/v1/PodDisruptionBu
 import { ConfigMap } from "kubernetes-models/v1/ConfigMap";
 import { Service } from "kubernetes-models/v1/Service";
 import { parse, parseAllDocuments } from "yaml";
+import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
 import { findProgram, needs, needsAll, needsPlatform, needsUnix } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -182,12 +183,12 @@ Deno.test({
   },
 });
 
-Deno.test("workflows pin the runtime that the tests use, and run only tasks that exist", () => {
+Deno.test("workflows pin the tested runtime, and run only tasks that exist", () => {
   for (const { name } of Deno.readDirSync(`${ROOT}.github/workflows`)) {
     const text = read(`.github/workflows/${name}`), { jobs, permissions } = parse(text);
     assert.deepEqual(permissions, { contents: "read" }, name);
     for (const [, version] of text.matchAll(/deno@([\d.]+)/g)) {
-      assert.equal(version, Deno.version.deno, name);
+      assert.equal(version, TESTED_VERSION, name);
     }
     const { tasks } = JSON.parse(read("deno.json"));
     for (const [, task] of text.matchAll(/ task ([a-z:]+)/g)) assert.ok(task in tasks, task);

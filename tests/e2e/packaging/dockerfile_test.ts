@@ -1,6 +1,7 @@
 // The Dockerfile's text and its entry script. `image_test.ts` builds and runs the image.
 
 import assert from "node:assert/strict";
+import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { needsUnix } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
@@ -21,7 +22,7 @@ Deno.test("Dockerfile copies existing files, runs unprivileged and has a health 
   }
   await Deno.stat(ROOT + /deno run -A (\S+)/.exec(of("RUN").join("\n"))![1]);
   // The version that the tests run with is the one in the image.
-  assert.ok(of("RUN").some((run) => run.includes(`deno@${Deno.version.deno}`)));
+  assert.ok(of("RUN").some((run) => run.includes(`deno@${TESTED_VERSION}`)));
   assert.deepEqual(of("USER"), ["mayfly"]);
   assert.deepEqual(of("ENTRYPOINT").map((each) => JSON.parse(each)), [[
     "sh",

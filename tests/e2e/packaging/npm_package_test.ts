@@ -2,6 +2,7 @@
 // The npm package: packed, installed into an empty folder, and run there as users do.
 
 import assert from "node:assert/strict";
+import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { VERSION } from "../../../src/version.ts";
 import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
@@ -11,15 +12,15 @@ import { until } from "../../support/polling.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 import { freePort } from "../../support/servers/server.ts";
 
-Deno.test("package.json has this version, and the runtime that the tests run with", async () => {
+Deno.test("package.json has this version, and the pinned runtime", async () => {
   const { version, dependencies, optionalDependencies, scripts } = JSON.parse(
     await Deno.readTextFile(`${ROOT}package.json`),
   );
   assert.equal(version, VERSION);
-  assert.deepEqual(optionalDependencies, { deno: Deno.version.deno });
+  assert.deepEqual(optionalDependencies, { deno: TESTED_VERSION });
   // Tasks of this tree would run the launcher of that package in the place of Deno, and fail.
   assert.equal(dependencies, undefined);
-  assert.ok(scripts.prepare.includes(`deno@${Deno.version.deno} `), scripts.prepare);
+  assert.ok(scripts.prepare.includes(`deno@${TESTED_VERSION} `), scripts.prepare);
 });
 
 Deno.test("runtimeFlags() has every unstable feature of deno.json, except those of the build", async () => {

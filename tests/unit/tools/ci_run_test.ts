@@ -1,5 +1,6 @@
 // `.ci/run` runs the checks and both test tasks, and adds up their totals.
 import assert from "node:assert/strict";
+import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
@@ -12,9 +13,9 @@ async function run(
 ): Promise<[code: number, ...lastLines: string[]]> {
   const script = Deno.readTextFileSync(`${ROOT}.ci/run`);
   const npx = `npx() { case "$1 $2 $3 $4" in
-    "--yes deno@${Deno.version.deno} task check") ${check};;
-    "--yes deno@${Deno.version.deno} task test") ${test};;
-    "--yes deno@${Deno.version.deno} task test:long") ${long};; esac; }`;
+    "--yes deno@${TESTED_VERSION} task check") ${check};;
+    "--yes deno@${TESTED_VERSION} task test") ${test};;
+    "--yes deno@${TESTED_VERSION} task test:long") ${long};; esac; }`;
   const { code, stdout } = await new Deno.Command("bash", {
     args: ["-euo", "pipefail", "-c", `${npx}\n${script.slice(script.indexOf("# All tasks"))}`],
   }).output();
