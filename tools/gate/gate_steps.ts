@@ -68,7 +68,8 @@ export const CONFIG = "--config=tests/deno.json";
 const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
 
 const CHECKS = [
-  plainStep("types", ["check", "--quiet", "src"]),
+  // Plain `deno test` runs no test if any of its files has a type error.
+  plainStep("types", ["check", "--quiet", "src", `${UNIT_FOLDER}**/*_test.ts`]),
   plainStep("format", ["fmt", "--check"]),
   plainStep("lint", ["lint"]),
 ];

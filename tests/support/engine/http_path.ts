@@ -53,7 +53,6 @@ export class HttpPath {
       log: (text) => {
         throw new Error(`logged: ${text}`);
       },
-      warn: () => {},
       logError: (error) => {
         throw error;
       },

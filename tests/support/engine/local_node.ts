@@ -24,7 +24,7 @@ import {
   createClusterMemory,
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
-import { slotOfRecord, type Store, Store } from "../../../src/store/store.ts";
+import { slotOfRecord, Store } from "../../../src/store/store.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { ByteQueue } from "../clients/byte_queue.ts";
 import { ReplyParser } from "../clients/reply_parser.ts";

@@ -107,6 +107,7 @@ function session(id: number, changed: Partial<Session> = {}): TestSession {
     databaseVersion: 0,
     databaseNumber: 3,
     isAuthenticated: true,
+    isGlide: false,
     user: "default",
     permissions: null,
     permissionsVersion: 0,

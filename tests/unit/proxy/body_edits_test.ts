@@ -33,7 +33,7 @@ function keyed(url: string, json: object, options: Options = {}) {
     ...classify(find("POST", url), parsed, () => true),
     ...parsed,
     upstream,
-    version,
+    ...version && { version },
   };
   const keys = new CacheKeys(() => "", { proxyIgnoredFields: ignored, proxyKeptNames: kept });
   const { api: { list }, inputs } = request;

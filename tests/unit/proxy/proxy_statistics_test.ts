@@ -15,7 +15,11 @@ const ORIGIN = "http://model:8000";
 /** Two workers of one server. */
 function setUp({ proxyPort = 7272 as number | null, intervalMs = 60_000 } = {}) {
   const { services, store } = new EnginePath().engine, memory = createMetricsMemory(2);
-  const facts = { ...services, config: { proxyPort }, metrics: new Metrics(memory) };
+  const facts = {
+    ...services,
+    config: { proxyPort, workerCount: 2 },
+    metrics: new Metrics(memory),
+  };
   const workers = [0, 1].map((index) => new WorkerMetrics(memory, index)), warnings: string[] = [];
   const [a, b] = workers.map((metrics) =>
     new ProxyStatistics(

@@ -52,7 +52,7 @@ Deno.test("connectToAny() overtakes a silent address, and closes its late connec
 
 Deno.test("connectTcp() closes a socket that connects just as it is aborted", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  using sender = await Deno.connect(listener.addr);
+  using sender = await Deno.connect({ ...listener.addr, transport: "tcp" });
   using receiver = await listener.accept();
   const byte = new Uint8Array(1);
   const leaving = new AbortController();

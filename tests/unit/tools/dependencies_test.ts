@@ -49,8 +49,8 @@ Deno.test("the server downloads only two small packages of the tests", () => {
   assert.deepEqual(others, [tests.imports["@msgpack/msgpack"], tests.imports["fast-check"]]);
 });
 
-Deno.test("plain deno test selects the unit tests", () => {
-  assert.deepEqual(server.test, { include: ["tests/unit/"] });
+Deno.test("plain deno test selects the unit tests, and asks once for permissions", () => {
+  assert.deepEqual(server.test, { include: ["tests/unit/"], permissions: { all: true } });
 });
 
 Deno.test("only seeded_fast_check.ts imports fast-check", () => {

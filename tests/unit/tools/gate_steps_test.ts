@@ -133,10 +133,10 @@ Deno.test("testFile() takes the suite from the first line only, and rejects a mi
   }
 });
 
-Deno.test("gateSteps() type-checks only the source, and lints everything", () => {
+Deno.test("gateSteps() type-checks the source and the unit tests, and lints everything", () => {
   const steps = gateSteps({ mode: "quick", paths: [], title: undefined }, []);
   const argsOf = (step: string) => steps.find(({ name }) => name === step)!.args;
-  assert.deepEqual(argsOf("types"), ["check", "--quiet", "src"]);
+  assert.deepEqual(argsOf("types"), ["check", "--quiet", "src", "tests/unit/**/*_test.ts"]);
   assert.deepEqual(argsOf("lint"), ["lint"]);
 });
 

@@ -8,6 +8,7 @@ import { BATCH_PART, NO_RECORD } from "../../../src/cluster/replication/batch.ts
 import { Batcher } from "../../../src/cluster/replication/batcher.ts";
 import { replyPayload } from "../../../src/commands/context/long_dump.ts";
 import { EntryLoader } from "../../../src/persistence/entry_loader.ts";
+import { ReplicaLoader } from "../../../src/persistence/replica_loader.ts";
 import { RecordBuffer } from "../../../src/persistence/record_buffer.ts";
 import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";
 import { RespWriter } from "../../../src/protocol/resp_writer.ts";
@@ -118,7 +119,7 @@ Deno.test("Batcher cuts a record above 2 GiB into parts", () => {
 
 Deno.test("Applier accepts the first part of a record above 2 GiB", () => {
   const store = new Store(openStore().memory);
-  const applier = new Applier(store, new EntryLoader(store, 1024));
+  const applier = new Applier(store, new ReplicaLoader(store, 1024));
   const bytes = new Uint8Array(
     Int32Array.of(recordFirstWord(FAR, false), recordSecondWord(FAR)).buffer,
   );
