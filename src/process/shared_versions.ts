@@ -40,6 +40,8 @@ export interface VersionRecord {
   readonly labels?: Labels;
   /** Set if vectors have failed their check: the times at which they were stored. */
   readonly mismatches?: readonly number[];
+  /** Set if the model was loaded or unloaded through the proxy, as `version` says. */
+  readonly isLoad?: true;
 }
 
 /** The name under which nodes exchange the records. Rules for `proxy:*` do not cover it. */
@@ -116,7 +118,7 @@ export function parseRecords(text: string): VersionRecord[] {
   }
 }
 
-function isRecord(record: VersionRecord): boolean {
+export function isRecord(record: unknown): boolean {
   const { id, upstream, model, version, source, savedAtMs, changedAtMs } = Object(record);
   const { expiresAtMs = 0, listedAtMs = 0, periods = [], mismatches = [], labels } = Object(record);
   const labelLists = labels === undefined
@@ -144,8 +146,10 @@ function isLater(a: VersionRecord, b: VersionRecord): boolean {
   return JSON.stringify(a) > JSON.stringify(b);
 }
 
-function describeChange({ model, upstream, version, source, mismatches }: VersionRecord): string {
+function describeChange(record: VersionRecord): string {
+  const { model, upstream, version, source, mismatches, isLoad } = record;
   const subject = `the model ${JSON.stringify(model)} at ${upstream}`;
+  if (isLoad) return `${subject} was loaded or unloaded; its earlier answers are retired`;
   if (mismatches !== undefined) {
     return `${subject} has changed, because an old vector failed its check; ` +
       "all earlier vectors need a new check";

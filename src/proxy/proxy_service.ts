@@ -394,13 +394,13 @@ export class ProxyService {
     }
     statistics.bypassed(report, reason);
     const isUnrepeatable = body !== NO_BYTES && !REPEATABLE_REASONS.includes(reason);
-    const passed = await versions.relay(base, target, body, () =>
+    const passed = await versions.relay(base, target, body, (presence = client) =>
       passThrough(
         upstream,
         isUnrepeatable ? { ...target, isUnrepeatable } : target,
         body,
         charge,
-        client,
+        presence,
       ));
     const status = reason === "request" ? "fwd=request" : `fwd=bypass; detail=${reason}`;
     const headers = withCacheStatus(passed.headers, status);

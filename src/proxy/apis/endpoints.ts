@@ -3,6 +3,7 @@ import { memoized } from "../../bytes/memoized.ts";
 import type { RowRule } from "../../config/proxy_settings.ts";
 import type { Api } from "./api.ts";
 import { APIS, LISTED, rowsApi } from "./api_table.ts";
+import { repositoryChangeOf } from "./model_repository.ts";
 
 export interface Endpoint {
   readonly api: Api;
@@ -53,6 +54,8 @@ export function endpointFinder(
       return [{ api, model: api.encodesModel ? unescape(match[1]) : match[1] ?? "" }];
     });
   const ofPath = memoized((path) => {
+    // A load has to reach the server, even if a broad rule covers its path.
+    if (repositoryChangeOf(path) !== null) return [];
     const exact = find(path);
     if (exact.length > 0) return exact;
     return find(path.replace(MODEL_VERSION, "")).filter(({ api }) => api.list?.kind === "rows");

@@ -1,5 +1,5 @@
-// Ties each entry to a version of its model: one that was declared, Ollama's digest, and the one
-// that answers name.
+// Ties each entry to a version of its model: one that was declared, Ollama's digest, its last load,
+// and the one that answers name.
 //
 // A request takes the versions that are current when it arrives. From the first change on they are
 // part of its keys, so it shares neither entries nor calls with other versions, and a rollback finds
@@ -10,13 +10,16 @@ import type { Engine } from "../../engine/engine.ts";
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
+import { repositoryChangeOf } from "../apis/model_repository.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../body_source.ts";
+import { Presence } from "../presence.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { DELETED, isOfCurrentDigest } from "./digest_history.ts";
 import { LearnedVersions } from "./learned_versions.ts";
 import { relayChange } from "./model_change.ts";
+import { ModelLoads } from "./model_loads.ts";
 import { checksumOf } from "./named_version.ts";
 import { OllamaWatch } from "./ollama_watch.ts";
 import { RecentLabels } from "./recent_labels.ts";
@@ -37,13 +40,13 @@ const OLLAMA_PORT = "11434", FINGERPRINT = new TextEncoder().encode('"fp_ollama"
 const FINGERPRINT_FIELD = /"system_fingerprint": ?"fp_ollama"/;
 /** Ollama sends its fingerprint before the choices. */
 const FINGERPRINT_BYTES_MAX = 1024;
-const SAVE_ATTEMPTS_MAX = 3;
 const NO_LABELS: readonly number[] = [];
 
 export class ModelVersions implements EntryVersions {
   readonly marks: RecordedMarks;
   readonly #records: VersionRecords;
   readonly #learned: LearnedVersions;
+  readonly #loads: ModelLoads;
   readonly #scopes = new Scopes();
   readonly #watches = new Map<string, OllamaWatch>();
 
@@ -69,6 +72,7 @@ export class ModelVersions implements EntryVersions {
       retentionMs,
       hasForeignEntries: () => cluster !== null || words[0] > 0,
     });
+    this.#loads = new ModelLoads(this.#records);
     this.marks = new RecordedMarks(this.#records, retentionMs);
     const flagged = config.proxyOllamaPrefixes.map((it) => namedRoute(config.proxyRoutes, it)!.url);
     config.proxyRoutes.forEach(({ url }, i) => {
@@ -114,7 +118,7 @@ export class ModelVersions implements EntryVersions {
     const hasDigest = record === undefined
       ? digest === undefined || !version.mayPoll
       : isOfCurrentDigest(record, entry);
-    const isAccepted = hasDigest && version.epoch === this.#epochOf(version.base, record) &&
+    const isAccepted = hasDigest && this.#isInEpoch(request, record) &&
       this.#learned.accepts(version, entry);
     if (isAccepted) void this.#records.noteUse();
     else version.hasFoundRetired = true;
@@ -145,9 +149,10 @@ export class ModelVersions implements EntryVersions {
     return record?.version !== DELETED && this.isCurrent(request);
   }
 
-  isCurrent({ version, model }: VersionedRequest): boolean {
+  isCurrent(request: VersionedRequest): boolean {
+    const { version, model } = request;
     const digest = this.#watches.get(version.base)!.recordOf(model);
-    return version.epoch === this.#epochOf(version.base, digest) &&
+    return this.#isInEpoch(request, digest) &&
       version.markedAtMs === this.marks.timeOf(version);
   }
 
@@ -155,13 +160,23 @@ export class ModelVersions implements EntryVersions {
     return this.#learned.isMinority(version, entry);
   }
 
-  /** Runs `send` for a request that passes through, and notices what it reveals or changes. */
+  /**
+   * Runs `send` for a request that passes through, and notices what it reveals or changes. The request
+   * ends when `send`'s argument leaves, which by default is its client.
+   */
   async relay(
     base: string,
     request: UpstreamRequest,
     sent: Bytes | BodySource,
-    send: () => Promise<ProxyAnswer>,
+    send: (presence?: Presence) => Promise<ProxyAnswer>,
   ): Promise<ProxyAnswer> {
+    const change = request.method === "POST" ? repositoryChangeOf(request.url) : null;
+    if (change !== null) {
+      // The server finishes a load even if the client gives up, so the proxy awaits the result.
+      const answer = await send(new Presence());
+      if (answer.status >= 200 && answer.status < 300) await this.#loads.add(change);
+      return answer;
+    }
     const watch = this.#watches.get(base)!,
       rest = request.url.slice(watch.root.length);
     if (CHANGING_PATH.test(rest)) {
@@ -182,11 +197,8 @@ export class ModelVersions implements EntryVersions {
     const records = this.#records;
     await records.refresher.runAgain();
     if (!records.isLoaded) return "TRYAGAIN the stored model versions cannot be read";
-    let isSaved = await records.save([declared(base, version, "command", records.byId.get(base))]);
-    // Another worker may have written the key first.
-    for (let i = 1; !isSaved && i < SAVE_ATTEMPTS_MAX; i++) isSaved = await records.refresher.run();
-    await records.untilKnown();
-    return isSaved
+    const record = declared(base, version, "command", records.byId.get(base));
+    return await records.publish([record])
       ? null
       : "TRYAGAIN the version applies on this node, but the store is full or unavailable";
   }
@@ -216,13 +228,15 @@ export class ModelVersions implements EntryVersions {
     const digest = this.#watches.get(base)!.recordOf(model);
     let salt = declared ? ` declared ${declared.version}` : "";
     if (digest && digest.version !== digest.first) salt += ` digest ${digest.version}`;
+    const loadedAtMs = this.#loads.timeOf(url, model);
+    if (loadedAtMs > 0) salt += ` loaded ${loadedAtMs}`;
     const scope = this.#scopes.of(url, salt, model, headers);
     return {
       base,
       scope,
       salt,
       namedSalts: this.#learned.saltsOf(scope),
-      epoch: this.#epochOf(base, digest),
+      epoch: this.#epochOf(base, digest, loadedAtMs),
       isKnown,
       mayPoll,
       markedAtMs: this.marks.timeOf({ base, scope }),
@@ -231,8 +245,17 @@ export class ModelVersions implements EntryVersions {
     };
   }
 
-  #epochOf(base: string, digest: VersionRecord | undefined): number {
-    return (this.#records.byId.get(base)?.changedAtMs ?? 0) + (digest?.changedAtMs ?? 0);
+  #isInEpoch(
+    { version, upstream, model }: VersionedRequest,
+    digest: VersionRecord | undefined,
+  ): boolean {
+    const loadedAtMs = this.#loads.timeOf(upstream.url, model);
+    return version.epoch === this.#epochOf(version.base, digest, loadedAtMs);
+  }
+
+  #epochOf(base: string, digest: VersionRecord | undefined, loadedAtMs: number): number {
+    return (this.#records.byId.get(base)?.changedAtMs ?? 0) + (digest?.changedAtMs ?? 0) +
+      loadedAtMs;
   }
 
   /** A flag counts only when its value is new, so that a restart does not undo a later command. */

@@ -11,11 +11,11 @@ export interface MarkedScope {
 
 /** It is plain data, because it is sent between workers. */
 export interface RequestVersion extends MarkedScope {
-  /** The text that the keys cover for the declared version and the digest. */
+  /** The text that the keys cover for the declared version, the digest and the last load. */
   readonly salt: string;
   /** The same for the version that answers name: that of new keys, then those of former keys. */
   readonly namedSalts: readonly string[];
-  /** It differs after every change of the declared version or digest, even back. */
+  /** It differs after every load, and every change of the declared version or digest, even back. */
   readonly epoch: number;
   /** Whether the stored versions could be read, without which no entry may be used. */
   readonly isKnown: boolean;

@@ -35,6 +35,7 @@ export type NewRecord = Omit<VersionRecord, "savedAtMs">;
 export const CENTURY_MS = 36_500 * 86_400_000;
 /** How long a node may be unaware of another node's change. */
 const LAG_MS_MAX = 500;
+const SAVE_ATTEMPTS_MAX = 3;
 /** The words that all workers share. */
 const IS_LOADED = 0;
 const IS_KEY_MISSING = 1;
@@ -78,6 +79,15 @@ export class VersionRecords {
   save(changed: readonly NewRecord[]): Promise<boolean> {
     this.#replace(changed);
     return this.refresher.runAgain();
+  }
+
+  /** Like `save()`, but resolves only when all nodes use the records, if they could be stored. */
+  async publish(changed: readonly NewRecord[]): Promise<boolean> {
+    let isSaved = await this.save(changed);
+    // Another worker may have written the key first.
+    for (let i = 1; !isSaved && i < SAVE_ATTEMPTS_MAX; i++) isSaved = await this.refresher.run();
+    await this.untilKnown();
+    return isSaved;
   }
 
   /** Like `save()`, for a record that changes no version, and so is no reason to create the key. */
