@@ -1,4 +1,5 @@
 // The file in which a single server keeps its records of model versions.
+import { isRecord } from "../../process/shared_versions.ts";
 import { platform } from "../../runtime/platform.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { ProxyLog } from "../proxy_log.ts";
@@ -14,7 +15,7 @@ export function versionFileIn(directory: string, log: ProxyLog): VersionFile {
   const path = `${directory}/proxy-versions.json`;
   return {
     read: () =>
-      awaitInRuntime(readJson(path)).catch((error) => {
+      awaitInRuntime(readChecked(path, log)).catch((error) => {
         const isMissing = error instanceof Deno.errors.NotFound;
         if (!isMissing) log.warnOnce(`the proxy ignores ${path}: ${error.message}`);
         return "";
@@ -27,9 +28,19 @@ export function versionFileIn(directory: string, log: ProxyLog): VersionFile {
   };
 }
 
-async function readJson(path: string): Promise<string> {
+/** Returns the text, after a warning if records are invalid. Throws unless it is a JSON array. */
+async function readChecked(path: string, log: ProxyLog): Promise<string> {
   const text = await Deno.readTextFile(path);
-  JSON.parse(text);
+  const records: unknown = JSON.parse(text);
+  if (!Array.isArray(records)) throw new Error("it is not an array of records");
+  const invalid = records.flatMap((record, i) => isRecord(record) ? [] : [i + 1]);
+  if (invalid.length > 0) {
+    const more = invalid.length > 1 ? ` and ${invalid.length - 1} more` : "";
+    log.warnOnce(
+      `the proxy ignores the invalid record ${invalid[0]}${more} in ${path}; ` +
+        "retired answers may hit again until you declare a new version with MODELVERSION",
+    );
+  }
   return text;
 }
 
