@@ -35,6 +35,8 @@ export interface AnswerDescription extends Description {
   named?: string;
   /** Set if the model server keeps the answer under its ID, which any client may delete. */
   readonly isKept?: true;
+  /** Set if an answer on a listed path had a Content-Length, but no Content-Type. */
+  readonly hadLength?: true;
   /** The length of the answer, if the stored body is a zstd frame. */
   readonly plainBytes?: number;
 }
@@ -53,6 +55,8 @@ export interface OutputDescription extends Description, OutputLayout {
   readonly length?: number;
   /** The answer's other fields as JSON, for a hit. Absent from the first entries. */
   readonly envelope?: string;
+  /** Set if results have an `index`, which has proved not to name their rows. */
+  isIndexChecked?: true;
 }
 
 export interface Entry<Of extends Description> {

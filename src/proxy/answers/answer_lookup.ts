@@ -8,6 +8,7 @@ import { formerKeysOf } from "../keys/former_keys.ts";
 import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
 import { checksKeyOf, freshSinceMs, VectorChecks } from "../retention/vector_checks.ts";
 import type { ReadResult } from "../store/entry_store.ts";
+import { mayBeFragment } from "./listed_answers.ts";
 import type { DueVector } from "./shared_answer.ts";
 
 export type Lookup =
@@ -72,6 +73,7 @@ function judge(
   if (typeof value === "number") return { kind: "bypass", reason: "memory" };
   const entry = decodeAnswer(value, maxAgeS, charge);
   if (entry === null) return isOutdated(value, maxAgeS) ? OUTDATED : ABSENT;
+  if (request.isListed && mayBeFragment(entry)) return ABSENT;
   if (!versions.accepts(request, entry)) return ABSENT;
   if (entry.description.isKept && needsOwnState(request)) {
     return { kind: "bypass", reason: "stateful" };

@@ -31,6 +31,7 @@ import { VectorChecks } from "../retention/vector_checks.ts";
 import { compareVectors } from "../retention/vector_match.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import { AnswerCheck, isStreamType } from "./answer_check.ts";
+import { isUntyped, isUntypedStream, mayBeFragment } from "./listed_answers.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
 
 /** The entry that a call recomputes in order to check it. */
@@ -141,6 +142,7 @@ export class SharedAnswer implements CallOwner {
   async lookUp(keys: readonly string[]): Promise<readonly string[]> {
     const entry = await this.#read(keys[0]);
     if (entry === null || this.request.needsOwnState && entry.description.isKept) return keys;
+    if (this.request.isListed && mayBeFragment(entry)) return keys;
     if (!this.#parts.versions.accepts(this.request, entry)) return keys;
     this.#substitute = entry.body;
     return [];
@@ -162,7 +164,10 @@ export class SharedAnswer implements CallOwner {
     const check = new AnswerCheck(api, type, choices);
     // Gemini may stream with the content type of plain JSON.
     const isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
-    const obstacle = isStream && !check.hasEvents
+    const isUnknownStream = isStream
+      ? !check.hasEvents
+      : isListed && head.status === 200 && isUntypedStream(head);
+    const obstacle = isUnknownStream
       ? "stream"
       : storingObstacle(head, this.request.upstream.url, this.#parts.ignoresNoStore);
     this.#received = { head, headers, check, isLive, obstacle };
@@ -208,6 +213,7 @@ export class SharedAnswer implements CallOwner {
       headers: storedHeaders(headers),
       named: check.named,
       ...check.isKept && { isKept: true },
+      ...this.request.isListed && isUntyped(headers) && { hadLength: true },
     };
     this.#isTruncated = head.isCloseDelimited && wasMidway && flaw === "incomplete";
     if (head.status === 200 && flaw !== "stateful" && this.#readersEver > 1) {
@@ -282,7 +288,7 @@ export class SharedAnswer implements CallOwner {
   #findFlaw(check: AnswerCheck): string | null {
     const isComplete = check.hasEvents
       ? check.isStreamComplete()
-      : check.isBodyComplete(this.buffer.bytes);
+      : this.buffer.lengthBytes > 0 && check.isBodyComplete(this.buffer.bytes);
     if (check.unknownReason !== null) {
       this.#parts.log.warnOnce(
         `the proxy does not store answers that end with the reason ${check.unknownReason}, ` +

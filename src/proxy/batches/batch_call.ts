@@ -22,6 +22,7 @@ import { partialBody } from "./batch_request.ts";
 import type { Envelope } from "./envelope.ts";
 import { entriesOf, type Output } from "./output_entries.ts";
 import type { Revalidation } from "./revalidation.ts";
+import { isPermutation, rowIndexOf } from "./row_index.ts";
 
 /**
  * Which inputs a call sends: the missing ones that no other call has, all that are still missing
@@ -152,6 +153,15 @@ export class BatchCall implements CallOwner {
       pace,
     );
     if (!split) return obstacle ?? "incomplete";
+    const isRowRule = request.api.list!.kind === "rows";
+    const indexes = isRowRule ? split.items.map((item) => rowIndexOf(item.body, item)) : null;
+    if (indexes !== null && isPermutation(indexes)) {
+      this.parts.log.warnOnce(
+        `the proxy does not store the results of ${request.api.paths[0]} whose "index" may name ` +
+          "their row; if the server sorts them, use --proxy-cache-path instead of --proxy-cache-rows",
+      );
+      return "index";
+    }
     const inputs = sent.map(({ position }) => request.inputs![position]);
     // The batch may replace its outputs while a slow store still reads these.
     const byPosition = new Array<Output>(outputs.ordered.length);
@@ -159,6 +169,7 @@ export class BatchCall implements CallOwner {
     entries.forEach((entry, i) => {
       byPosition[sent[i].position] = sent[i].output = entry;
       sent[i].isComputed = true;
+      if (indexes !== null && indexes[i] !== null) entry.description.isIndexChecked = true;
     });
     this.#envelope = split.envelope;
     if (obstacle !== null) return obstacle;

@@ -5,6 +5,7 @@ import type { Span } from "../json_spans.ts";
 import { formerKeysOf } from "../keys/former_keys.ts";
 import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
 import { estimateOutputBytes, type Output } from "./output_entries.ts";
+import { mayBeMispaired } from "./row_index.ts";
 
 /** A distinct input. */
 export interface Slot {
@@ -133,6 +134,7 @@ export class BatchOutputs {
       }
       const output = decodeOutput(value, maxAgeS);
       if (output === null || output.description.storedAtMs <= slots[i].discardedAtMs) return;
+      if (this.#request.api.list!.kind === "rows" && mayBeMispaired(output)) return;
       if (!this.#parts.versions.accepts(this.#request, output)) return;
       slots[i].output = output;
       this.hitKey = keys[i];

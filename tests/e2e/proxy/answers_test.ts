@@ -182,6 +182,26 @@ Deno.test("the proxy caches whole answers", async (t) => {
       }
     },
 
+    async "a listed path stores no empty body, and none without a type and a length"() {
+      const cases = [
+        [{}, "RIFF", "detail=stream"],
+        [{ "content-type": "audio/wav" }, "", "detail=incomplete"],
+        [{ "content-length": "0" }, "", "detail=incomplete"],
+        [{ "content-length": "4" }, "RIFF", "hit"],
+        [{ "content-type": "text/html" }, "RIFF", "hit"],
+      ] as const;
+      for (const [headers, body, outcome] of cases) {
+        model.behave = ({ response }) => {
+          response.writeHead(200, headers).flushHeaders();
+          response.end(body);
+        };
+        await proxy.post("/v2/models/m/infer", { headers });
+        const { cache, text } = await proxy.post("/v2/models/m/infer", { headers });
+        assert.deepEqual([cache.split("; ").at(-1), text], [outcome, body]);
+      }
+      assert.equal(await proxy.command("DBSIZE"), 2);
+    },
+
     async "a request with side effects is not repeated when its connection closes"() {
       for (
         const [path, body] of [["/v1/batches", {}], [CHAT, chat("a", { store: true })]] as const

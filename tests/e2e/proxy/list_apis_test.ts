@@ -67,6 +67,34 @@ Deno.test("the proxy caches lists per input", async (t) => {
       assert.ok(model.calls.length <= 12, `${model.calls.length} calls`);
     },
 
+    async "results whose index names their row are relayed whole, and never stored"() {
+      const ranked = (rows: number[]) =>
+        rows.map((score, index) => ({ score, index })).sort((a, b) => b.score - a.score);
+      const asColumns = (rows: number[]) => ({
+        score: ranked(rows).map(({ score }) => score),
+        index: ranked(rows).map(({ index }) => index),
+      });
+      for (const results of [ranked, asColumns]) {
+        model.behave = (call) => sendJson(call, { predictions: results(call.json.instances) });
+        for (const instances of [[1, 2, 1], [1, 2], [2, 1], [3]]) {
+          const { text, cache } = await proxy.post("/v1/models/ranker:predict", { instances });
+          assert.equal(text, JSON.stringify({ predictions: results(instances) }));
+          if (instances.length < 3) assert.equal(cache, "fwd=miss; detail=index");
+        }
+      }
+      assert.equal(await proxy.command("DBSIZE"), 0);
+    },
+
+    async "results whose index is a class hit, unless it could name their rows"() {
+      const answer = (rows: number[]) => ({ predictions: rows.map((index) => ({ index })) });
+      model.behave = (call) => sendJson(call, answer(call.json.instances));
+      for (const instances of [[2, 1], [1, 2], [1], [2, 0]]) {
+        const { text } = await proxy.post(kserve.path, { instances });
+        assert.deepEqual(JSON.parse(text), answer(instances));
+      }
+      assert.deepEqual(model.calls.map(({ json }) => json.instances), [[2, 1], [0], [2, 0]]);
+    },
+
     async "rows of two model versions are not joined"() {
       for (const version of [1, 2]) {
         const instances = ["a", "b"].slice(0, version);

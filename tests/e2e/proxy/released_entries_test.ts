@@ -1,8 +1,16 @@
 // suite: long
 // The entries that earlier releases of the model proxy stored still hit.
 import assert from "node:assert/strict";
+import { encodeEntry } from "../../../src/proxy/cache_entry.ts";
+import { sendJson } from "../../support/proxy/mock_model.ts";
 import { embeddingAnswer } from "../../support/proxy/model_answers.ts";
-import { CHAT, EMBEDDINGS, ProxyClient } from "../../support/proxy/proxy_client.ts";
+import {
+  CHAT,
+  EMBEDDINGS,
+  keyOf,
+  ProxyClient,
+  startProxy,
+} from "../../support/proxy/proxy_client.ts";
 import {
   FOURTH_FLAGS,
   FOURTH_REQUESTS,
@@ -13,6 +21,7 @@ import {
   SECOND_REQUESTS,
   THIRD_FLAGS,
   THIRD_RUN_MS,
+  UNSAFE_REQUESTS,
 } from "../../support/proxy/recorded_requests.ts";
 import { startOnFixture } from "../../support/proxy/released_entries.ts";
 import { outcomeOf, versionedRequest } from "../../support/proxy/versioned_model.ts";
@@ -90,7 +99,7 @@ Deno.test("the model versions and checks of 76a9a8f still apply", async () => {
   await assertVersionsApply(proxy);
 });
 
-Deno.test("the entries and the file of versions of cce51f7 still apply", async () => {
+Deno.test("the entries and the file of versions of cce51f7 still apply, unless unsafe", async () => {
   using data = new DataDirectory();
   using clock = new ServerClock();
   await using server = await startOnFixture("cce51f7", data, FOURTH_FLAGS, { clock });
@@ -100,8 +109,28 @@ Deno.test("the entries and the file of versions of cce51f7 still apply", async (
     const { cache, text } = await proxy.post(path, body, HEADERS);
     assert.deepEqual([cache, text], ["hit", answers[i]], `${path} ${JSON.stringify(body)}`);
   }
+  for (const [path, body] of UNSAFE_REQUESTS) {
+    assert.equal((await proxy.post(path, body, HEADERS)).cache, "detail=not-cached", path);
+  }
   await assertVersionsApply(proxy);
   assert.doesNotMatch(server.output().stderr, /the proxy ignores/);
+});
+
+Deno.test("a fresh answer replaces an unsafe entry", async () => {
+  const flags = ["--proxy-cache-rows", "/own rows=results", "--proxy-cache-path", "/own"];
+  await using setup = await startProxy({ flags });
+  const { model, proxy } = setup;
+  model.behave = (call) => sendJson(call, { results: [{ index: 7 }] });
+  const description = { storedAtMs: Date.now(), tokens: 0, modelMs: 0, model: "", headers: [] };
+  const unsafe = encodeEntry({ description, body: new TextEncoder().encode('{"index":1}') });
+  for (const request of [{ rows: ["a"] }, { text: "a" }]) {
+    const first = await proxy.post("/own", request);
+    await proxy.untilIdle();
+    await proxy.command("SET", keyOf(first), unsafe);
+    assert.equal((await proxy.post("/own", request)).text, first.text);
+    await proxy.untilIdle();
+    assert.equal((await proxy.post("/own", request)).cache, "hit");
+  }
 });
 
 async function assertVersionsApply(proxy: ProxyClient): Promise<void> {
