@@ -118,14 +118,12 @@ export const FLOAT_ROUNDINGS: ReadonlyMap<string, (value: number) => number> = n
 ]);
 
 /**
- * Rounds the arrays of floats in a value. Each number gets the fewest digits that identify it in
+ * Rounds the arrays of numbers in a value to floats. Each gets the fewest digits that identify it in
  * that precision.
  */
 export function roundFloatArrays(root: JsonNode, round: (value: number) => number): Uint8Array {
   return rebuild(root, (node, output) => {
-    const isFloats = node.isArray && node.children().every(({ isNumber }) => isNumber) &&
-      node.children().some(({ integer }) => integer === null);
-    if (!isFloats) return false;
+    if (!node.isArray || !node.children().every(({ isNumber }) => isNumber)) return false;
     output.ascii("[");
     for (const { source } of node.children()) {
       const value = round(Number(source));

@@ -13,6 +13,11 @@ import { shortLived } from "../../runtime/short_lived.ts";
 export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
 /** Documents up to this size share a buffer, because page faults cost more than scanning does. */
 const REUSED_BYTES_MAX = 4 * 2 ** 20;
+/** RedisJSON's words for a value of the wrong type, which clients look for. */
+const TYPE_HINTS: Readonly<Partial<Record<JsonType, string>>> = {
+  array: ", not an array",
+  boolean: ", not a bool",
+};
 let reusedBuffer = new Uint8Array(0);
 
 /**
@@ -95,7 +100,9 @@ export function mapMatches<Value>(
   });
 }
 
-export function isResp3({ session }: CommandContext): boolean {
+/** Whether the reply is read as RESP3. A script has its own version, whatever its caller speaks. */
+export function isResp3({ session, isInScript, reply }: CommandContext): boolean {
+  if (isInScript) return reply.isResp3 === true;
   return session.protocolVersion === 3 && !session.speaksJson;
 }
 
@@ -109,7 +116,7 @@ export function noSuchPath({ source }: ParsedPath): JsonError {
 }
 
 export function wrongType(expected: JsonType, found: JsonNode): JsonError {
-  const hint = expected === "array" ? ", not an array" : "";
+  const hint = TYPE_HINTS[expected] ?? "";
   return new JsonError(
     `WRONGTYPE wrong type of path value - expected ${expected} but found ${found.type}${hint}`,
   );

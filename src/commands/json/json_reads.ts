@@ -183,6 +183,7 @@ function replyForMatches<Value>(
   write: (result: Value) => void = (result) => json.writeResult(c.reply, result as json.Result),
 ): void {
   const ref = c.findOfType(1, TYPE_JSON);
+  if (ref === 0 && c.command.name === "json.arrindex" && path.isLegacy) throw json.noSuchPath(path);
   if (ref === 0) return path.isLegacy ? c.reply.nil() : c.reply.error(json.NO_KEY);
   if (ref < 0) return;
   json.withDocument(c, (root) => {

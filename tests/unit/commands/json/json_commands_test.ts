@@ -126,6 +126,12 @@ const PATH_CASES: readonly (readonly [lines: string, replies: string])[] = [
     "JSON.NUMINCRBY k t 1",
     "-WRONGTYPE wrong type of path value - expected number but found boolean",
   ],
+  [
+    "JSON.TOGGLE k l",
+    "-WRONGTYPE wrong type of path value - expected boolean but found array, not a bool",
+  ],
+  ["JSON.ARRINDEX new . 1; JSON.ARRLEN new .", "-ERR Path '.' does not exist nil"],
+  ["JSON.SET k $ [[1,2],[],3] FPHA FP32; JSON.GET k", "OK [[1.0,2.0],[],3]"],
   ["JSON.TOGGLE k t; JSON.TOGGLE k $.t", "false 1"],
   ['JSON.STRAPPEND k $..n "y"; JSON.STRLEN k x-y; JSON.GET k b.n', 'nil 2 2 "xy"'],
   ["JSON.ARRAPPEND k l 4 5; JSON.ARRINSERT k l -1 {}; JSON.GET k l", "5 6 [1,2,3,4,{},5]"],
