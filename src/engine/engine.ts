@@ -25,7 +25,7 @@ import { CommandContext, type Runners } from "../commands/context/context.ts";
 import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
 import type { UnblockRequest } from "../commands/connection/client_modes.ts";
 import { selectDatabase } from "../commands/databases.ts";
-import { INTERNAL_ERROR, isRoutingError } from "../protocol/error_replies.ts";
+import { execAborted, INTERNAL_ERROR, isRoutingError, NO_AUTH } from "../protocol/error_replies.ts";
 import type { Services } from "../commands/services.ts";
 import { DiskTier } from "./disk/disk_tier.ts";
 import { HeldCommands } from "./held_commands.ts";
@@ -634,7 +634,7 @@ export class Engine implements Runners {
       queue.refuseExec(c, EXEC.name);
       return;
     }
-    c.reply.error(error);
+    c.reply.error(command === EXEC && error === NO_AUTH ? execAborted(error) : error);
     if (command === EXEC && isRoutingError(error)) queue.end(c.session);
     else if (isQueueing) queue.abort(c.session);
   }

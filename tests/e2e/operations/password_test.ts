@@ -16,6 +16,7 @@ async function assertAsksForPassword(port: number): Promise<void> {
   for (const command of before) {
     assert.equal(plain(await client.command(...command)), NO_AUTH, command.join(" "));
   }
+  assert.match(String(plain(await client.command("EXEC"))), /^-EXECABORT .* of: NOAUTH /);
   assert.match(String(plain(await client.command("HELLO", "2"))), /^-NOAUTH HELLO must be called/);
   for (const wrong of ["", "wrong", PASSWORD.slice(0, -1), `${PASSWORD}x`, PASSWORD + PASSWORD]) {
     assert.equal(plain(await client.command("AUTH", wrong)), WRONG, wrong);
