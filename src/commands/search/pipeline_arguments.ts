@@ -3,7 +3,7 @@
 // with one character for each byte.
 import { latin1 } from "../../bytes/latin1.ts";
 import { ALL_FIELDS, Columns, type DocumentColumns } from "../../search/aggregate/columns.ts";
-import { parseExpression } from "../../search/aggregate/expression.ts";
+import { parseExpression, type Term, type ValueQuota } from "../../search/aggregate/expression.ts";
 import { readReducer } from "../../search/aggregate/reducers.ts";
 import {
   apply,
@@ -23,6 +23,8 @@ import { readLimit, RESULTS_MAX } from "./query_arguments.ts";
 /** As in RediSearch, a sort keeps this many rows unless MAX or LIMIT says otherwise. */
 const DEFAULT_SORTED_ROWS = 10;
 const STEPS_MAX = 100;
+/** The most operands of all steps. Parsing neither yields nor counts toward the query's memory. */
+const VALUES_MAX = 100_000;
 
 /** A value in a reply, with one character for each byte. */
 export type Cell = null | string | readonly Cell[];
@@ -51,6 +53,7 @@ export class Pipeline {
   readonly #stages: Stage[] = [];
   /** The stages of APPLY and FILTER. */
   readonly #rowStages: Stage[] = [];
+  readonly #quota: ValueQuota = { countMax: VALUES_MAX, count: 0 };
   #names: readonly string[] = [];
   #countsAll = false;
   #documentColumns!: DocumentColumns;
@@ -152,18 +155,21 @@ export class Pipeline {
       case "APPLY": {
         const text = this.#word(), name = reader.accept("AS") ? this.#word() : text;
         return () => {
-          const term = parseExpression(text, (each) => this.#columns.find(each));
+          const term = this.#expression(text);
           this.#addRowStage(apply(term, this.#columns.add(name)));
         };
       }
       case "FILTER": {
         const text = this.#word();
-        return () =>
-          this.#addRowStage(filter(parseExpression(text, (name) => this.#columns.find(name))));
+        return () => this.#addRowStage(filter(this.#expression(text)));
       }
       default:
         return null;
     }
+  }
+
+  #expression(text: string): Term {
+    return parseExpression(text, (name) => this.#columns.find(name), this.#quota);
   }
 
   /** Parses the arguments of LOAD: `*` or `count name [AS name] ...`. */

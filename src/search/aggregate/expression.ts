@@ -20,8 +20,10 @@ export type Term = (row: Row) => Value;
 export type Lookup = (name: string) => { readonly index: number; readonly isNumeric: boolean };
 
 const NESTING_MAX = 100;
-/** The most operands in one expression. Each can add a level of nested closures. */
-const VALUES_MAX = 1000;
+/** The most operands in one expression. RedisVL's SemanticRouter needs five for each route. */
+const VALUES_MAX = 10_000;
+/** The most arithmetic operators in one expression. Each can add a level of nested closures. */
+const OPERATORS_MAX = 1000;
 const SUMS: Readonly<Record<string, (a: number, b: number) => number>> = {
   "+": (a, b) => a + b,
   "-": (a, b) => a - b,
@@ -37,16 +39,27 @@ const COMPARISONS: Readonly<Record<string, (order: number) => boolean>> = {
   ">": (order) => order > 0,
 };
 
+/** A limit on the operands of all expressions of one command. */
+export interface ValueQuota {
+  readonly countMax: number;
+  count: number;
+}
+
 /** Compiles an expression. Throws a SearchError if it is invalid. */
-export function parseExpression(text: string, lookup: Lookup): Term {
-  return new ExpressionParser(text, lookup).read();
+export function parseExpression(
+  text: string,
+  lookup: Lookup,
+  quota: ValueQuota = { countMax: VALUES_MAX, count: 0 },
+): Term {
+  return new ExpressionParser(text, lookup, quota).read();
 }
 
 class ExpressionParser extends SyntaxCursor {
   #depth = 0;
   #values = 0;
+  #operators = 0;
 
-  constructor(text: string, readonly lookup: Lookup) {
+  constructor(text: string, readonly lookup: Lookup, readonly quota: ValueQuota) {
     super(text);
   }
 
@@ -64,22 +77,16 @@ class ExpressionParser extends SyntaxCursor {
     if (++this.#depth > NESTING_MAX) {
       throw new SearchError(`ERR an expression has more than ${NESTING_MAX} levels`);
     }
-    let term = this.#and();
-    while (this.accept("||")) {
-      const left = term, right = this.#and();
-      term = (row) => isTrue(left(row)) || isTrue(right(row)) ? 1 : 0;
-    }
+    const terms = [this.#and()];
+    while (this.accept("||")) terms.push(this.#and());
     this.#depth--;
-    return term;
+    return logical(terms, true);
   }
 
   #and(): Term {
-    let term = this.#not();
-    while (this.accept("&&")) {
-      const left = term, right = this.#not();
-      term = (row) => isTrue(left(row)) && isTrue(right(row)) ? 1 : 0;
-    }
-    return term;
+    const terms = [this.#not()];
+    while (this.accept("&&")) terms.push(this.#not());
+    return logical(terms, false);
   }
 
   #not(): Term {
@@ -113,7 +120,7 @@ class ExpressionParser extends SyntaxCursor {
   #chain(signs: typeof SUMS, next: () => Term): Term {
     let term = next();
     for (let sign = this.acceptOneOf(Object.keys(signs)); sign !== null;) {
-      term = arithmetic(signs[sign], term, next());
+      term = this.#arithmetic(signs[sign], term, next);
       sign = this.acceptOneOf(Object.keys(signs));
     }
     return term;
@@ -121,19 +128,35 @@ class ExpressionParser extends SyntaxCursor {
 
   #power(): Term {
     const base = this.#value();
-    return !this.accept("^") ? base : arithmetic(POWERS["^"], base, this.#power());
+    return !this.accept("^") ? base : this.#arithmetic(POWERS["^"], base, () => this.#power());
+  }
+
+  #arithmetic(compute: (a: number, b: number) => number, left: Term, readRight: () => Term): Term {
+    this.#operators++;
+    if (this.#operators > OPERATORS_MAX) {
+      throw new SearchError(
+        `ERR an expression has more than ${OPERATORS_MAX} arithmetic operators`,
+      );
+    }
+    return arithmetic(compute, left, readRight());
   }
 
   #value(): Term {
     if (++this.#values > VALUES_MAX) {
       throw new SearchError(`ERR an expression has more than ${VALUES_MAX} values`);
     }
+    this.quota.count++;
+    if (this.quota.count > this.quota.countMax) {
+      throw new SearchError(
+        `ERR the command's expressions have more than ${this.quota.countMax} values`,
+      );
+    }
     if (this.accept("(")) {
       const term = this.#or();
       this.expect(")");
       return term;
     }
-    if (this.accept("-")) return arithmetic(SUMS["-"], () => 0, this.#power());
+    if (this.accept("-")) return this.#arithmetic(SUMS["-"], () => 0, () => this.#power());
     if (this.accept("@")) {
       const { index, isNumeric } = this.lookup(this.#name());
       if (!isNumeric) return (row) => row[index] ?? null;
@@ -181,6 +204,15 @@ class ExpressionParser extends SyntaxCursor {
   protected override fail(what: string): never {
     throw new SearchError(`ERR in the expression: ${what}`);
   }
+}
+
+/** Compiles a chain of `||` or of `&&`. It is a loop, so that a long chain needs no stack. */
+function logical(terms: readonly Term[], isOr: boolean): Term {
+  if (terms.length === 1) return terms[0];
+  return (row) => {
+    for (const term of terms) if (isTrue(term(row)) === isOr) return isOr ? 1 : 0;
+    return isOr ? 0 : 1;
+  };
 }
 
 /** Compiles a binary operation. Its result is null if either operand is not a number. */

@@ -5,6 +5,9 @@ import { bytesOf, byteText, isTrue, type Value } from "../aggregate/value.ts";
 import { type Attribute, fieldByAlias, type IndexDefinition, SearchError } from "../definition.ts";
 import type { DocumentSource } from "./document_source.ts";
 
+/** Lower than for a query, because the filter runs for each write while its shard is locked. */
+const VALUES_MAX = 1000;
+
 const decoder = new TextDecoder();
 
 export class DocumentFilter {
@@ -24,7 +27,7 @@ export class DocumentFilter {
         indexes.set(name, this.#attributes.push(name === "__key" ? null : field ?? { name }) - 1);
       }
       return { index: indexes.get(name)!, isNumeric: field?.type === "NUMERIC" };
-    });
+    }, { countMax: VALUES_MAX, count: 0 });
   }
 
   accepts(key: Uint8Array, source: DocumentSource): boolean {

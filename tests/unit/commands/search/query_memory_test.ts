@@ -225,3 +225,10 @@ Deno.test("a cursor keeps a document that a transaction or script deletes and wr
   });
   assert.deepEqual(rows, [["n", "0"], ["n", "1"], ["n", "3"]]);
 });
+
+Deno.test("the expressions of a query share a limit on their values", async () => {
+  const engine = new SearchEngine();
+  await engine.run("FT.CREATE i SCHEMA t TAG");
+  const steps = ` FILTER ${"1||".repeat(9999)}1`.repeat(11);
+  assert.match(String(await engine.run(`FT.AGGREGATE i *${steps}`)), /more than 100000 values/);
+});

@@ -68,10 +68,11 @@ Deno.test("an invalid expression is rejected with its offset", () => {
     "constructor(1)": /Unknown function name/,
     "abs(1, 2)": /'abs' expects 1 arguments, but got 2/,
     "@other": /no other/,
+    [`${"1 || ".repeat(10_000)}1`]: /more than 10000 values/,
     ["(".repeat(100_000)]: /more than 100 levels/,
-    [`${"-".repeat(100_000)}1`]: /more than 1000 values/,
-    [`${"1 + ".repeat(100_000)}1`]: /more than 1000 values/,
-    [`${"2 ^ ".repeat(100_000)}1`]: /more than 1000 values/,
+    [`${"-".repeat(100_000)}1`]: /more than 1000 arithmetic operators/,
+    [`${"1 + ".repeat(100_000)}1`]: /more than 1000 arithmetic operators/,
+    [`${"2 ^ ".repeat(100_000)}1`]: /more than 1000 arithmetic operators/,
     [`'${"x".repeat(20_000_000)}'`]: /more than 4000000 characters/,
   };
   for (const [text, error] of Object.entries(errors)) {
