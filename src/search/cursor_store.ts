@@ -47,13 +47,6 @@ export class CursorStore {
     this.#head = index.slot + SLOT.cursors;
   }
 
-  /** The number of cursors. The index must be locked. */
-  get count(): number {
-    let count = 0;
-    for (let at = this.#words[this.#head]; at !== 0; at = this.#words[at + NEXT_AT]) count++;
-    return count;
-  }
-
   /**
    * Stores a cursor that is positioned at its second line, and returns its id. `bytesMax` limits
    * the total size of all cursors of the server.
@@ -173,7 +166,7 @@ export class CursorStore {
 
   #allocate(lineBytes: number, bytesMax: number): number {
     const words = this.#words, { memory, slot } = this.index;
-    if (this.count >= SEARCH_CURSORS_MAX) {
+    if (words[slot + SLOT.cursorCount] >= SEARCH_CURSORS_MAX) {
       throw new SearchError("ERR Too many cursors allocated for index");
     }
     const pages = Math.ceil((LINES_AT * 4 + lineBytes) / PAGE_BYTES);
@@ -191,6 +184,7 @@ export class CursorStore {
     words[cursor + PAGES_AT] = pages;
     words[this.#head] = cursor;
     words[slot + SLOT.cursorPages] += pages;
+    words[slot + SLOT.cursorCount]++;
     return cursor;
   }
 
@@ -224,6 +218,7 @@ export class CursorStore {
     const cursor = words[link], pages = words[cursor + PAGES_AT];
     words[link] = words[cursor + NEXT_AT];
     words[slot + SLOT.cursorPages] -= pages;
+    words[slot + SLOT.cursorCount]--;
     memory.releasePages(slot, cursor / PAGE_WORDS, pages);
   }
 }

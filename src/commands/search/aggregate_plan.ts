@@ -146,6 +146,7 @@ class Aggregation implements QueryPlan {
    * stores. It is −1 if the cursor stores whole rows.
    */
   readonly #lineColumn: number = -1;
+  /** Whether the first page of a cursor reports the rows of all pages. */
   readonly #hasCount: boolean;
 
   constructor(
@@ -179,7 +180,7 @@ class Aggregation implements QueryPlan {
     this.requests = [request];
     this.timeoutMs = options.timeoutMs;
     this.#columns = columns;
-    this.#hasCount = options.hasCount;
+    this.#hasCount = options.hasCount || pipeline.seen.has("GROUPBY");
     this.#cursor = cursor && { ...cursor, language: options.language };
     if (pipeline.seen.has("GROUPBY") || cursor === null && !isDistributed) return;
     // Store the score by which the row was sorted, because scores change with every write.

@@ -1,5 +1,5 @@
 // FT.INFO, FT.TAGVALS and FT.ALIASLIST.
-import { CursorStore } from "../../search/cursor_store.ts";
+import { SEARCH_CURSORS_MAX } from "../../limits.ts";
 import {
   fieldByAlias,
   type IndexDefinition,
@@ -54,14 +54,13 @@ function statisticsOf(index: SearchIndex, foreignCount: number): Statistics {
     terms: index.word(SLOT.termCount),
     postings: index.word(SLOT.postingCount),
     words: index.word(SLOT.wordCount),
+    cursors: index.word(SLOT.cursorCount),
+    allCursors: index.memory.cursorCount,
     vectorBytes: stores.reduce((sum, store) => sum + store.bytes, 0),
     unlinked: stores.reduce((sum, store) => sum + store.pendingCount, 0),
   };
   if (!index.isUsable) return { counts, lastFailure: ["The index has outgrown its memory"] };
-  return index.read(() => ({
-    counts: { ...counts, cursors: new CursorStore(index).count },
-    lastFailure: index.lastFailure,
-  }));
+  return { counts, lastFailure: index.read(() => index.lastFailure) };
 }
 
 export function planInfo(
@@ -120,7 +119,13 @@ export function planInfo(
         total_query_time_ms: new Decimal(sum("searchTimeUs") / 1000),
         unlinked_vectors: sum("unlinked"),
         cleaning: 0,
-        cursor_stats: mapOf({ index_total: sum("cursors") }),
+        // go-redis reads these by position. No cursor is locked for a read, so all count as idle.
+        cursor_stats: mapOf({
+          global_idle: sum("allCursors"),
+          global_total: sum("allCursors"),
+          index_capacity: SEARCH_CURSORS_MAX * summaries.length,
+          index_total: sum("cursors"),
+        }),
         "Index Errors": mapOf({
           "indexing failures": sum("failures"),
           "last indexing error": error,

@@ -91,8 +91,9 @@ export const SLOT = {
   cursorPages: 33,
   /** Atomic: the ID of the scan that SKIPINITIALSCAN has skipped, plus 1. */
   skippedScan: 34,
+  cursorCount: 35,
   /** The text of the last indexing failure: its length, followed by its bytes. */
-  lastFailure: 35,
+  lastFailure: 36,
   sizeClasses: 96,
   vectors: 192,
   mixedPages: 512,
@@ -207,12 +208,21 @@ export class IndexMemory {
 
   /** The number of pages that the cursors of all indexes take. */
   get cursorPages(): number {
-    let pages = 0;
+    return this.#sumOf(SLOT.cursorPages);
+  }
+
+  /** The number of cursors of all indexes. */
+  get cursorCount(): number {
+    return this.#sumOf(SLOT.cursorCount);
+  }
+
+  #sumOf(offset: number): number {
+    let sum = 0;
     const end = this.#slotsEnd;
     for (let slot = SLOTS_AT; slot < end; slot += SLOT.end) {
-      pages += Atomics.load(this.words, slot + SLOT.cursorPages);
+      sum += Atomics.load(this.words, slot + offset);
     }
-    return pages;
+    return sum;
   }
 
   entryOf(page: number): number {

@@ -159,3 +159,38 @@ Deno.test("a LIMIT applies to an earlier unlimited SORTBY, and a limited sort is
   assert.deepEqual(await numbers("SORTBY 2 @n DESC LIMIT 0 2 SORTBY 1 @n"), ["28", "29"]);
   assert.deepEqual(await numbers("SORTBY 1 @n GROUPBY 0 REDUCE COUNT 0 LIMIT 0 20"), ["10"]);
 });
+
+Deno.test("a grouped cursor counts all groups, and FT.INFO counts cursors", () =>
+  check(["FT.CREATE i SCHEMA t TAG", "FT.CREATE j SCHEMA t TAG", "HSET a t x", "HSET b t y"], {
+    "FT.AGGREGATE i * GROUPBY 1 @t WITHCURSOR COUNT 1": /^2,t,x,\d+$/,
+    "FT.AGGREGATE j * WITHCURSOR COUNT 1": /^1,/,
+    "FT.INFO j": /cursor_stats,global_idle,2,global_total,2,index_capacity,128,index_total,1,/,
+    "FT.DROPINDEX j": "+OK",
+    "FT.INFO i": /global_total,1,/,
+  }));
+
+Deno.test("a FILTER can hold the thresholds of 2,000 routes", async () => {
+  const filter = Array.from({ length: 2000 }, (_, i) => `(@t=='r${i}'&&@n<0.5)`).join("||");
+  await check(["FT.CREATE i SCHEMA t TAG n NUMERIC", "HSET a t r1999 n 0", "HSET b t r0 n 1"], {
+    [`FT.AGGREGATE i * FILTER ${filter}`]: [1, ["t", "r1999", "n", "0"]],
+    [`FT.CREATE j FILTER ${filter} SCHEMA t TAG`]: /more than 1000 values/,
+  });
+});
+
+Deno.test("a script gets the replies of its own protocol version", async () => {
+  await check(["FT.CREATE i ON JSON SCHEMA $.n AS n NUMERIC", 'JSON.SET k $ {"n":1}'], {});
+  const client = engine.connect();
+  const cases: Record<string, unknown> = {
+    "return redis.call('JSON.NUMINCRBY', 'k', 'n', 0)": "1",
+    "return redis.call('JSON.TYPE', 'k', 'n')": "integer",
+    "return redis.call('FT.SEARCH', 'i', '*')[1]": 1,
+    "redis.setresp(3) return redis.call('JSON.NUMINCRBY', 'k', '$.n', 0)": [1],
+    "redis.setresp(3) return redis.call('FT.SEARCH', 'i', '*').map.total_results": 1,
+  };
+  for (const version of [2, 3]) {
+    await engine.run(`HELLO ${version}`, client);
+    for (const [script, reply] of Object.entries(cases)) {
+      assert.deepEqual(await engine.run(`EVAL \`${script}\` 1 k`, client), reply, script);
+    }
+  }
+});
