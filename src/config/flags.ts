@@ -1006,6 +1006,15 @@ export const FLAGS = {
     fallback: "auto",
     help: "load Lua before the first script: yes, no, or auto (unless memory is tight)",
   },
+  "search-default-dialect": {
+    ...wholeNumber("<number>", 0, 4),
+    field: "searchDialect",
+    parameter: "search-default-dialect",
+    group: "Other",
+    fallback: "0",
+    help:
+      "dialect of search queries without DIALECT, 1 to 4; 0 is dialect 2, with a warning if Redis's default of 1 would differ",
+  },
   "redis-version": {
     placeholder: "<x.y.z>",
     accepts: "a version such as 7.2.4, each part at most 255",

@@ -93,6 +93,8 @@ export const WITHOUT_FLAG = {
   dedupRecordsMax: { names: ["stream-idmp-maxsize"], live: liveNumber(1, 10_000), start: 100 },
   /** Not a setting: 1 once the eviction of a key without a TTL has been logged. */
   hasWarnedOfEviction: { names: [], live: liveNumber(0, 1), start: 0 },
+  /** Not a setting: 1 once a query that depends on the default dialect has been reported. */
+  hasWarnedOfDialect: { names: [], live: liveNumber(0, 1), start: 0 },
   /** Not a setting: 1 once the server waits for the proxy's answers in order to stop. */
   isDraining: { names: [], live: liveNumber(0, 1), start: 0 },
   // The soft limit of `client-output-buffer-limit` for normal clients. 0 disables it.

@@ -70,8 +70,8 @@ export interface ImportMessage {
 export interface ImportedMessage {
   readonly type: "imported";
   readonly keys: number;
-  /** A line for each reason for which keys were skipped. */
-  readonly skipped: readonly string[];
+  /** Lines for the server log, such as the reasons for which keys were skipped. */
+  readonly warnings: readonly string[];
   /** Why nothing was imported, or null. */
   readonly error: string | null;
 }

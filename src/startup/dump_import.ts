@@ -35,7 +35,7 @@ export async function runImport(
   logger: Logger,
 ): Promise<void> {
   logger.info(`importing ${path}`);
-  const { keys, skipped, error } = await supervisor.importFile(path),
+  const { keys, warnings, error } = await supervisor.importFile(path),
     failure = await log.snapshot();
   if (failure !== null) {
     return supervisor.fail(`cannot write a snapshot of ${path}: ${failure}`, EXIT_ENVIRONMENT);
@@ -43,7 +43,7 @@ export async function runImport(
   endImport(dataDir);
   if (error === null) {
     logger.info(`imported ${counted(keys, "key")} from ${path}, which is no longer used`);
-    for (const line of skipped) logger.warning(`${path}: ${line.trim()}`);
+    for (const line of warnings) logger.warning(`${path}: ${line.trim()}`);
   } else logger.warning(notImportedWarning(path, error));
   supervisor.loaded();
 }

@@ -4,6 +4,7 @@ import { endpointOf } from "../client/client_options.ts";
 import { ErrorReply, type RawReply } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { AofCommands, EXPIRY_SHIFT_MS } from "./aof_commands.ts";
+import { DIALECT_NOTE } from "./import_source.ts";
 import { UNREADABLE_MODULE_DATA } from "./import_target.ts";
 import type { Words } from "./log_reader.ts";
 import { ProgressLine } from "./progress_line.ts";
@@ -59,6 +60,7 @@ export async function importAof(
   const total = `${counted(keys, "key")} imported from ${counted(paths.length, "file")}`;
   const lines = [`${name}: ${total} in ${line.seconds.toFixed(2)} s`, ...failed.lines()];
   if (commands.isTruncated) lines.push("  1 skipped: the last write is incomplete");
+  if (target.hasIndexes) lines.push(`  ${DIALECT_NOTE}`);
   output.print(`${lines.join("\n")}\n`);
   await checkTarget();
   if (failed.count > 0) throw new Error(`${counted(failed.count, "command")} failed`);

@@ -2,7 +2,7 @@
 import { CommandBatch } from "./command_batch.ts";
 import { addCommand } from "./import_commands.ts";
 import { openFile } from "./file_source.ts";
-import type { LargeKey } from "./import_source.ts";
+import { DIALECT_NOTE, type LargeKey } from "./import_source.ts";
 import { commandPages } from "./value_commands.ts";
 import { HARMLESS, UNREADABLE_MODULE_DATA } from "./import_target.ts";
 import { ProgressLine } from "./progress_line.ts";
@@ -47,6 +47,7 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
   // Disable eviction during the import, because it would drop keys silently.
   settings.evictionPolicy = EVICTION_POLICIES.indexOf("noeviction");
   let keys = 0;
+  const notes: string[] = [];
   try {
     // Keys without a TTL must not get the default TTL.
     await command("CLIENT", "REPLAY", "ON");
@@ -62,15 +63,17 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
       for (const code of codes) await command("FUNCTION", "LOAD", code);
       await command("SELECT", "0");
       for (const words of commands) await run(addCommand(new CommandBatch(), words), /^/);
+      const hasIndexes = commands.some(([name]) => name === "FT.CREATE");
+      if (hasIndexes && settings.searchDialect === 0) notes.push(DIALECT_NOTE);
       for (const name of unreadable) skipped.add(UNREADABLE_MODULE_DATA, name);
     } finally {
       source.close();
     }
-    return { type: "imported", keys, skipped: skipped.lines(), error: null };
+    return { type: "imported", keys, warnings: [...skipped.lines(), ...notes], error: null };
   } catch (error) {
     await command("FLUSHALL");
     await command("FUNCTION", "FLUSH");
-    return { type: "imported", keys: 0, skipped: [], error: (error as Error).message };
+    return { type: "imported", keys: 0, warnings: [], error: (error as Error).message };
   } finally {
     settings.evictionPolicy = evictionPolicy;
     await command("CLIENT", "REPLAY", "OFF");

@@ -7,6 +7,7 @@ import { formatMemorySize } from "../../config/memory_size.ts";
 import { ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
 import { FileSource } from "./file_source.ts";
 import type { FollowedPrimary, Position } from "./followed_primary.ts";
+import { DIALECT_NOTE } from "./import_source.ts";
 import { CONNECTIONS, ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
 import { LogReader, textOf } from "./log_reader.ts";
 import { Replayer } from "./replayer.ts";
@@ -291,6 +292,7 @@ export class Follower implements Disposable {
       );
       for (const result of results) if (result.status === "rejected") throw result.reason;
       await storeDefinitions(source.definitions(), targets[0], true, tally);
+      if (tally.indexes > 0) this.notify(DIALECT_NOTE);
     } finally {
       source.close();
       for (const each of targets) each.close();

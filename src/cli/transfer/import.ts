@@ -11,7 +11,7 @@ import { watchServers } from "./server_checks.ts";
 import { findExtraKeys } from "./extra_keys.ts";
 import { follow } from "./follow_command.ts";
 import { openFile } from "./file_source.ts";
-import { type ImportSource, SKIPPED_PARTS } from "./import_source.ts";
+import { DIALECT_NOTE, type ImportSource, SKIPPED_PARTS } from "./import_source.ts";
 import { CONNECTIONS, ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
 import { TTL_TOLERANCE_MS } from "./key_comparison.ts";
 import { type LiveOptions, LiveSource } from "./live_source.ts";
@@ -150,7 +150,9 @@ function describe(
   if (libraries > 0) {
     lines.push(`  ${counted(libraries, "function library", "function libraries")}`);
   }
-  if (indexes > 0) lines.push(`  ${counted(indexes, "search index", "search indexes")}`);
+  if (indexes > 0) {
+    lines.push(`  ${counted(indexes, "search index", "search indexes")}`, `  ${DIALECT_NOTE}`);
+  }
   if (kept > 0 && !isVerified) lines.push(`  ${kept} skipped: they already exist`);
   if (expired > 0) lines.push(`  ${expired} skipped: they have expired`);
   return `${[...lines, ...skipped.lines(isVerified ? "different" : "skipped")].join("\n")}\n`;

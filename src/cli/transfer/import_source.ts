@@ -8,6 +8,10 @@ export const SOURCE_PARTS = ["evicted", "functions", "indexes", "stray-keys"] as
 export const SKIPPED_PARTS = [...SOURCE_PARTS, "existing", "truncated"] as const;
 export type SkippedPart = typeof SKIPPED_PARTS[number];
 
+/** Reported with a source's search indexes, whose definitions do not include the dialect. */
+export const DIALECT_NOTE =
+  "set search-default-dialect to the source's value: its default is 1 in Redis, and 2 in mayfly";
+
 /** What a source has besides keys. */
 export interface Definitions extends Partial<ModuleData> {
   /** The source code of each function library. */

@@ -18,7 +18,8 @@ const CLOCK_SKEW_MS_MAX = 500;
 const UNKNOWN_COMMAND = /unknown (?:command|subcommand)/i;
 const STRAY_KEY = "another node owns the slot (see export --stray-keys, or --skip stray-keys)";
 const EVICTED = "during the scan: raise the source's maxmemory, or ignore this with --skip evicted";
-const INDEX = "search indexes are not copied (create them again, and pass --skip indexes)";
+const INDEX =
+  "search indexes are not copied (create them again, copy search-default-dialect, and pass --skip indexes)";
 
 export interface LiveOptions extends SourceFilter {
   readonly replaces?: boolean;

@@ -16,6 +16,8 @@ const NEEDS_NO_DATABASE = /^(?:FLUSHALL|SWAPDB|FUNCTION|SCRIPT|S?PUBLISH|CLIENT)
 const decoder = new TextDecoder();
 
 export class Replayer extends Connection {
+  /** Whether a command that creates a search index has been queued. */
+  hasIndexes = false;
   #batch = new CommandBatch();
   #spare = new CommandBatch();
   /** For entries of the batch, by index, the errors that do not count as failures. */
@@ -40,6 +42,7 @@ export class Replayer extends Connection {
       if (name !== "SELECT") this.#skip(NO_SUCH_DATABASE, words);
       return;
     }
+    this.hasIndexes ||= replay.words[0] === "FT.CREATE" || name === "FT.CREATE";
     const pieces = isLong(words) ? splitCommand(name, words) : null;
     if (pieces !== null) pieces.reduce(addCommand, this.#batch);
     else if (words.length > ARGUMENTS_MAX) {

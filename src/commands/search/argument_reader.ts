@@ -3,6 +3,7 @@ import { latin1 } from "../../bytes/latin1.ts";
 import { SearchError } from "../../search/definition.ts";
 import { numberOf } from "../../search/text/tokenizer.ts";
 import type { CommandContext } from "../context/context.ts";
+import { insertedCount } from "./default_dialect.ts";
 
 /** No option name is longer, so only this much of an argument is decoded to compare it with one. */
 const OPTION_BYTES_MAX = 32;
@@ -69,7 +70,7 @@ export class ArgumentReader {
   failUnknown(): never {
     fail(
       `ERR Unknown argument \`${textOf(this.args[this.at - 1]).slice(0, 100)}\` at position ${
-        this.at - 1
+        this.at - 1 - insertedCount(this.args)
       }`,
     );
   }

@@ -23,8 +23,10 @@ export class QueryArguments extends QueryOptions {
   read(option: string, reader: ArgumentReader): boolean {
     if (option === "PARAMS") {
       for (const [name, value] of reader.pairs()) this.parameters.set(name, value);
-    } else if (option === "DIALECT") this.dialect = readDialect(reader);
-    else if (option === "TIMEOUT") this.timeoutMs = reader.integer();
+    } else if (option === "DIALECT") {
+      this.dialect = readDialect(reader);
+      this.hasDialect = true;
+    } else if (option === "TIMEOUT") this.timeoutMs = reader.integer();
     else if (option === "SCORER") this.scorer = SCORERS.get(reader.choice([...SCORERS.keys()]))!;
     else if (option === "LANGUAGE") this.language = readLanguage(reader);
     else if (option === "VERBATIM") this.isVerbatim = true;

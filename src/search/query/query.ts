@@ -1,4 +1,5 @@
 // A parsed query. Fields are referred to by their position in the definition.
+import { SEARCH_DIALECT_DEFAULT } from "../../limits.ts";
 import type { VectorField } from "../definition.ts";
 
 export type Filter =
@@ -59,12 +60,15 @@ export interface Query {
    * The KNN clause, if any, followed by the range filters. A hit's `distances` are in this order.
    */
   readonly vectors: readonly VectorQuery[];
+  /** Whether it has no DIALECT, and Redis's default dialect would group its filters differently. */
+  readonly needsDialect?: boolean;
 }
 
 /** The arguments of a command that change how its query is read. */
 export class QueryOptions {
   readonly parameters = new Map<string, Uint8Array>();
-  dialect = 2;
+  dialect: number = SEARCH_DIALECT_DEFAULT;
+  hasDialect = false;
   language: string | undefined;
   isVerbatim = false;
   keepsStopwords = false;

@@ -27,6 +27,7 @@ import {
   type QueryOptions,
   type VectorQuery,
 } from "./query.ts";
+import { QUOTED, StrayPunctuation } from "./stray_punctuation.ts";
 import { QUERY_CHARACTERS_MAX, SyntaxCursor, unescaped } from "./syntax_cursor.ts";
 import { escaped, tagText, TermFilters } from "./term_filters.ts";
 import * as values from "./value_filters.ts";
@@ -42,7 +43,8 @@ const TAGS_MAX = 200_000;
 const PARAMETER_BYTES_MAX = 8_000_000;
 const PATTERN_CHARS_MAX = 256;
 const WORD = /\$?(?:\\.|[^\s\\(){}[\]|@:;"'~=<>,$%*-]|(?<=[^\s(|:~-])['-])+/sy;
-const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/sy;
+const PLAIN_WORD_START = /^[\p{L}\p{N}_\\]/u;
+const INTERSECTION_END = /^[)|=\]}]?$/;
 const WILDCARD = /w'(?:\\.|[^'\\])*'/sy;
 const TAG = /(?:\\.|[^\\|}])+/sy;
 const QUOTED_TAG = new RegExp(`\\*?(?:${QUOTED.source})\\*?(?=\\s*[|}])`, "sy");
@@ -78,9 +80,16 @@ class QueryParser extends SyntaxCursor {
    */
   readonly #phonetics: Map<number, boolean> | null;
   #isPhonetic: boolean | undefined;
+  readonly #stray: StrayPunctuation;
+  /** Whether the last operand ends in a plain word, which dialect 1 joins with the next one. */
+  #endsInWord = false;
+  #operandEnd = 0;
+  /** Whether Redis's dialect 1 groups the filters differently from dialect 2. */
+  #isAmbiguous = false;
 
   constructor(text: string, readonly definition: IndexDefinition, readonly options: QueryOptions) {
     super(text);
+    this.#stray = new StrayPunctuation(text, definition, options);
     this.#terms = new TermFilters(definition, options);
     this.#textFields =
       this.#allTextFields =
@@ -93,10 +102,13 @@ class QueryParser extends SyntaxCursor {
     if (this.text.length > QUERY_CHARACTERS_MAX) {
       this.fail(`The query is longer than ${QUERY_CHARACTERS_MAX} characters`);
     }
+    this.#skipStray();
     if (this.next() === "") return { filter: NOTHING, nearest: null, vectors: [] };
     // `$phonetic` comes after the words that it applies to, so collect it in a first pass.
+    const start = this.at;
     if (this.#phonetics !== null) this.#expression();
-    this.at = this.#ranges.length = this.#filterCount = 0;
+    this.at = start;
+    this.#ranges.length = this.#filterCount = 0;
     this.#tagCount = this.#parameterBytes = 0;
     const { slop, isInOrder, filters } = this.options;
     let filter = this.#withProximity(this.#expression(), slop, isInOrder);
@@ -107,6 +119,8 @@ class QueryParser extends SyntaxCursor {
       filter,
       nearest,
       vectors: nearest === null ? this.#ranges : [nearest, ...this.#ranges],
+      // Redis rejects parameters in dialect 1, and so all vector queries.
+      needsDialect: this.#isAmbiguous && !this.options.hasDialect && this.#parameterBytes === 0,
     };
   }
 
@@ -114,7 +128,25 @@ class QueryParser extends SyntaxCursor {
     if (this.options.dialect === 1) {
       return this.#intersection(() => this.#union(() => this.#operand()));
     }
-    return this.#union(() => this.#intersection(() => this.#operand()));
+    let branchCount = 0;
+    let hasCompoundBranch = false;
+    const filter = this.#union(() => {
+      let operandCount = 0;
+      let hasOnlyWords = true;
+      const branch = this.#intersection(() => {
+        this.#skipStray();
+        const startsWithWord = PLAIN_WORD_START.test(this.next());
+        const operand = this.#operand();
+        operandCount++;
+        hasOnlyWords &&= startsWithWord && this.#endsInWord || operand === NOTHING;
+        return operand;
+      });
+      branchCount++;
+      hasCompoundBranch ||= operandCount > 1 && !hasOnlyWords;
+      return branch;
+    });
+    this.#isAmbiguous ||= branchCount > 1 && hasCompoundBranch;
+    return filter;
   }
 
   #union(read: () => Filter): Filter {
@@ -125,7 +157,7 @@ class QueryParser extends SyntaxCursor {
 
   #intersection(read: () => Filter): Filter {
     const of = [read()];
-    while (this.accept(",") || !/^[)|=\]}]?$/.test(this.next())) of.push(read());
+    while (!INTERSECTION_END.test(this.next())) of.push(read());
     return allOf(of);
   }
 
@@ -136,25 +168,47 @@ class QueryParser extends SyntaxCursor {
     if (++this.#filterCount > FILTERS_MAX * 2) {
       this.fail(`The query has more than ${FILTERS_MAX} terms`);
     }
+    this.#skipStray();
+    const followsWord = this.#endsInWord && this.#operandEnd === this.at;
+    this.#endsInWord = false;
     const start = this.at, outer = this.#isPhonetic;
     this.#isPhonetic = this.#phonetics?.get(start) ?? outer;
     const filter = this.#primary();
     this.#isPhonetic = outer;
     this.#depth--;
-    return this.match(ATTRIBUTES) === null ? filter : this.#withAttributes(filter, start);
+    this.#skipStray();
+    this.#operandEnd = this.at;
+    if (this.match(ATTRIBUTES) === null) return filter;
+    this.#isAmbiguous ||= followsWord && this.#endsInWord;
+    this.#endsInWord = false;
+    const attributed = this.#withAttributes(filter, start);
+    this.#skipStray();
+    return attributed;
+  }
+
+  /** Parses the operand of `-` or `~`. In Redis's dialect 1, it extends to one of the `ends`. */
+  #signedOperand(ends: RegExp): Filter {
+    const filter = this.#operand();
+    this.#isAmbiguous ||= !ends.test(this.next());
+    return filter;
   }
 
   #primary(): Filter {
-    if (this.match(/\*(?![^\s)=|])/y) !== null) return ALL;
-    if (this.accept("-")) return { kind: "not", of: this.#operand() };
-    if (this.accept("~")) return { kind: "optional", of: this.#operand() };
+    if (this.match(/\*(?![^\s)=|,<>])/y) !== null) return ALL;
+    if (this.accept("-")) return { kind: "not", of: this.#signedOperand(/^[)=~"-]?$/) };
+    if (this.accept("~")) return { kind: "optional", of: this.#signedOperand(/^[)=~]?$/) };
     if (this.accept("@")) return this.#fieldFilter();
-    if (this.accept("(")) return this.#expectAfter(this.#expression(), ")");
+    if (this.accept("(")) {
+      const filter = this.#expression();
+      this.#endsInWord = false;
+      return this.#expectAfter(filter, ")");
+    }
     if (this.match(/ismissing\s*\(\s*@/iy) !== null) {
       return this.#expectAfter({ kind: "missing", field: this.#field() }, ")");
     }
     const of = [this.#words()];
-    while (this.options.dialect === 1 && /^[\p{L}\p{N}_\\]/u.test(this.next())) {
+    while (this.options.dialect === 1 && PLAIN_WORD_START.test(this.next())) {
+      if (this.#stray.isAt(this.at)) break;
       of.push(this.#words());
     }
     return allOf(of);
@@ -172,6 +226,7 @@ class QueryParser extends SyntaxCursor {
     while (!this.accept("}")) {
       this.expect("$");
       yield [this.#expectAfter(this.#name(), ":"), this.#value()];
+      this.#skipStray();
       this.accept(";");
     }
   }
@@ -251,6 +306,10 @@ class QueryParser extends SyntaxCursor {
     this.#textFields = fields.filter((field) => outer.includes(field));
     const filter = this.#operand();
     this.#textFields = outer;
+    const next = this.next();
+    // The reach of a field's name matters only if other fields are searched without it.
+    this.#isAmbiguous ||= outer.length > fields.length &&
+      (next === "|" || this.#endsInWord && PLAIN_WORD_START.test(next));
     return filter;
   }
 
@@ -326,6 +385,7 @@ class QueryParser extends SyntaxCursor {
     }
     if (quoted !== null) return terms.phrase(fields, quoted.slice(1, -1));
     const distance = this.match(/%{1,3}/y)?.length ?? 0;
+    if (distance > 0) this.#skipStray();
     const hasLeadingStar = distance === 0 && this.accept("*"),
       word = this.match(WORD) ?? this.failHere();
     const parameter = word[0] === "$"
@@ -333,12 +393,14 @@ class QueryParser extends SyntaxCursor {
       : null;
     const source = parameter === null ? word : escaped(parameter);
     if (distance > 0) {
+      this.#skipStray();
       return this.#expectAfter(terms.fuzzy(fields, source, distance), "%".repeat(distance));
     }
     const hasTrailingStar = this.text[this.at] === "*" && this.accept("*");
     if (hasLeadingStar || hasTrailingStar) {
       return terms.affix(fields, source, hasLeadingStar, hasTrailingStar);
     }
+    this.#endsInWord = true;
     return parameter === null
       ? terms.word(fields, word, this.#isPhonetic)
       : terms.parameter(fields, parameter, this.#isPhonetic);
@@ -384,6 +446,10 @@ class QueryParser extends SyntaxCursor {
   }
 
   // ---- tokens -----------------------------------------------------------------------------------
+
+  #skipStray(): void {
+    while (this.next() !== "" && this.#stray.isAt(this.at)) this.at++;
+  }
 
   #number(): number {
     this.skipSpace();

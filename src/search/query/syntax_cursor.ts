@@ -17,7 +17,11 @@ export abstract class SyntaxCursor {
   }
 
   protected skipSpace(): void {
-    while (/\s/.test(this.text[this.at] ?? "")) this.at++;
+    for (; this.at < this.text.length; this.at++) {
+      // Visible ASCII is by far the most common, and needs no regular expression.
+      const code = this.text.charCodeAt(this.at);
+      if (code > 32 && code < 128 || !/\s/.test(this.text[this.at])) return;
+    }
   }
 
   /** The next character. Empty at the end. */

@@ -33,16 +33,21 @@ Deno.test("variables and flags override --config, and CONFIG REWRITE updates the
         ["50", "200", "100"],
       );
       await client.command("CONFIG", "SET", "maxclients", "60", "loglevel", "warning");
+      await client.command("CONFIG", "SET", "search-default-dialect", "1");
       assert.equal(plain(await client.command("CONFIG", "REWRITE")), "+OK");
     }
     const rewritten = await Deno.readTextFile(path);
-    assert.equal(rewritten, "# limits\nmax-clients 60\n\nidle-timeout 200\nlog-level warning\n");
+    assert.equal(
+      rewritten,
+      "# limits\nmax-clients 60\n\nidle-timeout 200\nlog-level warning\nsearch-default-dialect 1\n",
+    );
     await using server = await startServer({ isQuiet: true, flags: ["--config", path] });
     using client = await connect(server.port);
     assert.deepEqual(plain(await client.command("CONFIG", "GET", "maxclients")), [
       "maxclients",
       "60",
     ]);
+    assert.match(String(plain(await client.command("CONFIG", "GET", "search-default-*"))), /,1$/);
   });
 });
 

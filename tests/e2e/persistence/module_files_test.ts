@@ -98,6 +98,7 @@ const RDB = Uint8Array.from([
 async function assertImported(server: { port: number }, report: string): Promise<void> {
   assert.match(report, /1 skipped: .*an array.*: "array"/);
   assert.match(report, /1 skipped: .*LANGUAGE_FIELD.*: "multilingual"/);
+  assert.match(report, /set search-default-dialect/);
   assert.equal(await ask(server, "GET", "plain"), "value");
   assert.equal(await ask(server, "JSON.GET", "doc:1"), TEXT);
   await untilReply(server, /^1,doc:1$/, "FT.SEARCH", "alias", "@t:hello", "NOCONTENT");

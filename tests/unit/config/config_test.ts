@@ -132,6 +132,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     requirepassFile: null,
     searchGraphVectorsMin: 10000,
     searchQueryBytes: 0,
+    searchDialect: 0,
     configPath: null,
     enablesDebug: "no",
     eventClasses: "",

@@ -148,6 +148,21 @@ Deno.test("words match by stem, in any order unless they are quoted", () => {
   ]);
 });
 
+Deno.test("punctuation between filters is skipped", () => {
+  const hits = [
+    ...["@text:(Java, | please!)", "Java, please,", ", java", "<java> = please", "'java", "java\\"],
+    ...["java $ @ please", "java @#$!", "%jav,%", "*,", "@text:,java", "-,rust", "@t:{a},, @n>0,"],
+    ...["java,=>{$weight: 2,},", "java, =>[KNN 1 @v $v]"],
+  ];
+  const misses = [",", "<=", "rust,", "@t:{a,}", "java, -please,"];
+  const inBoth = (texts: string[]) => texts.flatMap((text) => [text, `${text} # DIALECT 1`]);
+  check({ text: "Java please", t: "a", n: "1", v: ORIGIN }, inBoth(hits), inBoth(misses));
+  check({ "#x": "a" }, ["@#x:{a}"], ["@#x:{b}"], new IndexedStore("#x TAG"));
+  for (const text of ["@n:[1 <2]", "@n=1", "@t>1", "@t:,{a}", "@ t:{a}", "*=>[KNN, 1 @v $v]"]) {
+    assert.throws(() => indexed.find(text, ORIGIN), /Syntax error/, text);
+  }
+});
+
 Deno.test("a backslash joins words, in documents and in queries", () => {
   check(
     { text: "notes\\.u1\\.private" },
