@@ -226,17 +226,19 @@ const IMPORTS = /(?:\bfrom\s*|\bimport\s*(?:\(\s*)?)(["'])((?:(?!\1)[^\\\n])+)\1
 
 /** Returns all violations, ordered by file and line, followed by import cycles. */
 export function layoutOffences(files: readonly SourceFile[]): Offence[] {
+  const uncommentedSources: SourceFile[] = [];
   const each = files.flatMap((file) => {
     const found = [...nameOffences(file), ...textOffences(file), ...openingOffences(file)];
     if (file.path.startsWith("src/")) {
       const { code, uncommented } = splitSource(file.text);
+      uncommentedSources.push({ path: file.path, text: uncommented });
       found.push(...hostOffences(file, code), ...importOffences(file, uncommented));
       const what = locationOffence(file.path);
       if (what !== null) found.push({ path: file.path, line: 1, what });
     } else if (file.path.startsWith("tools/")) found.push(...toolOffences(file));
     return found.sort((a, b) => a.line - b.line);
   });
-  return [...each, ...cycleOffences(files)];
+  return [...each, ...cycleOffences(uncommentedSources)];
 }
 
 function nameOffences({ path }: SourceFile): Offence[] {
@@ -352,10 +354,10 @@ function locationOffence(path: string): string | null {
 /**
  * Finds import cycles in `src/`, including type imports. Each is reported once, at its first file.
  */
-function cycleOffences(files: readonly SourceFile[]): Offence[] {
+function cycleOffences(uncommentedSources: readonly SourceFile[]): Offence[] {
   const imports = new Map(
-    files.filter(({ path }) => path.startsWith("src/")).map(({ path, text }) => {
-      const targets = [...splitSource(text).uncommented.matchAll(IMPORTS)]
+    uncommentedSources.map(({ path, text }) => {
+      const targets = [...text.matchAll(IMPORTS)]
         .filter((match) => match[2]!.startsWith("."));
       return [path, targets.map((match) => resolved(path, match[2]!))] as const;
     }),
