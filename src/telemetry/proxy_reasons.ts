@@ -44,6 +44,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
   query: [`the URL's query ${DIFFERED}`, "send the same query"],
   "unstored-status": ["# calls failed or had a status other than 200", "check the model server and the requests"],
   "unstored-incomplete": ["# answers were incomplete or empty or of an unexpected shape", "check their finish reason; or the output field of --proxy-cache-rows"],
+  "unstored-index": ["# answers had results whose index may name their row", "if the model server sorts its results remove that rule of --proxy-cache-rows and cache the path whole"],
   "unstored-stateful": ["# answers were kept by the model server", "set store to false or opt in as for sampled answers"],
   "unstored-no-store": ["# answers had Cache-Control: no-store", "store them with --proxy-ignore-no-store"],
   "unstored-encoding": ["# answers had an unknown Content-Encoding", "let the model server use gzip or br or none"],

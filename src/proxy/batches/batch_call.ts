@@ -155,13 +155,7 @@ export class BatchCall implements CallOwner {
     if (!split) return obstacle ?? "incomplete";
     const isRowRule = request.api.list!.kind === "rows";
     const indexes = isRowRule ? split.items.map((item) => rowIndexOf(item.body, item)) : null;
-    if (indexes !== null && isPermutation(indexes)) {
-      this.parts.log.warnOnce(
-        `the proxy does not store the results of ${request.api.paths[0]} whose "index" may name ` +
-          "their row; if the server sorts them, use --proxy-cache-path instead of --proxy-cache-rows",
-      );
-      return "index";
-    }
+    if (indexes !== null && isPermutation(indexes)) return "index";
     const inputs = sent.map(({ position }) => request.inputs![position]);
     // The batch may replace its outputs while a slow store still reads these.
     const byPosition = new Array<Output>(outputs.ordered.length);

@@ -161,8 +161,8 @@ export class ModelVersions implements EntryVersions {
   }
 
   /**
-   * Runs `send` for a request that passes through, and notices what it reveals or changes. The request
-   * ends when `send`'s argument leaves, which by default is its client.
+   * Runs `send` for a request that passes through, and notices what it reveals or changes. If `send`
+   * gets a `presence`, that replaces the client's, whose departure would cancel the request.
    */
   async relay(
     base: string,

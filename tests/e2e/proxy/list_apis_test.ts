@@ -83,6 +83,7 @@ Deno.test("the proxy caches lists per input", async (t) => {
         }
       }
       assert.equal(await proxy.command("DBSIZE"), 0);
+      assert.match(String(await proxy.command("INFO", "proxy")), /whose index may name their row/);
     },
 
     async "results whose index is a class hit, unless it could name their rows"() {
