@@ -169,6 +169,8 @@ export interface Session {
    * none may wait.
    */
   readDeadlineMs: number;
+  /** Set when a wait ends, for the command that runs again. The engine clears it after that command. */
+  pastWaits: PastWaits | null;
   /** Whether the client is in MONITOR mode. Only `services.monitor` sets this. */
   isMonitor: boolean;
   /** The client's subscriptions, or null if it has none. Only `services.messages` sets this. */
@@ -229,4 +231,12 @@ export interface Sessions {
   set(id: number, session: Session): void;
   delete(id: number): void;
   values(): Iterable<Session>;
+}
+
+/** What a command has already waited for. */
+export interface PastWaits {
+  /** The number of waits for memory that was about to be freed. */
+  readonly forMemory?: number;
+  /** Whether a rename has waited in vain for a scan to end, and now logs the whole value. */
+  readonly hasScanTimedOut?: boolean;
 }

@@ -5,6 +5,7 @@
 // scripts.
 import type { Command } from "../commands/command.ts";
 import { CHANGE, CHANGE_EACH } from "../commands/command_definition.ts";
+import type { Wait } from "../commands/context/wait.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { set } from "../commands/strings/strings.ts";
 import { EVICTION_TRIES_MAX, RECLAIM_TRIES_MAX } from "../limits.ts";
@@ -97,7 +98,7 @@ export class ChangeRunner {
       !command.appends
     ) {
       if (this.#waitsForLogSpace()) return next - 1;
-      if (!this.#reservation.stageArguments(command)) return next;
+      if (!this.#reservation.stageArguments(command)) return c.wait === null ? next : next - 1;
     }
     c.retry.clear();
     let shard = store.lockKeyWrite(c.batch.argHash[c.first + command.firstKey]);
@@ -146,11 +147,7 @@ export class ChangeRunner {
         return next - 1;
       }
       this.#shards.setKeys(c, command);
-      this.#retry(command);
-      if (c.retry.needsDisk) {
-        this.#waitForDisk(command);
-        next--;
-      }
+      if (this.#waitsToRestart(command, this.#retryUnlocked(command))) next--;
       this.#endRetries();
     }
     this.#end();
@@ -181,10 +178,9 @@ export class ChangeRunner {
     c.retry.clear();
     this.#allowOverdraft(command);
     this.#runLocked(command);
-    if (c.retry.isRequested) this.#retry(command);
+    const memoryWait = c.retry.isRequested ? this.#retryUnlocked(command) : null;
     this.#releaseMemory(command);
-    if (c.retry.needsDisk) this.#waitForDisk(command);
-    else this.#countGroup(keyCount);
+    if (!this.#waitsToRestart(command, memoryWait)) this.#countGroup(keyCount);
     this.#endRetries();
     this.#end();
     c.targetIndex = 0;
@@ -256,6 +252,14 @@ export class ChangeRunner {
     }
   }
 
+  /** Like `#retry()` with no lock held. Returns a wait if freeing the memory takes long. */
+  #retryUnlocked(command: Command): Wait | null {
+    const { pendingWaits } = this.#reservation;
+    if (this.#canRestart()) pendingWaits.begin();
+    this.#retry(command);
+    return pendingWaits.end(this.#context.retry.isRequested && this.#canRestart());
+  }
+
   /**
    * Evicts keys for a write that lacked memory. `tries` counts from 0. Returns false if nothing
    * could be evicted.
@@ -302,17 +306,19 @@ export class ChangeRunner {
   }
 
   /**
-   * Makes the command wait for its values on disk. It has changed nothing, and starts again when
-   * they have been read.
+   * Makes the command wait if it needs `memoryWait` or its values on disk, and returns whether it
+   * does. It has changed nothing, and starts again afterwards.
    */
-  #waitForDisk(command: Command): void {
+  #waitsToRestart(command: Command, memoryWait: Wait | null): boolean {
     const c = this.#context;
+    if (memoryWait === null && !c.retry.needsDisk) return false;
     // Do not free the block into which an argument was received. The connection still owns it.
     c.staging.restore(c.staging.take().filter(({ block }) => block !== c.batch.stagedValue));
     c.reply.rewind();
     c.retry.clear();
     c.targetIndex = 0;
-    c.wait = this.disk!.waitForAll(command);
+    c.wait = memoryWait ?? this.disk!.waitForAll(command);
+    return true;
   }
 
   /**

@@ -44,6 +44,7 @@ export abstract class ClientSession implements Session {
   isWaiting = false;
   hasInputEnded = false;
   readDeadlineMs = 0;
+  pastWaits: Session["pastWaits"] = null;
   transaction: SessionTransaction | null = null;
   subscriptions: SessionSubscriptions | null = null;
   tracking: SessionTracking | null = null;

@@ -290,6 +290,7 @@ export class Engine implements Runners {
       } catch (error) {
         next = this.#recover(error, session, batch, next, resp, text);
       }
+      if (session.pastWaits !== null && next > from) session.pastWaits = null;
       if (this.swapBarrier.isRaised) this.swapBarrier.lower();
       if (resp.out.isFull && result.outcome === DONE && next < count) result.outcome = FULL;
     }
@@ -563,6 +564,7 @@ export class Engine implements Runners {
     this.#failures.report(error, command?.name ?? "(unknown)");
     this.#effects?.publish();
     this.#reservation.endAtomic();
+    this.#reservation.pendingWaits.end(false);
     this.store.releaseWriteLocks();
     this.services.searches.endAtomic();
     this.waits.postpone();
@@ -646,6 +648,14 @@ export class Engine implements Runners {
   #mustYield({ out }: ReplyWriter): boolean {
     return this.#accounts.aloneMs >= BATCH_TURN_MS ||
       out.segmentBytes > this.services.settings.clientOutputBytesMax;
+  }
+
+  /**
+   * Call before `stageOpenBulk()`. Returns a promise if the upload should wait while deleted or
+   * flushed keys are freed for it.
+   */
+  prepareUpload(bytes: number): Promise<void> | null {
+    return this.#reservation.pendingWaits.beforeUpload(bytes);
   }
 
   /**

@@ -18,6 +18,7 @@ import type { CommandContext } from "../commands/context/context.ts";
 import { RESOURCE, Wait } from "../commands/context/wait.ts";
 import { effectBytes, fixedBytes, scatteredEffectBytes } from "./effect_bytes.ts";
 import { EvictionLog } from "./eviction_log.ts";
+import { PendingMemoryWaits } from "./pending_memory_waits.ts";
 import { keyHashesOf, keysOf } from "./command_keys.ts";
 import { CHANGE_ALL } from "../commands/command_definition.ts";
 
@@ -41,6 +42,7 @@ const TRIES_BEFORE_FREEING_ALL = 8;
 /** Gets memory and WAL space for writes, evicting if necessary. One per worker. */
 export class MemoryReservation {
   readonly evictor: Evictor;
+  readonly pendingWaits: PendingMemoryWaits;
   /** Logs evictions in the WAL, or null without a WAL. */
   readonly evictionLog: EvictionLog | null;
 
@@ -64,6 +66,7 @@ export class MemoryReservation {
       ? null
       : new EvictionLog(effects, context.services.cluster !== null);
     this.evictor = new Evictor(context.store, this.evictionLog);
+    this.pendingWaits = new PendingMemoryWaits(context, this.evictor);
     context.staging.evictor = this.evictor;
   }
 
@@ -125,11 +128,16 @@ export class MemoryReservation {
   // ---- memory -----------------------------------------------------------------------------------
 
   /**
-   * Stages the command's large values. Replies with an error and returns false if out of memory.
+   * Stages the command's large values. Returns false if out of memory, after replying with an error
+   * or making the command wait.
    */
   stageArguments(command: Command): boolean {
     const c = this.#context;
-    if (!c.hasLargeArgument || this.tryToStage(command)) return true;
+    if (!c.hasLargeArgument) return true;
+    this.pendingWaits.begin();
+    const isStaged = this.tryToStage(command);
+    c.wait = this.pendingWaits.end(!isStaged);
+    if (isStaged || c.wait !== null) return isStaged;
     c.reply.mark();
     this.refuse();
     return false;

@@ -255,6 +255,7 @@ export class Staging {
     }
     const { usedBytes } = this.#store.account;
     if (evictor?.reclaimPending(bytes, isReserved)) return true;
+    if (evictor?.pending.isInterrupted) return false;
     // `bytes` is a generous estimate, so less may be enough.
     if (this.#store.account.usedBytes < usedBytes) return true;
     // `store.reclaim()` locks every shard in turn, which would deadlock in EXEC.

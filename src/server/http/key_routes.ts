@@ -1,4 +1,5 @@
 // GET, HEAD, PUT and DELETE of /v1/keys/{key}. Keys and values may contain any byte.
+import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import { MISSING, REJECTED, UNSURE } from "../../engine/single_read.ts";
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import type { RawWriter } from "../../protocol/raw_writer.ts";
@@ -180,9 +181,10 @@ export async function putKey(c: RequestContext): Promise<Response> {
   const lengthBytes = contentLength(c.request);
   if (lengthBytes > valueBytesMax) return bodyProblem("body-too-large", valueBytesMax);
   // A long value is received directly into the store, and hashed as it arrives.
-  const block = lengthBytes > TAGGED_AT_ONCE_BYTES_MAX
-    ? runner.stage(c.session, ["SET", key], lengthBytes)
-    : null;
+  const isLong = lengthBytes > TAGGED_AT_ONCE_BYTES_MAX;
+  const freed = isLong ? c.tools.engine.prepareUpload(lengthBytes) : null;
+  if (freed !== null) await awaitInRuntime(freed);
+  const block = isLong ? runner.stage(c.session, ["SET", key], lengthBytes) : null;
   const longTag = new LongTag();
   try {
     const body = block === null

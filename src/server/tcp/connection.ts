@@ -296,6 +296,7 @@ export class Connection extends ClientSession
     if (this.#neededBytes > UNBUDGETED_BYTES_MAX || this.transaction !== null) {
       waitFor ??= this.#holdInput();
     }
+    if (isBulkOpen) waitFor ??= engine.prepareUpload(batch.openBulkBytes);
     if (isBulkOpen && waitFor === null) this.#openBulk(batch, from);
     if (from === input.filled) {
       this.readDeadlineMs = 0;

@@ -38,7 +38,7 @@ export function bucketWord(shard: Shard, address: number): number {
   return L.BUCKET_BASE + (bucket & shard.bucketMask) * L.BUCKET_WORDS;
 }
 
-/** Returns the number of the primary bucket for an address. Requires the lock. */
+/** Returns the number of the primary bucket for an address. It is certain only under the lock. */
 export function bucketNumber(shard: Shard, address: number): number {
   const words = shard.words, mask = words[L.HIGH_MASK], bucket = address & mask;
   return bucket < words[L.BUCKETS] ? bucket : bucket & (mask >>> 1);

@@ -57,6 +57,7 @@ import { contest, isAdmissionDue, isAdmitting, maintainSketch, setAdmitting } fr
 import { lazyFreeStep } from "../memory/value_memory.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
+import { CrowdedShards } from "./crowded_shards.ts";
 import { CLOCK_ENCODING, type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
 import { hasFewLargeValues, ShardAges } from "./shard_ages.ts";
 import { EvictableMemory } from "./evictable_memory.ts";
@@ -201,10 +202,11 @@ export class Evictor {
   #rules: CacheRules = CacheRules.NONE;
 
   readonly evictable: EvictableMemory;
+  readonly pending: PendingMemory;
   readonly #store: EvictableStore;
   readonly #sink: VictimSink | null;
   readonly #ages: ShardAges;
-  readonly #pending: PendingMemory;
+  readonly #crowded: CrowdedShards;
   /** Set if `makeRoom()` gave up only so that `reclaim()` deletes other shards' expired keys. */
   #awaitsExpiry = false;
   /** The next shard for `reclaim()`. */
@@ -218,7 +220,8 @@ export class Evictor {
     this.#store = store;
     this.#sink = sink;
     this.#ages = new ShardAges(store.shards, store.eviction);
-    this.#pending = new PendingMemory(
+    this.#crowded = new CrowdedShards(store.shards, this.#choice);
+    this.pending = new PendingMemory(
       store,
       (shard, change) => mutating(() => this.#withLock(shard, isHolding(), change)),
     );
@@ -278,14 +281,14 @@ export class Evictor {
       shards[0].banks.freePages >= pages &&
       (isReserved ? account.reserve(units) : account.hasRoom(units));
     if (hasRoom()) return true;
-    this.#pending.expire(this.expiryBoundMs);
-    this.#pending.freeUntil(hasRoom);
+    this.pending.expire(this.expiryBoundMs);
+    this.pending.freeFor(pages * L.PAGE_BYTES, hasRoom);
     return hasRoom();
   }
 
   /** Frees all memory that is about to be freed, if this thread may lock the shards. */
   finishPending(): void {
-    if (this.#mayLockShards) this.#pending.freeUntil(() => false);
+    if (this.#mayLockShards) this.pending.freeFor(this.#store.account.limitBytes, () => false);
   }
 
   get #mayLockShards(): boolean {
@@ -316,7 +319,7 @@ export class Evictor {
     // A write of many keys would go on to evict in its other shards.
     if (tries === 0 && units === 0 && freePending(shard, PARTS_PER_LOCK)) return true;
     if (this.#choice.policy === NO_EVICTION || this.#isDiskReady) return false;
-    if (this.#pending.hasWork) return false;
+    if (this.pending.hasWork) return false;
     // Pages that are freed here would go to the backlog, and not to this write.
     if (tries > 0 && this.#store.account.backlogUnits > 0) return false;
     if (hasFewCandidates(this.#store.shards, this.#choice.policy)) return false;
@@ -325,12 +328,13 @@ export class Evictor {
     ) {
       return false;
     }
-    if (this.#pending.hasExpired(this.expiryBoundMs)) {
+    if (this.pending.hasExpired(this.expiryBoundMs)) {
       const usedMin = usedUnits(shard.words) - Math.max(units, L.PAGE_UNITS);
       if (tries === 0 && this.#expire(shard, usedMin) > 0) return true;
       this.#awaitsExpiry = true;
       return false;
     }
+    if (tries === 0 && this.#substituteFor(shard) !== null) return false;
     const victims = tries === 0 ? this.#batchSize(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
     const usedMin = usedUnits(shard.words) - units;
     let removed = 0;
@@ -373,6 +377,13 @@ export class Evictor {
     if (this.canFree(bytes)) this.reclaim((pages - 1) * L.PAGE_BYTES);
   }
 
+  /** Whether a value of `bytes` fits with spare pages, without freeing anything. */
+  hasRoomForValue(bytes: number): boolean {
+    const { account, shards } = this.#store;
+    const pages = RECLAIM_SPARE_PAGES + Math.ceil(bytes / L.PAGE_BYTES);
+    return shards[0].banks.freePages >= pages && account.hasRoom(pages * L.PAGE_ACCOUNT_UNITS);
+  }
+
   /** Like `ensureFree()` for a value of `bytes`, with spare pages for the overhead of its parts. */
   ensureFreeForValue(bytes: number): void {
     this.ensureFree(RECLAIM_SPARE_PAGES, bytes);
@@ -394,12 +405,13 @@ export class Evictor {
     // The write returns to `makeRoom()`, because slots are cheaper to free than pages.
     if (this.#awaitsExpiry && isReserved) {
       this.#awaitsExpiry = false;
-      this.#pending.expire(this.expiryBoundMs);
+      this.pending.expire(this.expiryBoundMs);
       return true;
     }
     account.toleratedUnits = account.backlogUnits;
     try {
       if (this.reclaimPending(bytes, isReserved)) return true;
+      if (this.pending.isInterrupted) return false;
       return disk.isOn
         ? this.#reclaimWithDisk(pages, isReserved, isInTransaction)
         : this.#reclaimSparedLast(pages, isReserved, isInTransaction);
@@ -514,8 +526,9 @@ export class Evictor {
     const { account, accessClock } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
     for (let steps = 0; steps < pages * OLDEST_STEPS_PER_PAGE && !hasRoom(); steps++) {
-      if (this.#pending.freeUntil(hasRoom) && hasRoom()) break;
+      if (this.pending.freeUntil(hasRoom) && hasRoom()) break;
       const shard = this.#ages.oldest(accessClock.tick);
+      if (this.#evictInsteadOf(shard, hasRoom, false)) continue;
       if (
         !this.#withLock(shard, false, () => this.evict(shard, VICTIMS_PER_WRITE, L.PAGE_UNITS) > 0)
       ) break;
@@ -562,7 +575,7 @@ export class Evictor {
     }
     const { size } = pool;
     while (removed < victimsMax && !this.isStarved && !(isFreed && hasRoom())) {
-      if (this.#pending.freeUntil(hasRoom)) {
+      if (this.pending.freeUntil(hasRoom)) {
         isFreed = true;
         if (hasRoom()) break;
       }
@@ -619,6 +632,22 @@ export class Evictor {
     return result;
   }
 
+  #substituteFor(shard: Shard): Shard | null {
+    return this.#crowded.substituteFor(shard, this.#store.accessClock.tick, this.spared);
+  }
+
+  /** Gives the turn of `shard` to a crowded shard with better victims. Returns whether it evicted. */
+  #evictInsteadOf(shard: Shard, hasRoom: () => boolean, isInTransaction: boolean): boolean {
+    const crowded = this.#substituteFor(shard);
+    if (crowded === null) return false;
+    const share = candidateCount(crowded, this.#choice.policy) >>> SHARE_PER_LOCK_SHIFT;
+    const count = Math.max(1, Math.min(share, VICTIMS_PER_WRITE));
+    const evict = (): boolean => this.evict(crowded, count, L.PAGE_UNITS) > 0;
+    if (!this.#withLock(crowded, isInTransaction, evict)) return false;
+    this.#freePages(crowded, hasRoom, isInTransaction);
+    return true;
+  }
+
   #reclaimInRounds(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
     const { shards, account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
@@ -632,9 +661,15 @@ export class Evictor {
       let left = (missingPages > 0 ? Math.min(missingPages, pages) : pages) * L.PAGE_UNITS;
       for (let i = 0; i < shards.length && left > 0; i++) {
         // Another thread may have deleted or evicted a large value meanwhile.
-        if (this.#pending.freeUntil(hasRoom) && hasRoom()) return true;
+        if (this.pending.freeUntil(hasRoom) && hasRoom()) return true;
         const shard = shards[this.#nextShard++ & this.#store.shardMask];
         candidates += candidateCount(shard, this.#choice.policy);
+        if (this.#evictInsteadOf(shard, hasRoom, isInTransaction)) {
+          if (hasRoom()) return true;
+          removed++;
+          left = Math.min(left, account.missingBytes(units) / 8);
+          continue;
+        }
         if (!isInTransaction) this.#store.lockWrite(shard);
         else if (!this.#tryHold(shard)) continue;
         const used = usedUnits(shard.words);
@@ -702,8 +737,8 @@ export class Evictor {
       !account.hasRoom(0) || !account.hasRoom(L.PAGE_ACCOUNT_UNITS) &&
         words[L.FREE_SLOT_UNITS] < (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> HIGH_WATER_SHIFT;
     if (account.hasRoom(L.PAGE_ACCOUNT_UNITS) || account.isAsLoaded) return false;
-    if (this.#pending.freeUntil(() => true)) return true;
-    this.#pending.expire(this.expiryBoundMs);
+    if (this.pending.freeUntil(() => true)) return true;
+    this.pending.expire(this.expiryBoundMs);
     account.isAsLoaded = false;
     if (hasFewCandidates(this.#store.shards, this.#choice.policy)) {
       // Each key is a large part of the cache, so none is evicted before it has to be.
@@ -715,13 +750,14 @@ export class Evictor {
     const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> LOW_WATER_SHIFT;
     if (account.hasRoom(0) && words[L.FREE_SLOT_UNITS] >= low) return false;
     for (let holds = 0; holds < LOCKS_PER_STEP && isLowOnMemory(); holds++) {
-      if (this.#pending.hasWork) return true;
+      if (this.pending.hasWork) return true;
       // Freed pages go to any shard, so skip a shard that has already evicted its share. Otherwise
       // the shard that is visited first could lose all its keys.
       const isSpared = this.#prefersOldestShard(shard)
         ? this.#ages.isYoung(shard, this.#store.accessClock.tick)
         : isBelowShare(shard, this.#store.shards, this.#choice.policy);
       if (isSpared) return holds > 0;
+      if (mutating(() => this.#evictInsteadOf(shard, () => !isLowOnMemory(), false))) continue;
       this.#store.lockWrite(shard);
       const count = this.#batchSize(shard, VICTIMS_PER_LOCK);
       // While the limit is exceeded, free slots are not enough: pages must be released.

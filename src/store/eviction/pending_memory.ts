@@ -9,6 +9,8 @@ import type { Shard } from "../shard.ts";
 
 const FREES_PER_LOCK = 512;
 const MOVES_PER_LOCK = 256;
+/** Lock acquisitions per time slice: a few milliseconds. */
+const STEPS_PER_SLICE = 8;
 /**
  * Keys examined for expiry in each shard. If more have expired, every shard has some, and a write
  * finds them in its own.
@@ -30,6 +32,9 @@ export class PendingMemory {
   readonly #withLock: WithLock;
   /** The time of the last `expire()`. A busy cache always has expired keys, so it is not repeated. */
   #sweptAtMs = 0;
+  #stepsLeft = Infinity;
+  /** The size of the request that the time slice did not suffice for, or 0. */
+  #unmetBytes = 0;
 
   constructor(store: FreeingStore, withLock: WithLock) {
     this.#store = store;
@@ -69,6 +74,34 @@ export class PendingMemory {
       }
     }
     return hasWorked;
+  }
+
+  /** Limits `freeFor()` to one time slice in total, until `endSlice()`. */
+  beginSlice(): void {
+    this.#stepsLeft = STEPS_PER_SLICE;
+  }
+
+  /** Returns the size of the request that the slice did not suffice for, or 0. */
+  endSlice(): number {
+    const bytes = this.#unmetBytes;
+    this.#stepsLeft = Infinity;
+    this.#unmetBytes = 0;
+    return bytes;
+  }
+
+  /** Whether the time slice has ended too early. Nothing may then be evicted for the write. */
+  get isInterrupted(): boolean {
+    return this.#unmetBytes > 0;
+  }
+
+  /** Frees pages for a request of `bytes`, until `hasRoom()` or the end of the time slice. */
+  freeFor(bytes: number, hasRoom: () => boolean): void {
+    if (this.isInterrupted || hasRoom()) return;
+    this.freeUntil(() => {
+      this.#stepsLeft--;
+      return hasRoom() || this.#stepsLeft <= 0;
+    });
+    if (this.#stepsLeft <= 0 && !hasRoom() && this.hasWork) this.#unmetBytes = bytes;
   }
 
   #step(shard: Shard): boolean {

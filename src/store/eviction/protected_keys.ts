@@ -56,14 +56,14 @@ export function recountProtected(shard: Shard): void {
 export function visitBucket(
   shard: Shard,
   bucket: number,
-  visit: (ref: number, hash: number) => void,
+  visit: (ref: number, hash: number, slot: number) => void,
 ): void {
   const { buckets } = shard;
   let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
   for (let length = 0; base !== 0 && length < CHAIN_READ_MAX; length++) {
     for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
       const ref = buckets[slot + L.BUCKET_REFS];
-      if (ref !== 0) visit(ref & shard.unitMask, buckets[slot]);
+      if (ref !== 0) visit(ref & shard.unitMask, buckets[slot], slot);
     }
     base = nextBucketWord(shard, base);
   }

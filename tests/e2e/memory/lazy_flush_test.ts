@@ -68,3 +68,28 @@ Deno.test("a replica frees flushed keys in the background", needs("nats-server")
     await assertRefilled(client);
   }
 });
+
+Deno.test("an upload waits for the memory of flushed keys, and arrives intact", async () => {
+  using data = new DataDirectory();
+  await using server = await startServer({ workers: 1, flags: data.flags("always") });
+  using writer = await connect(server.port, { timeoutMs: 60_000 });
+  using reader = await connect(server.port, { timeoutMs: 60_000 });
+  const value = "u".repeat(20e6);
+  const url = `http://127.0.0.1:${server.httpPort}/v1/keys/new`;
+  const script = "for i = 1, 10000 do redis.call('SET', ARGV[1] .. i, string.rep('v', 80)) end";
+  const uploads = [
+    () => writer.command("SET", "new", value),
+    async () => (await fetch(url, { method: "PUT", body: value })).bytes(),
+  ];
+  await (await fetch(url)).bytes();
+  for (const upload of uploads) {
+    await writer.pipeline([["FLUSHALL"], ["CONFIG", "SET", "maxmemory", "256mb"], ["SELECT", "1"]]);
+    await writer.pipeline([...sets(1000, "kept"), ["SELECT", "0"]]);
+    for (let i = 0; i < 30; i++) await writer.command("EVAL", script, "0", `${i}:`);
+    const limit = `${await infoNumber(writer, "used_memory") + 2 ** 18}`;
+    await writer.pipeline([["CONFIG", "SET", "maxmemory", limit], ["FLUSHDB", "ASYNC"]]);
+    await upload();
+    assert.ok(plain(await reader.command("GET", "new")) === value);
+    assert.equal(await infoNumber(reader, "evicted_keys"), 0);
+  }
+});

@@ -129,6 +129,7 @@ function session(id: number, changed: Partial<Session> = {}): TestSession {
     hasInputEnded: false,
     readMode: 0,
     readDeadlineMs: 0,
+    pastWaits: null,
     killed: 0,
     kill() {
       this.killed++;

@@ -1,7 +1,10 @@
 // suite: long
 // Writes to a full cache, right after something has made a large value obsolete.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
+import type { Socket } from "../../../src/runtime/socket.ts";
 import type { Store } from "../../../src/store/store.ts";
+import { connect, createConnectionHost } from "../../support/engine/connection_host.ts";
 import { DiskMover } from "../../support/engine/disk_mover.ts";
 import { EngineClient, errorOf } from "../../support/engine/engine_client.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
@@ -142,4 +145,74 @@ Deno.test("deleted values are freed in the background while writes are paused", 
   await run(new EngineClient(engine), [...HASH, ["DEL", "old"], ["CLIENT", "PAUSE", "9", "WRITE"]]);
   for (const shard of engine.store.shards) while (engine.makeRoomAhead(shard));
   assert.equal(engine.store.totals().lazyFreePending, 0);
+});
+
+const LARGE = "l".repeat(3e6);
+const SMALL_KEYS: Commands = [
+  ["SET", "source", LARGE],
+  ["SELECT", "1"],
+  ...times(60, (i) => ["MSET", ...times(1000, (j) => [`${i}:${j}`, "v".repeat(100)]).flat()]),
+  ["SELECT", "0"],
+];
+const LARGE_WRITES: Commands = [
+  ["SET", "new", LARGE],
+  ["MSET", "new", LARGE, "other", "v"],
+  ["APPEND", "new", LARGE],
+  ["SETRANGE", "new", "3000000", "v"],
+  ["COPY", "source", "new"],
+  ["HSET", "new", "field", LARGE],
+  ["RPUSH", "new", ...times(1500, () => ELEMENT)],
+];
+
+for (const policy of ["allkeys-lru", "volatile-lru", "noeviction"]) {
+  Deno.test(`only the writer waits while flushed keys are freed under ${policy}`, async () => {
+    const { engine } = new EnginePath(null, ["--maxmemory-policy", policy]);
+    const { store } = engine;
+    const client = new EngineClient(engine);
+    for (const write of LARGE_WRITES) {
+      await run(client, [["FLUSHALL"], SMALL_KEYS[0]]);
+      const expected = await client.pipeline([["INCR", "n"], write, ["INCR", "n"]]);
+      await fill(client, store, SMALL_KEYS);
+      await run(client, CAUSES["FLUSHDB ASYNC"][1]);
+      const written = client.pipeline([["INCR", "n"], write, ["INCR", "n"]]);
+      assert.ok(store.totals().lazyFreePending > 45_000, write[0]);
+      assert.equal(await new EngineClient(engine).command("EXISTS", "new"), 0, write[0]);
+      assert.deepEqual(await written, expected, write[0]);
+      assert.equal(store.totals().evicted, 0, write[0]);
+      store.account.limitBytes = 2 ** 27;
+    }
+    checkInvariants(store);
+  });
+}
+
+Deno.test("a write that the flushed keys do not suffice for is rejected after its wait", async () => {
+  const { engine } = new EnginePath(null, ["--maxmemory-policy", "noeviction"]);
+  const client = new EngineClient(engine);
+  await fill(client, engine.store, SMALL_KEYS);
+  await run(client, CAUSES["FLUSHDB ASYNC"][1]);
+  const value = "v".repeat(engine.store.account.limitBytes - 2e6);
+  assert.match(errorOf(await client.command("SET", "new", value))!, /^OOM/);
+  checkInvariants(engine.store);
+});
+
+Deno.test("a connection yields while flushed keys are freed for its upload", async () => {
+  const host = createConnectionHost();
+  const { store } = host.engine;
+  const client = new EngineClient(host.engine);
+  await fill(client, store, SMALL_KEYS);
+  await run(client, CAUSES["FLUSHDB ASYNC"][1]);
+  const reads = ["*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$6000000\r\nv"];
+  const socket = {
+    read: (into: Uint8Array) =>
+      Promise.resolve(new TextEncoder().encodeInto(reads.shift() ?? "", into).written),
+    closeWrite: () => Promise.resolve(),
+    close() {},
+  };
+  const served = connect(host, socket as Socket).serve();
+  await setImmediate();
+  assert.ok(store.totals().lazyFreePending > 45_000);
+  // The client leaves in the middle of its value.
+  await served;
+  assert.ok(store.totals().lazyFreePending < 30_000);
+  checkInvariants(store);
 });
