@@ -41,6 +41,8 @@ export const TRANSFERRED_BYTES_MIN = 2 ** 19;
 export const RENAME_EFFECT_BYTES_MIN = 2 ** 16;
 /** During a snapshot they log a smaller value whole, instead of restarting it or waiting for it. */
 export const RENAME_WAIT_BYTES_MIN = 2 ** 22;
+/** Up to this size they also log it whole if a restart would discard more of the snapshot. */
+export const RENAME_LOGGED_BYTES_MAX = 2 ** 24;
 /** Their longest wait for each MiB of the value: at least ten times as long as logging it takes. */
 export const RENAME_WAIT_MS_PER_MIB = 100;
 /** An edit of a shorter JSON document logs the whole document. */

@@ -114,6 +114,15 @@ export class KeyAccess extends KeyReader {
    * changing anything.
    */
   hasLogSpace(bytes: number): boolean {
+    if (this.fitsLog(bytes)) return true;
+    // EXEC has reserved its space beforehand, and cannot wait for more.
+    if (this.isInTransaction) this.reply.error(OUT_OF_MEMORY);
+    else this.retry.forLogSpace(bytes + this.extraLogBytes);
+    return false;
+  }
+
+  /** Like `hasLogSpace()`, but neither replies nor requests a retry. */
+  fitsLog(bytes: number): boolean {
     if (this.effects === null) return true;
     bytes += this.extraLogBytes;
     // Add space for the keys. Argument 2 may be a second key, so it is counted too. If it is longer
@@ -121,11 +130,7 @@ export class KeyAccess extends KeyReader {
     const secondBytes = this.argCount > 2 ? this.argLength(2) : 0;
     const second = secondBytes > LONG_VALUE_BYTES_MAX ? 0 : secondBytes;
     const keyBytes = this.argLength(1) + second + LOG_OVERHEAD_BYTES;
-    if (this.effects.hasSpaceFor(bytes + keyBytes)) return true;
-    // EXEC has reserved its space beforehand, and cannot wait for more.
-    if (this.isInTransaction) this.reply.error(OUT_OF_MEMORY);
-    else this.retry.forLogSpace(bytes);
-    return false;
+    return this.effects.hasSpaceFor(bytes + keyBytes);
   }
 
   /** Deletes the key that `findForWrite()` found. */

@@ -82,7 +82,8 @@ export class SnapshotManager {
     let scanned: Scanned | string | null = null;
     renameGate.beginYieldingScan();
     try {
-      scanned = this.#scan(() => {
+      scanned = this.#scan((writtenBytes) => {
+        renameGate.noteWritten(writtenBytes);
         pause();
         if (renameGate.isScanCancelled) throw new ScanCancelled();
       });
@@ -105,7 +106,7 @@ export class SnapshotManager {
   }
 
   /** Writes the temporary file, or returns an error message. The rename gate must be closed. */
-  #scan(pause: () => void): Scanned | string {
+  #scan(pause: (writtenBytes: number) => void): Scanned | string {
     const { disk, log, store, serverId, table } = this.#options;
     // A rename that has passed the gate must be in an earlier segment.
     for (const shard of store.shards) {

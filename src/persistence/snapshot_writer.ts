@@ -78,7 +78,7 @@ export interface SnapshotOptions {
   /** The map from database numbers to databases, which becomes the snapshot's first effect. */
   readonly table: Uint8Array;
   /** Called between two holds of a lock, to let other threads take it. */
-  readonly pause: () => void;
+  readonly pause: (writtenBytes: number) => void;
   readonly part?: SnapshotPart;
   /** Set if this process reads the file back and deletes it, so that it need not be synced. */
   readonly isScratch?: boolean;
@@ -209,7 +209,7 @@ class SnapshotWriter {
       this.#file.sync();
       this.#syncedOffset = this.#fileOffset;
     }
-    pause();
+    pause(this.#fileOffset);
   }
 
   /** Writes the values that were deferred during the last lock hold. */

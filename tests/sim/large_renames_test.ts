@@ -1,7 +1,7 @@
 // suite: long
 // What RENAME and MOVE of large values cost, and what they do to the clients of their destination.
 import assert from "node:assert/strict";
-import { RENAME_WAIT_BYTES_MIN } from "../../src/limits.ts";
+import { RENAME_LOGGED_BYTES_MAX, RENAME_WAIT_BYTES_MIN } from "../../src/limits.ts";
 import { transferValue } from "../../src/store/store.ts";
 import { plain } from "../support/clients/reply_parser.ts";
 import { VALUE_BUILDERS } from "../support/data/value_builders.ts";
@@ -166,6 +166,61 @@ test("a rename logs the whole value if a scan does not end in time", async () =>
   server.store.renameGate.close();
   assert.equal(await server.ask("RENAME from to"), "+OK");
   assert.ok(server.writtenBytes > 2 * RENAME_WAIT_BYTES_MIN);
+  server.check();
+});
+
+test("a rename waits again after one that has timed out and then failed", async () => {
+  const server = new Server();
+  await server.build("hash", "from", RENAME_WAIT_BYTES_MIN);
+  const openGate = server.store.renameGate.close();
+  const failed = server.ask("RENAMENX from to");
+  await server.connect().command("SET", "to", "taken");
+  assert.equal(await failed, 0);
+  const { writtenBytes } = server;
+  const renamed = server.ask("RENAME from to");
+  openGate();
+  await renamed;
+  assert.ok(server.writtenBytes - writtenBytes < 500);
+});
+
+for (const kind of ["hash", "list"]) {
+  for (const lines of [["RENAME from to"], ["MULTI", "RENAME from to", "EXEC"]]) {
+    test(`${lines} logs a ${kind} whole if a restart would discard more of the snapshot`, async () => {
+      const server = new Server();
+      const { renameGate } = server.store;
+      await server.build(kind, "from", RENAME_WAIT_BYTES_MIN);
+      await server.build("list", "other", 3 * RENAME_WAIT_BYTES_MIN);
+      let renamed: Promise<unknown> | null = null;
+      server.compact(() => {
+        if (renameGate.bytesAtStake > 2 * RENAME_WAIT_BYTES_MIN) renamed ??= server.ask(...lines);
+        assert.equal(renameGate.isScanCancelled, false);
+      });
+      assert.equal(String(await renamed), "+OK");
+      server.check();
+    });
+  }
+}
+
+test("a rename of a value that would stall clients restarts even a long snapshot", async () => {
+  const server = new Server();
+  const { renameGate } = server.store;
+  await server.ask(`SETRANGE from ${RENAME_LOGGED_BYTES_MAX} v`);
+  renameGate.beginYieldingScan();
+  renameGate.noteWritten(2 ** 32);
+  await server.ask("RENAME from to");
+  assert.ok(renameGate.isScanCancelled);
+});
+
+test("a rename during a snapshot neither fails nor evicts at full memory", async () => {
+  const server = new Server();
+  const { renameGate, account } = server.store;
+  await server.build("hash", "from", 3 * RENAME_WAIT_BYTES_MIN);
+  await server.build("list", "other");
+  account.limitBytes = account.usedBytes;
+  renameGate.beginYieldingScan();
+  renameGate.noteWritten(2 ** 32);
+  assert.equal(await server.ask("RENAME from to"), "+OK");
+  assert.equal(server.store.totals().evicted, 0);
   server.check();
 });
 

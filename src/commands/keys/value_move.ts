@@ -4,20 +4,17 @@
 // WAL gets a rename effect, or the whole value if replay could not rely on the source.
 import {
   RENAME_EFFECT_BYTES_MIN,
+  RENAME_LOGGED_BYTES_MAX,
   RENAME_WAIT_BYTES_MIN,
   RENAME_WAIT_MS_PER_MIB,
 } from "../../limits.ts";
 import { allowsRelativeEffects } from "../../process/format_levels.ts";
-import type { Session } from "../../session.ts";
 import { type ChangeEvent, entries, record, transferValue } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { RESOURCE, Wait } from "../context/wait.ts";
 import { kindOf } from "../value_kinds.ts";
 
 const POLL_MS = 5;
-
-/** The clients whose command has waited in vain for a scan to end, and now logs the whole value. */
-const timedOut = new WeakSet<Session>();
 
 /**
  * Moves the key at argument 1, which must be the one found last, to the key at `toIndex`. Returns
@@ -45,11 +42,13 @@ export function moveValue(
 function moveLarge(c: CommandContext, toIndex: number, bytes: number): boolean {
   const { store, effects } = c;
   const { renameGate } = store;
-  const mayWait = bytes >= RENAME_WAIT_BYTES_MIN;
   let logsRename = false;
   if (effects !== null && canReplayRename(c)) {
+    // If the record lacks memory, restarting the snapshot is better than evicting or failing.
+    const mayWait = bytes >= RENAME_WAIT_BYTES_MIN &&
+      !(isCheaperThanRestart(c, bytes) && c.fitsLog(kindOf(c).logBytes(c)));
     logsRename = mayWait ? renameGate.forceOpen() : renameGate.isOpen;
-    if (!logsRename && mayWait && !c.isInTransaction && !timedOut.has(c.session)) {
+    if (!logsRename && mayWait && !c.isInTransaction && !hasTimedOut(c)) {
       c.wait = waitForScan(c, bytes);
       return false;
     }
@@ -71,7 +70,6 @@ function moveLarge(c: CommandContext, toIndex: number, bytes: number): boolean {
     effects?.remove(store.shardOf(from.hash).number, from);
   }
   store.endUnloggedChange();
-  timedOut.delete(c.session);
   return true;
 }
 
@@ -97,12 +95,22 @@ function canReplayRename({ shard, ref, services }: CommandContext): boolean {
     allowsRelativeEffects(services.cluster);
 }
 
+/** Returns whether logging the value costs less than restarting the snapshot, and stalls nobody. */
+function isCheaperThanRestart({ store }: CommandContext, bytes: number): boolean {
+  return bytes <= RENAME_LOGGED_BYTES_MAX && bytes < store.renameGate.bytesAtStake;
+}
+
+function hasTimedOut({ session }: CommandContext): boolean {
+  return session.pastWaits?.hasScanTimedOut === true;
+}
+
 function waitForScan({ store, session }: CommandContext, bytes: number): Wait {
   const wait = Wait.toRetry(RESOURCE);
   const endsAtMs = performance.now() + bytes / 2 ** 20 * RENAME_WAIT_MS_PER_MIB;
   const timer = setInterval(() => {
-    if (performance.now() >= endsAtMs) timedOut.add(session);
-    if (store.renameGate.canOpen || timedOut.has(session)) wait.end();
+    const isLate = performance.now() >= endsAtMs;
+    if (isLate) session.pastWaits = { ...session.pastWaits, hasScanTimedOut: true };
+    if (isLate || store.renameGate.canOpen) wait.end();
   }, POLL_MS);
   wait.onEnd(() => clearInterval(timer));
   return wait;
@@ -123,5 +131,6 @@ export function copiedBytes(c: CommandContext, isMove: boolean): number {
 function expectsRenameEffect(c: CommandContext): boolean {
   const bytes = c.store.bytesOf(c.shard, c.ref);
   return bytes >= RENAME_EFFECT_BYTES_MIN && canReplayRename(c) &&
-    (c.store.renameGate.isOpen || bytes >= RENAME_WAIT_BYTES_MIN && !timedOut.has(c.session));
+    !isCheaperThanRestart(c, bytes) &&
+    (c.store.renameGate.isOpen || bytes >= RENAME_WAIT_BYTES_MIN && !hasTimedOut(c));
 }

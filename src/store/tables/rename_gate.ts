@@ -6,6 +6,7 @@
 // A command asks under its write locks.
 const SCANS_AT = 0;
 const YIELDING_SCAN_AT = 1;
+const WRITTEN_BYTES_AT = 2;
 
 /** The states of the scan that yields to renames. */
 const NONE = 0;
@@ -13,7 +14,7 @@ const RUNNING = 1;
 const CANCELLED = 2;
 
 export function createRenameGateMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer(8);
+  return new SharedArrayBuffer(12);
 }
 
 export class RenameGate {
@@ -35,7 +36,18 @@ export class RenameGate {
 
   /** Closes the gate for a scan that a rename may cancel. Only one such scan runs at a time. */
   beginYieldingScan(): void {
+    this.noteWritten(0);
     Atomics.store(this.#words, YIELDING_SCAN_AT, RUNNING);
+  }
+
+  /** Records how much the scan that yields has written so far. */
+  noteWritten(bytes: number): void {
+    Atomics.store(this.#words, WRITTEN_BYTES_AT, Math.min(bytes, 2 ** 31 - 1));
+  }
+
+  /** The written bytes that `forceOpen()` would discard, counted up to 2 GiB. */
+  get bytesAtStake(): number {
+    return this.canOpen && !this.isOpen ? Atomics.load(this.#words, WRITTEN_BYTES_AT) : 0;
   }
 
   get isScanCancelled(): boolean {
