@@ -135,11 +135,11 @@ Deno.test("cursors work from any connection, and FT.HYBRID fuses two rankings", 
     "-Cursor not found",
   ]);
   await ask("FT.AGGREGATE i * WITHCURSOR COUNT 1 MAXIDLE 1");
-  assert.equal(String(await info("cursor_stats")), "index_total,1");
+  assert.match(String(await info("cursor_stats")), /,index_total,1$/);
   clock.advance(2);
   await until(
     "the idle cursor expires",
-    async () => String(await info("cursor_stats")) === "index_total,0",
+    async () => String(await info("cursor_stats")).endsWith(",index_total,0"),
   );
 
   const hybrid = async (words: string) =>
