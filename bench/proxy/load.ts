@@ -2,7 +2,7 @@
 import { runChild } from "../peers/servers/children.ts";
 
 /** The headers that an SDK typically sends. */
-const HEADERS = {
+export const HEADERS = {
   "content-type": "application/json",
   accept: "application/json",
   authorization: "Bearer fake",

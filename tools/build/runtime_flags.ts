@@ -6,6 +6,15 @@ import { fileURLToPath } from "node:url";
 /** The folder of deno.json, with a trailing separator. */
 export const ROOT: string = fileURLToPath(new URL("../../", import.meta.url));
 
+/**
+ * V8 counts the store's reserved addresses against twice the heap limit, and beyond that collects after
+ * every few megabytes. These flags raise only that multiple: the first makes V8 read the second. Deno 2.7
+ * does not count the addresses, and may lack the flags.
+ */
+const GLOBAL_LIMIT_FLAGS: readonly string[] = Deno.version.deno.startsWith("2.7.")
+  ? []
+  : ["--enforce-global-heap-limit", "--maximum-global-heap-limit-factor=65536"];
+
 /** V8 options. They are passed on the command line, because deno.json has no field for them. */
 export const V8_FLAGS: readonly string[] = [
   // A 1 MiB young generation saves memory in every thread.
@@ -16,6 +25,7 @@ export const V8_FLAGS: readonly string[] = [
   "--no-allocation-site-pretenuring",
   // Without this flag, each large memory reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
+  ...GLOBAL_LIMIT_FLAGS,
   // Lets a quiet worker collect its garbage and release the memory; see
   // src/runtime/heap_release.ts.
   "--expose-gc",

@@ -3,7 +3,7 @@ import { missingPrograms } from "../../../tests/support/needs.ts";
 import { MockModel } from "../../../tests/support/proxy/mock_model.ts";
 import { CHAT, chat } from "../../../tests/support/proxy/proxy_client.ts";
 import { startNginx, WORDS } from "../../proxy/cpu_costs.ts";
-import { runLoad, UNIQUE } from "../../proxy/load.ts";
+import { HEADERS, runLoad, UNIQUE } from "../../proxy/load.ts";
 import { freePort, type Peer, type StartOptions } from "../servers/peers.ts";
 import { runScenarios } from "./headline_workload.ts";
 import { fillFor, type Scenario, SCENARIOS } from "./scenarios.ts";
@@ -12,6 +12,8 @@ import { type Bench, quietRssBytes, withServer, type WorkloadGroup } from "./wor
 const GROUP = "defaults";
 /** mayfly gets only ports and a directory. Redis and Valkey also get an AOF. */
 const DEFAULTS: StartOptions = { workers: "default", fsync: "everysec" };
+/** The hits that a proxy serves before it counts as warm, if a run lasts at least a second. */
+const WARM_UP_HITS = 100_000;
 const NAMES = ["get", "set", "get-pipeline", "set-pipeline", "get-4kb", "set-4kb", "set-1mb"];
 const COMMANDS: readonly Scenario[] = SCENARIOS.filter(({ name }) => NAMES.includes(name))
   .map((scenario) => ({ ...scenario, name: `${GROUP} ${scenario.name}`, server: DEFAULTS }));
@@ -56,9 +58,20 @@ async function measureProxy(bench: Bench, mayfly: Peer): Promise<void> {
     const folder = await Deno.makeTempDir({ dir: bench.scratchDir });
     await using nginx = await startNginx(folder, model.url);
     const urls = { mayfly: `http://127.0.0.1:${proxy.port}`, nginx: nginx!.url };
+    for (const [server, url] of Object.entries(urls)) {
+      const request = chat("Question");
+      const load = () => runLoad(folder, `${url}/hit${CHAT}`, request, clients, seconds);
+      const init = { method: "POST", headers: HEADERS, body: JSON.stringify(request) };
+      await (await fetch(`${url}/hit${CHAT}`, init)).bytes();
+      const { count, ...figures } = await load();
+      const workload = `${GROUP} proxy-hit-cold`;
+      bench.record({ run: 1, group: GROUP, workload, server, driver: "wrk", figures });
+      let hits = count;
+      while (bench.sizes.seconds >= 1 && hits < WARM_UP_HITS) hits += (await load()).count;
+    }
     for (const [outcome, prompt] of [["hit", "Question"], ["miss", UNIQUE]]) {
       const workload = `${GROUP} proxy-${outcome}`;
-      // Run 0 fills the caches, and warms up the JIT compiler.
+      // Run 0 warms up the JIT compiler for this outcome.
       for (let run = 0; run <= runs; run++) {
         for (const [server, url] of Object.entries(urls)) {
           const callsBefore = model.callCount;
