@@ -9,6 +9,7 @@ import { ProxyError } from "../proxy_error.ts";
 import { REQUEST_HEAD_BYTES_MAX, REQUEST_HEADERS_MAX } from "../proxy_limits.ts";
 import { HeadSpans } from "./head_spans.ts";
 import { type Http1Head, http1Head, type ListenerOrigin } from "./http1_head.ts";
+import { LineEnds, mayBeLowerCaseMethod, mayHaveBareLf, methodOf } from "./lenient_head.ts";
 import { RecentHead } from "./recent_head.ts";
 
 const PAUSED_AT_HTTP2 = 23;
@@ -16,6 +17,9 @@ const LINE_FEED = 10;
 const CARRIAGE_RETURN = 13;
 /** Valid in a target, but not in a method or version. */
 const TILDE = 126;
+const LOWER_CASE_A = 97;
+const LOWER_CASE_BIT = 32;
+const LOWER_CASE_METHOD_BYTES_MAX = 4;
 
 /** The head that gets the callbacks. Null in a body, whose trailers are dropped. */
 let current: HeadSpans | null = null;
@@ -43,6 +47,8 @@ export class RequestParser {
   readonly #pointer = llhttp.allocate("request");
   #spans: HeadSpans | null = null;
   #input: Uint8Array = NO_BYTES;
+  /** Null if the current head must end its lines with CRLF. */
+  #lineEnds: LineEnds | null = null;
 
   constructor(readonly origin: ListenerOrigin) {}
 
@@ -74,6 +80,26 @@ export class RequestParser {
   parseHead(): Http1Head | "http2" | null {
     if (this.#spans === null) this.#skipEmptyLines();
     if (this.#input.length === 0) return null;
+    if (this.#spans === null) {
+      this.#lineEnds = mayHaveBareLf(this.#input[0]) ? new LineEnds() : null;
+    }
+    return this.#lineEnds === null ? this.#parseStrictly() : this.#parseLines(this.#lineEnds);
+  }
+
+  #parseLines(lineEnds: LineEnds): Http1Head | "http2" | null {
+    let head: Http1Head | "http2" | null = null;
+    while (head === null && this.#input.length > 0) {
+      const input = this.#input;
+      const count = input.indexOf(LINE_FEED) + 1 || input.length;
+      this.#input = lineEnds.corrected(input.subarray(0, count));
+      head = this.#parseStrictly();
+      this.#input = input;
+      this.#consume(count);
+    }
+    return head;
+  }
+
+  #parseStrictly(): Http1Head | "http2" | null {
     this.#spans ??= HeadSpans.take();
     const spans = this.#spans;
     const input = this.#load(REQUEST_HEAD_BYTES_MAX - spans.lengthBytes);
@@ -141,7 +167,8 @@ export class RequestParser {
   }
 
   #endHead(spans: HeadSpans, text: string): Http1Head {
-    const head = this.recent?.match(text) ?? this.#readHead(spans, text);
+    const parsed = this.recent?.match(text) ?? this.#readHead(spans, text);
+    const head = this.#lineEnds?.checked(parsed) ?? parsed;
     api.llhttp_resume(this.#pointer);
     HeadSpans.release(spans);
     this.#spans = null;
@@ -156,7 +183,7 @@ export class RequestParser {
 
   #readHead(spans: HeadSpans, text: string): Http1Head {
     const head = http1Head({
-      method: text.slice(0, text.indexOf(" ")),
+      method: methodOf(text),
       target: text.slice(spans.targetStart, spans.targetEnd),
       protocol: text.slice(spans.targetEnd + 1, text.indexOf("\r", spans.targetEnd)),
       lines: spans.linesOf(text),
@@ -174,15 +201,19 @@ export class RequestParser {
 }
 
 /**
- * Replaces the bytes above 127 in llhttp's copy of a request line, and returns whether there were
- * any. llhttp has no option to accept them, but curl sends a query in UTF-8 as it is.
+ * Replaces the bytes that llhttp has no option to accept in its copy of a request line, and returns
+ * whether there were any: a method in lower case, and UTF-8, which curl sends in a query as it is.
  */
 function maskRequestLine(input: Uint8Array, spans: HeadSpans): boolean {
   let isMasked = false;
   let at = 0;
   for (; at < input.length && input[at] !== LINE_FEED; at++) {
-    if (input[at] < 128) continue;
-    llhttp.bytes[llhttp.inputAt + at] = TILDE;
+    const byte = input[at];
+    const offset = spans.lengthBytes + at;
+    const isInMethod = offset < LOWER_CASE_METHOD_BYTES_MAX && byte >= LOWER_CASE_A &&
+      mayBeLowerCaseMethod(byte, offset);
+    if (byte < 128 && !isInMethod) continue;
+    llhttp.bytes[llhttp.inputAt + at] = isInMethod ? byte - LOWER_CASE_BIT : TILDE;
     isMasked = true;
   }
   spans.hasRequestLine = at < input.length;

@@ -51,6 +51,20 @@ test("a doubtful request gets 400, and nothing after it is served", async (front
     ["GET /\xff HTTP/1.1\r\n\r\n", /UTF-8/],
     ["GET /\r\n\r\n", /neither HTTP/],
     ["GET / RTSP/1.0\r\n\r\n", /neither HTTP/],
+    ...["Get", "pOST", "put", "pUT", "head"].map((
+      it,
+    ): [string, RegExp] => [`${it} / HTTP/1.1\r\n\r\n`, /method/]),
+    ...[
+      "POST / HTTP/1.1\nhost: a\n\n",
+      `${POST}\n`,
+      "GET / HTTP/1.1\nhost: a\r\n\r\n",
+      "GET / HTTP/1.1\nhost: a\n\r\n",
+      `${GET}a: b\nc: d\r\n\r\n`,
+      `${GET}a: b\n\n`,
+      `${GET}content-length: 0\r\n\n`,
+      `GET / HTTP/1.1\ntransfer-encoding: chunked\n\n${END}`,
+      "GET / HTTP/1.1\na:\n b\n\n",
+    ].map((it): [string, RegExp] => [it, /CR|header/]),
     ["\x16\x03\x01", /method/],
   ];
   for (const [request, cause] of cases) {
@@ -61,6 +75,32 @@ test("a doubtful request gets 400, and nothing after it is served", async (front
       assert.match(output, /connection: close/);
       assert.match(JSON.parse(output.split("\r\n\r\n")[1]).error.message, cause, request);
     }
+  }
+});
+
+test("a health check may end its lines with LF, and then ends its connection", async (front) => {
+  for (const request of [`${GET}\n`, "HEAD / HTTP/1.1\nhost: a\n\n", "get / HTTP/1.0\n\n"]) {
+    const text = `${request}${GET}\r\n`;
+    for (const pieces of [[text], [...text]]) {
+      const { statuses, hasEnded } = await front.connect(...pieces);
+      assert.deepEqual([statuses, hasEnded], [[200], true], request);
+    }
+  }
+  assert.deepEqual((await front.connect(`${GET}\r\n${POST}\n`)).statuses, [200, 400]);
+  const chunked = await front.connect(`${GET}${CHUNKED}0\n\n${GET}\r\n`);
+  assert.deepEqual([chunked.statuses.length, chunked.hasEnded], [1, true]);
+});
+
+test("get and post reach the service in upper case", async (front) => {
+  const text = `get /get HTTP/1.1\r\nhost: a\r\n\r\npost /post HTTP/1.1\r\nhost: a\r\n${
+    sized("b")
+  }`;
+  for (const pieces of [[text], [...text]]) {
+    await front.connect(...pieces);
+    assert.deepEqual(front.echoed.splice(0), [
+      { method: "GET", url: "http://a/get", forwarded: [], body: "" },
+      { method: "POST", url: "http://a/post", forwarded: [], body: "b" },
+    ]);
   }
 });
 
