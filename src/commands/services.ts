@@ -77,6 +77,8 @@ export interface Services extends ServerFacts {
   readonly systemName: string;
   /** The name of the network backend: `uring`, `epoll` or `runtime`. */
   readonly ioBackend: string;
+  /** Returns the names of Deno's internals that the process does without. */
+  takenFallbacks(): readonly string[];
   /** Writes a line to the server log. */
   log(level: "debug" | "info" | "warning" | "error", text: string): void;
   /** Aborts the process because an invariant is broken. This worker runs nothing further. */

@@ -3,6 +3,7 @@
 // While tracing, the runtime exposes OpenTelemetry's API under the global symbol that the
 // OpenTelemetry packages use, so no package is needed. The span's context key is an undocumented
 // detail of those packages.
+import { noteFallback } from "./fallbacks.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 export type Attributes = Readonly<Record<string, string | number>>;
@@ -44,6 +45,7 @@ export const telemetry: TelemetryApi | null =
 
 /** Returns the active span, if any. Null unless the runtime traces. */
 export const activeSpan: (() => Span | undefined) | null = findSpans();
+if (isTracing && activeSpan === null) noteFallback("spans");
 
 /** Whether OTEL_DENO is set but has no effect, because `deno compile` fixes it at compile time. */
 export function isTracingIgnored(): boolean {

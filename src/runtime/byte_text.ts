@@ -3,6 +3,7 @@
 //
 // These methods accept any Uint8Array, but are undocumented.
 import { Buffer } from "node:buffer";
+import { noteFallback } from "./fallbacks.ts";
 import { boundLibc } from "./libc.ts";
 import { isPublicOnly } from "./public_only.ts";
 
@@ -15,6 +16,7 @@ const { latin1Slice, utf8Slice } = Buffer.prototype as unknown as {
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const hasFastPath = !isPublicOnly && typeof latin1Slice === "function" &&
   typeof utf8Slice === "function";
+if (!hasFastPath) noteFallback("text");
 
 /** Decodes `bytes[start..end)`, which must be ASCII. */
 export const asciiText: (bytes: Uint8Array, start: number, end: number) => string = hasFastPath

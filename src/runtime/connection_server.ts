@@ -3,6 +3,7 @@
 // An internal function does that directly, if nothing has been read from the connection. Otherwise
 // the bytes are relayed to a `Deno.serve` on loopback, which answers no other client.
 import { runtimeCore } from "./core.ts";
+import { noteFallback } from "./fallbacks.ts";
 import { SocketAddress } from "./io/socket_address.ts";
 import { boundLibc } from "./libc.ts";
 import { isPublicOnly } from "./public_only.ts";
@@ -41,6 +42,7 @@ const serveOnConnection = findInternal();
 /** Whether `serveDescriptor()` is available. */
 export const servesDescriptors: boolean = serveOnConnection !== null && runtimeCore !== null &&
   typeof tcpBinding?.TCP.prototype.takeStream === "function";
+if (!servesDescriptors) noteFallback("http2");
 
 /** Takes over the descriptor of a TCP connection from which nothing has been read. May throw. */
 export function serveDescriptor(

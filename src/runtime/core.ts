@@ -1,4 +1,5 @@
 // Deno's internal core object, through which sockets bypass the public API.
+import { noteFallback } from "./fallbacks.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 /** A read resolves to 0 at the end of input. */
@@ -17,6 +18,7 @@ const FUNCTIONS = ["read", "write", "tryClose"] as const;
 
 /** Null if this version of Deno lacks the expected internals. Callers then use the public API. */
 export const runtimeCore: RuntimeCore | null = findCore();
+if (runtimeCore === null) noteFallback("sockets");
 
 function findCore(): RuntimeCore | null {
   if (isPublicOnly) return null;

@@ -5,8 +5,11 @@
 // holds locks or fills a shared reply buffer. So a callback of the runtime never runs a command
 // directly.
 import { runtimeCore } from "./core.ts";
+import { noteFallback } from "./fallbacks.ts";
 
 export const RESOLVED: Promise<void> = Promise.resolve();
+
+if (runtimeCore?.runNextTicks === undefined) noteFallback("http-responses");
 
 /**
  * Calls `call` in a microtask. Returns its result directly if the runtime lets that microtask run

@@ -3,6 +3,7 @@
 // Reading `request.headers` costs 2 µs, because the runtime then retains all headers. `bytes()`
 // takes 6 µs to copy a complete body through four promises. The inner requests of `Deno.serve`
 // provide both directly. Other requests and other versions of Deno fall back to the public API.
+import { noteFallback } from "./fallbacks.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 /** The used part of `Deno.serve`'s inner request. */
@@ -21,7 +22,9 @@ const REPLACEMENT = "\ufffd";
 /** Returns a header's value with repeated lines joined, or null. `name` must be in lower case. */
 export function headerOf(request: Request, name: string): string | null {
   const inner = (request as unknown as Opaque)[INNER];
-  return typeof inner?.header === "function" ? inner.header(name) : request.headers.get(name);
+  if (typeof inner?.header === "function") return inner.header(name);
+  noteFallback("http-requests");
+  return request.headers.get(name);
 }
 
 /**
@@ -30,6 +33,7 @@ export function headerOf(request: Request, name: string): string | null {
  */
 export function wholeText(request: Request, lengthBytes: number): string | null {
   const inner = (request as unknown as Opaque)[INNER];
+  if (inner?.consumeTextBody === undefined) noteFallback("http-requests");
   const text = inner?.consumeTextBody?.() ?? null;
   if (text === null || !text.includes(REPLACEMENT)) return text;
   // U+FFFD may be in the original, or may replace an invalid sequence. A replacement usually
@@ -39,7 +43,9 @@ export function wholeText(request: Request, lengthBytes: number): string | null 
 
 /** Returns the header lines as they were received. */
 export function requestHeaderLines(request: Request): [string, string][] {
-  return (request as unknown as Opaque)[INNER]?.headerList ?? [...request.headers];
+  const lines = (request as unknown as Opaque)[INNER]?.headerList;
+  if (lines === undefined) noteFallback("http-requests");
+  return lines ?? [...request.headers];
 }
 
 function innerSymbol(): symbol {

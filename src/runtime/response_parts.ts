@@ -4,6 +4,7 @@
 // or 2 µs if appended, while the rest of a request takes 11 µs. Here trusted headers are stored
 // directly in the inner response. If the result differs from what the runtime builds, as it may in
 // another version, the public API is used.
+import { noteFallback } from "./fallbacks.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 /** A lower-case name, and a value that is one line of ASCII without surrounding spaces. */
@@ -26,6 +27,7 @@ const INNER = Object.getOwnPropertySymbols(new Response(null))
 const Body = bodyClass();
 /** Whether the fast path is available. */
 export const hasFastPath = Body !== null && matchesPublicApi(Body);
+if (!hasFastPath) noteFallback("http-responses");
 
 /**
  * Returns a response with status 200. `headers` must include the content type. Bytes are copied.

@@ -4,6 +4,7 @@
 // streams is not needed here, and took 8 % of the server's CPU for GETs in batches of 16. So the
 // core is called directly, with the public API as the fallback for other versions.
 import { type RuntimeCore, runtimeCore } from "./core.ts";
+import { noteFallback } from "./fallbacks.ts";
 import { shutDownConnection } from "./received_bytes.ts";
 import { noteRuntimeWork } from "./runtime_work.ts";
 
@@ -73,9 +74,9 @@ async function writeFrom(socket: Socket, bytes: Uint8Array, start: number): Prom
 export function socketOf(conn: Deno.Conn): Socket {
   if (runtimeCore === null) return new PublicSocket(conn);
   const resource = (conn as unknown as Record<symbol, unknown>)[runtimeCore.internalRidSymbol];
-  return typeof resource === "number"
-    ? new CoreSocket(runtimeCore, conn, resource)
-    : new PublicSocket(conn);
+  if (typeof resource === "number") return new CoreSocket(runtimeCore, conn, resource);
+  noteFallback("sockets");
+  return new PublicSocket(conn);
 }
 
 export class PublicSocket implements Socket {

@@ -2,6 +2,7 @@
 //
 // `fetch` drops that header, and sends a `ReadableStream` in chunks. But it takes the length of a
 // `Blob` from `size`, and its bytes from `stream()`.
+import { noteFallback } from "./fallbacks.ts";
 
 type Stream = ReadableStream<Uint8Array<ArrayBuffer>>;
 
@@ -32,6 +33,7 @@ let isSupported: boolean | undefined;
  */
 export function streamedBlob(stream: Stream, lengthBytes: number): Blob | null {
   isSupported ??= usesStream();
+  if (!isSupported) noteFallback("fetch-bodies");
   return isSupported ? new StreamedBlob(stream, lengthBytes) : null;
 }
 

@@ -1,5 +1,6 @@
 // The runtime's internal handle of `node:net`, which converts between descriptors and resources.
 import process from "node:process";
+import { noteFallback } from "./fallbacks.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 /** The results of opening and of setting an option are 0 on success. */
@@ -18,6 +19,7 @@ interface TcpBinding {
 }
 
 export const tcpBinding: TcpBinding | null = findBinding();
+if (tcpBinding === null) noteFallback("keepalive");
 
 /** Returns null if the runtime lacks the expected binding. */
 function findBinding(): TcpBinding | null {

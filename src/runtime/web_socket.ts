@@ -2,6 +2,7 @@
 //
 // The runtime waits indefinitely for the reply to a close frame, and has no public way to stop.
 import { runtimeCore } from "./core.ts";
+import { noteFallback } from "./fallbacks.ts";
 
 type Opaque = Record<symbol, unknown>;
 
@@ -11,5 +12,6 @@ export function forceClose(socket: WebSocket): void {
   const number = Object.getOwnPropertySymbols(inner)
     .find(({ description }) => description === "[[rid]]");
   const resource = number === undefined ? undefined : inner[number];
-  if (typeof resource === "number") runtimeCore?.tryClose(resource);
+  if (typeof resource === "number" && runtimeCore !== null) runtimeCore.tryClose(resource);
+  else noteFallback("websocket-close");
 }

@@ -6,6 +6,7 @@
 import type { Buffer } from "node:buffer";
 import type { Transform } from "node:stream";
 import process from "node:process";
+import { noteFallback } from "./fallbacks.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 type Zlib = typeof import("node:zlib");
@@ -95,6 +96,12 @@ interface Contexts {
 let contexts: Contexts | null | undefined;
 
 function openContexts(): Contexts | null {
+  const opened = testedContexts();
+  if (opened === null) noteFallback("zstd");
+  return opened;
+}
+
+function testedContexts(): Contexts | null {
   if (isPublicOnly) return null;
   try {
     const result = {

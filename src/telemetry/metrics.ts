@@ -98,6 +98,8 @@ export interface MetricsMemory {
   readonly versions: Readonly<Record<"text" | "labels" | "words" | "state", SharedArrayBuffer>>;
   /** The workers that run the proxy's calls; see call_homes.ts. */
   readonly callHomes: SharedArrayBuffer;
+  /** See runtime/fallbacks.ts. */
+  readonly fallbacks: SharedArrayBuffer;
   /** For each label, one counter table per worker. */
   readonly labelled: Readonly<Record<string, readonly SharedArrayBuffer[]>>;
   readonly atReset: SharedArrayBuffer;
@@ -128,6 +130,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       words: new SharedArrayBuffer(VERSION_WORDS_BYTES),
     },
     callHomes: new SharedArrayBuffer(CALL_HOMES_BYTES),
+    fallbacks: new SharedArrayBuffer(4),
     labelled: mapLabelled((rows) =>
       Array.from({ length: workerCount }, () => createLabelledMemory(rows))
     ),

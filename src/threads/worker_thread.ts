@@ -80,6 +80,7 @@ import { ClientBalancer } from "../server/tcp/client_balancer.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { bindLibc, boundLibc } from "../runtime/libc.ts";
 import { configureAllocator, HeapRelease, threadHeap } from "../runtime/heap_release.ts";
+import { shareFallbacks, takenFallbacks } from "../runtime/fallbacks.ts";
 import { MemoryAdvice } from "../runtime/memory_advice.ts";
 import { createLoaderClient } from "../server/loader_client.ts";
 import { transactionBuffers } from "../engine/transactions/transaction.ts";
@@ -137,6 +138,7 @@ async function start(message: StartMessage): Promise<void> {
     const reasons = io.reasons.length === 0 ? "" : ` (${io.reasons.join("; ")})`;
     parts.logger.info(`I/O back end: ${io.name}${reasons}`);
   }
+  shareFallbacks(parts.allMetrics.memory.fallbacks, (text) => parts.logger.info(text));
   captureConsole((text) => parts.logger.warning(text));
   bus = parts.bus;
   const log = await openLog(message, parts);
@@ -404,6 +406,7 @@ function createServices(
     processId,
     systemName: systemName(),
     ioBackend: parts.io.name,
+    takenFallbacks,
     residentBytes,
     reportAlive: parts.reportAlive,
     log: (level, text) => parts.logger[level](text),

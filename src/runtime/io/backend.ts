@@ -1,4 +1,5 @@
 // Chooses and opens the I/O back end of a worker.
+import { noteFallback } from "../fallbacks.ts";
 import { bindLibc, boundLibc, type Libc } from "../libc.ts";
 import { EpollPoller } from "./epoll_poller.ts";
 import { EventLoop } from "./event_loop.ts";
@@ -42,5 +43,6 @@ export function openBackend(wanted: BackendName | "auto"): Backend {
       if (link === null) break;
     }
   }
+  if (link === null) noteFallback("event-loop");
   return fallback;
 }

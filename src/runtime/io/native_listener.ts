@@ -3,6 +3,7 @@
 // Accepting through the runtime, and taking the descriptor from it, costs nearly half of the CPU
 // of a short connection.
 import { ACCEPT_PAUSE_MS } from "../../limits.ts";
+import { noteFallback } from "../fallbacks.ts";
 import { EAGAIN, errno, type Libc, O_CLOEXEC, O_NONBLOCK, systemError } from "../libc.ts";
 import type { Socket } from "../socket.ts";
 import type { EventLoop } from "./event_loop.ts";
@@ -52,6 +53,7 @@ export class NativeListener {
       const found = address.localOf(candidate);
       return found?.port === port && found.hostname === hostname;
     });
+    if (fd < 0) noteFallback("listeners");
     return fd < 0 ? null : new NativeListener(loop, listener, fd, host);
   }
 

@@ -374,6 +374,7 @@ function createServices(
     processId: 0,
     systemName: "",
     ioBackend: "runtime",
+    takenFallbacks: () => [],
     residentBytes: () => 0,
     reportAlive: () => {},
     // An exception in a handler fails the test.

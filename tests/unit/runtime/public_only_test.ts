@@ -87,6 +87,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
   assert.ok(texts.size > 5);
   const usePublicFunctionsOnly = [
     "environment.ts",
+    "fallbacks.ts",
     "hash_seed.ts",
     "pacing.ts",
     "shared_text.ts",
