@@ -353,6 +353,15 @@ export const FLAGS = {
     fallback: "10s",
     help: "how long a model server may take to accept a connection",
   },
+  "proxy-reuse-connections": {
+    ...either(["no", "yes"], "yes"),
+    placeholder: "[yes|no]",
+    alone: "yes",
+    field: "proxyReusesConnections",
+    group: "Model proxy",
+    fallback: "yes",
+    help: "keep connections to model servers; no opens one for each call",
+  },
   "proxy-ttl": {
     ...proxyTtl,
     field: "proxyTtlMs",

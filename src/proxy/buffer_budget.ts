@@ -14,6 +14,7 @@ import { HTTP_STALL_MS_MAX } from "../limits.ts";
 import { COUNTER, type Metrics } from "../telemetry/metrics.ts";
 import { BUFFER_WAIT_MS_MAX, UNREAD_MS_MAX } from "./proxy_limits.ts";
 import { Sweep, type Swept } from "./sweep.ts";
+import { type ByteAccount, type RequestMemory, WaitingOutput } from "./waiting_output.ts";
 
 export const BLOCK_BYTES = 128 * 1024;
 const DETACHED_BYTES_MIN = 4096;
@@ -34,13 +35,14 @@ interface Waiter {
 export class BufferBudget implements Swept {
   sweepIndex = -1;
   readonly pool = new BufferPool();
+  readonly output: WaitingOutput;
   readonly shareBytes: number;
   readonly #workers: Workers;
   readonly #counters: Float64Array;
   #waiters: Waiter[] = [];
   #waitEndsAtMs = 0;
   #overdrawing: Charge | null = null;
-  /** Whether a wait has timed out. Slow calls or clients then hold the memory. */
+  /** Whether a wait has timed out. Slow calls then hold the memory. */
   #isStuck = false;
 
   /** `bytesMax` is for all workers. `onFreed` receives the size of the blocks that a holder frees. */
@@ -50,7 +52,14 @@ export class BufferBudget implements Swept {
     readonly onFreed: (bytes: number) => void = () => {},
     workers: Workers = { workerCount: 1, counterAt: (cell) => counters[cell] },
     readonly sweep: Sweep = new Sweep(),
+    outputBytesMax: number = Infinity,
   ) {
+    this.output = new WaitingOutput(outputBytesMax, sweep, {
+      add(bytes: number): void {
+        counters[COUNTER.proxyBytesNow] += bytes;
+        counters[COUNTER.proxyWaitingBytesNow] += bytes;
+      },
+    });
     this.#workers = workers;
     this.shareBytes = bytesMax / workers.workerCount;
     this.#counters = counters;
@@ -58,11 +67,21 @@ export class BufferBudget implements Swept {
   }
 
   get isSpent(): boolean {
-    return this.#counters[COUNTER.proxyBytesNow] >= this.shareBytes && this.freeBytes <= 0;
+    return this.#ownBytes >= this.shareBytes && this.freeBytes <= 0;
+  }
+
+  /** Whether large hits must take turns; see waiting_output.ts. */
+  get isContended(): boolean {
+    return this.isSpent || this.output.isFull;
   }
 
   get freeBytes(): number {
-    return this.bytesMax - this.#workers.counterAt(COUNTER.proxyBytesNow);
+    return this.bytesMax - this.#workers.counterAt(COUNTER.proxyBytesNow) +
+      this.#workers.counterAt(COUNTER.proxyWaitingBytesNow);
+  }
+
+  get #ownBytes(): number {
+    return this.#counters[COUNTER.proxyBytesNow] - this.#counters[COUNTER.proxyWaitingBytesNow];
   }
 
   /** How long a client may hold its response's memory without reading. */
@@ -109,6 +128,8 @@ export class BufferBudget implements Swept {
   /** Looks for memory that other workers have freed, and ends the waits if the queue stalls. */
   onSweep(nowMs: number): void {
     this.#serveWaiters();
+    // The hits that wait for slow readers hold buffers, and will get their turn.
+    if (this.output.isFull && this.output.readers.length > 0) this.#restartWait();
     if (nowMs < this.#waitEndsAtMs) return;
     this.sweep.delete(this);
     this.#isStuck = true;
@@ -117,7 +138,7 @@ export class BufferBudget implements Swept {
 
   #mayTake(bytes: number, admitted: Charge | null): boolean {
     // Otherwise every worker could exceed the budget by a large answer at the same time.
-    const isTakenByOthers = this.freeBytes + this.#counters[COUNTER.proxyBytesNow] <= 0;
+    const isTakenByOthers = this.freeBytes + this.#ownBytes <= 0;
     if (bytes > this.shareBytes && isTakenByOthers) return false;
     return !this.isSpent || admitted !== null && (this.#overdrawing ?? admitted) === admitted;
   }
@@ -142,8 +163,9 @@ export class BufferBudget implements Swept {
 }
 
 /** The bytes that one holder has charged to the budget. */
-export class Charge {
+export class Charge implements RequestMemory {
   readonly #budget: BufferBudget;
+  #account: ByteAccount;
   readonly #blocks: Bytes[] = [];
   readonly #borrowed: Bytes[] = [];
   /** The number of unused bytes at the end of the last block. */
@@ -156,6 +178,7 @@ export class Charge {
 
   constructor(budget: BufferBudget) {
     this.#budget = budget;
+    this.#account = budget;
   }
 
   get reservedBytes(): number {
@@ -176,7 +199,15 @@ export class Charge {
     const covered = Math.max(0, Math.min(bytes, this.#reservedBytes));
     this.#reservedBytes -= covered;
     this.#bytes += bytes - covered;
-    this.#budget.add(bytes - covered);
+    this.#account.add(bytes - covered);
+  }
+
+  moveTo(account: ByteAccount | null): void {
+    const former = this.#account;
+    this.#account = account ?? this.#budget;
+    this.#account.add(this.#bytes);
+    former.add(-this.#bytes);
+    this.#budget.endTurn(this);
   }
 
   /**
@@ -189,7 +220,7 @@ export class Charge {
       this.#budget.inTurn(bytes, isAdmitted ? this : null, () => {
         this.#reservedBytes += whole;
         this.#bytes += whole;
-        this.#budget.add(whole);
+        this.#account.add(whole);
       });
   }
 

@@ -1,9 +1,12 @@
-// Whether the client of a request still waits for the headers of its response.
+// Whether a client still waits for the headers of its response, or its connection is still open.
 
 export class Presence {
   hasLeft = false;
   /** Set by whatever serves the request at the moment. */
   onLeft: (() => void) | null = null;
+
+  /** The presence of a request has that of its `connection`. */
+  constructor(readonly connection?: Presence) {}
 
   leave(): void {
     if (this.hasLeft) return;

@@ -85,3 +85,13 @@ export class ProxyError extends Error {
     return new TextEncoder().encode(JSON.stringify({ type: "error", error }));
   }
 }
+
+/**
+ * The upstream has closed a client's kept connection just as its next request was sent. The client's
+ * connection is then closed too, because many clients recover from that, but not from a 502.
+ */
+export class CrossedClose extends ProxyError {
+  constructor(message: string) {
+    super("upstreamFailed", message);
+  }
+}

@@ -14,6 +14,12 @@ export const BUFFERED_BYTES_MAX = 256 * 2 ** 20;
 export const BUFFER_SHARES = 2.5;
 /** How long large requests wait for buffers while none are freed. */
 export const BUFFER_WAIT_MS_MAX = 1000;
+/** The buffer shares that a worker's responses may hold while they wait for their clients. */
+export const OUTPUT_SHARES = 2;
+/** Beyond that, only a hit of up to this size does not wait. A socket's buffer takes it at once. */
+export const SHORT_HIT_BYTES_MAX = 16_384;
+/** How long a reader may stall while hits wait for its memory. */
+export const CONTESTED_STALL_MS_MAX = 1000;
 /** A body is sent in pieces of this size, which bounds the copy that a slow client holds. */
 export const PIECE_BYTES_MAX = 256 * 1024;
 /** The most inputs of a batch. A larger batch passes through uncached. OpenAI accepts 2,048. */
@@ -46,7 +52,7 @@ export const UPSTREAM_SILENCE_MS_MAX = 15 * 60_000;
 export const UPSTREAM_IDLE_MS_MAX = 2000;
 /** The same for a request that cannot be resent. A server's shortest idle timeout is usually 1 s. */
 export const UNREPEATABLE_IDLE_MS_MAX = 500;
-/** How soon a server closes a connection that it does not keep after an answer. */
+/** How long a server may take to close a connection, after it has announced that. */
 export const UPSTREAM_CLOSE_MS_MAX = 50;
 /** The silence after which a call that a client has left no longer captures equal requests. */
 export const ABANDONED_AFTER_MS = 2000;

@@ -38,7 +38,7 @@ import { type WebClient, WebExchange } from "./front/web_exchange.ts";
 import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
 import { formerKeysOf } from "./keys/former_keys.ts";
 import { MissExplainer } from "./keys/miss_explainer.ts";
-import { ProxyError } from "./proxy_error.ts";
+import { CrossedClose, ProxyError } from "./proxy_error.ts";
 import { ProxyGuard } from "./proxy_guard.ts";
 import {
   type CacheDirectives,
@@ -46,7 +46,7 @@ import {
   joinedValue,
   withCacheStatus,
 } from "./proxy_headers.ts";
-import { BUFFER_SHARES, BUFFERED_BYTES_MAX } from "./proxy_limits.ts";
+import { BUFFER_SHARES, BUFFERED_BYTES_MAX, OUTPUT_SHARES } from "./proxy_limits.ts";
 import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
@@ -54,11 +54,12 @@ import { RequestPacer } from "./request_pacer.ts";
 import { Retention } from "./retention/retention.ts";
 import { StoreClient } from "./store/store_client.ts";
 import { Sweep } from "./sweep.ts";
-import type { UpstreamRequest } from "./upstream/upstream.ts";
+import { sentBy, type UpstreamRequest } from "./upstream/upstream.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { ModelVersions } from "./versions/model_versions.ts";
 import { type VersionFile, versionFileIn } from "./versions/version_file.ts";
+import type { WaitingOutput } from "./waiting_output.ts";
 import { RequestRouter, type RoutedRequest } from "./request_router.ts";
 import type { SummaryMessage } from "../process/worker_messages.ts";
 import { servesProxy } from "../server/worker_ports.ts";
@@ -134,13 +135,21 @@ export class ProxyService {
       BUFFERED_BYTES_MAX,
       BUFFER_SHARES * config.bufferBytes * config.workerCount,
     );
-    const budget = new BufferBudget(metrics.counters, bufferBytes, onFreed, allMetrics, sweep);
+    const budget = new BufferBudget(
+      metrics.counters,
+      bufferBytes,
+      onFreed,
+      allMetrics,
+      sweep,
+      OUTPUT_SHARES * config.bufferBytes,
+    );
     this.#store = new StoreClient({ engine, gate, fail, sweep, budget, pause: () => pacer.wait() });
     const upstreamOptions = {
       id: runId.slice(0, 12),
       routes: config.proxyRoutes,
       statistics,
       connectMsMax: config.proxyConnectTimeoutMs,
+      reusesConnections: config.proxyReusesConnections,
       awaited: shared.awaited,
       logError,
       sweep,
@@ -215,6 +224,7 @@ export class ProxyService {
       model: "",
     };
     let answer: ProxyAnswer, failure: unknown = null;
+    let isCrossed = false;
     this.#pendingCount++;
     try {
       answer = await this.#answer(client, charge, report);
@@ -226,6 +236,7 @@ export class ProxyService {
       }
     } catch (error) {
       if (!(error instanceof ProxyError)) failure = error;
+      isCrossed = error instanceof CrossedClose;
       const known = ProxyError.of(error);
       const { proxyMissStatus } = this.#options.engine.services.config;
       const status = known.isMiss ? missStatus(lines, proxyMissStatus) : null;
@@ -245,6 +256,7 @@ export class ProxyService {
       if (failure !== null) this.#options.logError(failure);
       statistics.responded(answer.status);
     }
+    if (isCrossed) client.disconnect?.();
     this.#sendingCount++;
     client.respond(this.#guard.withOrigin(client.head, answer), () => {
       this.#sendingCount--;
@@ -252,7 +264,7 @@ export class ProxyService {
       report.durationMs = sweep.nowMs() - startedAtMs;
       this.#requests.add(report);
       if (this.#options.engine.services.settings.logsProxyRequests) log.request(method, report);
-    });
+    }, charge);
   }
 
   /** The requests of this worker's clients that have not been answered or recorded in full. */
@@ -262,6 +274,10 @@ export class ProxyService {
 
   get unreadMsMax(): number {
     return this.#parts.budget.unreadMsMax;
+  }
+
+  get waitingOutput(): WaitingOutput {
+    return this.#parts.budget.output;
   }
 
   sweep(): void {
@@ -361,7 +377,7 @@ export class ProxyService {
       bypass: kind.bypass,
       body,
       fields,
-      upstream: isStateful ? { ...target, isUnrepeatable: true } : target,
+      upstream: sentBy(client, target, isStateful),
       version: version instanceof Promise ? await version : version,
       directives,
       charge,
@@ -397,7 +413,7 @@ export class ProxyService {
     const passed = await versions.relay(base, target, body, (presence = client) =>
       passThrough(
         upstream,
-        isUnrepeatable ? { ...target, isUnrepeatable } : target,
+        sentBy(client, target, isUnrepeatable),
         body,
         charge,
         presence,

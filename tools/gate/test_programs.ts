@@ -32,6 +32,8 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "prlimit": { apt: "util-linux" },
   "promtool": { apt: "prometheus", brew: "prometheus" },
   "sidekiq": { apt: "ruby-sidekiq" },
+  "python3 module gunicorn": { apt: "python3-gunicorn" },
+  "python3 module uvicorn": { apt: "python3-uvicorn" },
   "python3 module celery": { apt: "python3-celery" },
   "python3 module redis": { apt: "python3-redis" },
   "redis-benchmark": { apt: "redis-tools", brew: "redis" },

@@ -2,12 +2,13 @@
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
-import { BLOCK_BYTES } from "../buffer_budget.ts";
 import { type AnswerDescription, decodeAnswer, type Entry, isOutdated } from "../cache_entry.ts";
 import { formerKeysOf } from "../keys/former_keys.ts";
+import { ProxyError } from "../proxy_error.ts";
+import { SHORT_HIT_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
 import { checksKeyOf, freshSinceMs, VectorChecks } from "../retention/vector_checks.ts";
-import type { ReadResult } from "../store/entry_store.ts";
+import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
 import { mayBeFragment } from "./listed_answers.ts";
 import type { DueVector } from "./shared_answer.ts";
 
@@ -27,6 +28,13 @@ export type Miss =
 export const OUTDATED: Miss = { kind: "outdated" };
 const ABSENT: Miss = { kind: "absent" };
 
+/** An entry that needs more memory than is free now. */
+interface LargeEntry {
+  readonly kind: "large";
+  readonly key: string;
+  readonly bytes: number;
+}
+
 /** Reads `key`, and then the former keys. Only a first attempt counts as a hit or miss of the keyspace. */
 export async function lookUpAnswer(
   parts: ProxyParts,
@@ -35,8 +43,7 @@ export async function lookUpAnswer(
   isFirst: boolean,
 ): Promise<Lookup> {
   const { store, budget } = parts;
-  // Short hits are served even without free buffers, because they hold none while the client reads.
-  const bytesMax = budget.isSpent ? BLOCK_BYTES : Infinity;
+  const bytesMax = budget.isContended ? SHORT_HIT_BYTES_MAX : Infinity;
   const options = { memory: request.charge, bytesMax, isLookup: isFirst, allowsReplica: isFirst };
   const [value] = await store.read([key], options);
   let found = judge(parts, request, key, value, bytesMax);
@@ -46,6 +53,7 @@ export async function lookUpAnswer(
     found = judge(parts, request, former, older, bytesMax);
     if (found !== ABSENT) break;
   }
+  if (found.kind === "large") found = await readInTurn(parts, request, found, options);
   if (found.kind !== "hit") return found;
   const { storedAtMs } = found.entry.description;
   if (storedAtMs >= freshSinceMs(parts, request)) return found;
@@ -61,16 +69,34 @@ export function needsOwnState(request: CacheableRequest): boolean {
     valueAt(request, "store") !== false;
 }
 
+function readInTurn(
+  parts: ProxyParts,
+  request: CacheableRequest,
+  { key, bytes }: LargeEntry,
+  options: ReadOptions,
+): Promise<Lookup> {
+  return parts.budget.output.inTurn(bytes, async () => {
+    if (request.client.hasLeft) throw ProxyError.departed();
+    const [value] = await parts.store.read([key], {
+      ...options,
+      bytesMax: Infinity,
+      isLookup: false,
+    });
+    const found = judge(parts, request, key, value, Infinity);
+    return found.kind === "large" ? { kind: "bypass", reason: "memory" } : found;
+  });
+}
+
 function judge(
   { versions }: ProxyParts,
   request: CacheableRequest,
   key: string,
   value: ReadResult,
   bytesMax: number,
-): Lookup {
+): Lookup | LargeEntry {
   const { charge, directives: { maxAgeS } } = request;
   if (value === "failed") return { kind: "bypass", reason: "store" };
-  if (typeof value === "number") return { kind: "bypass", reason: "memory" };
+  if (typeof value === "number") return { kind: "large", key, bytes: value };
   const entry = decodeAnswer(value, maxAgeS, charge);
   if (entry === null) return isOutdated(value, maxAgeS) ? OUTDATED : ABSENT;
   if (request.isListed && mayBeFragment(entry)) return ABSENT;
@@ -78,7 +104,8 @@ function judge(
   if (entry.description.isKept && needsOwnState(request)) {
     return { kind: "bypass", reason: "stateful" };
   }
-  if (entry.body.length <= bytesMax) return { kind: "hit", key, entry };
+  const bytes = entry.body.length;
+  if (bytes <= bytesMax) return { kind: "hit", key, entry };
   charge.freeBlocks();
-  return { kind: "bypass", reason: "memory" };
+  return { kind: "large", key, bytes };
 }

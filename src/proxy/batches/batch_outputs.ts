@@ -121,7 +121,8 @@ export class BatchOutputs {
   ): Promise<"store" | "memory" | null> {
     if (keys.length === 0) return null;
     const { charge, directives: { maxAgeS } } = this.#request, { store, budget } = this.#parts;
-    const bytesMax = grantedBytes || (charge.isExhausted ? 0 : UNRESERVED_BYTES_MAX);
+    const takesTurns = isLookup && budget.isContended;
+    const bytesMax = grantedBytes || (takesTurns || charge.isExhausted ? 0 : UNRESERVED_BYTES_MAX);
     const values = await store.read(keys, { memory: charge, bytesMax, isLookup, allowsReplica });
     const left: number[] = [];
     let leftBytes = 0;
@@ -140,12 +141,15 @@ export class BatchOutputs {
       this.hitKey = keys[i];
     });
     if (left.length === 0) return values.every((value) => value === "failed") ? "store" : null;
-    const neededBytes = Math.min(leftBytes, budget.bytesMax) - charge.reservedBytes;
-    if (grantedBytes > 0 || neededBytes > 0 && !await charge.reserve(neededBytes, true)) {
-      return "memory";
-    }
-    const leftSlots = left.map((i) => slots[i]), leftKeys = left.map((i) => keys[i]);
-    return await this.#read(leftSlots, leftKeys, false, allowsReplica, budget.bytesMax);
+    if (grantedBytes > 0) return "memory";
+    const readRest = async (): Promise<"store" | "memory" | null> => {
+      const neededBytes = Math.min(leftBytes, budget.bytesMax) - charge.reservedBytes;
+      if (neededBytes > 0 && !await charge.reserve(neededBytes, true)) return "memory";
+      const leftSlots = left.map((i) => slots[i]);
+      const leftKeys = left.map((i) => keys[i]);
+      return await this.#read(leftSlots, leftKeys, false, allowsReplica, budget.bytesMax);
+    };
+    return await (isLookup ? budget.output.inTurn(leftBytes, readRest) : readRest());
   }
 
   async #inSteps<Each>(all: readonly Each[], use: (each: Each, i: number) => void): Promise<void> {

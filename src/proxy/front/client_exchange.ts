@@ -4,6 +4,7 @@ import type { BodySource, Bytes } from "../body_source.ts";
 import type { Presence } from "../presence.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { ProxyAnswer } from "../proxy_parts.ts";
+import type { RequestMemory } from "../waiting_output.ts";
 
 export const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
 
@@ -29,7 +30,9 @@ export interface ClientExchange extends Presence {
   /**
    * Sends the response, and closes its source. Calls `onEnd` once, when the response no longer needs
    * the body's memory. If the source fails, the response is aborted, because the SDKs take a clean
-   * end for success.
+   * end for success. `memory` counts as waiting output while the client takes no more.
    */
-  respond(answer: ProxyAnswer, onEnd: () => void): void;
+  respond(answer: ProxyAnswer, onEnd: () => void, memory?: RequestMemory): void;
+  /** Closes the connection without a response. HTTP/2 lacks this, because it has other requests. */
+  disconnect?(): void;
 }

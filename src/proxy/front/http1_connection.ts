@@ -12,9 +12,11 @@ import { sleep } from "../../runtime/sleep.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import { errorAnswer } from "../client_answers.ts";
+import { Presence } from "../presence.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { REQUEST_HEAD_BYTES_MAX, REQUEST_HEAD_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyAnswer } from "../proxy_parts.ts";
+import type { RequestMemory } from "../waiting_output.ts";
 import type { ConnectionHost, FrontConnection } from "./front_connection.ts";
 import { type ExchangeConnection, Http1Exchange } from "./http1_exchange.ts";
 import type { ListenerOrigin } from "./http1_head.ts";
@@ -30,6 +32,7 @@ const UNREAD_HEAD = { method: "GET", version: "1.1", keepsAlive: false } as cons
 
 export class Http1Connection implements FrontConnection, ExchangeConnection {
   id = 0;
+  readonly presence: Presence = new Presence();
   readonly output: SocketOutput;
   readonly #input: SocketInput;
   readonly #parser: RequestParser;
@@ -51,8 +54,12 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     origin: ListenerOrigin,
   ) {
     this.#parser = new RequestParser(origin);
-    this.output = new SocketOutput(socket, host.pool, this);
+    this.output = new SocketOutput(socket, host, this);
     this.#input = new SocketInput(socket, host, this);
+  }
+
+  get memory(): RequestMemory | undefined {
+    return this.#exchange?.memory;
   }
 
   onInput(bytes: Uint8Array): void {
@@ -129,10 +136,7 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     this.#waitedMs += CONNECTION_SWEEP_MS;
     if (this.output.isWriting) {
       this.output.stalledMs += CONNECTION_SWEEP_MS;
-      if (this.output.stalledMs > unreadMsMax) {
-        this.socket.abortWrite?.();
-        return this.close();
-      }
+      if (this.output.stalledMs > unreadMsMax) return this.output.cut();
     }
     if (this.#isBroken) return;
     if (isInHead && this.#waitedMs > Math.min(REQUEST_HEAD_MS_MAX, idleMsMax)) {
@@ -255,10 +259,12 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     if (this.#isClosed) return false;
     this.#isClosed = true;
     this.#parser.free();
+    this.output.endWait();
     this.host.remove(this);
     if (this.#parser.isInBody) this.#exchange?.failBody(ProxyError.incomplete());
     if (this.#response === null) this.#exchange?.leave();
     else this.#endExchange();
+    this.presence.leave();
     return true;
   }
 }

@@ -5,6 +5,7 @@ import type { BodySource, Bytes } from "../body_source.ts";
 import { Presence } from "../presence.ts";
 import type { ProxyError } from "../proxy_error.ts";
 import type { ProxyAnswer } from "../proxy_parts.ts";
+import type { RequestMemory } from "../waiting_output.ts";
 import type { ClientExchange } from "./client_exchange.ts";
 import type { Http1Head } from "./http1_head.ts";
 
@@ -18,6 +19,7 @@ let slabUsedBytes = 0;
 
 /** What an exchange needs from its connection. */
 export interface ExchangeConnection extends RemoteClient {
+  readonly presence: Presence;
   /** Passes the body to the current exchange, now and later, while that `wantsBody`. */
   requestBody(): void;
   respond(answer: ProxyAnswer, onEnd: () => void): void;
@@ -34,6 +36,7 @@ export class Http1Exchange extends Presence implements ClientExchange {
   /** Called at the end of the response. Only tracing sets it. */
   onEnded: (() => void) | null = null;
   status = 0;
+  memory: RequestMemory | undefined = undefined;
   #isStreamed = false;
   #isComplete: boolean;
   #error: ProxyError | null = null;
@@ -42,7 +45,7 @@ export class Http1Exchange extends Presence implements ClientExchange {
   #reader: PromiseWithResolvers<Bytes | null> | null = null;
 
   constructor(readonly head: Http1Head, readonly remote: ExchangeConnection) {
-    super();
+    super(remote.presence);
     this.#isComplete = head.lengthBytes === 0;
   }
 
@@ -61,13 +64,18 @@ export class Http1Exchange extends Presence implements ClientExchange {
     };
   }
 
-  respond(answer: ProxyAnswer, onEnd: () => void): void {
+  respond(answer: ProxyAnswer, onEnd: () => void, memory?: RequestMemory): void {
+    this.memory = memory;
     this.status = answer.status;
     const awaitsContinue = this.head.expectsContinue && !this.#isComplete && !this.#isStreamed;
     if (awaitsContinue) return void this.#respondAfterContinue(answer, onEnd);
     // A model server may answer while it still reads a streamed body.
     if (!this.#isStreamed) this.#discardBody();
     this.remote.respond(answer, onEnd);
+  }
+
+  disconnect(): void {
+    this.remote.close();
   }
 
   /** Copies the next bytes of the body. */

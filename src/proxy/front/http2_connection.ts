@@ -6,13 +6,14 @@ import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_MAX } from "../../limits.ts";
 import type { ConnectionServer, RequestHandlers } from "../../runtime/connection_server.ts";
 import { callInMicrotask } from "../../runtime/microtask_call.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
+import { Presence } from "../presence.ts";
 import { ProxyError } from "../proxy_error.ts";
 import type { ConnectionHost, FrontConnection } from "./front_connection.ts";
 import { AnswerCut, type WebClient } from "./web_exchange.ts";
 
 export class Http2Connection implements FrontConnection, RequestHandlers, WebClient {
   id = 0;
-  isClosed = false;
+  readonly presence: Presence = new Presence();
   readonly #server: ConnectionServer;
   #openCount = 0;
   #idleMs = 0;
@@ -26,7 +27,7 @@ export class Http2Connection implements FrontConnection, RequestHandlers, WebCli
   ) {
     this.#server = serve(this);
     void this.#server.finished.then(() => {
-      this.isClosed = true;
+      this.presence.leave();
       host.remove(this);
     });
   }

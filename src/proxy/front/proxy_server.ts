@@ -32,6 +32,7 @@ import { LingeringClose } from "../../server/tcp/lingering_close.ts";
 import type { TlsPem } from "../../server/tls/tls_files.ts";
 import { CLIENT_IDLE_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyService } from "../proxy_service.ts";
+import type { WaitingOutput } from "../waiting_output.ts";
 import type { ConnectionHost, FrontConnection } from "./front_connection.ts";
 import { Http1Connection } from "./http1_connection.ts";
 import type { Http1Exchange } from "./http1_exchange.ts";
@@ -52,7 +53,7 @@ const HTTP2_METHOD = Buffer.from("PRI ");
 
 type Service = Pick<
   ProxyService,
-  "serve" | "handle" | "openCount" | "unreadMsMax" | "sweep" | "stop"
+  "serve" | "handle" | "openCount" | "unreadMsMax" | "waitingOutput" | "sweep" | "stop"
 >;
 
 export interface ProxyServerOptions extends ListenerOptions {
@@ -109,6 +110,10 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
 
   get connectionCount(): number {
     return this.#connections.size;
+  }
+
+  get waitingOutput(): WaitingOutput {
+    return this.#service.waitingOutput;
   }
 
   get isShedding(): boolean {

@@ -1,7 +1,8 @@
 // The bytes that a connection has yet to send. It holds a buffer only while there are any.
-import type { BufferPool } from "../../bytes/buffer_pool.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import { type Bytes, NO_BYTES } from "../body_source.ts";
+import { type RequestMemory, SlowReader } from "../waiting_output.ts";
+import type { ConnectionHost } from "./front_connection.ts";
 
 const BUFFER_BYTES_MIN = 4096;
 /** Added to each power of two, so that a full piece fits together with its head or chunk size. */
@@ -12,6 +13,8 @@ const QUESTION_MARK = 63;
 const DELETE = 127;
 
 export interface OutputUser {
+  /** What the current response holds in addition to its output. */
+  readonly memory: RequestMemory | undefined;
   /** Called when all bytes have been sent, if `flush()` has returned false. */
   onFlushed(): void;
   /** Called when a write has failed. */
@@ -25,8 +28,13 @@ export class SocketOutput {
   /** The time since a write has made progress. The connection's sweep advances it. */
   stalledMs = 0;
   #buffer = NO_BYTES;
+  #reader: SlowReader | null = null;
 
-  constructor(readonly socket: Socket, readonly pool: BufferPool, readonly user: OutputUser) {}
+  constructor(
+    readonly socket: Socket,
+    readonly host: Pick<ConnectionHost, "pool" | "waitingOutput">,
+    readonly user: OutputUser,
+  ) {}
 
   /** Appends Latin-1 text. */
   addText(text: string): void {
@@ -69,22 +77,37 @@ export class SocketOutput {
     this.#buffer = NO_BYTES;
     this.lengthBytes = 0;
     const sentBytes = this.socket.sendNow?.(buffer, lengthBytes) ?? 0;
-    if (sentBytes === lengthBytes) this.pool.add(buffer);
+    if (sentBytes === lengthBytes) this.host.pool.add(buffer);
     else void this.#write(buffer, sentBytes, lengthBytes);
     return sentBytes === lengthBytes;
   }
 
+  /** Disconnects a client that does not read. */
+  cut(): void {
+    this.socket.abortWrite?.();
+    this.user.close();
+  }
+
+  /** Stops counting a write. On the runtime's sockets it can outlast the connection. */
+  endWait(): void {
+    this.#reader?.end();
+  }
+
   async #write(buffer: Bytes, start: number, end: number): Promise<void> {
     this.isWriting = true;
+    this.#reader ??= new SlowReader(this.host.waitingOutput, this.cut.bind(this));
+    this.#reader.begin(buffer.length, this.user.memory);
     try {
       for (let at = start; at < end;) {
         this.stalledMs = 0;
+        if (at > start) this.#reader.noteProgress();
         at += await this.socket.write(buffer.subarray(at, end));
       }
     } catch {
       return this.user.close();
     } finally {
-      this.pool.add(buffer);
+      this.endWait();
+      this.host.pool.add(buffer);
     }
     this.isWriting = false;
     if (this.flush()) this.user.onFlushed();
@@ -98,10 +121,10 @@ export class SocketOutput {
     if (this.lengthBytes <= old.length) return at;
     let size = BUFFER_BYTES_MIN;
     while (size + FRAMING_BYTES < this.lengthBytes) size *= 2;
-    this.#buffer = this.pool.take(size + FRAMING_BYTES);
+    this.#buffer = this.host.pool.take(size + FRAMING_BYTES);
     if (old !== NO_BYTES) {
       this.#buffer.set(old.subarray(0, at));
-      this.pool.add(old);
+      this.host.pool.add(old);
     }
     return at;
   }

@@ -15,17 +15,20 @@ import { ProxyError } from "../proxy_error.ts";
 import { forwardedHeaders, without } from "../proxy_headers.ts";
 import type { ProxyAnswer } from "../proxy_parts.ts";
 import { SWEEP_MS, type Swept } from "../sweep.ts";
+import { type RequestMemory, SlowReader } from "../waiting_output.ts";
 import { type ClientExchange, type RequestHead, STATUSES_WITHOUT_BODY } from "./client_exchange.ts";
 
 /** A request's signal is polled from this age on, which is cheaper than a listener. */
 const UNWATCHED_MS = 100;
+/** The methods that `fetch` also accepts in lower case. */
+const LOWER_CASE_METHOD = /^(?:delete|get|head|options|post|put)$/;
 
 /** The error that ends a response's body on purpose, which resets its stream. It is not logged. */
 export class AnswerCut extends Error {}
 
 export interface WebClient extends RemoteClient {
-  /** Whether its connection has ended. The runtime then ignores a response, and its body. */
-  readonly isClosed?: boolean;
+  /** Its connection. Once that has ended, the runtime ignores a response, and its body. */
+  readonly presence?: Presence;
   /** Called once the runtime has a whole response. */
   onResponseEnd?(): void;
 }
@@ -43,6 +46,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
   response: Response | null = null;
   readonly #signal: AbortSignal;
   #ageMs = 0;
+  #memory: RequestMemory | undefined = undefined;
   #upload: Stall | null = null;
   #download: Stall | null = null;
 
@@ -52,8 +56,9 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     readonly counters: Float64Array,
     readonly budget: BufferBudget,
   ) {
-    super();
-    const { method, url } = request;
+    super(remote.presence);
+    const { method: sent, url } = request;
+    const method = LOWER_CASE_METHOD.test(sent) ? sent.toUpperCase() : sent;
     const announced = contentLength(request);
     // `request.body` would double the cost of a request that has a length.
     const lengthBytes = announced < 0 && request.body === null ? 0 : announced;
@@ -83,8 +88,9 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     };
   }
 
-  respond(answer: ProxyAnswer, onEnd: () => void): void {
+  respond(answer: ProxyAnswer, onEnd: () => void, memory?: RequestMemory): void {
     noteRuntimeWork();
+    this.#memory = memory;
     this.response = this.#responseOf(answer, () => {
       this.budget.sweep.delete(this);
       onEnd();
@@ -95,14 +101,14 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
   onSweep(): void {
     this.#ageMs += SWEEP_MS;
     const isWatched = this.response === null && this.#ageMs >= UNWATCHED_MS;
-    if (isWatched && (this.#signal.aborted || this.remote.isClosed)) this.leave();
+    if (isWatched && (this.#signal.aborted || this.connection?.hasLeft)) this.leave();
     if (this.#upload !== null) this.#advance(this.#upload, HTTP_STALL_MS_MAX);
     if (this.#download !== null) this.#advance(this.#download, this.budget.unreadMsMax);
   }
 
   #advance(stall: Stall, waitMsMax: number): void {
     stall.waitedMs += SWEEP_MS;
-    if (stall.waitedMs > waitMsMax || this.remote.isClosed) stall.end();
+    if (stall.waitedMs > waitMsMax || this.connection?.hasLeft) stall.end();
   }
 
   #responseOf({ status, headers, body }: ProxyAnswer, onEnd: () => void): Response {
@@ -135,11 +141,13 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
       noteRuntimeWork();
       if (!isOpen) return false;
       isOpen = false;
+      reader.end();
       source.close();
       onEnd();
       return true;
     };
     const cut = (): void => void (close() && controller.error(new AnswerCut()));
+    const reader = new SlowReader(this.budget.output, cut);
     const deliver = (piece: Piece): void => {
       if (piece === "cut") return cut();
       if (piece === "end") return void (close() && controller.close());
@@ -147,6 +155,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
       this.#download = { waitedMs: 0, end: cut };
       this.counters[COUNTER.bytesOut] += piece.length;
       handed.push(piece);
+      reader.begin(totalBytes(handed), this.#memory);
       controller.enqueue(piece);
       noteRuntimeWork();
     };
@@ -158,6 +167,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
       pull: () => {
         if (this.#download === null) return;
         this.#download = null;
+        reader.end();
         // The runtime reads one piece ahead of the one that it sends.
         if (handed.length > 1) freePiece(handed.shift()!);
         source.next(deliver);

@@ -16,6 +16,7 @@ import { ProxyError } from "../proxy_error.ts";
 import { withCacheStatus, without } from "../proxy_headers.ts";
 import { BATCH_ANSWER_BYTES_MAX, CACHED_BYTES_MAX } from "../proxy_limits.ts";
 import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import { sentBy } from "../upstream/upstream.ts";
 import {
   FILE_ORIGIN,
   type LinkOptions,
@@ -168,7 +169,7 @@ export class Recorder {
     }
     this.#summary.addProblem(`not recorded: ${titleOf(request)}: ${reason}`);
     statistics.bypassed(report, "size");
-    const answer = await passThrough(upstream, target, body, charge, client);
+    const answer = await passThrough(upstream, sentBy(client, target, true), body, charge, client);
     return this.#forClient(request, answer, "fwd=bypass; detail=size");
   }
 
@@ -194,7 +195,7 @@ export class Recorder {
     const wasUsed = file.isUsed;
     const reservedBytes = Math.min(sizeBytes, budget.bytesMax);
     file.isUsed = true;
-    // Slow clients are cut after 30 s, so the turn comes.
+    if (budget.isContended) await budget.output.inTurn(sizeBytes, () => {});
     while (sizeBytes > BLOCK_BYTES && !await charge.reserve(reservedBytes, true)) {
       if (!request.client.hasLeft) continue;
       file.isUsed = wasUsed;
@@ -233,7 +234,7 @@ export class Recorder {
     const usesOwnId = () => this.#advisor.usesOwnId(request);
     const finish = this.#writer.begin(request, sequence, links);
     const call = new RecordedCall(this.#parts, {
-      request: { ...target, isUnrepeatable },
+      request: sentBy(request.client, target, isUnrepeatable),
       body,
       answerBytesMax: kind.api.list ? BATCH_ANSWER_BYTES_MAX : CACHED_BYTES_MAX,
       isSequenced,

@@ -1,8 +1,7 @@
 // The request line and headers for a model server, which equal those that `fetch` sends.
-import { headerValue } from "../proxy_headers.ts";
+import { type Header, headerValue } from "../proxy_headers.ts";
 import type { TransportUser } from "./transport.ts";
 import { remembered } from "../../bytes/memoized.ts";
-import type { UpstreamRequest } from "./upstream.ts";
 
 const DEFAULTS = [["accept", "*/*"], ["accept-language", "*"], ["user-agent", navigator.userAgent]];
 /** Matches the targets that need no normalization. */
@@ -14,8 +13,13 @@ export function hasRequestBody(method: string): boolean {
 }
 
 /** Returns the head as Latin-1 text. Throws if the request must not be sent. */
-export function requestHead({ request, body, via }: TransportUser, server: URL): string {
-  const start = startOf(request, via, server);
+export function requestHead(
+  { request, body, via }: TransportUser,
+  server: URL,
+  keepsAlive: boolean,
+): string {
+  const start = startOf(request.method, request.url, request.headers, via, server) +
+    (keepsAlive ? "" : "connection: close\r\n");
   const lengthBytes = body instanceof Uint8Array ? body.length : body.lengthBytes;
   if (lengthBytes === undefined) return `${start}transfer-encoding: chunked\r\n\r\n`;
   return start +
@@ -23,7 +27,7 @@ export function requestHead({ request, body, via }: TransportUser, server: URL):
 }
 
 const startOf = remembered(
-  ({ method, url, headers }: UpstreamRequest, via: string, server: URL): string => {
+  (method: string, url: string, headers: readonly Header[], via: string, server: URL): string => {
     if (/^(?:connect|trac[ek])$/i.test(method)) throw new Error("Method is forbidden");
     const pathAt = server.href.length - 1;
     let target = url.slice(pathAt);

@@ -14,12 +14,11 @@ export interface Transport extends Exchange {
 }
 
 export interface Breakage {
-  /**
-   * A reused connection has ended before a byte of the answer (stale), or even before a byte of the
-   * request (unsent).
-   */
-  readonly kind: "connect" | "cut" | "stale" | "unsent";
+  /** A reused connection that has ended before a byte of the answer is stale. */
+  readonly kind: "connect" | "cut" | "stale";
   readonly error: unknown;
+  /** Whether a stale connection was its sender's own, and has ended with the request unread. */
+  readonly isCrossed?: boolean;
 }
 
 /** A transport calls these methods in a microtask. */
@@ -32,4 +31,12 @@ export interface TransportUser {
   onHead(head: AnswerHead): void;
   onData(piece: Uint8Array): void;
   onEnd(breakage: Breakage | null): void;
+}
+
+/**
+ * Whether the server may have refused a request without reading its body. It would then take that body
+ * for the start of the connection's next request, and could quote it to another client.
+ */
+export function mayLeaveBodyUnread({ body }: TransportUser, status: number): boolean {
+  return status >= 300 && (body instanceof Uint8Array ? body.length : body.lengthBytes) !== 0;
 }

@@ -1,5 +1,6 @@
 // The interface through which the proxy reaches model servers.
 import type { BodySource, Bytes } from "../body_source.ts";
+import type { Presence } from "../presence.ts";
 import type { ProxyError } from "../proxy_error.ts";
 import type { Header } from "../proxy_headers.ts";
 
@@ -9,6 +10,17 @@ export interface UpstreamRequest {
   readonly headers: readonly Header[];
   /** Whether the request may have side effects, and so must not be sent twice. */
   readonly isUnrepeatable?: boolean;
+  /** The client connection on which it has arrived. In another worker it is a copy, without methods. */
+  readonly sender?: Presence | undefined;
+}
+
+/** Returns the request to send for a client. */
+export function sentBy(
+  { connection: sender }: Presence,
+  { method, url, headers }: UpstreamRequest,
+  isUnrepeatable: boolean,
+): UpstreamRequest {
+  return { method, url, headers, isUnrepeatable, sender };
 }
 
 export interface AnswerHead {

@@ -2,20 +2,19 @@
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
+import type { Presence } from "../presence.ts";
 import { ProxyError } from "../proxy_error.ts";
 import type { AnswerSink, Exchange, Upstream, UpstreamRequest } from "./upstream.ts";
 import { type ExchangeHost, UpstreamExchange } from "./upstream_exchange.ts";
 import { UpstreamOrigin } from "./upstream_origin.ts";
 import { remembered } from "../../bytes/memoized.ts";
 
-/** The methods that `fetch` also accepts in lower case. */
-const LOWER_CASE_METHOD = /^(?:delete|get|head|options|post|put)$/;
-
 export interface UpstreamOptions extends Omit<ExchangeHost, "via" | "running"> {
   /** The ID, the routes and the memory for `isAwaited()` are the same in all workers. */
   readonly id: string;
   readonly routes: readonly ProxyRoute[];
   readonly awaited: SharedArrayBuffer;
+  readonly reusesConnections: boolean;
   /** Returns the native event loop, if it is to serve a new connection without TLS. */
   readonly loop?: () => EventLoop | null;
 }
@@ -28,12 +27,21 @@ export class UpstreamClient implements Upstream {
   readonly #origins = new Map<string, UpstreamOrigin>();
   #stopError: ProxyError | null = null;
 
-  constructor({ id, routes, awaited, loop = () => null, ...shared }: UpstreamOptions) {
+  constructor(
+    { id, routes, awaited, reusesConnections, loop = () => null, ...shared }: UpstreamOptions,
+  ) {
     this.via = `1.1 mayfly-${id}`;
     this.#host = { via: this.via, running: [], ...shared };
     for (const name of new Set(routes.map(({ url }) => originOf(url)))) {
       const counter = new Int32Array(awaited, 4 * this.#origins.size % awaited.byteLength, 1);
-      this.#origins.set(name, new UpstreamOrigin(new URL(name), shared.sweep, counter, loop));
+      const origin = new UpstreamOrigin(
+        new URL(name),
+        shared.sweep,
+        counter,
+        loop,
+        reusesConnections,
+      );
+      this.#origins.set(name, origin);
     }
   }
 
@@ -49,12 +57,14 @@ export class UpstreamClient implements Upstream {
   }
 
   send(request: UpstreamRequest, body: Bytes | BodySource, sink: AnswerSink): Exchange {
-    const { method, url } = request;
+    const { url, sender } = request;
     const origin = this.#origins.get(originOf(url))!;
-    if (LOWER_CASE_METHOD.test(method)) request = { ...request, method: method.toUpperCase() };
     const exchange = new UpstreamExchange(this.#host, origin, request, body, sink);
+    if (sender !== undefined && !exchange.isRepeatable) {
+      sender.onLeft ??= this.#closeDedicated.bind(this, sender);
+    }
     if (this.#stopError !== null) exchange.fail(this.#stopError);
-    else exchange.send(origin.transport(exchange.isRepeatable));
+    else exchange.send(origin.transport(exchange));
     return exchange;
   }
 
@@ -67,6 +77,10 @@ export class UpstreamClient implements Upstream {
     this.#stopError = new ProxyError("stopping", "the server is shutting down");
     for (const exchange of this.#host.running.slice()) exchange.fail(this.#stopError);
     for (const origin of this.#origins.values()) origin.close();
+  }
+
+  #closeDedicated(sender: Presence): void {
+    for (const origin of this.#origins.values()) origin.closeDedicated(sender);
   }
 }
 

@@ -4,25 +4,28 @@
 // where the input did. A read stays pending while it is idle, and any result closes it. Otherwise
 // one client could get the answer of another.
 //
-// Whichever side closes first keeps its port in TIME_WAIT for a minute. So all requests reuse
-// connections, and a server that has announced a close gets the time to go first. Some servers close
-// after an answer without announcing it, and a request that cannot be resent must not cross that
-// close. It is therefore held back until the connection has stayed open for a moment, unless the
-// server is known to keep its connections.
+// Whichever side closes first normally keeps its port in TIME_WAIT for a minute, and so do both if
+// their closes cross. A server that has announced a close therefore gets the time to go first.
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import { keepClassOf } from "../../runtime/kept_classes.ts";
 import { openSocket } from "../../runtime/outgoing_socket.ts";
+import { hasPeerClosed, hasPeerMissedBytes } from "../../runtime/outgoing_tcp.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { isNative, type Socket, writeAll } from "../../runtime/socket.ts";
 import { INPUT_BYTES_MAX } from "../llhttp.ts";
-import { UPSTREAM_CLOSE_MS_MAX, UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
+import type { Presence } from "../presence.ts";
+import {
+  UNREPEATABLE_IDLE_MS_MAX,
+  UPSTREAM_CLOSE_MS_MAX,
+  UPSTREAM_IDLE_MS_MAX,
+} from "../proxy_limits.ts";
 import type { Sweep, Swept } from "../sweep.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { requestHead } from "./request_head.ts";
 import { ResponseParser } from "./response_parser.ts";
-import type { Transport, TransportUser } from "./transport.ts";
+import { mayLeaveBodyUnread, type Transport, type TransportUser } from "./transport.ts";
 
 /** A connection waits with a short buffer, and borrows a block while its reads fill their buffer. */
 const SHORT_BUFFER_BYTES = 8192, SPARE_BLOCKS_MAX = 8;
@@ -39,21 +42,28 @@ export interface ConnectionPool {
   readonly idle: UpstreamConnection[];
   /** The connections that wait for the server to close them. */
   readonly closing: UpstreamConnection[];
-  /** Whether a connection has stayed open after an answer, and none has ended early since. */
-  keepsConnections: boolean;
+  readonly reusesConnections: boolean;
   isClosed: boolean;
+  /** Closes the idle connections that are dedicated to a client connection which has ended. */
+  closeDedicated(sender: Presence): void;
 }
 
 export class UpstreamConnection extends PauseGate implements Transport, Swept {
   sweepIndex = -1;
   readonly decodes = false;
+  /** The client connection of the last request. */
+  sender: Presence | undefined = undefined;
+  /** Whether it has carried a request of that sender which could not be resent. */
+  isDedicated = false;
   readonly #pool: ConnectionPool;
   #opening: AbortController | null = null;
   #socket: Socket | null = null;
   #parser: ResponseParser | null = null;
   #user: TransportUser | null = null;
-  /** A request of which nothing has been sent, because the server may be about to close. */
-  #held: { readonly head: string; readonly user: TransportUser } | null = null;
+  /** The socket's descriptor, or −1 if it is unknown. */
+  #fd = -1;
+  /** Whether the last two requests had the same sender. */
+  #isSameSender = false;
   #mayBeStale = false;
   #isSent = false;
   #isClosing = false;
@@ -72,15 +82,36 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     return this.#socket === null || !isNative(this.#socket);
   }
 
-  /** The time since the end of the last answer. */
-  get idleMs(): number {
-    return this.#pool.sweep.nowMs() - this.#idleAtMs;
+  get skipsTimeWait(): boolean {
+    return this.#fd >= 0;
+  }
+
+  /** Whether it is kept for the next request of its sender, who could use no other. */
+  get isReserved(): boolean {
+    return this.isDedicated && !this.sender!.hasLeft && this.#isRecent;
+  }
+
+  /** Whether it is open, and far from the server's idle timeout. */
+  get isFresh(): boolean {
+    return this.#isRecent && !hasPeerClosed(this.#fd);
+  }
+
+  /** The exchange that looks for a connection has just read the clock. */
+  get #isRecent(): boolean {
+    return this.#pool.sweep.recentMs - this.#idleAtMs <= UNREPEATABLE_IDLE_MS_MAX;
   }
 
   send(user: TransportUser): void {
-    const head = requestHead(user, this.#pool.server);
-    if (!user.isRepeatable && this.#mayCloseSoon()) this.#held = { head, user };
-    else this.#start(head, user);
+    const { sender } = user.request;
+    const head = requestHead(user, this.#pool.server, this.#pool.reusesConnections);
+    this.#leavePool();
+    this.#isSameSender = sender !== undefined && sender === this.sender;
+    this.isDedicated &&= this.#isSameSender;
+    this.isDedicated ||= sender !== undefined && !user.isRepeatable;
+    this.sender = sender;
+    this.#user = user;
+    this.#mayBeStale = this.#socket !== null;
+    void (this.#socket === null ? this.#open(head, user) : this.#write(this.#socket, head, user));
   }
 
   cancel(): void {
@@ -89,38 +120,20 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     this.#parser?.free();
     closeQuietly(this.#socket);
     this.#user = this.#socket = this.#parser = null;
-    this.#held = null;
     this.resume();
   }
 
   onSweep(nowMs: number): void {
-    const idleMs = nowMs - this.#idleAtMs;
-    if (idleMs < UPSTREAM_CLOSE_MS_MAX) return;
-    if (this.#isClosing) return this.cancel();
-    this.#pool.keepsConnections = true;
-    if (this.#held !== null) this.#start(this.#held.head, this.#held.user);
-    else if (idleMs >= UPSTREAM_IDLE_MS_MAX) this.cancel();
-  }
-
-  #mayCloseSoon(): boolean {
-    if (this.#parser === null) return false;
-    // uvicorn keeps its connections, except after the 500 for an exception.
-    if (this.#pool.keepsConnections && this.#parser.head!.status !== 500) return false;
-    return this.idleMs < UPSTREAM_CLOSE_MS_MAX;
-  }
-
-  #start(head: string, user: TransportUser): void {
-    this.#pool.sweep.delete(this);
-    this.#held = null;
-    this.#user = user;
-    this.#mayBeStale = this.#socket !== null;
-    void (this.#socket === null ? this.#open(head, user) : this.#write(this.#socket, head, user));
+    const idleMsMax = this.#isClosing ? UPSTREAM_CLOSE_MS_MAX : UPSTREAM_IDLE_MS_MAX;
+    if (nowMs - this.#idleAtMs >= idleMsMax) this.cancel();
   }
 
   async #open(head: string, user: TransportUser): Promise<void> {
     this.#opening = new AbortController();
     try {
-      this.#socket = await openSocket(this.#pool.server, this.#opening.signal, this.#pool.loop());
+      const opened = await openSocket(this.#pool.server, this.#opening.signal, this.#pool.loop());
+      this.#socket = opened.socket;
+      this.#fd = opened.fd;
     } catch (error) {
       return this.#user?.onEnd({ kind: "connect", error });
     }
@@ -181,18 +194,16 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   /** Handles the server's close, a failure, or bytes that nobody has asked for. */
   #onClosed(parser: ResponseParser, error: unknown): void {
     const user = this.#user;
-    const held = this.#held;
-    const isEarly = user === null && !this.#isClosing && this.idleMs < UPSTREAM_CLOSE_MS_MAX;
-    if (isEarly || this.#mayBeStale) this.#pool.keepsConnections = false;
+    const isCrossed = this.#mayBeStale && this.#isSameSender &&
+      (error instanceof Deno.errors.ConnectionReset || hasPeerMissedBytes(this.#fd));
     // A TLS stream ends with an alert, and the server's FIN comes a moment later.
     const awaitsFin = error === null && this.#isSent && this.#pool.server.protocol === "https:";
     if (awaitsFin) void this.#release(true);
     else this.cancel();
-    held?.user.onEnd({ kind: "unsent", error });
     if (user === null) return;
     if (error === null && parser.head?.isCloseDelimited) return user.onEnd(null);
     error ??= new Error("connection closed before message completed");
-    user.onEnd({ kind: this.#mayBeStale ? "stale" : "cut", error });
+    user.onEnd({ kind: this.#mayBeStale ? "stale" : "cut", error, isCrossed });
   }
 
   /** Passes one read on. Each callback may cancel the exchange. */
@@ -204,7 +215,9 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     if (parser.error !== null) throw parser.error;
     if (!parser.isComplete || this.#user === null) return;
     if (isFull && this.#socket!.isReadable?.()) parser.isReusable = false;
-    if ((parser.isReusable || parser.isLast) && this.#isSent) void this.#release(parser.isLast);
+    if (mayLeaveBodyUnread(user, parser.head!.status)) parser.isReusable = false;
+    const isLast = parser.isLast || !this.#pool.reusesConnections;
+    if ((parser.isReusable || isLast) && this.#isSent) void this.#release(isLast);
     else this.cancel();
     user.onEnd(null);
   }
@@ -214,7 +227,6 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     const { sweep } = this.#pool;
     this.#leavePool();
     this.#user = null;
-    this.#held = null;
     this.#isClosing = isClosing;
     this.#idleAtMs = sweep.nowMs();
     this.isPaused = false;
@@ -224,6 +236,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     // The next read may have released the connection again.
     if (this.sweepIndex < 0) this.#list.push(this);
     sweep.add(this);
+    if (this.sender?.hasLeft) this.#pool.closeDedicated(this.sender);
   }
 
   get #list(): UpstreamConnection[] {
@@ -232,7 +245,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
 
   #leavePool(): void {
     if (this.sweepIndex < 0) return;
-    const index = this.#list.indexOf(this);
+    const index = this.#list.lastIndexOf(this);
     if (index >= 0) this.#list.splice(index, 1);
     this.#pool.sweep.delete(this);
   }

@@ -2,7 +2,7 @@
 import { keepClassOf, KEPT_BYTES_MAX } from "../../runtime/kept_classes.ts";
 import { runtimeWork } from "../../runtime/runtime_work.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../body_source.ts";
-import { ProxyError } from "../proxy_error.ts";
+import { CrossedClose, ProxyError } from "../proxy_error.ts";
 import { headerValue, without } from "../proxy_headers.ts";
 import { UPSTREAM_SILENCE_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyStatistics, UpstreamFailure } from "../proxy_statistics.ts";
@@ -145,7 +145,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
 
   onEnd(breakage: Breakage | null): void {
     this.#transport = null;
-    if (breakage?.kind === "unsent" || breakage?.kind === "stale" && this.isRepeatable) {
+    if (breakage?.kind === "stale" && this.isRepeatable) {
       this.#hear();
       this.send(this.#origin.newConnection());
     } else if (this.#decoder === null) this.#end(breakage);
@@ -222,7 +222,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     const reason = failureReason(breakage.error);
     const problem = reason === null ? "failed" : `failed: ${reason}`;
     const text = this.#report(breakage.kind === "connect" ? "connect" : "cut", problem);
-    this.fail(new ProxyError("upstreamFailed", text));
+    this.fail(breakage.isCrossed ? new CrossedClose(text) : new ProxyError("upstreamFailed", text));
   }
 
   /** Counts a failure, and returns its description. */

@@ -1,19 +1,26 @@
 // One model server, as a worker sees it: the way to reach it, and its idle connections.
+//
+// A server may close a connection at any time, and a request that crosses the close is lost. Requests
+// that can be resent take that risk, and share connections. Any other request takes only the risk
+// that its client would have taken without the proxy: it reuses the connection that the same client
+// connection used last, or else gets a new one.
 import { isTracing } from "../../runtime/active_span.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
-import { UNREPEATABLE_IDLE_MS_MAX } from "../proxy_limits.ts";
+import type { Presence } from "../presence.ts";
 import type { Sweep } from "../sweep.ts";
-import { FetchRoute, FetchTransport } from "./fetch_transport.ts";
+import { FetchRoute } from "./fetch_route.ts";
+import { FetchTransport } from "./fetch_transport.ts";
 import { forwardProxyOf } from "./forward_proxy.ts";
-import type { Transport } from "./transport.ts";
+import { PortAllowance } from "./port_allowance.ts";
+import type { Transport, TransportUser } from "./transport.ts";
 import { type ConnectionPool, UpstreamConnection } from "./upstream_connection.ts";
 
 export class UpstreamOrigin implements ConnectionPool {
   readonly idle: UpstreamConnection[] = [];
   readonly closing: UpstreamConnection[] = [];
   readonly name: string;
-  keepsConnections = false;
   isClosed = false;
+  readonly #ports: PortAllowance;
   readonly #fetchRoute: FetchRoute | null = null;
 
   /** `awaited[0]` counts the requests of all workers that await the first byte of a body. */
@@ -22,21 +29,25 @@ export class UpstreamOrigin implements ConnectionPool {
     readonly sweep: Sweep,
     readonly awaited: Int32Array,
     readonly loop: () => EventLoop | null,
+    readonly reusesConnections: boolean,
   ) {
     this.name = server.origin;
+    this.#ports = new PortAllowance(sweep);
     const proxy = forwardProxyOf(server);
     if (proxy === "" && !isTracing) return;
-    this.#fetchRoute = new FetchRoute(server, proxy, () => sweep.nowMs());
+    this.#fetchRoute = new FetchRoute(this, proxy, this.#ports);
   }
 
-  /** Only a request that may be sent again can risk meeting the server's idle timeout. */
-  transport(isRepeatable: boolean): Transport {
+  transport({ request: { sender }, isRepeatable }: TransportUser): Transport {
     if (this.#fetchRoute !== null) return new FetchTransport(this.#fetchRoute);
-    const last = this.idle.pop();
-    if (last === undefined) return this.newConnection();
-    if (isRepeatable || last.idleMs <= UNREPEATABLE_IDLE_MS_MAX) return last;
+    const own = sender && this.idle.findLast((each) => each.sender === sender);
+    const found = own ?? this.idle.findLast((each) => !each.isReserved);
+    if (found === undefined) return this.newConnection();
+    if (isRepeatable) return found;
+    // Sharing a connection fails less often than running out of ports.
+    if (found.isFresh && (found === own || !this.#mayClose(found))) return found;
     // A server with a thread per connection may have no thread for another.
-    last.cancel();
+    found.cancel();
     return this.newConnection();
   }
 
@@ -44,8 +55,17 @@ export class UpstreamOrigin implements ConnectionPool {
     return new UpstreamConnection(this);
   }
 
+  closeDedicated(sender: Presence): void {
+    const dedicated = this.idle.filter((each) => each.isDedicated && each.sender === sender);
+    for (const connection of dedicated) if (this.#mayClose(connection)) connection.cancel();
+  }
+
   close(): void {
     this.isClosed = true;
     for (const connection of [...this.idle, ...this.closing]) connection.cancel();
+  }
+
+  #mayClose(connection: UpstreamConnection): boolean {
+    return connection.skipsTimeWait || this.#ports.take(1);
   }
 }

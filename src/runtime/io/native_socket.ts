@@ -8,6 +8,7 @@ import type { InputHandler, Socket } from "../socket.ts";
 import type { CompletedSocket, Completions } from "./completions.ts";
 import { type Buffers, type PolledSocket, type Poller, READINESS } from "./poller.ts";
 
+const SHUT_RD = 0;
 const SHUT_WR = 1, SHUT_RDWR = 2;
 const POLLIN = 1;
 const MSG_PEEK = 2;
@@ -28,6 +29,8 @@ export class NativeSocket implements Socket, PolledSocket, CompletedSocket {
   reading: Buffers | null = null;
   writing: Buffers | null = null;
   mayHaveInput = true;
+  /** Whether the FIN waits until the descriptor is closed, as `skipTimeWait()` requires. */
+  defersFin = false;
 
   readonly #loop: SocketLoop;
   #resolveRead: Resolve | null = null;
@@ -163,7 +166,8 @@ export class NativeSocket implements Socket, PolledSocket, CompletedSocket {
     if (this.#isClosed) return;
     this.#isClosed = true;
     // The shutdown ends the operations in flight.
-    if (!this.#closeIfIdle()) this.#loop.libc.shutdown(this.fd, SHUT_RDWR);
+    const sides = this.defersFin && this.writing === null ? SHUT_RD : SHUT_RDWR;
+    if (!this.#closeIfIdle()) this.#loop.libc.shutdown(this.fd, sides);
   }
 
   #closeIfIdle(): boolean {

@@ -60,6 +60,8 @@ export const COUNTER_ROWS = {
     prometheus: "mayfly_buffer_bytes", labels: { direction: "out" }, dashboard: "memory.outputBytes" },
   httpBodyBytesNow: { help: "Estimated memory of the bodies of pending HTTP requests and WebSocket messages.",
     section: "Clients", info: "http_body_bytes", prometheus: "mayfly_http_body_bytes" },
+  proxyWaitingBytesNow: { help: "The part of the model proxy's memory that waits for slow clients.",
+    section: "Clients", info: "proxy_waiting_output_bytes", prometheus: "mayfly_proxy_waiting_output_bytes" },
   proxyBytesNow: { help: "Requests and answers that the model proxy holds in memory.",
     section: "Clients", info: "proxy_buffer_bytes", prometheus: "mayfly_proxy_buffer_bytes" },
 

@@ -1,6 +1,8 @@
 // suite: long
 // The proxy's port with HTTP/2 and TLS. It is repeated on each I/O back end.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
@@ -120,3 +122,14 @@ for (const os of new Set([Deno.build.os, "darwin"])) {
     assert.deepEqual(await running, [200, 200]);
   });
 }
+
+Deno.test("a method in lower case is admitted and forwarded in upper case", async () => {
+  await using setup = await startProxy({ flags: ["--proxy-other-paths", "no"] });
+  const session = connectHttp2(setup.proxy.url);
+  const stream = session.request({ ":method": "post", ":path": CHAT });
+  const [headers] = await once(stream.end(JSON.stringify(chat("a"))), "response");
+  await once(stream.resume(), "end");
+  await new Promise<void>((resolve) => session.close(resolve));
+  assert.match(headers["cache-status"], /fwd=miss/);
+  assert.equal(headers[":status"], 200);
+});

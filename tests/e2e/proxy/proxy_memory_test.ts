@@ -105,8 +105,8 @@ Deno.test(
   },
 );
 
-Deno.test("short hits are served while slow readers fill the proxy's buffers", async () => {
-  await using setup = await startProxy({ workers: 1 });
+Deno.test("slow readers that hold more than the proxy's buffers cause no model call", async () => {
+  await using setup = await startProxy({ workers: 1, flags: ["--memory-limit", "4gb"] });
   const { model, proxy } = setup, short = await proxy.post(CHAT, chat("short"));
   model.behave = (call) =>
     sendJson(call, wholeAnswer("chat/completions", "id", ["x".repeat(30 * MIB)]));
@@ -115,11 +115,32 @@ Deno.test("short hits are served while slow readers fill the proxy's buffers", a
   const stalled = await Promise.all(times(9, () => proxy.open(CHAT, chat("long"))));
   const { cache, text } = await proxy.post(CHAT, chat("short"));
   assert.deepEqual([cache, text, model.calls.length], ["hit", short.text, 0]);
-  for (const [prompt, control] of [["long", ""], ["new", ""], ["short", "no-cache"]]) {
+  assert.equal((await proxy.post(CHAT, chat("long"))).cache, "hit");
+  assert.equal((await proxy.post(CHAT, chat("new"))).cache, "fwd=miss; stored");
+  for (const response of stalled) assert.ok((await response.bytes()).length > 30 * MIB);
+  await proxy.untilIdle();
+});
+
+Deno.test("hits are served while running calls fill the proxy's buffers", async () => {
+  await using setup = await startProxy({ workers: 1, flags: ["--memory-limit", "256mb"] });
+  const { model, proxy } = setup;
+  await proxy.post(CHAT, chat("short"));
+  model.behave = (call) => sendJson(call, wholeAnswer("chat/completions", "id", ["x".repeat(MIB)]));
+  await proxy.post(CHAT, chat("long"));
+  model.behave = ({ response }) =>
+    response.writeHead(200, { "content-length": 30 * MIB }).write(" ");
+  const running = await proxy.open(CHAT, chat("running"));
+  const { response } = model.calls.at(-1)!;
+  model.reset();
+  for (const prompt of ["short", "long"]) {
+    assert.equal((await proxy.post(CHAT, chat(prompt))).cache, "hit");
+  }
+  for (const [prompt, control] of [["new", ""], ["short", "no-cache"]]) {
     const { cache } = await proxy.post(CHAT, chat(prompt), { "cache-control": control });
     assert.equal(cache, "fwd=bypass; detail=memory", prompt);
   }
-  for (const { body } of stalled) await body!.cancel();
+  response.destroy();
+  await received(running);
   await proxy.untilIdle();
 });
 

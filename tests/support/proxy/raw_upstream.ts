@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { BodySource, Bytes } from "../../../src/proxy/body_source.ts";
+import { Presence } from "../../../src/proxy/presence.ts";
 import type { ProxyError } from "../../../src/proxy/proxy_error.ts";
 import { Sweep } from "../../../src/proxy/sweep.ts";
 import type {
@@ -151,17 +152,23 @@ export function upload(...pieces: (string | Error)[]): BodySource {
 export class TestClient {
   readonly failures: string[] = [];
   readonly errors: unknown[] = [];
+  readonly sender = new Presence();
   readonly upstream: UpstreamClient;
   readonly #awaitedCount = runtimeWork.awaitedCount;
   readonly #due: (() => void)[] = [];
   readonly #sweep = new Sweep({ nowMs: () => this.#nowMs, schedule: (run) => this.#due.push(run) });
   #nowMs = 0;
 
-  constructor(readonly url: string, readonly awaited = new SharedArrayBuffer(8)) {
+  constructor(
+    readonly url: string,
+    readonly awaited = new SharedArrayBuffer(8),
+    reusesConnections = true,
+  ) {
     this.upstream = new UpstreamClient({
       id: "id",
       routes: [{ prefix: "/other", url: "http://other.invalid" }, { prefix: "", url }],
       awaited,
+      reusesConnections,
       sweep: this.#sweep,
       statistics: { upstreamAnswered() {}, upstreamFailed: (kind) => this.failures.push(kind) },
       connectMsMax: CONNECT_MS,
@@ -173,7 +180,8 @@ export class TestClient {
     changes: Partial<UpstreamRequest> = {},
     body: Bytes | BodySource = new Uint8Array(),
   ): Recording {
-    const sink = new Recording(), request = { method: "POST", url: this.url, headers: [] };
+    const sink = new Recording(),
+      request = { method: "POST", url: this.url, headers: [], sender: this.sender };
     sink.exchange = this.upstream.send({ ...request, ...changes }, body, sink);
     assert.ok(!sink.hasEnded);
     return sink;

@@ -121,6 +121,7 @@ export class ScriptedFront {
           serve: (client) => this.#serve(client),
           handle: () => assert.fail("a request of HTTP/2"),
           openCount: 0,
+          waitingOutput: budget.output,
           get unreadMsMax() {
             return budget.unreadMsMax;
           },

@@ -80,6 +80,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     isProxyTls: false,
     proxyPassword: "",
     proxyPasswordFile: null,
+    proxyReusesConnections: true,
     proxyPassesOtherPaths: true,
     proxyIgnoredFields: [],
     proxyKeptNames: [],

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { Presence } from "../../../src/proxy/presence.ts";
 import {
   UNREPEATABLE_IDLE_MS_MAX,
   UPSTREAM_CLOSE_MS_MAX,
@@ -22,8 +23,8 @@ import {
 
 const CUT = /^502 .* failed: connection closed before message completed$/;
 
-function sendOnce(client: TestClient): Recording {
-  const request = { url: `${client.url}/?key=secret`, isUnrepeatable: true };
+function sendOnce(client: TestClient, sender = client.sender): Recording {
+  const request = { url: `${client.url}/?key=secret`, isUnrepeatable: true, sender };
   return client.send(request, new TextEncoder().encode("$"));
 }
 
@@ -37,15 +38,7 @@ async function answer(server: RawServer, call: Recording, start: string = OK): P
   return peer;
 }
 
-/** Returns an idle connection that has shown that the server keeps it. */
-async function keptConnection(server: RawServer, client: TestClient): Promise<Peer> {
-  const peer = await roundTrip(server, client);
-  client.advance(UPSTREAM_CLOSE_MS_MAX);
-  return peer;
-}
-
-test("requests of all kinds share one connection", async (server, client) => {
-  await keptConnection(server, client);
+test("a client's requests of all kinds share one connection", async (server, client) => {
   for (let i = 0; i < 3; i++) {
     await roundTrip(server, client);
     await answer(server, sendOnce(client));
@@ -56,7 +49,7 @@ test("requests of all kinds share one connection", async (server, client) => {
 
 test("only a repeatable request is resent, and only once", async (server, client) => {
   for (const send of [() => sendOnce(client), () => client.send({}, upload("$"))]) {
-    const idle = await keptConnection(server, client);
+    const idle = await roundTrip(server, client);
     const call = send();
     assert.equal((await server.next("$")).peer, idle);
     idle.end();
@@ -84,36 +77,59 @@ test("an unrepeatable request avoids a connection that may time out", async (ser
   await first.closed();
 });
 
-test("an unrepeatable request does not cross an unannounced close", async (server, client) => {
-  const closeAfter = async (peer: Peer, lastBytes: string): Promise<Peer> => {
-    const call = sendOnce(client);
-    await nextTurn();
-    peer.end(lastBytes);
-    await peer.closed();
-    assert.equal(peer.input, "");
-    return answer(server, call);
-  };
-  // The server is new.
-  await closeAfter(await answer(server, sendOnce(client)), "");
-  // It has kept a connection, but then failed.
-  client.advance(UPSTREAM_CLOSE_MS_MAX);
-  const next = await closeAfter(await answer(server, sendOnce(client), "HTTP/1.1 500 \r\n"), "");
-  // It has closed one early, and now sends an answer that nobody has asked for.
-  await closeAfter(next, OK + sized("wrong"));
-  assert.deepEqual(client.failures, []);
+test("an unrepeatable request uses no connection of another client", async (server, client) => {
+  const other = new Presence();
+  const shared = await roundTrip(server, client);
+  const others = await answer(server, sendOnce(client, other));
+  await shared.closed();
+  const own = await answer(server, sendOnce(client));
+  await answer(server, client.send({ sender: new Presence() }, Uint8Array.of(36)));
+  assert.equal(server.peers.length, 4);
+  assert.equal(await answer(server, sendOnce(client, other)), others);
+  assert.equal(await answer(server, sendOnce(client)), own);
+  other.leave();
+  await others.closed();
+  assert.equal(client.upstream.socketCount, 2);
 });
 
-test("a held request is sent once its connection has stayed open", async (server, client) => {
-  const cancelled = await roundTrip(server, client);
-  sendOnce(client).exchange.cancel();
-  client.advance(UPSTREAM_CLOSE_MS_MAX);
-  await cancelled.closed();
-  assert.equal(cancelled.input, "");
-  const kept = await roundTrip(server, client);
-  const call = sendOnce(client);
-  client.advance(UPSTREAM_CLOSE_MS_MAX);
-  assert.equal(await answer(server, call), kept);
-  assert.equal(await answer(server, sendOnce(client)), kept);
+test("a connection is not reused after a body was refused", async (server, client) => {
+  const senders = [
+    () => sendOnce(client),
+    () => client.send({}, Uint8Array.of(36)),
+    () => client.send({}, { ...upload("$"), lengthBytes: 1 }),
+  ];
+  for (const send of senders) {
+    for (const status of [307, 401, 500]) {
+      await answer(server, send(), `HTTP/1.1 ${status} \r\n`);
+      assert.equal(client.upstream.socketCount, 0);
+    }
+  }
+  const bodiless = client.send({ method: "GET" });
+  const { peer } = await server.next();
+  await peer.write(`HTTP/1.1 404 \r\n${sized("")}`);
+  await bodiless.result;
+  await nextTurn();
+  assert.equal(await roundTrip(server, client), peer);
+});
+
+Deno.test("without reuse, each request asks the server to close its connection", async () => {
+  using server = await new RawServer().listen();
+  using client = new TestClient(server.url, undefined, false);
+  assert.notEqual(await roundTrip(server, client), await roundTrip(server, client));
+  client.send();
+  assert.match((await server.next()).input, /^connection: close\r$/m);
+});
+
+Deno.test("through a forward proxy, a refused body's connection is not reused", async () => {
+  using server = await new RawServer().listen();
+  using client = clientWithEnv(server.url, { HTTP_PROXY: server.url });
+  const send = () => client.send({}, Uint8Array.of(36));
+  const running = send();
+  const { peer } = await server.next("$");
+  const refused = await answer(server, send(), "HTTP/1.1 401 \r\n");
+  assert.notEqual(await answer(server, send()), refused);
+  await peer.write(OK + sized("ab"));
+  assert.equal(await running.result, "ab");
 });
 
 Deno.test("a server that announces a close may close first, and so takes the TIME_WAIT", async () => {

@@ -78,7 +78,7 @@ const ANSWERS = [
 test("requests equal those of fetch", async (server, client) => {
   const requests: [string, string, Header[]][] = [
     ["POST", "/v1/a:b?c=d", [["a", "é"], ["accept", "a/b"], ["user-agent", "u"]]],
-    ["put", "/a\\b{é}`|^?x='\"é#f", [["via", "other"]]],
+    ["PUT", "/a\\b{é}`|^?x='\"é#f", [["via", "other"]]],
     ["GET", "", [["range", "bytes=1-"]]],
     ["HEAD", "?", []],
     ["DELETE", "//a.b", [["a", "x".repeat(70_000)]]],

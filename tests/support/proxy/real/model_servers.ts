@@ -14,13 +14,17 @@ type Variables = Record<string, string>;
 const START_MS_MAX = 180_000;
 
 /** A server keeps its port and its files when it is started again. */
-abstract class ModelServer implements AsyncDisposable {
+export abstract class ModelServer implements AsyncDisposable {
   readonly port: number = freePort();
   readonly url: string = `http://127.0.0.1:${this.port}`;
   /** Standard output and standard error so far. */
   output = "";
   protected readonly folder: string = Deno.makeTempDirSync({ prefix: "mayfly-model-" });
   #running: { child: ChildProcess; closed: Promise<unknown> } | null = null;
+
+  signal(signal: Deno.Signal): void {
+    Deno.kill(this.#running!.child.pid!, signal);
+  }
 
   async stop(): Promise<void> {
     if (this.#running === null) return;

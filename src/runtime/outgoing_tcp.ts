@@ -1,0 +1,40 @@
+// The kernel's side of an outgoing TCP connection, through the C library.
+import { boundLibc } from "./libc.ts";
+
+const IPPROTO_TCP = 6;
+const TCP_LINGER2 = 8;
+const TCP_INFO = 11;
+const ESTABLISHED = 1;
+const CLOSED = 7;
+/** The offsets of `tcpi_state` and `tcpi_unacked` in `struct tcp_info`. */
+const STATE_AT = 0;
+const UNACKNOWLEDGED_AT = 24;
+
+const NEVER = Int32Array.of(-1);
+const info = new Uint8Array(new ArrayBuffer(UNACKNOWLEDGED_AT + 4));
+const unacknowledged = new Uint32Array(info.buffer, UNACKNOWLEDGED_AT);
+const infoLength = new Int32Array(new ArrayBuffer(4));
+
+/**
+ * Makes `close()` free the local port as soon as the peer has acknowledged the FIN, without a minute
+ * in TIME_WAIT. The peer reads a normal end of input. With SO_LINGER it would read a reset, which many
+ * servers log as an error. The sending side must not be shut down before the close.
+ */
+export function skipTimeWait(fd: number): void {
+  boundLibc()?.setsockopt(fd, IPPROTO_TCP, TCP_LINGER2, NEVER, 4);
+}
+
+/** Whether the peer is known to have closed, even if no read has reported that yet. */
+export function hasPeerClosed(fd: number): boolean {
+  return readInfo(fd) && info[STATE_AT] !== ESTABLISHED;
+}
+
+/** Whether a peer that has closed is known to have reset the connection, or missed bytes of ours. */
+export function hasPeerMissedBytes(fd: number): boolean {
+  return readInfo(fd) && (info[STATE_AT] === CLOSED || unacknowledged[0] > 0);
+}
+
+function readInfo(fd: number): boolean {
+  infoLength[0] = info.length;
+  return boundLibc()?.getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, infoLength) === 0;
+}

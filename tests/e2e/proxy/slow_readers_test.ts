@@ -1,0 +1,63 @@
+// suite: long, alone
+// Clients that do not read their answers stay within a small container, and cost others nothing.
+import assert from "node:assert/strict";
+import { needs, needsAll, needsLinux } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
+import { wholeAnswer } from "../../support/proxy/model_answers.ts";
+import { CHAT, chat, EMBEDDINGS, startProxy } from "../../support/proxy/proxy_client.ts";
+import { anonymousPeakMib } from "../../support/servers/process_memory.ts";
+import { ShellProcess } from "../../support/servers/shell_process.ts";
+
+/** Short segments give the server as small a socket buffer as on a real network. */
+const READERS = `
+import os, resource, socket, time
+resource.setrlimit(resource.RLIMIT_NOFILE, (2100, 2100))
+readers = [socket.socket() for _ in range(2000)]
+for reader in readers:
+    reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    reader.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)
+    reader.connect(("127.0.0.1", int(os.environ["PORT"])))
+for reader in readers:
+    reader.sendall(os.environ["REQUEST"].encode())
+print("sent", flush=True)
+time.sleep(120)`;
+const REQUESTS = [
+  [CHAT, chat("a")],
+  [EMBEDDINGS, { input: [..."abcdefghijklmnopqrst"], dimensions: 1536 }],
+] as const;
+
+for (const [path, request] of REQUESTS) {
+  Deno.test(
+    `2,000 slow readers of ${path} fit 256 MiB`,
+    needsAll(needsLinux("/proc"), needs("python3")),
+    async () => {
+      const flags = ["--memory-limit", "256mb", "--maxmemory", "0"];
+      await using setup = await startProxy({ workers: 1, flags });
+      const { model, proxy, server } = setup;
+      const long = JSON.stringify(wholeAnswer("chat/completions", "id", ["x".repeat(250_000)]));
+      if (path === CHAT) model.behave = ({ response }) => response.end(long);
+      await proxy.post(path, request);
+      const { text } = await proxy.post(path, request);
+      const body = JSON.stringify(request);
+      {
+        await using readers = new ShellProcess('exec python3 -c "$READERS"', {
+          READERS,
+          PORT: `${proxy.port}`,
+          REQUEST: `POST ${path} HTTP/1.1\r\nhost: localhost\r\naccept: */*\r\n` +
+            `content-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+        });
+        await until(() => `all requests: ${readers.output}`, () => readers.output.includes("sent"));
+        for (let i = 0; i < 4; i++) {
+          const again = await proxy.post(path, request);
+          assert.deepEqual([again.cache, again.isCut, again.text === text], ["hit", false, true]);
+        }
+        assert.ok(await proxy.metric("mayfly_proxy_waiting_output_bytes") > 0);
+      }
+      await proxy.untilIdle();
+      assert.equal(model.calls.length, 1);
+      const peakMib = anonymousPeakMib(server);
+      console.log(`${peakMib.toFixed(0)} MiB`);
+      assert.ok(peakMib < 192, `${peakMib} MiB`);
+    },
+  );
+}

@@ -1,0 +1,76 @@
+// The allowance for responses that wait for their clients.
+import assert from "node:assert/strict";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
+import { BufferBudget } from "../../../src/proxy/buffer_budget.ts";
+import { CONTESTED_STALL_MS_MAX, SHORT_HIT_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { Sweep } from "../../../src/proxy/sweep.ts";
+import { SlowReader } from "../../../src/proxy/waiting_output.ts";
+import { COUNTER } from "../../../src/telemetry/metrics.ts";
+
+const MB = 1e6;
+
+/** Buffers of 1 MB, and an allowance of 3 MB. */
+class World {
+  readonly counters = new Float64Array(COUNTER.proxyBytesNow + 1);
+  readonly sweep = new Sweep({ nowMs: () => this.#nowMs, schedule() {} });
+  readonly budget = new BufferBudget(this.counters, MB, undefined, undefined, this.sweep, 3 * MB);
+  readonly cut: string[] = [];
+  #nowMs = 0;
+
+  stall(name: string, bytes = MB): SlowReader {
+    const charge = this.budget.open();
+    const reader = new SlowReader(this.budget.output, () => {
+      this.cut.push(name);
+      charge.release();
+    });
+    charge.add(bytes / 2);
+    reader.begin(bytes / 2, charge);
+    return reader;
+  }
+
+  advance(durationMs: number): void {
+    this.#nowMs += durationMs;
+    this.budget.output.onSweep(this.#nowMs);
+  }
+}
+
+Deno.test("within the allowance, stalled readers stay, and take no buffers", () => {
+  const world = new World();
+  const reader = world.stall("a", 2 * MB);
+  world.advance(10 * HTTP_STALL_MS_MAX);
+  assert.deepEqual([world.cut, world.budget.freeBytes], [[], MB]);
+  assert.equal(world.counters[COUNTER.proxyBytesNow], 2 * MB);
+  reader.end();
+  assert.deepEqual([world.counters[COUNTER.proxyWaitingBytesNow], world.budget.freeBytes], [0, 0]);
+});
+
+Deno.test("a large hit waits until the longest-stalled reader is cut", async () => {
+  const world = new World();
+  const { output } = world.budget;
+  const [a, , c] = ["a", "b", "c"].map((name) => world.stall(name));
+  assert.equal(await output.inTurn(SHORT_HIT_BYTES_MAX, () => "short"), "short");
+  const hit = output.inTurn(MB, () => world.cut.join());
+  world.advance(CONTESTED_STALL_MS_MAX - 1);
+  a.noteProgress();
+  c.noteProgress();
+  await nextTurn();
+  assert.deepEqual(world.cut, []);
+  world.advance(CONTESTED_STALL_MS_MAX);
+  assert.equal(await hit, "b");
+  assert.equal(world.counters[COUNTER.proxyBytesNow], 2 * MB);
+});
+
+Deno.test("the further the allowance is exceeded, the sooner readers are cut", () => {
+  const world = new World();
+  for (let i = 0; i < 12; i++) world.stall(`${i}`);
+  const remaining = [100, 1900, 28_000].map((durationMs) => {
+    world.advance(durationMs);
+    return world.budget.output.readers.length;
+  });
+  assert.deepEqual(remaining, [12, 5, 2]);
+  const alone = new World();
+  alone.stall("large", 30 * MB);
+  alone.advance(HTTP_STALL_MS_MAX - 1);
+  assert.deepEqual(alone.cut, []);
+});
