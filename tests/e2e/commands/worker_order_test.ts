@@ -1,7 +1,6 @@
 // suite: long
 // Several workers behave as one: a command's results precede the reply to any later command.
 import assert from "node:assert/strict";
-import { SocketPeer } from "../../support/clients/http_client.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
@@ -82,19 +81,6 @@ for (const io of ["auto", "runtime"]) {
 }
 
 const OPTIONS = { workers: WORKERS, flags: [...FLAGS, "--io", "auto"] };
-
-Deno.test("a WebSocket client gets a message before a later reply", NEEDS, async () => {
-  await using server = await sharedServer(OPTIONS);
-  await using peer = await SocketPeer.open(server.httpPort);
-  await forEachPair(server.port, ROUNDS, async (a) => {
-    peer.send({ subscribe: { channels: ["news"] } });
-    await peer.next();
-    await run(a, "PUBLISH news hello");
-    peer.send({ unsubscribe: { channels: ["news"] } });
-    assert.match(JSON.stringify(await peer.next()), /hello/);
-    await peer.next();
-  });
-});
 
 Deno.test("a later command sees changed users, settings, scripts and indexes", NEEDS, async () => {
   await using server = await sharedServer(OPTIONS);

@@ -3,9 +3,14 @@ import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import { createInboxMemory, Inbox } from "../../../src/process/inbox.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
+import { HttpSession } from "../../../src/server/http/http_session.ts";
+import type { HttpTools } from "../../../src/server/http/request_context.ts";
+import { SocketClient } from "../../../src/server/http/sockets/socket_client.ts";
 import { OutputQueue } from "../../../src/server/tcp/output_queue.ts";
+import { READ_PLAIN } from "../../../src/session.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../support/engine/parking_client.ts";
+import { until } from "../../support/polling.ts";
 
 /** The first of two workers, with a subscriber. Its own messages pass through its inbox too. */
 async function openWorker() {
@@ -78,4 +83,27 @@ Deno.test("deliverPosted() lets only subscribers wait for a backlog", async () =
   await delivered;
   clearInterval(timer);
   assert.equal(pushed.length, count);
+});
+
+Deno.test("a WebSocket client gets a backlog of messages before its later replies", async () => {
+  using worker = await openWorker();
+  const { services } = worker.path.engine;
+  const sent: string[] = [];
+  const send = (text: string): void => void sent.push(text);
+  const socket = { readyState: WebSocket.OPEN, bufferedAmount: 0, send } as WebSocket;
+  new SocketClient(
+    { services, bodies: { hold: () => true, release() {} } } as unknown as HttpTools,
+    socket,
+    new HttpSession(services.settings, READ_PLAIN, true, "", "", 0),
+    { onMessage() {}, onSubscribed() {}, onDropped() {}, onClosed() {} },
+  );
+  const request = (verb: string): void =>
+    socket.onmessage!(new MessageEvent("message", { data: `{"${verb}":{"channels":["news"]}}` }));
+  const count = 200;
+  request("subscribe");
+  for (let i = 0; i < count; i++) void worker.publisher.run("PUBLISH news hello");
+  request("unsubscribe");
+  request("subscribe");
+  await until("all is sent", () => sent.length === count + 3);
+  assert.match(sent.slice(-2).join(), /"unsubscribed".*"subscribed"/);
 });

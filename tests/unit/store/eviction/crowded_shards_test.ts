@@ -44,11 +44,11 @@ async function churn(policy: string, isRenamed: boolean) {
 
 for (const policy of [...EVICTION_POLICIES, "allkeys-lru --admission tinylfu"]) {
   if (policy === "noeviction") continue;
-  Deno.test(`${policy} evicts renamed values as well as values that were stored in place`, async () => {
-    const stored = await churn(policy, false);
+  Deno.test(`${policy} keeps its order when renamed values gather in one shard`, async () => {
+    const inevitableMisses = policy.endsWith("random") ? (await churn(policy, false)).misses : 0;
     const renamed = await churn(policy, true);
-    const label = JSON.stringify({ stored, renamed });
-    assert.ok(renamed.misses <= stored.misses * 1.3 + 50, label);
+    const label = JSON.stringify({ inevitableMisses, renamed });
+    assert.ok(renamed.misses <= inevitableMisses * 1.3 + 50, label);
     // To these policies all outputs are alike.
     if (/random|lfu$/.test(policy)) return;
     assert.ok(renamed.oldest <= 10 && renamed.newest >= 18, label);
