@@ -22,6 +22,7 @@ import type { CacheFile } from "../disk_cache/cache_file.ts";
 import type { ValueReader } from "../disk_cache/value_reader.ts";
 import { DISK_READS_MAX, IDLE_TICK_MS, TICK_MS } from "../limits.ts";
 import { Engine } from "../engine/engine.ts";
+import { rehearseScripts } from "../engine/script_rehearsal.ts";
 import {
   cpuSeconds,
   createBusyTest,
@@ -637,7 +638,9 @@ function startPeriodicTasks(
 function preloadLuaWhenReady(engine: Engine): number {
   const { services } = engine;
   if (services.settings.state !== ProcessState.READY) return TICK_MS;
-  awaitInRuntime(engine.preloadScripts()).then(
+  const rehearse = (): Promise<unknown> =>
+    rehearseScripts(engine, (other) => createLoaderClient(other, reportError));
+  awaitInRuntime(engine.preloadScripts().then(rehearse)).then(
     () => services.log("debug", "Lua is preloaded"),
     ({ message }: Error) => services.log("warning", `the first script will load Lua: ${message}`),
   );

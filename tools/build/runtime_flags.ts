@@ -26,6 +26,8 @@ export const V8_FLAGS: readonly string[] = [
   // Without this flag, each large memory reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
   ...GLOBAL_LIMIT_FLAGS,
+  // Without this flag, a command that has not run for a while must be compiled again.
+  "--no-flush-bytecode",
   // Lets a quiet worker collect its garbage and release the memory; see
   // src/runtime/heap_release.ts.
   "--expose-gc",
