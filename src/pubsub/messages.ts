@@ -152,6 +152,14 @@ export class Messages {
    * that may hold messages for this client.
    */
   deliverPosted(session: Session): Promise<void> | null {
+    if (session.subscriptions !== null && this.outgoing.isDue) {
+      // A PUBLISH of the same round may have counted this client, which could now unsubscribe.
+      return Promise.resolve().then(() => this.#catchUp(session) ?? undefined);
+    }
+    return this.#catchUp(session);
+  }
+
+  #catchUp(session: Session): Promise<void> | null {
     if (this.#workerCount === 1 || this.#inbox.catchUp()) return null;
     const mayReceive = session.subscriptions !== null || this.tracking.isReceiver(session);
     return mayReceive ? this.#inbox.caughtUp() : null;

@@ -66,6 +66,11 @@ export class Outgoing {
     return this.#writer.length + this.#framesBytes > MESSAGES_WAITING_BYTES_MAX;
   }
 
+  /** Whether messages have been collected, and a microtask is about to send them. */
+  get isDue(): boolean {
+    return this.#writer.length > 0;
+  }
+
   /** The number of frames sent. A message has been sent if its frame number is lower than this. */
   get framesSent(): number {
     return this.#framesSent;

@@ -107,3 +107,10 @@ Deno.test("a WebSocket client gets a backlog of messages before its later replie
   await until("all is sent", () => sent.length === count + 3);
   assert.match(sent.slice(-2).join(), /"unsubscribed".*"subscribed"/);
 });
+
+Deno.test("deliverPosted() makes a subscriber wait for a PUBLISH of the same round", async () => {
+  using worker = await openWorker();
+  worker.path.replies("PUBLISH news hello\r\n");
+  const delivered = worker.messages.deliverPosted(worker.session);
+  assert.equal(await delivered?.then(() => worker.pushed.length), 1);
+});
