@@ -166,6 +166,7 @@ export class BufferBudget implements Swept {
 export class Charge implements RequestMemory {
   readonly #budget: BufferBudget;
   #account: ByteAccount;
+  #isOutput = false;
   readonly #blocks: Bytes[] = [];
   readonly #borrowed: Bytes[] = [];
   /** The number of unused bytes at the end of the last block. */
@@ -202,9 +203,15 @@ export class Charge implements RequestMemory {
     this.#account.add(bytes - covered);
   }
 
+  /** Counts the memory as waiting output until it is released. */
+  becomeOutput(): void {
+    this.#isOutput = true;
+    this.moveTo(null);
+  }
+
   moveTo(account: ByteAccount | null): void {
     const former = this.#account;
-    this.#account = account ?? this.#budget;
+    this.#account = account ?? (this.#isOutput ? this.#budget.output : this.#budget);
     this.#account.add(this.#bytes);
     former.add(-this.#bytes);
     this.#budget.endTurn(this);

@@ -18,8 +18,8 @@ export const BUFFER_WAIT_MS_MAX = 1000;
 export const OUTPUT_SHARES = 2;
 /** Beyond that, only a hit of up to this size does not wait. A socket's buffer takes it at once. */
 export const SHORT_HIT_BYTES_MAX = 16_384;
-/** How long a reader may stall while hits wait for its memory. */
-export const CONTESTED_STALL_MS_MAX = 1000;
+/** How long a reader may stall while hits wait for its memory. TCP reports a slow one's reads late. */
+export const CONTESTED_STALL_MS_MAX = 3000;
 /** A body is sent in pieces of this size, which bounds the copy that a slow client holds. */
 export const PIECE_BYTES_MAX = 256 * 1024;
 /** The most inputs of a batch. A larger batch passes through uncached. OpenAI accepts 2,048. */

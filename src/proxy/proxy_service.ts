@@ -46,7 +46,12 @@ import {
   joinedValue,
   withCacheStatus,
 } from "./proxy_headers.ts";
-import { BUFFER_SHARES, BUFFERED_BYTES_MAX, OUTPUT_SHARES } from "./proxy_limits.ts";
+import {
+  BUFFER_SHARES,
+  BUFFERED_BYTES_MAX,
+  OUTPUT_SHARES,
+  PIECE_BYTES_MAX,
+} from "./proxy_limits.ts";
 import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
@@ -99,6 +104,9 @@ type RequestState = Pick<CacheableRequest, "client" | "charge" | "report">;
 const REPEATABLE_REASONS: readonly BypassReason[] = ["sampled", "store", "answer"];
 /** How long the requests that are cut at shutdown get to release their leases and report it. */
 const STOP_POLL_MS = 10, STOP_POLLS_MAX = 50;
+const READER_CUT =
+  "a client that stopped reading was disconnected, because unread answers fill their memory: " +
+  "raise the memory limit, or lower maxmemory";
 const ONLY_IF_CACHED = "the request has Cache-Control: only-if-cached";
 /** The status in the report of a request whose client left first, as in nginx's log. */
 const STATUS_DEPARTED = 499;
@@ -143,6 +151,7 @@ export class ProxyService {
       sweep,
       OUTPUT_SHARES * config.bufferBytes,
     );
+    budget.output.onCut = () => log.warnOnce(READER_CUT);
     this.#store = new StoreClient({ engine, gate, fail, sweep, budget, pause: () => pacer.wait() });
     const upstreamOptions = {
       id: runId.slice(0, 12),
@@ -249,7 +258,11 @@ export class ProxyService {
     }
     this.#pendingCount--;
     report.status = answer.status;
-    if (!("next" in answer.body)) pacer.noteAnswer(totalBytes(answer.body));
+    if (!("next" in answer.body)) {
+      const bodyBytes = totalBytes(answer.body);
+      pacer.noteAnswer(bodyBytes);
+      if (bodyBytes > PIECE_BYTES_MAX) charge.becomeOutput();
+    }
     if (client.hasLeft) {
       Object.assign(report, { status: STATUS_DEPARTED, reason: "client-left" });
     } else {

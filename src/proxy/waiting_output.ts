@@ -1,15 +1,17 @@
 // Bounds the memory of the responses that one worker's clients have yet to take.
 //
-// While a write waits, its bytes and all memory of its request count here instead of in the buffer
-// budget, so slow readers turn no hit into a model call. Once the allowance is full, large hits wait,
-// and the readers that have stalled the longest are cut.
+// A large complete answer counts here instead of in the buffer budget, and so does any other response
+// while its write waits. Slow readers therefore turn no hit into a model call. Once the allowance is
+// full, large hits wait, and the readers that have stalled the longest are cut.
 import { setImmediate } from "node:timers";
 import { HTTP_STALL_MS_MAX } from "../limits.ts";
+import type { Socket } from "../runtime/socket.ts";
+import { sendPauseMs } from "../runtime/tcp_state.ts";
 import { CONTESTED_STALL_MS_MAX, SHORT_HIT_BYTES_MAX } from "./proxy_limits.ts";
 import type { Sweep, Swept } from "./sweep.ts";
 
-/** At twice the allowance a reader may stall for 2 s, and at four times for 0.1 s. */
-const PRESSURE_EXPONENT = 4;
+/** At twice the allowance a reader may stall for 4 s, and at four times for 0.5 s. */
+const PRESSURE_EXPONENT = 3;
 
 export interface ByteAccount {
   /** Counts `bytes` more, or fewer if negative. */
@@ -17,7 +19,7 @@ export interface ByteAccount {
 }
 
 export interface RequestMemory {
-  /** Counts the memory in `account` from now on. Null stands for the buffer budget. */
+  /** Counts the memory in `account` from now on. Null moves it back. */
   moveTo(account: ByteAccount | null): void;
 }
 
@@ -29,6 +31,7 @@ interface WaitingHit {
 export class WaitingOutput implements ByteAccount, Swept {
   sweepIndex = -1;
   readonly readers: SlowReader[] = [];
+  onCut: () => void = () => {};
   #bytes = 0;
   readonly #hits: WaitingHit[] = [];
   #isNewestNext = false;
@@ -66,6 +69,9 @@ export class WaitingOutput implements ByteAccount, Swept {
     if (!this.isFull) return this.sweep.delete(this);
     for (const reader of this.readers.toSorted((a, b) => a.progressAtMs - b.progressAtMs)) {
       if (!this.isFull || nowMs - reader.progressAtMs < this.#stallMsMax) return;
+      reader.askKernel(nowMs);
+      if (nowMs - reader.progressAtMs < this.#stallMsMax) continue;
+      this.onCut();
       reader.end();
       reader.cut();
     }
@@ -105,7 +111,7 @@ export class SlowReader {
   #bytes = 0;
   #memory: RequestMemory | undefined = undefined;
 
-  constructor(readonly output: WaitingOutput, readonly cut: () => void) {}
+  constructor(readonly output: WaitingOutput, readonly cut: () => void, readonly socket?: Socket) {}
 
   /** Starts the wait for a write, whose own buffers have `bytes`. The last wait must have ended. */
   begin(bytes: number, memory: RequestMemory | undefined): void {
@@ -119,6 +125,11 @@ export class SlowReader {
 
   noteProgress(): void {
     this.progressAtMs = this.output.sweep.nowMs();
+  }
+
+  /** Looks for progress that no write has shown, because a socket takes megabytes at a time. */
+  askKernel(nowMs: number): void {
+    this.progressAtMs = Math.max(this.progressAtMs, nowMs - sendPauseMs(this.socket?.fd ?? -1));
   }
 
   /** Idempotent. */

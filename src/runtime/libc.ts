@@ -18,6 +18,7 @@ const SYMBOLS = {
   accept4: { parameters: [INT, BUFFER, BUFFER, INT], result: INT },
   clock_gettime: { parameters: [INT, BUFFER], result: INT },
   close: { parameters: [INT], result: INT },
+  connect: { parameters: [INT, BUFFER, SIZE], result: INT },
   dup3: { parameters: [INT, INT, INT], result: INT },
   epoll_create1: { parameters: [INT], result: INT },
   epoll_ctl: { parameters: [INT, INT, INT, BUFFER], result: INT },

@@ -2,19 +2,19 @@
 import type { EventLoop } from "./io/event_loop.ts";
 import { NativeSocket } from "./io/native_socket.ts";
 import { keepAlive } from "./keepalive.ts";
-import { skipTimeWait } from "./outgoing_tcp.ts";
 import { closeQuietly } from "./quiet_close.ts";
 import { findConnection, shutDownConnection } from "./received_bytes.ts";
 import { type Socket, socketOf } from "./socket.ts";
 import { connectTcp } from "./tcp_connect.ts";
+import { resetConnection, skipTimeWait } from "./tcp_state.ts";
 
 /** Shorter than the time after which NAT gateways forget a silent connection. */
 const KEEPALIVE_S = 60;
 
 export interface OutgoingSocket {
   readonly socket: Socket;
-  /** Its descriptor, or −1 without the C library. Only then does a close leave a TIME_WAIT. */
-  readonly fd: number;
+  /** Closes the socket. If its descriptor is known, the local port is not kept in TIME_WAIT. */
+  discard(): void;
 }
 
 /** Returns a URL's host name, without the brackets of an IPv6 address. */
@@ -37,12 +37,12 @@ export async function openSocket(
   try {
     tcp.setNoDelay(true);
     keepAlive(tcp, KEEPALIVE_S);
-    if (!isTls) return outgoing(loop?.takeOver(tcp) ?? socketOf(tcp), tcp);
+    if (!isTls) return outgoing(loop?.takeOver(tcp) ?? socketOf(tcp), tcp, isTls);
     tls = await Deno.startTls(tcp, { hostname, alpnProtocols: ["http/1.1"] });
     signal.throwIfAborted();
     signal.addEventListener("abort", () => closeQuietly(tls));
     await tls.handshake();
-    return outgoing(socketOf(tls), tcp);
+    return outgoing(socketOf(tls), tcp, isTls);
   } catch (error) {
     closeQuietly(tls ?? tcp);
     // Deno keeps a closed connection's descriptor until its handshake has ended.
@@ -51,10 +51,16 @@ export async function openSocket(
   }
 }
 
-function outgoing(socket: Socket, { remoteAddr, localAddr }: Deno.TcpConn): OutgoingSocket {
-  const isNative = socket instanceof NativeSocket;
-  const fd = isNative ? socket.fd : findConnection(remoteAddr, [localAddr.port]);
-  if (isNative) socket.defersFin = true;
+function outgoing(socket: Socket, tcp: Deno.TcpConn, isTls: boolean): OutgoingSocket {
+  const { remoteAddr, localAddr } = tcp;
+  const { fd = -1 } = socket;
+  if (socket instanceof NativeSocket) socket.defersFin = true;
   skipTimeWait(fd);
-  return { socket, fd };
+  const discard = (): void => {
+    // The runtime ends TLS with a shutdown, which defeats `skipTimeWait()`. After a failure it may have
+    // closed the descriptor, so that is checked.
+    if (isTls) resetConnection(findConnection(remoteAddr, [localAddr.port], fd, 1));
+    closeQuietly(socket);
+  };
+  return { socket, discard };
 }

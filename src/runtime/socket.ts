@@ -5,7 +5,7 @@
 // core is called directly, with the public API as the fallback for other versions.
 import { type RuntimeCore, runtimeCore } from "./core.ts";
 import { noteFallback } from "./fallbacks.ts";
-import { shutDownConnection } from "./received_bytes.ts";
+import { findConnection, shutDownConnection } from "./received_bytes.ts";
 import { noteRuntimeWork } from "./runtime_work.ts";
 
 /** Takes input directly from the native event loop, which saves a promise for each request. */
@@ -20,6 +20,8 @@ export interface InputHandler {
 }
 
 export interface Socket {
+  /** The descriptor of a TCP socket, or −1 if it is unknown. The first access may take a search. */
+  readonly fd?: number;
   /**
    * Resolves to the number of bytes read, or 0 at the end of input. Rejects after a reset or
    * `close()`. The runtime's sockets ignore `handler`.
@@ -81,9 +83,16 @@ export function socketOf(conn: Deno.Conn): Socket {
 
 export class PublicSocket implements Socket {
   readonly #conn: Deno.Conn;
+  #fd: number | null = null;
 
   constructor(conn: Deno.Conn) {
     this.#conn = conn;
+  }
+
+  get fd(): number {
+    const { remoteAddr, localAddr } = this.#conn as Deno.TcpConn;
+    this.#fd ??= findConnection(remoteAddr, [localAddr.port]);
+    return this.#fd;
   }
 
   async read(into: Uint8Array): Promise<number> {

@@ -95,7 +95,7 @@ export class SocketOutput {
 
   async #write(buffer: Bytes, start: number, end: number): Promise<void> {
     this.isWriting = true;
-    this.#reader ??= new SlowReader(this.host.waitingOutput, this.cut.bind(this));
+    this.#reader ??= new SlowReader(this.host.waitingOutput, this.cut.bind(this), this.socket);
     this.#reader.begin(buffer.length, this.user.memory);
     try {
       for (let at = start; at < end;) {

@@ -11,8 +11,7 @@ import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import { keepClassOf } from "../../runtime/kept_classes.ts";
 import { openSocket } from "../../runtime/outgoing_socket.ts";
-import { hasPeerClosed, hasPeerMissedBytes } from "../../runtime/outgoing_tcp.ts";
-import { closeQuietly } from "../../runtime/quiet_close.ts";
+import { hasPeerClosed, hasPeerMissedBytes } from "../../runtime/tcp_state.ts";
 import { isNative, type Socket, writeAll } from "../../runtime/socket.ts";
 import { INPUT_BYTES_MAX } from "../llhttp.ts";
 import type { Presence } from "../presence.ts";
@@ -60,8 +59,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   #socket: Socket | null = null;
   #parser: ResponseParser | null = null;
   #user: TransportUser | null = null;
-  /** The socket's descriptor, or −1 if it is unknown. */
-  #fd = -1;
+  #discard: (() => void) | null = null;
   /** Whether the last two requests had the same sender. */
   #isSameSender = false;
   #mayBeStale = false;
@@ -80,6 +78,10 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
 
   get needsRuntime(): boolean {
     return this.#socket === null || !isNative(this.#socket);
+  }
+
+  get #fd(): number {
+    return this.#socket?.fd ?? -1;
   }
 
   get skipsTimeWait(): boolean {
@@ -118,7 +120,8 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     this.#leavePool();
     this.#opening?.abort();
     this.#parser?.free();
-    closeQuietly(this.#socket);
+    this.#discard?.();
+    this.#discard = null;
     this.#user = this.#socket = this.#parser = null;
     this.resume();
   }
@@ -133,7 +136,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     try {
       const opened = await openSocket(this.#pool.server, this.#opening.signal, this.#pool.loop());
       this.#socket = opened.socket;
-      this.#fd = opened.fd;
+      this.#discard = opened.discard;
     } catch (error) {
       return this.#user?.onEnd({ kind: "connect", error });
     }

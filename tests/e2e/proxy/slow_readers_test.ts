@@ -1,6 +1,8 @@
 // suite: long, alone
 // Clients that do not read their answers stay within a small container, and cost others nothing.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { CONTESTED_STALL_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { wholeAnswer } from "../../support/proxy/model_answers.ts";
@@ -47,13 +49,14 @@ for (const [path, request] of REQUESTS) {
             `content-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
         });
         await until(() => `all requests: ${readers.output}`, () => readers.output.includes("sent"));
-        for (let i = 0; i < 4; i++) {
+        for (let i = 0; i < 2; i++) {
           const again = await proxy.post(path, request);
           assert.deepEqual([again.cache, again.isCut, again.text === text], ["hit", false, true]);
         }
         assert.ok(await proxy.metric("mayfly_proxy_waiting_output_bytes") > 0);
       }
       await proxy.untilIdle();
+      assert.match(server.output().stderr, /a client that stopped reading was disconnected/);
       assert.equal(model.calls.length, 1);
       const peakMib = anonymousPeakMib(server);
       console.log(`${peakMib.toFixed(0)} MiB`);
@@ -61,3 +64,33 @@ for (const [path, request] of REQUESTS) {
     },
   );
 }
+
+Deno.test(
+  "clients that keep reading lose nothing in a small container",
+  needsLinux("/proc"),
+  async () => {
+    const flags = ["--memory-limit", "256mb", "--maxmemory", "0"];
+    await using setup = await startProxy({ workers: 1, flags });
+    const { model, proxy, server } = setup;
+    const long = JSON.stringify(wholeAnswer("chat/completions", "id", ["x".repeat(8e6)]));
+    model.behave = ({ response }) => response.end(long);
+    await proxy.post(CHAT, chat("a"));
+    await proxy.untilIdle();
+    const body = JSON.stringify(chat("a"));
+    const request = `POST ${CHAT} HTTP/1.0\r\naccept: */*\r\ncontent-type: application/json\r\n` +
+      `content-length: ${body.length}\r\n\r\n${body}`;
+    const slowUntilMs = performance.now() + 2 * CONTESTED_STALL_MS_MAX;
+    const download = async (): Promise<void> => {
+      using conn = await Deno.connect({ hostname: "127.0.0.1", port: proxy.port });
+      await conn.write(new TextEncoder().encode(request));
+      const buffer = new Uint8Array(32_768);
+      for (let bytes = 0; bytes < long.length;) {
+        bytes += await conn.read(buffer) ?? assert.fail(`cut after ${bytes} bytes`);
+        if (performance.now() < slowUntilMs) await sleep(100);
+      }
+    };
+    await Promise.all(Array.from({ length: 60 }, download));
+    assert.equal(model.calls.length, 1);
+    assert.ok(anonymousPeakMib(server) < 192, `${anonymousPeakMib(server)} MiB`);
+  },
+);

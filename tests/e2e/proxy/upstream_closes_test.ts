@@ -14,6 +14,8 @@ import {
 import { OK, RawServer, sized } from "../../support/proxy/raw_upstream.ts";
 import { WebServer } from "../../support/proxy/real/web_servers.ts";
 import { postOnNewConnection, SingleConnection } from "../../support/proxy/single_connection.ts";
+import { makeCertificates } from "../../support/servers/certificates.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 const LINUX = needsLinux("the state of sockets");
@@ -93,6 +95,32 @@ Deno.test(
       await peer.closed();
     }
     const added = socketsTo(upstream.url).filter((socket) => !before.includes(socket));
+    assert.deepEqual(added.filter((socket) => socket.endsWith(TIME_WAIT)), []);
+  },
+);
+
+Deno.test(
+  "closed TLS connections keep no local port",
+  needsAll(LINUX, needs("openssl")),
+  async () => {
+    using folder = new DataDirectory();
+    await makeCertificates(folder.path);
+    const [cert, key] = ["cert", "key"].map((name) =>
+      Deno.readTextFileSync(`${folder.path}/${name}.pem`)
+    );
+    await using upstream = Deno.serve(
+      { hostname: "127.0.0.1", port: 0, cert, key, onListen() {} },
+      () => new Response("a"),
+    );
+    const origin = `https://127.0.0.1:${upstream.addr.port}`;
+    await using server = await startServer({
+      flags: proxyFlags(origin),
+      env: { DENO_CERT: `${folder.path}/ca.pem` },
+    });
+    const { url } = await ProxyClient.of(server);
+    const before = socketsTo(origin);
+    for (let i = 0; i < 50; i++) assert.equal(await postOnNewConnection(url, "a"), 200);
+    const added = socketsTo(origin).filter((socket) => !before.includes(socket));
     assert.deepEqual(added.filter((socket) => socket.endsWith(TIME_WAIT)), []);
   },
 );

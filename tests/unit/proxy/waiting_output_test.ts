@@ -64,7 +64,7 @@ Deno.test("a large hit waits until the longest-stalled reader is cut", async () 
 Deno.test("the further the allowance is exceeded, the sooner readers are cut", () => {
   const world = new World();
   for (let i = 0; i < 12; i++) world.stall(`${i}`);
-  const remaining = [100, 1900, 28_000].map((durationMs) => {
+  const remaining = [400, 3600, 26_000].map((durationMs) => {
     world.advance(durationMs);
     return world.budget.output.readers.length;
   });

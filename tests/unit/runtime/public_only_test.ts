@@ -108,7 +108,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "file_table.ts",
     "late_import.ts",
     "outgoing_socket.ts",
-    "outgoing_tcp.ts",
+    "tcp_state.ts",
     "streamed_blob.ts",
     "tcp_connect.ts",
   ];

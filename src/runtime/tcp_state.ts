@@ -1,4 +1,4 @@
-// The kernel's side of an outgoing TCP connection, through the C library.
+// The kernel's side of a TCP connection, through the C library.
 import { boundLibc } from "./libc.ts";
 
 const IPPROTO_TCP = 6;
@@ -6,13 +6,16 @@ const TCP_LINGER2 = 8;
 const TCP_INFO = 11;
 const ESTABLISHED = 1;
 const CLOSED = 7;
-/** The offsets of `tcpi_state` and `tcpi_unacked` in `struct tcp_info`. */
+/** The offsets of `tcpi_state`, `tcpi_unacked` and `tcpi_last_data_sent` in `struct tcp_info`. */
 const STATE_AT = 0;
 const UNACKNOWLEDGED_AT = 24;
+const LAST_SENT_AT = 44;
 
+/** A `struct sockaddr` of the family AF_UNSPEC. */
+const NO_ADDRESS = new Uint8Array(new ArrayBuffer(16));
 const NEVER = Int32Array.of(-1);
-const info = new Uint8Array(new ArrayBuffer(UNACKNOWLEDGED_AT + 4));
-const unacknowledged = new Uint32Array(info.buffer, UNACKNOWLEDGED_AT);
+const info = new Uint8Array(new ArrayBuffer(LAST_SENT_AT + 4));
+const words = new Uint32Array(info.buffer);
 const infoLength = new Int32Array(new ArrayBuffer(4));
 
 /**
@@ -24,6 +27,16 @@ export function skipTimeWait(fd: number): void {
   boundLibc()?.setsockopt(fd, IPPROTO_TCP, TCP_LINGER2, NEVER, 4);
 }
 
+/** Resets a connection now. Its descriptor stays open. */
+export function resetConnection(fd: number): void {
+  boundLibc()?.connect(fd, NO_ADDRESS, NO_ADDRESS.length);
+}
+
+/** Returns how long ago the kernel could last send data, or Infinity if that is unknown. */
+export function sendPauseMs(fd: number): number {
+  return readInfo(fd) ? words[LAST_SENT_AT / 4] : Infinity;
+}
+
 /** Whether the peer is known to have closed, even if no read has reported that yet. */
 export function hasPeerClosed(fd: number): boolean {
   return readInfo(fd) && info[STATE_AT] !== ESTABLISHED;
@@ -31,7 +44,7 @@ export function hasPeerClosed(fd: number): boolean {
 
 /** Whether a peer that has closed is known to have reset the connection, or missed bytes of ours. */
 export function hasPeerMissedBytes(fd: number): boolean {
-  return readInfo(fd) && (info[STATE_AT] === CLOSED || unacknowledged[0] > 0);
+  return readInfo(fd) && (info[STATE_AT] === CLOSED || words[UNACKNOWLEDGED_AT / 4] > 0);
 }
 
 function readInfo(fd: number): boolean {
