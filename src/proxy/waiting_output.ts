@@ -12,6 +12,9 @@ import type { Sweep, Swept } from "./sweep.ts";
 
 /** At twice the allowance a reader may stall for 4 s, and at four times for 0.5 s. */
 const PRESSURE_EXPONENT = 3;
+/** About 50 cuts reach the minimum, so that a crowd which never reads holds up no hit for minutes. */
+const STALL_DECAY = 0.95;
+const CONTESTED_STALL_MS_MIN = 250;
 
 export interface ByteAccount {
   /** Counts `bytes` more, or fewer if negative. */
@@ -34,6 +37,8 @@ export class WaitingOutput implements ByteAccount, Swept {
   onCut: () => void = () => {};
   #bytes = 0;
   readonly #hits: WaitingHit[] = [];
+  /** How long a reader may stall while hits wait. It shrinks while one after another has to be cut. */
+  #contestedMsMax = CONTESTED_STALL_MS_MAX;
   #isNewestNext = false;
   #isScheduled = false;
 
@@ -55,6 +60,7 @@ export class WaitingOutput implements ByteAccount, Swept {
   async inTurn<Result>(bytes: number, load: () => Result | Promise<Result>): Promise<Result> {
     if (bytes <= SHORT_HIT_BYTES_MAX) return await load();
     await new Promise<void>((resolve) => {
+      if (this.#hits.length === 0) this.#contestedMsMax = CONTESTED_STALL_MS_MAX;
       this.#hits.push({ bytes, resolve });
       this.#schedule();
     });
@@ -71,6 +77,7 @@ export class WaitingOutput implements ByteAccount, Swept {
       if (!this.isFull || nowMs - reader.progressAtMs < this.#stallMsMax) return;
       reader.askKernel(nowMs);
       if (nowMs - reader.progressAtMs < this.#stallMsMax) continue;
+      this.#contestedMsMax = Math.max(CONTESTED_STALL_MS_MIN, this.#contestedMsMax * STALL_DECAY);
       this.onCut();
       reader.end();
       reader.cut();
@@ -81,7 +88,7 @@ export class WaitingOutput implements ByteAccount, Swept {
     // A single answer may be larger than the allowance.
     const pressure = Math.min(this.#bytes / this.bytesMax, this.readers.length);
     const stallMs = HTTP_STALL_MS_MAX / pressure ** PRESSURE_EXPONENT;
-    return this.#hits.length > 0 ? Math.min(stallMs, CONTESTED_STALL_MS_MAX) : stallMs;
+    return this.#hits.length > 0 ? Math.min(stallMs, this.#contestedMsMax) : stallMs;
   }
 
   /** Admits hits in a later turn, when those before them have been sent or are counted as waiting. */

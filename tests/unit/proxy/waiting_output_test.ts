@@ -74,3 +74,16 @@ Deno.test("the further the allowance is exceeded, the sooner readers are cut", (
   alone.advance(HTTP_STALL_MS_MAX - 1);
   assert.deepEqual(alone.cut, []);
 });
+
+Deno.test("a crowd that never reads is cut ever faster", async () => {
+  const world = new World();
+  let servedCount = 0;
+  for (let i = 0; i < 300; i++) {
+    void world.budget.output.inTurn(MB, () => world.stall(`${i}`)).then(() => servedCount++);
+  }
+  for (let ms = 0; ms < 20 * CONTESTED_STALL_MS_MAX; ms += 50) {
+    await nextTurn();
+    world.advance(50);
+  }
+  assert.equal(servedCount, 300);
+});
