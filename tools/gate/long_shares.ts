@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import type { Step } from "./gate_steps.ts";
 
 /** Raise this when `.ci/run` takes more than 20 minutes on two cores. */
-export const SHARE_COUNT = 10;
+export const SHARE_COUNT = 16;
 
 export const CORE: readonly string[] = [
   "crash/kill",
