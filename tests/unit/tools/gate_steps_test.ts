@@ -145,7 +145,7 @@ const LONG = { mode: "test:long", paths: [], title: undefined } as const;
 Deno.test("every share has the core, and the shares have each other long step once", () => {
   const files = findTestFiles(ROOT), times = readStepTimes(), seen = [...CORE];
   for (let hash = 0; hash < SHARE_COUNT; hash++) {
-    const steps = gateSteps({ ...LONG, share: shareOfCommit(`abcdef${hash}`) }, files, times);
+    const steps = gateSteps({ ...LONG, share: shareOfCommit(hash.toString(16)) }, files, times);
     const rest = steps.map(({ name }) => name).filter((name) => !CORE.includes(name));
     assert.equal(steps.length - rest.length, CORE.length);
     const seconds = steps.map(({ time }) => time.seconds);
