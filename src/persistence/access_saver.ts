@@ -6,7 +6,7 @@ import { Store, type StoreMemory } from "../store/store.ts";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
 import { diskSpaceOf } from "../wal/disk/disk_space.ts";
 import { Ring } from "../wal/ring.ts";
-import { isProgramError } from "../wal/disk/disk_errors.ts";
+import { succeeds } from "../wal/disk/disk_errors.ts";
 import type { Disk } from "../wal/disk/disk_interface.ts";
 import {
   ACCESS_FILE_NAME,
@@ -115,16 +115,5 @@ export class AccessSaver {
     });
     if (!isSaved) succeeds(() => disk.remove(temporaryName));
     return isSaved;
-  }
-}
-
-/** Returns false after a disk error. Reporting a failing disk is left to the WAL and snapshots. */
-function succeeds(action: () => void): boolean {
-  try {
-    action();
-    return true;
-  } catch (error) {
-    if (isProgramError(error)) throw error;
-    return false;
   }
 }

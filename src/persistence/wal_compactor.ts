@@ -58,6 +58,8 @@ interface WalCompactorOptions {
   readonly pause: () => void;
   /** Blocks the thread. */
   readonly sleep: (ms: number) => void;
+  /** Lets optional files give up their space: before each snapshot, and if one finds the disk full. */
+  readonly releaseSpace?: (isFull: boolean) => void;
   /** Called after each successful snapshot. */
   readonly onSnapshot?: () => void;
   readonly log: (level: "info" | "error", text: string) => void;
@@ -157,6 +159,7 @@ export class WalCompactor {
     this.#startedAtMs = nowMs();
     this.#measureFiles();
     ring.resetPatched();
+    this.#options.releaseSpace?.(false);
     this.#space.begin();
     try {
       const reason = this.#snapshots.snapshot(
@@ -168,6 +171,7 @@ export class WalCompactor {
       this.#options.onSnapshot?.();
       return null;
     } catch (error) {
+      if (isDiskFull(error)) this.#options.releaseSpace?.(true);
       const why = (error as Error).message;
       if (ring.number("snapshots") === count) return this.#reportFailure(why);
       // The snapshot is durable, so it counts as a success. Only the cleanup has failed.

@@ -15,6 +15,8 @@ import { helpLoading } from "./load_helper.ts";
 import { StoreParts } from "./ring_parts.ts";
 
 export interface WorkerLog {
+  /** The data directory. Null in a cluster. */
+  readonly disk: DirectoryDisk | null;
   /**
    * Lets this worker write the WAL file itself. Null in a cluster, where the replication log
    * replaces the WAL on disk.
@@ -35,11 +37,10 @@ export function openWorkerLog(
   workerIndex: number,
 ): WorkerLog {
   const role = ROLE_FIRST_WORKER + workerIndex;
-  const inPlace = isOnDisk
-    ? new InPlaceWriter(new DirectoryDisk(config.dataDir), ring, role, new StoreParts(store))
-    : null;
+  const disk: DirectoryDisk | null = isOnDisk ? new DirectoryDisk(config.dataDir) : null;
+  const inPlace = disk && new InPlaceWriter(disk, ring, role, new StoreParts(store));
   const recorder = new EffectRecorder(store, ring, () => inPlace?.isFast === true);
-  return { inPlace, recorder };
+  return { disk, inPlace, recorder };
 }
 
 /** Starts helping the WAL thread to load the snapshot, in the background. */

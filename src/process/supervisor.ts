@@ -52,6 +52,8 @@ export interface SupervisorOptions {
   readonly isBusy?: () => boolean;
   /** Takes a snapshot. Resolves to an error message, or null. */
   readonly snapshot?: () => Promise<string | null>;
+  /** Has the snapshot thread bring the graph files up to date. */
+  readonly updateGraphs?: (isSaveDue: boolean) => void;
   /** Sends a request to the cluster thread. */
   readonly askCluster?: (request: ClusterRequest) => Promise<ClusterResponse> | undefined;
   /** Runs once all workers listen, possibly while data is still loading. */
@@ -226,6 +228,8 @@ export class Supervisor {
         return;
       case "draining":
         return this.#drain!.receive(workerIndex, message);
+      case "graphs":
+        return this.#options.updateGraphs?.(message.isSaveDue);
       case "summary":
         this.#summary = message;
         return;

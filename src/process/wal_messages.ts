@@ -11,7 +11,7 @@ export interface LogThreadStart {
   readonly ringMemory: SharedArrayBuffer;
   /** The memory of `SharedClusterState`. Null without a cluster. */
   readonly clusterMemory: SharedArrayBuffer | null;
-  /** The search indexes, which a node updates for replicated changes. Null without a cluster. */
+  /** The search indexes, for saving their graphs, or in a cluster for replicated changes. */
   readonly searchMemory: unknown;
   /** Tracking state, for invalidating client-side caches. Null without a cluster. */
   readonly messagesMemory: unknown;
@@ -36,6 +36,7 @@ export interface SnapshotMessage {
 export type MessageToSnapshotThread =
   | LogThreadStart
   | SnapshotMessage
+  | { readonly type: "graphs" }
   | { readonly type: "request"; readonly id: number; readonly request: ClusterRequest };
 
 export type MessageFromLog =
@@ -61,6 +62,8 @@ export type MessageFromLog =
   }
   /** A fatal error. `environment` is true if the cause is the machine rather than a bug. */
   | { readonly type: "failed"; readonly error: string; readonly environment: boolean }
+  /** The WAL was closed cleanly, and only the graph files remain to be written. */
+  | { readonly type: "closed" }
   /**
    * The thread has stopped. `isWhole` is true if the WAL was closed cleanly. Otherwise the WAL had
    * failed, and writes may not be on disk.

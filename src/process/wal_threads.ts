@@ -34,6 +34,8 @@ const REPORT_AFTER_MS = 1000;
 const REPORT_EVERY_MS = 5000;
 /** The time allowed for writing the ring to disk at shutdown. */
 const STOP_MS_MAX = 30_000;
+/** The part of that time which saving graphs may take. */
+const GRAPHS_MS_MAX = 5000;
 const SPAWN_RETRY_MS = 100;
 const NO_FILES = "too many open files";
 
@@ -50,6 +52,7 @@ export class LogThreads {
   readonly #snapshots = new Map<number, (error: string | null) => void>();
   readonly #requests = new Map<number, (response: ClusterResponse) => void>();
   #onStopped: ((isWhole: boolean) => void) | null = null;
+  #onClosed: (() => void) | null = null;
   #isShowingProgress = false;
 
   constructor(options: LogThreadsOptions) {
@@ -79,10 +82,24 @@ export class LogThreads {
     });
   }
 
+  /** Has the snapshot thread save and remove graph files, as it also does when it starts. */
+  updateGraphs(isSaveDue: boolean): void {
+    if (this.#snapshotThread !== null) this.#snapshotThread.postMessage({ type: "graphs" });
+    else if (isSaveDue) this.#ensureSnapshotThread();
+  }
+
   /** Writes the ring to disk and closes the WAL. Resolves to whether that succeeded in time. */
   stop(): Promise<boolean> {
     return new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(false), STOP_MS_MAX);
+      const endsAtMs: number = performance.now() + STOP_MS_MAX;
+      let timer = setTimeout(() => resolve(false), STOP_MS_MAX);
+      this.#onClosed = () => {
+        clearTimeout(timer);
+        timer = setTimeout(
+          () => resolve(true),
+          Math.min(GRAPHS_MS_MAX, endsAtMs - performance.now()),
+        );
+      };
       this.#onStopped = (isWhole) => {
         clearTimeout(timer);
         resolve(isWhole);
@@ -136,7 +153,7 @@ export class LogThreads {
       storeMemory,
       ringMemory,
       clusterMemory,
-      searchMemory: clusterMemory === null ? null : this.#options.searchMemory,
+      searchMemory: this.#options.searchMemory,
       messagesMemory: clusterMemory === null ? null : this.#options.messagesMemory,
       usersMemory: this.#options.usersMemory,
       versionsMemory: this.#options.versionsMemory,
@@ -188,6 +205,9 @@ export class LogThreads {
         return;
       case "needsSnapshots":
         this.#ensureSnapshotThread();
+        return;
+      case "closed":
+        this.#onClosed?.();
         return;
       case "stopped":
         this.#onStopped?.(message.isWhole);

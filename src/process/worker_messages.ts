@@ -127,6 +127,7 @@ export type MessageFromWorker =
   | FailedMessage
   | LogMessage
   | DrainingMessage
+  | { readonly type: "graphs"; readonly isSaveDue: boolean }
   | SummaryMessage
   | StoppedMessage
   | BusAsk;

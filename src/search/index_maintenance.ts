@@ -5,6 +5,8 @@ import { CursorStore } from "./cursor_store.ts";
 import { SearchError } from "./definition.ts";
 import { SLOT } from "./memory/index_memory.ts";
 import { isStepOver, startStep, type Work } from "../runtime/pacing.ts";
+import { GraphField } from "./saved_graphs/graph_field.ts";
+import { restoreGraph } from "./saved_graphs/graph_restorer.ts";
 import type { IndexHost, SearchIndex } from "./search_index.ts";
 import { completeTerms, loadLanguage } from "./text/word_forms.ts";
 import { GraphBuilder } from "./vectors/graph_builder.ts";
@@ -67,8 +69,13 @@ export function* pendingWork(host: IndexHost, first: SearchIndex): Work {
     if (index.word(SLOT.cursors) !== 0) new CursorStore(index).expire(host.nowMs());
     yield* completeTerms(host, index);
     isIdle = true;
-    for (const store of index.vectors.values()) {
+    for (const [fieldNumber, store] of index.vectors) {
       if (!store.isApproximate) continue;
+      if (host.graphStorage !== null && !store.fileState.isRestoreTried) {
+        if (!store.hasNodesToLink(host.graphVectorsMin())) continue;
+        index.write(() => store.fileState.noteRestoreTried());
+        yield* restoreGraph(new GraphField(host, index, fieldNumber), host.graphStorage);
+      }
       const builder = new GraphBuilder(index, store);
       // Limit the steps per field, so that steady writes to one field do not starve the others.
       for (let left = 1000; left > 0 && builder.step(host.graphVectorsMin()); left--) {
@@ -77,4 +84,18 @@ export function* pendingWork(host: IndexHost, first: SearchIndex): Work {
       }
     }
   }
+  if (host.graphStorage !== null && requestSaves(host.current(first))) {
+    host.graphStorage.notify(true);
+  }
+}
+
+/** Marks the graphs that have changed enough to be saved. Returns whether there are any. */
+function requestSaves(index: SearchIndex): boolean {
+  let isDue: boolean = false;
+  index.write(() => {
+    for (const { fileState, count } of index.vectors.values()) {
+      if (fileState.requestSaveIfDue(count)) isDue = true;
+    }
+  });
+  return isDue;
 }

@@ -1,6 +1,8 @@
 // One thread's view of a search index. All its state is in shared memory, behind one readers-writer
 // lock that is held for a fraction of a millisecond at a time.
 import { JsonError } from "../json/json_node.ts";
+import type { Store } from "../store/store.ts";
+import type { Disk } from "../wal/disk/disk_interface.ts";
 import { type IndexDefinition, SearchError } from "./definition.ts";
 import { DocumentFilter } from "./documents/document_filter.ts";
 import { DocumentParser, type ParsedDocument } from "./documents/document_parser.ts";
@@ -29,9 +31,25 @@ export interface IndexNumbers {
   readonly isFilled: boolean;
 }
 
-/** What an index's background work needs from its thread. */
-export interface IndexHost {
+/** A thread's access to the documents. */
+export interface DocumentHost {
+  readonly store: Store;
+  readonly source: DocumentSource;
   nowMs(): number;
+}
+
+/** A worker's access to the graph files. It only reads them. */
+export interface GraphStorage {
+  readonly disk: Disk;
+  /** Notifies the snapshot thread that a save is due, or else that an index may have been dropped. */
+  notify(isSaveDue: boolean): void;
+  log(level: "info" | "warning", text: string): void;
+}
+
+/** What an index's background work needs from its thread. */
+export interface IndexHost extends DocumentHost {
+  /** Null if graphs are not saved. */
+  readonly graphStorage: GraphStorage | null;
   /** Resolves after other clients have been served. */
   pause(): Promise<void>;
   /** The number of vectors from which approximate indexes use a graph. 0 means never. */

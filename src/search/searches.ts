@@ -16,6 +16,7 @@ import { IndexDirectory } from "./index_directory.ts";
 import { IndexLoader } from "./index_loader.ts";
 import { IndexMemory, SLOT } from "./memory/index_memory.ts";
 import {
+  type GraphStorage,
   type IndexHost,
   type IndexNumbers,
   releaseSlot,
@@ -43,6 +44,7 @@ export interface SearchesOptions {
   readonly pause: () => Promise<void>;
   /** The number of vectors from which approximate indexes use a graph. 0 or missing means never. */
   readonly graphVectorsMin?: () => number;
+  readonly graphStorage?: GraphStorage | null;
 }
 
 interface LockedShards {
@@ -56,6 +58,7 @@ export class Searches implements ChangeListener, IndexHost {
   readonly nowMs: () => number;
   readonly pause: () => Promise<void>;
   readonly graphVectorsMin: () => number;
+  readonly graphStorage: GraphStorage | null;
   readonly #loader: IndexLoader | null;
   #indexes = new IndexDirectory([]);
   /** The value of `store.searches.changes` when `#indexes` was read. */
@@ -67,7 +70,10 @@ export class Searches implements ChangeListener, IndexHost {
   readonly #removals: { database: number; key: Uint8Array; hash: number }[] = [];
   #removalsBytes = 0;
 
-  constructor({ store, memory, nowMs, pause, graphVectorsMin = () => 0 }: SearchesOptions) {
+  constructor(
+    { store, memory, nowMs, pause, graphVectorsMin = () => 0, graphStorage = null }:
+      SearchesOptions,
+  ) {
     this.store = store;
     this.memory = memory === null ? null : new IndexMemory(memory);
     this.#loader = this.memory && new IndexLoader(store, this.memory);
@@ -75,6 +81,7 @@ export class Searches implements ChangeListener, IndexHost {
     this.nowMs = nowMs;
     this.pause = pause;
     this.graphVectorsMin = graphVectorsMin;
+    this.graphStorage = graphStorage;
     store.listeners.add(this);
   }
 
@@ -268,6 +275,7 @@ export class Searches implements ChangeListener, IndexHost {
     if (changes === this.#changes || this.#loader === null) return;
     this.#changes = changes;
     this.#indexes = this.#loader.load();
+    this.graphStorage?.notify(false);
   }
 }
 

@@ -129,6 +129,7 @@ export async function serve(
       snapshot: () => log?.snapshot() ?? Promise.resolve("starting"),
       waitsForDisk: (workerIndex: number) => ring.role === ROLE_FIRST_WORKER + workerIndex,
     },
+    updateGraphs: (isSaveDue) => log?.updateGraphs(isSaveDue),
     askCluster: (request) => log?.askCluster(request),
     rewriteConfig: (values) =>
       rewriteConfig(

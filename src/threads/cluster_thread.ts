@@ -99,7 +99,7 @@ scope.onmessage = async ({ data }) => {
   } else if (data.type === "request") {
     const response = node === null ? { error } : await answerRequest(node, data.request);
     scope.postMessage({ type: "response", id: data.id, response });
-  } else {
+  } else if (data.type === "snapshot") {
     const result = node === null ? error : await node.snapshot();
     scope.postMessage({ type: "snapshot", id: data.id, error: result });
   }

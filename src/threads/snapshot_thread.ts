@@ -1,5 +1,5 @@
-// The snapshot thread: writes snapshots, deletes the WAL segments that they cover, and preallocates
-// segments.
+// The snapshot thread: writes snapshots, deletes the WAL segments that they cover, preallocates
+// segments, and saves the graphs of search indexes.
 //
 // It holds a shard's lock for tens of microseconds at a time, and never waits while holding one.
 import { Clock } from "../clock.ts";
@@ -14,6 +14,8 @@ import type {
   MessageFromLog,
   MessageToSnapshotThread,
 } from "../process/wal_messages.ts";
+import { GraphDirectory } from "../search/saved_graphs/graph_directory.ts";
+import { GraphSaveQueue } from "../search/saved_graphs/graph_save_queue.ts";
 import { Store, type StoreMemory } from "../store/store.ts";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
 import { diskSpaceOf } from "../wal/disk/disk_space.ts";
@@ -30,6 +32,7 @@ const REST_MS = 0.5;
 
 const scope = self as unknown as WorkerScope<MessageToSnapshotThread, MessageFromLog>;
 let compactor: WalCompactor | null = null;
+let graphSaves: GraphSaveQueue | null = null;
 
 reportFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
 
@@ -37,6 +40,8 @@ scope.onmessage = ({ data }) => {
   if (data.type === "start") {
     compactor = start(data);
     scope.postMessage({ type: "started" });
+  } else if (data.type === "graphs") {
+    void graphSaves?.update("requested");
   } else {
     const error = compactor === null ? "the server is starting" : compactor.snapshot();
     scope.postMessage({ type: "snapshot", id: data.id, error });
@@ -48,19 +53,29 @@ function start(message: LogThreadStart): WalCompactor {
   const accessSaver = createAccessSaver(message, "running");
   const memory = storeMemory as StoreMemory, settings = new Settings(settingsMemory);
   const ring = new Ring(ringMemory), disk = new DirectoryDisk(config.dataDir, SPARE_FILES);
+  const store: Store = new Store(memory);
+  const clock: Clock = new Clock(memory.clock);
+  const graphs = new GraphDirectory(disk, store, () => diskSpaceOf(disk.path).freeBytes);
+  const searchMemory = message.searchMemory as WebAssembly.Memory | null;
+  graphSaves = new GraphSaveQueue(graphs, searchMemory, clock, "running");
+  void graphSaves.update("requested");
   const compactor = new WalCompactor({
     disk,
     space: () => diskSpaceOf(disk.path),
     ring,
-    store: new Store(memory),
+    store,
     serverId: serverId!,
     table: () => settings.databaseTable(),
-    clock: new Clock(memory.clock),
+    clock,
     nowMs: () => performance.now(),
     waitDone: (what, number) => ring.waitDone(what, number, LOG_WAIT_MS),
     pause: pauses(),
     sleep,
-    onSnapshot: () => accessSaver.save(),
+    releaseSpace: (isFull) => graphs.releaseSpace(isFull),
+    onSnapshot: () => {
+      accessSaver.save();
+      void graphSaves!.update("changed");
+    },
     log: (level, text) => scope.postMessage({ type: "log", level, text }),
   });
   let tail = ring.tail, idlePolls = 0;

@@ -17,6 +17,8 @@ import { StoreParts } from "../persistence/ring_parts.ts";
 import { failureText, isBug } from "../process/thread_failure.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
 import type { LogThreadStart, MessageFromLog } from "../process/wal_messages.ts";
+import { GraphDirectory } from "../search/saved_graphs/graph_directory.ts";
+import { GraphSaveQueue } from "../search/saved_graphs/graph_save_queue.ts";
 import { Evictor, Store, type StoreMemory } from "../store/store.ts";
 import { cleanUp } from "../wal/recovery/clean_up.ts";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
@@ -99,7 +101,13 @@ async function run(start: LogThreadStart): Promise<void> {
   await loop.run();
   disk.releaseAll();
   const isWhole = ring.state === LOG_WORKING;
-  if (isWhole) createAccessSaver(start, "stopping").save();
+  if (isWhole) {
+    createAccessSaver(start, "stopping").save();
+    scope.postMessage({ type: "closed" });
+    const graphs = new GraphDirectory(disk, store, () => diskSpaceOf(disk.path).freeBytes);
+    const searchMemory = start.searchMemory as WebAssembly.Memory | null;
+    await new GraphSaveQueue(graphs, searchMemory, clock, "stopping").update("changed");
+  }
   scope.postMessage({ type: "stopped", isWhole });
 }
 

@@ -294,7 +294,15 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   const ring = ringMemory === null ? null : new Ring(ringMemory);
   const cluster = clusterMemory === null ? null : new SharedClusterState(clusterMemory, ring);
   const lease = cluster === null ? null : new SharedLease(cluster);
-  const none = { ring: null, onDisk: null, cluster, lease, inPlace: null, recorder: null };
+  const none = {
+    ring: null,
+    onDisk: null,
+    disk: null,
+    cluster,
+    lease,
+    inPlace: null,
+    recorder: null,
+  };
   if (ring === null) return { ...none, createGate: (_: Engine) => null, helpLoading: () => {} };
   const parts = await import("../persistence/worker_log.ts");
   // In a cluster the ring feeds the replication log, and there is no WAL on disk.
@@ -366,7 +374,7 @@ async function openDiskReader(
 function createServices(
   message: StartMessage,
   parts: Parts,
-  { onDisk, cluster }: Log,
+  { onDisk, disk, cluster }: Log,
   nodes: NodeLink | null,
   diskReader: ValueReader | undefined,
 ): Services {
@@ -398,6 +406,11 @@ function createServices(
       nowMs: () => clock.nowMs(),
       pause: () => turns.wait(),
       graphVectorsMin: () => settings.searchGraphVectorsMin,
+      graphStorage: disk && {
+        disk,
+        notify: (isSaveDue) => scope.postMessage({ type: "graphs", isSaveDue }),
+        log: (level, text) => parts.logger[level](text),
+      },
     }),
     bus,
     sessions,

@@ -123,7 +123,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   disk_cache: ["store", "telemetry", "config", "bytes", "runtime"],
   keyspace: ["disk_cache", "store", "rdb", "config", "bytes"],
   pubsub: ["telemetry", "store", "process", "config", "bytes"],
-  search: ["json", "store", "config", "bytes"],
+  search: ["json", "store", "wal", "config", "bytes"],
   json: ["bytes"],
   telemetry: ["store", "process", "config", "bytes"],
   persistence: ["store", "wal", "config", "bytes"],

@@ -31,6 +31,7 @@ const USED_TO_AT = 3;
 const LAST_EPOCH_AT = 4;
 /** The high-water mark of slots. Later ones are not even read, so that they take no memory. */
 const SLOT_COUNT_AT = 5;
+const HAS_HAD_GRAPH_AT = 6;
 /**
  * The words of the queries' memory budget (`query_budget.ts`). They are accessed atomically, and
  * have a cache line of their own.
@@ -151,6 +152,15 @@ export class IndexMemory {
    */
   get denseBytes(): Uint8Array {
     return new Uint8Array(this.buffer, this.#firstPage * PAGE_BYTES + SMALL_PAGES_BYTES);
+  }
+
+  /** Whether any index has had an HNSW graph since the start. */
+  get hasHadGraph(): boolean {
+    return Atomics.load(this.words, HAS_HAD_GRAPH_AT) !== 0;
+  }
+
+  noteGraph(): void {
+    Atomics.store(this.words, HAS_HAD_GRAPH_AT, 1);
   }
 
   /** A view of bytes at an address. */

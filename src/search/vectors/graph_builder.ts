@@ -2,7 +2,7 @@
 // does this for an index, so linked nodes are freed nowhere else.
 import * as list from "../memory/shared_list.ts";
 import type { SearchIndex } from "../search_index.ts";
-import { GraphLinks, IN_DEGREE, tagOf, TOP_LEVEL } from "./graph_links.ts";
+import { GraphLinks, IN_DEGREE, LEVEL_MAX, tagOf, TOP_LEVEL } from "./graph_links.ts";
 import { type Beam, beamOf, GraphSearch } from "./graph_search.ts";
 import { VectorKernel } from "./vector_kernel.ts";
 import * as N from "./vector_node.ts";
@@ -10,7 +10,6 @@ import type { VectorStore } from "./vector_store.ts";
 
 const { DOCUMENT, LINKS, TAG } = N;
 const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
-const LEVEL_MAX = 8;
 /**
  * The beam with which an insertion descends from the top of the graph to the new node's highest
  * level. It is twice as wide as a query's, because a vector that is linked into the wrong cluster
@@ -21,7 +20,7 @@ const DESCENT_BEAM = beamOf(16);
  * The number of incoming links below which a node is hard to find. Links to such a node are never
  * replaced, and a node is relinked if deletions take it below this number.
  */
-const IN_DEGREE_MIN = 4;
+export const IN_DEGREE_MIN = 4;
 
 interface Candidate {
   readonly tag: number;
@@ -122,14 +121,31 @@ export class GraphBuilder {
     return diverse.concat(others).slice(0, countMax);
   }
 
+  /** Gives a node an empty list of links on each level. */
+  allocateLinks(node: number, levelCount: number): void {
+    const size: number = this.#links.offsetOf(levelCount);
+    const address: number = this.store.heap.allocate(size);
+    this.#words.fill(0, address, address + size);
+    this.#words[address + TOP_LEVEL] = levelCount - 1;
+    this.#words[node + LINKS] = address;
+  }
+
+  /** Fills an empty list. `targets` are addresses of nodes, complemented for redundant links. */
+  setLinks(node: number, level: number, targets: readonly number[]): void {
+    const kernel: VectorKernel = this.#kernel;
+    const own: number = this.#links.listOf(node, level);
+    if (targets.length === 0) return;
+    for (let i: number = 0; i < targets.length; i++) kernel.nodes[i] = tagOf(targets[i]);
+    kernel.compare(node, targets.length, this.store.field, true);
+    for (let i: number = 0; i < targets.length; i++) {
+      this.#write(own, i, level, kernel.nodes[i], kernel.costs[i], targets[i] < 0);
+    }
+    this.#words[own] = targets.length;
+  }
+
   #link(node: number, levels: readonly Neighbour[][]): void {
     const { store } = this, words = this.#words, links = this.#links;
-    if (words[node + LINKS] === 0) {
-      const size = links.offsetOf(levels.length), address = store.heap.allocate(size);
-      words.fill(0, address, address + size);
-      words[address + TOP_LEVEL] = levels.length - 1;
-      words[node + LINKS] = address;
-    }
+    if (words[node + LINKS] === 0) this.allocateLinks(node, levels.length);
     levels.forEach((neighbours, level) => {
       const own = links.listOf(node, level), isNew = words[own] === 0;
       for (const { tag, cost, isRedundant } of neighbours) {
@@ -141,6 +157,7 @@ export class GraphBuilder {
       }
     });
     store.setPending(node, false);
+    store.fileState.countChanges(1);
     if (store.entry === 0 || levels.length - 1 > links.topLevelOf(store.entry)) store.entry = node;
   }
 
@@ -237,7 +254,7 @@ export class GraphBuilder {
         if (successor === 0 || links.topLevelOf(other) > links.topLevelOf(successor)) {
           successor = other;
         }
-        this.#linkFromNearest(other, neighbours, level);
+        this.linkFromNearest(other, neighbours, level);
       }
       for (const other of level === 0 ? neighbours : []) {
         if (words[words[other + LINKS] + IN_DEGREE] < IN_DEGREE_MIN) store.setPending(other, true);
@@ -246,10 +263,11 @@ export class GraphBuilder {
     list.removeAt(store.heap, store.deleted, last);
     if (store.entry === node) store.entry = successor || this.#anyLinkedNode(node);
     store.free(node);
+    store.fileState.countChanges(1);
   }
 
   /** Links to `node` from the nearest candidate that does not link to it yet. */
-  #linkFromNearest(node: number, candidates: readonly number[], level: number): void {
+  linkFromNearest(node: number, candidates: readonly number[], level: number): void {
     const words = this.#words, kernel = this.#kernel, tag = words[node + TAG];
     let count = 0;
     for (const other of candidates) {

@@ -10,6 +10,7 @@ import type { VectorField } from "../definition.ts";
 import { LINKS } from "./vector_node.ts";
 
 export const TOP_LEVEL = 0, IN_DEGREE = 1;
+export const LEVEL_MAX: number = 8;
 const LISTS_AT = 2;
 const DEFAULT_M = 16, M_MIN = 4, M_MAX = 256;
 

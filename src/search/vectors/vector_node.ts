@@ -26,6 +26,7 @@ export const DOCUMENT = 12, TAG = 13, LINKS = 14, PENDING = 15, CODES = 16;
  * link to an earlier node with the same id can be recognized.
  */
 export const GENERATION_BITS = 7;
+export const IDS_MAX: number = 2 ** (31 - GENERATION_BITS);
 /** The largest code. The SIMD dot product requires one operand to fit in 7 bits. */
 const CODE_MAX = 127;
 

@@ -4,6 +4,7 @@ import { type IndexDefinition, isLegacy, type VectorField } from "../definition.
 import { type IndexHeap, IndexOverflow } from "../memory/index_heap.ts";
 import { SLOT } from "../memory/index_memory.ts";
 import * as list from "../memory/shared_list.ts";
+import { GraphFileState } from "../saved_graphs/graph_file_state.ts";
 import { decodeVector, vectorBytesOf } from "./vector_math.ts";
 import { scratchVector, zeroVector } from "./shared_vectors.ts";
 import * as N from "./vector_node.ts";
@@ -15,13 +16,13 @@ const NODES_AT = 0,
   CENTRE_AT = 11,
   ENTRY_AT = 12,
   GENERATION_AT = 13,
+  FILE_STATE_AT = 14,
   AREA_WORDS = 20;
 /**
  * The number of vectors whose median becomes the field's centre. Codes are relative to the centre,
  * because embeddings share a large common component.
  */
 const CENTRE_SAMPLES = 64;
-const IDS_MAX = 2 ** (31 - N.GENERATION_BITS);
 
 export class VectorStore {
   readonly nodes: list.IdTable;
@@ -31,6 +32,7 @@ export class VectorStore {
   readonly deleted: number;
   /** Whether the field gets an HNSW graph once it has many vectors. */
   readonly isApproximate: boolean;
+  readonly fileState: GraphFileState;
   /** A buffer for one decoded vector, which other fields share. */
   readonly scratch: Float64Array;
   /**
@@ -49,6 +51,7 @@ export class VectorStore {
     this.pending = area + PENDING_AT;
     this.deleted = area + DELETED_AT;
     this.isApproximate = field.algorithm !== "FLAT" && !isLegacy(definition);
+    this.fileState = new GraphFileState(heap.memory, area + FILE_STATE_AT);
     this.#blobWords = definition.isJson ? Math.ceil(vectorBytesOf(field) / 4) : 0;
     this.#words = heap.words;
     this.scratch = scratchVector(field.dimensions);
@@ -133,7 +136,7 @@ export class VectorStore {
       return old;
     }
     const id = this.nodes.add(node), generation = words[this.#area + GENERATION_AT]++;
-    if (id >= IDS_MAX) throw new IndexOverflow();
+    if (id >= N.IDS_MAX) throw new IndexOverflow();
     words[node + N.DOCUMENT] = document;
     words[node + N.TAG] = id << N.GENERATION_BITS | generation & (1 << N.GENERATION_BITS) - 1;
     words[node + N.LINKS] = 0;

@@ -37,3 +37,14 @@ export function isDirectoryUnwritable(error: unknown): boolean {
 export function isProgramError(error: unknown): boolean {
   return (error instanceof TypeError || error instanceof RangeError) && codeOf(error) === "";
 }
+
+/** Returns false after a disk error. Reporting a failing disk is left to the WAL and snapshots. */
+export function succeeds(action: () => void): boolean {
+  try {
+    action();
+    return true;
+  } catch (error) {
+    if (isProgramError(error)) throw error;
+    return false;
+  }
+}

@@ -12,7 +12,7 @@ import type { Hit } from "../../../src/search/query/hit.ts";
 import { IndexSnapshot } from "../../../src/search/query/index_snapshot.ts";
 import { QueryBudget } from "../../../src/search/query/query_budget.ts";
 import { SearchRun } from "../../../src/search/query/search_run.ts";
-import type { SearchIndex } from "../../../src/search/search_index.ts";
+import type { GraphStorage, SearchIndex } from "../../../src/search/search_index.ts";
 import { Searches } from "../../../src/search/searches.ts";
 import {
   createStoreMemory,
@@ -44,6 +44,9 @@ export interface IndexedStoreOptions {
   readonly options?: string;
   /** Defines the index as release 0.1 did. */
   readonly isLegacy?: boolean;
+  readonly graphStorage?: GraphStorage;
+  /** Replaces the random ID of the index. */
+  readonly indexId?: number;
 }
 
 export class IndexedStore {
@@ -58,7 +61,8 @@ export class IndexedStore {
 
   constructor(
     schema: string,
-    { seed = 1, limitBytes = 2 ** 27, options = "", isLegacy }: IndexedStoreOptions = {},
+    { seed = 1, limitBytes = 2 ** 27, options = "", isLegacy, graphStorage, indexId }:
+      IndexedStoreOptions = {},
   ) {
     this.storeMemory = createStoreMemory({ maxmemoryBytes: limitBytes, maxValueBytes: 2 ** 20 });
     const store = this.store = new Store(this.storeMemory);
@@ -69,6 +73,7 @@ export class IndexedStore {
       nowMs: () => this.nowMs,
       pause: () => Promise.resolve(),
       graphVectorsMin: () => this.graphVectorsMin,
+      graphStorage: graphStorage ?? null,
     });
     const words = `FT.CREATE i PREFIX 1 k ${options} SCHEMA ${schema}`.split(/ +/);
     const { definition } = readDefinition(new ArgumentReader(words.map(toBytes)));
@@ -76,7 +81,9 @@ export class IndexedStore {
     store.searches.put(
       0,
       "i",
-      encodeDefinition(isLegacy ? { id, prefixes, fields, stopwords } : definition),
+      encodeDefinition(
+        isLegacy ? { id, prefixes, fields, stopwords } : { ...definition, id: indexId ?? id },
+      ),
     );
     this.index = this.searches.find(0, "i")!;
     this.index.markScan(SLOT.scanned);
@@ -125,9 +132,9 @@ export class IndexedStore {
     store.unlockWrite(shard);
   }
 
-  /** Does all background work. */
-  maintain(): void {
-    finish(pendingWork(this.searches, this.index));
+  /** Does all background work. If there is a `between`, it is called at every possible pause. */
+  maintain(between?: () => void): void {
+    finish(pendingWork(this.searches, this.index), between);
   }
 
   /**

@@ -28,6 +28,7 @@ class KeptLog {
   });
   readonly #recorder = new EffectRecorder(this.#access.store, this.ring);
   readonly #loop: WriterLoop;
+  readonly releases: boolean[] = [];
   isAnswering = true;
   nowMs = 0;
   onPause: (store: Store) => void = () => {};
@@ -56,6 +57,7 @@ class KeptLog {
         if (this.isAnswering) this.turn();
         return ring.isDone(what, number);
       },
+      releaseSpace: (isFull) => void this.releases.push(isFull),
       pause: () => this.onPause(store),
       sleep: (ms) => {
         this.nowMs += ms;
@@ -168,4 +170,13 @@ Deno.test("a snapshot yields to a series of renames, but not for ever", () => {
     assert.deepEqual([renames, log.files("snapshot").length], [expected, 1]);
     assert.equal(log.nowMs, expected * (attemptMs + 250));
   }
+});
+
+Deno.test("optional files may give up their space before a snapshot, and must if it finds the disk full", () => {
+  const log = new KeptLog(new SimulatedDisk());
+  const error = Object.assign(new Error("Quota exceeded"), { code: "EDQUOT" });
+  log.set("a");
+  log.onPause = () => assert.fail(error);
+  assert.equal(log.compactor.snapshot(), "Quota exceeded");
+  assert.deepEqual(log.releases, [false, true]);
 });

@@ -22,6 +22,7 @@ function open(isNew: boolean, canSpawn = () => true) {
     spawn,
     canSpawn,
     onLoaded() {},
+    askStop() {},
   };
   const log = new LogThreads(options as LogThreadsOptions);
   const say = (name: string, data: MessageFromLog) =>
@@ -64,4 +65,27 @@ Deno.test("a snapshot thread that runs out of descriptors while it starts is sta
   assert.equal(await saved, "too many open files");
   hasFiles = true;
   await until("it is spawned", () => spawned.length, (count) => count === 3);
+});
+
+Deno.test("a graph that is due starts the snapshot thread, and a change of indexes does not", () => {
+  const { log, spawned } = open(true);
+  log.updateGraphs(false);
+  assert.deepEqual(spawned, ["log"]);
+  log.updateGraphs(true);
+  assert.deepEqual(spawned, ["log", "keeper"]);
+});
+
+Deno.test("a shutdown succeeds after 5 s if only the saving of graphs has not ended", async () => {
+  const { log, say } = open(true);
+  const stopped = log.stop();
+  const { setTimeout } = globalThis;
+  const delaysMs: number[] = [];
+  const fireSoon = (fire: () => void, ms: number) => {
+    delaysMs.push(ms);
+    return setTimeout(fire, 0);
+  };
+  Object.assign(globalThis, { setTimeout: fireSoon });
+  say("log", { type: "closed" });
+  Object.assign(globalThis, { setTimeout });
+  assert.deepEqual([await stopped, delaysMs], [true, [5000]]);
 });
