@@ -34,6 +34,7 @@ Deno.test("gateSteps() gives each task its suites", () => {
     "bench:commands",
     "bench:large",
     "bench:writes",
+    "bench:restart",
     "bench:threads",
   ];
   assert.deepEqual(names("ok"), [...CHECKS, E2E, SIM, UNIT, ...benchmarks]);
