@@ -238,6 +238,9 @@ export function parseConfig(
       return { error: `--${flag} ${unknownPrefix(routes)}` };
     }
   }
+  if (settings.proxyAllowedPaths.length > 0 && settings.proxyPassesOtherPaths) {
+    warnings.push("--proxy-allow-path has no effect without --proxy-other-paths no");
+  }
   if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
     if (recordings !== null) {
       return { error: `--proxy-${recordings.mode} needs --proxy and a --proxy-port` };

@@ -27,6 +27,8 @@ import {
 import { LIVE_SWITCH, liveChoice } from "./value_kinds.ts";
 import { parseCacheRules } from "./cache_rules.ts";
 import {
+  type AllowedPath,
+  allowedPaths,
   cachePaths,
   cacheRows,
   connectTimeout,
@@ -330,6 +332,15 @@ export const FLAGS = {
     group: "Model proxy",
     fallback: "yes",
     help: "forward any request; no allows only inference, model lists and health checks",
+  },
+  "proxy-allow-path": {
+    ...allowedPaths,
+    field: "proxyAllowedPaths",
+    group: "Model proxy",
+    fallback: null,
+    absent: [] as readonly AllowedPath[],
+    isRepeatable: true,
+    help: "forward these requests despite --proxy-other-paths no; repeatable",
   },
   "proxy-drain-time": {
     ...drainTime,

@@ -12,7 +12,14 @@ export interface ProxyRoute {
 export interface RowRule {
   readonly path: string;
   readonly inputs: string;
+  /** Empty if the answer is only the list. */
   readonly outputs: string;
+}
+
+/** A value of `--proxy-allow-path`. */
+export interface AllowedPath {
+  readonly method: string;
+  readonly path: string;
 }
 
 /** `--proxy-record`, `--proxy-rerecord` or `--proxy-replay`, and its folder. */
@@ -31,7 +38,8 @@ export const RECORDING_GRACE_MS = 300_000;
 /** The longest value of `proxy-ignore-header`. */
 export const IGNORED_HEADERS_BYTES_MAX = 65_536;
 
-const ROW_FIELDS = /^([\w-]+(?:[.|][\w-]+)*)=([\w-]+)$/;
+const ROW_FIELDS = /^([\w-]+(?:[.|][\w-]+)*)=(?:([\w-]+)|\[\])$/;
+const METHOD = /^(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)$/;
 const FIELD_PATH = /^[\w-]+(?:\.(?!\d+(?:\.|$))[\w-]+){0,15}$/;
 const PREFIX = /^(?:\/(?!\.\.?(?:\/|$))[\w.~-]+)*$/;
 const CACHE_PATH = /^(?:\/(?:\*(?::\w+)?|[\w.~:@%+-]+))+$/;
@@ -167,13 +175,34 @@ export const cachePaths: Shape<readonly string[]> = {
 
 export const cacheRows: Shape<readonly RowRule[]> = {
   placeholder: "<path in=out>",
-  accepts: "a path and two field names, such as '/v1/models/*:predict instances=predictions'",
+  accepts:
+    "a path and two field names, such as '/v1/models/*:predict instances=predictions', with [] for an answer that is a bare list",
   parse: (text) => {
     const words = partsOf(text.replace(/ ?= ?/g, "=")), rules: RowRule[] = [];
     for (let i = 0; i < words.length; i += 2) {
       const path = words[i], fields = ROW_FIELDS.exec(words[i + 1] ?? "");
       if (!CACHE_PATH.test(path) || fields === null) return undefined;
-      for (const inputs of fields[1].split("|")) rules.push({ path, inputs, outputs: fields[2] });
+      for (const inputs of fields[1].split("|")) {
+        rules.push({ path, inputs, outputs: fields[2] ?? "" });
+      }
+    }
+    return rules;
+  },
+  isList: true,
+};
+
+export const allowedPaths: Shape<readonly AllowedPath[]> = {
+  placeholder: "<method path>",
+  accepts: "a method and the end of a path, such as 'GET /metrics', where * is one segment",
+  parse: (text) => {
+    const words = partsOf(text);
+    const rules: AllowedPath[] = [];
+    for (let i = 0; i < words.length; i += 2) {
+      const method = words[i].toUpperCase();
+      const path = words[i + 1] ?? "";
+      const isPath = path === "/" || CACHE_PATH.test(path.replace(/\/$/, ""));
+      if (!METHOD.test(method) || !isPath) return undefined;
+      rules.push({ method, path });
     }
     return rules;
   },

@@ -1,4 +1,5 @@
 // A request's body that is read piece by piece, and functions on lists of such pieces.
+import { sleep } from "../runtime/sleep.ts";
 import { type Charge, freePiece } from "./buffer_budget.ts";
 
 export type Bytes = Uint8Array<ArrayBuffer>;
@@ -17,6 +18,8 @@ export interface BodySource {
 
 /** The memory that the runtime needs for a chunk in addition to its bytes. */
 const CHUNK_OVERHEAD_BYTES = 256;
+/** The most that is copied before other clients are served. New pages take about 1 ms per MiB. */
+const COPIED_BYTES_MAX = 2 * 2 ** 20;
 
 export const NO_BYTES: Bytes = new Uint8Array(0);
 
@@ -59,7 +62,11 @@ export async function gather(
       if (piece === null) {
         source.close();
         const whole = new Uint8Array(bytes);
-        partsReader(parts)(whole);
+        const fill = partsReader(parts);
+        for (let at = 0; at < bytes; at += COPIED_BYTES_MAX) {
+          if (at > 0) await sleep(0);
+          fill(whole.subarray(at, at + COPIED_BYTES_MAX));
+        }
         parts.forEach(freePiece);
         charge.add(-parts.length * CHUNK_OVERHEAD_BYTES);
         return whole;

@@ -25,7 +25,7 @@ const NOT_FORWARDED: ReadonlySet<string> = new Set([
   "host",
 ]);
 const NOT_RETURNED: ReadonlySet<string> = new Set(HOP_BY_HOP);
-const NOT_STORED = /^(?:date|age|retry-after(?:-ms)?)$|rate-?limit/;
+const NOT_STORED = /^(?:date|age|set-cookie|retry-after(?:-ms)?)$|rate-?limit/;
 
 /** Returns the headers that are not dropped, sorted and joined as `Headers` does, but faster. */
 function endToEnd(lines: readonly Header[], dropped: ReadonlySet<string>): Header[] {

@@ -5,6 +5,8 @@ export { PROXY_LEASE_MS as LEASE_MS, PROXY_PROGRESS_MS as PROGRESS_MS } from "..
 export const CACHED_BYTES_MAX = 32 * 2 ** 20;
 /** The same for the answer to a batch of embeddings, whose vectors are stored one by one. */
 export const BATCH_ANSWER_BYTES_MAX = 128 * 2 ** 20;
+/** The same for JSON or events that are parsed whole, to compare them with their API's shape. */
+export const SHAPED_BYTES_MAX = 4 * 2 ** 20;
 /**
  * The limit on the requests and answers that all workers buffer together. Above it, requests pass
  * through uncached.

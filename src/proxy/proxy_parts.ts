@@ -2,6 +2,7 @@
 import type { ProxyRequest } from "../telemetry/proxy_requests.ts";
 import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
 import type { AnswerSource } from "./answer_source.ts";
+import type { ProvenPaths } from "./apis/proven_paths.ts";
 import type { ParsedBody, RequestKind } from "./apis/request_kind.ts";
 import type { Bytes } from "./body_source.ts";
 import type { BufferBudget, Charge } from "./buffer_budget.ts";
@@ -12,6 +13,7 @@ import type { CacheDirectives, Header } from "./proxy_headers.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
 import type { RequestPacer } from "./request_pacer.ts";
 import type { Retention } from "./retention/retention.ts";
+import type { SharedSet } from "./shared_set.ts";
 import type { EntryStore } from "./store/entry_store.ts";
 import type { Sweep } from "./sweep.ts";
 import type { Upstream, UpstreamRequest } from "./upstream/upstream.ts";
@@ -28,6 +30,9 @@ export interface ProxyParts {
   readonly pacer: RequestPacer;
   /** Checksums of the paths and models whose last answer to a batch had an unexpected shape. */
   readonly unsplitEndpoints: Set<number>;
+  readonly provenPaths: ProvenPaths;
+  /** The first key of each recent call whose answer was stored. */
+  readonly storedKeys: SharedSet;
   readonly log: ProxyLog;
   readonly retention: Retention;
   /** Null leaves it to the upstream's host. */
@@ -53,6 +58,10 @@ export interface CacheableRequest extends RequestKind, ParsedBody {
    */
   readonly charge: Charge;
   readonly client: Presence;
+  /** Whether a miss has to be sent unchanged, unshared and once; see proven_paths.ts. */
+  readonly isProbe: boolean;
+  /** Whether its first key was in `storedKeys` when it missed. */
+  wasStored: boolean;
 }
 
 /** What the cache has made of a request. */

@@ -20,8 +20,9 @@ import { AnswerCache } from "./answers/answer_cache.ts";
 import { CallHomes } from "./answers/call_homes.ts";
 import { CallRouter } from "./answers/call_router.ts";
 import { LISTED } from "./apis/api_table.ts";
-import { type Endpoint } from "./apis/endpoints.ts";
-import { classify, fieldsOf, type RequestKind } from "./apis/request_kind.ts";
+import { type Endpoint, pathReason } from "./apis/endpoints.ts";
+import { ProvenPaths } from "./apis/proven_paths.ts";
+import { classify, type RequestKind } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
 import { type BodySource, type Bytes, NO_BYTES, totalBytes } from "./body_source.ts";
 import { BufferBudget, type Charge } from "./buffer_budget.ts";
@@ -32,11 +33,12 @@ import {
   withNotFoundCause,
   withProxyLocation,
 } from "./client_answers.ts";
+import { parseBody } from "./content/body_reader.ts";
 import type { ClientExchange } from "./front/client_exchange.ts";
 import { requestBody } from "./front/request_body.ts";
 import { type WebClient, WebExchange } from "./front/web_exchange.ts";
+import { AnswerKeys, UNPACED_BYTES_MAX } from "./keys/answer_keys.ts";
 import { CacheKeys, prefixOf } from "./keys/cache_key.ts";
-import { formerKeysOf } from "./keys/former_keys.ts";
 import { MissExplainer } from "./keys/miss_explainer.ts";
 import { CrossedClose, ProxyError } from "./proxy_error.ts";
 import { ProxyGuard } from "./proxy_guard.ts";
@@ -57,6 +59,7 @@ import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "./p
 import { ProxyStatistics } from "./proxy_statistics.ts";
 import { RequestPacer } from "./request_pacer.ts";
 import { Retention } from "./retention/retention.ts";
+import { SharedSet } from "./shared_set.ts";
 import { StoreClient } from "./store/store_client.ts";
 import { Sweep } from "./sweep.ts";
 import { sentBy, type UpstreamRequest } from "./upstream/upstream.ts";
@@ -138,7 +141,7 @@ export class ProxyService {
     const log = new ProxyLog(options.logger, shared.logged);
     const statistics = new ProxyStatistics(metrics, log);
     const keys = new CacheKeys(() => settings.proxyIgnoredHeaders, config);
-    const explainer = new MissExplainer(shared.misses);
+    const explainer = new MissExplainer(shared.misses, config.proxyKeptNames);
     const bufferBytes = Math.min(
       BUFFERED_BYTES_MAX,
       BUFFER_SHARES * config.bufferBytes * config.workerCount,
@@ -189,12 +192,14 @@ export class ProxyService {
       sweep,
       pacer,
       unsplitEndpoints: new Set(),
+      provenPaths: new ProvenPaths(shared.proven),
+      storedKeys: new SharedSet(shared.stored),
       retention: new Retention(config),
       ignoresNoStore: config.proxyIgnoresNoStore,
       graceMs: config.proxyGraceMs,
       // The requests of other nodes cannot be seen.
       hasOtherWork: (url) => cluster !== null || this.#parts.upstream.isAwaited(url),
-      explain: (request) => explainer.explain(request, keys.headers.of(request.upstream.headers)),
+      explain: (request) => explainer.explain(request, keys.headersOf(request)),
       log,
       logError,
     };
@@ -364,20 +369,26 @@ export class ProxyService {
   }
 
   async #useCache(
-    { target, base, endpoints, directives }: RoutedRequest,
+    routed: RoutedRequest,
     body: Bytes,
     { client, charge, report }: RequestState,
   ): Promise<CacheResult> {
     const { pacer, versions, statistics, explain } = this.#parts;
-    const fields = fieldsOf(body);
-    const kind = classify(endpoints, { body, fields }, (model) => this.#optsIn(model, directives));
-    const turn = pacer.admit(kind.inputs?.length ?? 0, body.length);
+    const { target, base, endpoints, directives } = routed;
+    const { proxyKeptNames } = this.#options.engine.services.config;
+    const parsing = parseBody(routed, body, proxyKeptNames, pacer);
+    const parsed = parsing instanceof Promise ? await parsing : parsing;
+    const kind = classify(endpoints, parsed, (model) => this.#optsIn(model, directives));
+    // An upload is only hashed, which waits for its own time slices.
+    const scannedBytes = parsed.fields ? body.length : Math.min(body.length, UNPACED_BYTES_MAX);
+    const turn = pacer.admit(kind.inputs?.length ?? 0, scannedBytes);
     if (turn !== null) await turn;
     report.model = kind.model;
     const reason = this.#bypassReason(kind, directives);
     if (reason !== null) return { kind: "bypass", reason };
     const isStateful = kind.bypass === "stateful";
     const version = versions.of(base, target, kind.model, !directives.onlyIfCached && !isStateful);
+    const isProbe = this.#isUnproven(routed);
     // Spreading `kind` would be several times slower.
     const request: CacheableRequest = {
       api: kind.api,
@@ -389,8 +400,11 @@ export class ProxyService {
       edits: kind.edits,
       bypass: kind.bypass,
       body,
-      fields,
-      upstream: sentBy(client, target, isStateful),
+      fields: parsed.fields,
+      content: kind.api.list ? null : parsed.content,
+      isProbe,
+      wasStored: false,
+      upstream: sentBy(client, target, isStateful || isProbe),
       version: version instanceof Promise ? await version : version,
       directives,
       charge,
@@ -410,19 +424,22 @@ export class ProxyService {
   }
 
   async #passThrough(
-    { target, base, directives }: RoutedRequest,
+    routed: RoutedRequest,
     body: Bytes | BodySource,
     reason: BypassReason,
     { client, charge, report }: RequestState,
   ): Promise<ProxyAnswer> {
     const { upstream, statistics, versions } = this.#parts;
+    const { target, base, directives } = routed;
+    const explained = reason === "path" ? pathReason(target) : reason;
     if (directives.onlyIfCached) {
       if (!(body instanceof Uint8Array)) body.close();
-      statistics.refused(report, reason);
+      statistics.refused(report, explained);
       throw new ProxyError("notCached", `${ONLY_IF_CACHED}, but it is not cacheable (${reason})`);
     }
-    statistics.bypassed(report, reason);
-    const isUnrepeatable = body !== NO_BYTES && !REPEATABLE_REASONS.includes(reason);
+    statistics.bypassed(report, reason, explained);
+    const isUnrepeatable = body !== NO_BYTES &&
+      (!REPEATABLE_REASONS.includes(reason) || this.#isUnproven(routed));
     const passed = await versions.relay(base, target, body, (presence = client) =>
       passThrough(
         upstream,
@@ -434,6 +451,10 @@ export class ProxyService {
     const status = reason === "request" ? "fwd=request" : `fwd=bypass; detail=${reason}`;
     const headers = withCacheStatus(passed.headers, status);
     return { status: passed.status, headers, body: passed.body };
+  }
+
+  #isUnproven({ endpoints, target }: RoutedRequest): boolean {
+    return endpoints[0].api.shape !== undefined && !this.#parts.provenPaths.has(target);
   }
 
   #admit({ head, remote }: ClientExchange, via: string | undefined): void {
@@ -457,15 +478,14 @@ export class ProxyService {
     frame: CacheableRequest,
     endpoints: readonly Endpoint[],
   ): Promise<CacheResult | null> {
-    const listed = endpoints.filter(({ api }) => api === LISTED), { keys, store } = this.#parts;
+    const listed = endpoints.filter(({ api }) => api === LISTED);
+    const { keys, store, pacer } = this.#parts;
     if (listed.length === 0) return null;
     const directives = { ...frame.directives, onlyIfCached: true };
     const whole = { ...frame, ...classify(listed, frame, () => true), directives };
     if (directives.refreshes && !frame.directives.onlyIfCached) {
-      await store.delete([
-        keys.ofAnswer(whole),
-        ...formerKeysOf(keys, whole).map((keyOf) => keyOf()),
-      ]);
+      const wholeKeys = new AnswerKeys(keys, pacer, whole);
+      await store.delete([await wholeKeys.current, ...await wholeKeys.allFormer()]);
     }
     const result = await this.#answers.answer(whole);
     return result.kind === "answer" ? result : null;
@@ -479,6 +499,8 @@ export class ProxyService {
     // Lists of models and stateful answers are stored only where a test run may be recorded.
     const keepsEntries = this.#options.engine.services.config.proxyTtlMs === 0;
     if (api.isLive && !hasOptedIn && !keepsEntries) return "path";
+    // The path has another API than the one that is built in.
+    if (api.shape && bypass === "body") return "path";
     if (noStore) return "request";
     return bypass === "stateful" && hasOptedIn && keepsEntries ? null : bypass;
   }

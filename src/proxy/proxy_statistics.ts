@@ -86,9 +86,10 @@ export class ProxyStatistics {
     this.#note(report, outcome, reason);
   }
 
-  bypassed(report: ProxyRequest, reason: BypassReason): void {
+  /** `explained` is the reason with the names that it is about. */
+  bypassed(report: ProxyRequest, reason: BypassReason, explained: string = reason): void {
     this.add(report.model, `bypassed_${reason}`);
-    this.#note(report, "bypass", reason);
+    this.#note(report, "bypass", explained);
   }
 
   /** Counts the reason of a miss for which the model may not be called. */

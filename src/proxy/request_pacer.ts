@@ -3,6 +3,7 @@
 //
 // The runtime serves every ready request before it polls again, but a stream advances by only about
 // one token per poll. Work is estimated, because a clock would miss the runtime's part of it.
+import { runPaced } from "../runtime/pacing.ts";
 import type { Turns } from "../server/loop_turns.ts";
 
 /** The approximate CPU time of a request, of an input of a batch, and of a byte of a body. */
@@ -32,6 +33,11 @@ export class RequestPacer {
   /** Waits for a batch's next step. It precedes new batches, because it holds memory and leases. */
   async wait(): Promise<void> {
     await this.#enter(1000 * STEP_MS, this.#servedUs);
+  }
+
+  /** Runs long work, and waits for a step after each of its time slices. */
+  run<Result>(work: Generator<unknown, Result>): Promise<Result> {
+    return runPaced(work, { sliceMs: STEP_MS, pause: () => this.wait() }) as Promise<Result>;
   }
 
   noteAnswer(bytes: number): void {

@@ -3,7 +3,7 @@
 // A busy client sends the same URL and headers again and again. It then gets the same objects, so
 // that what is derived from them can be `remembered()`.
 import type { Config } from "../config/config.ts";
-import { type Endpoint, endpointFinder, isInference } from "./apis/endpoints.ts";
+import { type Endpoint, endpointFinder, isAllowed, isInference } from "./apis/endpoints.ts";
 import { ProxyError } from "./proxy_error.ts";
 import { type CacheDirectives, cacheDirectives } from "./proxy_headers.ts";
 import type { UpstreamRequest } from "./upstream/upstream.ts";
@@ -32,9 +32,13 @@ export class RequestRouter {
     const { proxyRoutes, proxyPassesOtherPaths } = this.config, { method, url, headers } = received;
     const address = upstreamUrl(proxyRoutes, path), base = routeOf(proxyRoutes, path)!.url;
     const endpoints = this.#findEndpoints(method, address);
-    if (!proxyPassesOtherPaths && !isInference(method, address, base, endpoints.length > 0)) {
+    const isAdmitted = proxyPassesOtherPaths ||
+      isInference(method, address, base, endpoints.length > 0) ||
+      this.config.proxyAllowedPaths.some((rule) => isAllowed(rule, method, path));
+    if (!isAdmitted) {
       const rule = "--proxy-other-paths no admits only inference, model lists and health checks";
-      throw new ProxyError("forbidden", `${rule}, not ${method} ${path.slice(0, 200)}`);
+      const refused = `${method} ${path.slice(0, 200)}`;
+      throw new ProxyError("forbidden", `${rule}, not ${refused}; --proxy-allow-path admits more`);
     }
     const query = url.includes("?") ? url.slice(url.indexOf("?")) : "";
     const target = { method, url: address + query, headers };

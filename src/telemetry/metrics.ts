@@ -71,6 +71,8 @@ const CALL_HOMES_BYTES = 65_536;
 const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
 /** A counter for each of 1,024 model servers. Further servers share them. */
 const PROXY_AWAITED_BYTES = 1024 * 4;
+/** Each of the proxy's sets has far more slots than recent members, so that few are displaced. */
+const PROXY_SET_BYTES = 65_536 * 4;
 /** Enough for 32,768 clients and about 1,000 model servers. */
 const VERSION_LABELS_BYTES = 3 * 2 ** 20;
 const VERSION_WORDS_BYTES = 1024 * 8;
@@ -92,8 +94,10 @@ export interface MetricsMemory {
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
   readonly upstream: SharedArrayBuffer;
-  /** The proxy's latest requests, checksums of misses and log lines, and waits per upstream. */
-  readonly proxy: Readonly<Record<"requests" | "misses" | "logged" | "awaited", SharedArrayBuffer>>;
+  /** The proxy's latest requests, checksums of misses, log lines, keys and paths, and its waits. */
+  readonly proxy: Readonly<
+    Record<"requests" | "misses" | "logged" | "awaited" | "stored" | "proven", SharedArrayBuffer>
+  >;
   /** What the proxy knows of model versions; see proxy/versions. */
   readonly versions: Readonly<Record<"text" | "labels" | "words" | "state", SharedArrayBuffer>>;
   /** The workers that run the proxy's calls; see call_homes.ts. */
@@ -122,6 +126,8 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       misses: new SharedArrayBuffer(PROXY_MISSES_BYTES),
       logged: new SharedArrayBuffer(PROXY_LOGGED_BYTES),
       awaited: new SharedArrayBuffer(PROXY_AWAITED_BYTES),
+      stored: new SharedArrayBuffer(PROXY_SET_BYTES),
+      proven: new SharedArrayBuffer(PROXY_SET_BYTES),
     },
     versions: {
       text: new SharedArrayBuffer(VERSION_TEXT_BYTES),

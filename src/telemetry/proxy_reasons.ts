@@ -16,9 +16,9 @@ const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
   sampled: ["# requests did not set temperature to 0",
     "replay one answer with --proxy-cache-sampled or a cache rule's option sampled; number several with an X-Sample header"],
   stateful: ["# requests kept state or ran tools on the model server",
-    "set store to false; use only tools that the client runs"],
+    "set store to false; use only tools that the client runs; sequences and shared memory are never cached"],
   request: ["# requests asked for a new answer", "remove their Cache-Control header"],
-  path: ["# requests had a path that is not cached", "add an inference path with --proxy-cache-path or --proxy-cache-rows"],
+  path: ["# requests had a path that is not cached", "none needed unless it is a model's own route; then see Other model servers in docs/proxy-reference.md"],
   body: ["# requests had an empty input or an unexpected shape", "check the input field of --proxy-cache-rows; --proxy-cache-path caches any body whole"],
   size: ["# requests were too large to cache", LIMITS],
   memory: ["# requests found the proxy's buffers full", LIMITS],
@@ -36,14 +36,18 @@ const REASONS: Readonly<Record<string, Texts>> = {
   unrecorded: ["# requests with only-if-cached matched no recording",
     "use the same upstream URL and API key and headers as when recording; or record again"],
   gone: ["# repeated requests found no entry",
-    "the first call may have failed; if entries expire or are evicted too soon raise --proxy-ttl or --maxmemory"],
+    "if entries expire or are evicted too soon raise --proxy-ttl or --maxmemory"],
+  unstored: ["# repeated requests had no stored answer",
+    "see the reasons that start with unstored-; on a path that you added also send the fields in one order and spacing"],
   version: ["# requests had only answers of another version of their model", "none needed; INFO proxy lists the changes; only a router may need --proxy-learn-versions no"],
   header: [`@ ${DIFFERED}`, "add @ to proxy-ignore-header unless it identifies a client or selects an answer"],
   credential: [`@ ${DIFFERED}`, "it may identify the client; only requests with the same value share answers"],
   field: [`the field @ ${DIFFERED}`, "send one value; or add it to --proxy-ignore-field unless it affects the answer"],
+  keyed: [`@ ${DIFFERED}`, "send one value; each value has its own answer"],
   query: [`the URL's query ${DIFFERED}`, "send the same query"],
   "unstored-status": ["# calls failed or had a status other than 200", "check the model server and the requests"],
   "unstored-incomplete": ["# answers were incomplete or empty or of an unexpected shape", "check their finish reason; or the output field of --proxy-cache-rows"],
+  "unstored-shape": ["# answers did not have the shape of the API that is built in for their path", "if the route is your own and equal requests may share an answer add it to --proxy-cache-path"],
   "unstored-index": ["# answers had results whose index may name their row", "if the model server sorts its results remove that rule of --proxy-cache-rows and cache the path whole"],
   "unstored-stateful": ["# answers were kept by the model server", "set store to false or opt in as for sampled answers"],
   "unstored-no-store": ["# answers had Cache-Control: no-store", "store them with --proxy-ignore-no-store"],
@@ -53,6 +57,11 @@ const REASONS: Readonly<Record<string, Texts>> = {
   "unstored-size": ["# answers were too large to store", LIMITS],
   "unstored-store": ["# answers were refused by the store or retired meanwhile", CHECK_STORE],
 };
+/** The reason `path` with the ending of an inference route. */
+const INFERENCE_PATH: Texts = [
+  "# requests had a path that is not cached and ends in @",
+  "if equal requests may share an answer add --proxy-cache-path '@'",
+];
 const OTHER: Texts = [`further headers or fields ${DIFFERED}`, "CONFIG RESETSTAT clears this list"];
 
 export const REASON_KINDS: readonly string[] = Object.keys(REASONS);
@@ -60,7 +69,8 @@ export const REASON_KINDS: readonly string[] = Object.keys(REASONS);
 /** Returns the texts for a reason. Without a count, they speak of "some" requests. */
 export function explanationOf(reason: string, count?: number): { cause: string; remedy: string } {
   const [kind, ...names] = reason.split(" ");
-  const [cause, remedy] = (REASONS[kind] ?? OTHER).map((text) =>
+  const texts = kind === "path" && names.length > 0 ? INFERENCE_PATH : REASONS[kind] ?? OTHER;
+  const [cause, remedy] = texts.map((text) =>
     text.replace("#", `${count ?? "some"}`).replace("@", names.join(" and "))
   );
   if (count !== 1) return { cause, remedy };

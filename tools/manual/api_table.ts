@@ -2,9 +2,11 @@
 import type { Api } from "../../src/proxy/apis/api.ts";
 import { APIS } from "../../src/proxy/apis/api_table.ts";
 
-function howCached({ list, generation, isLive }: Api): string {
+function howCached({ list, generation, sampling, isLive }: Api): string {
   if (list) return `[per input](#batches) in \`${list.inputs}\``;
   if (generation) return `whole, if \`${generation.temperature[0]}\` is 0`;
+  if (sampling === "aboveZero") return "whole, if `temperature` is 0";
+  if (sampling === "always") return "whole, if you [opt in](#sampled-answers)";
   return isLive ? "only [for replay](recordings.md#recording-in-the-cache)" : "whole";
 }
 

@@ -2,7 +2,13 @@
 import assert from "node:assert/strict";
 import { FAILED_NATIVE_REASON, reportsError } from "../../src/proxy/apis/answer_content.ts";
 import { APIS, LIMIT_REASONS } from "../../src/proxy/apis/api_table.ts";
-import { DISGUISED, OTHER_INFERENCE, SERVER_STATE } from "../../src/proxy/apis/endpoints.ts";
+import {
+  DISGUISED,
+  MODEL_DETAILS,
+  OTHER_INFERENCE,
+  SEQUENCED_INFERENCE,
+  SERVER_STATE,
+} from "../../src/proxy/apis/endpoints.ts";
 import { STATEFUL_FIELDS } from "../../src/proxy/apis/request_kind.ts";
 import { IGNORED_FIELDS } from "../../src/proxy/keys/hashed_fields.ts";
 import { AFFINITY_COOKIES, IGNORED } from "../../src/proxy/keys/hashed_headers.ts";
@@ -78,7 +84,7 @@ function ignoredFields(): string {
 
 function allowedPaths(): string {
   const allowed = table(["method", "the path ends in"], [
-    ["POST", list(patternTexts(OTHER_INFERENCE))],
+    ["POST", list([OTHER_INFERENCE, SEQUENCED_INFERENCE, MODEL_DETAILS].flatMap(patternTexts))],
     ["GET, HEAD", list(patternTexts(SERVER_STATE))],
   ]);
   return `${allowed}\n\nWhatever its ending, a path is refused if it contains one of ` +

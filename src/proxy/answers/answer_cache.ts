@@ -2,19 +2,24 @@
 // if there is none, and gets its response from one of the two.
 import { shortLived } from "../../runtime/short_lived.ts";
 import type { Piece } from "../answer_source.ts";
+import { pathReason } from "../apis/endpoints.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { ageS, type AnswerDescription, type Entry } from "../cache_entry.ts";
+import { replaceId, withOwnId } from "../content/answer_id.ts";
 import type { Presence } from "../presence.ts";
-import { formerKeysOf } from "../keys/former_keys.ts";
+import { AnswerKeys } from "../keys/answer_keys.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { StreamEnd } from "./answer_check.ts";
 import { lookUpAnswer, type Miss, needsOwnState, OUTDATED } from "./answer_lookup.ts";
 import type { CallRouter } from "./call_router.ts";
 import type { Following, Joined } from "./running_calls.ts";
 import type { CallHead, CallRequest } from "./shared_answer.ts";
 import { costOf } from "./stored_usage.ts";
+
+type JoinedCall = Extract<Joined, { kind: "head" }>;
 
 /**
  * The attempts to look up a key or join its call. A key that keeps appearing and vanishing is not
@@ -33,34 +38,50 @@ export class AnswerCache {
   }
 
   async answer(request: CacheableRequest): Promise<CacheResult> {
-    const key = this.#parts.keys.ofAnswer(request);
+    const keys = new AnswerKeys(this.#parts.keys, this.#parts.pacer, request);
+    const key = typeof keys.current === "string" ? keys.current : await keys.current;
     for (let attempt = 0; attempt < LOOKUPS_MAX; attempt++) {
       const found = refreshes(request)
         ? OUTDATED
-        : await lookUpAnswer(this.#parts, request, key, attempt === 0);
+        : await lookUpAnswer(this.#parts, request, key, keys, attempt === 0);
       if (found.kind === "bypass") return found;
       if (found.kind === "hit") {
         return { kind: "answer", answer: this.#respondWithHit(request, found.key, found.entry) };
       }
-      const result = await this.#join(request, key, found);
+      request.wasStored = this.#parts.storedKeys.has(key);
+      const replaced = found.kind === "outdated" ? await keys.allFormer() : [];
+      const result = await this.#join(request, callOf(request, key, replaced, found), found);
       if (result !== null) return result;
     }
     return STORE_FAILED;
   }
 
   /** Starts or shares a call. Returns null if another call has stored the answer meanwhile. */
-  async #join(request: CacheableRequest, key: string, miss: Miss): Promise<CacheResult | null> {
+  async #join(
+    request: CacheableRequest,
+    call: CallRequest,
+    miss: Miss,
+  ): Promise<CacheResult | null> {
     if (request.directives.onlyIfCached) return { kind: "notCached" };
     if (this.#parts.budget.isSpent) return { kind: "bypass", reason: "memory" };
     if (request.client.hasLeft) throw ProxyError.departed();
-    const following = this.#router.follow(this.#callOf(request, key, miss), request.body);
-    const joined = await untilJoined(following, request.client);
+    const following = this.#router.follow(call, request.body);
+    const joined = await whilePresent(following.joined, following, request.client);
     if (joined.kind === "head") {
-      const cacheStatus = this.#report(request, miss, joined.isCollapsed) + joined.head.storing;
-      const headers = withCacheStatus(joined.head.headers, cacheStatus, key);
+      const answer = await respondWithCall(joined.head, following);
+      const id = request.content?.requestId;
+      const own = id === undefined
+        ? null
+        : await whilePresent(withOwnId(answer, id, request.charge), following, request.client);
+      if (own?.isChecked === false && joined.isCollapsed) {
+        following.close();
+        return { kind: "bypass", reason: "memory" };
+      }
+      const { status, headers, body } = own?.answer ?? answer;
+      const cacheStatus = this.#report(request, miss, joined) + joined.head.storing;
       return {
         kind: "answer",
-        answer: await respondWithCall({ ...joined.head, headers }, following),
+        answer: { status, headers: withCacheStatus(headers, cacheStatus, call.key), body },
       };
     }
     following.close();
@@ -69,7 +90,7 @@ export class AnswerCache {
   }
 
   #respondWithHit(
-    { api, report, model }: CacheableRequest,
+    { api, report, model, content }: CacheableRequest,
     key: string,
     entry: Entry<AnswerDescription>,
   ): ProxyAnswer {
@@ -78,38 +99,52 @@ export class AnswerCache {
     headers.push(["age", `${ageS(description)}`]);
     this.#parts.statistics.answered(report, "hit");
     this.#parts.statistics.saved(model, costOf(api, key, entry));
+    if (content?.requestId) return { status: 200, ...replaceId(headers, body, content.requestId) };
     return { status: 200, headers, body: [body] };
   }
 
   /** Counts a request that a call answers. Returns the start of its Cache-Status. */
-  #report(request: CacheableRequest, miss: Miss, isCollapsed: boolean): string {
+  #report(request: CacheableRequest, miss: Miss, { isCollapsed, head }: JoinedCall): string {
     const { statistics, explain } = this.#parts;
-    const reason = reasonOf(request, miss);
+    const isForeign = head.storing === "; detail=shape";
+    const reason = isForeign ? pathReason(request.upstream) : reasonOf(request, miss);
     if (isCollapsed) statistics.answered(request.report, "collapsed");
     else statistics.answered(request.report, "miss", reason ?? explain(request));
     return `fwd=${reason === "request" ? reason : "miss"}${isCollapsed ? "; collapsed" : ""}`;
   }
+}
 
-  #callOf(request: CacheableRequest, key: string, miss: Miss): CallRequest {
-    const { api: { name, generation }, model, isListed, upstream } = request;
-    const counts = generation?.choiceCount?.map((path) => Number(valueAt(request, path)) || 1) ??
-      [];
-    const replaced = miss.kind === "outdated" ? formerKeysOf(this.#parts.keys, request) : [];
-    return {
-      key,
-      formerKeys: replaced.map((keyOf) => keyOf()),
-      refreshes: miss.kind === "due" || refreshes(request),
-      checked: miss.kind === "due" ? miss.vector : null,
-      model,
-      version: request.version,
-      apiName: name,
-      isListed,
-      choices: Math.max(1, ...counts),
-      isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
-      needsOwnState: needsOwnState(request),
-      upstream,
-    };
-  }
+function callOf(
+  request: CacheableRequest,
+  key: string,
+  formerKeys: readonly string[],
+  miss: Miss,
+): CallRequest {
+  const { api: { name, generation }, model, isListed, isProbe, upstream } = request;
+  const counts = generation?.choiceCount?.map((path) => Number(valueAt(request, path)) || 1) ?? [];
+  return {
+    key,
+    formerKeys,
+    refreshes: miss.kind === "due" || isProbe || refreshes(request),
+    checked: miss.kind === "due" ? miss.vector : null,
+    model,
+    version: request.version,
+    apiName: name,
+    isListed,
+    isProbe,
+    choices: Math.max(1, ...counts),
+    isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
+    streamEnd: streamEndOf(request),
+    responseFormat: request.content?.form?.get("response_format") ?? "",
+    needsOwnState: needsOwnState(request),
+    upstream,
+  };
+}
+
+function streamEndOf(request: CacheableRequest): StreamEnd {
+  // A request for completions may have several prompts, each with choices of its own.
+  if (!request.fields?.has("messages")) return "event";
+  return valueAt(request, "stream_options.include_usage") ? "usage" : "choices";
 }
 
 /** Stateful requests, and lists of models that serve as health checks, replay only on request. */
@@ -139,27 +174,28 @@ async function respondWithCall(
 ): Promise<ProxyAnswer> {
   if (lengthBytes === null) return { status, headers, body: following };
   if (lengthBytes > PIECE_BYTES_MAX) {
-    headers.push(["content-length", `${lengthBytes}`]);
-    return { status, headers, body: following };
+    return { status, headers: [...headers, ["content-length", `${lengthBytes}`]], body: following };
   }
   const whole = await new Promise<Piece>(following.next);
   following.close();
   return { status, headers, body: typeof whole === "string" ? [] : [whole] };
 }
 
-/**
- * Resolves once the request has joined the call. Leaves the call and rejects if the client
- * disconnects first.
- */
-function untilJoined(following: Following, client: Presence): Promise<Joined> {
+/** Resolves as `pending` does. Leaves the call and rejects if the client disconnects first. */
+function whilePresent<Result>(
+  pending: Promise<Result>,
+  following: Following,
+  client: Presence,
+): Promise<Result> {
   return new Promise((resolve, reject) => {
     client.onLeft = shortLived(() => {
       following.close();
       reject(ProxyError.departed());
     });
-    following.joined.then((joined) => {
+    if (client.hasLeft) client.onLeft();
+    pending.then((result) => {
       client.onLeft = null;
-      resolve(joined);
+      resolve(result);
     }, reject);
   });
 }

@@ -20,7 +20,7 @@ import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../json_span
 import { namedIn } from "../versions/named_version.ts";
 
 const JSON_TYPE = /^application\/json/i;
-const EVENT_STREAM = /^text\/event-stream/i;
+export const EVENT_STREAM = /^text\/event-stream/i;
 const LINE_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl|stream\+json)/i;
 const OTHER_STREAM = /^application\/(?:x-)?json-seq|eventstream/i;
 /** Reasons that plainly report a failure, and so need no explanation in the log. */
@@ -31,7 +31,10 @@ const REASON_LENGTH_MAX = 64;
 const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed"];
 /** It may be split too. */
 const BYTE_ORDER_MARK = /^[\ufeff\ufffd]+/;
-const DONE = "[DONE]";
+export const DONE = "[DONE]";
+
+/** What a stream in OpenAI's format needs: `[DONE]`, finished choices, or the usage after those. */
+export type StreamEnd = "event" | "choices" | "usage";
 
 export function isStreamType(type: string): boolean {
   return EVENT_STREAM.test(type) || LINE_STREAM.test(type) || OTHER_STREAM.test(type);
@@ -62,6 +65,8 @@ export class AnswerCheck {
   readonly #usage: JsonObject = {};
   /** The start of a line of NDJSON whose end has not arrived. */
   #line = "";
+  /** Whether usage has arrived with or after the end of the last choice. */
+  #hasFinalUsage = false;
 
   /** `type` is the answer's content type, and `choicesMin` the number that the request asks for. */
   constructor(api: Api, type: string, choicesMin = 1) {
@@ -102,11 +107,19 @@ export class AnswerCheck {
   }
 
   /** Call after the last `feed()`. */
-  isStreamComplete(): boolean {
+  isStreamComplete(end: StreamEnd = "event"): boolean {
     // A last event without its closing blank line still counts, but fails the check if it is
     // truncated.
     this.#feed!("\n\n");
-    return (this.hasLastEvent || this.#api === LLAMA_COMPLETION) && this.#isGood();
+    const needsNoEvent = this.#api.generation!.lastEvent === DONE &&
+      (end === "choices" || end === "usage" && this.#hasFinalUsage);
+    return (this.hasLastEvent || needsNoEvent || this.#api === LLAMA_COMPLETION) && this.#isGood();
+  }
+
+  /** Whether an answer that the caller has parsed is complete. */
+  isObjectComplete(answer: JsonObject): boolean {
+    this.#read(answer);
+    return this.#isGood();
   }
 
   /** Whether the stream has so far neither finished nor reported a failure. */
@@ -170,6 +183,7 @@ export class AnswerCheck {
     // Its reason decides whether an incomplete response is good.
     const type = given === "response.incomplete" ? lastEvent : given;
     this.#read(event, !mayBeKept);
+    if (isObject(event.usage)) this.#hasFinalUsage = this.#haveChoicesFinished();
     // Another prompt's events may follow, so only the end of such a stream counts.
     if (this.#api === LLAMA_COMPLETION) return;
     if (mayBeKept && isObject(response)) {

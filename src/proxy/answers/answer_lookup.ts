@@ -3,7 +3,7 @@ import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import { type AnswerDescription, decodeAnswer, type Entry, isOutdated } from "../cache_entry.ts";
-import { formerKeysOf } from "../keys/former_keys.ts";
+import type { AnswerKeys } from "../keys/answer_keys.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { SHORT_HIT_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
@@ -40,6 +40,7 @@ export async function lookUpAnswer(
   parts: ProxyParts,
   request: CacheableRequest,
   key: string,
+  keys: AnswerKeys,
   isFirst: boolean,
 ): Promise<Lookup> {
   const { store, budget } = parts;
@@ -47,8 +48,8 @@ export async function lookUpAnswer(
   const options = { memory: request.charge, bytesMax, isLookup: isFirst, allowsReplica: isFirst };
   const [value] = await store.read([key], options);
   let found = judge(parts, request, key, value, bytesMax);
-  for (const keyOf of found === ABSENT ? formerKeysOf(parts.keys, request) : []) {
-    const former = keyOf();
+  for (const keyOf of found === ABSENT ? keys.former : []) {
+    const former = await keyOf();
     const [older] = await store.read([former], { ...options, isLookup: false });
     found = judge(parts, request, former, older, bytesMax);
     if (found !== ABSENT) break;

@@ -105,7 +105,7 @@ export class RunningCalls {
       this.#forget(answer);
       this.#homes.leave(request.key);
     });
-    this.#answers.set(request.key, answer);
+    if (!request.isProbe) this.#answers.set(request.key, answer);
     if (request.needsOwnState) {
       const models = this.#keepingModels;
       void answer.isKept.promise.then((isKept) => {

@@ -24,15 +24,17 @@ import {
   headerValue,
   sharedHeaders,
   storedHeaders,
+  without,
 } from "../proxy_headers.ts";
 import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import { VectorChecks } from "../retention/vector_checks.ts";
 import { compareVectors } from "../retention/vector_match.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
-import { AnswerCheck, isStreamType } from "./answer_check.ts";
+import { AnswerCheck, isStreamType, type StreamEnd } from "./answer_check.ts";
 import { isUntyped, isUntypedStream, mayBeFragment } from "./listed_answers.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
+import { flows, readShaped } from "./shape_check.ts";
 
 /** The entry that a call recomputes in order to check it. */
 export interface DueVector {
@@ -53,8 +55,12 @@ export interface CallRequest {
   readonly version: RequestVersion;
   readonly apiName: string;
   readonly isListed: boolean;
+  readonly isProbe: boolean;
   readonly choices: number;
   readonly isStreamed: boolean;
+  /** What completes a stream, if the transport proves the end of its body. */
+  readonly streamEnd: StreamEnd;
+  readonly responseFormat: string;
   /** Whether the model server may keep the answer, and the client has not agreed to share one. */
   readonly needsOwnState: boolean;
   readonly upstream: UpstreamRequest;
@@ -117,6 +123,7 @@ export class SharedAnswer implements CallOwner {
       needsLease: true,
       waitMsMax: request.isStreamed ? STREAM_WAIT_MS_MAX : Infinity,
       bytesMax: CACHED_BYTES_MAX,
+      isProbe: request.isProbe,
     }, this);
   }
 
@@ -158,20 +165,21 @@ export class SharedAnswer implements CallOwner {
   }
 
   onHead(head: AnswerHead): void {
-    const { isListed, isStreamed, choices, apiName } = this.request;
-    const headers = sharedHeaders(head.headers), type = headerValue(headers, "content-type") ?? "";
+    const { isListed, isProbe, isStreamed, choices, apiName } = this.request;
+    const headers = isProbe ? without(head.headers, "content-length") : sharedHeaders(head.headers);
+    const type = headerValue(headers, "content-type") ?? "";
     const isStream = isStreamType(type), api = isListed && !isStream ? LISTED : apiNamed(apiName);
     const check = new AnswerCheck(api, type, choices);
     // Gemini may stream with the content type of plain JSON.
     const isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
     const isUnknownStream = isStream
-      ? !check.hasEvents
+      ? !check.hasEvents && !api.shape?.lastEvent
       : isListed && head.status === 200 && isUntypedStream(head);
     const obstacle = isUnknownStream
       ? "stream"
       : storingObstacle(head, this.request.upstream.url, this.#parts.ignoresNoStore);
     this.#received = { head, headers, check, isLive, obstacle };
-    if (isLive) this.#publish();
+    if (isLive || api.shape && flows(head)) this.#publish();
   }
 
   onData(piece: Uint8Array): void {
@@ -204,7 +212,9 @@ export class SharedAnswer implements CallOwner {
     const { statistics, retention, versions } = this.#parts;
     // Read this before the check flushes the last event, which may be truncated.
     const wasMidway = check.hasEvents && check.isMidway;
-    const flaw = head.status !== 200 || this.buffer.hasOverflowed ? null : this.#findFlaw(check);
+    const flaw = head.status !== 200 || this.buffer.hasOverflowed
+      ? null
+      : this.#findFlaw(check, head);
     const description: AnswerDescription = {
       storedAtMs: Date.now(),
       tokens: check.tokens,
@@ -285,9 +295,17 @@ export class SharedAnswer implements CallOwner {
   }
 
   /** Returns why the content of the answer must not be stored, or null. */
-  #findFlaw(check: AnswerCheck): string | null {
+  #findFlaw(check: AnswerCheck, head: AnswerHead): string | null {
+    const { apiName, upstream, responseFormat, streamEnd } = this.request;
+    const { shape } = apiNamed(apiName);
+    if (shape !== undefined) {
+      const answer = readShaped(shape, head, this.buffer.bytes, responseFormat);
+      this.#parts.provenPaths.note(upstream, typeof answer === "object");
+      if (typeof answer === "string") return answer;
+      return check.isObjectComplete(answer) ? null : "incomplete";
+    }
     const isComplete = check.hasEvents
-      ? check.isStreamComplete()
+      ? check.isStreamComplete(head.isCloseDelimited ? "event" : streamEnd)
       : this.buffer.lengthBytes > 0 && check.isBodyComplete(this.buffer.bytes);
     if (check.unknownReason !== null) {
       this.#parts.log.warnOnce(

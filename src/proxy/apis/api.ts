@@ -23,6 +23,12 @@ export interface Api {
   readonly excludes?: readonly FieldPath[];
   /** Set if answers are sampled, and may be streamed. */
   readonly generation?: Generation;
+  /** Set if requests are multipart forms instead of JSON. */
+  readonly isForm?: true;
+  /** Set if answers other than those of a `generation` are sampled, and when. */
+  readonly sampling?: "aboveZero" | "always";
+  /** Set if other APIs have the same paths, so that only an answer tells them apart. */
+  readonly shape?: AnswerShape;
   /** Set if the inputs are cached one by one. */
   readonly list?: InputList;
   /** A whole answer needs one of these fields. The empty path accepts an array. */
@@ -37,6 +43,19 @@ export interface Api {
   readonly isLive?: true;
   /** Set if entries may exist under the first version of the keys. */
   readonly hasFirstKeys?: true;
+}
+
+export interface AnswerShape {
+  /** Checks a whole answer in JSON. */
+  isAnswer(answer: JsonObject): boolean;
+  /** Checks the result for one input of a list. */
+  isResult?(result: unknown): boolean;
+  /** The content types of answers that are not JSON. */
+  readonly mediaType?: RegExp;
+  /** The values of `response_format` that ask for such an answer. By default all do. */
+  readonly mediaFormats?: readonly string[];
+  /** The type of a stream's last event. */
+  readonly lastEvent?: string;
 }
 
 export interface Generation {
@@ -85,6 +104,11 @@ export interface InputList {
 
 const namesOf = memoized((path) => path.split("."));
 const usageFieldsByApi = new WeakMap<Api, readonly string[]>();
+
+/** Whether the API's outputs are vectors. */
+export function embeds({ list, hasVectors, shape }: Api): boolean {
+  return list ? list.kind !== "rows" && shape === undefined : hasVectors === true;
+}
 
 /** Returns the top-level fields of an answer that hold its usage. */
 export function usageFields(api: Api): readonly string[] {

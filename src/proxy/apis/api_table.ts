@@ -1,6 +1,7 @@
 // The APIs that the proxy caches. A request belongs to the first row that fits its path and shape.
 // `deno task manual` writes the table of docs/proxy-reference.md from these rows.
 import type { RowRule } from "../../config/proxy_settings.ts";
+import { CLASSIFICATION, DECISION, MODERATION, SPEECH, TRANSCRIPT } from "./answer_shapes.ts";
 import type { Api, Generation } from "./api.ts";
 
 /** Compatible servers and gateways mix the names of OpenAI and Anthropic. */
@@ -292,6 +293,56 @@ export const APIS: readonly Api[] = [{
   paths: ["/reranking", "/detokenize", "/apply-template"],
   outputs: ["results", "content", "prompt", ""],
   usage: USAGE,
+}, {
+  name: "Infinity and vLLM classification",
+  paths: ["/classify"],
+  excludes: ["messages"],
+  shape: CLASSIFICATION,
+  list: { inputs: "input", kind: "texts", outputs: "data" },
+  usage: USAGE,
+}, {
+  name: "vLLM classification of `messages`",
+  paths: ["/classify"],
+  requires: "messages",
+  shape: CLASSIFICATION,
+  usage: USAGE,
+}, {
+  name: "OpenAI moderation",
+  paths: ["/moderations"],
+  shape: MODERATION,
+  list: { inputs: "input", kind: "texts", outputs: "results" },
+  usage: USAGE,
+}, {
+  // All parts of such an input have one result.
+  name: "OpenAI moderation of text and image parts",
+  paths: ["/moderations"],
+  requires: "input",
+  shape: MODERATION,
+  usage: USAGE,
+}, {
+  name: "decisions",
+  paths: ["/v1/decisions", "/v1/systemone"],
+  requires: "questions",
+  shape: DECISION,
+  usage: USAGE,
+  inputUsage: INPUT_USAGE,
+}, {
+  name: "OpenAI transcription",
+  paths: ["/audio/transcriptions", "/audio/translations"],
+  isForm: true,
+  requires: "file",
+  sampling: "aboveZero",
+  shape: TRANSCRIPT,
+  usage: USAGE,
+  inputUsage: INPUT_USAGE,
+}, {
+  name: "OpenAI speech",
+  paths: ["/audio/speech"],
+  requires: "input",
+  sampling: "always",
+  shape: SPEECH,
+  usage: USAGE,
+  inputUsage: INPUT_USAGE,
 }, {
   name: "model lists",
   method: "GET",

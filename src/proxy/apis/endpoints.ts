@@ -1,6 +1,7 @@
 // Finds the APIs that a request's path may belong to.
 import { memoized } from "../../bytes/memoized.ts";
-import type { RowRule } from "../../config/proxy_settings.ts";
+import type { AllowedPath, RowRule } from "../../config/proxy_settings.ts";
+import type { UpstreamRequest } from "../upstream/upstream.ts";
 import type { Api } from "./api.ts";
 import { APIS, LISTED, rowsApi } from "./api_table.ts";
 import { repositoryChangeOf } from "./model_repository.ts";
@@ -15,14 +16,18 @@ export interface Endpoint {
 export const OTHER_INFERENCE = new RegExp(
   "/(?:chat|generate(?:_stream)?|embed(?:_all|_sparse)?|infer|invocations|predict|classify|score|" +
     "pooling|similarity|infill|completion|embedding|reranking|moderations|ocr|(?:de)?tokenize|" +
-    "count_tokens|input_tokens|api/show|audio/(?:speech|transcriptions|translations)|" +
+    "count_tokens|input_tokens|audio/(?:speech|transcriptions|translations)|" +
     "converse-stream|invoke-with-response-stream|images/(?:generations|edits|variations))$|" +
     ":(?:(?:generate|streamGenerate|embed)Content|batchEmbedContents|countTokens|predict)$",
 );
+/** More such routes. Recordings keep their answers in sequence, as they do for unknown paths. */
+export const SEQUENCED_INFERENCE = /\/(?:synthesize|v1\/(?:decisions|systemone))$/;
+/** The POST requests that only describe models. */
+export const MODEL_DETAILS = /\/(?:api\/show|v2\/repository\/index)$/;
 /** Lists of models, versions and health checks. */
 export const SERVER_STATE = new RegExp(
   "/(?:models(?:/.*)?|api/(?:tags|ps|status)|version|info|props|ping|(?:health|live|ready)z?|" +
-    "health/(?:liveness|liveliness|readiness))$",
+    "health/(?:liveness|liveliness|readiness)|schema\\.json|v2|voices)$",
 );
 /** TF Serving's choice of a model's version. A rule for the model's rows covers it. */
 const MODEL_VERSION = /\/(?:versions|labels)\/[^/:]+(?=:\w+$)/;
@@ -45,7 +50,7 @@ export function endpointFinder(
   ];
   const patterns = apis.map((api) =>
     (api === LISTED ? listedPaths : api.paths)
-      .map((path) => new RegExp(`${path.split("*").map(RegExp.escape).join("([^/]+)")}$`))
+      .map(endingPattern)
   );
   const find = (path: string) =>
     apis.flatMap((api, i) => {
@@ -57,6 +62,10 @@ export function endpointFinder(
     // A load has to reach the server, even if a broad rule covers its path.
     if (repositoryChangeOf(path) !== null) return [];
     const exact = find(path);
+    // A flag for a path says that it has the user's own API.
+    if (exact.some(({ api }) => api === LISTED || api.list?.kind === "rows")) {
+      return exact.filter(({ api }) => api.shape === undefined);
+    }
     if (exact.length > 0) return exact;
     return find(path.replace(MODEL_VERSION, "")).filter(({ api }) => api.list?.kind === "rows");
   });
@@ -70,8 +79,40 @@ export function isInference(
   rootUrl: string,
   hasEndpoint: boolean,
 ): boolean {
-  const path = new URL(url).pathname, isRoot = url === rootUrl || url === `${rootUrl}/`;
+  const path = new URL(url).pathname;
   if (DISGUISED.test(path)) return false;
-  if (method === "POST") return hasEndpoint || OTHER_INFERENCE.test(path);
+  if (method === "POST") {
+    return hasEndpoint || MODEL_DETAILS.test(path) || inferenceEnding(path) !== "";
+  }
+  const isRoot = url === rootUrl || url === `${rootUrl}/`;
   return (method === "GET" || method === "HEAD") && (isRoot || SERVER_STATE.test(path));
 }
+
+/** Whether a value of `--proxy-allow-path` admits a request. */
+export function isAllowed(rule: AllowedPath, method: string, path: string): boolean {
+  if (rule.method !== method && (rule.method !== "GET" || method !== "HEAD")) return false;
+  if (rule.path === "/") return path === "/";
+  const match = endingPattern(rule.path).exec(path);
+  if (match === null) return false;
+  // The rule vouches only for the segments that it spells out.
+  const others = [path.slice(0, match.index), ...match.slice(1)];
+  return !others.some((text) => DISGUISED.test(`/${text}/`));
+}
+
+/** Returns the reason `path`. For inference it names the value for `--proxy-cache-path`. */
+export function pathReason({ method, url }: UpstreamRequest): string {
+  const ending = method === "POST" ? inferenceEnding(url.replace(/^\w+:\/\/[^/]*|\?.*/g, "")) : "";
+  if (ending === "") return "path";
+  return `path ${ending.startsWith(":") ? "/*" : ""}${ending}`;
+}
+
+/** Returns an empty text if the path has no known ending. */
+const inferenceEnding = memoized((path: string): string => {
+  if (DISGUISED.test(path)) return "";
+  return (OTHER_INFERENCE.exec(path) ?? SEQUENCED_INFERENCE.exec(path))?.[0] ?? "";
+});
+
+/** Compiles the end of a path, in which `*` is one segment. */
+const endingPattern = memoized((ending: string): RegExp =>
+  new RegExp(`${ending.split("*").map(RegExp.escape).join("([^/]+)")}$`)
+);

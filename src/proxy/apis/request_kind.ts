@@ -2,6 +2,7 @@
 import { skipBlanks } from "../../bytes/json_skipping.ts";
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import { inputsOf, labelsOf } from "../batches/batch_request.ts";
+import type { RequestContent } from "../content/request_content.ts";
 import {
   type Edit,
   elementsOf,
@@ -24,6 +25,10 @@ export interface ParsedBody {
   readonly body: Uint8Array;
   /** The top-level fields, or null unless the body is a JSON object. */
   readonly fields: Fields | null;
+  /** Set if the key of a whole answer leaves out bytes that vary. */
+  readonly content?: RequestContent | null | undefined;
+  /** Set if tensors belong to a sequence, or are in shared memory. */
+  readonly isStateful?: true;
 }
 
 export interface RequestKind {
@@ -64,6 +69,7 @@ const CLIENT_TOOLS = new RegExp(
   "^(?:function|custom|namespace|apply_patch|(?:local_)?shell|computer(?:_use(?:_preview)?)?|" +
     "bash|text_editor|memory|tool_search(?:_tool_[a-z\\d]+)?)(?:_\\d{8})?$",
 );
+const ZERO = /^0(?:\.0+)?$/;
 const INSPECTED_FIELDS: ReadonlySet<string> = new Set([
   ...STATEFUL_FIELDS,
   ...["input", "late_chunking", "messages", "model", "options", "temperature", "tools", "type"],
@@ -75,7 +81,8 @@ export function classify(
   request: ParsedBody,
   optsIn: (model: string) => boolean,
 ): RequestKind {
-  const [{ api, model: pathModel }, ...others] = endpoints, named = valueAt(request, "model");
+  const [{ api, model: pathModel }, ...others] = endpoints;
+  const named = api.isForm ? request.content?.form?.get("model") : valueAt(request, "model");
   const model = pathModel === "" && typeof named === "string" ? named : pathModel;
   const list = api.list && spanAt(request, api.list.inputs), hasOptedIn = optsIn(model);
   const inputs = list ? inputsOf(request.body, list, api.list!.kind) : null;
@@ -129,10 +136,16 @@ export function valueAt(request: ParsedBody, path: FieldPath): unknown {
 
 function bypassReason(api: Api, request: ParsedBody, hasOptedIn: boolean): BypassReason | null {
   const { requires, excludes, generation } = api, { body, fields } = request;
+  if (request.isStateful) return "stateful";
   if (api === LISTED || api.method === "GET") return null;
+  if (api.isForm) {
+    const form = request.content?.form;
+    if (!form?.has(requires!)) return "body";
+    return hasOptedIn || ZERO.test(form.get("temperature") ?? "") ? null : "sampled";
+  }
   if (fields === null || requires && !isFilled(body, spanAt(request, requires))) return "body";
   if (excludes?.some((path) => isFilled(body, spanAt(request, path)))) return "body";
-  if (generation === undefined) return null;
+  if (generation === undefined) return api.sampling && !hasOptedIn ? "sampled" : null;
   const has = (name: string) => isFilled(body, fields.get(name));
   if (STATEFUL_FIELDS.some(has) || generation.stateful?.some(has)) return "stateful";
   if (hasServerTool(body, spanAt(request, generation.tools ?? "tools"), generation)) {

@@ -1,7 +1,7 @@
 // Takes the answer to a batch apart by input, and puts outputs together again. Outputs keep their
 // bytes, except for the value of an `index`.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
-import type { Api, InputList } from "../apis/api.ts";
+import { type Api, embeds, type InputList } from "../apis/api.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
 import { isFaultyVector } from "../apis/vector_check.ts";
 import type { Bytes } from "../body_source.ts";
@@ -52,7 +52,7 @@ export function* splitAnswer(
   const outputs = isBare ? whole : fieldsOf(answer)?.get(list.outputs);
   if (outputs === undefined) return null;
   // Cohere has a list for each number format, and may name the other formats without one.
-  const named = isBare || list.isIndexed ? null : fieldsOf(answer, outputs);
+  const named = isBare || list.isIndexed || api.shape ? null : fieldsOf(answer, outputs);
   const columns = [...named ?? [["", outputs] as const]]
     .filter(([, span]) => typeOf(answer, span) === "array" && span.end - span.start > 2);
   const rest = columns.flatMap(([, { start }], i) => [
@@ -64,13 +64,13 @@ export function* splitAnswer(
   const envelope: Envelope | null = isBare
     ? { [BARE]: true }
     : parseEnvelope(decoder.decode(joinBytes(rest)));
-  if (envelope === null) return null;
+  if (envelope === null || api.shape && typeof envelope.model !== "string") return null;
   if (list.echo && Object(envelope[list.echo]).length === count) envelope[list.echo] = true;
   if (!isReusable(api, envelope)) return null;
   const lists: Item[][] = [];
   for (const [name, span] of columns) {
     const items = yield* splitList(
-      list,
+      api,
       answer,
       span,
       count,
@@ -90,7 +90,7 @@ export function* splitAnswer(
 }
 
 function* splitList(
-  { kind, vector, isIndexed }: InputList,
+  api: Api,
   answer: Bytes,
   list: Span,
   count: number,
@@ -99,6 +99,10 @@ function* splitList(
 ): Generator<void, Item[] | null> {
   const spans = elementsOf(answer, list, count);
   if (spans?.length !== count) return null;
+  const { vector } = api.list!;
+  const hasVectors = embeds(api);
+  // Of the servers that share a shape, only some number their results.
+  const isIndexed = api.shape ? fieldsOf(answer, spans[0])?.has("index") : api.list!.isIndexed;
   const found = new Array<{ span: Span; hole: Span | undefined; length: number }>(count);
   let parsed: unknown[] = [], first = 0;
   for (let position = 0; position < count; position++) {
@@ -109,15 +113,15 @@ function* splitList(
     }
     const span = spans[position], output = parsed[position - first];
     const values = vector ? Object(output)[vector] : output;
-    const length = kind === "rows" ? 0 : vectorLength(values);
-    const fields = isIndexed && fieldsOf(answer, span);
-    if (output === undefined || fields === null || length === 0 && kind !== "rows") return null;
-    if (isObject(output) && output.error) return null;
+    const length = hasVectors ? vectorLength(values) : 0;
+    const fields = isIndexed ? fieldsOf(answer, span) : undefined;
+    if (output === undefined || fields === null || length === 0 && hasVectors) return null;
+    if (isObject(output) && output.error || api.shape?.isResult?.(output) === false) return null;
     // Gemini omits an index of 0.
-    const index = (isIndexed && Object(output).index) ?? position;
+    const index = isIndexed ? Object(output).index ?? position : position;
     if (!Number.isInteger(index) || index < 0 || index >= count || index in found) return null;
     found[index] = { span, hole: fields?.get("index"), length };
-    if (kind !== "rows" && isFaultyVector(values, format)) faulty.add(index);
+    if (hasVectors && isFaultyVector(values, format)) faulty.add(index);
   }
   return found.map(({ span: { start, end }, hole, length }) => {
     if (!isIndexed) return { body: answer.subarray(start, end), length };

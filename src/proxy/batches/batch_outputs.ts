@@ -79,6 +79,7 @@ export class BatchOutputs {
     let refusal = await this.#read(slots, slots.map(({ key }) => key), isLookup);
     const absent = this.missing(slots);
     if (refusal !== null || absent.length === 0) return refusal;
+    if (isLookup) this.#request.wasStored = this.#parts.storedKeys.has(this.slots[0].key);
     for (const keys of await this.formerKeys(absent)) {
       if (await this.#read(absent, keys, false, isLookup) === "memory") refusal = "memory";
     }

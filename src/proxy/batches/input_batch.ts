@@ -14,6 +14,7 @@ import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../
 import { joinAnswer } from "./batch_answer.ts";
 import { BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutputs } from "./batch_outputs.ts";
+import { BatchProbe } from "./batch_probe.ts";
 import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";
 import { findMismatch } from "./output_entries.ts";
 import { Revalidation } from "./revalidation.ts";
@@ -63,6 +64,9 @@ export class InputBatch {
     this.#revalidation = await Revalidation.begin(this.#parts, this.#request, outputs.slots);
     if (outputs.missing().length === 0) return { kind: "answer", answer: this.#assemble("hit") };
     if (directives.onlyIfCached) return { kind: "notCached" };
+    if (this.#request.isProbe) {
+      return new BatchProbe(this.#parts, this.#request, outputs).result.promise;
+    }
     const work = this.#complete(replaces);
     charge.keepFor(work);
     const first = await Promise.race([work, this.#slow.promise]);

@@ -1,5 +1,5 @@
 // The entries of single outputs: creates them from an answer, and checks that they fit together.
-import { tokenCount } from "../apis/api.ts";
+import { embeds, tokenCount } from "../apis/api.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import type { Entry, OutputDescription } from "../cache_entry.ts";
 import type { Span } from "../json_spans.ts";
@@ -16,7 +16,7 @@ const BASE64_FLOAT_BYTES = 16 / 3, TEXT_FLOAT_BYTES = 24, OUTPUT_OVERHEAD_BYTES 
 
 /** Estimates the size of one output from the request's fields. */
 export function estimateOutputBytes(request: CacheableRequest): number {
-  if (request.api.list!.kind === "rows") return OUTPUT_OVERHEAD_BYTES;
+  if (!embeds(request.api)) return OUTPUT_OVERHEAD_BYTES;
   const dimensions = valueAt(request, "dimensions");
   const count = typeof dimensions === "number" ? dimensions : ASSUMED_DIMENSIONS;
   const isBase64 = valueAt(request, "encoding_format") === "base64";

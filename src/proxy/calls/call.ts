@@ -232,6 +232,7 @@ export class Call implements AnswerSink, Swept {
         (faultyKeys?.has(lease.key) ? this.#leases : good).push(lease);
       }
       const count = await store.write(good, entries);
+      if (count > 0) this.#parts.storedKeys.add(good[0].key);
       if (faultyKeys?.size) obstacle = "incomplete";
       else if (count < this.#keys.length) obstacle = "store";
       else if (entries.formerKeys.length > 0) await store.delete(entries.formerKeys);
@@ -276,7 +277,8 @@ export class Call implements AnswerSink, Swept {
 
   /** Ends a call that nobody wants, and abandons one that seems to hang. */
   #checkClients(nowMs: number): void {
-    const { store, graceMs, hasOtherWork } = this.#parts, owner = this.#owner;
+    const { store, hasOtherWork } = this.#parts, owner = this.#owner;
+    const graceMs = this.#plan.isProbe ? 0 : this.#parts.graceMs;
     const isHung = this.#isInDoubt && this.#silentMs >= ABANDONED_AFTER_MS;
     const isSurplus = this.#rivalCount >= ABANDONED_CALLS_MAX;
     // A retry has started the later call, and would use this one's answer too.

@@ -67,6 +67,8 @@ export interface CallPlan {
   readonly waitMsMax: number;
   /** The longest answer that is kept whole. */
   readonly bytesMax: number;
+  /** A probe gets no grace time, because no retry could share it. */
+  readonly isProbe?: boolean;
 }
 
 /** The entries of a good answer. */

@@ -55,9 +55,14 @@ export class CacheKeys {
     return this.#headers;
   }
 
-  ofAnswer(request: KeyedRequest): string {
-    return prefixOf(request.model) +
-      this.#hash(request.upstream.method, request);
+  /** Gives the hasher the text of the key of a whole answer. `AnswerKeys` ends the hash. */
+  beginAnswer(request: KeyedRequest): void {
+    this.#begin(request.upstream.method, request);
+  }
+
+  /** Returns the headers that the request's keys cover. */
+  headersOf({ content, upstream }: KeyedRequest): readonly Header[] {
+    return this.headers.of((content ?? upstream).headers);
   }
 
   /**
@@ -67,7 +72,8 @@ export class CacheKeys {
   ofInputs(request: KeyedRequest, list: Span, outputs: string): (input: Span) => string {
     const kind = `${isFrame(request) ? "row" : "one"} of ${outputs}`;
     const ignoresLabels = this.#flags.proxyIgnoredFields.includes(request.api.list?.labels ?? "");
-    return inputKeys(request, this.#hash(kind, request, list), ignoresLabels);
+    this.#begin(kind, request, list);
+    return inputKeys(request, endHash(""), ignoresLabels);
   }
 
   /** Returns how the request's keys differ from its body. */
@@ -78,11 +84,12 @@ export class CacheKeys {
   }
 
   /** Hashes the names and lengths of the sorted fields, and then their values, without `cut`. */
-  #hash(kind: string, request: KeyedRequest, cut?: Span): string {
-    const { upstream, body, fields, isListed, version } = request;
+  #begin(kind: string, request: KeyedRequest, cut?: Span): void {
+    const { upstream, body, fields, isListed, version, content } = request;
     const edits = this.editsOf(request);
     if (version) kind += version.salt + version.namedSalts[0];
-    beginHash(headOf(kind, upstream.url, this.headers.of(upstream.headers)));
+    beginHash(headOf(kind, upstream.url, this.headersOf(request)));
+    if (content) addAsciiToHash(`~${content.layout}`);
     const spans: Span[] = [], isWhole = !fields || isListed;
     if (isWhole) spans.push({ start: 0, end: body.length });
     else {
@@ -103,7 +110,6 @@ export class CacheKeys {
       if (edits.length === 0) addToHash(body, span.start, span.end);
       else for (const part of editedParts(body, span, edits)) addToHash(part);
     }
-    return endHash("");
   }
 }
 

@@ -28,8 +28,8 @@ export function editsOf(
   ignored: readonly string[],
   kept: readonly string[],
 ): Edit[] {
-  const { api, fields, inputs, isListed, labels } = request;
-  if (fields === null) return [];
+  const { api, fields, inputs, isListed, labels, content } = request;
+  if (fields === null) return [...content?.cuts ?? []];
   const isBuiltIn = !isListed && api.list?.kind !== "rows";
   const mayIgnore = (name: typeof IGNORED_FIELDS[number]) => isBuiltIn && !kept.includes(name);
   let paths = ignored.join(" ");
@@ -44,6 +44,7 @@ export function editsOf(
   if (format !== undefined && mayIgnore("tool_call_id")) {
     edits = edits.concat(callNumbers(request, format)).sort((a, b) => a.start - b.start);
   }
+  if (content) edits = edits.concat(content.cuts).sort((a, b) => a.start - b.start);
   return edits.length * fields.size > COMPARISONS_MAX ? [] : edits;
 }
 

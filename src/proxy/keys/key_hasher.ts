@@ -2,14 +2,18 @@
 //
 // Short texts, such as rows, are hashed here. A native hash has a fixed cost of several blocks, and
 // leaves an object that only a full garbage collection frees.
-import { createHash, type Hash } from "node:crypto";
+import { createHash } from "node:crypto";
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { asciiText } from "../../runtime/byte_text.ts";
+import type { Work } from "../../runtime/pacing.ts";
 
 const BLOCK_BYTES = 64,
   PADDING_BYTES_MIN = 9,
   SHORT_BYTES_MAX = 4 * BLOCK_BYTES - PADDING_BYTES_MIN;
 /** Up to this length a byte loop is faster than a native copy. */
 const LOOP_BYTES_MAX = 64;
+/** Hashing this much takes up to half a millisecond. */
+const STEP_BYTES = 65_536;
 const PRIMES: number[] = [];
 for (let n = 2; PRIMES.length < 64; n++) if (PRIMES.every((prime) => n % prime)) PRIMES.push(n);
 /** The first 32 bits of the roots' fractions. */
@@ -19,7 +23,9 @@ const ROUND_CONSTANTS = Int32Array.from(PRIMES, (prime) => Math.cbrt(prime) * 2 
 const encoder = new TextEncoder(), HEX_DIGITS = encoder.encode("0123456789abcdef");
 const joined = new Uint8Array(16_384), view = new DataView(joined.buffer);
 const state = new Int32Array(8), schedule = new Int32Array(64);
-let length = 0, native: Hash | null = null;
+let length = 0;
+/** The text before that in `joined`. */
+let earlierParts: Uint8Array[] | null = null;
 let currentHead: Uint8Array = joined;
 /** The state after the whole blocks of a head, which a client's requests have in common. */
 const headState = new Int32Array(8);
@@ -27,7 +33,7 @@ let hashedHead: Uint8Array | null = null;
 
 /** Starts a hash with these bytes, which must never change. There is one hash at a time. */
 export function beginHash(head: Uint8Array): void {
-  native = null;
+  earlierParts = null;
   length = 0;
   currentHead = head;
   addToHash(head);
@@ -38,12 +44,13 @@ export function addAsciiToHash(text: string): void {
   for (let i = 0; i < text.length; i++) joined[length++] = text.charCodeAt(i);
 }
 
+/** The bytes must not change until the hash has ended. */
 export function addToHash(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
   const count = end - start, at = length;
   length += count;
   if (length > joined.length) {
-    native ??= createHash("sha256");
-    native.update(joined.subarray(0, at)).update(bytes.subarray(start, end));
+    earlierParts ??= [];
+    earlierParts.push(pooledCopy(joined, 0, at), bytes.subarray(start, end));
     length = 0;
   } else if (count > LOOP_BYTES_MAX) joined.set(bytes.subarray(start, end), at);
   else for (let i = 0; i < count; i++) joined[at + i] = bytes[start + i];
@@ -51,9 +58,11 @@ export function addToHash(bytes: Uint8Array, start = 0, end: number = bytes.leng
 
 /** Returns the ASCII `prefix`, followed by the hash in hexadecimal. */
 export function endHash(prefix: string): string {
-  if (native !== null || length > SHORT_BYTES_MAX) {
-    return prefix +
-      (native ?? createHash("sha256")).update(joined.subarray(0, length)).digest("hex");
+  if (earlierParts !== null || length > SHORT_BYTES_MAX) {
+    const hash = createHash("sha256");
+    earlierParts?.forEach((part) => hash.update(part));
+    earlierParts = null;
+    return prefix + hash.update(joined.subarray(0, length)).digest("hex");
   }
   const end = Math.ceil((length + PADDING_BYTES_MIN) / BLOCK_BYTES) * BLOCK_BYTES;
   for (let i = length; i < end; i++) joined[i] = 0;
@@ -64,6 +73,24 @@ export function endHash(prefix: string): string {
   for (; at < prefix.length; at++) joined[at] = prefix.charCodeAt(at);
   for (let i = 0; i < 64; i++) joined[at++] = HEX_DIGITS[state[i >> 3] >>> 28 - 4 * (i & 7) & 15];
   return asciiText(joined, 0, at);
+}
+
+/** Like `endHash()`, for a long text. Other hashes may run between its steps. */
+export function endHashInSteps(prefix: string): Work<string> {
+  const parts = [...earlierParts ?? [], joined.slice(0, length)];
+  earlierParts = null;
+  return hashParts(prefix, parts);
+}
+
+function* hashParts(prefix: string, parts: readonly Uint8Array[]): Work<string> {
+  const hash = createHash("sha256");
+  for (const part of parts) {
+    for (let at = 0; at < part.length; at += STEP_BYTES) {
+      hash.update(part.subarray(at, at + STEP_BYTES));
+      yield null;
+    }
+  }
+  return prefix + hash.digest("hex");
 }
 
 /** Sets the state to that after the head's whole blocks, and returns their length. */

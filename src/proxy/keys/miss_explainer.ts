@@ -7,6 +7,7 @@
 //
 //   slot   tag · number of parts · (checksum of the name, checksum of the value) per part
 import { crc32 } from "node:zlib";
+import { ignoredFields } from "../../config/proxy_settings.ts";
 import type { Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { CacheableRequest } from "../proxy_parts.ts";
@@ -21,7 +22,8 @@ const SLOT_WORDS = 64, PARTS_AT = 2, PARTS_MAX = (SLOT_WORDS - PARTS_AT) / 2;
 const LABELS_MAX = 1024, NAMED_MAX = 3;
 /** A request that differs in one of these fields is simply another request. */
 const PROMPT_FIELDS: ReadonlySet<string> = new Set(
-  "messages prompt input inputs contents content text query documents instances".split(" "),
+  `messages prompt input inputs contents content text texts query documents instances state
+   questions`.split(/\s+/),
 );
 /** Only such names are reported, so they are safe in a log line or a suggested command. */
 const PLAIN_NAME = /^[\w.-]{1,40}$/;
@@ -35,7 +37,7 @@ const isIdentityName = memoized((name) => IDENTITY_NAME.test(name));
 const LOOP_LENGTH_MAX = 256;
 const CREDENTIAL_VALUE = /^(?:bearer |basic |eyJ|sk-)/i;
 /** If parts of several kinds differ, the first of these kinds is reported. */
-const KINDS = ["credential", "query", "field", "header", "version"];
+const KINDS = ["credential", "query", "keyed", "field", "header", "version"];
 const labelsOf = memoized((name: string) =>
   PLAIN_NAME.test(name)
     ? { credential: `credential ${name}`, field: `field ${name}`, header: `header ${name}` }
@@ -48,7 +50,8 @@ export class MissExplainer {
   /** The labels that this worker has seen, by checksum. They name the parts that a request lacks. */
   readonly #labels = new Map<number, string>();
 
-  constructor(memory: SharedArrayBuffer) {
+  /** `keptNames` is the value of `--proxy-keep-in-key`. */
+  constructor(memory: SharedArrayBuffer, readonly keptNames: readonly string[]) {
     this.#words = new Uint32Array(memory);
   }
 
@@ -75,11 +78,20 @@ export class MissExplainer {
     if (earlier === null) return unrecorded ?? "new";
     const labels = [...new Set([...values.keys(), ...earlier.keys()])]
       .filter((name) => values.get(name) !== earlier.get(name))
-      .map((name) => this.#labels.get(name)?.split(" ") ?? []);
-    if (labels.length === 0) return unrecorded ?? "gone";
+      .map((name) => this.#labels.get(name)?.split(" ") ?? [])
+      .map((label) => this.#isKeyed(label) ? ["keyed", label[1]] : label);
+    if (labels.length === 0) return unrecorded ?? (request.wasStored ? "gone" : "unstored");
     const kind = KINDS.find((each) => labels.some((label) => label[0] === each));
     const names = labels.filter((label) => label[0] === kind).flatMap((label) => label.slice(1));
     return kind === undefined ? "new" : [kind, ...names.sort().slice(0, NAMED_MAX)].join(" ");
+  }
+
+  /** Whether a header or field cannot be ignored, or the operator has chosen to keep it. */
+  #isKeyed([kind, name]: readonly string[]): boolean {
+    if (kind !== "header" && kind !== "field") return false;
+    if (this.keptNames.includes(name)) return true;
+    // In the flag, a dot would lead into a nested field.
+    return kind === "field" && (name.includes(".") || ignoredFields.parse(name) === undefined);
   }
 
   /** Stores the parts under a tag. Returns those that were stored under it, or null. */

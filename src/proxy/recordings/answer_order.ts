@@ -1,5 +1,5 @@
 // Decides whether equal requests get one answer, or their own answers in sequence.
-import { isInference } from "../apis/endpoints.ts";
+import { DISGUISED, OTHER_INFERENCE } from "../apis/endpoints.ts";
 import { isFilled, type ParsedBody, valueAt } from "../apis/request_kind.ts";
 import { type Span, typeOf } from "../json_spans.ts";
 import { pathTree, visitFields } from "../keys/body_edits.ts";
@@ -12,10 +12,11 @@ const STATE_FIELDS: readonly string[] = ["conversation", "conversation_id", "thr
 const TOOL_CONTAINERS = pathTree(["tools.container", "tools.environment.container_id"]);
 
 /** Whether a request asks a model. All other requests get their answers in sequence. */
-export function asksModel({ target, base, endpoints }: RoutedRequest, path: string): boolean {
+export function asksModel({ target, endpoints }: RoutedRequest, path: string): boolean {
   if (target.method !== "POST" || endpoints[0]?.api.isLive) return false;
-  return isInference("POST", target.url, base, endpoints.length > 0) ||
-    FURTHER_INFERENCE.test(path);
+  const { pathname } = new URL(target.url);
+  const isKnown = endpoints.some(({ api }) => !api.shape) || OTHER_INFERENCE.test(pathname);
+  return isKnown && !DISGUISED.test(pathname) || FURTHER_INFERENCE.test(path);
 }
 
 /** Whether a body continues or starts something on the server, so that its answer cannot repeat. */

@@ -12,6 +12,7 @@ import type { BodySource, Bytes } from "../body_source.ts";
 import { BLOCK_BYTES } from "../buffer_budget.ts";
 import { passThrough } from "../calls/pass_through.ts";
 import { withProxyLocation } from "../client_answers.ts";
+import { withoutGzipTime } from "../content/gzip_content.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { withCacheStatus, without } from "../proxy_headers.ts";
 import { BATCH_ANSWER_BYTES_MAX, CACHED_BYTES_MAX } from "../proxy_limits.ts";
@@ -81,7 +82,9 @@ export class Recorder {
   async answer(request: ClientRequest, body: Bytes | BodySource): Promise<ProxyAnswer> {
     try {
       if ("read" in body) return await this.#answerLong(request, body);
-      return await this.#answer(this.#match(request, body), body);
+      const timeless = withoutGzipTime(request.received.headers, body);
+      const known = this.#match(request, timeless);
+      return await this.#answer(timeless === body ? known : await this.#orTimed(known, body), body);
     } catch (error) {
       throw this.#counted(error);
     }
@@ -107,7 +110,16 @@ export class Recorder {
     return error;
   }
 
-  #match(request: ClientRequest, body: Bytes): KnownRequest {
+  /** Falls back on the files of releases up to 0.5.0, whose digests cover the time of gzip data. */
+  async #orTimed(request: KnownRequest, body: Bytes): Promise<KnownRequest> {
+    const folder = this.#folder;
+    await folder.scanned;
+    if (folder.answersTo(request.matched).length > 0) return request;
+    const timed = this.#match(request, body);
+    return folder.answersTo(timed.matched).length > 0 ? timed : request;
+  }
+
+  #match(request: ClientRequest, body: Uint8Array): KnownRequest {
     const { received, report } = request;
     const url = report.path + (/\?.*/.exec(received.url)?.[0] ?? "");
     const matched = this.#matcher.match({ ...received, url }, body);

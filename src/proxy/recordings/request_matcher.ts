@@ -132,7 +132,10 @@ export class RequestMatcher {
     { method, url }: UpstreamRequest,
     parsed: ParsedBody,
   ): { kind: RequestKind; edits: Edit[] } {
-    const endpoints = this.#findEndpoints(method, url.split("?")[0]);
+    // A request alone does not show whether it is for an API with a shape.
+    const endpoints = this.#findEndpoints(method, url.split("?")[0]).filter(({ api }) =>
+      !api.shape
+    );
     const kind = endpoints.length > 0
       ? classify(endpoints, parsed, () => true)
       : { ...classify([{ api: LISTED, model: "" }], parsed, () => true), isListed: false };

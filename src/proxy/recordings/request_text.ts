@@ -5,6 +5,8 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { isBlank, skipBlanks, skipString } from "../../bytes/json_skipping.ts";
+import { runNow } from "../../runtime/pacing.ts";
+import { findParts } from "../content/form_parts.ts";
 import { elementsOf, membersOf, parseJson, type Span, wholeSpan } from "../json_spans.ts";
 import { type Credentials, fieldRole } from "./credentials.ts";
 import { textOf } from "./recording_file.ts";
@@ -62,7 +64,8 @@ function withoutNamedSecrets(text: string): string {
 
 /** Returns an object with a member for each part of a form, or null if the form is malformed. */
 function formAsJson(body: Buffer, boundary: string, credentials: Credentials): string | null {
-  const parts = `\r\n${body.toString("latin1")}`.split(`\r\n--${boundary}`, ITEMS_MAX).slice(1);
+  const parts = runNow(findParts(body, boundary, ITEMS_MAX - 1)).parts
+    .map(({ start, end }) => body.toString("latin1", start, end));
   if (!parts.pop()?.startsWith("--")) return null;
   const members = parts.map((part) => {
     const [head] = part.split("\r\n\r\n", 1), headers = `${Buffer.from(head, "latin1")}`.trim();

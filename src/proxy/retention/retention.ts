@@ -4,7 +4,7 @@ import { memoized } from "../../bytes/memoized.ts";
 import type { Config } from "../../config/config.ts";
 import { PrefixTable } from "../../config/prefix_table.ts";
 import { ANSWER_TTL_MS, REVALIDATE_MS, VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
-import type { Api } from "../apis/api.ts";
+import { type Api, embeds } from "../apis/api.ts";
 import { prefixOf } from "../keys/cache_key.ts";
 
 export class Retention {
@@ -36,8 +36,4 @@ export class Retention {
   isChecked(api: Api): boolean {
     return this.revalidateMs > 0 && embeds(api);
   }
-}
-
-function embeds({ list, hasVectors }: Api): boolean {
-  return list ? list.kind !== "rows" : hasVectors === true;
 }

@@ -190,6 +190,8 @@ Deno.test("equal requests share one model call", async (t) => {
         const events = answerEvents(api, "id", ["a", "b"]);
         for (let at = 0; at < events.length; at++) {
           for (const [name, fault] of Object.entries(faults)) {
+            // Such a stream lacks only `[DONE]`, and is complete.
+            if (name === "end" && events[at].includes("[DONE]")) continue;
             const sent = `:\n\n${events.slice(0, at).join("")}`,
               label = `seed ${SEED}: ${api} ${name} ${at}`;
             model.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).write(sent);

@@ -1,5 +1,6 @@
 // The whole answers of Ollama, Gemini and Cohere, listed paths, and the replay of a recorded run.
 import assert from "node:assert/strict";
+import { answerKeysOf } from "../../support/proxy/answer_keys.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { LISTED } from "../../../src/proxy/apis/api_table.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
@@ -221,7 +222,9 @@ Deno.test("the proxy caches the whole answers of further APIs", async (t) => {
         };
         const body = new TextEncoder().encode(text), input = { start: 9, end: 12 };
         const request = { api: LISTED, upstream, body, fields: null, model: "", isListed: false };
-        const first = formerKeysOf(keys, request, path === CHAT ? undefined : input)[0](input);
+        const first = path === CHAT
+          ? answerKeysOf(keys, request).former[0]
+          : formerKeysOf(keys, request, input)[0](input);
         await proxy.command("RENAME", keyOf(await proxy.post(path, text, headers)), first);
         assert.equal(keyOf(await proxy.post(path, text, headers)), first);
         await proxy.post(path, text, { ...headers, "cache-control": "no-cache" });

@@ -82,6 +82,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyPasswordFile: null,
     proxyReusesConnections: true,
     proxyPassesOtherPaths: true,
+    proxyAllowedPaths: [],
     proxyIgnoredFields: [],
     proxyKeptNames: [],
     proxyRecordedHeaders: [],

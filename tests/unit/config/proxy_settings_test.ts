@@ -187,3 +187,25 @@ Deno.test("each --proxy-ignore-text is one pattern, with its spaces and backslas
   const { warnings } = accepted({ argv: ["--proxy-ignore-text", "a"] });
   assert.match(warnings.join(), /has no effect without --proxy-record/);
 });
+
+Deno.test("a row rule may name a bare list, and an allowed path needs its method", () => {
+  assert.deepEqual(accepted({ argv: ["--proxy-cache-rows", "/a x=[], /b y=z"] }).proxyRowRules, [
+    { path: "/a", inputs: "x", outputs: "" },
+    { path: "/b", inputs: "y", outputs: "z" },
+  ]);
+  assert.match(refused({ argv: ["--proxy-cache-rows", "/a x="] }), /bare list/);
+  assert.deepEqual(
+    accepted({ file: "proxy-allow-path get /a/*\nproxy-allow-path POST /" }).proxyAllowedPaths,
+    [
+      { method: "GET", path: "/a/*" },
+      { method: "POST", path: "/" },
+    ],
+  );
+  for (const value of ["/a", "GET", "GET a", "FETCH /a", "GET /a?b"]) {
+    assert.match(
+      refused({ argv: ["--proxy-allow-path", value] }),
+      /a method and the end of a path/,
+    );
+  }
+  assert.match(JSON.stringify(parsed({ argv: ["--proxy-allow-path", "GET /a"] })), /has no effect/);
+});

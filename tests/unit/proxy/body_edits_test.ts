@@ -1,5 +1,6 @@
 // The fields and IDs that the proxy's keys leave out, and those that they must keep.
 import assert from "node:assert/strict";
+import { answerKeysOf } from "../../support/proxy/answer_keys.ts";
 import fc from "../../support/seeded_fast_check.ts";
 import { cacheRows, ignoredFields } from "../../../src/config/proxy_settings.ts";
 import { endpointFinder } from "../../../src/proxy/apis/endpoints.ts";
@@ -40,8 +41,7 @@ function keyed(url: string, json: object, options: Options = {}) {
   if (!list || !inputs) {
     return {
       request,
-      key: keys.ofAnswer(request),
-      former: formerKeysOf(keys, request).map((keyOf) => keyOf()),
+      ...answerKeysOf(keys, request),
     };
   }
   const span = spanAt(request, list.inputs)!;

@@ -1,6 +1,7 @@
 // The proxy's cache keys: requests that may have different answers never share a key.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { answerKeysOf } from "../../support/proxy/answer_keys.ts";
 import fc from "../../support/seeded_fast_check.ts";
 import { APIS } from "../../../src/proxy/apis/api_table.ts";
 import { fieldsOf } from "../../../src/proxy/apis/request_kind.ts";
@@ -26,7 +27,7 @@ function keysOf(change: Change): { answer: string; input: string } {
   const request = { api: APIS[0], upstream, body, fields, model: "m", isListed },
     keys = new CacheKeys(() => ignored);
   const input = keys.ofInputs(request, list, "data")(elementsOf(body, list, 9)!.at(-1)!);
-  return { answer: keys.ofAnswer(request), input };
+  return { answer: answerKeysOf(keys, request).key, input };
 }
 
 function assertDiffer(a: Change, b: Change = {}): void {

@@ -1,0 +1,60 @@
+// The check of a whole answer against its API's shape: as JSON, as a stream of events, or as media.
+import { createParser } from "eventsource-parser";
+import { utf8Text } from "../../runtime/byte_text.ts";
+import type { AnswerShape, JsonObject } from "../apis/api.ts";
+import { isObject, parseJson } from "../json_spans.ts";
+import { headerValue } from "../proxy_headers.ts";
+import { SHAPED_BYTES_MAX } from "../proxy_limits.ts";
+import type { AnswerHead } from "../upstream/upstream.ts";
+import { DONE, EVENT_STREAM } from "./answer_check.ts";
+
+/**
+ * Returns the object that reports the answer's usage and errors, or why the answer must not be
+ * stored. `format` is the request's `response_format`.
+ */
+export function readShaped(
+  { isAnswer, mediaType, mediaFormats, lastEvent }: AnswerShape,
+  { headers, isCloseDelimited }: AnswerHead,
+  body: Uint8Array,
+  format: string,
+): JsonObject | "shape" | "incomplete" | "stream" | "size" {
+  const type = headerValue(headers, "content-type") ?? "";
+  if (body.length === 0) return "incomplete";
+  if (mediaType?.test(type) && (mediaFormats?.includes(format) ?? true)) {
+    // Only the transport can show that such a body is whole.
+    return isCloseDelimited ? "incomplete" : {};
+  }
+  if (body.length > SHAPED_BYTES_MAX) return "size";
+  if (EVENT_STREAM.test(type)) {
+    const event = lastEventOf(body);
+    return lastEvent !== undefined && event?.type === lastEvent ? event : "stream";
+  }
+  const answer = parseJson(body);
+  return isObject(answer) && isAnswer(answer) ? answer : "shape";
+}
+
+/** Whether an answer is neither JSON nor of known length. Its client may use each piece at once. */
+export function flows({ headers, lengthBytes }: AnswerHead): boolean {
+  const type = headerValue(headers, "content-type") ?? "";
+  return lengthBytes === Infinity && !/^application\/json *(?:;|$)/i.test(type);
+}
+
+/** Returns null if any event is malformed or reports an error. */
+function lastEventOf(body: Uint8Array): JsonObject | null {
+  let last: JsonObject | null = null;
+  let hasFailed = false;
+  const parser = createParser({
+    onEvent({ event: name, data }): void {
+      if (data.trim() === DONE) return;
+      const event = parseJson(data);
+      if (isObject(event) && !event.error && event.type !== "error" && name !== "error") {
+        last = event;
+      } else hasFailed = true;
+    },
+    onError(): void {
+      hasFailed = true;
+    },
+  });
+  parser.feed(`${utf8Text(body, 0, body.length)}\n\n`);
+  return hasFailed ? null : last;
+}

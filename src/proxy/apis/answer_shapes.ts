@@ -1,0 +1,57 @@
+// The shapes of the answers of classifiers, decisions and audio, from their makers' schemas.
+import { isObject } from "../json_spans.ts";
+import type { AnswerShape } from "./api.ts";
+
+/** vLLM has an object with `probs` for each input, and Infinity a list of scored labels. */
+export const CLASSIFICATION: AnswerShape = resultsIn(
+  "data",
+  (result) =>
+    isObject(result)
+      ? Number.isInteger(result.index) && isListOf(result.probs, Number.isFinite)
+      : isListOf(result, isScoredLabel),
+);
+
+/** Mistral's results lack OpenAI's `flagged`. */
+export const MODERATION: AnswerShape = resultsIn(
+  "results",
+  (result) => isObject(result) && isObject(result.categories) && isObject(result.category_scores),
+);
+
+/** OpenAI's answers are a list, and those of System One an object. */
+export const DECISION: AnswerShape = {
+  isAnswer: ({ model, answers }) =>
+    typeof model === "string" &&
+    isListOf(isObject(answers) ? Object.values(answers) : answers, hasType),
+};
+
+export const TRANSCRIPT: AnswerShape = {
+  isAnswer: ({ text }) => typeof text === "string",
+  mediaType: /^(?:text\/(?:plain|vtt|srt)|application\/x-subrip)\b/i,
+  mediaFormats: ["text", "srt", "vtt"],
+  lastEvent: "transcript.text.done",
+};
+
+export const SPEECH: AnswerShape = {
+  isAnswer: () => false,
+  mediaType: /^(?:audio\/|application\/octet-stream)/i,
+  lastEvent: "speech.audio.done",
+};
+
+function resultsIn(field: string, isResult: (result: unknown) => boolean): AnswerShape {
+  return {
+    isAnswer: (answer) => typeof answer.model === "string" && isListOf(answer[field], isResult),
+    isResult,
+  };
+}
+
+function isListOf(list: unknown, isElement: (element: unknown) => boolean): boolean {
+  return Array.isArray(list) && list.length > 0 && list.every(isElement);
+}
+
+function isScoredLabel(value: unknown): boolean {
+  return isObject(value) && typeof value.label === "string" && Number.isFinite(value.score);
+}
+
+function hasType(value: unknown): boolean {
+  return isObject(value) && typeof value.type === "string";
+}

@@ -1,0 +1,179 @@
+// suite: long
+// Each flag that the proxy advises is accepted at startup, and removes the reason that it is for.
+import assert from "node:assert/strict";
+import { OTHER_INFERENCE, SEQUENCED_INFERENCE } from "../../../src/proxy/apis/endpoints.ts";
+import { patternTexts } from "../../../tools/manual/pattern_texts.ts";
+import { form } from "../../support/proxy/content_requests.ts";
+import { sendJson } from "../../support/proxy/mock_model.ts";
+import { wholeAnswer } from "../../support/proxy/model_answers.ts";
+import {
+  CHAT,
+  chat,
+  EMBEDDINGS,
+  type ProxyClient,
+  startProxy,
+} from "../../support/proxy/proxy_client.ts";
+
+/** Returns the remedies by their reason, and clears them. */
+async function takeAdvice(proxy: ProxyClient): Promise<Record<string, string>> {
+  const lines = String(await proxy.command("INFO", "proxy")).matchAll(
+    /reason="(.*?)",.*remedy="(.*)"/g,
+  );
+  await proxy.command("CONFIG", "RESETSTAT");
+  return Object.fromEntries(lines.map(([, reason, remedy]) => [reason, remedy]));
+}
+
+Deno.test("the reason path gives a flag with only the ending, which makes the path hit", async () => {
+  await using before = await startProxy();
+  const paths = [OTHER_INFERENCE, SEQUENCED_INFERENCE].flatMap(patternTexts).map((ending) =>
+    `/secret/m${ending.replace("$", "")}`
+  );
+  const flags: string[] = [];
+  const advised: string[] = [];
+  for (const path of paths) {
+    const { cache } = await before.proxy.post(`${path}?secret`, ...form([["a", "b"]]));
+    const [remedy] = Object.values(await takeAdvice(before.proxy));
+    // The path has a built-in API.
+    if (cache.endsWith("body")) continue;
+    flags.push(.../(--\S+) '(.*)'$/.exec(remedy)!.slice(1));
+    advised.push(path);
+  }
+  assert.ok(["/*:predict", "/infer", "/classify", "/synthesize"].every((it) => flags.includes(it)));
+  await before.server.untilLogged(/add --proxy-cache-path '\/synthesize'/);
+  assert.doesNotMatch(before.server.output().stderr, /secret/);
+  await using after = await startProxy({ flags });
+  for (const path of advised) {
+    await after.proxy.post(path, ...form([["a", "b"]]));
+    assert.equal((await after.proxy.post(path, ...form([["a", "b"]]))).cache, "hit", path);
+  }
+});
+
+Deno.test("the other flags make the repeated request hit", async () => {
+  type Send = (proxy: ProxyClient, value: string) => Promise<{ cache: string }>;
+  const cases: [reason: string, flag: string[], send: Send][] = [
+    [
+      "sampled",
+      ["--proxy-cache-sampled"],
+      (proxy) => proxy.post(CHAT, chat("a", { temperature: 1 })),
+    ],
+    [
+      "field user",
+      ["--proxy-ignore-field", "user"],
+      (proxy, user) => proxy.post(CHAT, chat("b", { user })),
+    ],
+    [
+      "header x-a",
+      ["--proxy-ignore-header", "x-a"],
+      (proxy, value) => proxy.post(CHAT, chat("c"), { "x-a": value }),
+    ],
+    ["body", ["--proxy-cache-path", "/embeddings"], (proxy) => proxy.post(EMBEDDINGS, { own: 1 })],
+    [
+      "path /classify",
+      ["--proxy-cache-path", "/classify"],
+      (proxy) => proxy.post("/classify", { input: "a" }),
+    ],
+    [
+      "unstored-shape",
+      ["--proxy-cache-path", "/v1/decisions"],
+      (proxy) => proxy.post("/v1/decisions", { questions: [1] }),
+    ],
+    [
+      "unstored-no-store",
+      ["--proxy-ignore-no-store"],
+      (proxy) => proxy.post(`${CHAT}?no-store`, chat("d")),
+    ],
+  ];
+  for (const flags of [[], cases.flatMap(([, flag]) => flag)]) {
+    await using setup = await startProxy({ flags });
+    setup.model.behave = (call) =>
+      sendJson(call, wholeAnswer("chat/completions", "id", ["a"]), 200, {
+        "cache-control": call.url.split("?")[1] ?? "",
+      });
+    for (const [reason, [name], send] of cases) {
+      await send(setup.proxy, "1");
+      const { cache } = await send(setup.proxy, "2");
+      const remedy = (await takeAdvice(setup.proxy))[reason];
+      if (flags.length === 0) assert.ok(remedy.includes(name.slice(2)), reason);
+      else assert.deepEqual([cache, remedy], ["hit", undefined], reason);
+    }
+  }
+});
+
+Deno.test("no flag is advised where none would help", async () => {
+  await using setup = await startProxy({ flags: ["--proxy-keep-in-key", "baggage"] });
+  const { proxy, model, server } = setup;
+  for (const path of ["/v1/files", "/health", "/api/show", "/v2/repository/models/m/load"]) {
+    await proxy.post(path, {});
+  }
+  await (await fetch(`${proxy.url}/predict`)).text();
+  for (const value of [true, false]) {
+    model.reset();
+    await proxy.post(CHAT, chat("a", { stream: value, user: `${value}` }));
+    await proxy.post(CHAT, chat("b", { "a.b": value }));
+    await proxy.post(CHAT, chat("c"), { baggage: `${value}` });
+    model.behave = (call) => sendJson(call, {}, 400);
+    await proxy.post(CHAT, chat("d"));
+    await proxy.post(EMBEDDINGS, { input: "d" });
+  }
+  // Its own success does not make the earlier answer a lost one.
+  model.reset();
+  await proxy.post(EMBEDDINGS, { input: "d" });
+  const advice = await takeAdvice(proxy);
+  assert.deepEqual(Object.keys(advice).sort(), [
+    "keyed a.b",
+    "keyed baggage",
+    "keyed stream",
+    "new",
+    "path",
+    "unstored",
+    "unstored-status",
+  ]);
+  assert.doesNotMatch(`${Object.values(advice)}`, /--|ignore/);
+  assert.doesNotMatch(server.output().stderr, /path that is not cached/);
+  await proxy.command("FLUSHALL");
+  await proxy.post(EMBEDDINGS, { input: "d" });
+  assert.match((await takeAdvice(proxy)).gone, /--proxy-ttl/);
+});
+
+Deno.test("a closed port admits the model servers' clients, and the paths that are added", async () => {
+  await using setup = await startProxy({
+    flags: [
+      "--proxy-other-paths",
+      "no",
+      "--proxy-allow-path",
+      "GET /jobs/*, PUT /threads/*/a, POST /runs, POST /",
+    ],
+  });
+  const requests = {
+    200: [
+      "GET /schema.json",
+      "GET /v2",
+      "GET /voices",
+      "POST /synthesize",
+      "POST /v1/systemone",
+      "POST /v2/repository/index",
+      "POST /api/show",
+      "GET /v1/jobs/1?a",
+      "HEAD /jobs/1",
+      "PUT /threads/1/a",
+      "POST /runs",
+      "POST /",
+    ],
+    403: [
+      "POST /download",
+      "POST /reset/",
+      "POST /v2/repository/models/m/load",
+      "DELETE /jobs/1",
+      "GET /jobs/1/a",
+      "POST /reset;/runs",
+      "POST /threads/1/runs",
+      "PUT /threads/1%3f/a",
+    ],
+  };
+  for (const [status, lines] of Object.entries(requests)) {
+    for (const line of lines) {
+      const answer = await setup.proxy.raw(`${line} HTTP/1.1\r\nhost: localhost`);
+      assert.equal(answer.split(" ")[1], status, line);
+    }
+  }
+});
