@@ -537,6 +537,8 @@ export const LEASE_KEPT_MS = 600_000;
 export const PROXY_LEASE_MS = 10_000;
 /** How often a slow answer's progress is passed to the requests that wait for its leases. */
 export const PROXY_PROGRESS_MS = 500;
+/** The least by which the proxy extends a TTL, so that it logs a key at most once in this time. */
+export const PROXY_RENEWAL_MS_MIN = 86_400_000;
 
 // ---- cluster ------------------------------------------------------------------------------------
 

@@ -97,7 +97,7 @@ export interface SessionTraffic {
  * hits and misses.
  */
 export type ProxyVerb =
-  | ("lookup" | "read" | "write" | "delete")
+  | ("lookup" | "read" | "write" | "extend" | "delete")
   | ("vacant" | "shared" | "exclusive" | "wait")
   | ("renew" | "progress" | "suspend" | "release" | "interrupt");
 

@@ -379,7 +379,7 @@ export const FLAGS = {
     group: "Model proxy",
     fallback: null,
     absent: null,
-    byDefault: "1d, and 30d for embeddings",
+    byDefault: "1d; embeddings 30d from last use",
     help: "TTL of cached answers, in seconds or with a unit; 0 sets none",
   },
   "proxy-revalidate": {
@@ -395,7 +395,9 @@ export const FLAGS = {
     ...vectorTolerance,
     field: "proxyTolerancePercent",
     group: "Model proxy",
-    fallback: "3",
+    fallback: null,
+    absent: null,
+    byDefault: "3, or more for a noisy model",
     help: "percentage by which an embedding may differ from its check",
   },
   "proxy-cache-sampled": {

@@ -31,6 +31,9 @@ export interface Recordings {
 const DAY_MS = 86_400_000;
 /** The defaults that apply without `--proxy-ttl`. */
 export const ANSWER_TTL_MS = DAY_MS, VECTOR_TTL_MS = 30 * DAY_MS, REVALIDATE_MS = DAY_MS;
+/** Use renews a vector's TTL up to this age. */
+export const VECTOR_AGE_MS_MAX = 365 * DAY_MS;
+export const TOLERANCE_PERCENT = 3;
 
 /** The default of `--proxy-grace-time` while recording, because a replay needs whole streams. */
 export const RECORDING_GRACE_MS = 300_000;

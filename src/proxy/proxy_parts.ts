@@ -12,6 +12,7 @@ import type { Presence } from "./presence.ts";
 import type { CacheDirectives, Header } from "./proxy_headers.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
 import type { RequestPacer } from "./request_pacer.ts";
+import type { Renewals } from "./retention/renewals.ts";
 import type { Retention } from "./retention/retention.ts";
 import type { SharedSet } from "./shared_set.ts";
 import type { EntryStore } from "./store/entry_store.ts";
@@ -35,6 +36,7 @@ export interface ProxyParts {
   readonly storedKeys: SharedSet;
   readonly log: ProxyLog;
   readonly retention: Retention;
+  readonly renewals: Renewals;
   /** Null leaves it to the upstream's host. */
   readonly ignoresNoStore: boolean | null;
   /** How long a call continues while nobody waits for it, so that a retry can use its answer. */

@@ -58,6 +58,7 @@ import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
 import { RequestPacer } from "./request_pacer.ts";
+import { Renewals } from "./retention/renewals.ts";
 import { Retention } from "./retention/retention.ts";
 import { SharedSet } from "./shared_set.ts";
 import { StoreClient } from "./store/store_client.ts";
@@ -195,6 +196,7 @@ export class ProxyService {
       provenPaths: new ProvenPaths(shared.proven),
       storedKeys: new SharedSet(shared.stored),
       retention: new Retention(config),
+      renewals: new Renewals(store, sweep),
       ignoresNoStore: config.proxyIgnoresNoStore,
       graceMs: config.proxyGraceMs,
       // The requests of other nodes cannot be seen.
@@ -318,7 +320,7 @@ export class ProxyService {
       isBusy = this.#pendingCount > 0;
     }
     if (this.#recorder !== null) this.#options.onSummary?.(this.#recorder.summary);
-    await this.#parts.versions.stop();
+    await Promise.all([this.#parts.versions.stop(), this.#parts.renewals.finish()]);
     this.#store.close();
   }
 

@@ -40,6 +40,18 @@ export class RequestPacer {
     return runPaced(work, { sliceMs: STEP_MS, pause: () => this.wait() }) as Promise<Result>;
   }
 
+  /** Visits all items, and lets other clients run after every `stepCount`. */
+  async forEach<Item>(
+    items: readonly Item[],
+    stepCount: number,
+    use: (item: Item, index: number) => void,
+  ): Promise<void> {
+    for (let i = 0; i < items.length; i++) {
+      if (i > 0 && i % stepCount === 0) await this.wait();
+      use(items[i], i);
+    }
+  }
+
   noteAnswer(bytes: number): void {
     this.#spend(bytes * BYTE_US);
   }

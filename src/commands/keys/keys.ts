@@ -16,6 +16,7 @@ import type { CommandContext } from "../context/context.ts";
 import { EX, EXAT, OUT_OF_RANGE, PX, PXAT, readExpiryTime, type TimeForm } from "../moments.ts";
 import { endLease } from "../leases/lease_end.ts";
 import { kindOf } from "../value_kinds.ts";
+import { extendExpiry } from "./proxy_renewal.ts";
 import { replyTime, replyTtl } from "./time_to_live.ts";
 
 /** Resets the counter for DEL, EXISTS and TOUCH. */
@@ -65,6 +66,7 @@ function replyCount(c: CommandContext): void {
 /** EXPIRE key seconds [NX | XX | GT | LT], and likewise PEXPIRE, EXPIREAT and PEXPIREAT */
 function expire(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
+    if (c.session.proxyVerb !== undefined) return extendExpiry(c);
     const condition = readCondition(c);
     if (condition === null) return;
     const requestedAtMs = readExpiryTime(c, 2, form);

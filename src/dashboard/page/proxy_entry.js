@@ -7,7 +7,9 @@ import { bytesOf, formattedJson, keyText } from "./value_texts.js";
 import { isLikelyFloat32, vectorText } from "./vectors.js";
 
 export const ENTRY_KEY = /^proxy:([^:]*):[\da-f]{64}(?::checks)?$/;
-const HEADER_BYTES = 8, MAGIC_BYTES = 4, CHECK_BYTES = 16;
+const HEADER_BYTES = 8, MAGIC_BYTES = 4;
+/** The offset of the first check and the size of each, by the value's magic. */
+const CHECK_LAYOUTS = new Map([["MFC1", [4, 16]], ["MFC2", [20, 40]]]);
 /** The longest answer that the proxy stores. */
 const PLAIN_BYTES_MAX = 32 * 2 ** 20;
 const SHOWN_LENGTH_MAX = 262_144;
@@ -36,7 +38,8 @@ export function entryText(key, bytes, lengthBytes) {
 function sectionsOf(bytes, isPart) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const magic = decoder.decode(bytes.subarray(0, MAGIC_BYTES));
-  if (magic === "MFC1") return ["Checks of old vectors", ...checkTexts(view)];
+  const layout = CHECK_LAYOUTS.get(magic);
+  if (layout) return ["Checks of old vectors", ...checkTexts(view, layout)];
   const end = HEADER_BYTES + view.getUint32(MAGIC_BYTES, true), body = bytes.subarray(end);
   const description = JSON.parse(decoder.decode(bytes.subarray(HEADER_BYTES, end)));
   const { storedAtMs, headers, plainBytes } = description;
@@ -59,8 +62,8 @@ function ageText(atMs) {
   return durationText((Date.now() - atMs) / 1000);
 }
 
-function* checkTexts(view) {
-  for (let at = MAGIC_BYTES; at < view.byteLength; at += CHECK_BYTES) {
+function* checkTexts(view, [start, checkBytes]) {
+  for (let at = start; at < view.byteLength; at += checkBytes) {
     const [stored, matched] = [at, at + 8].map((each) => ageText(view.getFloat64(each, true)));
     yield `A vector from ${stored} ago still matched the model's ${matched} ago.`;
   }

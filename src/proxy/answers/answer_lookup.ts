@@ -7,6 +7,7 @@ import type { AnswerKeys } from "../keys/answer_keys.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { SHORT_HIT_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
+import { inputSize } from "../retention/input_size.ts";
 import { checksKeyOf, freshSinceMs, VectorChecks } from "../retention/vector_checks.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
 import { mayBeFragment } from "./listed_answers.ts";
@@ -59,9 +60,16 @@ export async function lookUpAnswer(
   const { storedAtMs } = found.entry.description;
   if (storedAtMs >= freshSinceMs(parts, request)) return found;
   const checksKey = checksKeyOf(parts, request);
-  const due = await new VectorChecks(parts, request, checksKey, request.charge).due([storedAtMs]);
-  if (due.length === 0) return found;
-  return { kind: "due", vector: { key: found.key, checksKey, format: vectorFormat(request) } };
+  const size = inputSize(request.body, { start: 0, end: request.body.length });
+  const coverage = await new VectorChecks(parts, request, checksKey, request.charge).read();
+  if (coverage.isDue({ storedAtMs, size })) {
+    const format = vectorFormat(request);
+    return { kind: "due", vector: { key: found.key, checksKey, format, size } };
+  }
+  if (parts.retention.isRenewed(request.api, request.model)) {
+    parts.renewals.add(found.key, storedAtMs);
+  }
+  return found;
 }
 
 /** Whether the model server may keep the answer, and the client has not agreed to share one. */

@@ -29,7 +29,7 @@ import {
 import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import { VectorChecks } from "../retention/vector_checks.ts";
-import { compareVectors } from "../retention/vector_match.ts";
+import { answerDistance } from "../retention/vector_match.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import { AnswerCheck, isStreamType, type StreamEnd } from "./answer_check.ts";
 import { isUntyped, isUntypedStream, mayBeFragment } from "./listed_answers.ts";
@@ -42,6 +42,8 @@ export interface DueVector {
   readonly checksKey: string;
   /** The request's `vectorFormat()`. */
   readonly format: string;
+  /** The `inputSize()` of the request. */
+  readonly size: number;
 }
 
 /** The request for a model call. It is plain data, because it is sent between workers. */
@@ -231,10 +233,11 @@ export class SharedAnswer implements CallOwner {
     }
     const refusal = obstacle ?? flaw, entry = { description, body: this.buffer.bytes };
     if (refusal !== null) return refusal;
-    if (checked !== null) await this.#compare(checked);
+    const isConfirmed = checked !== null && await this.#compare(checked);
     if (!await versions.admit(this.request, [entry], this.call.sentAtUnixMs)) return "version";
     return {
       ttlMs: retention.ttlMs(apiNamed(apiName), model),
+      keptKeys: isConfirmed ? new Set([this.request.key]) : undefined,
       formerKeys,
       encode: (_, memory) => (isLive ? encodeStream : encodeEntry)(entry, memory),
     };
@@ -270,15 +273,20 @@ export class SharedAnswer implements CallOwner {
     return typeof value === "object" ? decodeAnswer(value, maxAgeS, this.charge) : null;
   }
 
-  /** Compares the answer with the entry that it is about to replace. */
-  async #compare({ key, checksKey, format }: DueVector): Promise<void> {
+  /** Compares the answer with the stored entry, and returns whether they match. */
+  async #compare({ key, checksKey, format, size }: DueVector): Promise<boolean> {
+    const { retention, renewals } = this.#parts;
+    const { apiName, model } = this.request;
     const old = await this.#read(key);
-    if (old === null) return;
-    const { tolerance } = this.#parts.retention;
-    const verdict = compareVectors(old.body, this.buffer.bytes, format, tolerance);
-    const times = [old.description.storedAtMs];
+    const distance = old && answerDistance(old.body, this.buffer.bytes, format);
+    if (old === null || distance === null) return false;
+    const { storedAtMs } = old.description;
+    const isSame = distance <= retention.tolerance;
+    const vectors = [{ storedAtMs, size }];
     await new VectorChecks(this.#parts, this.request, checksKey, this.charge)
-      .record(verdict === "same" ? times : [], verdict === "different" ? times : []);
+      .record(isSame ? vectors : [], isSame ? [] : vectors);
+    if (isSame && retention.isRenewed(apiNamed(apiName), model)) renewals.add(key, storedAtMs);
+    return isSame;
   }
 
   #onReaderLeft(): void {

@@ -177,6 +177,7 @@ export class BatchCall implements CallOwner {
     return {
       ttlMs: retention.ttlMs(request.api, request.model),
       faultyKeys: new Set([...split.faulty].map((i) => sent[i].key)),
+      keptKeys: this.#replaces ? undefined : this.revalidation?.keptKeys,
       formerKeys: this.#replaces ? (await outputs.formerKeys(outputs.slots)).flat() : [],
       encode: (key, memory) => encode(byPosition[outputs.slotOf(key).position], memory),
     };

@@ -10,6 +10,8 @@ import { mayBeMispaired } from "./row_index.ts";
 /** A distinct input. */
 export interface Slot {
   readonly key: string;
+  /** The key under which its output was found, which may be a former one. */
+  storedKey: string;
   /** The position of the first input with this key. */
   readonly position: number;
   output: Output | null;
@@ -32,8 +34,6 @@ export class BatchOutputs {
   /** The slot of each input, in the request's order. */
   readonly ordered: Slot[] = [];
   readonly slots: Slot[] = [];
-  /** The key under which the last cached output was found. */
-  hitKey: string | null = null;
   /** The memory of the cached outputs that `dropCached()` has freed. */
   droppedBytes = 0;
   readonly #parts: ProxyParts;
@@ -52,8 +52,15 @@ export class BatchOutputs {
     const request = this.#request;
     const keyOf = this.#parts.keys.ofInputs(request, this.#list, request.api.list!.outputs);
     await this.#inSteps(request.inputs!, (input, position) => {
-      const key = keyOf(input),
-        fresh: Slot = { key, position, output: null, isComputed: false, discardedAtMs: -1 };
+      const key = keyOf(input);
+      const fresh: Slot = {
+        key,
+        storedKey: key,
+        position,
+        output: null,
+        isComputed: false,
+        discardedAtMs: -1,
+      };
       const slot = this.#byKey.getOrInsert(key, fresh);
       if (slot === fresh) this.slots.push(slot);
       this.ordered.push(slot);
@@ -139,7 +146,7 @@ export class BatchOutputs {
       if (this.#request.api.list!.kind === "rows" && mayBeMispaired(output)) return;
       if (!this.#parts.versions.accepts(this.#request, output)) return;
       slots[i].output = output;
-      this.hitKey = keys[i];
+      slots[i].storedKey = keys[i];
     });
     if (left.length === 0) return values.every((value) => value === "failed") ? "store" : null;
     if (grantedBytes > 0) return "memory";
@@ -153,10 +160,7 @@ export class BatchOutputs {
     return await (isLookup ? budget.output.inTurn(leftBytes, readRest) : readRest());
   }
 
-  async #inSteps<Each>(all: readonly Each[], use: (each: Each, i: number) => void): Promise<void> {
-    for (let i = 0; i < all.length; i++) {
-      if (i > 0 && i % KEYS_PER_STEP === 0) await this.#parts.pacer.wait();
-      use(all[i], i);
-    }
+  #inSteps<Each>(all: readonly Each[], use: (each: Each, i: number) => void): Promise<void> {
+    return this.#parts.pacer.forEach(all, KEYS_PER_STEP, use);
   }
 }

@@ -11,6 +11,7 @@ import { ageS } from "../cache_entry.ts";
 import { DeferredSource } from "../deferred_source.ts";
 import { type Header, withCacheStatus } from "../proxy_headers.ts";
 import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import { freshSinceMs } from "../retention/vector_checks.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import { BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutputs } from "./batch_outputs.ts";
@@ -87,6 +88,7 @@ export class InputBatch {
     const exit = await this.#fill(mode) ?? await this.#keepToOneModel();
     charge.endReserve();
     if (exit?.kind === "bypass") return exit;
+    this.#countProbe();
     const status = this.#report(exit === null);
     if (exit === null) return { kind: "answer", answer: this.#assemble(status) };
     const headers = withCacheStatus(exit.answer.headers, status);
@@ -110,7 +112,7 @@ export class InputBatch {
     const { version } = this.#request;
     if (this.#isOneAnswer) return null;
     if (this.#revalidation?.hasMismatch) {
-      this.#revalidation.doubtTheRest(slots);
+      await this.#revalidation.doubtTheRest();
       const exit = await this.#callUntilFilled("missing");
       if (exit !== null) return exit;
     }
@@ -127,10 +129,20 @@ export class InputBatch {
     for (let mode = first; this.#outputs.missing().length > 0; mode = "missing") {
       const exit = await this.#call(mode);
       if (exit !== null) return exit;
-      // Another batch may have computed a sample.
-      if (this.#revalidation !== null) await this.#revalidation.compare();
+      if (this.#revalidation !== null) await this.#revalidation.decide();
     }
     return null;
+  }
+
+  /** The client is billed for the calls that have measured noise too. */
+  #countProbe(): void {
+    const probe = this.#revalidation?.probe;
+    if (!probe?.envelope) return;
+    const { api } = this.#request;
+    this.#sentCount += probe.sentCount;
+    this.#envelope = this.#envelope === null
+      ? probe.envelope
+      : withUsageOf(api, probe.envelope, this.#envelope);
   }
 
   /** Counts a request that is not a hit. Returns its Cache-Status. */
@@ -214,14 +226,19 @@ export class InputBatch {
   }
 
   #assemble(status: string): ProxyAnswer {
-    const { statistics } = this.#parts, { api, body, inputs, model, report } = this.#request;
-    const { slots, ordered, hitKey } = this.#outputs, found = ordered.map(({ output }) => output!);
-    const key = slots.length === 1 ? hitKey ?? slots[0].key : undefined;
+    const { statistics, retention, renewals } = this.#parts;
+    const { api, body, inputs, model, report } = this.#request;
+    const { slots, ordered } = this.#outputs, found = ordered.map(({ output }) => output!);
+    const key = slots.length === 1 ? slots[0].storedKey : undefined;
     const headers = withCacheStatus(this.#headers, status, key);
     const cached = { count: 0, tokens: 0, modelMs: 0, storedAtMs: Infinity };
-    for (const { output, isComputed } of slots) {
+    const checkedUntilMs = retention.isRenewed(api, model)
+      ? freshSinceMs(this.#parts, this.#request)
+      : 0;
+    for (const { output, isComputed, storedKey } of slots) {
       if (isComputed) continue;
       const { tokens, modelMs, storedAtMs } = output!.description;
+      if (storedAtMs < checkedUntilMs) renewals.add(storedKey, storedAtMs);
       cached.count++;
       cached.tokens += tokens;
       cached.modelMs += modelMs;

@@ -226,15 +226,17 @@ export class Call implements AnswerSink, Swept {
     if (typeof entries === "object") {
       this.#enter("storing");
       this.#heldMs = 0;
-      const { faultyKeys } = entries, good: Lease[] = [];
+      const { faultyKeys, keptKeys } = entries;
+      const good: Lease[] = [];
+      const keptCount = keptKeys ? this.#keys.filter((key) => keptKeys.has(key)).length : 0;
       // The end of the call releases the leases that remain.
       for (const lease of this.#leases.splice(0)) {
-        (faultyKeys?.has(lease.key) ? this.#leases : good).push(lease);
+        (faultyKeys?.has(lease.key) || keptKeys?.has(lease.key) ? this.#leases : good).push(lease);
       }
       const count = await store.write(good, entries);
       if (count > 0) this.#parts.storedKeys.add(good[0].key);
       if (faultyKeys?.size) obstacle = "incomplete";
-      else if (count < this.#keys.length) obstacle = "store";
+      else if (count + keptCount < this.#keys.length) obstacle = "store";
       else if (entries.formerKeys.length > 0) await store.delete(entries.formerKeys);
     }
     if (obstacle !== null) statistics.notStored(model, obstacle);

@@ -75,6 +75,8 @@ export interface CallPlan {
 export interface CallEntries extends NewEntries {
   /** The keys of a batch whose outputs must not be stored. */
   readonly faultyKeys?: ReadonlySet<string>;
+  /** The keys whose stored entries stay as they are. */
+  readonly keptKeys?: ReadonlySet<string> | undefined;
   /** Keys of former versions, whose entries must not reappear after the new ones have expired. */
   readonly formerKeys: readonly string[];
 }

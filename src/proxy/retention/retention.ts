@@ -3,7 +3,12 @@ import { latin1Bytes } from "../../bytes/latin1.ts";
 import { memoized } from "../../bytes/memoized.ts";
 import type { Config } from "../../config/config.ts";
 import { PrefixTable } from "../../config/prefix_table.ts";
-import { ANSWER_TTL_MS, REVALIDATE_MS, VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
+import {
+  ANSWER_TTL_MS,
+  REVALIDATE_MS,
+  TOLERANCE_PERCENT,
+  VECTOR_TTL_MS,
+} from "../../config/proxy_settings.ts";
 import { type Api, embeds } from "../apis/api.ts";
 import { prefixOf } from "../keys/cache_key.ts";
 
@@ -12,6 +17,8 @@ export class Retention {
   readonly revalidateMs: number;
   /** The largest distance between matching vectors, as a fraction of their length. */
   readonly tolerance: number;
+  /** Whether a model's noise may widen that. */
+  readonly allowsForNoise: boolean;
   readonly #ttlMs: number | null;
   readonly #ruleTtlMs: (model: string) => number | null;
 
@@ -19,7 +26,8 @@ export class Retention {
     // A rule such as `p*` is meant for other keys.
     const rules = new PrefixTable(ttlRules.filter(({ prefix }) => prefix.startsWith("proxy")));
     this.revalidateMs = proxyRevalidateMs ?? (proxyTtlMs === null ? REVALIDATE_MS : 0);
-    this.tolerance = proxyTolerancePercent / 100;
+    this.tolerance = (proxyTolerancePercent ?? TOLERANCE_PERCENT) / 100;
+    this.allowsForNoise = proxyTolerancePercent === null;
     this.#ttlMs = proxyTtlMs;
     this.#ruleTtlMs = memoized((model) => {
       const prefix = latin1Bytes(prefixOf(model)), rule = rules.find(prefix, 0, prefix.length);
@@ -30,6 +38,11 @@ export class Retention {
   /** Returns the TTL of new entries, or 0 for none. */
   ttlMs(api: Api, model: string): number {
     return this.#ttlMs ?? this.#ruleTtlMs(model) ?? (embeds(api) ? VECTOR_TTL_MS : ANSWER_TTL_MS);
+  }
+
+  /** Whether use under a check renews an entry's TTL. One that the user has set is absolute. */
+  isRenewed(api: Api, model: string): boolean {
+    return this.isChecked(api) && (this.#ttlMs ?? this.#ruleTtlMs(model)) === null;
   }
 
   /** Whether this API's entries need a check when they are old. */

@@ -1,38 +1,43 @@
-// Decides whether two answers have the same vectors, within rounding noise.
+// Measures how far the vectors of two answers are apart.
 import { unpackVector } from "../apis/packed_vectors.ts";
 import { isObject, parseJson } from "../json_spans.ts";
 
-/** `unknown` means that an answer has no usable vector, which proves nothing about the model. */
+/** `unknown` proves nothing about the model, as when an answer has no usable vector. */
 export type Verdict = "same" | "different" | "unknown";
 
-/**
- * Takes two answers as JSON, and their request's `vectorFormat()`. `tolerance` is the largest distance
- * between matching vectors, as a fraction of the old one's length.
- */
-export function compareVectors(
-  old: Uint8Array,
-  fresh: Uint8Array,
-  format: string,
-  tolerance: number,
-): Verdict {
-  const [olds, freshes] = [old, fresh].map((json) => vectorsIn(parseJson(json), format));
-  const isUsable = (vectors: number[][]) =>
-    vectors.some((each) => each.some(Boolean)) &&
-    vectors.every((each) => each.every(Number.isFinite));
-  if (!isUsable(olds) || !isUsable(freshes)) return "unknown";
-  const isSame = olds.length === freshes.length &&
-    olds.every((vector, i) => isNear(vector, freshes[i], tolerance));
-  return isSame ? "same" : "different";
+/** All vectors of one answer. */
+export type Vectors = readonly (readonly number[])[];
+
+/** Takes two answers as JSON. Returns their distance, or null if either has no usable vectors. */
+export function answerDistance(old: Uint8Array, fresh: Uint8Array, format: string): number | null {
+  const olds = usableVectors(old, format);
+  const freshes = usableVectors(fresh, format);
+  return olds && freshes && distanceBetween(olds, freshes);
 }
 
-function isNear(old: readonly number[], fresh: readonly number[], tolerance: number): boolean {
+/** Takes an answer as JSON, and its request's `vectorFormat()`. */
+export function usableVectors(answer: Uint8Array, format: string): Vectors | null {
+  const vectors = vectorsIn(parseJson(answer), format);
+  const isUsable = vectors.some((each) => each.some(Boolean)) &&
+    vectors.every((each) => each.every(Number.isFinite));
+  return isUsable ? vectors : null;
+}
+
+/** Returns the largest distance as a fraction of the old vector's length, or Infinity if shapes differ. */
+export function distanceBetween(olds: Vectors, freshes: Vectors): number {
+  if (olds.length !== freshes.length) return Infinity;
+  return olds.reduce((most, old, i) => Math.max(most, relativeDistance(old, freshes[i])), 0);
+}
+
+function relativeDistance(old: readonly number[], fresh: readonly number[]): number {
+  if (old.length !== fresh.length) return Infinity;
   let squaredDistance = 0;
   let squaredLength = 0;
   old.forEach((number, i) => {
     squaredDistance += (number - fresh[i]) ** 2;
     squaredLength += number ** 2;
   });
-  return old.length === fresh.length && squaredDistance <= squaredLength * tolerance ** 2;
+  return squaredDistance === 0 ? 0 : Math.sqrt(squaredDistance / squaredLength);
 }
 
 function vectorsIn(value: unknown, format: string): number[][] {

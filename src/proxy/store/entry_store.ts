@@ -76,5 +76,7 @@ export interface EntryStore {
   wait(key: string): Promise<WaitResult>;
   /** Stores the values of the valid leases, and gives all up. Returns how many it has stored. */
   write(leases: readonly Lease[], entries: NewEntries): Promise<number>;
+  /** Postpones the expiry of keys to these Unix times, where that gains PROXY_RENEWAL_MS_MIN. */
+  extend(keys: readonly string[], expiresAtMs: readonly number[]): Promise<void>;
   delete(keys: readonly string[]): Promise<void>;
 }

@@ -68,6 +68,10 @@ export class StoreClient implements store.EntryStore {
     return replies.reduce((count: number, reply) => reply === "OK" ? count + 1 : count, 0);
   }
 
+  async extend(keys: readonly string[], expiresAtMs: readonly number[]): Promise<void> {
+    await this.#runner.run({ verb: "extend", keys, tokens: expiresAtMs });
+  }
+
   async delete(keys: readonly string[]): Promise<void> {
     await this.#runner.run({ verb: "delete", keys });
   }

@@ -39,6 +39,8 @@ export class EntryBatch implements Allocator {
       if (name === "LEASE") {
         this.#addInteger(tokens?.[i] ?? 0);
         this.#addInteger(0);
+      } else if (name === "PEXPIREAT") {
+        this.#addInteger(tokens![i]);
       } else if (name === "SET") {
         const value = entries!.encode(keys[i], this);
         if (value !== this.#lastAllocated) this.allocate(value.length).set(value);

@@ -11,7 +11,7 @@ export interface EntryTask {
   readonly verb: ProxyVerb;
   readonly keys: readonly string[];
   readonly allowsReplica?: boolean;
-  /** The token of each key's lease, for an update or a write. */
+  /** The token of each key's lease, for an update or a write. For `extend`, its new expiry time. */
   readonly tokens?: readonly number[] | undefined;
   /** The values of a write. One that has to wait is encoded again. */
   readonly entries?: { readonly ttlMs: number; encode(key: string, memory: Allocator): Uint8Array };
@@ -30,6 +30,7 @@ export const COMMAND_OF: Readonly<Record<ProxyVerb, string>> = {
   lookup: "GET",
   read: "GET",
   write: "SET",
+  extend: "PEXPIREAT",
   delete: "DEL",
   vacant: "GETLEASE",
   shared: "GETLEASE",

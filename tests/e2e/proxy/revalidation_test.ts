@@ -71,7 +71,7 @@ Deno.test("old vectors hit only after a check", async (t) => {
       }
       serve("2");
       assert.deepEqual(await embed("cd"), ["c"]);
-      assert.deepEqual(await embed("abcdef", { weights: "2" }), ["ae", "bf", "cd"]);
+      assert.deepEqual(await embed("abcdef", { weights: "2" }), ["ae", "bf", "c"]);
       assert.deepEqual(await embed("abcdef", { weights: "2" }), []);
       assert.match(String(await proxy.command("INFO", "proxy")), /reason="changed",count=1/);
     },
@@ -80,7 +80,14 @@ Deno.test("old vectors hit only after a check", async (t) => {
       const clients = [{}, { fields: { encoding_format: "base64" } }, {
         headers: { authorization: "k" },
       }];
-      for (const [scale, calls] of [[1, ["abc"]], [1.001, ["a"]], [1.05, ["ab", "c"]]] as const) {
+      for (
+        const [scale, calls] of [[1, ["abc"]], [1.001, ["a"]], [1.05, [
+          "a",
+          "ab",
+          "ac",
+          "abc",
+        ]]] as const
+      ) {
         serve("1", scale);
         for (const client of clients) assert.deepEqual(await embed("abc", client), calls);
         assert.equal(model.calls[0].headers.authorization, "k");

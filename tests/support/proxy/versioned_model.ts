@@ -19,7 +19,11 @@ export class VersionedModel {
   /** The weights that answer one request. */
   replica = (): number => this.weights;
   labelOf = (weights: number, _input: string): string => `m-${weights}`;
-  vectorOf = (weights: number, _input: string, _count: number): number[] => [weights, 0.5];
+  vectorOf = (
+    weights: number,
+    _input: string,
+    _batch: readonly string[],
+  ): number[] => [weights, 0.5];
 
   /** Returns the status and the answer. */
   respond(path: string, body: string, authorization: string | null): [number, object] {
@@ -38,7 +42,7 @@ export class VersionedModel {
     const weights = this.replica();
     const input: string[] = request.input ?? [request.content];
     const model = this.namesVersion ? this.labelOf(weights, input[0]) : request.model;
-    const embeddings = input.map((each) => this.vectorOf(weights, each, input.length));
+    const embeddings = input.map((each) => this.vectorOf(weights, each, input));
     this.calls.push(input);
     if (path === "/api/embed") return [200, { model, embeddings }];
     if (path.endsWith(":embedContent")) return [200, { embedding: { values: embeddings[0] } }];

@@ -91,7 +91,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     recordings: null,
     proxyModelVersions: [],
     proxyLearnsVersions: true,
-    proxyTolerancePercent: 3,
+    proxyTolerancePercent: null,
     proxyOllamaPrefixes: [],
     proxyIgnoresNoStore: null,
     proxyGraceMs: 10_000,

@@ -99,6 +99,11 @@ export class SimulatedStore implements EntryStore {
     return results.filter(Boolean).length;
   }
 
+  /** Nothing expires here. */
+  async extend(keys: readonly string[]): Promise<void> {
+    await this.#each("extend", keys, () => {});
+  }
+
   async delete(keys: readonly string[]): Promise<void> {
     await this.#each("delete", keys, (key) => this.values.delete(key));
   }

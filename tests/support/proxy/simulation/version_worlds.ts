@@ -91,12 +91,13 @@ class VectorWorld extends VersionWorld {
   readonly #stored = new Map<number, number>();
   #areReplicasEqual = true;
   #changedAtMs = 0;
+  #isSuspected = false;
 
   constructor(seed: number) {
     super(seed, [EMBEDDINGS, EMBEDDINGS, "/v1/models/m:embedContent"]);
     const { model, store } = this.s;
-    model.vectorOf = (weights, input, count) => {
-      const noise = count === 1 ? 0.022 * weights : 0;
+    model.vectorOf = (weights, input, batch) => {
+      const noise = batch.length === 1 ? 0.022 * weights : 0;
       return [weights, 0.5, noise, (+input + 1) / 1e9];
     };
     store.onWrite = (value) => {
@@ -105,12 +106,22 @@ class VectorWorld extends VersionWorld {
       }
     };
     this.s.onAnswer = (answer) => {
-      const isProof = vectorsIn(JSON.stringify(answer)).some(([weights, id]) =>
-        weights === model.weights && (this.#stored.get(id) ?? weights) !== weights
-      );
-      if (!isProof || !this.#areReplicasEqual) return;
-      this.proven = model.weights;
+      for (const [weights, id] of vectorsIn(JSON.stringify(answer))) {
+        const old = this.#stored.get(id) ?? weights;
+        if (weights !== model.weights || old === weights || !this.#areReplicasEqual) continue;
+        const mayBeNoise = this.isBatched && Math.abs(weights - old) <= Math.hypot(old, 0.5) / 2;
+        if (mayBeNoise) this.#isSuspected = true;
+        // The other inputs of a call that measures noise are not compared.
+        else if (!this.#isSuspected) this.proven = weights;
+      }
     };
+  }
+
+  /** A moderate difference is proof once its request has been able to ask the model again. */
+  override async finish(work: Promise<unknown>): Promise<void> {
+    await super.finish(work);
+    if (this.#isSuspected) this.proven = this.s.model.weights;
+    this.#isSuspected = false;
   }
 
   override forget(remove: () => void): Promise<void> {
