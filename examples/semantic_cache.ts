@@ -5,7 +5,7 @@ import { CHAT_MODEL, connectRedis, EMBEDDING_MODEL, explain, openai } from "./cl
 
 const INDEX = "questions";
 const DIMENSIONS = 256;
-/** A cosine distance. A larger one gives more hits, and more wrong answers. */
+/** A cosine distance. Even this one gives wrong answers; docs/semantic-cache.md says how many. */
 const DISTANCE_MAX = 0.1;
 const TTL_SECONDS = 86_400;
 const QUESTIONS = [
