@@ -1,8 +1,7 @@
-// `deno task model`: the demo's simulated model on a fixed port, for the tutorial and the examples.
+// The demo's simulated model on a fixed port, for the tutorial and the examples.
 import { crc32 } from "node:zlib";
-import { Command } from "commander";
 import { MockModel, type ModelCall } from "../../tests/support/proxy/mock_model.ts";
-import { upTo } from "./integer_option.ts";
+import type { ModelOptions } from "./model_options.ts";
 
 /** Repeats the prompt after the call's number, by which a reader recognizes a cached answer. */
 function echoedWords({ number, json }: ModelCall): string[] {
@@ -21,22 +20,22 @@ function wordCounts(input: unknown, dimensions = 256): number[] {
   return counts;
 }
 
-const { port, modelMs } = new Command("deno task model")
-  .option("--port <n>", "port on 127.0.0.1", upTo(65_535), 8000)
-  .option("--model-ms <n>", "duration of a model call", upTo(60_000), 1000)
-  .parse(Deno.args, { from: "user" })
-  .opts<{ port: number; modelMs: number }>();
-
-const model = await MockModel.start(port).catch((error) => {
-  console.error(`Cannot listen on port ${port}: ${error.code}. Choose another with --port.`);
-  Deno.exit(1);
-});
-model.delayMs = modelMs;
-model.recordsCalls = false;
-model.wordsOf = echoedWords;
-model.vectorOf = wordCounts;
-model.behave = (call) => {
-  console.log(`call ${call.number}: ${call.method} ${call.url}`);
-  return model.answer(call);
-};
-console.log(`Simulated model at ${model.url}`);
+/** Starts the server, or ends the process. `embed` replaces the simulated embeddings. */
+export async function serveModel(
+  { port, modelMs }: ModelOptions,
+  embed?: (call: ModelCall) => Promise<void>,
+): Promise<string> {
+  const model = await MockModel.start(port).catch((error) => {
+    console.error(`Cannot listen on port ${port}: ${error.code}. Choose another with --port.`);
+    Deno.exit(1);
+  });
+  model.delayMs = modelMs;
+  model.recordsCalls = false;
+  model.wordsOf = echoedWords;
+  model.vectorOf = wordCounts;
+  model.behave = (call) => {
+    console.log(`call ${call.number}: ${call.method} ${call.url}`);
+    return embed && /\/embeddings(?:\?|$)/.test(call.url) ? embed(call) : model.answer(call);
+  };
+  return model.url;
+}

@@ -6,7 +6,7 @@
 import { StoppedClock } from "../stopped_clock.ts";
 
 export class ServerClock extends StoppedClock implements Disposable {
-  readonly #path = Deno.makeTempFileSync({ prefix: "mayfly-clock-" });
+  readonly path = Deno.makeTempFileSync({ prefix: "mayfly-clock-" });
 
   constructor() {
     super();
@@ -16,17 +16,17 @@ export class ServerClock extends StoppedClock implements Disposable {
   /** The argument of `deno run` that puts a process on this clock. */
   get denoArgument(): string {
     const url = new URL("./server_clock_reader.ts", import.meta.url);
-    url.searchParams.set("path", this.#path);
+    url.searchParams.set("path", this.path);
     return `--preload=${url}`;
   }
 
   override advance(ms: number): void {
     super.advance(ms);
-    using file = Deno.openSync(this.#path, { write: true });
+    using file = Deno.openSync(this.path, { write: true });
     file.writeSync(new Uint8Array(Float64Array.of(this.nowMs, this.nowMs).buffer));
   }
 
   [Symbol.dispose](): void {
-    Deno.removeSync(this.#path);
+    Deno.removeSync(this.path);
   }
 }

@@ -71,7 +71,7 @@ Deno.test("the examples use the packages that the tests have downloaded", () => 
 
 Deno.test("all lock files are frozen", () => {
   const agents = read("tests/support/proxy/agents/javascript/deno.json");
-  for (const { lock } of [server, tests, examples, agents]) {
+  for (const { lock } of [server, tests, examples, agents, read("bench/demo/trained/deno.json")]) {
     assert.deepEqual(lock, { frozen: true });
   }
 });

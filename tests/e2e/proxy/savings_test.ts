@@ -1,0 +1,79 @@
+// suite: long
+// `deno task bench:savings`, on small traces and a simulated model.
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { execFileSync } from "node:child_process";
+import { queryTrace } from "../../../bench/savings/trace.ts";
+import { needs, needsAll, needsLinux } from "../../support/needs.ts";
+import { MockModel, sendJson } from "../../support/proxy/mock_model.ts";
+import { vectorOf } from "../../support/proxy/model_answers.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ShellProcess } from "../../support/servers/shell_process.ts";
+
+Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t) => {
+  await using model = await MockModel.start();
+  using folder = new DataDirectory();
+  const queries = `${folder.path}/queries`;
+  const run = async (flags: string, exitCode = 0) => {
+    const task = `"$DENO" task bench:savings --no-litellm --url ${model.url}/v1 ${flags}`;
+    const process = new ShellProcess(task, { EMBEDDING_API_KEY: "fake" });
+    assert.equal(await process.exit, exitCode, process.output);
+    return process.output;
+  };
+  Deno.writeTextFileSync(queries, "2022-01-01\ta\n2022-01-01\tb\nb\n2022-03-01\ta\nb\n");
+
+  await t.step("embeds a repository's weekly revisions", async () => {
+    Deno.writeTextFileSync(`${folder.path}/binary.txt`, "\0");
+    for (const [day, text] of [["01", "a\n\nb\n\nc\n"], ["09", "a\r\n\r\nb\r\n\r\nd\r\n"]]) {
+      const env = { PATH: Deno.env.get("PATH"), GIT_COMMITTER_DATE: `2022-01-${day}T00:00:00Z` };
+      Deno.writeTextFileSync(`${folder.path}/a b.md`, text);
+      for (const line of ["init -q", "add .", "-c user.name=test -c user.email= commit -qm edit"]) {
+        execFileSync("git", line.split(" "), { cwd: folder.path, env });
+      }
+    }
+    const output = await run(
+      `--repo "${folder.path}" --from 2022-01-03 --weeks 4 --pid ${Deno.pid}`,
+    );
+    assert.match(output, /4 requests with 12 inputs, 4 of them distinct/);
+    assert.match(
+      output,
+      /direct \| 12 \|.*\n\| mayfly \| 8 \| [\d.]+ s \| [\d.]+ s \|.* 0\.0 % \|/,
+    );
+    assert.equal(model.calls[0].headers.authorization, "Bearer fake");
+  });
+
+  await t.step("follows the calendar of queries, and compares the vectors", async () => {
+    model.reset();
+    model.vectorOf = (input) => vectorOf(input).map((it) => model.calls.length > 6 ? 1.5 * it : it);
+    assert.match(await run(`--queries "${queries}"`), /mayfly \| 4 \| unknown .* 50\.0 % \|/);
+  });
+
+  await t.step("sends nothing to another host without consent", async () => {
+    model.reset();
+    // This spelling of the loopback address does not count as local.
+    const url = model.url.replace("127.0.0.1", "[::ffff:127.0.0.1]");
+    assert.match(
+      await run(`--queries "${queries}" --url "${url}"`, 1),
+      /about 10 inputs.*\nNothing was sent/,
+    );
+    assert.equal(model.calls.length, 0);
+  });
+
+  await t.step("reports the server's error", async () => {
+    model.behave = (call) => sendJson(call, { error: "no such model" }, 404);
+    assert.match(await run(`--queries "${queries}"`, 1), /received 404 .*no such model/);
+  });
+});
+
+Deno.test("queryTrace() reads the usual encodings and line ends, and names a wrong time", () => {
+  for (
+    const file of [
+      Buffer.from("\ufeffé\r\n\r\nb"),
+      Buffer.from("\ufeffé\nb\n", "utf16le"),
+      Buffer.from("é\rb", "latin1"),
+    ]
+  ) {
+    assert.deepEqual(queryTrace(file).flatMap(({ inputs }) => inputs), ["é", "b"]);
+  }
+  assert.throws(() => queryTrace(Buffer.from("2022-13-45\ta")), /2022-13-45 is not a time/);
+});
