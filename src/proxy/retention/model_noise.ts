@@ -15,6 +15,7 @@ export const COMPANIONS_MIN = 2;
 const NOISE_MARGIN = 2;
 /** The companions of each call, by their rank. */
 const COMPANIES: readonly (readonly number[])[] = [[0], [1], [2, 3], []];
+const FEW_COMPANIES: readonly (readonly number[])[] = [[0], []];
 
 /** Returns the largest distance that this noise explains. */
 export function toleranceFor(noise: number): number {
@@ -23,7 +24,8 @@ export function toleranceFor(noise: number): number {
 
 /**
  * Asks for an input in a few kinds of company, until the noise explains `distance`. `first` is the
- * answer that is known already. Returns the noise, or null if a call has failed.
+ * answer that is known already. Returns the noise, or null if a call has failed, or if there are too
+ * few companions to tell noise from two versions.
  */
 export async function measureNoise<Input>(
   first: Vectors,
@@ -33,7 +35,8 @@ export async function measureNoise<Input>(
 ): Promise<number | null> {
   const answers = [first];
   let noise = 0;
-  for (const ranks of COMPANIES) {
+  const hasCompany = companions.length >= COMPANIONS_MIN;
+  for (const ranks of hasCompany ? COMPANIES : FEW_COMPANIES) {
     const company = new Set(ranks.map((rank) => companions[rank % companions.length]));
     const answer = await askWith(companions.length === 0 ? [] : [...company]);
     if (answer === null) return null;
@@ -46,7 +49,7 @@ export async function measureNoise<Input>(
     }
     answers.push(answer);
     const isSteady = answers.length > 2 && toleranceFor(Math.max(...distances)) < distance;
-    if (isSteady || toleranceFor(noise) >= distance) break;
+    if (isSteady || toleranceFor(noise) >= distance) return noise;
   }
-  return noise;
+  return hasCompany ? noise : null;
 }

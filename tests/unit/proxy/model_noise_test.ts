@@ -72,6 +72,17 @@ Deno.test("a lone input cannot prove that a noisy model has changed a little", a
   assert.equal(job.changeCount, 0);
 });
 
+Deno.test("a request of two inputs proves a change of an exact model, but not of a noisy one", async () => {
+  for (const [noise, shift, changeCount] of [[0.11, 0, 0], [0, 0.11, 1]]) {
+    using job = new WeeklyJob();
+    job.noise = noise;
+    job.batches = [["title", "text"]];
+    await job.week();
+    job.shiftOf = () => shift;
+    assert.deepEqual([(await job.week()).length, job.changeCount], [6, changeCount]);
+  }
+});
+
 Deno.test("a failed measurement neither fails the request nor proves anything", async () => {
   using job = await startNoisy(0.11);
   const statuses = [429];
