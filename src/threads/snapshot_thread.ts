@@ -6,6 +6,7 @@ import { Clock } from "../clock.ts";
 import { Settings } from "../config/settings.ts";
 import { SPARE_FILES } from "../limits.ts";
 import { createAccessSaver } from "../persistence/access_saver.ts";
+import { CompactorPace, POLL_MS } from "../persistence/compactor_pace.ts";
 import { WalCompactor } from "../persistence/wal_compactor.ts";
 import { reportFailures } from "../process/thread_failure.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
@@ -21,10 +22,6 @@ import { DirectoryDisk } from "../wal/disk/disk.ts";
 import { diskSpaceOf } from "../wal/disk/disk_space.ts";
 import { Ring } from "../wal/ring.ts";
 
-const POLL_MS = 100;
-/** After this many checks without a write, the thread polls at IDLE_POLL_MS. */
-const POLLS_UNTIL_IDLE = 50;
-const IDLE_POLL_MS = 500;
 const LOG_WAIT_MS = 30_000;
 /** A snapshot sleeps briefly after each slice of work, to leave CPU for other threads. */
 const WORK_MS = 2;
@@ -78,13 +75,12 @@ function start(message: LogThreadStart): WalCompactor {
     },
     log: (level, text) => scope.postMessage({ type: "log", level, text }),
   });
-  let tail = ring.tail, idlePolls = 0;
+  const pace = new CompactorPace(ring);
   setTimeout(function poll(): void {
+    const delayMs = pace.nextDelayMs();
     compactor.check();
     if (!ring.isFailed) accessSaver.check();
-    idlePolls = ring.tail === tail && !ring.isFailed ? idlePolls + 1 : 0;
-    tail = ring.tail;
-    setTimeout(poll, idlePolls < POLLS_UNTIL_IDLE ? POLL_MS : IDLE_POLL_MS);
+    setTimeout(poll, delayMs);
   }, POLL_MS);
   return compactor;
 }

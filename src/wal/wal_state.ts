@@ -215,6 +215,8 @@ export class WalState {
   }
   set intervalMs(ms: number) {
     Atomics.store(this.words, INTERVAL_MS, ms);
+    // The WAL thread may sleep until the end of the previous interval.
+    this.forceWake();
   }
 
   /** The WAL size below which no automatic snapshot starts. */

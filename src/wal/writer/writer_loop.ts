@@ -8,7 +8,6 @@ import { isProgramError } from "../disk/disk_errors.ts";
 import {
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
-  FSYNC_NEVER,
   REQUEST_RESUME,
   REQUEST_ROTATE,
   REQUEST_SPARE,
@@ -19,12 +18,14 @@ import {
 import type { LogWriter } from "./log_writer.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
 
-/**
- * The interval at which an active WAL writer polls for records, unless a client waits for a sync.
- */
+/** The interval at which a busy WAL writer polls for records, unless a client waits for a sync. */
 const WAL_POLL_MS = 4;
-/** Empty polls before the WAL writer sleeps until woken. */
-const WAL_IDLE_ROUNDS = 25;
+/**
+ * The writer is busy once it has found new records this many times, each within BUSY_GAP_MS of the
+ * last. Polling then saves the workers their wake-up calls. Otherwise it sleeps until it is needed.
+ */
+const BUSY_ROUNDS = 4;
+const BUSY_GAP_MS = 3 * WAL_POLL_MS;
 /** Ends an fsync interval early, which leaves little for the sync that ends a segment. */
 const EARLY_SYNC_BYTES = 2 * 2 ** 20;
 /** All writes wait for the sync that ends a segment, so even `never` syncs this far before it. */
@@ -62,7 +63,10 @@ interface WriterLoopOptions {
 
 export class WriterLoop {
   readonly #options: WriterLoopOptions;
-  #idleRounds = 0;
+  #busyRounds = 0;
+  #writtenAtMs = -Infinity;
+  /** Whether the last iteration has left a sync that was due, because another one was unfinished. */
+  #isSyncPostponed = false;
   #lastHead = 0;
   #syncedAtMs = -Infinity;
   #inFlightUnits = 0;
@@ -92,7 +96,10 @@ export class WriterLoop {
     const { ring, writer } = this.#options;
     while (!this.#hasEnded && isWanted()) {
       this.step();
-      if (writer.isSyncing) await ring.restAsync(WAL_POLL_MS);
+      if (!writer.isSyncing) continue;
+      // The end of the sync ends either wait.
+      if (this.#shouldPoll || ring.hasRequests) await ring.restAsync(WAL_POLL_MS);
+      else await ring.sleepAsync(Infinity, () => !ring.isEmpty);
     }
   }
 
@@ -127,7 +134,7 @@ export class WriterLoop {
   }
 
   #serve(): void {
-    const { ring, writer, clock } = this.#options, { fsync } = ring;
+    const { ring, writer } = this.#options, { fsync } = ring;
     if (fsync !== FSYNC_ALWAYS && this.#lastFsync === FSYNC_ALWAYS) {
       this.#isSyncOwed = true;
       this.#syncOwedTo = ring.tail;
@@ -136,9 +143,7 @@ export class WriterLoop {
     const nowMs = this.#options.nowMs(), ticket = ring.pendingRequest(REQUEST_SYNC);
     if (ticket >= 0) this.#syncRequest ??= { ticket, cursor: ring.tail };
     writer.drain();
-    if (writer.hasUnsynced && ring.number("unsyncedSinceMs") === 0) {
-      ring.setNumber("unsyncedSinceMs", clock.nowMs());
-    }
+    this.#noteUnsynced();
     const stop = ring.pendingRequest(REQUEST_STOP);
     if (stop >= 0 && !writer.isSyncing) {
       writer.finishSync();
@@ -150,27 +155,38 @@ export class WriterLoop {
     const isDue = fsync === FSYNC_ALWAYS || this.#isSyncOwed || ticket >= 0 ||
       fsync === FSYNC_INTERVAL && (hasMuch || nowMs - this.#syncedAtMs >= ring.intervalMs) ||
       hasMuch && (ring.hasRequests || writer.endsWithin(SEGMENT_END_BYTES));
+    this.#isSyncPostponed = false;
     if (writer.hasUnsynced && isDue) {
       if (fsync === FSYNC_ALWAYS) {
         this.#inFlightUnits += (ring.inFlightUnits - this.#inFlightUnits) * GATHER_LEARN;
         writer.sync();
         this.#syncedAtMs = nowMs;
       } else if (writer.startSync()) this.#syncedAtMs = nowMs;
+      else this.#isSyncPostponed = true;
     }
     writer.finishSync();
-    const hadRequests = !writer.isSyncing && this.#serveRequests();
+    this.#noteUnsynced();
+    if (!writer.isSyncing) this.#serveRequests();
     if (this.#isSyncOwed && ring.isSynced(this.#syncOwedTo)) this.#isSyncOwed = false;
-    this.#idleRounds = ring.head !== this.#lastHead || hadRequests ? 0 : this.#idleRounds + 1;
+    if (nowMs - this.#writtenAtMs > BUSY_GAP_MS) this.#busyRounds = 0;
+    if (ring.head === this.#lastHead) return;
+    this.#busyRounds++;
+    this.#writtenAtMs = nowMs;
     this.#lastHead = ring.head;
   }
 
-  /** Serves pending requests, and returns true if there were any. Throws on a disk error. */
-  #serveRequests(): boolean {
+  #noteUnsynced(): void {
+    const { ring, writer, clock } = this.#options;
+    if (writer.hasUnsynced && ring.number("unsyncedSinceMs") === 0) {
+      ring.setNumber("unsyncedSinceMs", clock.nowMs());
+    }
+  }
+
+  /** Serves pending requests. Throws on a disk error. */
+  #serveRequests(): void {
     const { ring, writer, log } = this.#options;
-    let hadRequests = false;
     const spare = ring.pendingRequest(REQUEST_SPARE);
     if (spare >= 0) {
-      hadRequests = true;
       writer.spareIsReady();
       ring.complete(REQUEST_SPARE, spare);
       // At startup no prefilled file exists yet, so switch to the first one as soon as it is ready.
@@ -178,13 +194,11 @@ export class WriterLoop {
     }
     const rotate = ring.pendingRequest(REQUEST_ROTATE);
     if (rotate >= 0) {
-      hadRequests = true;
       writer.drain();
       writer.rotateToNeededVersion();
       ring.complete(REQUEST_ROTATE, rotate);
     }
     if (this.#syncRequest !== null) {
-      hadRequests = true;
       // Writing stops at a record that is not yet published, and the requester may depend on a
       // later one. Records that a failure has discarded need no sync.
       const { ticket, cursor } = this.#syncRequest;
@@ -195,7 +209,6 @@ export class WriterLoop {
     }
     const resume = ring.pendingRequest(REQUEST_RESUME);
     if (resume >= 0) {
-      hadRequests = true;
       // If the newest snapshot predates the last failure, another one is needed.
       const isCovered = ring.number("snapshotSequence") >= ring.number("segmentFirst");
       if (ring.state !== LOG_WORKING && isCovered) {
@@ -207,20 +220,32 @@ export class WriterLoop {
       }
       ring.complete(REQUEST_RESUME, resume);
     }
-    return hadRequests;
+  }
+
+  /** A record that is still being written into the ring would end a sleep at once. */
+  get #shouldPoll(): boolean {
+    return this.#busyRounds >= BUSY_ROUNDS || this.#isSyncPostponed || !this.#options.ring.isEmpty;
   }
 
   #wait(): void {
-    const { ring, writer, waiting } = this.#options, { fsync } = ring;
-    const needsSync = () => writer.hasUnsynced && ring.fsync !== FSYNC_NEVER;
-    const isNeeded = () => !ring.isEmpty || ring.hasRequests || needsSync();
+    const { ring, writer, waiting, nowMs } = this.#options;
+    const { fsync, intervalMs } = ring;
+    const hasWork = (): boolean =>
+      !ring.isEmpty || ring.hasRequests || ring.fsync !== this.#lastFsync;
     if (fsync === FSYNC_ALWAYS) {
       // Clients wait for each write, so each write wakes this thread immediately.
-      waiting.sleep(SLEEP_MS_MAX, isNeeded);
-    } else if (this.#idleRounds < WAL_IDLE_ROUNDS || needsSync()) {
-      // Workers write what their clients wait for. Polling saves them a wake-up call.
+      waiting.sleep(SLEEP_MS_MAX, () => hasWork() || writer.hasUnsynced);
+    } else if (this.#shouldPoll) {
       if (!ring.hasRequests) waiting.rest(WAL_POLL_MS);
-    } else waiting.sleep(SLEEP_MS_MAX, isNeeded);
+    } else {
+      const needsSync = fsync === FSYNC_INTERVAL && writer.hasUnsynced;
+      const untilSyncMs = needsSync ? this.#syncedAtMs + intervalMs - nowMs() : Infinity;
+      waiting.sleep(
+        Math.max(0, Math.min(SLEEP_MS_MAX, untilSyncMs)),
+        // A worker that has written in place has moved the head.
+        () => hasWork() || ring.head !== this.#lastHead || ring.intervalMs !== intervalMs,
+      );
+    }
   }
 
   /**

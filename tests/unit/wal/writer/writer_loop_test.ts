@@ -10,6 +10,7 @@ import {
   REQUEST_STOP,
   REQUEST_SYNC,
   ROLE_FREE,
+  ROLE_WAL_THREAD,
 } from "../../../../src/wal/wal_state.ts";
 import { WriterLoop } from "../../../../src/wal/writer/writer_loop.ts";
 import { LogMaker, put, StateModel } from "../../../support/engine/log_maker.ts";
@@ -27,10 +28,16 @@ function open(fsync: number, segmentBytesMax = 2 ** 24) {
   ring.fsync = fsync;
   ring.intervalMs = INTERVAL_MS;
   const time = { nowMs: 1 }, nowMs = () => time.nowMs;
+  /** The last wait: "poll", or the length of a sleep and what would prevent it. */
+  const wait = { ms: 0 as number | "poll", isNeeded: () => false };
   const loop = new WriterLoop({
     ring,
     writer,
-    waiting: { gather: () => {}, rest: () => {}, sleep: () => {} },
+    waiting: {
+      gather: () => {},
+      rest: () => Object.assign(wait, { ms: "poll" }),
+      sleep: (ms, isNeeded) => Object.assign(wait, { ms, isNeeded }),
+    },
     clock: new Clock(createClockMemory(), nowMs),
     nowMs,
     log: (_, text) => assert.fail(text),
@@ -42,7 +49,7 @@ function open(fsync: number, segmentBytesMax = 2 ** 24) {
     const result = recover(disk.afterPowerCut(randomFrom(SEED), 0), new StateModel());
     return "ok" in result ? result.ok.records : assert.fail(result.error);
   };
-  return { disk, ring, time, publish, step };
+  return { disk, ring, time, publish, step, wait, writer };
 }
 
 /** Starts a requested sync of one record. Each background sync lasts until `endSync()`. */
@@ -187,5 +194,40 @@ Deno.test("a write or sync that fails during a sync fails the WAL, with nothing 
     if (failing === "write") endSync();
     for (let i = 0; i < 2; i++) step();
     assert.deepEqual([ring.isFailed, ring.number("syncedSequence")], [true, 0]);
+  }
+});
+
+Deno.test("the WAL thread sleeps exactly until a sync is due, and polls only during a stream of writes", () => {
+  const { time, publish, step, wait } = open(FSYNC_INTERVAL);
+  const write = (afterMs: number) => {
+    time.nowMs += afterMs;
+    publish();
+    step();
+    return wait.ms;
+  };
+  assert.deepEqual([0, 100, 100, 100, 100].map(write), [1000, 900, 800, 700, 600]);
+  assert.equal([1, 1, 1, 1].map(write).at(-1), "poll");
+  time.nowMs += 96;
+  assert.deepEqual([step(), wait.ms], [1, 500]);
+  time.nowMs += 500;
+  assert.equal(step(), 9);
+});
+
+Deno.test("the WAL thread does not fall asleep after a write or a new setting that it has not seen", () => {
+  const { ring, writer, publish, step, wait } = open(FSYNC_INTERVAL);
+  const writeInPlace = () => {
+    publish();
+    ring.waitForRole(ROLE_WAL_THREAD);
+    writer.drain();
+    ring.releaseRole();
+  };
+  const changes = [{ intervalMs: 10 }, { fsync: FSYNC_ALWAYS }].map((change) => () =>
+    Object.assign(ring, change)
+  );
+  for (const event of [publish, writeInPlace, ...changes]) {
+    step();
+    assert.ok(!wait.isNeeded());
+    event();
+    assert.ok(wait.isNeeded());
   }
 });
