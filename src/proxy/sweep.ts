@@ -8,28 +8,32 @@ export const SWEEP_MS = 50;
 export interface SweepClock {
   /** Returns a monotonic time. */
   nowMs(): number;
-  /** Calls `run` once, after SWEEP_MS. */
-  schedule(run: () => void): void;
+  /** Calls `run` once, after `delayMs`. */
+  schedule(run: () => void, delayMs: number): void;
 }
 
 export interface Swept {
   /** The position in the sweep, which maintains it. It starts as −1. */
   sweepIndex: number;
+  /** The time before which it needs no visit. After lowering it, call `add()` again. */
+  readonly restsUntilMs?: number;
   onSweep(nowMs: number): void;
 }
 
 const SYSTEM_CLOCK: SweepClock = {
   nowMs: () => performance.now(),
-  schedule: (run) => void setTimeout(run, SWEEP_MS),
+  schedule: (run, delayMs) => void setTimeout(run, delayMs),
 };
 
 export class Sweep {
-  /** The last reading of the clock, which spares each token one. It is recent for any member. */
+  /** The last reading of the clock, which spares each token one. It is recent while a member does not rest. */
   recentMs = 0;
   readonly #clock: SweepClock;
   /** An array, because a Set that changes this often keeps its former members from being freed. */
   readonly #members: Swept[] = [];
   #isScheduled = false;
+  /** When the timer fires that was set because all members rest, or Infinity. */
+  #restEndsAtMs = Infinity;
 
   constructor(clock: SweepClock = SYSTEM_CLOCK) {
     this.#clock = clock;
@@ -91,13 +95,29 @@ export class Sweep {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     // Members run commands, which need a microtask; see microtask_call.ts.
-    this.#clock.schedule(() => queueMicrotask(() => this.#run()));
+    this.#clock.schedule(() => queueMicrotask(() => this.#run()), SWEEP_MS);
   }
 
   #run(): void {
     const nowMs = this.nowMs();
     this.#isScheduled = false;
     for (const member of this.#members.slice()) if (member.sweepIndex >= 0) member.onSweep(nowMs);
-    if (this.size > 0) this.#schedule();
+    if (this.size > 0) this.#scheduleNext(nowMs);
+  }
+
+  /** Pauses the sweeps while all members rest, as idle connections do. */
+  #scheduleNext(nowMs: number): void {
+    let endsAtMs = Infinity;
+    for (const { restsUntilMs = 0 } of this.#members) {
+      if (restsUntilMs <= nowMs + 2 * SWEEP_MS) return this.#schedule();
+      endsAtMs = Math.min(endsAtMs, restsUntilMs);
+    }
+    if (endsAtMs >= this.#restEndsAtMs) return;
+    this.#restEndsAtMs = endsAtMs;
+    const end = (): void => {
+      this.#restEndsAtMs = Infinity;
+      if (!this.#isScheduled) this.#run();
+    };
+    this.#clock.schedule(() => queueMicrotask(end), endsAtMs - nowMs);
   }
 }

@@ -126,9 +126,12 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
     this.resume();
   }
 
+  get restsUntilMs(): number {
+    return this.#idleAtMs + (this.#isClosing ? UPSTREAM_CLOSE_MS_MAX : UPSTREAM_IDLE_MS_MAX);
+  }
+
   onSweep(nowMs: number): void {
-    const idleMsMax = this.#isClosing ? UPSTREAM_CLOSE_MS_MAX : UPSTREAM_IDLE_MS_MAX;
-    if (nowMs - this.#idleAtMs >= idleMsMax) this.cancel();
+    if (nowMs >= this.restsUntilMs) this.cancel();
   }
 
   async #open(head: string, user: TransportUser): Promise<void> {
