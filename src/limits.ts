@@ -140,7 +140,7 @@ export const SHARED_MESSAGE_BYTES_MIN = 4096;
 export const QUEUED_CHUNK_BYTES_MIN = 1024;
 /** Log lines about clients that a worker writes between two sweeps. */
 export const LOG_LINES_PER_SWEEP_MAX = 10;
-/** The interval between sweeps for idle and stalled connections. */
+/** The interval between sweeps for idle and stalled connections, which `everySecond()` runs. */
 export const CONNECTION_SWEEP_MS = 1000;
 /** The time that a client has to read its last replies after the server closes the connection. */
 export const LINGER_MS_MAX = 5_000;
@@ -373,14 +373,14 @@ export const TEXT_GROUP_BYTES_MAX = 1_073_741_824;
 
 /** One-second samples in the history: 15 minutes. */
 export const HISTORY_SAMPLES = 900;
-export const HISTORY_SAMPLE_MS = 1000;
 /**
  * A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag.
  */
 export const TICK_MS = 100;
-/** The period after TICKS_UNTIL_IDLE ticks in which no command ran and no key was about to expire. */
-export const IDLE_TICK_MS = 250;
-export const TICKS_UNTIL_IDLE = 30;
+/** After this many ticks without urgent work, the tasks run only once a second. */
+export const TICKS_UNTIL_SLEEP = 15;
+/** Up to this load, saving wake-ups matters more than keeping background work in tiny slices. */
+export const LIGHT_BATCHES_PER_S_MAX = 200;
 /** The number of namespaces whose lookups a worker counts. */
 export const NAMESPACE_SLOTS = 128;
 /** The most namespaces that are reported. */

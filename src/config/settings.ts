@@ -31,8 +31,8 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   settings    int32 state, then a cell for each of INT32_SETTINGS
 //   wide        float64 requested maxmemory, then a cell for each of WIDE_SETTINGS
 //   counts      int64 last client ID, int32 connected clients, int32 pending log lines
-//   databases   int32 version, the database table (a byte each), int32 1 during SWAPDB,
-//               int32 hold of a switch-over,
+//   databases   int32 version, the database table (a byte each), int32 1 if a ticker sleeps,
+//               int32 1 during SWAPDB, int32 hold of a switch-over,
 //               int32 clients in CLIENT REPLAY mode, int32 active expiry flag,
 //               int32 next pause ticket and current turn, float64 end of each kind of pause
 //   rules       the cache rules, as text
@@ -56,6 +56,7 @@ const LOG_LINES_PENDING = CONNECTED_CLIENTS + 1;
 const DATABASES_BYTES_AT = COUNTS_BYTES_AT + LINE_BYTES;
 const DATABASE_VERSION = DATABASES_BYTES_AT / 4;
 const DATABASE_TABLE = DATABASES_BYTES_AT + 4;
+const HAS_SLEEPING_TICKER = DATABASE_VERSION + 5;
 const IS_SWAPPING = DATABASE_VERSION + 6;
 const IS_HELD = DATABASE_VERSION + 7;
 const REPLAYING_CLIENTS = DATABASE_VERSION + 8;
@@ -395,6 +396,20 @@ export class Settings {
     table[first] = table[second]!;
     table[second] = database;
     Atomics.add(this.#int32, DATABASE_VERSION, 1);
+  }
+
+  /** Whether some worker must be woken for periodic work; see `tick_control.ts`. */
+  get hasSleepingTicker(): boolean {
+    return loadAcquire(this.#int32, HAS_SLEEPING_TICKER) !== 0;
+  }
+
+  noteSleepingTicker(): void {
+    Atomics.store(this.#int32, HAS_SLEEPING_TICKER, 1);
+  }
+
+  /** Clears `hasSleepingTicker`. If it returns true, the caller must wake all tickers. */
+  takeSleepingTickers(): boolean {
+    return this.hasSleepingTicker && Atomics.exchange(this.#int32, HAS_SLEEPING_TICKER, 0) !== 0;
   }
 
   /** Whether a worker has raised the barrier of `swap_barrier.ts`. */

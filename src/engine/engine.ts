@@ -58,6 +58,7 @@ import { shortLived } from "../runtime/short_lived.ts";
 import { CLOSE, DONE, FULL, RunResult, WAIT } from "./run_result.ts";
 import { WaitingSessions } from "./waits/waiting_sessions.ts";
 import { ReadRules } from "./rules/read_rules.ts";
+import type { TickControl } from "./tick_control.ts";
 
 const EXEC = COMMANDS.get("exec"), SWAPDB = COMMANDS.get("swapdb");
 const TABLE = COMMANDS.all;
@@ -102,6 +103,8 @@ export class Engine implements Runners {
   #isFollowDue = false;
   /** Whether the running batch has stopped between two commands, with all their replies written. */
   #hasYielded = false;
+  /** Wakes the periodic tasks that a batch has given work. */
+  ticks: TickControl | null = null;
 
   constructor(
     readonly store: Store,
@@ -418,6 +421,7 @@ export class Engine implements Runners {
     resp.out.errors.running = null;
     this.silent.out.errors.running = null;
     if (session.proxyVerb !== "read") this.countLookups(c.hits, c.misses);
+    if (this.services.settings.hasSleepingTicker) this.ticks?.checkBatch(session);
   }
 
   /**

@@ -20,6 +20,8 @@ export interface EvictionParts {
   readonly evict: (shard: Shard) => boolean;
   /** A number that changes whenever any worker runs a command or memory use changes. */
   readonly activity: () => number;
+  /** Whether the ticker sleeps, and so calls the task only once a second. */
+  readonly isAsleep: () => boolean;
   /** Receives the duration of each slice. */
   readonly onTurn: (tookMs: number) => void;
 }
@@ -31,7 +33,8 @@ export function evictionTask(parts: EvictionParts): Task {
   let shardNumber = workerIndex, left = 0;
   let activity = NaN, skippedMs = 0;
   return () => {
-    if (left === 0) {
+    if (parts.isAsleep()) skippedMs = EVICTION_QUIET_MS;
+    else if (left === 0) {
       const before = activity;
       activity = parts.activity();
       if (activity === before && (skippedMs += TICK_MS) < EVICTION_QUIET_MS) return TICK_MS;

@@ -7,6 +7,7 @@ import type { Settings } from "../config/settings.ts";
 import { hasUnusedFiles, openFilesMax } from "../runtime/file_table.ts";
 import { connectionFiles, type FileConfig } from "./open_files.ts";
 import type { ClientCapacity } from "./worker_messages.ts";
+import { everySecond } from "../runtime/second_timer.ts";
 
 /** The fraction of the connections' descriptors that stays free for further RESP clients. */
 const CLIENT_FRACTION = 1 / 4;
@@ -14,6 +15,8 @@ const CLIENT_FRACTION = 1 / 4;
 const UNUSED_FILES_MIN = 64;
 /** The interval at which a worker reports that requests have ended. */
 const REPORT_MS = 50;
+/** Requests that take less than this fraction of the descriptors are reported once a second. */
+const NEGLIGIBLE_FRACTION = 1 / 64;
 /** How long the system's answer holds. Asking takes a tenth of a hit's time. */
 const CHECK_MS = 1;
 
@@ -34,7 +37,10 @@ export class ProxyFiles {
   /** The descriptors for connections, at the last check. */
   #files = Infinity;
 
-  constructor(readonly options: ProxyFilesOptions) {}
+  /** It lasts as long as the thread. */
+  constructor(readonly options: ProxyFilesOptions) {
+    everySecond(() => this.#report());
+  }
 
   /** Whether a new request fits. `socketCount` is the number that this worker knows to be open. */
   allows(socketCount: number): boolean {
@@ -58,6 +64,7 @@ export class ProxyFiles {
     const { settings, workerIndex, openCount } = this.options, count = openCount();
     settings.setProxyRequests(workerIndex, count);
     if (count === 0) return;
+    if (2 * count * this.options.config.workerCount < this.#files * NEGLIGIBLE_FRACTION) return;
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
       this.#report();

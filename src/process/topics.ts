@@ -17,4 +17,6 @@ export const TOPIC = {
   settings: 8,
   /** The model proxy's requests for a call that another worker runs, and their replies. */
   proxy: 9,
+  /** Periodic tasks have work, so a sleeping ticker must wake up. */
+  ticks: 10,
 } as const;

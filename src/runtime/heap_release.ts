@@ -20,6 +20,14 @@ export interface ThreadHeap {
 const MIB = 2 ** 20;
 /** The heap growth that triggers a collection: a little in a quiet thread, more in a busy one. */
 const QUIET_GROWTH_BYTES = 6 * MIB, BUSY_GROWTH_BYTES = 96 * MIB;
+/**
+ * A collection costs as much as hundreds of requests. Under a steady light load, a thread therefore
+ * tolerates this growth, until STEADY_MS have passed since its last collection.
+ */
+const STEADY_GROWTH_BYTES = 24 * MIB;
+const STEADY_MS = 60_000;
+/** Shorter than a tick, so that a sleeping ticker keeps to it too. */
+const TRIM_DELAY_MS = TICK_MS - 1;
 /** A quiet thread also collects after this many clients have left. */
 const DEPARTED_CLIENTS_MIN = 200;
 /**
@@ -57,7 +65,12 @@ export class HeapRelease {
   #hasCollected = false;
   /** Whether a command has run since the allocator was trimmed. */
   #hasWorked = false;
+  /** Whether a command has run since the heap was last checked for QUIET_GROWTH_BYTES. */
+  #mayHaveGrown = false;
+  #busyAtMs = -Infinity;
   #isFirstPeriod = true;
+  /** Whether the last collection has left only what the thread needs without clients. */
+  #isAtFloor = false;
   /** The size of the large requests since the heap was last measured for them. */
   #requestBytes = 0;
 
@@ -75,21 +88,29 @@ export class HeapRelease {
     const isActive = commands !== this.#lastCommands;
     this.#lastCommands = commands;
     this.#hasWorked ||= isActive;
+    this.#mayHaveGrown ||= isActive;
     this.#clientsPeak = Math.max(this.#clientsPeak, clients);
     if (this.#hasCollected) {
       this.#hasCollected = false;
       this.#baselineBytes = this.#heap.usedBytes();
+      if (this.#isAtFloor) this.#floorBytes = this.#baselineBytes;
+      this.#isAtFloor = false;
       this.#heap.trimAllocator();
     } else if (isActive && this.#hasGrown(BUSY_GROWTH_BYTES)) this.#collect(clients, nowMs);
     else if (nowMs - this.#periodStartMs >= QUIET_MS) {
       if (Math.abs(commands - this.#periodCommands) < QUIET_COMMANDS_MAX) {
         this.#releaseWhileQuiet(clients, nowMs);
-      }
+      } else this.#busyAtMs = nowMs;
       this.#isFirstPeriod = false;
       this.#periodStartMs = nowMs;
       this.#periodCommands = commands;
     }
-    return TICK_MS;
+    return this.#hasCollected ? TRIM_DELAY_MS : TICK_MS;
+  }
+
+  /** Has the next period compact what startup has left, also if startup took several periods. */
+  noteStartupEnd(): void {
+    this.#isFirstPeriod = true;
   }
 
   /** Counts a large request that has ended. Their garbage can fill a container between two ticks. */
@@ -106,14 +127,20 @@ export class HeapRelease {
   }
 
   #releaseWhileQuiet(clients: number, nowMs: number): void {
+    const isSteady = this.#hasWorked && nowMs - this.#collectedAtMs < STEADY_MS &&
+      nowMs - this.#busyAtMs >= STEADY_MS;
+    const growthBytes = isSteady ? STEADY_GROWTH_BYTES : QUIET_GROWTH_BYTES;
     const hasGarbage = this.#clientsPeak - clients >= DEPARTED_CLIENTS_MIN ||
-      this.#hasWorked && this.#hasGrown(QUIET_GROWTH_BYTES);
+      this.#mayHaveGrown && this.#hasGrown(growthBytes);
     const isRepeatDue = nowMs - this.#collectedAtMs >= this.#repeatAfterMs &&
-      this.#heap.usedBytes() > this.#floorBytes + QUIET_GROWTH_BYTES;
+      this.#heap.usedBytes() > this.#floorBytes + growthBytes;
+    this.#mayHaveGrown &&= isSteady;
     if (hasGarbage) this.#collect(clients, nowMs);
     else if (this.#isFirstPeriod && clients === 0) {
       this.#heap.compact();
       this.#hasCollected = true;
+      // The code that was loaded since the thread began is no garbage.
+      this.#isAtFloor = true;
     } else if (isRepeatDue) this.#collect(clients, nowMs, 2 * this.#repeatAfterMs);
     else if (this.#hasWorked) this.#heap.trimAllocator();
     this.#hasWorked = false;

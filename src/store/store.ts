@@ -144,6 +144,7 @@ export {
   ONLY_CANDIDATES,
 } from "./tables/disk_state.ts";
 export { isInSlots, type SlotMask, slotOfRecord } from "./slot_counts.ts";
+export { StoreWatch } from "./store_watch.ts";
 export { setWaitHeartbeat } from "./shard_lock.ts";
 /** Record-level functions. The caller holds the shard's lock, or validates a lock-free read. */
 export { compressed, entries, hashes, record };

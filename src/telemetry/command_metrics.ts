@@ -3,6 +3,7 @@
 // One cache line of counters per command is followed by one histogram per command. The histograms
 // of unused commands never become resident.
 import { bucketOf, BUCKETS, Latency } from "./histogram.ts";
+import { RecentCounts } from "./recent_counts.ts";
 
 /** The most commands that can be counted, including subcommands. */
 export const COMMANDS_MAX = 1024;
@@ -93,8 +94,13 @@ export class CommandMetrics {
     return { calls: Math.max(0, calls), failed: this.#sum(at + FAILED), rejected, meanNs };
   }
 
-  calls(command: number): number {
-    return this.#sum(command * CELLS_PER_COMMAND + CALLS);
+  /** Returns a reader of the new calls of the first `commandCount` commands. */
+  recentCalls(commandCount: number): RecentCounts {
+    const tables = Array.from({ length: this.workerCount }, (_, i) => {
+      const at = i * CELLS_PER_WORKER + CALLS;
+      return this.#cells.subarray(at, at + commandCount * CELLS_PER_COMMAND);
+    });
+    return new RecentCounts(tables, CELLS_PER_COMMAND);
   }
 
   /** Returns a command's histogram, extrapolated from the calls that were timed. */

@@ -56,12 +56,13 @@ export function* forecastInSteps(
   const counts = new ForecastCounts();
   const kinds = [[0, NEAR_HORIZON_COUNT], [NEAR_HORIZON_COUNT, HORIZONS_S.length]] as const;
   for (const shard of store.shards) {
-    if (store.earliestExpiryMs(shard) === 0) continue;
+    if (!store.isDue(shard, nowMs + HORIZONS_S.at(-1)! * 1000)) continue;
     const buckets = store.bucketCount(shard);
     for (let part = 0; part < FORECAST_PARTS; part++) {
       const from = Math.floor(buckets * part / FORECAST_PARTS);
       const end = Math.floor(buckets * (part + 1) / FORECAST_PARTS);
       for (const [first, last] of kinds) {
+        if (!store.isDue(shard, nowMs + HORIZONS_S[last - 1] * 1000)) continue;
         samplePart(store, shard, from, end, nowMs, startPart, first, last, counts);
         yield;
       }

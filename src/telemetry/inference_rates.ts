@@ -5,7 +5,9 @@ import type { MetricSource } from "./metric_source.ts";
 import { type NamespaceNumbers, namespaceNumbers } from "./namespace_numbers.ts";
 import { sumOf } from "./table/metric_group.ts";
 import { BYPASS_REASONS, type ModelCounter } from "./table/proxy_rows.ts";
-import { FirstByteTimes } from "./upstream_metrics.ts";
+import { recentFirstByteTimes } from "./upstream_metrics.ts";
+import { bucketMiddleNs } from "./histogram.ts";
+import { percentileIndex, type RecentCounts } from "./recent_counts.ts";
 
 export type ModelNumbers = Record<ModelCounter, number> & { readonly name: string };
 
@@ -18,7 +20,8 @@ export function modelNumbers({ services }: MetricSource): ModelNumbers[] {
 
 export class InferenceRates {
   #namespaces = new Map<string, NamespaceNumbers>();
-  #firstByteTimes = new FirstByteTimes();
+  #firstByteTimes: RecentCounts | undefined;
+  #responses = 0;
 
   /**
    * Returns the history fields for the `seconds` since the last call. `rate` converts a named total
@@ -65,11 +68,14 @@ export class InferenceRates {
   }
 
   #takeFirstByteTimes(source: MetricSource): Record<string, number> {
-    const before = this.#firstByteTimes;
-    // An idle server does not add up the histograms.
-    if (source.counter("upstreamResponses") === before.count) return {};
-    this.#firstByteTimes = source.firstByteTimes;
-    const recent = source.firstByteTimes.since(before);
-    return { firstByteMsP50: recent.percentileMs(0.5), firstByteMsP99: recent.percentileMs(0.99) };
+    const responses = source.counter("upstreamResponses");
+    // An idle server does not read the histograms.
+    if (responses === this.#responses) return {};
+    this.#responses = responses;
+    this.#firstByteTimes ??= recentFirstByteTimes(source.services.metrics.memory.upstream);
+    const recent = this.#firstByteTimes.take();
+    const percentileMs = (part: number): number =>
+      bucketMiddleNs(percentileIndex(recent, part)) / 1000;
+    return { firstByteMsP50: percentileMs(0.5), firstByteMsP99: percentileMs(0.99) };
   }
 }

@@ -18,6 +18,7 @@ import { createRequestMemory } from "./proxy_requests.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
 import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
 import { createUpstreamMemory, WorkerUpstreamMetrics } from "./upstream_metrics.ts";
+import { RecentCounts } from "./recent_counts.ts";
 
 export type Counter = keyof typeof COUNTER_ROWS;
 export const COUNTERS = Object.keys(COUNTER_ROWS) as readonly Counter[];
@@ -331,6 +332,14 @@ export class Metrics {
       }
     }
     return totals;
+  }
+
+  /** Returns a reader of the growth of the latency histogram. */
+  recentLatency(): RecentCounts {
+    return new RecentCounts(Array.from({ length: this.workerCount }, (_, i) => {
+      const at = i * CELLS_PER_WORKER + COUNTER_CELLS;
+      return this.#cells.subarray(at, at + BUCKETS);
+    }));
   }
 
   latency(): Latency {

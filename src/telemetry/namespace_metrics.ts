@@ -198,6 +198,8 @@ export class NamespaceMetrics {
     const byName = new Map<string, Float64Array>();
     for (const table of this.#tables) {
       for (let slot = 0; slot < NAMESPACE_SLOTS; slot++) {
+        // Slots are taken in order, and one that was never written has no version.
+        if (table.words[slot * WORDS_PER_SLOT + VERSION] === 0) break;
         const name = nameAt(table, slot);
         if (name === null) continue;
         const cells = table.cells.subarray(slot * CELLS_PER_SLOT, (slot + 1) * CELLS_PER_SLOT);

@@ -1,7 +1,7 @@
 // Takes a sample for the history every second, and estimates namespace sizes and TTLs from a sample
 // of keys. One worker does this for all, in short time slices.
 import { toWallMs } from "../clock.ts";
-import { firstBucketFromPowerOfTwo, Latency } from "./histogram.ts";
+import { bucketMiddleNs } from "./histogram.ts";
 import {
   FAMILIES,
   HEAT_BUCKETS,
@@ -9,17 +9,20 @@ import {
   type Sample,
   SAMPLE_FIELDS,
 } from "./history.ts";
-import { DATABASE_COUNT, HISTORY_SAMPLE_MS } from "../limits.ts";
+import { DATABASE_COUNT, LIGHT_BATCHES_PER_S_MAX } from "../limits.ts";
 import { SYNC_TIME_EXPONENT_MIN } from "../wal/wal_state.ts";
 import { InferenceRates } from "./inference_rates.ts";
 import { MetricSource } from "./metric_source.ts";
 import { valuesByName } from "./metric_table.ts";
 import { NamespaceEstimate, SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
-import { isInSlots, type SlotMask, type Store } from "../store/store.ts";
+import { isInSlots, type SlotMask, type Store, StoreWatch } from "../store/store.ts";
 import { forecastInSteps } from "./forecast_walk.ts";
 import type { ServerFacts } from "./server_facts.ts";
 import { runPaced } from "../runtime/pacing.ts";
+import { everySecond } from "../runtime/second_timer.ts";
+import { CensusSchedule } from "./census_schedule.ts";
+import { percentileIndex, type RecentCounts } from "./recent_counts.ts";
 
 /**
  * The time slice for computing the per-second estimates, and the pause between slices. The
@@ -27,8 +30,8 @@ import { runPaced } from "../runtime/pacing.ts";
  */
 const SAMPLE_TURN_MS = 0.1;
 const SAMPLE_REST_MS = 2;
-/** The time slice if no command has run since the last sample. It saves an idle server wake-ups. */
-const SAMPLE_QUIET_TURN_MS = 2;
+/** The time slice under light load, which saves wake-ups. */
+const SAMPLE_QUIET_TURN_MS = 1;
 /** The mean number of keys that are visited per second to find the size of each namespace. */
 const CENSUS_ENTRIES_PER_SAMPLE = 512;
 /** Up to this many keys are all counted, as often as that rate allows. */
@@ -53,13 +56,17 @@ export function startSampling(
   const { history, forecast, ttls } = services.metrics;
   const sampler = new Sampler(services, store);
   const census = new Census(services, store);
+  const schedule = new CensusSchedule();
+  const watch = new StoreWatch(store.shards);
   sampler.take(nowMs());
-  function* estimate(): Generator<void> {
-    yield* census.inSteps(nowMs());
+  function* estimate(keys: number): Generator<void> {
+    const isDue = schedule.isDue(keys, watch.takeChangeCount());
+    if (isDue || census.isPostponed) yield* census.inSteps(nowMs());
+    else census.skip(keys);
     forecast.write(yield* forecastInSteps(store, nowMs(), Math.random()));
-    yield* ttls.update(store, nowMs(), Math.random());
+    if (isDue && schedule.hasChanged) yield* ttls.update(store, nowMs(), Math.random());
   }
-  let lastCommands = 0;
+  let lastBatches = 0;
   let isEstimating = false, pauseTimer: ReturnType<typeof setTimeout> | undefined;
   // Waiting for a long script's locks would keep this worker from answering SCRIPT KILL.
   const hasLongScript = () => store.longScripts.list(services.config.workerCount).length > 0;
@@ -68,19 +75,22 @@ export function startSampling(
       await new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS));
     } while (hasLongScript());
   };
-  const timer = setInterval(async () => {
-    history.add(sampler.take(nowMs()));
-    const commands = services.metrics.counter("commands"), isQuiet = commands === lastCommands;
-    lastCommands = commands;
+  const stopSeconds = everySecond(async () => {
+    const sample = sampler.take(nowMs());
+    history.add(sample);
+    const batches = services.metrics.counter("batches");
+    const isQuiet = batches - lastBatches <= LIGHT_BATCHES_PER_S_MAX;
+    lastBatches = batches;
     // With many shards, an estimate can take longer than the interval. Do not start a second one.
     if (isEstimating) return;
     isEstimating = true;
     if (!isQuiet || hasLongScript()) await pause();
-    await runPaced(estimate(), { sliceMs: isQuiet ? SAMPLE_QUIET_TURN_MS : SAMPLE_TURN_MS, pause });
+    const sliceMs = isQuiet ? SAMPLE_QUIET_TURN_MS : SAMPLE_TURN_MS;
+    await runPaced(estimate(sample.keys), { sliceMs, pause });
     isEstimating = false;
-  }, HISTORY_SAMPLE_MS);
+  });
   return () => {
-    clearInterval(timer);
+    stopSeconds();
     clearTimeout(pauseTimer);
   };
 }
@@ -89,12 +99,16 @@ export function startSampling(
 export class Sampler {
   readonly #previousTotals = new Map<string, number>();
   readonly #inference = new InferenceRates();
-  #histogram: Float64Array | null = null;
+  readonly #latencies: RecentCounts;
+  readonly #calls: RecentCounts;
   #syncTimes: Float64Array = NO_TIMES;
   #atMs = 0;
   #commands = NaN;
 
-  constructor(readonly services: ServerFacts, readonly store: Store) {}
+  constructor(readonly services: ServerFacts, readonly store: Store) {
+    this.#latencies = services.metrics.recentLatency();
+    this.#calls = services.metrics.commands.recentCalls(services.commandFamilies.length);
+  }
 
   /** Returns the figures since the last call, or since the start. */
   take(nowMs: number): Sample {
@@ -122,22 +136,20 @@ export class Sampler {
     return {
       ...Object.fromEntries(fields),
       ...this.#inference.take(source, seconds, rate),
-      ...isIdle ? NO_LATENCIES : this.#takeLatencies(metrics.latency(), seconds),
+      ...isIdle ? NO_LATENCIES : this.#takeLatencies(seconds),
       atMs: toWallMs(nowMs),
       syncUsMean: syncs === 0 ? 0 : syncMs / syncs * 1000,
       syncUsMax: this.#takeLongestSyncUs(),
-      families: isIdle
-        ? NO_CALLS
-        : this.#familyCalls().map((total, i) => rate(`family ${FAMILIES[i]}`, total)),
+      families: isIdle ? NO_CALLS : this.#takeFamilyRates(seconds),
     };
   }
 
-  #familyCalls(): number[] {
-    const { metrics, commandFamilies } = this.services, calls = [...NO_CALLS];
-    commandFamilies.forEach((family, number) => {
-      calls[FAMILIES.indexOf(family)] += metrics.commands.calls(number);
-    });
-    return calls;
+  #takeFamilyRates(seconds: number): number[] {
+    const rates = [...NO_CALLS];
+    for (const [command, count] of this.#calls.take()) {
+      rates[FAMILIES.indexOf(this.services.commandFamilies[command])] += count / seconds;
+    }
+    return rates;
   }
 
   /**
@@ -153,32 +165,17 @@ export class Sampler {
 
   /** Percentiles and distribution of the commands since the last call. */
   #takeLatencies(
-    now: Latency,
     seconds: number,
   ): Pick<Sample, "p50Us" | "p95Us" | "p99Us" | "heat"> {
-    const before = this.#histogram, change = now.counts.slice();
-    this.#histogram = now.counts;
-    let timed = 0;
-    for (let i = 0; i < change.length; i++) {
-      if (before !== null) change[i] = Math.max(0, change[i] - before[i]);
-      timed += change[i];
+    const recent = this.#latencies.take();
+    const heat = [...NO_LATENCIES.heat];
+    for (const [bucket, count] of recent) {
+      const column = Math.floor(Math.log2(bucketMiddleNs(bucket))) - HEAT_EXPONENT_FIRST + 1;
+      heat[Math.max(0, Math.min(HEAT_BUCKETS - 1, column))] += count / seconds;
     }
-    const recent = new Latency(change, 0, timed);
-    const heat: number[] = [];
-    for (let i = 0, from = 0; i < HEAT_BUCKETS; i++) {
-      const end = i === HEAT_BUCKETS - 1
-        ? change.length
-        : firstBucketFromPowerOfTwo(HEAT_EXPONENT_FIRST + i);
-      let count = 0;
-      for (; from < end; from++) count += change[from];
-      heat.push(count / seconds);
-    }
-    return {
-      p50Us: recent.percentileUs(0.5),
-      p95Us: recent.percentileUs(0.95),
-      p99Us: recent.percentileUs(0.99),
-      heat,
-    };
+    const percentileUs = (part: number): number =>
+      bucketMiddleNs(percentileIndex(recent, part)) / 1000;
+    return { p50Us: percentileUs(0.5), p95Us: percentileUs(0.95), p99Us: percentileUs(0.99), heat };
   }
 }
 
@@ -187,6 +184,8 @@ export class Sampler {
  * sample because the hash decides their order. The sizes are exact if there are few keys.
  */
 export class Census {
+  /** Whether the last call has put off its count, to keep to the rate. */
+  isPostponed = false;
   readonly #estimate = new NamespaceEstimate();
   readonly #sharedCensus: SharedCensus;
   #cursor = 0;
@@ -195,6 +194,7 @@ export class Census {
   /** The number of keys at the estimate's first sample. */
   #firstKeys = 0;
   #hasCountedAll = false;
+  #publishedKeys = 0;
 
   constructor(readonly services: ServerFacts, readonly store: Store) {
     this.#sharedCensus = new SharedCensus(services.metrics.memory.census);
@@ -206,8 +206,9 @@ export class Census {
     const keys = keyCount(store, slots), stored = keyCount(store, null);
     const isWhole = stored <= CENSUS_COUNTED_MAX;
     const count = Math.max(CENSUS_ENTRIES_PER_SAMPLE, isWhole ? stored : 0);
-    this.#credit = Math.min(CENSUS_COUNTED_MAX, this.#credit + CENSUS_ENTRIES_PER_SAMPLE);
-    if (count > this.#credit) return this.#publish(keys);
+    this.#earnCredit();
+    this.isPostponed = count > this.#credit;
+    if (this.isPostponed) return this.#publish(keys);
     this.#credit -= count;
     const discards = isWhole || Math.abs(keys - this.#firstKeys) > keys * CENSUS_DRIFT_MAX;
     if (discards) this.#firstKeys = keys;
@@ -233,7 +234,18 @@ export class Census {
     this.#publish(keys);
   }
 
+  /** Lets a second pass without a sample. The estimate still follows the number of keys. */
+  skip(keys: number): void {
+    this.#earnCredit();
+    if (keys !== this.#publishedKeys) this.#publish(keys);
+  }
+
+  #earnCredit(): void {
+    this.#credit = Math.min(CENSUS_COUNTED_MAX, this.#credit + CENSUS_ENTRIES_PER_SAMPLE);
+  }
+
   #publish(keys: number): void {
+    this.#publishedKeys = keys;
     const sizes = this.#hasCountedAll ? this.#estimate.top() : this.#estimate.top(keys);
     const isExact = this.#hasCountedAll && keys === this.#firstKeys;
     this.#sharedCensus.write(sizes.map((size) => ({ ...size, isExact })));

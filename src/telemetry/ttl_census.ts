@@ -3,6 +3,8 @@
 import { DATABASE_COUNT, FORECAST_ENTRIES_PER_PART, FORECAST_PARTS } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 
+const SMALL_SHARD_BUCKETS = 16;
+
 export function createTtlMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(2 * DATABASE_COUNT * 8);
 }
@@ -37,12 +39,15 @@ export class TtlCensus {
     const [keys, sumMs, hashes] = [0, 1, 2].map(() => new Float64Array(DATABASE_COUNT));
     for (const shard of store.shards) {
       if (store.earliestExpiryMs(shard) === 0) continue;
-      for (let part = 0; part < FORECAST_PARTS; part++) {
-        const buckets = store.bucketCount(shard) / FORECAST_PARTS;
+      // A small shard is read in one step.
+      const parts = store.bucketCount(shard) <= SMALL_SHARD_BUCKETS ? 1 : FORECAST_PARTS;
+      const entriesMax = FORECAST_ENTRIES_PER_PART * FORECAST_PARTS / parts;
+      for (let part = 0; part < parts; part++) {
+        const buckets = store.bucketCount(shard) / parts;
         const from = Math.floor(buckets * part), end = Math.floor(buckets * (part + 1));
         const seen: [database: number, expiresAtMs: number, hasFieldTtls: boolean][] = [];
         const scan = (first: number, last: number) =>
-          store.scanTtls(shard, first, last, FORECAST_ENTRIES_PER_PART, (...key) => {
+          store.scanTtls(shard, first, last, entriesMax, (...key) => {
             seen.push(key);
           }) - first;
         const middle = from + Math.floor((end - from) * start);

@@ -3,6 +3,7 @@
 // The memory holds the warning's two words, followed by one histogram per worker. The histograms
 // count in µs instead of ns, which extends their range from 68 s to hours.
 import { bucketOf, BUCKETS, DURATION_EDGES_S, Latency } from "./histogram.ts";
+import { RecentCounts } from "./recent_counts.ts";
 
 const WARNED_AT_MS = 0;
 const UNREPORTED = 1;
@@ -21,7 +22,7 @@ export function createUpstreamMemory(workerCount: number): SharedArrayBuffer {
 export class FirstByteTimes {
   readonly #latency: Latency;
 
-  constructor(counts: Float64Array = new Float64Array(BUCKETS)) {
+  constructor(counts: Float64Array) {
     this.#latency = new Latency(counts, 0, counts.reduce((sum, count) => sum + count, 0));
   }
 
@@ -44,12 +45,14 @@ export class FirstByteTimes {
     // `Latency` takes the values for ns, so its µs are ms here.
     return this.#latency.percentileUs(part);
   }
+}
 
-  /** Returns the times that were recorded after the `earlier` copy. */
-  since(earlier: FirstByteTimes): FirstByteTimes {
-    const before = earlier.#latency.counts;
-    return new FirstByteTimes(this.#latency.counts.map((now, i) => Math.max(0, now - before[i])));
-  }
+/** Returns a reader of the growth of that histogram, whose buckets are in µs. */
+export function recentFirstByteTimes(memory: SharedArrayBuffer): RecentCounts {
+  const cells = new Float64Array(memory, HEADER_BYTES);
+  const ofWorker = (_: unknown, i: number): Float64Array =>
+    cells.subarray(i * BUCKETS, (i + 1) * BUCKETS);
+  return new RecentCounts(Array.from({ length: cells.length / BUCKETS }, ofWorker));
 }
 
 /** The part that one worker writes. */

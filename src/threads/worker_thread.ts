@@ -20,7 +20,7 @@ import { startSampling } from "../telemetry/sampler.ts";
 import { listParameters } from "../config/parameters.ts";
 import type { CacheFile } from "../disk_cache/cache_file.ts";
 import type { ValueReader } from "../disk_cache/value_reader.ts";
-import { DISK_READS_MAX, IDLE_TICK_MS, TICK_MS } from "../limits.ts";
+import { DISK_READS_MAX, TICK_MS } from "../limits.ts";
 import { Engine } from "../engine/engine.ts";
 import { rehearseScripts } from "../engine/script_rehearsal.ts";
 import {
@@ -70,7 +70,7 @@ import {
   type StoreMemory,
 } from "../store/store.ts";
 import { failureText, reportFailures } from "../process/thread_failure.ts";
-import { Ticker } from "../process/ticker.ts";
+import { TickControl } from "../engine/tick_control.ts";
 import type {
   MessageFromWorker,
   MessageToWorker,
@@ -89,10 +89,13 @@ import { trimMapped } from "../bytes/mapped_bytes.ts";
 import { InputBudget } from "../server/input_budget.ts";
 
 const HEARTBEAT_MS = 1000;
+/** A few requests of this size fill the heap faster than a sleeping ticker checks it. */
+const LARGE_REQUEST_BYTES = 4 * 2 ** 20;
 const importHttpApi = lateImport("the HTTP API", () => import("../server/http/request_service.ts"));
 
 const scope = self as unknown as WorkerScope<MessageToWorker, MessageFromWorker>;
 let bus: Bus | null = null;
+let ticks: TickControl | null = null;
 let importFile: ((path: string) => Promise<void>) | null = null;
 let drain: (() => Promise<void>) | null = null;
 let stop: (() => Promise<void>) | null = null;
@@ -435,7 +438,11 @@ function createServices(
       read: () => readUserFile(config.userFile!),
       write: (text) => writeUserFile(config.userFile!, text),
     },
-    yieldToClients: () => turns.wait(),
+    yieldToClients: () => {
+      // A long command changes keys outside of any batch.
+      ticks?.wakeAll();
+      return turns.wait();
+    },
     wrongPassword: () => throttle.wait(),
     isLocal: (address) => isLoopback(address.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1")),
     cpuSeconds,
@@ -477,7 +484,7 @@ async function createServers(
   transactionBuffers.bytesMax = config.bufferBytes;
   const inputs = new InputBudget(
     () => Math.min(config.bufferBytes, settings.inputBudgetBytes(config.workerCount)),
-    (bytes) => heap.noteRequest(bytes),
+    (bytes) => noteRequest(heap, bytes),
   );
   // Only idle HTTP connections can exhaust the descriptors, because other sockets are limited.
   const onShort = (): void => [http, proxy].forEach((server) => server?.closeIdleConnections());
@@ -524,6 +531,12 @@ async function createServers(
   return { tcp, http, proxy };
 }
 
+/** Reports the garbage that a request has left. */
+function noteRequest(heap: HeapRelease, bytes: number): void {
+  heap.noteRequest(bytes);
+  if (bytes >= LARGE_REQUEST_BYTES) ticks?.ticker.wake();
+}
+
 /** Loads the model proxy. It cannot wait for a request, because other workers send it model calls. */
 async function createProxyServer(
   { config, clientCapacity, workerIndex }: StartMessage,
@@ -568,7 +581,7 @@ async function createProxyServer(
         gate: log.createGate(engine),
         hasFiles: (socketCount) => files.allows(socketCount),
         onSummary: (summary) => scope.postMessage(summary),
-        onFreed: (bytes) => heap.noteRequest(bytes),
+        onFreed: (bytes) => noteRequest(heap, bytes),
       }),
   });
   return server;
@@ -589,11 +602,9 @@ function startPeriodicTasks(
 ): () => void {
   const { config, workerIndex, searches, latencyEvents } = services;
   const activity = () => allMetrics.counter("commands") + store.account.usedBytes;
-  const ticker = new Ticker(() => {
-    const soonMs = clock.nowMs() + 2 * IDLE_TICK_MS;
-    const needsTicks = nodes !== null || store.shards.some((shard) => store.isDue(shard, soonMs));
-    return needsTicks ? NaN : activity();
-  });
+  ticks = new TickControl(store, services, () => clock.nowMs());
+  engine.ticks = ticks;
+  const { ticker } = ticks;
   ticker.repeat(
     loopLagTask(
       ticker,
@@ -615,7 +626,7 @@ function startPeriodicTasks(
     engine.followCluster();
     return HEARTBEAT_MS;
   });
-  if (config.preloadsLua) ticker.repeat(() => preloadLuaWhenReady(engine));
+  if (config.preloadsLua) ticker.repeat(() => preloadLuaWhenReady(engine, heap));
   if (nodes !== null) ticker.repeat(() => nodes.tick(clock.nowMs()));
   ticker.repeat(() => sweeper.slice());
   ticker.repeat(evictionTask({
@@ -624,6 +635,7 @@ function startPeriodicTasks(
     workerCount: config.workerCount,
     evict: (shard) => engine.makeRoomAhead(shard),
     activity,
+    isAsleep: () => ticker.isAsleep,
     onTurn: (ms) => latencyEvents.note("eviction-cycle", ms, clock.nowMs()),
   }));
   const libc = boundLibc();
@@ -648,13 +660,16 @@ function startPeriodicTasks(
 }
 
 /** Starts loading Lua if the server is ready. Returns the delay until the next call, in ms. */
-function preloadLuaWhenReady(engine: Engine): number {
+function preloadLuaWhenReady(engine: Engine, heap: HeapRelease): number {
   const { services } = engine;
   if (services.settings.state !== ProcessState.READY) return TICK_MS;
   const rehearse = (): Promise<unknown> =>
     rehearseScripts(engine, (other) => createLoaderClient(other, reportError));
   awaitInRuntime(engine.preloadScripts().then(rehearse)).then(
-    () => services.log("debug", "Lua is preloaded"),
+    () => {
+      heap.noteStartupEnd();
+      services.log("debug", "Lua is preloaded");
+    },
     ({ message }: Error) => services.log("warning", `the first script will load Lua: ${message}`),
   );
   return Infinity;

@@ -15,6 +15,16 @@ const GLOBAL_LIMIT_FLAGS: readonly string[] = Deno.version.deno.startsWith("2.7.
   ? []
   : ["--enforce-global-heap-limit", "--maximum-global-heap-limit-factor=65536"];
 
+/**
+ * V8 shrinks the heap of a quiet thread twice in a row, although the second time frees only 0.3 MB.
+ * It also waits 30 s after a start, when clients have arrived. An older V8 may lack these flags.
+ */
+const MEMORY_REDUCER_FLAGS: readonly string[] = parseInt(Deno.version.v8) < 15 ? [] : [
+  "--memory-reducer-gc-count=1",
+  "--gc-memory-reducer-start-delay-ms=6000",
+  "--memory-reducer-delay-ms=3000",
+];
+
 /** V8 options. They are passed on the command line, because deno.json has no field for them. */
 export const V8_FLAGS: readonly string[] = [
   // A 1 MiB young generation saves memory in every thread.
@@ -26,6 +36,7 @@ export const V8_FLAGS: readonly string[] = [
   // Without this flag, each large memory reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
   ...GLOBAL_LIMIT_FLAGS,
+  ...MEMORY_REDUCER_FLAGS,
   // Without this flag, a command that has not run for a while must be compiled again.
   "--no-flush-bytecode",
   // Lets a quiet worker collect its garbage and release the memory; see

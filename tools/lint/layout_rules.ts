@@ -158,6 +158,7 @@ const PORTABILITY_FILES: readonly string[] = [
   "seqlock.ts",
   "short_lived.ts",
   "sleep.ts",
+  "second_timer.ts",
   "stopwatch.ts",
   "id_map.ts",
   "runtime_work.ts",

@@ -42,6 +42,8 @@ import { type ListenerOptions, type ListenerUser, ProxyListeners } from "./proxy
 import { traced } from "./request_tracing.ts";
 import { TlsHandshake } from "./tls_handshake.ts";
 import type { WebClient } from "./web_exchange.ts";
+import { everySecond } from "../../runtime/second_timer.ts";
+import { rehearseParser } from "./parser_rehearsal.ts";
 
 const POLL_MS = 10;
 /** The free buffers that are kept for reads and writes. */
@@ -78,11 +80,12 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
   readonly #listeners: ProxyListeners;
   readonly #connections = new IdMap<FrontConnection>();
   #lastId = 0;
-  #sweepTimer: ReturnType<typeof setInterval> | undefined;
+  #stopSweeps: (() => void) | undefined;
   #logLines = 0;
   /** The sweeps since the last request, and since file descriptors were last short. */
   #idleSweeps = Infinity;
   #sweepsSinceShortage = Infinity;
+  #sweepCount = 0;
   #requestCount = 0;
 
   constructor(options: ProxyServerOptions) {
@@ -123,7 +126,7 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
   listen(hostname: string, port: number, tls: TlsPem | null = null): void {
     this.#listeners.listen(hostname, port, tls);
     // Closing a connection may run commands, which need a microtask; see microtask_call.ts.
-    this.#sweepTimer ??= setInterval(() => queueMicrotask(() => this.sweep()), CONNECTION_SWEEP_MS);
+    this.#stopSweeps ??= everySecond(() => queueMicrotask(() => this.sweep()));
   }
 
   closeSecure(hostname: string): void {
@@ -144,7 +147,7 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
 
   /** Stops accepting, and waits up to HTTP_STOP_MS_MAX for the last responses. */
   async stop(): Promise<void> {
-    clearInterval(this.#sweepTimer);
+    this.#stopSweeps?.();
     this.#listeners.close();
     await Promise.all([this.#retireAll(() => false), this.#service.stop()]);
   }
@@ -152,6 +155,8 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
   sweep(): void {
     this.#logLines = 0;
     this.#idleSweeps++;
+    this.#sweepCount++;
+    if (this.#sweepCount === 1 && this.#requestCount === 0) rehearseParser();
     const idleMsMax = this.#isShort ? SHORTAGE_MS : CLIENT_IDLE_MS_MAX;
     const unreadMsMax = this.#isShort ? HTTP_STALL_MS_MAX : this.#service.unreadMsMax;
     this.#sweepsSinceShortage++;

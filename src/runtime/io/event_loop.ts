@@ -38,7 +38,7 @@ const ROUNDS_PER_SIGNAL = 3;
  * After this long without a completed operation, the runtime's loop takes over the waiting, because
  * timers are cheaper there.
  */
-const IDLE_MS = 10_000;
+const IDLE_MS = 500;
 /**
  * How long the runtime's loop stays in charge after it had work, since more work usually follows.
  */

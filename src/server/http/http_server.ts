@@ -1,7 +1,7 @@
 // One worker's listeners on the shared ports of the HTTP API. Their handler is loaded with the first
 // request, so that a server with only TCP clients does not pay for it.
 import { failureText } from "../../process/thread_failure.ts";
-import { CONNECTION_SWEEP_MS, HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "../../limits.ts";
+import { HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "../../limits.ts";
 import { callInMicrotask } from "../../runtime/microtask_call.ts";
 import { platform } from "../../runtime/platform.ts";
 import type { TlsPem } from "../tls/tls_files.ts";
@@ -11,6 +11,7 @@ import { type ServerState, SteadyServer } from "./steady_server.ts";
 import { setNoDelayOnPort } from "../../runtime/io/socket_options.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import { LoadFailure } from "../../runtime/late_import.ts";
+import { everySecond } from "../../runtime/second_timer.ts";
 
 const STATUS_SWITCHING = 101;
 
@@ -26,7 +27,7 @@ export class HttpServer {
   readonly #httpsServers = new Map<string, SteadyServer>();
   #service: HttpHandler | null = null;
   #loading: Promise<HttpHandler> | null = null;
-  #sweepTimer: ReturnType<typeof setInterval> | undefined;
+  #stopSweeps: (() => void) | undefined;
   #logLines = 0;
 
   constructor(options: HttpServerOptions) {
@@ -80,7 +81,7 @@ export class HttpServer {
     this.#servers.push(server);
     if (tls !== null) this.#httpsServers.set(hostname, server);
     if (old !== undefined) this.#retire(old);
-    this.#sweepTimer ??= setInterval(() => this.#sweep(), CONNECTION_SWEEP_MS);
+    this.#stopSweeps ??= everySecond(() => this.#sweep());
   }
 
   /**
@@ -106,7 +107,7 @@ export class HttpServer {
 
   /** Stops accepting, and waits up to HTTP_STOP_MS_MAX for the requests in flight. */
   async stop(): Promise<void> {
-    clearInterval(this.#sweepTimer);
+    this.#stopSweeps?.();
     this.#service?.stop();
     const ended = Promise.all(this.#servers.map((server) => server.stop()));
     let timer: ReturnType<typeof setTimeout> | undefined;

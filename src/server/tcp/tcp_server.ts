@@ -4,7 +4,6 @@ import type { Engine } from "../../engine/engine.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import {
   ARGUMENTS_MAX,
-  CONNECTION_SWEEP_MS,
   INLINE_BYTES_MAX,
   LINGER_MS_MAX,
   LOG_LINES_PER_SWEEP_MAX,
@@ -47,6 +46,7 @@ import type { AcceptedClient, ClientBalancer } from "./client_balancer.ts";
 import type { Chore, ConnectionHost } from "./connection_host.ts";
 import { KeyPrefetch } from "./key_prefetch.ts";
 import type { InputBudget } from "../input_budget.ts";
+import { everySecond } from "../../runtime/second_timer.ts";
 
 const INLINE_REPLIES = {
   auto: INLINE_REPLY_AUTO,
@@ -100,7 +100,7 @@ export class TcpServer {
   readonly #nativeHost: ConnectionHost;
   #logLines = 0;
   #isStopping = false;
-  #sweepTimer: ReturnType<typeof setInterval> | undefined;
+  #stopSweeps: (() => void) | undefined;
   #onIdle: (() => void) | null = null;
 
   constructor(options: TcpServerOptions) {
@@ -181,7 +181,7 @@ export class TcpServer {
 
   #add(listener: { close(): void }): void {
     this.#listeners.push(listener);
-    this.#sweepTimer ||= setInterval(() => this.#sweep(), CONNECTION_SWEEP_MS);
+    this.#stopSweeps ??= everySecond(() => this.#sweep());
   }
 
   /** Stops accepting and answers requests in flight. Resolves when all connections are closed. */
@@ -198,7 +198,7 @@ export class TcpServer {
       else this.#onIdle = resolve;
     }).then(() => {
       clearInterval(timer);
-      clearInterval(this.#sweepTimer);
+      this.#stopSweeps?.();
     });
   }
 

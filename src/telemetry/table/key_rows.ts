@@ -26,7 +26,7 @@ export const KEY_GROUPS: readonly MetricGroup[] = [
     labels: { db: (db) => db.number }, line: (db) => db.entries > 0 ? `db${db.number}` : null, rows: [
     { help: "Keys by database.", read: (db) => db.entries, info: "keys", prometheus: "mayfly_keys" },
     { help: "Keys with a TTL.", read: (db) => db.expiring, info: "expires", prometheus: "mayfly_expiring_keys" },
-    { help: "Mean TTL in milliseconds, from a sample that is taken every second.",
+    { help: "Mean TTL in milliseconds, from a sample of the keys.",
       read: (db, s) => db.expiring === 0 ? 0 : ttls(s).meanTtlMs(db.stored, s.nowMs), info: "avg_ttl" },
     { help: "Hashes with field TTLs, from the same sample.",
       read: (db, s) => Math.min(db.entries, ttls(s).hashesWithFieldTtls(db.stored)), info: "subexpiry" },

@@ -2,7 +2,7 @@
 // Scripts under contention, and at the limits of their time, memory and cache.
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
-import { HISTORY_SAMPLE_MS } from "../../../src/limits.ts";
+import { SECOND_MS } from "../../../src/runtime/second_timer.ts";
 import {
   connect,
   encodeCommand,
@@ -83,7 +83,7 @@ Deno.test("SCRIPT KILL ends another worker's script, but one that has written ru
   await server.untilLogged(/has written/);
   for (let i = 0; i < 30; i++) {
     assert.match(textOf(await kill()), /^UNKILLABLE /);
-    await delay(HISTORY_SAMPLE_MS / 10);
+    await delay(SECOND_MS / 10);
   }
   assert.match(textOf(await busy.reply(60_000)), /hard time limit of 20000 ms/);
   assert.equal(plain(await busy.command("GET", "a")), "1");

@@ -1,12 +1,16 @@
 // The shared timer of a worker's periodic tasks, and how eviction uses it while nothing happens.
 import assert from "node:assert/strict";
 import { EVICTION_QUIET_MS, evictionTask } from "../../../src/engine/eviction_turns.ts";
-import { EVICTION_POLL_MS, IDLE_TICK_MS, TICK_MS, TICKS_UNTIL_IDLE } from "../../../src/limits.ts";
+import { EVICTION_POLL_MS, TICK_MS, TICKS_UNTIL_SLEEP } from "../../../src/limits.ts";
 import { Ticker } from "../../../src/process/ticker.ts";
 import { openStore } from "../../support/store/store_access.ts";
+import { everySecond } from "../../../src/runtime/second_timer.ts";
+import { SimulatedTimers } from "../../support/simulated_timers.ts";
+
+const BUSY = { needsTicks: () => true, announceSleep() {} };
 
 Deno.test("Ticker runs long delays on shared ticks and short ones between them", async () => {
-  const ticker = new Ticker(), done = Promise.withResolvers<void>();
+  const ticker = new Ticker(BUSY), done = Promise.withResolvers<void>();
   const slowAtMs: number[] = [], delays = [0, 100 * TICK_MS];
   let ticks = 0;
   ticker.repeat(() => (ticks++, TICK_MS));
@@ -22,7 +26,7 @@ Deno.test("Ticker runs long delays on shared ticks and short ones between them",
 });
 
 Deno.test("Ticker follows the clock when a busy thread misses ticks", async () => {
-  const ticker = new Ticker(), done = Promise.withResolvers<void>();
+  const ticker = new Ticker(BUSY), done = Promise.withResolvers<void>();
   let ticks = 0, runs = 0;
   ticker.repeat(() => (runs++, 3 * TICK_MS));
   ticker.repeat(() => {
@@ -35,38 +39,52 @@ Deno.test("Ticker follows the clock when a busy thread misses ticks", async () =
   assert.equal(runs, 3);
 });
 
-Deno.test("Ticker slows down while nothing happens, and speeds up with the next activity", () => {
-  const { setInterval } = globalThis, periodsMs: number[] = [];
-  let tick = () => {}, activity = 0;
-  Reflect.set(globalThis, "setInterval", (callback: () => void, ms: number) => {
-    tick = callback;
-    periodsMs.push(ms);
+Deno.test("Ticker sleeps on the thread's one-second timer, and wakes in step with its ticks", () => {
+  using timers = new SimulatedTimers();
+  const ticker = new Ticker({ ...BUSY, needsTicks: () => false });
+  const stopOther = everySecond(() => {});
+  const runsMs: number[] = [];
+  timers.advance(5000);
+  timers.firedCount = 0;
+  ticker.repeat(() => {
+    runsMs.push(timers.nowMs);
+    return TICK_MS;
   });
-  try {
-    new Ticker(() => activity);
-    const pass = (ticks: number) => Array.from({ length: ticks }, () => tick());
-    pass(TICKS_UNTIL_IDLE);
-    assert.deepEqual(periodsMs, [TICK_MS]);
-    pass(100);
-    assert.deepEqual(periodsMs, [TICK_MS, IDLE_TICK_MS]);
-    activity = NaN;
-    for (const ticks of [1, 100]) {
-      pass(ticks);
-      assert.deepEqual(periodsMs, [TICK_MS, IDLE_TICK_MS, TICK_MS]);
-    }
-  } finally {
-    globalThis.setInterval = setInterval;
-  }
+  timers.advance(2230);
+  assert.equal(timers.firedCount, 2);
+  ticker.wake();
+  timers.advance(200);
+  ticker.stop();
+  stopOther();
+  ticker.wake();
+  timers.advance(5000);
+  assert.deepEqual(runsMs, [6000, 7000, 7300, 7400]);
+});
+
+Deno.test("Ticker finds work that arises while it announces its sleep", () => {
+  using timers = new SimulatedTimers();
+  let hasWork = false;
+  const ticker = new Ticker({
+    needsTicks: () => hasWork,
+    announceSleep() {
+      hasWork = true;
+    },
+  });
+  timers.advance(TICKS_UNTIL_SLEEP * TICK_MS);
+  ticker.stop();
+  assert.deepEqual([hasWork, ticker.isAsleep], [true, false]);
 });
 
 Deno.test("evictionTask() checks rarely on a quiet server, and promptly on a busy one", () => {
   let looks = 0, activity = 0, hasMore = false;
+  let isAsleep = false;
   const task = evictionTask({
     shards: openStore({ shardCount: 1 }).store.shards,
     workerIndex: 0,
     workerCount: 1,
     evict: () => (looks++, hasMore),
     activity: () => activity,
+    isAsleep: () => isAsleep,
     onTurn: () => {},
   });
   assert.deepEqual([task(), looks], [EVICTION_POLL_MS, 1]);
@@ -74,6 +92,12 @@ Deno.test("evictionTask() checks rarely on a quiet server, and promptly on a bus
   assert.equal(looks, 4);
   activity++;
   assert.deepEqual([task(), looks], [EVICTION_POLL_MS, 5]);
+
+  // A sleeping ticker calls it once a second, and commands then start no timer.
+  isAsleep = true;
+  assert.deepEqual([task(), looks], [TICK_MS, 6]);
+  activity++;
+  assert.deepEqual([task(), looks], [TICK_MS, 7]);
 
   // Work that is left continues without any further activity.
   activity++;

@@ -25,7 +25,7 @@ function open() {
       release.run(state.commands += commandsPerSecond, clients, state.nowMs += 1000);
     }
   };
-  return { state, pass };
+  return { state, pass, release };
 }
 
 Deno.test("HeapRelease collects once after a burst, and during one only if the heap is huge", () => {
@@ -72,4 +72,30 @@ Deno.test("HeapRelease compacts once after startup, unless a client has connecte
     pass(60, 0, 0);
     assert.equal(state.compactions, compactions);
   }
+});
+
+Deno.test("HeapRelease collects a little garbage once a minute under light load, and when that ends", () => {
+  const { state, pass } = open();
+  for (let second = 0; second < 150; second++) {
+    state.bytes = 20 * MIB;
+    pass(1, 10);
+  }
+  assert.equal(state.collections, 2);
+  pass(6, 0);
+  assert.equal(state.collections, 3);
+  state.bytes = 40 * MIB;
+  pass(3, 10);
+  assert.equal(state.collections, 4, "much garbage does not wait");
+});
+
+Deno.test("HeapRelease does not collect repeatedly for the code that a slow startup has loaded", () => {
+  const { state, pass, release } = open();
+  pass(10, 0, 0);
+  state.liveBytes = 20 * MIB;
+  state.bytes = state.liveBytes;
+  release.noteStartupEnd();
+  pass(10, 0, 0);
+  state.bytes = 60 * MIB;
+  pass(600, 1);
+  assert.deepEqual([state.compactions, state.collections], [2, 1]);
 });

@@ -72,9 +72,9 @@ Deno.test("the lookup fast path leaves keys that need decoding or escaping to th
 
 Deno.test("the lookup fast path counts as GET, and its latency is sampled", async () => {
   const http = new HttpPath(), { commands } = http.services.metrics;
-  const number = COMMAND_NAMES.indexOf("get"), before = commands.calls(number);
+  const number = COMMAND_NAMES.indexOf("get"), before = commands.totals(number)?.calls ?? 0;
   for (let i = 0; i < 20; i++) await (await http.request("/get?key=a")).text();
-  assert.equal(commands.calls(number), before + 20);
+  assert.equal(commands.totals(number)?.calls ?? 0, before + 20);
   assert.equal(commands.latency(number).timed, before + 20, "the first ones are all timed");
 });
 
@@ -238,9 +238,9 @@ Deno.test("the fast path of /v1/mget gives the same replies, counts and waits as
       body,
       headers: { "content-type": "application/json", ...headers },
     });
-  const number = COMMAND_NAMES.indexOf("mget"), before = commands.calls(number);
+  const number = COMMAND_NAMES.indexOf("mget"), before = commands.totals(number)?.calls ?? 0;
   const plain = JSON.stringify({ keys }), short = await answerOf(await mget(plain));
-  assert.equal(commands.calls(number), before + 1);
+  assert.equal(commands.totals(number)?.calls ?? 0, before + 1);
   assert.equal(short[0], 200);
   assert.deepEqual(short, await answerOf(await mget(` ${plain}`)));
   const tooLong = JSON.stringify({ keys: ["k".repeat(40_000)] });
@@ -258,7 +258,7 @@ Deno.test("the fast path of /v1/mget gives the same replies, counts and waits as
 
 Deno.test("the fast path of /put stores the same values, and waits as SET does", async () => {
   const http = new HttpPath(), { commands } = http.services.metrics;
-  const number = COMMAND_NAMES.indexOf("set"), before = commands.calls(number);
+  const number = COMMAND_NAMES.indexOf("set"), before = commands.totals(number)?.calls ?? 0;
   for (const value of ["", "a", "ä€😀", "x".repeat(100), "y".repeat(16_385), "z".repeat(60_000)]) {
     for (const blank of ["", " "]) {
       const body = `${blank}{"key":"k","value":"${value}"}`;
@@ -267,7 +267,7 @@ Deno.test("the fast path of /put stores the same values, and waits as SET does",
       assert.equal(await (await http.request("/v1/keys/k")).text(), value);
     }
   }
-  assert.equal(commands.calls(number), before + 12);
+  assert.equal(commands.totals(number)?.calls ?? 0, before + 12);
   const held = await acrossPause(http, () => [
     http.request("/put", { method: "POST", body: '{"key":"k","value":"paused"}' }),
     // What others run meanwhile is not what has to wait.
