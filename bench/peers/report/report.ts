@@ -43,6 +43,8 @@ const COLUMNS: readonly { title: string; metric: Metric; ratio: boolean; digits:
   { title: "empty RSS bytes", metric: "emptyRssBytes", ratio: false, digits: 0 },
   { title: "after a write", metric: "writtenRssBytes", ratio: false, digits: 0 },
   { title: "idle CPU %", metric: "idleCpuPercent", ratio: false, digits: 2 },
+  { title: "% of a core", metric: "cpuPercent", ratio: false, digits: 2 },
+  { title: "wake-ups/s", metric: "wakeUpsPerS", ratio: false, digits: 0 },
   { title: "refilled to fresh", metric: "refillGrowthRatio", ratio: false, digits: 2 },
   { title: "bytes/connection", metric: "bytesPerConnection", ratio: false, digits: 0 },
   { title: "p99 to alone", metric: "p99RatioToAlone", ratio: false, digits: 2 },

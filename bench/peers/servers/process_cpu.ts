@@ -86,6 +86,12 @@ export function compilerCpuUs(pid: number): number {
   return threadCpuUs(pid, /^V8/);
 }
 
+/** Returns how often the threads of a process, or the named ones, have gone to sleep. */
+export function wakeUpCount(pid: number, threadName?: RegExp): number {
+  return threadFiles(pid, "status", threadName)
+    .reduce((sum, text) => sum + Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(text)![1]), 0);
+}
+
 function threadCpuUs(pid: number, threadName?: RegExp): number {
   return threadFiles(pid, "schedstat", threadName).reduce((sum, text) => sum + parseInt(text), 0) /
     1000;

@@ -14,6 +14,8 @@ export type Metric =
   | "latencyUsP99"
   | "latencyUsMax"
   | "idleCpuPercent"
+  | "cpuPercent"
+  | "wakeUpsPerS"
   | "writtenRssBytes"
   | "cpuUsPerOp"
   | "missPercent"

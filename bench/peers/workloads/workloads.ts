@@ -9,6 +9,7 @@ import { HASH_GROUP } from "./hash_workload.ts";
 import { HEADLINE_GROUP, LIFECYCLE_GROUP } from "./headline_workload.ts";
 import { INFERENCE_GROUP } from "./inference_workload.ts";
 import { LARGE_GROUP } from "./large_workload.ts";
+import { LIGHT_GROUP } from "./light_workload.ts";
 import { MEMORY_GROUP } from "./memory_workload.ts";
 import { MESSAGE_GROUP } from "./message_workload.ts";
 import { SCRIPT_GROUP } from "./script_workload.ts";
@@ -22,6 +23,7 @@ export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   HEADLINE_GROUP,
   LIFECYCLE_GROUP,
   ...FRESH_SERVER_GROUPS,
+  LIGHT_GROUP,
   ...THROUGHPUT_GROUPS,
   HASH_GROUP,
   FEATURE_GROUP,
