@@ -2,6 +2,7 @@
 // must be locked for writing, and `ref` must be the record that the last lookup found.
 import { setExpiry } from "./entries.ts";
 import * as L from "./layout.ts";
+import { assertWriteLocked } from "./lock_checks.ts";
 import { allocateSlot, freeSlot, slotUnits } from "./memory/arena.ts";
 import { type Deadlines, inlineBytesOf, keyBytesOf, keyStartOf, valueStartOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
@@ -11,6 +12,7 @@ import type { Shard } from "./shard.ts";
  * or 0 if the shard's address space is exhausted.
  */
 export function setDeadlines(shard: Shard, ref: number, deadlines: Deadlines): number {
+  assertWriteLocked(shard);
   const { expiresAtMs, softEndsAtMs, ageEndsAtMs } = deadlines;
   const wanted = (expiresAtMs === 0 ? 0 : L.FLAG_EXPIRY) |
     (softEndsAtMs === 0 ? 0 : L.FLAG_SOFT_TTL) | (ageEndsAtMs === 0 ? 0 : L.FLAG_MAX_AGE);
@@ -24,6 +26,7 @@ export function setDeadlines(shard: Shard, ref: number, deadlines: Deadlines): n
 }
 
 export function setTransient(shard: Shard, ref: number, isTransient: boolean): void {
+  assertWriteLocked(shard);
   if (isTransient) shard.i32[ref * 2] |= L.FLAG_TRANSIENT;
   else shard.i32[ref * 2] &= ~L.FLAG_TRANSIENT;
 }

@@ -38,6 +38,7 @@ import { freeStripe, hasFlushedKeys, uncountFlushed } from "./flushed_keys.ts";
 import { hashKeyWords } from "./key_hash.ts";
 import { shrinkSegment } from "./hash/segment_compaction.ts";
 import * as L from "./layout.ts";
+import { assertKeyLocked, assertWriteLocked } from "./lock_checks.ts";
 import { allocateLong, dropLong, growLong, longBytes } from "./memory/long_value.ts";
 import { relinkPart } from "./memory/part_owner.ts";
 import {
@@ -122,6 +123,7 @@ export function putString(
   stamp: number,
   softEndsAtMs = 0,
 ): boolean {
+  assertKeyLocked(shard, key.hash);
   const ref = findKey(shard, key);
   const valueBytes = value.end - value.start;
   if (ref !== 0 && fitsInPlace(shard, ref, expiresAtMs, valueBytes, softEndsAtMs !== 0)) {
@@ -142,6 +144,7 @@ export function putString(
 
 /** Sets the type of a key's value to string or JSON. Both are stored in the same way. */
 export function setTextType(shard: Shard, key: KeyRange, type: number): void {
+  assertKeyLocked(shard, key.hash);
   const ref = findKey(shard, key);
   shard.i32[ref * 2] = (shard.i32[ref * 2] & ~L.TYPE_MASK) | type;
 }
@@ -182,6 +185,7 @@ export function overwriteFound(
   expiresAtMs: number,
   stamp: number,
 ): boolean {
+  assertWriteLocked(shard);
   const kind = shard.i32[ref * 2] & (L.TYPE_MASK | L.FLAGS_INDIRECT);
   if (kind !== L.TYPE_STRING) return false;
   const i32 = shard.i32, oldBytes = i32[ref * 2 + 1], valueBytes = valueEnd - valueStart;
@@ -332,6 +336,7 @@ function takeWholeSlot(shard: Shard, ref: number): void {
  * parts of `old`. `slot` is the index slot of `old`, or 0 if it is not in the index.
  */
 export function replaceRecord(shard: Shard, slot: number, old: number, created: number): void {
+  assertWriteLocked(shard);
   if (slot !== 0) shard.buckets[slot + L.BUCKET_REFS] = created;
   freeSlot(shard, old);
 }
@@ -353,6 +358,7 @@ export function linkPrepared(
   block: StagedBlock | null,
   stamp: number,
 ): void {
+  assertKeyLocked(shard, key.hash);
   const ref = findKey(shard, key);
   if (block !== null && isBlock(shard, created)) linkBlock(shard, block);
   linkRecord(shard, key, ref, created, stamp);
@@ -375,6 +381,7 @@ export function appendString(
   value: ValueRange,
   block: StagedBlock | null,
 ): boolean {
+  assertKeyLocked(shard, key.hash);
   const oldBytes = valueBytesOf(shard, ref), addedBytes = value.end - value.start;
   const softEndsAtMs = softEndsAtMsOf(shard, ref);
   if (block !== null) {
@@ -415,6 +422,7 @@ export function appendString(
 
 /** Extends a string in a block, whose new bytes the caller fills. Returns false if out of memory. */
 export function growBlockString(shard: Shard, ref: number, newBytes: number): boolean {
+  assertWriteLocked(shard);
   if (!growBlock(shard, blockPageOf(shard, ref), newBytes)) return false;
   shard.i32[ref * 2 + 1] = newBytes;
   return true;
@@ -426,6 +434,7 @@ export function growBlockString(shard: Shard, ref: number, newBytes: number): bo
  * lookups now find it. A hidden key must be shown or removed before the shard is unlocked.
  */
 export function toggleHidden(shard: Shard, key: KeyRange): KeyRange {
+  assertWriteLocked(shard);
   const hash = key.hash ^ (shard.addressShift > 0 ? 1 : 1 << 30);
   if (findKey(shard, key) !== 0) shard.buckets[shard.slot] = hash;
   return { ...key, hash, slotHint: 0 };
@@ -441,6 +450,8 @@ export function removeFound(shard: Shard, ref: number): void {
  * which may have moved. Returns 0 and changes nothing if the shard's address space is exhausted.
  */
 export function setExpiry(shard: Shard, ref: number, expiresAtMs: number): number {
+  assertWriteLocked(shard);
+  assertWriteLocked(shard);
   if (!hasExpiry(shard, ref)) {
     if (expiresAtMs === 0) return ref;
     ref = addExpiryField(shard, ref);
@@ -498,6 +509,7 @@ function writeExpiry(shard: Shard, ref: number, expiresAtMs: number): void {
  * load.
  */
 export function noteExpiry(shard: Shard, hash: number, expiresAtMs: number): void {
+  assertWriteLocked(shard);
   const bucket = bucketNumber(shard, hash >>> shard.addressShift), bound = shard.bounds[bucket];
   if (bound === 0 || bound > expiresAtMs) lowerBoundAndCharge(shard, bucket, expiresAtMs);
 }
@@ -513,6 +525,7 @@ function lowerBoundAndCharge(shard: Shard, bucket: number, expiresAtMs: number):
  * is being evacuated. Returns the number of slots examined.
  */
 export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: number): number {
+  assertWriteLocked(shard);
   if (shard.words[L.LAZY_FREE_HEAD] !== 0) {
     return lazyFreeStep(shard, movesMax * SLOTS_FREED_PER_MOVE);
   }
@@ -546,6 +559,7 @@ export function removeAt(shard: Shard, slot: number, ref: number): void {
  * TTL.
  */
 export function adjustKeyCounts(shard: Shard, ref: number, keys: number, expiring: number): void {
+  assertWriteLocked(shard);
   const words = shard.words, database = databaseOf(shard, ref);
   words[L.DB_ENTRIES + database] += keys;
   if (expiring !== 0) words[L.DB_EXPIRING + database] += expiring;
@@ -555,6 +569,7 @@ export function adjustKeyCounts(shard: Shard, ref: number, keys: number, expirin
 
 /** Links the record of a key that the last lookup has missed. Notifies no listener. */
 export function insertRecord(shard: Shard, key: KeyRange, created: number, stamp: number): void {
+  assertKeyLocked(shard, key.hash);
   const expiresAtMs = expiresAtMsOf(shard, created);
   if (hasFlushedKeys(shard)) prepareStripe(shard, key);
   adjustKeyCounts(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
@@ -633,6 +648,7 @@ export function reencodeString(
  * takes. Returns 0 if the address space is exhausted.
  */
 export function moveToDisk(shard: Shard, ref: number, reference: DiskReference): number {
+  assertWriteLocked(shard);
   const created = allocateLike(shard, ref, 0, DISK_REFERENCE_BYTES, DISK_REFERENCE_BYTES, true);
   if (created === 0) return 0;
   writeReference(shard, created, reference, isBacked(shard, ref) ? readsOf(shard, ref) : 0);
@@ -684,6 +700,7 @@ export function moveToMemory(shard: Shard, ref: number, value: StringValue): num
 
 /** Removes the disk reference of the backed string found last. Returns its record, which may move. */
 export function detachFromDisk(shard: Shard, ref: number): number {
+  assertWriteLocked(shard);
   countOnDisk(shard, ref, -1);
   shard.i32[ref * 2] &= ~L.FLAG_ON_DISK;
   const end = valueStartOf(shard, ref) + inlineBytesOf(shard, ref),

@@ -8,6 +8,7 @@ import { clearDatabaseBit } from "./buckets/database_groups.ts";
 import { markStripes, stripeOf } from "./buckets/flush_stripes.ts";
 import { countProtected } from "./eviction/protected_keys.ts";
 import * as L from "./layout.ts";
+import { assertWriteLocked } from "./lock_checks.ts";
 import { databaseOf, expiresAtMsOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
 
@@ -20,6 +21,7 @@ const SEARCH_COST = 2;
 
 /** Hides all keys of a database. The caller resets its slot counts. */
 export function hideDatabase(shard: Shard, database: number): void {
+  assertWriteLocked(shard);
   const { words } = shard;
   if (words[L.DB_ENTRIES + database] === 0) return;
   markStripes(shard, database);

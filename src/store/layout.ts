@@ -13,6 +13,8 @@ export const LOCK = 0;
 export const WAITERS = 1;
 /** 1 if pending frees may have left free slots that are not compacted yet. See `pending_frees.ts`. */
 export const COMPACTION_DUE = 2;
+/** Only in tests: the thread that holds the lock. See `lock_checks.ts`. */
+export const LOCK_OWNER = 3;
 /** The number of keys in the index, including FLUSHED_KEYS. */
 export const ENTRIES = 4;
 /**

@@ -2,7 +2,7 @@
 import { bucketNumber, hasPassed, visitChain } from "./buckets/bucket_index.ts";
 import { hasKeyInterestIn } from "./interests.ts";
 import * as L from "./layout.ts";
-import { isFlushed } from "./record.ts";
+import { visitKeys } from "./buckets/key_visits.ts";
 import { scanDatabase } from "./scans.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
@@ -57,9 +57,9 @@ export function scanInHashOrder(
     const address = hash >>> addressShift;
     if (hasPassed(cursor, address) || next !== 0 && !hasPassed(next, address)) continue;
     const host = lockKeyRead(shards, hash);
-    for (const ref of recordsOfHash(host, hash)) {
-      if (!isFlushed(host, hash, ref)) visit(host, ref);
-    }
+    visitKeys(host, bucketNumber(host, address), (ref, found) => {
+      if (found === hash) visit(host, ref);
+    });
     lock.unlockRead(host.words);
   }
   return next;

@@ -3,15 +3,7 @@
 //
 // The functions are documented in `store.ts`, through which they are called.
 import { pooledCopy } from "../bytes/pooled_arrays.ts";
-import {
-  cursorAfter,
-  hasPassed,
-  isEmptyAt,
-  nextBucketWord,
-  nextCursor,
-  visitChain,
-  visitCursor,
-} from "./buckets/bucket_index.ts";
+import { cursorAfter, hasPassed, isEmptyAt, nextCursor } from "./buckets/bucket_index.ts";
 import {
   clearDatabaseBit,
   groupOf,
@@ -21,6 +13,7 @@ import {
 } from "./buckets/database_groups.ts";
 import { nextBucketUntil } from "./buckets/expiry_index.ts";
 import * as L from "./layout.ts";
+import { type KeyVisitor, visitCursor, visitKeys } from "./buckets/key_visits.ts";
 import * as record from "./record.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
@@ -50,10 +43,7 @@ export function scan(
     if (shardNumber >= shardCount) return 0;
     const shard = shards[shardNumber];
     lock.lockRead(shard.words);
-    visitCursor(shard, bucket, (slot) => {
-      const ref = shard.buckets[slot + L.BUCKET_REFS];
-      seen++;
-      if (record.isFlushed(shard, shard.buckets[slot], ref)) return;
+    seen += visitCursor(shard, bucket, (ref) => {
       if (database >= 0 && record.databaseOf(shard, ref) !== database) return;
       const expiresAtMs = record.expiresAtMsOf(shard, ref);
       if (expiresAtMs !== 0 && expiresAtMs <= nowMs) return;
@@ -73,13 +63,10 @@ export function scanShard(
   chains: number,
   visit: (shard: Shard, ref: number) => void,
 ): number {
-  const buckets = shard.buckets;
+  const visitKey: KeyVisitor = (ref) => visit(shard, ref);
   lock.lockRead(shard.words);
   for (let i = 0; i < chains; i++) {
-    visitCursor(shard, cursor, (slot) => {
-      const ref = buckets[slot + L.BUCKET_REFS];
-      if (!record.isFlushed(shard, buckets[slot], ref)) visit(shard, ref);
-    });
+    visitCursor(shard, cursor, visitKey);
     cursor = nextCursor(shard, cursor);
     if (cursor === 0) break;
   }
@@ -94,7 +81,7 @@ export function scanDatabase(
   database: number,
   visit: (shard: Shard, ref: number) => void,
 ): number {
-  const { words, buckets } = shard, begun = lock.beginRead(words);
+  const { words, addressShift } = shard, begun = lock.beginRead(words);
   if (words[L.DB_ENTRIES + database] === 0 && lock.validateRead(words, begun)) return 0;
   lock.lockRead(words);
   // The scan of the shard ends early if this call has seen all keys of the database.
@@ -104,12 +91,18 @@ export function scanDatabase(
   let isEmpty = false;
   const start = cursor, hasGroups = hasWholeGroups(shard);
   const cursorCount = (words[L.HIGH_MASK] >>> 1) + 1, bucketCount = words[L.BUCKETS];
+  const visitUnpassed: KeyVisitor = (ref, hash) => {
+    if (hasPassed(start, hash >>> addressShift)) return;
+    if (record.databaseOf(shard, ref) === database) {
+      isEmpty = false;
+      keysLeft--;
+    }
+    visit(shard, ref);
+  };
   if (cursor === 0 && chains >= cursorCount && !hasGroups) {
     // A small index that is scanned in one call needs no cursors.
     for (let bucket = 0; bucket < bucketCount && keysLeft > 0; bucket++) {
-      const base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
-      if (buckets[base + L.BUCKET_REFS] === 0) continue;
-      keysLeft -= visitUnpassed(shard, base, 0, database, visit);
+      visitKeys(shard, bucket, visitUnpassed);
     }
     keysLeft = 0;
   }
@@ -118,45 +111,13 @@ export function scanDatabase(
     if (cursor < 0) break;
     const group = groupOf(cursor);
     if (cursor === group) isEmpty = hasGroups;
-    for (let bucket = cursor & (cursorCount - 1); bucket < bucketCount; bucket += cursorCount) {
-      const base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
-      if (buckets[base + L.BUCKET_REFS] === 0) continue;
-      const found = visitUnpassed(shard, base, start, database, visit);
-      if (found > 0) isEmpty = false;
-      keysLeft -= found;
-    }
+    visitCursor(shard, cursor, visitUnpassed);
     cursor = cursorAfter(cursor, cursorCount - 1);
     if (isEmpty && groupOf(cursor) !== group) clearDatabaseBit(shard, database, group);
     if (cursor === 0) break;
   }
   lock.unlockRead(words);
   return keysLeft === 0 ? 0 : Math.max(0, cursor);
-}
-
-/**
- * Visits the records of the chain at `base` that `cursor` has not passed. Returns how many of them
- * are in `database`.
- */
-function visitUnpassed(
-  shard: Shard,
-  base: number,
-  cursor: number,
-  database: number,
-  visit: (shard: Shard, ref: number) => void,
-): number {
-  const { buckets, addressShift } = shard;
-  let found = 0;
-  for (; base !== 0; base = nextBucketWord(shard, base)) {
-    for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
-      const ref = buckets[slot + L.BUCKET_REFS];
-      if (ref === 0) return found;
-      if (hasPassed(cursor, buckets[slot] >>> addressShift)) continue;
-      if (record.isFlushed(shard, buckets[slot], ref)) continue;
-      if (record.databaseOf(shard, ref) === database) found++;
-      visit(shard, ref);
-    }
-  }
-  return found;
 }
 
 export function scanExpiring(
@@ -201,12 +162,7 @@ function scanDueBuckets(
   while (seen < entriesMax) {
     bucket = nextBucketUntil(shard, bucket, end, untilMs);
     if (bucket === end) break;
-    visitChain(shard, bucket++, (slot) => {
-      const ref = shard.buckets[slot + L.BUCKET_REFS];
-      seen++;
-      if (record.isFlushed(shard, shard.buckets[slot], ref)) return;
-      visit(ref, record.expiresAtMsOf(shard, ref));
-    });
+    seen += visitKeys(shard, bucket++, (ref) => visit(ref, record.expiresAtMsOf(shard, ref)));
   }
   lock.unlockRead(shard.words);
   return bucket;
@@ -254,15 +210,14 @@ class KeyChoice {
 
   /** Picks among the keys of one random chain. Takes the shard's lock. */
   sample(shard: Shard): void {
-    const { words, buckets } = shard;
+    const { words } = shard;
     let cursor = Math.random() * 2 ** 30 | 0, chosen = 0;
     // An odd stride reaches every chain, and a random one does not favour those after a gap.
     const stride = cursor >> 15 | 1;
     lock.lockRead(words);
     for (let i = 0; i < EMPTY_CHAINS_MAX && isEmptyAt(shard, cursor); i++) cursor += stride;
-    visitCursor(shard, cursor, (slot) => {
-      const ref = buckets[slot + L.BUCKET_REFS];
-      if (!record.isFlushed(shard, buckets[slot], ref) && this.prefers(shard, ref)) chosen = ref;
+    visitCursor(shard, cursor, (ref) => {
+      if (this.prefers(shard, ref)) chosen = ref;
     });
     if (chosen !== 0) this.take(shard, chosen);
     lock.unlockRead(words);

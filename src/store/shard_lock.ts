@@ -5,6 +5,7 @@
 // writers' lock merged into the sequence. The barriers for arm64 are in `runtime/seqlock.ts`.
 import { afterMark, loadAcquire, loadAfterReads } from "../runtime/seqlock.ts";
 import { LOCK, LOCK_WAITS, WAITERS } from "./layout.ts";
+import { noteLocked, noteUnlocking } from "./lock_checks.ts";
 import { beginMutation, endMutation } from "./mutation.ts";
 import { incrementCount } from "./atomic_count.ts";
 
@@ -34,9 +35,11 @@ export function lockWrite(words: Int32Array): void {
     Atomics.compareExchange(words, LOCK, value, value | WRITE_LOCKED) !== value
   ) acquire(words, WRITE_LOCKED);
   afterMark(words, LOCK);
+  noteLocked(words);
 }
 
 export function unlockWrite(words: Int32Array): void {
+  noteUnlocking(words);
   // Only the holder changes the word while it is held.
   Atomics.store(words, LOCK, ((words[LOCK] & ~WRITE_LOCKED) + COUNT_STEP) | 0);
   if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
@@ -58,6 +61,7 @@ export function lockRead(words: Int32Array): void {
     (value & (WRITE_LOCKED | READ_LOCKED)) !== 0 ||
     Atomics.compareExchange(words, LOCK, value, value | READ_LOCKED) !== value
   ) acquire(words, READ_LOCKED);
+  noteLocked(words);
   readLockedShards.push(words);
 }
 
@@ -65,6 +69,7 @@ export function unlockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
   const last = readLockedShards.pop()!;
   if (last !== words) readLockedShards[readLockedShards.indexOf(words)] = last;
+  noteUnlocking(words);
   Atomics.store(words, LOCK, words[LOCK] & ~READ_LOCKED);
   if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
@@ -119,6 +124,7 @@ export function tryHold(words: Int32Array): boolean {
   if ((value & (WRITE_LOCKED | READ_LOCKED)) !== 0) return false;
   if (Atomics.compareExchange(words, LOCK, value, value | WRITE_LOCKED) !== value) return false;
   afterMark(words, LOCK);
+  noteLocked(words);
   heldShards.push(words);
   return true;
 }

@@ -7,6 +7,8 @@ import { readVariable } from "../runtime/environment.ts";
 export const BANK_BYTES_VARIABLE = "MAYFLY_TEST_BANK_BYTES";
 /** With `yes`, the payloads of parts are remote even in a small store. See `remote_slot.ts`. */
 export const REMOTE_PARTS_VARIABLE = "MAYFLY_TEST_REMOTE_PARTS";
+/** For tests: "yes" switches on the assertions of `lock_checks.ts`. */
+export const LOCK_CHECKS_VARIABLE = "MAYFLY_TEST_LOCK_CHECKS";
 
 export interface StoreSizing {
   readonly maxmemoryBytes: number;

@@ -9,6 +9,7 @@ import * as entries from "./entries.ts";
 import type { KeyRange } from "./entries.ts";
 import { freeStripe, hasFlushedKeys } from "./flushed_keys.ts";
 import * as L from "./layout.ts";
+import { assertKeyLocked } from "./lock_checks.ts";
 import { freeSlot } from "./memory/arena.ts";
 import { entryBytes } from "./memory/value_memory.ts";
 import { recordsOfHash } from "./placed_keys.ts";
@@ -34,6 +35,8 @@ export function transferValue(
   to: KeyRange,
   stamp: number,
 ): boolean {
+  assertKeyLocked(shard, from.hash);
+  assertKeyLocked(target, to.hash);
   // A flushed key of the new name would count as another key with its hash.
   if (hasFlushedKeys(target)) freeStripe(target, stripeOf(target, to.hash), entries.removeAt);
   const ref = entries.findKey(shard, from);

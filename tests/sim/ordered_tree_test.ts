@@ -126,6 +126,7 @@ Deno.test("an ordered tree is copied to another shard, or freed if memory runs o
 
   const copy = (): boolean => {
     const kind = TYPE_NUMBERS | L.FLAG_PARTS;
+    store.lockWrite(target);
     const made = entries.prepareRecord(target, to, kind, TREE_WORDS * 4, 0);
     const toHead = record.valueStartOf(target, made) >>> 2;
     const isWhole = copyTree(source, head, target, toHead, to.hash, (shard, leaf, into, part) => {
@@ -135,6 +136,7 @@ Deno.test("an ordered tree is copied to another shard, or freed if memory runs o
     });
     if (isWhole) entries.linkPrepared(target, to, made, null, 0);
     else entries.discardPrepared(target, made);
+    store.unlockWrite(target);
     return isWhole;
   };
   assert.ok(copy());

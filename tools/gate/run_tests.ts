@@ -12,6 +12,7 @@ import { cpuSecondsOf, killRunningSteps, runStep } from "./step_process.ts";
 import { runScheduled } from "./step_schedule.ts";
 import { readStepTimes, writeStepTimes } from "./step_times.ts";
 import { HASH_SEED_VARIABLE } from "../../src/runtime/hash_seed.ts";
+import { LOCK_CHECKS_VARIABLE } from "../../src/store/store_plan.ts";
 import { findTestFiles } from "./test_suites.ts";
 
 /** Tests that start servers often wait, so one job more than cores keeps the cores busy. */
@@ -77,7 +78,11 @@ async function runSteps(
     prepared = prepareServers(report).finally(() => running.delete(name));
   }
   await runScheduled(steps, jobs, async (step) => {
-    const env: Record<string, string> = { [SEED_VARIABLE]: seed, [HASH_SEED_VARIABLE]: seed };
+    const env: Record<string, string> = {
+      [SEED_VARIABLE]: seed,
+      [HASH_SEED_VARIABLE]: seed,
+      [LOCK_CHECKS_VARIABLE]: "yes",
+    };
     if (needsServers(step)) {
       const entry = await prepared;
       if (entry === null) return;

@@ -11,6 +11,7 @@ import { enterWindow } from "../eviction/admission_window.ts";
 import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
 import { clearWords } from "../memory/word_ranges.ts";
 import * as L from "../layout.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 import type { Shard } from "../shard.ts";
 
 /** The load factors at which the table grows and shrinks, in eighths of an entry per bucket. */
@@ -77,6 +78,7 @@ export function insertEntry(
   ref: number,
   stamp: number,
 ): void {
+  assertWriteLocked(shard);
   const slot = shard.slot !== 0 ? shard.slot : addOverflow(shard, shard.lastBucket);
   writeSlot(shard, slot, hash, ref, stamp);
   const words = shard.words;
@@ -99,6 +101,7 @@ function noteAdded(shard: Shard, hash: number): void {
 
 /** Removes the entry at `slot`, and shrinks the table if needed. Requires the lock. */
 export function removeEntry(shard: Shard, slot: number): void {
+  assertWriteLocked(shard);
   const buckets = shard.buckets;
   const first = bucketWord(shard, buckets[slot] >>> shard.addressShift);
   let before = 0, last = first;
@@ -150,6 +153,7 @@ export function slotOfHash(shard: Shard, hash: number): number {
 
 /** Resets the index to its initial size. Its memory stays resident. */
 export function clearIndex(shard: Shard): void {
+  assertWriteLocked(shard);
   const words = shard.words, buckets = shard.buckets;
   clearBounds(shard);
   clearWords(buckets, L.BUCKET_BASE, L.BUCKET_BASE + words[L.BUCKETS] * L.BUCKET_WORDS);
@@ -218,19 +222,7 @@ export function isEmptyAt({ words, buckets }: Shard, cursor: number): boolean {
     (upper >= words[L.BUCKETS] || buckets[firstRef + upper * L.BUCKET_WORDS] === 0);
 }
 
-/**
- * Calls `visit` with each slot of the cursor's bucket, and of the bucket that was split from it, if
- * any. Requires the lock.
- */
-export function visitCursor(shard: Shard, cursor: number, visit: (slot: number) => void): void {
-  const words = shard.words;
-  const low = words[L.HIGH_MASK] >>> 1;
-  const bucket = cursor & low;
-  visitChain(shard, bucket, visit);
-  const upper = bucket + low + 1;
-  if (upper < words[L.BUCKETS]) visitChain(shard, upper, visit);
-}
-
+/** Visits all slots of a chain, even those of flushed keys. Scans use `key_visits.ts` instead. */
 export function visitChain(shard: Shard, bucket: number, visit: (slot: number) => void): void {
   let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
   while (base !== 0) {

@@ -2,12 +2,14 @@
 //
 // These deletions are not written to the WAL. A key that is created again is logged whole, and
 // recovery drops the keys that have expired by then.
-import { bucketNumber, nextBucketWord, slotOfRef } from "./bucket_index.ts";
+import { bucketNumber, slotOfRef } from "./bucket_index.ts";
 import { notifyRecordChange } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import { lowerBound, takeDueBucket } from "./expiry_index.ts";
 import * as L from "../layout.ts";
-import { expiresAtMsOf, isExpired, isFlushed, typeOf } from "../record.ts";
+import { visitKeys } from "./key_visits.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
+import { expiresAtMsOf, isExpired, typeOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { type ValueType, valueTypeOf } from "../value_types.ts";
 import { noteChange } from "../tables/watch_table.ts";
@@ -24,6 +26,7 @@ export interface SweepFilter {
 // Per-thread scratch space for the entries of due buckets. It grows to the largest batch.
 let dueHash = new Int32Array(128);
 let dueRef = new Int32Array(128);
+let dueCount = 0;
 
 /**
  * Deletes expired keys and fields until `entriesMax` keys have been examined or no bucket is due.
@@ -36,17 +39,17 @@ export function sweepExpired(
   nowMs: number,
   filter?: SweepFilter,
 ): number {
-  let count = 0;
-  while (count < entriesMax) {
+  assertWriteLocked(shard);
+  dueCount = 0;
+  for (let seen = 0; seen < entriesMax;) {
     const bucket = takeDueBucket(shard, nowMs);
     if (bucket < 0) break;
-    count = collectChain(shard, bucket, count);
+    seen += visitKeys(shard, bucket, collectKey);
   }
   let due = 0, earliestMs = nowMs, elements = 0;
   // The records are read in a loop of their own, so that their cache misses overlap.
-  for (let i = 0; i < count; i++) {
+  for (let i = 0; i < dueCount; i++) {
     const hash = dueHash[i], ref = dueRef[i], expiresAtMs = expiresAtMsOf(shard, ref);
-    if (isFlushed(shard, hash, ref)) continue;
     const isKeyExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs && !filter?.keepsKey(hash);
     if (!isKeyExpired) {
       if (expiresAtMs !== 0) restoreBound(shard, hash, expiresAtMs);
@@ -105,24 +108,11 @@ function restoreBound(shard: Shard, hash: number, expiresAtMs: number): void {
   lowerBound(shard, bucketNumber(shard, hash >>> shard.addressShift), expiresAtMs);
 }
 
-/**
- * Appends a chain's entries to the scratch space, which already holds `count` entries. Returns the
- * new count.
- */
-function collectChain(shard: Shard, bucket: number, count: number): number {
-  const buckets = shard.buckets;
-  for (let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS; base !== 0;) {
-    if (count + L.BUCKET_SLOTS > dueHash.length) {
-      dueHash = grown(dueHash);
-      dueRef = grown(dueRef);
-    }
-    for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
-      const ref = buckets[slot + L.BUCKET_REFS];
-      if (ref === 0) return count;
-      dueHash[count] = buckets[slot];
-      dueRef[count++] = ref;
-    }
-    base = nextBucketWord(shard, base);
+function collectKey(ref: number, hash: number): void {
+  if (dueCount === dueHash.length) {
+    dueHash = grown(dueHash);
+    dueRef = grown(dueRef);
   }
-  return count;
+  dueHash[dueCount] = hash;
+  dueRef[dueCount++] = ref;
 }

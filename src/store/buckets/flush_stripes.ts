@@ -7,7 +7,8 @@
 // many flushes there were, and the index never has two keys of one name.
 //
 // A flushed key keeps its index entry and its record, so compaction can move it. Everything else
-// must skip it. In particular it is never logged or reported, because its name may be used again.
+// must skip it, as `key_visits.ts` does. In particular it is never logged or reported, because its
+// name may be used again.
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 

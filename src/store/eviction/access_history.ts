@@ -9,10 +9,11 @@
 //        20 to 22   the reads of a value on disk
 //        23         always set
 import { BY_FREQUENCY } from "../../config/eviction_policies.ts";
-import { CHAIN_READ_MAX, clockOf, nextBucketWord, visitChain } from "../buckets/bucket_index.ts";
+import { CHAIN_READ_MAX, clockOf, visitChain } from "../buckets/bucket_index.ts";
 import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
-import { databaseOf, hasDiskReference, isFlushed, keyBytesOf, keyStartOf } from "../record.ts";
+import { type KeyVisitor, visitKeys } from "../buckets/key_visits.ts";
+import { databaseOf, hasDiskReference, keyBytesOf, keyStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { lockWrite, unlockWrite } from "../shard_lock.ts";
 import { readsOf, setReads } from "../string/disk_reference.ts";
@@ -45,26 +46,22 @@ export function collectEntries(
   flush: (entries: Int32Array) => void,
 ): void {
   let length = 0;
-  for (const shard of shards) {
-    const { words, buckets, clocks } = shard, hasSketch = isAdmitting(shard);
-    for (let bucket = 0; bucket < words[L.BUCKETS]; bucket++) {
-      let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
-      for (let links = 0; base !== 0 && links < CHAIN_READ_MAX; links++) {
-        for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
-          const hash = buckets[slot], ref = buckets[slot + L.BUCKET_REFS];
-          if (ref === 0) break;
-          if (isFlushed(shard, hash, ref)) continue;
-          const uses = hasSketch ? estimateUses(shard, hash) : 0;
-          const reads = hasDisk && hasDiskReference(shard, ref) ? readsOf(shard, ref) & 7 : 0;
-          buffer[length++] = hash;
-          buffer[length++] = clocks[clockOf(slot)] | uses << USES_SHIFT | reads << READS_SHIFT |
-            IS_PRESENT;
-        }
-        base = nextBucketWord(shard, base);
-        if (length + 2 * L.BUCKET_SLOTS <= buffer.length) continue;
-        flush(buffer.subarray(0, length));
-        length = 0;
-      }
+  let shard: Shard = shards[0];
+  let hasSketch: boolean = false;
+  const collect: KeyVisitor = (ref, hash, slot) => {
+    const uses = hasSketch ? estimateUses(shard, hash) : 0;
+    const reads = hasDisk && hasDiskReference(shard, ref) ? readsOf(shard, ref) & 7 : 0;
+    buffer[length++] = hash;
+    buffer[length++] = shard.clocks[clockOf(slot)] | uses << USES_SHIFT | reads << READS_SHIFT |
+      IS_PRESENT;
+    if (length + 2 <= buffer.length) return;
+    flush(buffer.subarray(0, length));
+    length = 0;
+  };
+  for (shard of shards) {
+    hasSketch = isAdmitting(shard);
+    for (let bucket = 0; bucket < shard.words[L.BUCKETS]; bucket++) {
+      visitKeys(shard, bucket, collect, CHAIN_READ_MAX);
     }
   }
   if (length > 0) flush(buffer.subarray(0, length));

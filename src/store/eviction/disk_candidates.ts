@@ -6,9 +6,10 @@
 // keys are candidates, sampling thus reads four record headers per key that moves, and
 // proportionally more otherwise. In return, writes do not have to maintain a list of candidates.
 
-import { bucketNumber, clockOf, slotOfHash, visitChain } from "../buckets/bucket_index.ts";
+import { bucketNumber, clockOf, slotOfHash } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
-import { isBacked, isFlushed, isOnDisk, typeOf, valueBytesOf } from "../record.ts";
+import { type KeyVisitor, visitKeys } from "../buckets/key_visits.ts";
+import { isBacked, isOnDisk, typeOf, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { lockRead, unlockRead } from "../shard_lock.ts";
 import { stringLength } from "../string/string_copy.ts";
@@ -86,10 +87,8 @@ export function findByHash(
   test: (ref: number, slot: number) => boolean,
 ): number {
   let found = 0;
-  visitChain(shard, bucketNumber(shard, hash >>> shard.addressShift), (slot) => {
-    const ref = shard.buckets[slot + L.BUCKET_REFS];
-    if (found !== 0 || shard.buckets[slot] !== hash) return;
-    if (isFlushed(shard, hash, ref) || !test(ref, slot)) return;
+  visitKeys(shard, bucketNumber(shard, hash >>> shard.addressShift), (ref, each, slot) => {
+    if (found !== 0 || each !== hash || !test(ref, slot)) return;
     found = ref;
     shard.slot = slot;
   });
@@ -157,6 +156,8 @@ export class CandidateSampler {
   #bucket = 0;
   /** The number of evictions when `disk.victimSample` was last emptied. */
   #evictedAtReset = 0;
+  /** The index entries that the current sample has passed. */
+  #seenCount = 0;
 
   constructor(readonly shards: readonly Shard[], readonly disk: DiskState) {}
 
@@ -167,28 +168,27 @@ export class CandidateSampler {
   sample(stamp: number): CandidateSample {
     const { shards, disk } = this, candidates: DiskCandidate[] = [], others: number[] = [];
     const sum = (word: number) => shards.reduce((total, { words }) => total + words[word], 0);
-    let keys = 0, candidateBytes = 0, shard = shards[0];
-    const visit = (slot: number) => {
-      const ref = shard.buckets[slot + L.BUCKET_REFS], clock = shard.clocks[clockOf(slot)];
+    let candidateBytes = 0, shard = shards[0];
+    this.#seenCount = 0;
+    const visit: KeyVisitor = (ref, hash, slot) => {
+      const clock = shard.clocks[clockOf(slot)];
       const isOther = !isCandidate(disk, shard, ref);
-      keys++;
-      if (isFlushed(shard, shard.buckets[slot], ref)) return;
       if (isOther && (others.length === OTHERS_SAMPLED_MAX || isOnDisk(shard, ref))) return;
       if (shard.protection?.covers(shard, ref)) return;
       if (isOther) return void others.push(staleness(clock, stamp));
-      const hash = shard.buckets[slot], lengthBytes = stringLength(shard, ref);
+      const lengthBytes = stringLength(shard, ref);
       candidates.push({ shard, hash, clock, lengthBytes, staleness: staleness(clock, stamp) });
       candidateBytes += valueBytesOf(shard, ref);
     };
     for (let left = sum(L.BUCKETS); left > 0;) {
-      const wanted = keys < SAMPLE_KEYS ? SAMPLE_CANDIDATES_MAX : SAMPLE_CANDIDATES_MIN;
+      const wanted = this.#seenCount < SAMPLE_KEYS ? SAMPLE_CANDIDATES_MAX : SAMPLE_CANDIDATES_MIN;
       if (candidates.length >= wanted) break;
       shard = shards[this.#shardNumber];
       left -= this.#visitChains(shard, Math.min(left, CHAINS_PER_LOCK), visit);
     }
 
     const { limitBytes, usedBytes } = shards[0].account;
-    const estimatedBytes = candidateBytes * sum(L.ENTRIES) / Math.max(1, keys);
+    const estimatedBytes = candidateBytes * sum(L.ENTRIES) / Math.max(1, this.#seenCount);
     const isCrowded = others.length > 0 &&
       estimatedBytes + Math.max(0, limitBytes - usedBytes) < limitBytes * CANDIDATES_FRACTION_MIN;
     const stalenessMin = isCrowded ? others.sort((a, b) => a - b)[others.length >>> 1] : 0;
@@ -219,11 +219,13 @@ export class CandidateSampler {
   }
 
   /** Advances the hand by up to `count` buckets under one lock. Returns how many, at least 1. */
-  #visitChains(shard: Shard, count: number, visit: (slot: number) => void): number {
+  #visitChains(shard: Shard, count: number, visit: KeyVisitor): number {
     lockRead(shard.words);
     const from = this.#bucket, buckets = shard.words[L.BUCKETS];
     const end = Math.min(buckets, from + count);
-    for (let bucket = from; bucket < end; bucket++) visitChain(shard, bucket, visit);
+    for (let bucket = from; bucket < end; bucket++) {
+      this.#seenCount += visitKeys(shard, bucket, visit);
+    }
     unlockRead(shard.words);
     this.#bucket = end < buckets ? end : 0;
     if (end === buckets) this.#shardNumber = (this.#shardNumber + 1) % this.shards.length;

@@ -10,6 +10,7 @@ import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
 import { hashKey } from "../key_hash.ts";
 import * as L from "../layout.ts";
+import { assertKeyLocked, assertWriteLocked } from "../lock_checks.ts";
 import { endGrant, grantPages } from "../memory/page.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -86,6 +87,7 @@ export class Hash extends HashReader {
 
   /** Opens a hash for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
+    assertKeyLocked(shard, ownerHash);
     this.slot = slot;
     this.#expectedWords = 0;
     this.#isReserved = false;
@@ -194,6 +196,7 @@ export class Hash extends HashReader {
     expiresAtMs: number,
     created: number | StagedBlock = 0,
   ): number {
+    assertWriteLocked(this.shard);
     const { location } = this, valueBytes = valueEnd - valueStart;
     this.name.set(view, start, end);
     const exists = this.locate();
@@ -228,6 +231,7 @@ export class Hash extends HashReader {
 
   /** Adds a field without a value or TTL, such as a set member. Returns the same as `set()`. */
   setName(view: DataView, start: number, end: number): number {
+    assertWriteLocked(this.shard);
     this.name.set(view, start, end);
     if (this.seek()) {
       if (S.isShortSlot(this.bank.i32, this.base, this.index)) return 0;
@@ -377,6 +381,7 @@ export class Hash extends HashReader {
    * `view` must be readable for 3 bytes past `end`.
    */
   overwriteCurrent(view: DataView, start: number, end: number): void {
+    assertWriteLocked(this.shard);
     const i32 = this.shard.i32, at = this.base + S.HEADER_WORDS + this.predicted - 1;
     i32[at] = S.withValueBytes(i32[at], end - start);
     let word = this.location.valueWord;
@@ -393,6 +398,7 @@ export class Hash extends HashReader {
 
   /** Like `setExpiry()`, for the field that `find()` found. */
   setFoundExpiry(expiresAtMs: number): number {
+    assertWriteLocked(this.shard);
     const { bank, location, name: { view, start, end } } = this,
       { valueWord, valueBytes } = location;
     if (expiresAtMs === 0 && location.expiresAtMs === 0) return 1;
@@ -431,6 +437,7 @@ export class Hash extends HashReader {
 
   /** Deletes a field, or returns false if it is missing. The caller deletes an emptied hash. */
   remove(view: DataView, start: number, end: number): boolean {
+    assertWriteLocked(this.shard);
     if (!this.find(view, start, end)) return false;
     const { shard, bank, location } = this, i32 = shard.i32;
     if (location.isLong) {

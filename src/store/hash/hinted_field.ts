@@ -22,6 +22,7 @@ import type { Shard } from "../shard.ts";
 import { FieldName } from "./field_name.ts";
 import { entryWord, likelySlot, plainValueWord, shortValueBytes } from "./plain_slots.ts";
 import * as S from "./segment.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 
 const name = new FieldName();
 /** The slot of the last field found. Similar hashes have their fields in the same order. */
@@ -87,6 +88,7 @@ export function hintedField(
  * Requires the write lock.
  */
 export function overwriteHinted(shard: Shard, view: DataView, start: number, end: number): boolean {
+  assertWriteLocked(shard);
   const i32 = shard.i32, slot = i32[shard.fieldSlot], bytes = end - start;
   const oldBytes = shortValueBytes(slot);
   if (bytes !== oldBytes) {

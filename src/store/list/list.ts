@@ -14,6 +14,7 @@ import {
   valueUnits,
 } from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 import { linkBlock, type StagedBlock } from "../memory/block.ts";
 import { copyTree } from "../ordered/tree_parts.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
@@ -151,6 +152,7 @@ export class List extends ListLayout {
     start: number,
     end: number,
   ): boolean {
+    assertWriteLocked(this.shard);
     const segment = this.segment, tree = this.tree, count = end - start;
     if (count > INLINE_BYTES_MAX || !segment.mayAppend(isFirst, count)) return false;
     writeElement(segment, segment.append(count), bytes, view, start, end);
@@ -221,6 +223,7 @@ export class List extends ListLayout {
 
   /** Inserts the element from `setElement()` at the current position, with this number. */
   #store(number: number): boolean {
+    assertWriteLocked(this.shard);
     const { shard } = this, segment = this.segment, lengthBytes = this.#elementLength;
     const isOutside = lengthBytes > INLINE_BYTES_MAX;
     const bytes = isOutside ? P.OUTSIDE_BYTES : lengthBytes;
@@ -280,6 +283,7 @@ export class List extends ListLayout {
    * Replaces the current element with the one from `setElement()`. Returns false if out of memory.
    */
   replace(): boolean {
+    assertWriteLocked(this.shard);
     const { shard } = this, segment = this.segment, lengthBytes = this.#elementLength;
     const isOutside = lengthBytes > INLINE_BYTES_MAX, { number } = this;
     const bytes = isOutside ? P.OUTSIDE_BYTES : lengthBytes;
@@ -321,6 +325,7 @@ export class List extends ListLayout {
    * false, and some elements may already be gone.
    */
   removeRange(from: number, count: number): boolean {
+    assertWriteLocked(this.shard);
     while (count > 0) {
       this.seek(from);
       let removed = this.#removeLeaves(count);
@@ -347,6 +352,7 @@ export class List extends ListLayout {
 
   /** Removes the current element, which must be the first or the last. */
   removeEnd(): void {
+    assertWriteLocked(this.shard);
     const segment = this.segment;
     if (segment.count > 1 && !this.isOutside) {
       segment.remove(this.index, 1);

@@ -15,6 +15,7 @@
 // validates the seqlock.
 import { isBlockLength, type OutsideValue, valueOf } from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
+import { assertKeyLocked } from "../lock_checks.ts";
 import { AFTER, OrderedTree } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -64,6 +65,7 @@ export class ListReader {
 
   /** Opens a list for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number): void {
+    assertKeyLocked(shard, ownerHash);
     this.slot = slot;
     this.ownerHash = ownerHash;
     this.open(shard, ref);

@@ -6,6 +6,7 @@
 // it is empty. Pages outside the home bank hold remote slots (`remote_slot.ts`), and have their own
 // lists. The caller holds the shard's write lock.
 import * as L from "../layout.ts";
+import { assertLocked, assertWriteLocked } from "../lock_checks.ts";
 import { addToList, dropBlock, freeSlabPage, removeFromList, takeSlabPage } from "./page.ts";
 import type { Shard, ShardBank } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
@@ -45,6 +46,7 @@ export function classOfUnits(units: number): number {
  * full. `isForced` ignores the account's limit, for a change that will lead to memory being freed.
  */
 export function allocateSlot(shard: Shard, units: number, isForced = false): number {
+  assertLocked(shard);
   // A smaller slot would let the caller overwrite the records that follow it.
   if (!(units > 0 && units <= L.PAGE_UNITS)) {
     throw new RangeError(`Cannot allocate a slot: ${units} units, at most ${L.PAGE_UNITS}`);
@@ -105,6 +107,7 @@ function takeFromPage(bank: ShardBank, page: number, sizeClass: number): number 
  * is the better choice, or if out of memory.
  */
 export function allocateRemoteSlot(shard: Shard, units: number): number {
+  assertLocked(shard);
   const { words, banks, home } = shard, sizeClass = CLASS_OF_UNITS[units];
   if (units <= 2 * ANCHOR_UNITS || words[L.CLASS_HEADS + sizeClass] !== 0) return 0;
   let page = words[L.REMOTE_CLASS_HEADS + sizeClass] - 1, anchor = 0;
@@ -141,6 +144,7 @@ function allocateNearbySlot(shard: Shard, sizeClass: number): number {
  * can use another size.
  */
 export function reuseSlot(shard: Shard, units: number, unitsMin: number, unitsMax: number): number {
+  assertLocked(shard);
   const heads = shard.words, wanted = CLASS_OF_UNITS[units];
   for (let each = wanted; each < CLASS_UNITS.length && CLASS_UNITS[each] <= unitsMax; each++) {
     if (heads[L.CLASS_HEADS + each] !== 0) return allocateSlot(shard, CLASS_UNITS[each]);
@@ -198,6 +202,7 @@ export function freeSlot(shard: Shard, ref: number): void {
 }
 
 export function freeSlotIn(bank: ShardBank, ref: number): void {
+  assertLocked(bank.shard);
   beginMutation();
   const { shard, i32 } = bank, page = pageOf(bank, ref), meta = page * L.PAGE_WORDS;
   const words = shard.words, pages = shard.pages;
@@ -342,6 +347,7 @@ export function oldestPages(shard: Shard, count: number): number[] {
 
 /** Frees all slab pages and linked blocks. Pinned pages and staged blocks remain. */
 export function clearArena(shard: Shard): void {
+  assertWriteLocked(shard);
   const { words, pages } = shard;
   clearWords(words, L.CLASS_HEADS, L.CLASS_HEADS + LIST_COUNT);
   words[L.FREE_SLOT_UNITS] = 0;

@@ -9,6 +9,7 @@
 import { type PieceLocator, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { evacuateIfFragmented } from "./arena.ts";
 import * as L from "../layout.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 import {
   addOwnPage,
   dropBlock,
@@ -191,6 +192,7 @@ export function chargeBlock({ shard, firstPage }: StagedBlock, makeRoom: () => b
  * staged in another shard, because SELECT, SWAPDB or RENAME has run since.
  */
 export function linkBlock(shard: Shard, block: StagedBlock): void {
+  assertWriteLocked(shard);
   const { pages } = shard;
   const meta = block.firstPage * L.PAGE_WORDS;
   block.isLinked = true;

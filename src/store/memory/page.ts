@@ -2,11 +2,13 @@
 //
 // The caller holds the shard's lock.
 import * as L from "../layout.ts";
+import { assertLocked } from "../lock_checks.ts";
 import type { Shard } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
 
 /** Allocates a slab page in `bank`. Returns −1 if the account or the bank is full. */
 export function takeSlabPage(shard: Shard, bank: number, isForced: boolean): number {
+  assertLocked(shard);
   if (isForced) shard.account.force(L.PAGE_ACCOUNT_UNITS);
   else if (!charge(shard)) return -1;
   const page = recordChargedPage(shard, shard.banks.take(bank));
@@ -16,11 +18,13 @@ export function takeSlabPage(shard: Shard, bank: number, isForced: boolean): num
 
 /** Allocates a page for a key's block, preferably in `bank`. Returns −1 if out of memory. */
 export function takeBlockPage(shard: Shard, bank: number): number {
+  assertLocked(shard);
   return charge(shard) ? recordChargedPage(shard, shard.banks.takeForBlock(bank)) : -1;
 }
 
 /** Allocates a page for a block without a key. The caller accounts for it. */
 export function takeUnkeyedPage(shard: Shard, bank: number): number {
+  assertLocked(shard);
   const page = setOwner(shard, shard.banks.takeForBlock(bank));
   if (page >= 0) shard.words[L.PAGES_UNKEYED]++;
   return page;
@@ -128,6 +132,7 @@ export function removeOwnPage(shard: Shard, page: number): void {
 
 /** Frees a block that nothing refers to any more. Its pinned pages become orphans. */
 export function dropBlock(shard: Shard, firstPage: number): void {
+  assertLocked(shard);
   beginMutation();
   const { pages, words, account } = shard, meta = firstPage * L.PAGE_WORDS;
   if (pages[meta + L.PAGE_KIND] !== L.KIND_BLOCK) {

@@ -5,6 +5,7 @@
 // left its block is an orphan, and is freed with its last pin.
 import type { PieceLocator, PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import * as L from "../layout.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 import { blockPageOf, isBlock, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { lockRead, unlockRead } from "../shard_lock.ts";
@@ -170,6 +171,7 @@ export function bytesOfRun({ banks }: Shard, run: PageRun): Uint8Array {
  * pages with copies. Requires the write lock. Returns false if the address space is exhausted.
  */
 export function copyPinnedPages(shard: Shard, ref: number, from: number, to: number): boolean {
+  assertWriteLocked(shard);
   if (shard.words[L.PINNED] === 0 || !isBlock(shard, ref)) return true;
   const end = Math.min(to, valueBytesOf(shard, ref));
   if (from >= end) return true;

@@ -9,6 +9,7 @@ import type { KeyRange } from "../entries.ts";
 import type { Hash } from "../hash/hash.ts";
 import { clearSegment, countOf, SEGMENT_WORDS_MAX } from "../hash/segment.ts";
 import * as L from "../layout.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 import { isOutsideName, NameReader, outsideName } from "../memory/outside_name.ts";
 import type { OutsideValue } from "../memory/outside_value.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
@@ -342,6 +343,7 @@ export class MemberSet {
 
   /** Adds a member. Returns 1 if it is new, 0 if it existed, and −1 if out of memory. */
   add(bytes: Uint8Array, view: DataView, start: number, end: number): number {
+    assertWriteLocked(this.shard);
     if (this.isIntegerSet) {
       if (this.#number.parse(bytes, start, end)) {
         const index = this.#find();
@@ -355,6 +357,7 @@ export class MemberSet {
 
   /** Deletes a member, or returns false if it is missing. The caller deletes an emptied set. */
   remove(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+    assertWriteLocked(this.shard);
     if (!this.isIntegerSet) return this.#hash.remove(view, start, end);
     const index = this.#number.parse(bytes, start, end) ? this.#find() : -1;
     if (index < 0) return false;

@@ -7,6 +7,7 @@ import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
 import * as L from "../layout.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 import { freeName, referenceOf, storedNameHash } from "../memory/outside_name.ts";
 import { OrderedTree } from "../ordered/tree.ts";
 import { valueStartOf } from "../record.ts";
@@ -81,6 +82,7 @@ export class SortedSet extends SortedSetLayout {
 
   /** Adds the member that the last `find()` missed. Returns false if out of memory. */
   add(score: number): boolean {
+    assertWriteLocked(this.shard);
     // Turn −0 into 0, which needs no float64.
     score += 0;
     const member = this.member, { bytes } = member, width = S.widthFor(score);
@@ -167,6 +169,7 @@ export class SortedSet extends SortedSetLayout {
    * false if out of memory.
    */
   setScore(score: number): boolean {
+    assertWriteLocked(this.shard);
     score += 0;
     const before = this.score, { i32 } = this.bank, width = S.widthFor(score);
     if (before === score) return true;
@@ -229,6 +232,7 @@ export class SortedSet extends SortedSetLayout {
 
   /** Removes the member that `find()` found. The caller deletes an emptied set. */
   remove(): void {
+    assertWriteLocked(this.shard);
     if (this.isLarge) {
       this.table.removeFound();
       this.#dropOutside();
@@ -239,6 +243,7 @@ export class SortedSet extends SortedSetLayout {
 
   /** Removes `count` existing members, starting at rank `from`. */
   removeRange(from: number, count: number): void {
+    assertWriteLocked(this.shard);
     // The entries between these scores are removed from the score table without lookups.
     let low = 0, high = 0;
     if (this.isLarge && count * SCANNED_PER_LOOKUP > this.count) {

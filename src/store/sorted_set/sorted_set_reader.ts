@@ -5,6 +5,7 @@
 // iterations need the lock. Otherwise torn words are clamped to the view, and the caller validates
 // the seqlock.
 import * as L from "../layout.ts";
+import { assertKeyLocked } from "../lock_checks.ts";
 import { storedNameHash } from "../memory/outside_name.ts";
 import { partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { AFTER, BEFORE, OrderedTree, type TieBreaker } from "../ordered/tree.ts";
@@ -77,6 +78,7 @@ export class SortedSetReader implements TieBreaker {
 
   /** Opens a set for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number): void {
+    assertKeyLocked(shard, ownerHash);
     this.slot = slot;
     this.ownerHash = ownerHash;
     this.open(shard, ref);

@@ -5,6 +5,7 @@
 // the seqlock. Every change requires the write lock, and either completes or, if memory runs out,
 // changes nothing.
 import * as L from "../layout.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 import { OrderedTree, type TieBreaker } from "../ordered/tree.ts";
 import { HEIGHT_MAX } from "../ordered/tree_parts.ts";
 import { PART_HEADER_BYTES } from "../memory/part.ts";
@@ -188,6 +189,7 @@ export class RowTree implements TieBreaker {
    * memory.
    */
   put(key: RowKey, bytes: number): boolean {
+    assertWriteLocked(this.shard);
     const words = (bytes + 3) >>> 2, segment = this.#segment;
     for (let steps = 0; steps < STEPS_MAX; steps++) {
       const index = this.#locate(key), { count } = segment;
@@ -220,6 +222,7 @@ export class RowTree implements TieBreaker {
 
   /** Like `put()`, usually without a search. `key` must sort after the current row, the tree's last. */
   append(key: RowKey, bytes: number): boolean {
+    assertWriteLocked(this.shard);
     const segment = this.#segment;
     if (!segment.hasPrefixOf(key) || !segment.hasRoom((bytes + 3) >>> 2)) {
       return this.put(key, bytes);
@@ -374,6 +377,7 @@ export class RowTree implements TieBreaker {
   }
 
   #removeFromLeaf(from: number, end: number): void {
+    assertWriteLocked(this.shard);
     const tree = this.#tree, segment = this.#segment;
     if (end - from === segment.count) return tree.removeLeaf();
     segment.remove(from, end);

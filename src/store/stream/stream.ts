@@ -16,6 +16,7 @@ import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
 import { copyWords } from "../memory/word_ranges.ts";
 import * as L from "../layout.ts";
+import { assertKeyLocked } from "../lock_checks.ts";
 import { clearTree, copyTree, TREE_WORDS, treeBytes } from "../ordered/tree_parts.ts";
 import type { Shard } from "../shard.ts";
 import { readId, RowKey, writeId } from "./row_key.ts";
@@ -82,6 +83,7 @@ export class Stream {
 
   /** Opens a stream for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number): void {
+    assertKeyLocked(shard, ownerHash);
     this.slot = slot;
     this.#open(shard, ref, ownerHash);
   }

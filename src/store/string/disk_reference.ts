@@ -17,6 +17,7 @@
 
 import { VALUE_BYTES_BOUND } from "../../config/flags.ts";
 import * as L from "../layout.ts";
+import { assertWriteLocked } from "../lock_checks.ts";
 import { inlineBytesOf, isBacked, keyBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 
@@ -112,6 +113,7 @@ export function isSameReference(a: DiskReference, b: DiskReference): boolean {
  * reference. Requires the write lock.
  */
 export function markOnDisk(shard: Shard, ref: number): void {
+  assertWriteLocked(shard);
   shard.i32[ref * 2] |= L.FLAG_ENCODED | L.FLAG_ON_DISK;
   countOnDisk(shard, ref, 1);
 }

@@ -5,7 +5,11 @@ import { freePort } from "./free_port.ts";
 import { connect, plain } from "../clients/resp_client.ts";
 import { mayflyArguments, ROOT } from "./serve_task.ts";
 import { assertNoHandlerException } from "../../../tools/cluster/handler_exceptions.ts";
-import { BANK_BYTES_VARIABLE, REMOTE_PARTS_VARIABLE } from "../../../src/store/store_plan.ts";
+import {
+  BANK_BYTES_VARIABLE,
+  LOCK_CHECKS_VARIABLE,
+  REMOTE_PARTS_VARIABLE,
+} from "../../../src/store/store_plan.ts";
 import { until } from "../polling.ts";
 import { hashSeedEnvironment } from "../seed.ts";
 import type { ServerClock } from "./server_clock.ts";
@@ -20,12 +24,13 @@ const PROBE_TIMEOUT_MS = 1_000;
 const PROBE_PAUSE_MS = 20;
 /** Another process may take the free port before the server binds it. */
 const PORT_TRIES_MAX = 3;
-/** These variables select the I/O path and the use of banks, which some tests vary. */
+/** These variables select the I/O path, the use of banks, and the checks of locks. */
 const INHERITED = [
   "MAYFLY_PUBLIC_RUNTIME",
   "MAYFLY_IO",
   BANK_BYTES_VARIABLE,
   REMOTE_PARTS_VARIABLE,
+  LOCK_CHECKS_VARIABLE,
 ];
 /** The output kept per stream. Older text is dropped. */
 const OUTPUT_CHARS_MAX = 1 << 20;

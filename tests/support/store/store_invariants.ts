@@ -82,7 +82,11 @@ export function checkInvariants(store: Store): StoreCensus {
   };
   let units = 0;
   // Finish lazy freeing first, so that every slot must have an owner.
-  for (const shard of store.shards) while (lazyFreeStep(shard, 1000) > 0);
+  for (const shard of store.shards.filter(({ words }) => words[L.LAZY_FREE_HEAD] !== 0)) {
+    store.lockWrite(shard);
+    while (lazyFreeStep(shard, 1000) > 0);
+    store.unlockWrite(shard);
+  }
   const pages = new PageCheck(store.shards[0].banks);
   for (const shard of store.shards) {
     new ShardCheck(store, shard, census, pages).run();

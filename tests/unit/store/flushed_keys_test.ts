@@ -33,7 +33,9 @@ function pendingOf(store: Store): number {
 Deno.test("hideDatabase() reads no key, and a background step frees a bounded number", () => {
   const { store } = openFilled();
   const [shard] = store.shards;
-  hideDatabase(Object.create(shard, { buckets: { value: null }, i32: { value: null } }), 1);
+  store.withAllLocked(() =>
+    hideDatabase(Object.create(shard, { buckets: { value: null }, i32: { value: null } }), 1)
+  );
   assert.deepEqual(store.entryCounts(1), { entries: 0, expiring: 0 });
   assert.equal(pendingOf(store), KEYS);
   for (let before = KEYS; store.freeBriefly(shard); before = pendingOf(store)) {
@@ -57,7 +59,7 @@ Deno.test("a flush of another database keeps the first one's keys hidden", () =>
   const access = openFilled();
   const { store } = access;
   store.flushLazily(1);
-  hideDatabase(store.shards[0], 0);
+  store.withAllLocked(() => hideDatabase(store.shards[0], 0));
   assert.equal(pendingOf(store), KEYS + 1);
   for (let i = 0; i < KEYS; i++) {
     assert.equal(findByHash(store.shards[0], access.key(`${i}`, 1).hash, () => true), 0);

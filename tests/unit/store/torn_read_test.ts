@@ -112,12 +112,14 @@ Deno.test("reading a torn stream terminates, stays in bounds and writes nothing"
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 23, maxValueBytes: 2 ** 20 });
   const { store } = access, [shard] = store.shards, key = access.key("stream");
   const stream = store.createStream(), id = new StreamId(), last = new StreamId().setMax();
+  store.lockWrite(shard);
   assert.ok(stream.prepare(shard, key, 0));
   for (let ms = 1; ms < 3_000; ms++) {
     const bytes = ms % 100 === 0 ? 20_000 : random.below(60);
     assert.ok(stream.add(id.setMs(ms), new Uint8Array(bytes), bytes));
   }
   stream.link(key, 0);
+  store.unlockWrite(shard);
   const { i32: raw } = shard, arena = raw.slice(), { ref } = stream;
   const used = (L.ARENA_BASE_UNITS + shard.banks.touchedOf(0) * L.PAGE_UNITS) * 2;
   guard(shard);

@@ -54,6 +54,7 @@ function lengthOf(i: number): number {
 
 function makeList(shard: Shard, random: Random, list: List, access: StoreAccess): number {
   const key = access.key("list");
+  access.store.lockWrite(shard);
   assert.ok(list.prepare(shard, key, 0, 0, false));
   for (let i = 0; i < ELEMENTS; i++) {
     const { view, start, end } = valueRange(
@@ -63,6 +64,7 @@ function makeList(shard: Shard, random: Random, list: List, access: StoreAccess)
     assert.ok(list.push(i % 3 === 0));
   }
   list.link(key, 0);
+  access.store.unlockWrite(shard);
   return list.ref;
 }
 
@@ -100,12 +102,14 @@ Deno.test("reading a torn sorted set terminates, stays in bounds and writes noth
   readTorn((access, shard, random) => {
     const key = access.key("sorted set");
     set = access.store.createSortedSet();
+    access.store.lockWrite(shard);
     assert.ok(set.prepare(shard, key, 8, 1, 0));
     for (let i = 0; i < ELEMENTS; i++) {
       const { view, start, end } = member(i);
       assert.ok(!set.find(view, start, end) && set.add(random.below(900) / (1 + i % 2)));
     }
     set.link(key, 0);
+    access.store.unlockWrite(shard);
     return set.ref;
   }, (shard, ref, random) => {
     set.open(shard, ref);
@@ -141,11 +145,13 @@ Deno.test("reading torn long members of a set stays in bounds and uses limited m
   readTorn((access, shard) => {
     const key = access.key("set");
     set = access.store.createSet();
+    access.store.lockWrite(shard);
     assert.ok(set.prepare(shard, key, 1, 8, false, 0, 0));
     for (const { bytes, view, start, end } of members) {
       assert.equal(set.add(bytes, view, start, end), 1);
     }
     set.link(key, 0);
+    access.store.unlockWrite(shard);
     return set.ref;
   }, (shard, ref) => {
     set.open(shard, ref, 0);

@@ -27,6 +27,7 @@ const LENGTHS = [
 
 Deno.test("a long value of any length returns the bytes that were stored", () => {
   const { store } = openStore({ shardCount: 1 }), [shard] = store.shards;
+  store.lockWrite(shard);
   const values = LENGTHS.map((length, i) => {
     const bytes = randomFrom(i).bytes(length), part = allocateLong(shard, i, 0, length);
     assert.notEqual(part, 0);
@@ -49,6 +50,7 @@ Deno.test("a long value of any length returns the bytes that were stored", () =>
 
 Deno.test("relinkNeighbours() keeps a chain intact when its parts move", () => {
   const { store } = openStore({ shardCount: 1 }), [shard] = store.shards;
+  store.lockWrite(shard);
   const bytes = randomFrom(1).bytes(40_000);
   let first = allocateLong(shard, 1, 0, bytes.length);
   fillPieces(new LongValue(shard, first, bytes.length), 0, bytes);
@@ -65,6 +67,7 @@ Deno.test("relinkNeighbours() keeps a chain intact when its parts move", () => {
 
 Deno.test("a long value that runs out of memory leaks nothing", () => {
   const { store } = openStore({ shardCount: 1, maxmemoryBytes: 300_000 }), [shard] = store.shards;
+  store.lockWrite(shard);
   assert.equal(allocateLong(shard, 1, 0, L.LONG_VALUE_BYTES_MAX), 0);
   assert.equal(store.totals().pageBytes, 0);
 });
