@@ -201,6 +201,35 @@ export function readStreamId(into: StreamId, bytes: Uint8Array, start: number, e
   return -1;
 }
 
+/**
+ * The fast path of `readStreamId()` for a complete ID with up to 15 and 9 digits, which it reads in
+ * one pass. Returns false for any other text.
+ */
+export function readShortStreamId(
+  into: StreamId,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): boolean {
+  let at = start;
+  let ms = 0;
+  for (; at < end; at++) {
+    const digit = bytes[at] - 48;
+    if (digit < 0 || digit > 9) break;
+    ms = ms * 10 + digit;
+  }
+  if (at === start || at - start > EXACT_DIGITS_MAX) return false;
+  if (end - at < 2 || end - at > 10 || bytes[at] !== MINUS) return false;
+  let seq = 0;
+  for (at++; at < end; at++) {
+    const digit = bytes[at] - 48;
+    if (digit < 0 || digit > 9) return false;
+    seq = seq * 10 + digit;
+  }
+  into.set(ms / WORD_RANGE, ms, 0, seq);
+  return true;
+}
+
 /** The result of `readUint64()`. */
 let high = 0, low = 0;
 

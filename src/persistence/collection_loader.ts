@@ -19,6 +19,9 @@ export const NO_EXPIRY = 0;
  */
 export const LONG_AGO_MS = 1;
 
+/** From this size on a value is built in bulk. A hash then has no order, and a set no integer form. */
+const BULK_ELEMENTS_MIN = 1024;
+
 /** A thread's reusable cursor for the collections of one type. */
 export interface OpenValue {
   /** The index slot of the key that the cursor is on. */
@@ -66,6 +69,9 @@ export abstract class CollectionLoader<V extends OpenValue> {
   /** Applies one element of an effect to the value at the cursor. Returns an error, or null. */
   protected abstract apply(kind: number, element: ElementReader, key: KeyRange): string | null;
 
+  /** Stores a new, large value in bulk. Returns false, and changes nothing, if it cannot. */
+  protected build?(reader: EffectReader, shard: Shard, key: KeyRange, stamp: number): boolean;
+
   /** Sets the buffer for the following effects. It must be readable up to 8 bytes past each. */
   begin(bytes: Uint8Array, view: DataView): void {
     this.bytes = bytes;
@@ -79,16 +85,24 @@ export abstract class CollectionLoader<V extends OpenValue> {
    */
   create(reader: EffectReader, shard: Shard, key: KeyRange, stamp: number): string | null {
     const { value } = this;
-    let ref = entries.findKey(shard, key), problem: string | null = this.noMemory;
-    if (reader.kind !== PUT && ref !== 0 && record.typeOf(shard, ref) === this.type) {
+    let ref = reader.kind === PUT ? 0 : entries.findKey(shard, key);
+    let problem: string | null = this.noMemory;
+    if (ref !== 0 && record.typeOf(shard, ref) === this.type) {
       ref = entries.setExpiry(shard, ref, reader.expiresAtMs);
       if (ref !== 0) problem = this.change(reader, shard, ref, key, stamp);
     } else if (this.prepare(reader, shard, key)) {
-      problem = this.#applyAll(reader, key);
+      problem = this.applyAll(reader, key);
       if (problem === null) value.link(key, stamp);
       else value.discard();
     }
     return problem;
+  }
+
+  /** Like `create()`, for the effect of a `MergeBacklog`. */
+  createJoined(reader: EffectReader, shard: Shard, key: KeyRange, stamp: number): string | null {
+    const isBuilt = reader.elementCount >= BULK_ELEMENTS_MIN && entries.findKey(shard, key) === 0 &&
+      this.build?.(reader, shard, key, stamp);
+    return isBuilt ? null : this.create(reader, shard, key, stamp);
   }
 
   /** Applies an effect to the existing value at `ref`. The shard must be locked. */
@@ -101,7 +115,7 @@ export abstract class CollectionLoader<V extends OpenValue> {
   ): string | null {
     const { value } = this;
     value.openForWrite(shard, ref, shard.slot, key.hash, NO_EXPIRY);
-    const problem = this.#applyAll(reader, key);
+    const problem = this.applyAll(reader, key);
     this.store.noteAccess(shard, value.slot, stamp);
     if (value.count === 0) entries.noteExpiry(shard, key.hash, LONG_AGO_MS);
     return problem;
@@ -123,7 +137,8 @@ export abstract class CollectionLoader<V extends OpenValue> {
     return elements;
   }
 
-  #applyAll(reader: EffectReader, key: KeyRange): string | null {
+  /** Applies all elements of an effect to the value at the cursor. Returns an error, or null. */
+  protected applyAll(reader: EffectReader, key: KeyRange): string | null {
     const elements = this.elementsOf(reader), { kind } = reader;
     for (let i = 0; i < reader.elementCount; i++) {
       elements.next();

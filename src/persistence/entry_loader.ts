@@ -51,6 +51,8 @@ import {
 import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import { FlushBacklog } from "./flush_backlog.ts";
 import { LongNames } from "./long_names.ts";
+import { MergeBacklog } from "./merge_backlog.ts";
+import { SnapshotStrings } from "./snapshot_strings.ts";
 import { createDecoders } from "./value_codecs.ts";
 import { PatchBacklog } from "./patch_backlog.ts";
 import { replayPatches, replayRename, type ReplayTarget } from "./relative_replay.ts";
@@ -79,6 +81,9 @@ export class EntryLoader implements RecordTarget {
   readonly #prefetcher: KeyPrefetcher;
   readonly #flushes: FlushBacklog;
   readonly #patches: PatchBacklog;
+  readonly #merges: MergeBacklog;
+  /** Null unless the loader has memory for bulk loading. */
+  readonly #strings: SnapshotStrings | null;
   readonly #keyBytesMax: number;
   readonly #clockKind: number;
   readonly #compressMinBytes: number;
@@ -105,13 +110,15 @@ export class EntryLoader implements RecordTarget {
 
   /**
    * `clockKind` selects the access stamps that the eviction policy expects. Values of at least
-   * `compressMinBytes` are compressed; 0 disables that.
+   * `compressMinBytes` are compressed; 0 disables that. With `mergeBytesMax`, a snapshot is loaded in
+   * bulk, and its merge effects may wait in that much memory until `applyDeferred()`.
    */
   constructor(
     store: Store,
     keyBytesMax: number,
     clockKind: number = BY_RECENCY,
     compressMinBytes = 0,
+    mergeBytesMax = 0,
   ) {
     this.#compressMinBytes = compressMinBytes;
     this.#store = store;
@@ -129,15 +136,25 @@ export class EntryLoader implements RecordTarget {
     this.#prefetcher = store.createPrefetcher(LOAD_GROUP);
     this.#flushes = new FlushBacklog(store);
     this.#patches = new PatchBacklog(this.#target);
+    this.#merges = new MergeBacklog(mergeBytesMax);
+    this.#strings = mergeBytesMax > 0
+      ? new SnapshotStrings(store, keyBytesMax, compressMinBytes)
+      : null;
     this.#keyBytesMax = keyBytesMax;
     this.#clockKind = clockKind;
   }
 
   /**
    * Applies the effects in `bytes[start..end)`, which must be readable up to 8 bytes past `end`.
-   * Returns an error message, or null.
+   * Returns an error message, or null. `sequence` is 0 in a snapshot.
    */
-  take(bytes: Uint8Array, view: DataView, start: number, end: number): string | null {
+  take(
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+    sequence?: number,
+  ): string | null {
     if (this.#bytes !== bytes) {
       const problem = this.#flushBatch();
       if (problem !== null) return problem;
@@ -152,10 +169,27 @@ export class EntryLoader implements RecordTarget {
       at = reader.next(at, end);
       if (at < 0) return reader.error;
       this.#flushes.makeRoom(at - effectStart);
-      const problem = this.#applyPatchesBefore(reader) ?? this.#apply(reader);
+      if (!this.#merges.isEmpty && this.#merges.extend(reader, bytes)) continue;
+      let problem: string | null;
+      if (sequence === 0 && this.#strings?.accepts(reader)) {
+        at = this.#strings.read(reader, view, end);
+        problem = this.#putRun();
+      } else {problem = this.#applyMerges() ?? this.#applyPatchesBefore(reader) ??
+          this.#apply(reader, effectStart);}
       if (problem !== null) return problem;
     }
     return null;
+  }
+
+  /** Stores the run that `#strings` has read, after all earlier effects. */
+  #putRun(): string | null {
+    const problem = this.#applyMerges() ?? this.#flushBatch() ?? this.#patches.applyAll();
+    const value = this.#value;
+    this.#key.view = this.#view;
+    value.view = this.#view;
+    value.bytes = this.#bytes;
+    const isStored = this.#strings!.write(this.#key, value, this.#newStamp());
+    return problem ?? (isStored ? null : noMemory(value.end - value.start));
   }
 
   /** Called after each change of a key, with its shard still locked. */
@@ -169,7 +203,23 @@ export class EntryLoader implements RecordTarget {
   }
 
   applyDeferred(): string | null {
-    return this.#flushBatch() ?? this.#patches.applyAll();
+    const problem = this.#applyMerges() ?? this.#flushBatch() ?? this.#patches.applyAll();
+    this.#merges.release();
+    return problem;
+  }
+
+  #applyMerges(): string | null {
+    if (this.#merges.isEmpty) return null;
+    this.#merges.isEmpty = true;
+    const { effect, bytes, view } = this.#merges;
+    const decoder = this.#decoders[EFFECT_KINDS[effect.kind]!.types[0]]!;
+    const key = this.#keyOf(effect, view);
+    const shard = this.#lock(key);
+    decoder.begin(bytes, view);
+    const problem = decoder.createJoined(effect, shard, key, this.#newStamp());
+    decoder.begin(this.#bytes, this.#view);
+    this.#unlockChanged(shard, key);
+    return problem;
   }
 
   /** Applies the deferred patches that must precede the effect. A patch keeps the expiry time. */
@@ -203,7 +253,7 @@ export class EntryLoader implements RecordTarget {
     return null;
   }
 
-  #apply(reader: EffectReader): string | null {
+  #apply(reader: EffectReader, effectStart: number): string | null {
     const { kind } = reader, { parts, types } = EFFECT_KINDS[kind]!;
     const keyBytes = reader.keyEnd - reader.keyStart;
     if (keyBytes > this.#keyBytesMax && keyBytes <= KEY_BYTES_BOUND) {
@@ -255,6 +305,7 @@ export class EntryLoader implements RecordTarget {
     else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
       return this.#changeExistingKey(reader);
     } else if (kind === PUT) return this.#createCollection(reader, reader.type);
+    else if (this.#merges.begin(reader, this.#bytes, effectStart)) return null;
     else if ((parts & OPEN_LIST) !== 0) return this.#createCollection(reader, types[0]);
     else return this.#changeElements(reader, types);
     return null;
@@ -404,9 +455,9 @@ export class EntryLoader implements RecordTarget {
   }
 
   /** Returns the key under which the effect is stored. The object is reused by the next call. */
-  #keyOf(reader: EffectReader): KeyRange {
+  #keyOf(reader: EffectReader, view: DataView = this.#view): KeyRange {
     const key = this.#key;
-    key.view = this.#view;
+    key.view = view;
     key.database = reader.database;
     key.start = reader.keyStart;
     key.end = reader.keyEnd;

@@ -42,7 +42,7 @@ export class ExpiringReplay implements RecordTarget {
     sequence: number,
   ): string | null {
     this.#sequence = sequence;
-    return this.loader.take(bytes, view, start, end);
+    return this.loader.take(bytes, view, start, end, sequence);
   }
 
   endFrame(): string | null {

@@ -5,6 +5,7 @@ import { EXPIRE_FIELDS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
 import { CollectionLoader, LONG_AGO_MS, NO_EXPIRY } from "./collection_loader.ts";
+import { HashBuilder } from "./hash_builder.ts";
 
 export class HashLoader extends CollectionLoader<Hash> {
   constructor(store: Store) {
@@ -23,6 +24,15 @@ export class HashLoader extends CollectionLoader<Hash> {
     return hash.prepare(shard, key, words, reader.expiresAtMs, NO_EXPIRY, elementCount);
   }
 
+  protected override build(
+    reader: EffectReader,
+    shard: Shard,
+    key: KeyRange,
+    stamp: number,
+  ): boolean {
+    return new HashBuilder(this.value, reader, this.bytes, this.view).build(shard, key, stamp);
+  }
+
   protected override apply(kind: number, element: ElementReader): string | null {
     const { bytes, view, value: hash } = this;
     const { nameStart, nameEnd, valueStart, valueEnd, expiresAtMs } = element;
@@ -32,8 +42,9 @@ export class HashLoader extends CollectionLoader<Hash> {
       const endsAtMs = kind === REMOVE_FIELDS ? LONG_AGO_MS : expiresAtMs;
       isStored = hash.setExpiry(view, nameStart, nameEnd, endsAtMs) >= 0;
     } else {
-      const written = [view, nameStart, nameEnd, bytes, view, valueStart, valueEnd] as const;
-      isStored = hash.set(...written, expiresAtMs) >= 0;
+      isStored = !hash.isLinked && !hash.isLarge && expiresAtMs === 0 &&
+          hash.appendShort(view, nameStart, nameEnd, valueStart, valueEnd) ||
+        hash.set(view, nameStart, nameEnd, bytes, view, valueStart, valueEnd, expiresAtMs) >= 0;
     }
     return isStored ? null : this.noMemory;
   }

@@ -22,6 +22,8 @@ export interface LoadHelperOptions {
   readonly clockKind: number;
   /** Values of at least this length are compressed. 0 disables that. */
   readonly compressMinBytes: number;
+  /** The memory for a `MergeBacklog`. */
+  readonly mergeBytesMax: number;
   /** Yields to the event loop. */
   readonly pause: () => Promise<void>;
 }
@@ -38,6 +40,7 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
     options.keyBytesMax,
     options.clockKind,
     options.compressMinBytes,
+    options.mergeBytesMax,
   );
   let hasWarning = false;
   loader.longNames.onWarning = () => hasWarning = true;
@@ -55,6 +58,7 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
         share.countFrame();
         await pause();
       }
+      if (loader.applyDeferred() !== null) parallel.flagError();
     } finally {
       file.close();
     }

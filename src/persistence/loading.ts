@@ -14,6 +14,7 @@ import type { RecordTarget } from "../wal/files/frame_records.ts";
 import { accessFileSequence, restoreAccess } from "./access_file.ts";
 import { EntryLoader } from "./entry_loader.ts";
 import { ExpiringReplay } from "./expiring_replay.ts";
+import { mergeBytesMaxOf } from "./merge_backlog.ts";
 
 /** The interval between progress reports. */
 const PROGRESS_MS = 200;
@@ -33,6 +34,8 @@ export interface LoadingOptions {
   readonly store: Store;
   readonly settings: Settings;
   readonly keyBytesMax: number;
+  /** The number of workers that may help. */
+  readonly workerCount?: number;
   readonly clock: Clock;
   readonly onProgress: (progress: LoadProgress) => void;
   readonly log: (level: "info" | "warning", text: string) => void;
@@ -48,7 +51,14 @@ export function load(options: LoadingOptions): RecoveryResult {
   const { evictionPolicy, isAdmitting, lfuLogFactor, lfuDecayMinutes, compressMinBytes } = settings;
   setCounting(lfuLogFactor, lfuDecayMinutes, wallMs);
   const clockKind = clockKindOf(evictionPolicy, isAdmitting);
-  const loader = new EntryLoader(store, options.keyBytesMax, clockKind, compressMinBytes);
+  const mergeBytesMax = mergeBytesMaxOf(settings.maxmemoryBytes, options.workerCount ?? 0);
+  const loader = new EntryLoader(
+    store,
+    options.keyBytesMax,
+    clockKind,
+    compressMinBytes,
+    mergeBytesMax,
+  );
   loader.longNames.onWarning = (text) => options.log("warning", text);
   store.accessClock.at(wallMs);
   const replay = new ExpiringReplay(disk, store, loader, settings.maxmemoryBytes, clock.nowMs());

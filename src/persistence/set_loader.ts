@@ -1,15 +1,26 @@
 // Replay of effects on sets. As in hashes, the last member is marked as expired instead of being
 // removed.
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../bytes/number_format.ts";
-import { type KeyRange, type MemberSet, type Shard, type Store, TYPE_SET } from "../store/store.ts";
+import {
+  type Hash,
+  type KeyRange,
+  type MemberSet,
+  type Shard,
+  type Store,
+  TYPE_SET,
+} from "../store/store.ts";
 import { REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
 import { CollectionLoader, LONG_AGO_MS, NO_EXPIRY } from "./collection_loader.ts";
+import { HashBuilder } from "./hash_builder.ts";
 
 export class SetLoader extends CollectionLoader<MemberSet> {
+  readonly #hash: Hash;
+
   constructor(store: Store) {
     super(store, TYPE_SET, store.createSet(), "a set");
+    this.#hash = store.createHash(TYPE_SET);
   }
 
   protected override prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean {
@@ -24,6 +35,15 @@ export class SetLoader extends CollectionLoader<MemberSet> {
     }
     const { elementCount, expiresAtMs } = reader;
     return set.prepare(shard, key, elementCount, words, areIntegers, expiresAtMs, NO_EXPIRY);
+  }
+
+  protected override build(
+    reader: EffectReader,
+    shard: Shard,
+    key: KeyRange,
+    stamp: number,
+  ): boolean {
+    return new HashBuilder(this.#hash, reader, this.bytes, this.view).build(shard, key, stamp);
   }
 
   protected override apply(kind: number, { nameStart, nameEnd }: ElementReader): string | null {

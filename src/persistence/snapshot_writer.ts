@@ -129,7 +129,11 @@ class SnapshotWriter {
   /**
    * Keys that are copied afterwards, in separate lock holds: long strings and large collections.
    */
-  readonly #deferred: { readonly key: KeyRange; readonly type: number }[] = [];
+  readonly #deferred: {
+    readonly key: KeyRange;
+    readonly type: number;
+    readonly startsFrame?: boolean;
+  }[] = [];
   readonly #encoders;
 
   constructor(options: SnapshotOptions) {
@@ -215,7 +219,8 @@ class SnapshotWriter {
   /** Writes the values that were deferred during the last lock hold. */
   #writeDeferred(shard: Shard): void {
     this.#writeLarge();
-    for (const { key, type } of this.#deferred.splice(0)) {
+    for (const { key, type, startsFrame } of this.#deferred.splice(0)) {
+      if (startsFrame) this.#flush();
       if (this.#encoders[type] === undefined) this.#copyLong(shard, key, type);
       else this.#scanElements(shard, key, type);
     }
@@ -329,6 +334,8 @@ class SnapshotWriter {
     this.#deferred.push({
       key: this.#options.store.copyKey(shard, ref),
       type: record.typeOf(shard, ref),
+      // One thread then loads all of it, in bulk. See `snapshot_share.ts`.
+      startsFrame: this.#options.store.bytesOf(shard, ref) > SNAPSHOT_FRAME_BYTES,
     });
     this.#entries++;
   }

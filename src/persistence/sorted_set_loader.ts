@@ -10,6 +10,7 @@ import { REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
 import { CollectionLoader } from "./collection_loader.ts";
+import { LoggedMembers } from "./logged_members.ts";
 
 export class SortedSetLoader extends CollectionLoader<SortedSet> {
   constructor(store: Store) {
@@ -28,6 +29,24 @@ export class SortedSetLoader extends CollectionLoader<SortedSet> {
     }
     words += elementCount * width;
     return set.prepare(shard, key, words, elementCount, reader.expiresAtMs);
+  }
+
+  protected override build(
+    reader: EffectReader,
+    shard: Shard,
+    key: KeyRange,
+    stamp: number,
+  ): boolean {
+    const set = this.value;
+    const members = new LoggedMembers(this.view, reader.elementCount);
+    if (!members.read(this.elementsOf(reader))) return false;
+    let order = set.orderByHash(members);
+    if (members.dropRepeats(order.collisions())) order = set.orderByHash(members);
+    if (!set.prepare(shard, key, 0, members.count, reader.expiresAtMs)) return false;
+    const isComplete = set.fill(members, order);
+    if (isComplete) set.link(key, stamp);
+    else set.discard();
+    return isComplete;
   }
 
   protected override apply(kind: number, { nameStart, nameEnd, score }: ElementReader) {

@@ -39,6 +39,18 @@ export class StreamLoader extends CollectionLoader<Stream> {
     return this.value.prepare(shard, key, reader.expiresAtMs);
   }
 
+  /** Entries in ascending order, as in a snapshot, are appended without a search. */
+  protected override applyAll(reader: EffectReader, key: KeyRange): string | null {
+    const { kind } = reader;
+    if (kind === REMOVE_ROWS || kind === SET_ROWS) return super.applyAll(reader, key);
+    const rows = this.elementsOf(reader);
+    while (this.value.appendRun(rows, this.bytes, this.view)) {
+      const problem = this.apply(kind, rows, key);
+      if (problem !== null) return problem;
+    }
+    return null;
+  }
+
   protected override apply(kind: number, row: ElementReader, key: KeyRange): string | null {
     const name = this.#name.begin(this.bytes, row.nameStart, row.nameEnd);
     const value = this.#value.begin(this.bytes, row.valueStart, row.valueEnd);

@@ -63,8 +63,10 @@ export interface ValueDecoder {
   begin(bytes: Uint8Array, view: DataView): void;
   /** Copies a value and its expiry time to `key`, under both locks. Returns false if out of memory. */
   copy(from: Shard, ref: number, shard: Shard, key: KeyRange, stamp: number): boolean;
-  /** Applies a put or merge effect. It locks the shard itself. */
+  /** Applies a put or merge effect. The shard must be locked. */
   create(reader: EffectReader, shard: Shard, key: KeyRange, stamp: number): string | null;
+  /** Like `create()`, for the effect of a `MergeBacklog`. */
+  createJoined(reader: EffectReader, shard: Shard, key: KeyRange, stamp: number): string | null;
   /**
    * Applies an effect to the record `ref`, which the caller has just looked up under the write
    * lock.

@@ -12,6 +12,7 @@ import type { Ring } from "../wal/ring.ts";
 import { InPlaceWriter } from "../wal/writer/in_place_writer.ts";
 import { EffectRecorder } from "./effect_recorder.ts";
 import { helpLoading } from "./load_helper.ts";
+import { mergeBytesMaxOf } from "./merge_backlog.ts";
 import { StoreParts } from "./ring_parts.ts";
 
 export interface WorkerLog {
@@ -57,6 +58,7 @@ export function startLoadHelper(
     store,
     keyBytesMax: config.keyBytesMax,
     compressMinBytes: settings.compressMinBytes,
+    mergeBytesMax: mergeBytesMaxOf(settings.maxmemoryBytes, config.workerCount),
     clockKind: clockKindOf(settings.evictionPolicy, settings.isAdmitting),
     pause: () => new Promise((resolve) => setImmediate(resolve)),
   });

@@ -6,7 +6,13 @@
 // third. Prefetching takes no lock, so its results are only hints.
 import { bucketWord, nextBucketWord, positionInBucket } from "./buckets/bucket_index.ts";
 import { predictField } from "./hash/hinted_field.ts";
-import { BUCKET_REFS, FLAGS_INDIRECT } from "./layout.ts";
+import {
+  BUCKET_BASE,
+  BUCKET_OVERFLOW,
+  BUCKET_REFS,
+  BUCKET_WORDS,
+  FLAGS_INDIRECT,
+} from "./layout.ts";
 import type { Shard } from "./shard.ts";
 
 /** A cache line, in words. */
@@ -133,4 +139,10 @@ export class KeyPrefetcher {
 /** Returns the arena offset, in words, of the record that an index slot refers to. */
 function recordWord(shard: Shard, slot: number): number {
   return (shard.buckets[slot + BUCKET_REFS] & shard.unitMask) * 2;
+}
+
+/** Loads the first two buckets of a hash's chain, before an insertion. The caller must use the result. */
+export function prefetchChain(shard: Shard, hash: number): number {
+  const next = shard.buckets[bucketWord(shard, hash >>> shard.addressShift) + BUCKET_OVERFLOW];
+  return shard.buckets[BUCKET_BASE + (next & shard.bucketMask) * BUCKET_WORDS];
 }

@@ -96,6 +96,7 @@ export { StringTable, StringTableCursor } from "./tables/string_table.ts";
 export { Hash, KEEP_EXPIRY };
 /** A reusable cursor for sorted sets. See `store.createSortedSet()`. */
 export { SortedSet };
+export { prefetchChain } from "./key_prefetcher.ts";
 /** Reusable cursors for lists and sets. See `store.createList()` and `store.createSet()`. */
 export { INTEGER_SET_MAX, List, MemberSet };
 export { DEDUP_NAME_BYTES_MAX } from "./stream/stream_dedup.ts";
@@ -485,8 +486,8 @@ export class Store {
   }
 
   /** Creates a reusable cursor for reading and writing hashes. It works on one hash at a time. */
-  createHash(): Hash {
-    return new Hash(this.#k0, this.#k1);
+  createHash(type: number = L.TYPE_HASH): Hash {
+    return new Hash(this.#k0, this.#k1, type);
   }
 
   /** Like `createHash()`, for sorted sets. */

@@ -51,10 +51,20 @@ async function run(start: LogThreadStart): Promise<void> {
   const disk = new ReservingDisk(new DirectoryDisk(config.dataDir, SPARE_FILES));
   let loaded: RecoveryResult;
   try {
-    const { keyBytesMax } = config;
+    const { keyBytesMax, workerCount } = config;
     const onProgress = (progress: LoadProgress) =>
       scope.postMessage({ type: "loading", ...progress });
-    loaded = load({ disk, walState: ring, store, settings, keyBytesMax, clock, onProgress, log });
+    loaded = load({
+      disk,
+      walState: ring,
+      store,
+      settings,
+      keyBytesMax,
+      workerCount,
+      clock,
+      onProgress,
+      log,
+    });
   } catch (error) {
     // A permission error or an I/O error.
     return refuse(`--data-dir ${config.dataDir} cannot be read`, error);

@@ -70,6 +70,8 @@ export function collectEntries(
 /** The entries of an earlier run, in a hash table with linear probing. */
 export class AccessHistory {
   readonly #table: Int32Array;
+  readonly #slots: number[] = [];
+  #slotCount = 0;
   readonly #hashes: number[] = [];
   /** Maps an unsigned hash to the number of an entry. */
   readonly #scale: number;
@@ -87,15 +89,20 @@ export class AccessHistory {
   }
 
   add(entries: Int32Array): void {
-    const table = this.#table;
     for (let from = 0; from < entries.length; from += 2 * KEYS_PER_LOCK) {
-      const end = Math.min(entries.length, from + 2 * KEYS_PER_LOCK);
-      for (let i = from; i < end; i += 2) this.prefetched ^= table[this.#homeOf(entries[i])] & 1;
-      for (let i = from; i < end; i += 2) {
-        const at = this.#find(entries[i]);
-        table[at] = entries[i];
-        table[at + 1] = entries[i + 1];
-      }
+      this.#addRange(entries, from, Math.min(entries.length, from + 2 * KEYS_PER_LOCK));
+    }
+  }
+
+  #addRange(entries: Int32Array, from: number, end: number): void {
+    const table = this.#table;
+    let loaded = 0;
+    for (let i = from; i < end; i += 2) loaded ^= table[this.#homeOf(entries[i])];
+    this.prefetched = loaded & 1;
+    for (let i = from; i < end; i += 2) {
+      const at = this.#find(entries[i]);
+      table[at] = entries[i];
+      table[at + 1] = entries[i + 1];
     }
   }
 
@@ -104,24 +111,35 @@ export class AccessHistory {
    * newer than the history, and gets `stamp`.
    */
   *restore(shard: Shard, stamp: number, hasSketch: boolean): Generator<void, void> {
-    const { words } = shard, slots: number[] = [];
-    let count = 0;
-    const addSlot = (slot: number): number => slots[count++] = slot;
-    for (let bucket = 0; bucket < words[L.BUCKETS]; count = 0) {
+    const { words } = shard;
+    for (let bucket = 0; bucket < words[L.BUCKETS];) {
       lockWrite(words);
       if (bucket === 0 && hasSketch) setAdmitting(shard, true);
-      while (bucket < words[L.BUCKETS] && count < KEYS_PER_LOCK) {
-        visitChain(shard, bucket++, addSlot);
-      }
-      this.#restoreKeys(shard, slots, count, stamp);
+      bucket = this.#collectSlots(shard, bucket);
+      this.#restoreKeys(shard, this.#slots, this.#slotCount, stamp);
       unlockWrite(words);
       yield;
     }
   }
 
+  /** Fills `#slots` from `bucket` on, and returns the next bucket. */
+  #collectSlots(shard: Shard, bucket: number): number {
+    this.#slotCount = 0;
+    while (bucket < shard.words[L.BUCKETS] && this.#slotCount < KEYS_PER_LOCK) {
+      visitChain(shard, bucket++, this.#addSlot);
+    }
+    return bucket;
+  }
+
+  readonly #addSlot = (slot: number): void => {
+    this.#slots[this.#slotCount++] = slot;
+  };
+
   /** The separate loops let the keys' cache misses overlap. */
   #restoreKeys(shard: Shard, slots: readonly number[], count: number, stamp: number): void {
-    const { buckets, i32 } = shard, [k0, k1] = this.hashKey, hashes = this.#hashes;
+    const { buckets, i32 } = shard, hashes = this.#hashes;
+    const k0 = this.hashKey[0];
+    const k1 = this.hashKey[1];
     let loaded = 0;
     for (let i = 0; i < count; i++) loaded ^= keyBytesOf(shard, buckets[slots[i] + L.BUCKET_REFS]);
     for (let i = 0; i < count; i++) {

@@ -23,7 +23,7 @@ import { prepareCopy } from "./hash_copy.ts";
 import { convertToLarge, convertToSmall } from "./hash_forms.ts";
 import { HashReader } from "./hash_reader.ts";
 import * as large from "./large_hash.ts";
-import { hasFreeParts } from "../memory/part.ts";
+import { hasFreeParts, PART_WORDS_MAX } from "../memory/part.ts";
 import {
   allocateValue,
   fitsInPlace,
@@ -172,6 +172,52 @@ export class Hash extends HashReader {
   /** Whether the index refers to this hash. */
   get isLinked(): boolean {
     return this.slot !== 0;
+  }
+
+  // ---- bulk loading of a prepared hash ----------------------------------------------------------
+
+  hashOfName(view: DataView, start: number, end: number): number {
+    return hashKey(view, start, end - start, this.k0, this.k1, 0);
+  }
+
+  segmentOf(nameHash: number): number {
+    return D.segmentNumber(nameHash, this.segmentCount);
+  }
+
+  /** Allocates an empty segment for `words` of fields, and moves to it. Returns false if out of memory. */
+  beginSegment(number: number, words: number): boolean {
+    const least = Math.min(words, PART_WORDS_MAX - S.HEADER_WORDS - S.EXPIRY_WORDS);
+    this.enter(
+      number,
+      large.prependPart(this.shard, this.header, this.#ownerHash, number, least, false),
+    );
+    return this.part !== 0;
+  }
+
+  /**
+   * The fast path of `set()` for a new, short field without a TTL. Returns false and changes nothing
+   * if it does not apply. In a large hash, only such calls may have followed `beginSegment()`.
+   */
+  appendShort(
+    view: DataView,
+    start: number,
+    end: number,
+    valueStart: number,
+    valueEnd: number,
+  ): boolean {
+    const { bank: { i32 }, name, location } = this;
+    assertWriteLocked(this.shard);
+    if (isOutsideName(end - start)) return false;
+    name.set(view, start, end);
+    if (S.findSlot(i32, this.base, this.capacity, name, this.capacity) >= 0) return false;
+    if (!this.#addShort(valueEnd - valueStart)) return false;
+    let word = location.valueWord;
+    for (let at = valueStart; at < valueEnd; at += 4) i32[word++] = view.getInt32(at, true);
+    if (this.isInParts) {
+      this.shard.i32[this.header + D.FIELDS]++;
+      this.shard.i32[this.header + D.WORDS] += location.entryWords + 1;
+    }
+    return true;
   }
 
   // ---- writing; requires the write lock ---------------------------------------------------------

@@ -21,7 +21,13 @@ import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { ListLayout, SMALL_BYTES_MAX, STEPS_MAX } from "./list_layout.ts";
 import * as P from "./list_parts.ts";
-import { entryBytes, HEADER_BYTES, ListSegment, writeElement } from "./segment.ts";
+import {
+  type ElementSource,
+  entryBytes,
+  HEADER_BYTES,
+  ListSegment,
+  writeElement,
+} from "./segment.ts";
 import type { Renumbering } from "./element_numbers.ts";
 
 /** Longer elements are stored outside their segment. */
@@ -219,6 +225,31 @@ export class List extends ListLayout {
       this.index = this.segment.count;
     }
     return this.#store(number);
+  }
+
+  /**
+   * The fast path of `put()` for a bulk load: appends elements while their numbers continue the
+   * list. Returns true if it stops at one that needs `put()`, and false at their end.
+   */
+  appendRun(elements: ElementSource, bytes: Uint8Array, view: DataView): boolean {
+    assertWriteLocked(this.shard);
+    const { segment, tree } = this;
+    if (!elements.next()) return false;
+    if (this.isLarge) {
+      if (!tree.seekEnd(true)) return true;
+      this.enterLeaf();
+    }
+    if (segment.count === 0 || segment.isBackwards || segment.isNumbered) return true;
+    while (segment.isConsecutive(segment.count, elements.number)) {
+      const before = segment.count;
+      const hasMore = segment.appendRun(elements, bytes, view, INLINE_BYTES_MAX);
+      if (this.isLarge) tree.changeCount(segment.count - before);
+      if (!hasMore) return false;
+      const isFull = segment.isConsecutive(segment.count, elements.number) &&
+        elements.nameEnd - elements.nameStart <= INLINE_BYTES_MAX;
+      if (!isFull || !this.addFullLeaf(elements.number)) break;
+    }
+    return true;
   }
 
   /** Inserts the element from `setElement()` at the current position, with this number. */

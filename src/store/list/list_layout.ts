@@ -18,6 +18,7 @@ const TO_SMALL_BYTES = 1_024;
 const TO_SMALL_ELEMENTS = 256;
 /** The largest leaf. Eight of them fill a page. */
 const LEAF_BYTES_MAX = L.PAGE_BYTES / 8 - PART_HEADER_BYTES;
+const FULL_LEAF_ELEMENTS_MIN = 16_384;
 /** The initial size of a new leaf at either end. */
 const LEAF_BYTES_MIN = 1_024;
 /**
@@ -126,6 +127,15 @@ export class ListLayout extends ListReader {
     if (isNumberStorable && segment.hasRoom(index, bytes)) return true;
     const most = capacity < LEAF_BYTES_MAX ? LEAF_BYTES_MAX : capacity - (capacity >>> 2);
     return segment.bytesWith(1, bytes, true) <= most;
+  }
+
+  /**
+   * Appends an empty leaf of the largest size, and moves to it. Returns false if out of memory, or
+   * if the list is so short that the leaf's unused space would matter.
+   */
+  protected addFullLeaf(number: number): boolean {
+    return this.isLarge && this.tree.count >= FULL_LEAF_ELEMENTS_MIN &&
+      this.#addLeaf(number, LEAF_BYTES_MAX - HEADER_BYTES - 2 * entryBytes(false), true);
   }
 
   /** Inserts an empty leaf after or before the current one, and moves to it. */

@@ -24,6 +24,15 @@ export interface SegmentMemory {
   readonly view: DataView;
 }
 
+/** A cursor over numbered elements, whose bytes are `[nameStart, nameEnd)` of some buffer. */
+export interface ElementSource {
+  readonly number: number;
+  readonly nameStart: number;
+  readonly nameEnd: number;
+  /** Returns false at the end. */
+  next(): boolean;
+}
+
 export const HEADER_BYTES = 16;
 const FIRST_SLOT_AT = 2;
 const FLAGS_AT = 4;
@@ -220,6 +229,33 @@ export class ListSegment {
     view.setUint16(this.#entry(slot + 1), offset + bytes, true);
     view.setUint16(this.base, ++this.count, true);
     return this.base + HEADER_BYTES + offset;
+  }
+
+  /**
+   * Appends the current element and its successors, while they fit, have consecutive numbers and at
+   * most `bytesMax`. The segment is neither BACKWARDS nor NUMBERED. Returns false if none is left.
+   */
+  appendRun(elements: ElementSource, bytes: Uint8Array, from: DataView, bytesMax: number): boolean {
+    const { view } = this;
+    const data = this.base + HEADER_BYTES;
+    let { number } = elements;
+    let entry = this.#entry(this.#first + this.count);
+    let offset = this.#offsetOf(this.#first + this.count);
+    let hasMore = true;
+    if (this.count === 0) view.setFloat64(this.base + BASE_NUMBER_AT, number - this.#first, true);
+    view.setUint16(entry, offset, true);
+    for (; hasMore && elements.number === number; number++) {
+      const length = elements.nameEnd - elements.nameStart;
+      entry -= PLAIN_ENTRY_BYTES;
+      if (length > bytesMax || data + offset + length > entry) break;
+      writeElement(this, data + offset, bytes, from, elements.nameStart, elements.nameEnd);
+      offset += length;
+      view.setUint16(entry, offset, true);
+      this.count++;
+      hasMore = elements.next();
+    }
+    this.#storeCounts();
+    return hasMore;
   }
 
   /**

@@ -13,6 +13,7 @@ import { OrderedTree } from "../ordered/tree.ts";
 import { PART_WORDS_MAX, partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import type { Shard, ShardBank } from "../shard.ts";
 import { HashFilter } from "./hash_filter.ts";
+import type { HashOrder } from "./hash_order.ts";
 import { FLOAT_WIDTH, type OrderedMembers, storedScoreOf, widthFor } from "./segment.ts";
 import { copyWords } from "../memory/word_ranges.ts";
 
@@ -30,6 +31,8 @@ const SLACK_SHIFT = 3;
 
 const float = new Float64Array(1);
 const floatWords = new Int32Array(float.buffer);
+/** The scores of one leaf in a bulk load. */
+const gathered = new Float64Array(ENTRIES_MAX);
 
 export class ScoreTable {
   /** The current entry's score. */
@@ -174,34 +177,37 @@ export class ScoreTable {
     return true;
   }
 
-  /**
-   * Bulk-loads an empty table. `order` holds the members' indexes, sorted by hash. Returns false if
-   * out of memory, leaving a valid partial table.
-   */
-  fill(order: Int32Array, hashes: Int32Array, members: OrderedMembers): boolean {
+  /** Bulk-loads an empty table. Returns false if out of memory, leaving a valid partial table. */
+  fill({ pairs }: HashOrder, members: OrderedMembers): boolean {
     const tree = this.#tree;
     this.#isAtHash = false;
-    for (let from = 0, end = 0; from < order.length; from = end) {
-      let isFloat = false;
-      const isSame = () => hashes[order[end]] === hashes[order[end - 1]];
-      for (; end < order.length && (end - from < BULK_LOAD_ENTRIES || isSame()); end++) {
-        isFloat ||= widthFor(storedScoreOf(members, order[end])) === FLOAT_WIDTH;
-      }
-      const words = 1 + (end - from) * (isFloat ? 3 : 2), leaf = tree.allocateLeaf(words, words);
+    for (let from = 0; from < pairs.length;) {
+      let end = Math.min(pairs.length, from + BULK_LOAD_ENTRIES * 2);
+      while (end < pairs.length && pairs[end] === pairs[end - 2]) end += 2;
+      const count = (end - from) >> 1;
+      const isFloat = gatherScores(pairs, from, count, members);
+      const words = 1 + count * (isFloat ? 3 : 2);
+      const leaf = tree.allocateLeaf(words, words);
       if (leaf === 0) return false;
       this.#enter(leaf);
-      const { i32 } = this.#bank, base = this.#base, step = isFloat ? 3 : 2;
-      i32[base] = (end - from) | (isFloat ? FLAG_FLOAT_SCORES : 0);
-      for (let i = from, word = base + 1; i < end; i++, word += step) {
-        i32[word] = hashes[order[i]];
-        this.#write(word, storedScoreOf(members, order[i]));
-      }
-      if (!tree.addLeaf(leaf, hashes[order[from]] >>> 0, end - from)) {
+      this.#bank.i32[this.#base] = count | (isFloat ? FLAG_FLOAT_SCORES : 0);
+      this.#writeGathered(pairs, from, count);
+      if (!tree.addLeaf(leaf, pairs[from] >>> 0, count)) {
         tree.discardLeaf(leaf);
         return false;
       }
+      from = end;
     }
     return true;
+  }
+
+  #writeGathered(pairs: Int32Array, from: number, count: number): void {
+    const step = this.#entryWords();
+    for (let i = 0; i < count; i++) {
+      const word = this.#base + 1 + i * step;
+      this.#bank.i32[word] = pairs[from + i * 2];
+      this.#write(word, gathered[i]);
+    }
   }
 
   #write(word: number, score: number): void {
@@ -372,4 +378,16 @@ export class ScoreTable {
     this.#write(this.#base + 1 + this.#index * this.#entryWords(), score);
     return true;
   }
+}
+
+/** Reads scores into `gathered`, so that their cache misses overlap. Returns whether any is a float. */
+function gatherScores(
+  pairs: Int32Array,
+  from: number,
+  count: number,
+  members: OrderedMembers,
+): boolean {
+  for (let i = 0; i < count; i++) gathered[i] = storedScoreOf(members, pairs[from + i * 2 + 1]);
+  for (let i = 0; i < count; i++) if (widthFor(gathered[i]) === FLOAT_WIDTH) return true;
+  return false;
 }

@@ -12,9 +12,10 @@ import { freeName, referenceOf, storedNameHash } from "../memory/outside_name.ts
 import { OrderedTree } from "../ordered/tree.ts";
 import { valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
+import { HashOrder } from "./hash_order.ts";
 import * as S from "./segment.ts";
 import { prepareCopy } from "./sorted_set_copy.ts";
-import { fillTable, fillTree } from "./sorted_set_fill.ts";
+import { fillTree } from "./sorted_set_fill.ts";
 import { MERGED_MEMBERS_MAX, SMALL_WORDS_MAX, SortedSetLayout } from "./sorted_set_layout.ts";
 import * as P from "./sorted_set_parts.ts";
 
@@ -106,14 +107,18 @@ export class SortedSet extends SortedSetLayout {
    * Bulk-loads an empty, prepared sorted set. Returns false if out of memory, and the caller must
    * then discard the set.
    */
-  fill(members: S.OrderedMembers): boolean {
+  fill(members: S.OrderedMembers, order: HashOrder = this.orderByHash(members)): boolean {
     if (!this.isLarge && !this.becomeLarge()) return false;
     const addAlone = (index: number) => {
       this.member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
       return this.addLeaf(S.storedScoreOf(members, index), true);
     };
     return fillTree(this.tree, this.shard, members, addAlone) &&
-      fillTable(this.table, members, this.k0, this.k1);
+      this.table.fill(order, members);
+  }
+
+  orderByHash(members: S.OrderedMembers): HashOrder {
+    return new HashOrder(members, this.k0, this.k1);
   }
 
   /** Returns whether `fillSmall()` accepts `members` members, of `words` in all. */

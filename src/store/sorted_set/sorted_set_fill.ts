@@ -6,7 +6,6 @@ import { partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import type { OrderedTree } from "../ordered/tree.ts";
 import type { Shard } from "../shard.ts";
 import { Member } from "./member.ts";
-import type { ScoreTable } from "./score_table.ts";
 import * as S from "./segment.ts";
 
 /** The fill limits of a leaf, in members and heap words. They leave space for a few more. */
@@ -77,41 +76,4 @@ function addLeaf(
   if (tree.addLeaf(leaf, S.storedScoreOf(members, from), end - from)) return true;
   tree.discardLeaf(leaf);
   return false;
-}
-
-/**
- * Fills the empty score table. `k0` and `k1` are the key of the hash function. If memory runs out,
- * it returns false and leaves a valid table for the caller to free.
- */
-export function fillTable(
-  table: ScoreTable,
-  members: S.OrderedMembers,
-  k0: number,
-  k1: number,
-): boolean {
-  const { count } = members, hashes = new Int32Array(count);
-  for (let index = 0; index < count; index++) {
-    member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
-    hashes[index] = member.keyedHash(k0, k1);
-  }
-  return table.fill(indexesByHash(hashes), hashes, members);
-}
-
-/**
- * Returns the indexes of `hashes`, sorted by the unsigned hash. Keyed hashes are uniform, so a
- * bucket sort with one or two hashes per bucket takes linear time.
- */
-function indexesByHash(hashes: Int32Array): Int32Array {
-  const count = hashes.length, shift = Math.clz32(count | 2) + 1;
-  const ends = new Int32Array(1 << 32 - shift), order = new Int32Array(count);
-  for (let index = 0; index < count; index++) ends[hashes[index] >>> shift]++;
-  for (let bucket = 1; bucket < ends.length; bucket++) ends[bucket] += ends[bucket - 1];
-  for (let index = 0; index < count; index++) order[--ends[hashes[index] >>> shift]] = index;
-  for (let i = 1; i < count; i++) {
-    const index = order[i], hash = hashes[index] >>> 0;
-    let at = i;
-    for (; at > 0 && hashes[order[at - 1]] >>> 0 > hash; at--) order[at] = order[at - 1];
-    order[at] = index;
-  }
-  return order;
 }

@@ -66,8 +66,16 @@ export class RowSegment {
   /** Returns whether `key` has this leaf's prefix. */
   hasPrefixOf(key: RowKey): boolean {
     const { i32, base } = this;
-    return i32[base + SPACE] === (key.space | 0) && i32[base + MS_HIGH] === (key.msHigh | 0) &&
-      i32[base + SEQ_HIGH] === (key.seqHigh | 0) && i32[base + PIECE] === (key.piece | 0);
+    return i32[base + SPACE] === (key.space | 0) && i32[base + MS_HIGH] === key.msHighBits &&
+      i32[base + SEQ_HIGH] === key.seqHighBits && i32[base + PIECE] === (key.piece | 0);
+  }
+
+  /** Returns whether `key` has this leaf's prefix, and sorts after its last row. */
+  isFollowedBy(key: RowKey): boolean {
+    const { i32 } = this;
+    const slot = this.#slot(this.count - 1);
+    return this.hasPrefixOf(key) &&
+      (compareWords(i32[slot], key.msLowBits) || compareWords(i32[slot + 1], key.seqLowBits)) < 0;
   }
 
   /** Returns whether another leaf has the same prefix. */
@@ -167,8 +175,8 @@ export class RowSegment {
     assertRowBytes(bytes);
     const { i32 } = this, slot = this.#slot(index);
     if (index < this.count) moveWords(i32, slot + SLOT_WORDS, slot, this.#slot(this.count));
-    i32[slot] = key.msLow;
-    i32[slot + 1] = key.seqLow;
+    i32[slot] = key.msLowBits;
+    i32[slot + 1] = key.seqLowBits;
     i32[slot + 2] = this.#allocateContent((bytes + 3) >>> 2) << OFFSET_SHIFT | bytes;
     i32[this.base + ROWS] = ++this.count;
   }

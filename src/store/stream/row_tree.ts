@@ -4,6 +4,8 @@
 // no lock: torn words are clamped to the view, and the caller bounds its iterations and validates
 // the seqlock. Every change requires the write lock, and either completes or, if memory runs out,
 // changes nothing.
+import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
+import { readShortStreamId } from "../../bytes/stream_id.ts";
 import * as L from "../layout.ts";
 import { assertWriteLocked } from "../lock_checks.ts";
 import { OrderedTree, type TieBreaker } from "../ordered/tree.ts";
@@ -18,6 +20,7 @@ import { openLeaf } from "./stream_parts.ts";
 const LEAF_WORDS_MAX = (L.PAGE_BYTES / 8 - PART_HEADER_BYTES) >>> 2;
 /** The initial size of a leaf that continues a full one, since more rows are likely to follow. */
 const NEXT_LEAF_WORDS = LEAF_WORDS_MAX >>> 2;
+const FULL_LEAF_ROWS_MIN = 4096;
 /** A leaf shrinks, or merges with a neighbour, when less than a quarter of it is used. */
 const SHRINK_FACTOR = 4;
 const SHRINK_WORDS_MIN = 64;
@@ -43,6 +46,16 @@ const sourceLeaf = new RowSegment();
 const target = new RowSegment();
 const first = new RowSegment();
 
+/** A cursor over logged rows (`row_text.ts`), in a buffer with 3 bytes of slack. */
+export interface RowSource {
+  readonly nameStart: number;
+  readonly nameEnd: number;
+  readonly valueStart: number;
+  readonly valueEnd: number;
+  /** Returns false at the end. */
+  next(): boolean;
+}
+
 export class RowTree implements TieBreaker {
   /** The current row's key. */
   readonly key: RowKey = new RowKey();
@@ -60,6 +73,10 @@ export class RowTree implements TieBreaker {
 
   get shard(): Shard {
     return this.#tree.shard;
+  }
+
+  get count(): number {
+    return this.#tree.count;
   }
 
   /** Opens the tree whose header is at word `header`. See `OrderedTree.open()`. */
@@ -229,6 +246,42 @@ export class RowTree implements TieBreaker {
     }
     this.#insert(segment.count, key, bytes);
     return true;
+  }
+
+  /**
+   * Implements `Stream.appendRun()`. `key` is that of the source's current row, and follows the
+   * source. It never searches or repacks, and invalidates the cursor.
+   */
+  appendRun(key: RowKey, source: RowSource, bytes: Uint8Array, view: DataView): boolean {
+    assertWriteLocked(this.shard);
+    const tree = this.#tree;
+    const segment = this.#segment;
+    if (!tree.seekEnd(true)) return true;
+    this.#enterLeaf();
+    let hasMore = true;
+    do {
+      const length = source.valueEnd - source.valueStart;
+      if (length > SHORT_COPY_BYTES_MAX || !segment.isFollowedBy(key)) break;
+      if (segment.hasRoom((length + 3) >>> 2)) segment.insert(segment.count, key, length);
+      else if (!this.#addFullLeaf(key, length)) break;
+      copyShort(
+        view,
+        source.valueStart,
+        source.valueEnd,
+        this.bank.view,
+        segment.contentWord(segment.count - 1) * 4,
+      );
+      hasMore = source.next();
+    } while (hasMore && readShortStreamId(key, bytes, source.nameStart, source.nameEnd));
+    tree.changeCount(segment.count - tree.leafCount);
+    return hasMore;
+  }
+
+  /** Continues a run in a leaf of the largest size, unless its unused space would matter. */
+  #addFullLeaf(key: RowKey, bytes: number): boolean {
+    const tree = this.#tree;
+    tree.changeCount(this.#segment.count - tree.leafCount);
+    return tree.count >= FULL_LEAF_ROWS_MIN && this.#addLeaf(key, bytes, LEAF_WORDS_MAX, true);
   }
 
   #insert(index: number, key: RowKey, bytes: number): void {

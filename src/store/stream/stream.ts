@@ -10,7 +10,7 @@
 // A thread reuses one object for all streams. Only long iterations need the lock; otherwise the
 // caller validates the seqlock. Every change requires the write lock, and either completes or, if
 // memory runs out, changes nothing.
-import { StreamId } from "../../bytes/stream_id.ts";
+import { readShortStreamId, StreamId } from "../../bytes/stream_id.ts";
 import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
@@ -21,7 +21,7 @@ import { clearTree, copyTree, TREE_WORDS, treeBytes } from "../ordered/tree_part
 import type { Shard } from "../shard.ts";
 import { readId, RowKey, writeId } from "./row_key.ts";
 import type { StreamRow } from "./row_text.ts";
-import { ROW_BYTES_MAX, RowTree } from "./row_tree.ts";
+import { ROW_BYTES_MAX, type RowSource, RowTree } from "./row_tree.ts";
 import { StreamDedup } from "./stream_dedup.ts";
 import { StreamGroups } from "./stream_groups.ts";
 import { copyLeaf, headerOf } from "./stream_parts.ts";
@@ -368,6 +368,22 @@ export class Stream {
     } while (at < end);
     shard.i32[this.#header + LENGTH]++;
     return true;
+  }
+
+  /**
+   * The fast path of `add()` for a bulk load: appends logged rows while they are short entries after
+   * the last row. Returns true if it stops at another row, and false at their end.
+   */
+  appendRun(source: RowSource, bytes: Uint8Array, view: DataView): boolean {
+    const rows = this.#rows;
+    if (!source.next()) return false;
+    if (!readShortStreamId(to.at(ENTRIES, START), bytes, source.nameStart, source.nameEnd)) {
+      return true;
+    }
+    const before = rows.count;
+    const hasMore = rows.appendRun(to, source, bytes, view);
+    this.shard.i32[this.#header + LENGTH] += rows.count - before;
+    return hasMore;
   }
 
   #removeRows(first: StreamId, last: StreamId, count = 1): number {

@@ -40,8 +40,13 @@ export class ElementReader extends MessageCursor {
     return this.at;
   }
 
-  /** Reads the next element. Returns false if it is incomplete or malformed. */
+  set offset(at: number) {
+    this.at = at;
+  }
+
+  /** Reads the next element. Returns false if it is missing, incomplete or malformed. */
   next(): boolean {
+    if (this.at === this.end) return false;
     if (this.#numbers !== 0 && !this.#readNumbers()) return false;
     if (this.#numbers === 2) return true;
     const nameBytes = this.bin();

@@ -228,7 +228,7 @@ class Recovery {
         parallel.close(report);
       }
       const { records } = parallel;
-      if (share.declaredRecords() !== records) return false;
+      if (parallel.hasError || share.declaredRecords() !== records) return false;
       this.#records = records;
       this.#doneBytes = sizeBytes;
       return true;

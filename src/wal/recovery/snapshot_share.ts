@@ -28,11 +28,11 @@ export class SnapshotShare {
   readonly #parallel: ParallelLoad;
   readonly #preview = new Uint8Array(PREVIEW_BYTES);
   readonly #previewReader = new EffectReader(this.#preview);
-  /** The index and the turn of the next frame. All threads number the turns alike. */
+  /** The next frame's index in its turn, and that turn. All threads number the turns alike. */
   #index = 0;
   #turn = 0;
   #claimedTurn = -1;
-  /** The first key of the last frame at which a turn could have begun. */
+  /** The first key of the previous frame, if a turn could end with it. */
   #lastKey: string | null = null;
   #declaredRecords = -1;
 
@@ -90,9 +90,12 @@ export class SnapshotShare {
 
   #advance(): void {
     this.#index++;
-    if (this.#index % FRAMES_PER_TURN !== 0) return;
+    if (this.#index < FRAMES_PER_TURN - 1) return;
     const key = this.#nextKey();
-    if (key === null || key !== this.#lastKey) this.#turn++;
+    if (this.#index >= FRAMES_PER_TURN && (key === null || key !== this.#lastKey)) {
+      this.#turn++;
+      this.#index = 0;
+    }
     this.#lastKey = key;
   }
 

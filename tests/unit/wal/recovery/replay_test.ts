@@ -261,6 +261,7 @@ Deno.test("several threads load a snapshot together: each frame once, and all he
   const helping = [1, 2].map(() =>
     helpLoading({
       ...options,
+      mergeBytesMax: 2 ** 20,
       store: target.store,
       pause: () => {
         told.push(parallel.records);

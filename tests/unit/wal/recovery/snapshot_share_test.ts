@@ -54,7 +54,7 @@ Deno.test("SnapshotShare leaves a large collection to one thread, and loads each
   const keys = new Set(loaders.flatMap(({ effects }) => [...effects.keys()]));
   const owners = [...keys].map((key) => {
     const counts = loaders.map(({ effects }) => effects.get(key) ?? 0);
-    return counts.findIndex((count) => count > 0.75 * (counts[0] + counts[1]));
+    return counts.findIndex((count) => count === counts[0] + counts[1]);
   });
   assert.deepEqual(owners.sort(), [0, 1]);
 });

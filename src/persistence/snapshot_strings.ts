@@ -1,0 +1,123 @@
+// The fast path for a snapshot's runs of short strings, which are most keys of most caches.
+//
+// A run is decoded in one loop, and then stored shard by shard, so that a lock is taken once for
+// many keys. Puts of one key keep their order. No listener is notified.
+import {
+  entries,
+  type KeyRange,
+  prefetchChain,
+  type Shard,
+  type Store,
+  type ValueRange,
+} from "../store/store.ts";
+import { PUT, VALUE_STRING } from "../wal/effect_kinds.ts";
+import type { EffectReader } from "../wal/encoding/effect_reader.ts";
+
+const RUN_KEYS_MAX: number = 2048;
+const VALUE_BYTES_MAX: number = 1024;
+/** The words of a decoded put. NEXT is the offset of the next put in the same shard, or 0. */
+const NEXT: number = 0;
+const HASH: number = 1;
+const DATABASE: number = 2;
+const KEY_START: number = 3;
+const KEY_END: number = 4;
+const VALUE_START: number = 5;
+const VALUE_END: number = 6;
+const PUT_SHIFT: number = 3;
+
+export class SnapshotStrings {
+  /** Keeps the loads that only prefetch from being optimised away. */
+  prefetched: number = 0;
+  readonly #puts: Int32Array = new Int32Array((RUN_KEYS_MAX + 1) << PUT_SHIFT);
+  readonly #expiries: Float64Array = new Float64Array(RUN_KEYS_MAX + 1);
+  /** By shard: the offset of its last put, or 0. */
+  readonly #lasts: Int32Array;
+  /** The offsets of the first put of each shard that has any. */
+  readonly #firsts: Int32Array;
+  #shardCount: number = 0;
+  readonly #valueBytesMax: number;
+
+  constructor(readonly store: Store, readonly keyBytesMax: number, compressMinBytes: number) {
+    this.#lasts = new Int32Array(store.shards.length);
+    this.#firsts = new Int32Array(store.shards.length);
+    this.#valueBytesMax = Math.min(VALUE_BYTES_MAX, (compressMinBytes || Infinity) - 1) | 0;
+  }
+
+  accepts(reader: EffectReader): boolean {
+    return reader.kind === PUT && reader.type === VALUE_STRING &&
+      reader.valueEnd - reader.valueStart <= this.#valueBytesMax &&
+      reader.keyEnd - reader.keyStart <= this.keyBytesMax && reader.valueEnd < 2 ** 30;
+  }
+
+  /** Decodes the run that starts with the reader's effect. Returns the offset after the run. */
+  read(reader: EffectReader, view: DataView, end: number): number {
+    for (let count: number = 1;; count++) {
+      const at: number = reader.valueEnd;
+      this.#add(reader, view, count << PUT_SHIFT);
+      if (at === end || count === RUN_KEYS_MAX) return at;
+      if (reader.next(at, end) < 0 || !this.accepts(reader)) return at;
+    }
+  }
+
+  /** Stores the run. `key` and `value` must refer to its buffer. Returns false if out of memory. */
+  write(key: KeyRange, value: ValueRange, stamp: number): boolean {
+    let isComplete: boolean = true;
+    while (this.#shardCount > 0) {
+      const first: number = this.#firsts[--this.#shardCount];
+      const shard: Shard = this.store.lockKeyWrite(this.#puts[first + HASH]);
+      this.#lasts[shard.number] = 0;
+      this.#prefetch(shard, first);
+      isComplete &&= this.#writeShard(shard, first, key, value, stamp);
+      this.store.unlockWrite(shard);
+    }
+    return isComplete;
+  }
+
+  #add(reader: EffectReader, view: DataView, put: number): void {
+    const puts: Int32Array = this.#puts;
+    const hash: number = this.store.hash(view, reader.keyStart, reader.keyEnd, reader.database);
+    const { number } = this.store.shardOf(hash);
+    puts[put + NEXT] = 0;
+    puts[put + HASH] = hash;
+    puts[put + DATABASE] = reader.database;
+    puts[put + KEY_START] = reader.keyStart;
+    puts[put + KEY_END] = reader.keyEnd;
+    puts[put + VALUE_START] = reader.valueStart;
+    puts[put + VALUE_END] = reader.valueEnd;
+    this.#expiries[put >> PUT_SHIFT] = reader.expiresAtMs;
+    if (this.#lasts[number] === 0) this.#firsts[this.#shardCount++] = put;
+    else puts[this.#lasts[number] + NEXT] = put;
+    this.#lasts[number] = put;
+  }
+
+  #prefetch(shard: Shard, first: number): void {
+    const puts: Int32Array = this.#puts;
+    let loaded: number = 0;
+    for (let put: number = first; put !== 0; put = puts[put + NEXT]) {
+      loaded ^= prefetchChain(shard, puts[put + HASH]);
+    }
+    this.prefetched = loaded & 1;
+  }
+
+  #writeShard(
+    shard: Shard,
+    first: number,
+    key: KeyRange,
+    value: ValueRange,
+    stamp: number,
+  ): boolean {
+    const puts: Int32Array = this.#puts;
+    for (let put: number = first; put !== 0; put = puts[put + NEXT]) {
+      key.hash = puts[put + HASH];
+      key.database = puts[put + DATABASE];
+      key.start = puts[put + KEY_START];
+      key.end = puts[put + KEY_END];
+      value.start = puts[put + VALUE_START];
+      value.end = puts[put + VALUE_END];
+      if (!entries.putString(shard, key, value, this.#expiries[put >> PUT_SHIFT], stamp)) {
+        return false;
+      }
+    }
+    return true;
+  }
+}
