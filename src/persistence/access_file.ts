@@ -99,6 +99,19 @@ export function accessFileSequence(disk: Disk): number {
   }
 }
 
+/** Returns about how many keys the previous run had, or 0 if the file cannot be read. */
+export function accessFileKeyCount(disk: Disk): number {
+  let file: DiskFile | undefined;
+  try {
+    file = disk.openToRead(ACCESS_FILE_NAME);
+    return Math.min(readHeader(file)[COUNT_AT] >>> 0, file.sizeBytes() / ENTRY_BYTES);
+  } catch {
+    return 0;
+  } finally {
+    file?.close();
+  }
+}
+
 /**
  * Applies the file to the loaded keys, if it exists and suits the policy. Yields between short
  * steps.

@@ -5,13 +5,13 @@ import type { Clock } from "../clock.ts";
 import { counted } from "../config/counted.ts";
 import { clockKindOf } from "../config/eviction_policies.ts";
 import type { Settings } from "../config/settings.ts";
-import { setCounting, type Store } from "../store/store.ts";
+import { fitIndex, presizeIndex, setCounting, type Shard, type Store } from "../store/store.ts";
 import type { Disk } from "../wal/disk/disk_interface.ts";
 import { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import type { WalState } from "../wal/wal_state.ts";
 import { recover, type Recovered, type RecoveryResult } from "../wal/recovery/recovery.ts";
 import type { RecordTarget } from "../wal/files/frame_records.ts";
-import { accessFileSequence, restoreAccess } from "./access_file.ts";
+import { accessFileKeyCount, accessFileSequence, restoreAccess } from "./access_file.ts";
 import { EntryLoader } from "./entry_loader.ts";
 import { ExpiringReplay } from "./expiring_replay.ts";
 import { mergeBytesMaxOf } from "./merge_backlog.ts";
@@ -20,6 +20,8 @@ import { mergeBytesMaxOf } from "./merge_backlog.ts";
 const PROGRESS_MS = 200;
 /** The memory limit during loading. It exceeds the reserved address space, so it never applies. */
 const LOAD_LIMIT_BYTES = 2 ** 42;
+/** Allows for shards with more keys than the average. */
+const PRESIZE_FACTOR = 1.03;
 
 export interface LoadProgress {
   readonly doneBytes: number;
@@ -64,6 +66,8 @@ export function load(options: LoadingOptions): RecoveryResult {
   const replay = new ExpiringReplay(disk, store, loader, settings.maxmemoryBytes, clock.nowMs());
   // Eviction must wait until the end, because a later effect may delete a key.
   store.account.limitBytes = LOAD_LIMIT_BYTES;
+  const keysPerShard = accessFileKeyCount(disk) / store.shards.length * PRESIZE_FACTOR;
+  changeShards(store, (shard) => presizeIndex(shard, keysPerShard));
   const parallel = new ParallelLoad(walState.parallelLoadWords);
   let reportedAtMs = startMs;
   // Access data is restored at the record at which it was saved, so that later writes count as
@@ -85,6 +89,7 @@ export function load(options: LoadingOptions): RecoveryResult {
   parallel.close();
   if ("error" in result) return result;
   const expired = replay.finish(clock.nowMs());
+  if (keysPerShard > 0) changeShards(store, fitIndex);
   restore();
   store.account.isAsLoaded = true;
   // Only now, because workers evict as soon as the limit is exceeded.
@@ -104,6 +109,14 @@ export function load(options: LoadingOptions): RecoveryResult {
       (loader.ignored > 0 ? `, ${loader.ignored} effects on missing keys were skipped` : ""),
   );
   return result;
+}
+
+function changeShards(store: Store, change: (shard: Shard) => void): void {
+  for (const shard of store.shards) {
+    store.lockWrite(shard);
+    change(shard);
+    store.unlockWrite(shard);
+  }
 }
 
 /** Returns a target that calls `action` before the first WAL record after `lastSequence`. */

@@ -96,6 +96,8 @@ export { StringTable, StringTableCursor } from "./tables/string_table.ts";
 export { Hash, KEEP_EXPIRY };
 /** A reusable cursor for sorted sets. See `store.createSortedSet()`. */
 export { SortedSet };
+/** For loading a snapshot. */
+export { fitIndex, presizeIndex } from "./buckets/bucket_index.ts";
 export { prefetchChain } from "./key_prefetcher.ts";
 /** Reusable cursors for lists and sets. See `store.createList()` and `store.createSet()`. */
 export { INTEGER_SET_MAX, List, MemberSet };

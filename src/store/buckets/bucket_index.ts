@@ -167,6 +167,28 @@ export function clearIndex(shard: Shard): void {
   chargeIndex(shard);
 }
 
+/** Sizes a new index for `keys`, so that loading them splits no bucket. */
+export function presizeIndex(shard: Shard, keys: number): void {
+  assertWriteLocked(shard);
+  const { words } = shard;
+  const count = Math.min(Math.floor(keys * 8 / GROW_LOAD_EIGHTHS), shard.bucketMask >>> 1);
+  if (words[L.ENTRIES] !== 0 || words[L.BOUNDS_USED] !== 0 || count <= words[L.BUCKETS]) return;
+  // Write first, because a page that is read first faults twice.
+  for (let bucket = 0; bucket < count; bucket += BUCKETS_PER_STEP / UNITS_PER_STEP) {
+    shard.buckets[L.BUCKET_BASE + bucket * L.BUCKET_WORDS] = 0;
+  }
+  words[L.BUCKETS] = count;
+  words[L.HIGH_MASK] = -1 >>> Math.clz32(count);
+  chargeIndex(shard);
+}
+
+/** Shrinks the index to the size that insertions alone would have given it. */
+export function fitIndex(shard: Shard): void {
+  assertWriteLocked(shard);
+  const count = Math.ceil(shard.words[L.ENTRIES] * 8 / GROW_LOAD_EIGHTHS);
+  while (shard.words[L.BUCKETS] > Math.max(count, L.INITIAL_BUCKETS)) merge(shard);
+}
+
 /** Updates the used memory with the index's current size, even if that exceeds `maxmemory`. */
 export function chargeIndex(shard: Shard): void {
   const words = shard.words;

@@ -6,9 +6,11 @@ import { ACCESS_FILE_NAME, restoreAccess } from "../../../src/persistence/access
 import { ACCESS_INTERVAL_MS_MIN, AccessSaver } from "../../../src/persistence/access_saver.ts";
 import { load } from "../../../src/persistence/loading.ts";
 import { runNow } from "../../../src/runtime/pacing.ts";
+import { BUCKETS, INDEX_UNITS, INDEX_UNITS_PEAK } from "../../../src/store/layout.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { command, ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 import { StoppedClock } from "../../support/stopped_clock.ts";
 
 const KIND_WORD = 7;
@@ -153,4 +155,23 @@ Deno.test("a corrupt or truncated access file changes nothing", () => {
     }),
     { numRuns: 500 },
   );
+});
+
+Deno.test("the index is sized from the access file, and shrinks if fewer keys are loaded", () => {
+  const larger = new Server();
+  for (let i = 0; i < 200; i++) larger.run(command("MSET", ...names(`${i}:`, 1000)));
+  assert.ok(larger.saver.save());
+  const server = new Server();
+  for (const key of names("k", 3000)) server.run(set(key));
+  const grown = server.restart().engine.store;
+  const file = larger.disk.openToRead(ACCESS_FILE_NAME);
+  const bytes = new Uint8Array(file.sizeBytes());
+  file.read(bytes, 0);
+  server.disk.create(ACCESS_FILE_NAME).write(bytes, 0);
+  const { store } = server.restart().engine;
+  assert.equal(checkInvariants(store).entries, 3000);
+  for (const { words, number } of store.shards) {
+    assert.ok(words[INDEX_UNITS_PEAK] > words[INDEX_UNITS]);
+    assert.equal(words[BUCKETS], grown.shards[number].words[BUCKETS]);
+  }
 });
