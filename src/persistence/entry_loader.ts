@@ -52,7 +52,7 @@ import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import { FlushBacklog } from "./flush_backlog.ts";
 import { LongNames } from "./long_names.ts";
 import { MergeBacklog } from "./merge_backlog.ts";
-import { SnapshotStrings } from "./snapshot_strings.ts";
+import { SmallPuts } from "./small_puts.ts";
 import { createDecoders } from "./value_codecs.ts";
 import { PatchBacklog } from "./patch_backlog.ts";
 import { replayPatches, replayRename, type ReplayTarget } from "./relative_replay.ts";
@@ -83,7 +83,7 @@ export class EntryLoader implements RecordTarget {
   readonly #patches: PatchBacklog;
   readonly #merges: MergeBacklog;
   /** Null unless the loader has memory for bulk loading. */
-  readonly #strings: SnapshotStrings | null;
+  readonly #smallPuts: SmallPuts | null;
   readonly #keyBytesMax: number;
   readonly #clockKind: number;
   readonly #compressMinBytes: number;
@@ -137,8 +137,8 @@ export class EntryLoader implements RecordTarget {
     this.#flushes = new FlushBacklog(store);
     this.#patches = new PatchBacklog(this.#target);
     this.#merges = new MergeBacklog(mergeBytesMax);
-    this.#strings = mergeBytesMax > 0
-      ? new SnapshotStrings(store, keyBytesMax, compressMinBytes)
+    this.#smallPuts = mergeBytesMax > 0
+      ? new SmallPuts(store, keyBytesMax, compressMinBytes)
       : null;
     this.#keyBytesMax = keyBytesMax;
     this.#clockKind = clockKind;
@@ -161,6 +161,7 @@ export class EntryLoader implements RecordTarget {
       this.#bytes = bytes;
       this.#view = view;
       this.#reader = new EffectReader(bytes);
+      this.#smallPuts?.begin(bytes);
       for (const decoder of this.#decoders) decoder?.begin(bytes, view);
     }
     const reader = this.#reader;
@@ -171,8 +172,8 @@ export class EntryLoader implements RecordTarget {
       this.#flushes.makeRoom(at - effectStart);
       if (!this.#merges.isEmpty && this.#merges.extend(reader, bytes)) continue;
       let problem: string | null;
-      if (sequence === 0 && this.#strings?.accepts(reader)) {
-        at = this.#strings.read(reader, view, end);
+      if (sequence === 0 && this.#smallPuts?.accepts(reader)) {
+        at = this.#smallPuts.read(reader, view, end);
         problem = this.#putRun();
       } else {problem = this.#applyMerges() ?? this.#applyPatchesBefore(reader) ??
           this.#apply(reader, effectStart);}
@@ -181,14 +182,14 @@ export class EntryLoader implements RecordTarget {
     return null;
   }
 
-  /** Stores the run that `#strings` has read, after all earlier effects. */
+  /** Stores the run that `#smallPuts` has read, after all earlier effects. */
   #putRun(): string | null {
     const problem = this.#applyMerges() ?? this.#flushBatch() ?? this.#patches.applyAll();
     const value = this.#value;
     this.#key.view = this.#view;
     value.view = this.#view;
     value.bytes = this.#bytes;
-    const isStored = this.#strings!.write(this.#key, value, this.#newStamp());
+    const isStored = this.#smallPuts!.write(this.#key, value, this.#newStamp());
     return problem ?? (isStored ? null : noMemory(value.end - value.start));
   }
 

@@ -19,7 +19,7 @@ function repeat(server: ReplayedPath, count: number, wordsOf: (i: number) => Wor
   for (let from = 0; from < count; from += 50) {
     const length = Math.min(50, count - from);
     const commands = Array.from({ length }, (_, i) => command(...wordsOf(from + i)));
-    assert.doesNotMatch(server.run(commands.join("")), /^-/m);
+    assert.doesNotMatch(server.run(commands.join("")), /^-[A-Z]/m);
   }
 }
 
@@ -54,11 +54,12 @@ function textOf(i: number): string {
 
 const PLAIN_CASES = [
   ["createHash", "set", (i: number) => ["HSET", "k", `f${i}`, i]],
-  ["createHash", "set", (i: number) => ["HSET", `k${i >> 2}`, `f${i}`, i]],
+  ["createHash", "set", (i: number) => ["HSET", `k${i >> 7}`, `f${i}`, i]],
   ["createSet", "add", (i: number) => ["SADD", "k", i]],
   ["createSortedSet", "add", (i: number) => ["ZADD", "k", i % 1000 / 4, `m${i}`]],
   ["createList", "put", (i: number) => ["LPUSH", "k", i]],
   ["createStream", "add", (i: number) => ["XADD", "k", `${1.7e12 + (i >> 2)}-*`, "f", i]],
+  [null, "lockWrite", (i: number) => ["HSET", `k${i >> 2}`, `f${i}`, i]],
   [null, "lockWrite", (i: number) => ["SET", `k${i}`, i]],
 ] as const;
 
@@ -91,6 +92,7 @@ Deno.test("irregular collections load alike with any memory for joining, also if
     (i) => ["HSET", "ordered", i % 400, "v".repeat(60)],
     (i) => ["HSET", `small${i % 500}`, textOf(i), textOf(i)],
     (i) => ["HPEXPIRE", "hash", 1e9 + i, "FIELDS", 1, random.below(30_000)],
+    (i) => ["HPEXPIRE", `small${i % 500}`, 1e9, "FIELDS", 1, i % 700],
     (i) => ["SADD", "set", i === 5 ? "" : textOf(i)],
     (i) => ["ZADD", "zset", ["-inf", "-0", 7, i, i / 3, "inf"][random.below(6)], textOf(i)],
     () => ["ZINCRBY", "zset", 500, random.below(3000)],

@@ -1,18 +1,28 @@
-// The fast path for a snapshot's runs of short strings, which are most keys of most caches.
+// The fast path for a snapshot's runs of short strings and small hashes, most keys of most caches.
 //
 // A run is decoded in one loop, and then stored shard by shard, so that a lock is taken once for
 // many keys. Puts of one key keep their order. No listener is notified.
 import {
   entries,
+  type Hash,
   type KeyRange,
   prefetchChain,
   type Shard,
   type Store,
   type ValueRange,
 } from "../store/store.ts";
-import { PUT, VALUE_STRING } from "../wal/effect_kinds.ts";
+import {
+  type ElementLayout,
+  PUT,
+  VALUE_HASH,
+  VALUE_LAYOUTS,
+  VALUE_STRING,
+} from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
+import { ElementReader } from "../wal/encoding/element_reader.ts";
+import { NO_EXPIRY } from "./collection_loader.ts";
 
+const FIELDS: ElementLayout = VALUE_LAYOUTS[VALUE_HASH]!.elements!;
 const RUN_KEYS_MAX: number = 2048;
 const VALUE_BYTES_MAX: number = 1024;
 /** The words of a decoded put. NEXT is the offset of the next put in the same shard, or 0. */
@@ -23,9 +33,11 @@ const KEY_START: number = 3;
 const KEY_END: number = 4;
 const VALUE_START: number = 5;
 const VALUE_END: number = 6;
+/** 0 for a string. */
+const FIELD_COUNT: number = 7;
 const PUT_SHIFT: number = 3;
 
-export class SnapshotStrings {
+export class SmallPuts {
   /** Keeps the loads that only prefetch from being optimised away. */
   prefetched: number = 0;
   readonly #puts: Int32Array = new Int32Array((RUN_KEYS_MAX + 1) << PUT_SHIFT);
@@ -34,17 +46,25 @@ export class SnapshotStrings {
   readonly #lasts: Int32Array;
   /** The offsets of the first put of each shard that has any. */
   readonly #firsts: Int32Array;
+  readonly #hash: Hash;
+  #fields: ElementReader = new ElementReader(new Uint8Array(0));
   #shardCount: number = 0;
   readonly #valueBytesMax: number;
 
   constructor(readonly store: Store, readonly keyBytesMax: number, compressMinBytes: number) {
+    this.#hash = store.createHash();
     this.#lasts = new Int32Array(store.shards.length);
     this.#firsts = new Int32Array(store.shards.length);
     this.#valueBytesMax = Math.min(VALUE_BYTES_MAX, (compressMinBytes || Infinity) - 1) | 0;
   }
 
+  /** Sets the buffer for the following effects. */
+  begin(bytes: Uint8Array): void {
+    this.#fields = new ElementReader(bytes);
+  }
+
   accepts(reader: EffectReader): boolean {
-    return reader.kind === PUT && reader.type === VALUE_STRING &&
+    return reader.kind === PUT && (reader.type === VALUE_STRING || reader.type === VALUE_HASH) &&
       reader.valueEnd - reader.valueStart <= this.#valueBytesMax &&
       reader.keyEnd - reader.keyStart <= this.keyBytesMax && reader.valueEnd < 2 ** 30;
   }
@@ -84,6 +104,7 @@ export class SnapshotStrings {
     puts[put + KEY_END] = reader.keyEnd;
     puts[put + VALUE_START] = reader.valueStart;
     puts[put + VALUE_END] = reader.valueEnd;
+    puts[put + FIELD_COUNT] = reader.type === VALUE_HASH ? reader.elementCount : 0;
     this.#expiries[put >> PUT_SHIFT] = reader.expiresAtMs;
     if (this.#lasts[number] === 0) this.#firsts[this.#shardCount++] = put;
     else puts[this.#lasts[number] + NEXT] = put;
@@ -114,7 +135,47 @@ export class SnapshotStrings {
       key.end = puts[put + KEY_END];
       value.start = puts[put + VALUE_START];
       value.end = puts[put + VALUE_END];
-      if (!entries.putString(shard, key, value, this.#expiries[put >> PUT_SHIFT], stamp)) {
+      const expiresAtMs: number = this.#expiries[put >> PUT_SHIFT];
+      const fieldCount: number = puts[put + FIELD_COUNT];
+      const isStored: boolean = fieldCount === 0
+        ? entries.putString(shard, key, value, expiresAtMs, stamp)
+        : this.#hash.prepare(
+          shard,
+          key,
+          this.#wordsOf(value),
+          expiresAtMs,
+          NO_EXPIRY,
+          fieldCount,
+        ) && this.#fillHash(value);
+      if (!isStored) return false;
+      if (fieldCount > 0) this.#hash.link(key, stamp);
+    }
+    return true;
+  }
+
+  #wordsOf({ start, end }: ValueRange): number {
+    const fields: ElementReader = this.#fields;
+    let words: number = 0;
+    fields.begin(FIELDS, start, end);
+    while (fields.next()) {
+      const { nameStart, nameEnd, valueStart, valueEnd, expiresAtMs } = fields;
+      words += this.#hash.wordsFor(nameEnd - nameStart, valueEnd - valueStart, expiresAtMs !== 0);
+    }
+    return words;
+  }
+
+  /** Fills or discards the prepared hash. VALUE_BYTES_MAX is too little for it to become large. */
+  #fillHash({ bytes, view, start, end }: ValueRange): boolean {
+    const fields: ElementReader = this.#fields;
+    const hash: Hash = this.#hash;
+    fields.begin(FIELDS, start, end);
+    while (fields.next()) {
+      const { nameStart, nameEnd, valueStart, valueEnd, expiresAtMs } = fields;
+      if (expiresAtMs === 0 && hash.appendShort(view, nameStart, nameEnd, valueStart, valueEnd)) {
+        continue;
+      }
+      if (hash.set(view, nameStart, nameEnd, bytes, view, valueStart, valueEnd, expiresAtMs) < 0) {
+        hash.discard();
         return false;
       }
     }
