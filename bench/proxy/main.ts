@@ -11,16 +11,17 @@ import { countCalls, measureDelays, measureGets } from "./call_costs.ts";
 import { measureCpu, startNginx } from "./cpu_costs.ts";
 import { measureFloods } from "./floods.ts";
 import { measureRecordings } from "./recordings.ts";
+import { measureUploads } from "./uploads.ts";
 
 const { rounds, seconds, workers, only } = new Command("bench:proxy")
   .option("--rounds <count>", "runs of each, alternating", integerParser(1, 99), 5)
   .option("--seconds <count>", "length of a run", integerParser(1, 60), 2)
   .option("--workers <count>", "mayfly's workers", integerParser(1, 64), 1)
-  .option("--only <parts>", "the parts to run", "calls,cpu,delays,gets,floods,recordings")
+  .option("--only <parts>", "the parts to run", "calls,cpu,delays,gets,floods,recordings,uploads")
   .parse(Deno.args, { from: "user" })
   .opts<{ rounds: number; seconds: number; workers: number; only: string }>();
 
-const missing = missingPrograms(["wrk", "redis-benchmark"]);
+const missing = missingPrograms(["wrk", "redis-benchmark", "curl"]);
 if (missing.length > 0) throw new Error(`Not on PATH: ${missing.join(", ")}`);
 const machine = describeMachine();
 console.log(`${machine.cpu}, ${machine.cores} cores, Deno ${machine.deno}, medians of ${rounds}`);
@@ -42,6 +43,7 @@ try {
   if (only.includes("gets")) await measureGets(model, proxy, rounds);
   if (only.includes("floods")) await measureFloods(model, proxy, folder, rounds);
   if (only.includes("recordings")) await measureRecordings(rounds);
+  if (only.includes("uploads")) await measureUploads(folder, rounds);
 } finally {
   killChildren();
   await Deno.remove(folder, { recursive: true });

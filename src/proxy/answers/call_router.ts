@@ -20,6 +20,8 @@ const FOLLOW = 0, READ = 1, CLOSE = 2;
 /** The replies to FOLLOW and READ. */
 const JOINED = 3, PIECE = 4, END = 5, CUT = 6;
 const HEADER_BYTES = 9;
+/** Copying a longer body would hold up both workers. Its request waits for the call's lease instead. */
+const SENT_BYTES_MAX = 4 * 2 ** 20;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -60,7 +62,8 @@ export class CallRouter {
 
   follow(request: CallRequest, body: Bytes): Following {
     const worker = this.#homes.enter(request.key);
-    if (worker === this.#homes.workerIndex) return this.#calls.follow(request, body);
+    const isLong = body.length > SENT_BYTES_MAX && !request.isStreamed;
+    if (worker === this.#homes.workerIndex || isLong) return this.#calls.follow(request, body);
     const id = this.#lastId = (this.#lastId + 1) >>> 0;
     let sent: Promise<unknown> = Promise.resolve(), isClosed = false;
     const ask = (message: Message, onReply: (reply: Message) => void) => {

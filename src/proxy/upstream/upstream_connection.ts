@@ -30,6 +30,8 @@ import { mayLeaveBodyUnread, type Transport, type TransportUser } from "./transp
 const SHORT_BUFFER_BYTES = 8192, SPARE_BLOCKS_MAX = 8;
 /** A read of bytes that the runtime knows of resolves within this many microtasks. */
 const READ_MICROTASKS_MAX = 5;
+/** A write to a fast reader does not return before all of it is copied, which delays others. */
+const WRITE_BYTES_MAX = 2 ** 20;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const spareBlocks: Uint8Array[] = [], encoder = new TextEncoder();
 
@@ -270,7 +272,13 @@ function writeFramed(
 }
 
 async function writeParts(socket: Socket, parts: readonly Uint8Array[]): Promise<void> {
-  for (const part of parts) await writeAll(socket, part);
+  for (const part of parts) {
+    let at = 0;
+    while (part.length - at > WRITE_BYTES_MAX) {
+      at += await socket.write(part.subarray(at, at + WRITE_BYTES_MAX));
+    }
+    await writeAll(socket, part.subarray(at));
+  }
 }
 
 function joined(before: string, body: Uint8Array, after: string): Uint8Array {

@@ -49,6 +49,20 @@ Deno.test("a request's key is its content", async (t) => {
       }
     },
 
+    async "equal large uploads on all workers cause one call"() {
+      const release = model.hold();
+      const upload = () => proxy.post("/own", ...form([["file", new Uint8Array(5_000_000)]]));
+      const pending = Promise.all(Array.from({ length: 6 }, upload));
+      const missCount = async () =>
+        /keyspace_misses:(\d+)/.exec(`${await proxy.command("INFO", "stats")}`)![1];
+      await until("all have missed", missCount, (count) => Number(count) >= 6);
+      release();
+      assert.deepEqual(
+        [new Set((await pending).map(({ text }) => text)).size, model.calls.length],
+        [1, 1],
+      );
+    },
+
     async "each client gets its own ID, from a shared call and from a hit"() {
       for (const [i, binary] of [undefined, "ab", undefined, "x".repeat(700_000)].entries()) {
         const answerTo = (id: string) =>
