@@ -427,6 +427,15 @@ export const FLAGS = {
     isRepeatable: true,
     help: "cache the independent rows of this path's requests one by one; repeatable",
   },
+  "proxy-bypass-path": {
+    ...cachePaths,
+    field: "proxyBypassedPaths",
+    group: "Model proxy",
+    fallback: null,
+    absent: [] as readonly string[],
+    isRepeatable: true,
+    help: "never cache this path, even if its API is built in; repeatable",
+  },
   "proxy-model-version": {
     ...modelVersions,
     field: "proxyModelVersions",

@@ -342,13 +342,13 @@ export class ProxyService {
     const admitted = this.#guard.authenticate(received) ??
       (recorder?.uploads.admits(received) ? received : await this.#guard.refuse(received));
     const routed = this.#route(admitted, report);
-    const { endpoints } = routed;
-    const mayBeKept = endpoints.length > 0 || recorder !== null;
+    const isCachedPath = routed.endpoints.length > 0 && !routed.isBypassed;
+    const mayBeKept = isCachedPath || recorder !== null;
     const reading = requestBody(client, mayBeKept, charge);
     const body = reading instanceof Promise ? await reading : reading;
     if (recorder !== null) return recorder.answer({ ...routed, client, charge, report }, body);
     let result: CacheResult;
-    if (endpoints.length === 0) result = { kind: "bypass", reason: "path" };
+    if (!isCachedPath) result = { kind: "bypass", reason: "path" };
     else if (body instanceof Uint8Array) {
       result = await this.#useCache(routed, body, { client, charge, report });
     } else result = { kind: "bypass", reason: budget.isSpent ? "memory" : "size" };
@@ -433,7 +433,7 @@ export class ProxyService {
   ): Promise<ProxyAnswer> {
     const { upstream, statistics, versions } = this.#parts;
     const { target, base, directives } = routed;
-    const explained = reason === "path" ? pathReason(target) : reason;
+    const explained = reason === "path" && !routed.isBypassed ? pathReason(target) : reason;
     if (directives.onlyIfCached) {
       if (!(body instanceof Uint8Array)) body.close();
       statistics.refused(report, explained);

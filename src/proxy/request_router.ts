@@ -3,7 +3,13 @@
 // A busy client sends the same URL and headers again and again. It then gets the same objects, so
 // that what is derived from them can be `remembered()`.
 import type { Config } from "../config/config.ts";
-import { type Endpoint, endpointFinder, isAllowed, isInference } from "./apis/endpoints.ts";
+import {
+  endingPattern,
+  type Endpoint,
+  endpointFinder,
+  isAllowed,
+  isInference,
+} from "./apis/endpoints.ts";
 import { ProxyError } from "./proxy_error.ts";
 import { type CacheDirectives, cacheDirectives } from "./proxy_headers.ts";
 import type { UpstreamRequest } from "./upstream/upstream.ts";
@@ -15,6 +21,8 @@ export interface RoutedRequest {
   /** The upstream's URL, as in `--proxy`. */
   readonly base: string;
   readonly endpoints: readonly Endpoint[];
+  /** Whether `--proxy-bypass-path` keeps it out of the cache. */
+  readonly isBypassed: boolean;
   readonly directives: CacheDirectives;
 }
 
@@ -42,7 +50,11 @@ export class RequestRouter {
     }
     const query = url.includes("?") ? url.slice(url.indexOf("?")) : "";
     const target = { method, url: address + query, headers };
-    return this.#last = { received, target, base, endpoints, directives: cacheDirectives(headers) };
+    const isBypassed = this.config.proxyBypassedPaths.map(endingPattern)
+      .some((pattern) => pattern.test(path) || pattern.test(address));
+    const directives = cacheDirectives(headers);
+    this.#last = { received, target, base, endpoints, isBypassed, directives };
+    return this.#last;
   }
 }
 

@@ -113,6 +113,6 @@ const inferenceEnding = memoized((path: string): string => {
 });
 
 /** Compiles the end of a path, in which `*` is one segment. */
-const endingPattern = memoized((ending: string): RegExp =>
+export const endingPattern: (ending: string) => RegExp = memoized((ending) =>
   new RegExp(`${ending.split("*").map(RegExp.escape).join("([^/]+)")}$`)
 );

@@ -79,7 +79,7 @@ export class MissExplainer {
     const labels = [...new Set([...values.keys(), ...earlier.keys()])]
       .filter((name) => values.get(name) !== earlier.get(name))
       .map((name) => this.#labels.get(name)?.split(" ") ?? [])
-      .map((label) => this.#isKeyed(label) ? ["keyed", label[1]] : label);
+      .map((label) => this.#isKeyed(label, request.report.path) ? ["keyed", label[1]] : label);
     if (labels.length === 0) return unrecorded ?? (request.wasStored ? "gone" : "unstored");
     const kind = KINDS.find((each) => labels.some((label) => label[0] === each));
     const names = labels.filter((label) => label[0] === kind).flatMap((label) => label.slice(1));
@@ -87,9 +87,11 @@ export class MissExplainer {
   }
 
   /** Whether a header or field cannot be ignored, or the operator has chosen to keep it. */
-  #isKeyed([kind, name]: readonly string[]): boolean {
+  #isKeyed([kind, name]: readonly string[], path: string): boolean {
     if (kind !== "header" && kind !== "field") return false;
     if (this.keptNames.includes(name)) return true;
+    // Tensors without an ID share no entry with those that have one.
+    if (name === "id" && path.endsWith("/infer")) return true;
     // In the flag, a dot would lead into a nested field.
     return kind === "field" && (name.includes(".") || ignoredFields.parse(name) === undefined);
   }

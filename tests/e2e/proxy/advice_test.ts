@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { OTHER_INFERENCE, SEQUENCED_INFERENCE } from "../../../src/proxy/apis/endpoints.ts";
 import { patternTexts } from "../../../tools/manual/pattern_texts.ts";
-import { form } from "../../support/proxy/content_requests.ts";
+import { form, INFER, TENSOR } from "../../support/proxy/content_requests.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";
 import { wholeAnswer } from "../../support/proxy/model_answers.ts";
 import {
@@ -100,7 +100,9 @@ Deno.test("the other flags make the repeated request hit", async () => {
 });
 
 Deno.test("no flag is advised where none would help", async () => {
-  await using setup = await startProxy({ flags: ["--proxy-keep-in-key", "baggage"] });
+  await using setup = await startProxy({
+    flags: ["--proxy-keep-in-key", "baggage", "--proxy-cache-path", "/infer"],
+  });
   const { proxy, model, server } = setup;
   for (const path of ["/v1/files", "/health", "/api/show", "/v2/repository/models/m/load"]) {
     await proxy.post(path, {});
@@ -109,6 +111,7 @@ Deno.test("no flag is advised where none would help", async () => {
   for (const value of [true, false]) {
     model.reset();
     await proxy.post(CHAT, chat("a", { stream: value, user: `${value}` }));
+    await proxy.post(INFER, { id: value ? "1" : undefined, inputs: [TENSOR] });
     await proxy.post(CHAT, chat("b", { "a.b": value }));
     await proxy.post(CHAT, chat("c"), { baggage: `${value}` });
     model.behave = (call) => sendJson(call, {}, 400);
@@ -122,6 +125,7 @@ Deno.test("no flag is advised where none would help", async () => {
   assert.deepEqual(Object.keys(advice).sort(), [
     "keyed a.b",
     "keyed baggage",
+    "keyed id",
     "keyed stream",
     "new",
     "path",
@@ -176,4 +180,14 @@ Deno.test("a closed port admits the model servers' clients, and the paths that a
       assert.equal(answer.split(" ")[1], status, line);
     }
   }
+});
+
+Deno.test("a bypassed path is admitted, but neither cached nor the subject of advice", async () => {
+  await using setup = await startProxy({
+    flags: ["--proxy-other-paths", "no", "--proxy-bypass-path", "/moderations,/embeddings"],
+  });
+  for (const path of ["/v1/moderations?a", EMBEDDINGS]) {
+    assert.equal((await setup.proxy.post(path, { input: "a" })).cache, "fwd=bypass; detail=path");
+  }
+  assert.deepEqual(Object.keys(await takeAdvice(setup.proxy)), ["path"]);
 });

@@ -83,6 +83,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyReusesConnections: true,
     proxyPassesOtherPaths: true,
     proxyAllowedPaths: [],
+    proxyBypassedPaths: [],
     proxyIgnoredFields: [],
     proxyKeptNames: [],
     proxyRecordedHeaders: [],
