@@ -66,10 +66,10 @@ export class ProxyClient {
     return plain(await client.command(...args));
   }
 
-  /** Sums the samples of `/metrics` that start with this text. */
-  async metric(start: string): Promise<number> {
+  /** Sums the samples of `/metrics` that start with this text, and have this label. */
+  async metric(start: string, label = ""): Promise<number> {
     const text = await (await fetch(`http://127.0.0.1:${this.server.httpPort}/metrics`)).text();
-    return text.split("\n").filter((line) => line.startsWith(start))
+    return text.split("\n").filter((line) => line.startsWith(start) && line.includes(label))
       .reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
   }
 

@@ -22,8 +22,16 @@ export abstract class ModelServer implements AsyncDisposable {
   protected readonly folder: string = Deno.makeTempDirSync({ prefix: "mayfly-model-" });
   #running: { child: ChildProcess; closed: Promise<unknown> } | null = null;
 
+  get isRunning(): boolean {
+    return this.#running !== null && isAlive(this.#running.child);
+  }
+
+  get pid(): number {
+    return this.#running!.child.pid!;
+  }
+
   signal(signal: Deno.Signal): void {
-    Deno.kill(this.#running!.child.pid!, signal);
+    Deno.kill(this.pid, signal);
   }
 
   async stop(): Promise<void> {
