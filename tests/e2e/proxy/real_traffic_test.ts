@@ -76,7 +76,7 @@ Deno.test("the proxy handles the traffic of real providers and clients", async (
         STORED,
       ]);
       assert.deepEqual(model.calls.map(({ json }) => json.metadata.run), [1, 3]);
-      assert.match(String(await proxy.command("INFO", "proxy")), /reason="header baggage"/);
+      assert.match(String(await proxy.command("INFO", "proxy")), /reason="keyed baggage"/);
     },
 
     async "an entry from before the flags or rows applied hits, until a refresh deletes it"() {
