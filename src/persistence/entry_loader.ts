@@ -175,8 +175,10 @@ export class EntryLoader implements RecordTarget {
       if (sequence === 0 && this.#smallPuts?.accepts(reader)) {
         at = this.#smallPuts.read(reader, view, end);
         problem = this.#putRun();
-      } else {problem = this.#applyMerges() ?? this.#applyPatchesBefore(reader) ??
-          this.#apply(reader, effectStart);}
+      } else {
+        problem = this.#applyMerges() ?? this.#applyPatchesBefore(reader) ??
+          this.#apply(reader, effectStart);
+      }
       if (problem !== null) return problem;
     }
     return null;

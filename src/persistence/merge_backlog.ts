@@ -27,7 +27,7 @@ export class MergeBacklog {
   effect: EffectReader = new EffectReader(this.bytes);
   isEmpty: boolean = true;
 
-  constructor(readonly bytesMax: number) {}
+  constructor(private bytesMax: number) {}
 
   /** Starts with the effect at `from[start]`. Returns false if it is not one that can be joined. */
   begin(reader: EffectReader, from: Uint8Array, start: number): boolean {
@@ -35,7 +35,7 @@ export class MergeBacklog {
     if (kind !== MERGE_FIELDS && kind !== MERGE_MEMBERS && kind !== MERGE_SCORES) return false;
     const length: number = reader.valueEnd - start;
     if (length > this.bytesMax || reader.keyEnd - reader.keyStart > KEY_BYTES_BOUND) return false;
-    if (this.bytes.length === 0) this.#use(mappedBytes(this.bytesMax + WORD_PADDING_BYTES));
+    if (this.bytes.length === 0 && !this.#allocate()) return false;
     this.bytes.set(from.subarray(start, reader.valueEnd));
     this.effect.next(0, length);
     this.isEmpty = false;
@@ -71,6 +71,17 @@ export class MergeBacklog {
       if (from[reader.keyStart + i] !== bytes[effect.keyStart + i]) return false;
     }
     return reader.database === effect.database && reader.expiresAtMs === effect.expiresAtMs;
+  }
+
+  /** Returns false, and ends all joining, if the process is short of address space. */
+  #allocate(): boolean {
+    try {
+      this.#use(mappedBytes(this.bytesMax + WORD_PADDING_BYTES));
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      this.bytesMax = 0;
+    }
+    return this.bytesMax > 0;
   }
 
   #use(bytes: Uint8Array): void {

@@ -116,7 +116,7 @@ Deno.test("irregular collections load alike with any memory for joining, also if
   for (const key of ["hash", "set", "zset"]) server.run(command("PEXPIRE", key, 2e9));
   server.run(command("COPY", "set", "set", "DB", 1));
   server.snapshot(() => {});
-  for (const bytesMax of [100, 70_000, 2 ** 24]) {
+  for (const bytesMax of [100, 70_000, 2 ** 24, 2 ** 54]) {
     assert.ok(contentsOf(load(server, false, bytesMax)) === server.state, `${bytesMax} bytes`);
   }
   server.snapshot(() => {
