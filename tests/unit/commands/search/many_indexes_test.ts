@@ -90,6 +90,9 @@ Deno.test("background work serves clients between indexes, and leaves idle index
   const pendingCount = () => searches.all.filter((index) => index.dictionary.hasNewTerms).length;
   const pendingAtPauses: number[] = [];
   const host = {
+    store: searches.store,
+    source: searches.source,
+    graphStorage: null,
     nowMs: () => 0,
     graphVectorsMin: () => 0,
     current: (index: SearchIndex) => index,
