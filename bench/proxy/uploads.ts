@@ -1,4 +1,5 @@
 // The CPU time of a hit on an upload, and how long a large upload delays another client.
+import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { connect } from "../../tests/support/clients/resp_client.ts";
 import { form, type Message } from "../../tests/support/proxy/content_requests.ts";
@@ -32,7 +33,7 @@ export async function measureUploads(folder: string, rounds: number): Promise<vo
 }
 
 async function measureHits(proxy: ProxyClient, rounds: number): Promise<void> {
-  const file = randomBytes(1_000_000);
+  const file = Buffer.from(randomBytes(1_000_000));
   const makers = [() => form([["file", file]], crypto.randomUUID()), (): Message => [file, RAW]];
   const costsUs = makers.map((): number[] => []);
   for (let round = -1; round < rounds; round++) {
