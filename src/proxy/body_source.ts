@@ -61,13 +61,7 @@ export async function gather(
       const piece = await source.read();
       if (piece === null) {
         source.close();
-        const whole = new Uint8Array(bytes);
-        const fill = partsReader(parts);
-        for (let at = 0; at < bytes; at += COPIED_BYTES_MAX) {
-          if (at > 0) await sleep(0);
-          fill(whole.subarray(at, at + COPIED_BYTES_MAX));
-        }
-        parts.forEach(freePiece);
+        const whole = await joinPieces(parts, bytes);
         charge.add(-parts.length * CHUNK_OVERHEAD_BYTES);
         return whole;
       }
@@ -83,4 +77,21 @@ export async function gather(
   parts.reverse();
   const read = () => parts.length > 0 ? Promise.resolve(parts.pop()!) : source.read();
   return { lengthBytes: source.lengthBytes, read, close: () => source.close() };
+}
+
+/** Joins and frees pieces. Each is copied whole, because `freePiece()` allows no second view. */
+async function joinPieces(pieces: readonly Bytes[], lengthBytes: number): Promise<Bytes> {
+  const whole = new Uint8Array(lengthBytes);
+  let at = 0;
+  let pausedAt = 0;
+  for (const piece of pieces) {
+    if (at - pausedAt >= COPIED_BYTES_MAX) {
+      pausedAt = at;
+      await sleep(0);
+    }
+    whole.set(piece, at);
+    at += piece.length;
+    freePiece(piece);
+  }
+  return whole;
 }
