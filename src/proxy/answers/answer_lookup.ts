@@ -8,7 +8,7 @@ import { ProxyError } from "../proxy_error.ts";
 import { SHORT_HIT_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
 import { inputSize } from "../retention/input_size.ts";
-import { checksKeyOf, freshSinceMs, VectorChecks } from "../retention/vector_checks.ts";
+import { checksKeyOf, freshSinceMs, renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
 import { mayBeFragment } from "./listed_answers.ts";
 import type { DueVector } from "./shared_answer.ts";
@@ -66,9 +66,7 @@ export async function lookUpAnswer(
     const format = vectorFormat(request);
     return { kind: "due", vector: { key: found.key, checksKey, format, size } };
   }
-  if (parts.retention.isRenewed(request.api, request.model)) {
-    parts.renewals.add(found.key, storedAtMs);
-  }
+  renewerOf(parts, request)(found.key, storedAtMs);
   return found;
 }
 

@@ -28,7 +28,7 @@ import {
 } from "../proxy_headers.ts";
 import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
-import { VectorChecks } from "../retention/vector_checks.ts";
+import { renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import { answerDistance } from "../retention/vector_match.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import { AnswerCheck, isStreamType, type StreamEnd } from "./answer_check.ts";
@@ -275,8 +275,8 @@ export class SharedAnswer implements CallOwner {
 
   /** Compares the answer with the stored entry, and returns whether they match. */
   async #compare({ key, checksKey, format, size }: DueVector): Promise<boolean> {
-    const { retention, renewals } = this.#parts;
-    const { apiName, model } = this.request;
+    const { retention } = this.#parts;
+    const { apiName, model, version } = this.request;
     const old = await this.#read(key);
     const distance = old && answerDistance(old.body, this.buffer.bytes, format);
     if (old === null || distance === null) return false;
@@ -285,7 +285,7 @@ export class SharedAnswer implements CallOwner {
     const vectors = [{ storedAtMs, size }];
     await new VectorChecks(this.#parts, this.request, checksKey, this.charge)
       .record(isSame ? vectors : [], isSame ? [] : vectors);
-    if (isSame && retention.isRenewed(apiNamed(apiName), model)) renewals.add(key, storedAtMs);
+    if (isSame) renewerOf(this.#parts, { api: apiNamed(apiName), model, version })(key, storedAtMs);
     return isSame;
   }
 

@@ -11,7 +11,7 @@ import { ageS } from "../cache_entry.ts";
 import { DeferredSource } from "../deferred_source.ts";
 import { type Header, withCacheStatus } from "../proxy_headers.ts";
 import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
-import { freshSinceMs } from "../retention/vector_checks.ts";
+import { renewerOf } from "../retention/vector_checks.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import { BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutputs } from "./batch_outputs.ts";
@@ -226,19 +226,17 @@ export class InputBatch {
   }
 
   #assemble(status: string): ProxyAnswer {
-    const { statistics, retention, renewals } = this.#parts;
+    const { statistics } = this.#parts;
     const { api, body, inputs, model, report } = this.#request;
     const { slots, ordered } = this.#outputs, found = ordered.map(({ output }) => output!);
     const key = slots.length === 1 ? slots[0].storedKey : undefined;
     const headers = withCacheStatus(this.#headers, status, key);
     const cached = { count: 0, tokens: 0, modelMs: 0, storedAtMs: Infinity };
-    const checkedUntilMs = retention.isRenewed(api, model)
-      ? freshSinceMs(this.#parts, this.#request)
-      : 0;
+    const renew = renewerOf(this.#parts, this.#request);
     for (const { output, isComputed, storedKey } of slots) {
       if (isComputed) continue;
       const { tokens, modelMs, storedAtMs } = output!.description;
-      if (storedAtMs < checkedUntilMs) renewals.add(storedKey, storedAtMs);
+      renew(storedKey, storedAtMs);
       cached.count++;
       cached.tokens += tokens;
       cached.modelMs += modelMs;

@@ -60,7 +60,10 @@ export class NoiseProbe {
     const noise = await measureNoise(
       this.#vectorsOf(sample.output!)!,
       distance,
-      this.slots.filter((slot) => slot !== sample),
+      // The computed inputs have been its company already, so they come last.
+      this.slots.filter((slot) => slot !== sample).sort((a, b) =>
+        Number(a.isComputed) - Number(b.isComputed)
+      ),
       (company) => this.#ask([sample, ...company]),
     );
     this.#noise = noise ?? "inconclusive";

@@ -7,8 +7,8 @@ import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
 import type { CheckCoverage, StoredVector } from "../retention/check_coverage.ts";
 import type { Check } from "../retention/check_record.ts";
 import { inputSize } from "../retention/input_size.ts";
-import { checksKeyOf, freshSinceMs, VectorChecks } from "../retention/vector_checks.ts";
-import { answerDistance } from "../retention/vector_match.ts";
+import { checksKeyOf, freshSinceMs, renewerOf, VectorChecks } from "../retention/vector_checks.ts";
+import { answerDistance, type Verdict } from "../retention/vector_match.ts";
 import type { Slot } from "./batch_outputs.ts";
 import { answerWith, NoiseProbe } from "./noise_probe.ts";
 
@@ -16,14 +16,19 @@ interface CachedVector extends StoredVector {
   readonly slot: Slot;
 }
 
-/** A vector that is recomputed, and those for which it can vouch. */
+/** A vector that is recomputed. */
 interface Sample extends CachedVector {
-  readonly check: Check;
   /** An answer with only its old vector. */
   readonly old: Uint8Array;
-  readonly others: Slot[];
   /** Set once it has been recomputed, if it has a usable vector. */
   distance: number | null;
+}
+
+/** A check that passes if all its samples match, and the other vectors for which it then vouches. */
+interface PendingCheck {
+  readonly check: Check;
+  readonly samples: Sample[];
+  readonly others: CachedVector[];
 }
 
 /** The vectors that are examined before other clients get a turn. */
@@ -35,8 +40,7 @@ export class Revalidation {
   /** The keys of the samples whose entries must not be replaced. */
   readonly keptKeys = new Set<string>();
   readonly probe: NoiseProbe;
-  /** The samples without a verdict. */
-  readonly #samples = new Set<Sample>();
+  readonly #pending = new Set<PendingCheck>();
   /** The slots for which this batch's own samples have vouched. */
   readonly #vouched = new Set<Slot>();
 
@@ -62,36 +66,37 @@ export class Revalidation {
     const coverage = await checks.read();
     const revalidation = new Revalidation(parts, request, checks, slots);
     await revalidation.#sample(old, coverage, (vector) => coverage.isDue(vector));
-    return revalidation.#samples.size === 0 ? null : revalidation;
+    return revalidation.#pending.size === 0 ? null : revalidation;
   }
 
   /** Judges the recomputed samples, unless that takes more calls. Empties the slots that fail. */
   async compare(measuredNoise: number | null = null): Promise<void> {
-    const { pacer, retention, renewals } = this.parts;
-    const { api, model, version } = this.request;
-    const format = vectorFormat(this.request);
+    const { pacer } = this.parts;
+    const { version } = this.request;
+    const renew = renewerOf(this.parts, this.request);
     const matched: Sample[] = [];
     const mismatched: Sample[] = [];
-    for (const sample of this.#samples) {
-      const { slot, old, others } = sample;
-      if (slot.output === null) continue;
+    for (const pending of this.#pending) {
+      const { samples, others } = pending;
+      if (samples.some(({ slot }) => slot.output === null)) continue;
       await pacer.wait();
-      sample.distance ??= answerDistance(old, answerWith(this.request, slot.output), format);
-      const verdict = sample.distance === null ? "unknown" : this.probe.verdictOn(sample.distance);
-      if (verdict === null || verdict === "same") this.keptKeys.add(slot.key);
-      if (verdict === null) continue;
-      this.#samples.delete(sample);
-      this.#vouched.add(slot);
-      if (verdict === "same") {
-        matched.push(sample);
-        for (const other of others) this.#vouched.add(other);
-        if (retention.isRenewed(api, model)) renewals.add(slot.storedKey, sample.storedAtMs);
-        continue;
+      const verdicts = samples.map((sample) => this.#verdictOn(sample));
+      const hasFailed = verdicts.includes("different") || verdicts.includes("unknown");
+      for (const { slot } of samples) {
+        if (!hasFailed) this.keptKeys.add(slot.key);
+        // The call that has recomputed this sample has ended without storing it.
+        else if (this.keptKeys.delete(slot.key)) slot.output = null;
       }
-      if (verdict === "different") mismatched.push(sample);
-      for (const other of others) if (!other.isComputed) discard(other);
-      // The call that has recomputed this sample has ended without storing it.
-      if (this.keptKeys.delete(slot.key)) slot.output = null;
+      if (!hasFailed && verdicts.includes(null)) continue;
+      this.#pending.delete(pending);
+      for (const { slot } of hasFailed ? samples : [...samples, ...others]) this.#vouched.add(slot);
+      if (hasFailed) {
+        mismatched.push(...samples.filter((_, i) => verdicts[i] === "different"));
+        for (const { slot } of others) if (!slot.isComputed) discard(slot);
+      } else {
+        matched.push(samples[0]);
+        for (const { slot, storedAtMs } of samples) renew(slot.storedKey, storedAtMs);
+      }
     }
     // Later mismatches of the same change may renew the mark, which the batch's calls still follow.
     if (this.hasMismatch) version.markedAtMs = this.checks.markedAtMs;
@@ -102,7 +107,7 @@ export class Revalidation {
   /** Judges all recomputed samples. Call it between the batch's calls. */
   async decide(): Promise<void> {
     await this.compare();
-    const [farthest] = [...this.#samples]
+    const [farthest] = [...this.#pending].flatMap(({ samples }) => samples)
       .filter(({ distance }) => distance !== null)
       .sort((a, b) => b.distance! - a.distance!);
     if (farthest === undefined) return;
@@ -115,14 +120,24 @@ export class Revalidation {
     if (rest.length > 0) await this.#sample(rest, await this.checks.read(), () => true);
   }
 
+  #verdictOn(sample: Sample): Verdict | null {
+    const { request } = this;
+    sample.distance ??= answerDistance(
+      sample.old,
+      answerWith(request, sample.slot.output!),
+      vectorFormat(request),
+    );
+    return sample.distance === null ? "unknown" : this.probe.verdictOn(sample.distance);
+  }
+
   async #sample(
     slots: readonly Slot[],
     coverage: CheckCoverage,
     isDue: (vector: StoredVector) => boolean,
   ): Promise<void> {
-    const { body, inputs, charge } = this.request;
+    const { body, inputs } = this.request;
     const due: CachedVector[] = [];
-    const samples: Sample[] = [];
+    const added: PendingCheck[] = [];
     await this.parts.pacer.forEach(slots, VECTORS_PER_STEP, (slot) => {
       const size = inputSize(body, inputs![slot.position]);
       const vector = { slot, storedAtMs: timeOf(slot), size };
@@ -130,15 +145,27 @@ export class Revalidation {
     });
     due.sort((a, b) => a.storedAtMs - b.storedAtMs || b.size - a.size);
     await this.parts.pacer.forEach(due, VECTORS_PER_STEP, (vector) => {
-      const voucher = samples.findLast(({ check }) => coverage.vouches(check, vector));
-      if (voucher !== undefined) return void voucher.others.push(vector.slot);
-      const old = answerWith(this.request, vector.slot.output!);
+      const voucher = added.findLast(({ check }) => coverage.vouches(check, vector));
+      if (voucher !== undefined) return void voucher.others.push(vector);
       const check = coverage.checkOf(vector, Date.now());
-      samples.push({ ...vector, check, old, others: [], distance: null });
-      charge.add(old.length);
-      discard(vector.slot);
+      added.push({ check, samples: [this.#take(vector)], others: [] });
     });
-    for (const sample of samples) this.#samples.add(sample);
+    for (const pending of added) {
+      const { samples, others } = pending;
+      const shortest = others.reduce((a, b) => b.size < a.size ? b : a, samples[0]);
+      if (coverage.needsShortSample(samples[0], shortest)) {
+        others.splice(others.indexOf(shortest), 1);
+        samples.push(this.#take(shortest));
+      }
+      this.#pending.add(pending);
+    }
+  }
+
+  #take(vector: CachedVector): Sample {
+    const old = answerWith(this.request, vector.slot.output!);
+    this.request.charge.add(old.length);
+    discard(vector.slot);
+    return { ...vector, old, distance: null };
   }
 }
 

@@ -68,6 +68,15 @@ export class CheckCoverage {
     });
   }
 
+  /**
+   * Whether a check also needs the shortest of its vectors, which a fine-tune or a prefix moves most.
+   * That holds until one check has passed, and for all vectors from before a known change.
+   */
+  needsShortSample(sample: StoredVector, shortest: StoredVector): boolean {
+    return sample.size > Math.max(SHORT_SIZE_MAX, 2 * shortest.size) &&
+      (this.#valid.length === 0 || sample.storedAtMs <= this.#times.markedAtMs);
+  }
+
   /** Returns the checks to keep after these samples have matched. */
   withMatches(samples: readonly StoredVector[], matchedAtMs: number): readonly Check[] {
     if (samples.length === 0) return this.#checks;

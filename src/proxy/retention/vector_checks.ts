@@ -20,6 +20,8 @@ import {
   RECORD_BYTES_MAX,
 } from "./check_record.ts";
 
+type CheckedRequest = Pick<CacheableRequest, "api" | "model" | "version">;
+
 /** How often per `--proxy-revalidate` vectors that a mark has made due can set another one. */
 const REPEATED_MARKS_MAX = 24;
 /** Of simultaneous writes only one succeeds. A lost one only costs another check. */
@@ -28,11 +30,27 @@ const WRITE_ATTEMPTS_MAX = 4;
 /** Returns the Unix time from which the request's entries need no check. */
 export function freshSinceMs(
   { retention, versions }: ProxyParts,
-  { api, version }: CacheableRequest,
+  { api, version }: CheckedRequest,
 ): number {
   return retention.isChecked(api)
     ? trustedSinceMs(retention.revalidateMs, versions.marks.timeOf(version))
     : 0;
+}
+
+/**
+ * Returns a function to call for each vector that the request uses. It renews those that needed a
+ * check. Vectors from before a known change expire, because their samples may have been spared by it.
+ */
+export function renewerOf(
+  parts: ProxyParts,
+  request: CheckedRequest,
+): (key: string, storedAtMs: number) => void {
+  if (!parts.retention.isRenewed(request.api, request.model)) return () => {};
+  const markedAtMs = parts.versions.marks.timeOf(request.version);
+  const sinceMs = freshSinceMs(parts, request);
+  return (key, storedAtMs) => {
+    if (storedAtMs > markedAtMs && storedAtMs < sinceMs) parts.renewals.add(key, storedAtMs);
+  };
 }
 
 function trustedSinceMs(revalidateMs: number, markedAtMs: number): number {

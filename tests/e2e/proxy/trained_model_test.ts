@@ -22,7 +22,7 @@ async function embed(url: string): Promise<number[][]> {
   return data.map(({ embedding }: { embedding: number[] }) => embedding);
 }
 
-for (const [dtype, distanceMax, inputsMax] of [["fp32", 1e-4, 1], ["int8", 0.25, 9]] as const) {
+for (const [dtype, distanceMax, inputsMax] of [["fp32", 1e-4, 2], ["int8", 0.25, 10]] as const) {
   Deno.test(`MiniLM in ${dtype} keeps its vectors over weeks and restarts, until it changes`, async () => {
     using clock = new ServerClock();
     using data = new DataDirectory();

@@ -64,16 +64,35 @@ Deno.test("a new limit on the length of inputs is noticed in any order of the in
     job.path = path;
     job.batches = [...batches];
     await job.week();
-    assert.equal((await job.week()).length, Math.min(3, batches.length));
+    assert.equal((await job.week()).length, batches.length === 1 ? 2 : 3);
     job.shiftOf = (_, input) => input.length > 500 ? 0.6 : 0;
     const computed = await job.week();
     assert.ok(texts.slice(-2).every((text) => computed.includes(text)), path);
   }
 });
 
+Deno.test("a change that moves only short inputs is noticed in every batch", async () => {
+  using job = new WeeklyJob();
+  for (const batch of job.batches) batch.push(batch[0].repeat(100));
+  await job.week();
+  assert.deepEqual(await job.week(), ["a0", "a0".repeat(100)]);
+  job.shiftOf = (_, input) => input.length < 10 ? 0.06 : 0.01;
+  assert.deepEqual(new Set(await job.week()), new Set(job.batches.flat()));
+});
+
+Deno.test("vectors from before a known change are not renewed, even if their sample matches", async () => {
+  using job = new WeeklyJob();
+  await job.week();
+  job.shiftOf = (_, input) => input === "a0" ? 1 : 0;
+  await job.week();
+  assert.deepEqual(await job.week([job.batches[1]]), ["b0"]);
+  await job.wait(1);
+  assert.ok(!job.store.operations.includes("extend"));
+});
+
 Deno.test("code is sampled before longer prose, which has fewer tokens", async () => {
   using job = new WeeklyJob();
-  job.batches = [["word".repeat(100), "f(x);".repeat(60)]];
+  job.batches = [["word".repeat(100), "f(x);".repeat(50)]];
   await job.week();
   assert.deepEqual(await job.week(), [job.batches[0][1]]);
 });
