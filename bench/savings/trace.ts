@@ -11,7 +11,7 @@ export interface TracedRequest {
 const WEEK_MS = 7 * 86_400_000;
 /** OpenAI's limit. */
 const INPUTS_MAX = 2048;
-const TIMED_LINE = /^(\d{4}-\d\d-\d\d[^\t]*)\t(.*)$/s;
+const TIMED_LINE = /^(\d{4}-\d\d-\d\d(?:[T ][\d:.]+(?:Z|[+-][\d:]+)?)?)[\t,](.*)$/s;
 
 /** Returns one request per text file and week, with the file's paragraphs. `files` are pathspecs. */
 export function revisionTrace(
@@ -29,6 +29,9 @@ export function revisionTrace(
   const gitText = (...args: string[]): string => new TextDecoder().decode(git(...args)).trim();
   const startMs = fromMs ??
     1000 * Number(gitText("log", "-1", "--format=%ct")) - (weeks - 1) * WEEK_MS;
+  if (startMs + (weeks - 1) * WEEK_MS > Date.now()) {
+    throw new Error("The last week is in the future. Lower --weeks or --from.");
+  }
   const emptyTree = gitText("hash-object", "-t", "tree", "--stdin");
   const batchesByBlob = new Map<string, string[][]>();
   const trace: TracedRequest[] = [];
@@ -49,14 +52,14 @@ export function revisionTrace(
   return trace;
 }
 
-/** Returns one request per line. A line may start with an ISO 8601 time and a tab. */
+/** Returns one request per line. A line may start with an ISO 8601 time, and a tab or comma. */
 export function queryTrace(file: Uint8Array): TracedRequest[] {
   const text = textOf(file);
   if (text === null) throw new Error("Cannot read the queries: the file is not text");
   const trace: TracedRequest[] = [];
   const lines = text.split("\n");
   // A line without a time has that of the line before it, or else the first.
-  let time = lines.find((line) => TIMED_LINE.test(line))?.split("\t")[0] ?? "1970-01-01";
+  let time = lines.find((line) => TIMED_LINE.test(line))?.split(/[\t,]/)[0] ?? "1970-01-01";
   for (const line of lines) {
     const match = TIMED_LINE.exec(line);
     const query = match?.[2] ?? line;

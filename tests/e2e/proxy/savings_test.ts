@@ -20,7 +20,7 @@ Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t
     assert.equal(await process.exit, exitCode, process.output);
     return process.output;
   };
-  Deno.writeTextFileSync(queries, "2022-01-01\ta\n2022-01-01\tb\nb\n2022-03-01\ta\nb\n");
+  Deno.writeTextFileSync(queries, "2022-01-01\ta\n2022-01-01\tb\nb\n2022-03-01T10:00Z,a\nb\n");
 
   await t.step("embeds a repository's weekly revisions", async () => {
     Deno.writeTextFileSync(`${folder.path}/binary.txt`, "\0");
@@ -39,6 +39,7 @@ Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t
       output,
       /direct \| 12 \|.*\n\| mayfly \| 8 \| [\d.]+ s \| [\d.]+ s \|.* 0\.0 % \|/,
     );
+    assert.match(await run(`--repo "${folder.path}" --from 2999-01-01`, 1), /in the future/);
     assert.equal(model.calls[0].headers.authorization, "Bearer fake");
   });
 
