@@ -390,7 +390,8 @@ export class ProxyService {
     if (reason !== null) return { kind: "bypass", reason };
     const isStateful = kind.bypass === "stateful";
     const version = versions.of(base, target, kind.model, !directives.onlyIfCached && !isStateful);
-    const isProbe = this.#isUnproven(routed);
+    const isProbe = kind.api.shape !== undefined &&
+      !this.#parts.provenPaths.has({ upstream: target, api: kind.api, model: kind.model });
     // Spreading `kind` would be several times slower.
     const request: CacheableRequest = {
       api: kind.api,
@@ -441,7 +442,7 @@ export class ProxyService {
     }
     statistics.bypassed(report, reason, explained);
     const isUnrepeatable = body !== NO_BYTES &&
-      (!REPEATABLE_REASONS.includes(reason) || this.#isUnproven(routed));
+      (!REPEATABLE_REASONS.includes(reason) || routed.endpoints[0].api.shape !== undefined);
     const passed = await versions.relay(base, target, body, (presence = client) =>
       passThrough(
         upstream,
@@ -453,10 +454,6 @@ export class ProxyService {
     const status = reason === "request" ? "fwd=request" : `fwd=bypass; detail=${reason}`;
     const headers = withCacheStatus(passed.headers, status);
     return { status: passed.status, headers, body: passed.body };
-  }
-
-  #isUnproven({ endpoints, target }: RoutedRequest): boolean {
-    return endpoints[0].api.shape !== undefined && !this.#parts.provenPaths.has(target);
   }
 
   #admit({ head, remote }: ClientExchange, via: string | undefined): void {

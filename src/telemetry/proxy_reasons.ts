@@ -23,7 +23,7 @@ const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
   size: ["# requests were too large to cache", LIMITS],
   memory: ["# requests found the proxy's buffers full", LIMITS],
   store: ["# requests could not use the store", CHECK_STORE],
-  answer: ["# partly cached batches got no output for some input", "check the model server's answer"],
+  answer: ["# partly cached batches got no output for some input or shared calls for tensors failed", "check the model server's answer"],
 };
 
 // deno-fmt-ignore

@@ -26,6 +26,8 @@ type JoinedCall = Extract<Joined, { kind: "head" }>;
  * worth more.
  */
 const LOOKUPS_MAX = 3;
+/** Errors whose text may quote the ID of a tensor request, as Triton's does. */
+const QUOTING_STATUSES: readonly number[] = [400, 422, 500];
 const STORE_FAILED: CacheResult = { kind: "bypass", reason: "store" };
 
 export class AnswerCache {
@@ -68,8 +70,12 @@ export class AnswerCache {
     const following = this.#router.follow(call, request.body);
     const joined = await whilePresent(following.joined, following, request.client);
     if (joined.kind === "head") {
-      const answer = await respondWithCall(joined.head, following);
       const id = request.content?.requestId;
+      if (id !== undefined && joined.isCollapsed && QUOTING_STATUSES.includes(joined.head.status)) {
+        following.close();
+        return { kind: "bypass", reason: "answer" };
+      }
+      const answer = await respondWithCall(joined.head, following);
       const own = id === undefined
         ? null
         : await whilePresent(withOwnId(answer, id, request.charge), following, request.client);

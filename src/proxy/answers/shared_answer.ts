@@ -304,11 +304,12 @@ export class SharedAnswer implements CallOwner {
 
   /** Returns why the content of the answer must not be stored, or null. */
   #findFlaw(check: AnswerCheck, head: AnswerHead): string | null {
-    const { apiName, upstream, responseFormat, streamEnd } = this.request;
-    const { shape } = apiNamed(apiName);
+    const { apiName, upstream, model, responseFormat, streamEnd } = this.request;
+    const api = apiNamed(apiName);
+    const { shape } = api;
     if (shape !== undefined) {
       const answer = readShaped(shape, head, this.buffer.bytes, responseFormat);
-      this.#parts.provenPaths.note(upstream, typeof answer === "object");
+      this.#parts.provenPaths.note({ upstream, api, model }, typeof answer === "object");
       if (typeof answer === "string") return answer;
       return check.isObjectComplete(answer) ? null : "incomplete";
     }

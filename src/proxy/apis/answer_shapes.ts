@@ -1,6 +1,9 @@
 // The shapes of the answers of classifiers, decisions and audio, from their makers' schemas.
 import { isObject } from "../json_spans.ts";
-import type { AnswerShape } from "./api.ts";
+import type { AnswerShape, JsonObject } from "./api.ts";
+
+/** Users often call their own routes `/classify`, and a further field may report a side effect. */
+const CLASSIFICATION_FIELD = /^(?:id|object|created|model|data|usage|error)$/;
 
 /** vLLM has an object with `probs` for each input, and Infinity a list of scored labels. */
 export const CLASSIFICATION: AnswerShape = resultsIn(
@@ -9,6 +12,7 @@ export const CLASSIFICATION: AnswerShape = resultsIn(
     isObject(result)
       ? Number.isInteger(result.index) && isListOf(result.probs, Number.isFinite)
       : isListOf(result, isScoredLabel),
+  (name) => CLASSIFICATION_FIELD.test(name),
 );
 
 /** Mistral's results lack OpenAI's `flagged`. */
@@ -37,9 +41,17 @@ export const SPEECH: AnswerShape = {
   lastEvent: "speech.audio.done",
 };
 
-function resultsIn(field: string, isResult: (result: unknown) => boolean): AnswerShape {
+function resultsIn(
+  field: string,
+  isResult: (result: unknown) => boolean,
+  isKnown: (name: string) => boolean = () => true,
+): AnswerShape {
+  const isEnvelope = (answer: JsonObject): boolean =>
+    typeof answer.model === "string" &&
+    Object.keys(answer).every((name) => isKnown(name) || answer[name] === null);
   return {
-    isAnswer: (answer) => typeof answer.model === "string" && isListOf(answer[field], isResult),
+    isAnswer: (answer) => isEnvelope(answer) && isListOf(answer[field], isResult),
+    isEnvelope,
     isResult,
   };
 }

@@ -50,6 +50,8 @@ export interface AnswerShape {
   isAnswer(answer: JsonObject): boolean;
   /** Checks the result for one input of a list. */
   isResult?(result: unknown): boolean;
+  /** Checks the other fields of such an answer. */
+  isEnvelope?(answer: JsonObject): boolean;
   /** The content types of answers that are not JSON. */
   readonly mediaType?: RegExp;
   /** The values of `response_format` that ask for such an answer. By default all do. */

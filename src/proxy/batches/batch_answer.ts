@@ -64,7 +64,7 @@ export function* splitAnswer(
   const envelope: Envelope | null = isBare
     ? { [BARE]: true }
     : parseEnvelope(decoder.decode(joinBytes(rest)));
-  if (envelope === null || api.shape && typeof envelope.model !== "string") return null;
+  if (envelope === null || api.shape?.isEnvelope?.(envelope) === false) return null;
   if (list.echo && Object(envelope[list.echo]).length === count) envelope[list.echo] = true;
   if (!isReusable(api, envelope)) return null;
   const lists: Item[][] = [];

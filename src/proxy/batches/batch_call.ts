@@ -152,7 +152,7 @@ export class BatchCall implements CallOwner {
       splitAnswer(request.api, buffer.bytes, sent.length, vectorFormat(request)),
       pace,
     );
-    if (request.api.shape) this.parts.provenPaths.note(request.upstream, Boolean(split));
+    if (request.api.shape) this.parts.provenPaths.note(request, Boolean(split));
     if (!split) return obstacle ?? "incomplete";
     const isRowRule = request.api.list!.kind === "rows";
     const indexes = isRowRule ? split.items.map((item) => rowIndexOf(item.body, item)) : null;

@@ -100,7 +100,7 @@ export class BatchProbe implements CallOwner {
     copy.set(buffer.bytes);
     const split = await pacer.run(splitAnswer(request.api, copy, outputs.ordered.length));
     this.#isForeign = split === null;
-    provenPaths.note(request.upstream, split !== null);
+    provenPaths.note(request, split !== null);
     if (split === null) return "shape";
     if (obstacle !== null) return obstacle;
     const entries = entriesOf(split, request.inputs!, request, modelMs);

@@ -233,7 +233,11 @@ export class Call implements AnswerSink, Swept {
       for (const lease of this.#leases.splice(0)) {
         (faultyKeys?.has(lease.key) || keptKeys?.has(lease.key) ? this.#leases : good).push(lease);
       }
+      // Equal probes run side by side, and the last one takes the leases of the others.
+      const isReplaced = this.#plan.isProbe &&
+        (await store.update(good, "renew")).includes("lapsed");
       const count = await store.write(good, entries);
+      if (isReplaced) return this.#end("unstored");
       if (count > 0) this.#parts.storedKeys.add(good[0].key);
       if (faultyKeys?.size) obstacle = "incomplete";
       else if (count + keptCount < this.#keys.length) obstacle = "store";

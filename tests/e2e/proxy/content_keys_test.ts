@@ -96,6 +96,17 @@ Deno.test("a request's key is its content", async (t) => {
       }
     },
 
+    async "an error never quotes another client's ID"() {
+      model.behave = (call) => sendJson(call, { error: idOf(call) }, 400);
+      const release = model.hold();
+      const first = proxy.post(INFER, { id: "1", inputs });
+      await until("the call", () => model.calls.length === 1);
+      const pending = Promise.all([first, proxy.post(INFER, { id: "2", inputs })]);
+      await proxy.untilJoined(1);
+      release();
+      assert.deepEqual((await pending).map(({ text }) => JSON.parse(text).error), ["1", "2"]);
+    },
+
     async "a client may leave, and the answer may break, before the ID has arrived"() {
       model.behave = ({ response }) =>
         response.writeHead(200, { "content-type": "application/json" }).write('{"a":');

@@ -111,6 +111,31 @@ Deno.test("APIs that are recognized by their answers", async (t) => {
       assert.deepEqual(model.calls.map(({ json }) => json.input), ["a", ["a", "a"]]);
     },
 
+    async "an answer proves nothing for another model or query, or if it has a field of its own"() {
+      const answer = LISTS["/vllm/classify"](["a"]);
+      assert.equal(await twice("/mixed/classify", { input: ["a"] }, answer), "hit");
+      for (const [query, fields] of [["?file=1", {}], ["", { model: "own" }]] as const) {
+        model.reset();
+        await proxy.post(`/mixed/classify${query}`, { ...fields, input: ["b", "b"] });
+        assert.deepEqual(model.calls.map(({ json }) => json.input), [["b", "b"]]);
+      }
+      for (const request of [{ input: ["a"] }, chat("a")]) {
+        assert.match(await twice("/tickets/classify", request, { ...answer, ticket: 1 }), /shape/);
+      }
+    },
+
+    async "equal first requests report no failure of the store"() {
+      model.behave = answerList;
+      const release = model.hold();
+      const ask = () => proxy.post("/vllm/classify", { model: "new", input: "a" });
+      const pending = Promise.all([ask(), ask()]);
+      await until("each has its call", () => model.calls.length === 2);
+      release();
+      for (const { cache } of await pending) assert.doesNotMatch(cache, /detail/);
+      await proxy.untilIdle();
+      assert.equal((await ask()).cache, "hit");
+    },
+
     async "parts, messages and decisions are cached whole"() {
       const input = [{ type: "text", text: "a" }, { type: "text", text: "b" }];
       const cases: [string, object, object][] = [
