@@ -135,13 +135,13 @@ export class HeapRelease {
     const isRepeatDue = nowMs - this.#collectedAtMs >= this.#repeatAfterMs &&
       this.#heap.usedBytes() > this.#floorBytes + growthBytes;
     this.#mayHaveGrown &&= isSteady;
-    if (hasGarbage) this.#collect(clients, nowMs);
-    else if (this.#isFirstPeriod && clients === 0) {
+    if (this.#isFirstPeriod && clients === 0) {
       this.#heap.compact();
       this.#hasCollected = true;
       // The code that was loaded since the thread began is no garbage.
       this.#isAtFloor = true;
-    } else if (isRepeatDue) this.#collect(clients, nowMs, 2 * this.#repeatAfterMs);
+    } else if (hasGarbage) this.#collect(clients, nowMs);
+    else if (isRepeatDue) this.#collect(clients, nowMs, 2 * this.#repeatAfterMs);
     else if (this.#hasWorked) this.#heap.trimAllocator();
     this.#hasWorked = false;
   }

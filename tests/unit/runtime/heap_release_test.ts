@@ -99,3 +99,12 @@ Deno.test("HeapRelease does not collect repeatedly for the code that a slow star
   pass(600, 1);
   assert.deepEqual([state.compactions, state.collections], [2, 1]);
 });
+
+Deno.test("HeapRelease compacts once if startup has left garbage too", () => {
+  const { state, pass } = open();
+  state.liveBytes = 20 * MIB;
+  state.bytes = 40 * MIB;
+  pass(3, 1, 0);
+  pass(600, 0, 0);
+  assert.deepEqual([state.compactions, state.collections], [1, 0]);
+});
