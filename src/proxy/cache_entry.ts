@@ -1,4 +1,4 @@
-// The format of the proxy's values. docs/file-formats.md specifies it.
+// The format of the proxy's values. docs/internals/file-formats.md specifies it.
 //
 //   "MFP1" · length of the description (u32, little-endian) · description (JSON) · body
 //

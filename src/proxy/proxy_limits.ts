@@ -1,4 +1,4 @@
-// The limits of the model proxy. docs/proxy-reference.md lists those that users can run into.
+// The limits of the model proxy. docs/reference/proxy.md lists those that users can run into.
 export { PROXY_LEASE_MS as LEASE_MS, PROXY_PROGRESS_MS as PROGRESS_MS } from "../limits.ts";
 
 /** A longer request or decoded answer passes through uncached. */

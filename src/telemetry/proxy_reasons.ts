@@ -8,7 +8,7 @@ import type { BypassReason } from "./table/proxy_rows.ts";
 type Texts = readonly [cause: string, remedy: string];
 
 const DIFFERED = "differed in # otherwise equal requests";
-const LIMITS = "send smaller requests; see the limits in docs/proxy-reference.md";
+const LIMITS = "send smaller requests; see the limits in docs/reference/proxy.md";
 const CHECK_STORE = "check maxmemory and the server log; a cluster needs --cluster-forward yes";
 
 // deno-fmt-ignore
@@ -18,7 +18,7 @@ const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
   stateful: ["# requests kept state or ran tools on the model server",
     "set store to false; use only tools that the client runs; sequences and shared memory are never cached"],
   request: ["# requests asked for a new answer", "remove their Cache-Control header"],
-  path: ["# requests had a path that is not cached", "none needed unless it is a model's own route; then see Other model servers in docs/proxy-reference.md"],
+  path: ["# requests had a path that is not cached", "none needed unless it is a model's own route; then see Other model servers in docs/reference/proxy.md"],
   body: ["# requests had an empty input or an unexpected shape", "check the input field of --proxy-cache-rows; --proxy-cache-path caches any body whole"],
   size: ["# requests were too large to cache", LIMITS],
   memory: ["# requests found the proxy's buffers full", LIMITS],

@@ -26,7 +26,7 @@ export const UNSUPPORTED: readonly Unsupported[] = [
     feature: "Redis replication",
     names: "failover psync replicaof slaveof shutdown:FAILOVER shutdown:SAFE " +
       "client|import-source",
-    alternative: "[a cluster](cluster.md); `mayfly import --follow` to copy data",
+    alternative: "[a cluster](../cluster.md); `mayfly import --follow` to copy data",
   },
   {
     feature: "Key and slot migration",

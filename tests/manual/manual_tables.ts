@@ -9,14 +9,14 @@ import { differenceTable, unsupportedTable } from "./difference_tables.ts";
 
 /** By page the tables in it; one called `flags` is between `<!-- flags:begin -->` and `<!-- flags:end -->`. */
 const TABLES: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
-  "docs/commands.md": {
+  "docs/reference/commands.md": {
     commands: commandTables,
     differences: differenceTable,
     unsupported: unsupportedTable,
   },
-  "docs/configuration.md": { flags: flagTables },
-  "docs/metrics.md": { metrics: metricTable },
-  "docs/proxy-reference.md": { apis: apiTable, ...PROXY_LISTS },
+  "docs/reference/configuration.md": { flags: flagTables },
+  "docs/reference/metrics.md": { metrics: metricTable },
+  "docs/reference/proxy.md": { apis: apiTable, ...PROXY_LISTS },
   "docs/recordings.md": RECORDING_LISTS,
 };
 export const GENERATED_PAGES = Object.keys(TABLES);

@@ -1,13 +1,19 @@
 // Reads the manual's pages for tests: text, headings, links and examples.
 import { ROOT } from "./servers/serve_task.ts";
 
-/** Paths from the tree's root: the README, every page in docs/, and the list of examples. */
+/** Paths from the tree's root: the README, every page under docs/, and the list of examples. */
 export const PAGES: readonly string[] = [
   "README.md",
-  ...[...Deno.readDirSync(`${ROOT}docs`)].map(({ name }) => `docs/${name}`)
-    .filter((path) => path.endsWith(".md")).sort(),
+  ...filesUnder("docs").filter((path) => path.endsWith(".md")).sort(),
   "examples/README.md",
 ];
+
+/** Returns the files of a folder and its subfolders, as paths from the tree's root. */
+export function filesUnder(folder: string): string[] {
+  return [...Deno.readDirSync(`${ROOT}${folder}`)].flatMap(({ name, isDirectory }) =>
+    isDirectory ? filesUnder(`${folder}/${name}`) : [`${folder}/${name}`]
+  );
+}
 
 export function readPage(path: string): string {
   return Deno.readTextFileSync(`${ROOT}${path}`);

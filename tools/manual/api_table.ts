@@ -7,7 +7,7 @@ function howCached({ list, generation, sampling, isLive }: Api): string {
   if (generation) return `whole, if \`${generation.temperature[0]}\` is 0`;
   if (sampling === "aboveZero") return "whole, if `temperature` is 0";
   if (sampling === "always") return "whole, if you [opt in](#sampled-answers)";
-  return isLive ? "only [for replay](recordings.md#recording-in-the-cache)" : "whole";
+  return isLive ? "only [for replay](../recordings.md#recording-in-the-cache)" : "whole";
 }
 
 export function apiTable(): string {

@@ -58,7 +58,7 @@ function groupText(group: string): string {
     .sort((a, b) => a.name < b.name ? -1 : 1);
   if (group === "cluster") {
     const names = topLevel.map((command) => code(command.name.toUpperCase())).join(", ");
-    return `${names} work on [cluster nodes](cluster.md#clients). A standalone server replies \`-ERR This instance has cluster support disabled\`.`;
+    return `${names} work on [cluster nodes](../cluster.md#clients). A standalone server replies \`-ERR This instance has cluster support disabled\`.`;
   }
   const commands = topLevel.flatMap((command) => {
     const subcommands = listedSubcommands(command);

@@ -1,5 +1,5 @@
 // The APIs that the proxy caches. A request belongs to the first row that fits its path and shape.
-// `deno task manual` writes the table of docs/proxy-reference.md from these rows.
+// `deno task manual` writes the table of docs/reference/proxy.md from these rows.
 import type { RowRule } from "../../config/proxy_settings.ts";
 import { CLASSIFICATION, DECISION, MODERATION, SPEECH, TRANSCRIPT } from "./answer_shapes.ts";
 import type { Api, Generation } from "./api.ts";

@@ -1,4 +1,5 @@
-// The JSON file of one recorded request and its answer. docs/file-formats.md describes it.
+// The JSON file of one recorded request and its answer.
+// docs/internals/file-formats.md describes it.
 //
 // A body is a list of strings to be joined, even if it is JSON. Formatters respell numbers and sort
 // members, and git converts line ends, but neither changes the value of a string.

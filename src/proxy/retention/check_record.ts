@@ -1,4 +1,5 @@
-// The format of the value that holds the checks of old vectors. docs/file-formats.md specifies it.
+// The format of the value that holds the checks of old vectors.
+// docs/internals/file-formats.md specifies it.
 //
 //   "MFC2" · the noise (2 × f64) · each check (5 × f64), all little-endian
 import { latin1, latin1Bytes } from "../../bytes/latin1.ts";

@@ -1,7 +1,7 @@
 // The model proxy's counters, which are kept per model.
 import type { MetricNames } from "./metric_names.ts";
 
-/** Why a request passes through. docs/proxy-reference.md explains each. */
+/** Why a request passes through. docs/reference/proxy.md explains each. */
 export const BYPASS_REASONS = [
   "sampled",
   "stateful",

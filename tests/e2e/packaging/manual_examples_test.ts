@@ -161,9 +161,9 @@ function withoutNumbers(text: string): string {
 }
 
 Deno.test("the manual's lines of `mayfly wal dump` load, verify and dump as it says", async () => {
-  const page = readPage("docs/file-formats.md");
+  const page = readPage("docs/internals/file-formats.md");
   const [, lines] = /^```\n(\{"sequence":[^]*?)^```$/m.exec(page)!;
-  const [verify] = examples("docs/file-formats.md").flat();
+  const [verify] = examples("docs/internals/file-formats.md").flat();
   const folder = await Deno.makeTempDir(), directory = `${folder}/data`;
   await Deno.writeTextFile(`${folder}/lines`, lines);
   const loaded = await runMayfly(["wal", "load", `${folder}/lines`, directory]);

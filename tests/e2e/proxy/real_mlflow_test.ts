@@ -19,7 +19,7 @@ const FORMS: readonly ((rows: number[][]) => object)[] = [
 
 Deno.test("the manual's line for MLflow caches each form of request", needs("mlflow"), async () => {
   const manual = Deno.readTextFileSync(
-    new URL("../../../docs/proxy-reference.md", import.meta.url),
+    new URL("../../../docs/reference/proxy.md", import.meta.url),
   );
   const [, ...line] = /(--proxy-cache-rows) '(\/invocations .*)' (\S+) (\S+)/.exec(manual)!;
   await using mlflow = new Mlflow();

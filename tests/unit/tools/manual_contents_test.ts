@@ -8,7 +8,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "README.md": ["STATS\\nCOMPACT", "-X PUT", "--consistency", " bench", "compile", "docker build"],
   "docs/cluster-operations.md": ["cluster add-group", "export all.rdb", "--only"],
   "docs/compression.md": ["--compress-min-bytes"],
-  "docs/http.md": ["-X DELETE", "HTTP_1_1"],
+  "docs/reference/http.md": ["-X DELETE", "HTTP_1_1"],
   "docs/messages.md": ["PUBLISH", "notify-keyspace-events", "clientSideCache"],
   "docs/monitoring.md": ["SLOWLOG GET", "MONITOR", "OTEL_DENO=true"],
   "docs/running.md": ["--allow-git", "MAYFLY_MEMORY_LIMIT"],
@@ -16,7 +16,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "docs/search.md": ["FT.SEARCH", "FT.AGGREGATE", "FT.HYBRID"],
   "docs/security.md": ["MAYFLY_REQUIREPASS", "ACL SETUSER"],
   "docs/semantic-cache.md": ["KNN"],
-  "docs/text-protocol.md": ["--pipe"],
+  "docs/reference/text-protocol.md": ["--pipe"],
 };
 
 function assertInTables(page: string, names: readonly string[]): void {
@@ -33,8 +33,16 @@ Deno.test("the guides show their features in code blocks", () => {
 });
 
 Deno.test("the page on development lists every package, and the replacements for @std", () => {
-  assertInTables("docs/development.md", readPage("deno.json").match(/(?<="npm:)@?[^@]+/g)!);
-  assertInTables("docs/development.md", ["@std/cli", "@std/log", "@std/msgpack", "@std/assert"]);
+  assertInTables(
+    "docs/internals/development.md",
+    readPage("deno.json").match(/(?<="npm:)@?[^@]+/g)!,
+  );
+  assertInTables("docs/internals/development.md", [
+    "@std/cli",
+    "@std/log",
+    "@std/msgpack",
+    "@std/assert",
+  ]);
 });
 
 Deno.test("the page on security lists every native function", () => {

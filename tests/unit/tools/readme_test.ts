@@ -11,7 +11,7 @@ import { SUBCOMMANDS } from "../../../src/config/subcommands.ts";
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";
 import { MAY_IMPORT } from "../../../tools/lint/layout_rules.ts";
 import { GENERATED_PAGES, withTables } from "../../manual/manual_tables.ts";
-import { anchors, localTargets, PAGES, readPage } from "../../support/manual.ts";
+import { anchors, filesUnder, localTargets, PAGES, readPage } from "../../support/manual.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
 Deno.test("the manual's tables of commands and flags match the code", () => {
@@ -22,7 +22,7 @@ Deno.test("the manual's tables of commands and flags match the code", () => {
 });
 
 Deno.test("the page on configuration names every flag, and all that CONFIG SET changes", () => {
-  const page = readPage("docs/configuration.md");
+  const page = readPage("docs/reference/configuration.md");
   for (const name of FLAG_NAMES) {
     if (name === "requirepass") continue; // it cannot stand on the command line
     assert.match(page, new RegExp(`^\\| \`--${name} `, "m"), name);
@@ -37,7 +37,9 @@ Deno.test("the page on configuration names every flag, and all that CONFIG SET c
 });
 
 Deno.test("the manual's example configuration file is valid", () => {
-  const [, text] = /^```\n(# mayfly\.conf\n[^]*?)^```$/m.exec(readPage("docs/configuration.md"))!;
+  const [, text] = /^```\n(# mayfly\.conf\n[^]*?)^```$/m.exec(
+    readPage("docs/reference/configuration.md"),
+  )!;
   const read = () => ({ ok: text });
   const parsed = parseConfig(["--config", "x"], {}, { coreCount: 2, memoryBytes: 2 ** 30 }, read);
   assert.ok("ok" in parsed, JSON.stringify(parsed));
@@ -45,7 +47,7 @@ Deno.test("the manual's example configuration file is valid", () => {
 });
 
 Deno.test("the pages on running and on benchmarks name every task", () => {
-  const pages = readPage("docs/running.md") + readPage("docs/benchmarks.md");
+  const pages = readPage("docs/running.md") + readPage("docs/reference/benchmarks.md");
   const { tasks } = JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`));
   for (const task of Object.keys(tasks)) {
     if (task === "fmt" || task === "lint") continue; // parts of `quick`
@@ -71,7 +73,7 @@ Deno.test("the page on running has each subcommand", () => {
 });
 
 Deno.test("the page on development has each folder of src/", () => {
-  const rows = readPage("docs/development.md").matchAll(/^\| `([\w/]+)\/` \|/gm);
+  const rows = readPage("docs/internals/development.md").matchAll(/^\| `([\w/]+)\/` \|/gm);
   const folders = [...Deno.readDirSync(`${ROOT}src`)].filter(({ isDirectory }) => isDirectory);
   const subfolders = Object.keys(MAY_IMPORT).filter((name) => name.includes("/"));
   assert.deepEqual(
@@ -81,7 +83,7 @@ Deno.test("the page on development has each folder of src/", () => {
 });
 
 Deno.test("the profiling example on the development page runs", async () => {
-  const [, text] = /^```ts\n([^]*?)^```$/m.exec(readPage("docs/development.md"))!;
+  const [, text] = /^```ts\n([^]*?)^```$/m.exec(readPage("docs/internals/development.md"))!;
   const short = text.replaceAll('"./', `"${pathToFileURL(ROOT)}`).replace("500_000", "10");
   assert.notEqual(short, text);
   await import(`data:application/typescript,${encodeURIComponent(short)}`);
@@ -99,9 +101,22 @@ Deno.test("every link and image in the manual points to an existing file and hea
   }
 });
 
+Deno.test("every page and heading that the source names exists", () => {
+  const mentions = filesUnder("src").flatMap((file) => [
+    ...readPage(file).matchAll(/(?:see ([A-Z][\w ]+) in )?(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g),
+  ]);
+  assert.notEqual(mentions.length, 0);
+  for (const [mention, heading, page, fragment] of mentions) {
+    assert.ok(isFile(page), `${mention}: no such file`);
+    const anchor = fragment ?? heading?.toLowerCase().replaceAll(" ", "-");
+    if (anchor === undefined) continue;
+    assert.ok(anchors(readPage(page)).has(anchor), `${mention}: no such heading`);
+  }
+});
+
 Deno.test("the pages on the proxy do not send users to the source", () => {
-  for (const name of ["proxy", "proxy-reference", "troubleshooting"]) {
-    assert.doesNotMatch(readPage(`docs/${name}.md`), /\]\(\.\.\/src\//, name);
+  for (const name of ["proxy", "reference/proxy", "troubleshooting"]) {
+    assert.doesNotMatch(readPage(`docs/${name}.md`), /\]\((\.\.\/)+src\//, name);
   }
 });
 
@@ -112,7 +127,7 @@ Deno.test("the README's table links to every page", () => {
 
 Deno.test("the README's results name their settings, and the benchmarks' command and peers", () => {
   const [results] = /^## Results$[^]*?^## /m.exec(readPage("README.md"))!;
-  const benchmarks = readPage("docs/benchmarks.md");
+  const benchmarks = readPage("docs/reference/benchmarks.md");
   for (const term of ["default settings", "`everysec`", "p99", "bytes per key", "proxy"]) {
     assert.ok(results.includes(term), term);
   }
