@@ -1,5 +1,5 @@
 // suite: long
-// The page on troubleshooting quotes the messages that users really get.
+// The manual quotes the messages that users really get.
 import assert from "node:assert/strict";
 import { explanationOf, REASON_KINDS } from "../../../src/telemetry/proxy_reasons.ts";
 import { outputPattern, readPage } from "../../support/manual.ts";
@@ -14,13 +14,13 @@ import {
 } from "../../support/proxy/proxy_client.ts";
 import { freePort, startServer } from "../../support/servers/server.ts";
 
-function section(heading: string): string {
-  return readPage("docs/troubleshooting.md").split(`\n## ${heading}\n`)[1].split("\n## ")[0];
+function section(heading: string, page = "docs/troubleshooting.md"): string {
+  return readPage(page).split(`\n## ${heading}\n`)[1].split("\n## ")[0];
 }
 
 /** Checks that the message in each row of a section, after its status if any, is among `texts`. */
-function assertQuoted(heading: string, texts: readonly string[]): void {
-  const rows = [...section(heading).matchAll(/^(?:\| (\d+) )?\| `(.+?)`/gm)];
+function assertQuoted(table: string, texts: readonly string[]): void {
+  const rows = [...table.matchAll(/^(?:\| (\d+) )?\| `(.+?)`/gm)];
   assert.notEqual(rows.length, 0);
   for (const [, status = "", message] of rows) {
     assert.match(texts.join("\n"), new RegExp(`^${status}.*${outputPattern(message)[0]}`, "m"));
@@ -30,14 +30,14 @@ function assertQuoted(heading: string, texts: readonly string[]): void {
 Deno.test("troubleshooting quotes the proxy's reasons for misses", async () => {
   const heading = "The proxy never hits";
   const reasons = [...REASON_KINDS, "header x-shop-call", "field user", "credential authorization"];
-  assertQuoted(heading, reasons.map((reason) => explanationOf(reason).cause));
+  assertQuoted(section(heading), reasons.map((reason) => explanationOf(reason).cause));
   await using setup = await startProxy();
   for (const call of ["1", "2"]) await setup.proxy.post(CHAT, chat("a"), { "x-shop-call": call });
   const line = section(heading).split("```\n")[1];
   await until(line, () => setup.server.output().stderr.includes(line));
 });
 
-Deno.test("troubleshooting quotes the proxy's errors", async () => {
+Deno.test("the proxy's reference quotes its errors", async () => {
   await using model = await MockModel.start();
   model.behave = (call) => sendJson(call, {}, 404);
   const upstreams = proxyFlags(`/doubled=${model.url}/v1,/down=http://127.0.0.1:${freePort()}`);
@@ -51,7 +51,7 @@ Deno.test("troubleshooting quotes the proxy's errors", async () => {
       .map((path) => proxy.post(path, chat("a"))),
   ]);
   const foreignHost = await proxy.raw("GET /doubled/models HTTP/1.1\r\nhost: name.test");
-  assertQuoted("Errors from the proxy", [
+  assertQuoted(section("Errors", "docs/reference/proxy.md"), [
     ...answers.map(({ status, text }) => `${status} ${text}`),
     foreignHost.slice("HTTP/1.1 ".length).replaceAll("\r\n", " "),
     // No client on loopback gets this error. proxy_service_test.ts covers it.
@@ -61,7 +61,7 @@ Deno.test("troubleshooting quotes the proxy's errors", async () => {
 
 Deno.test("troubleshooting quotes messages of the disk cache that the source has", () => {
   assertQuoted(
-    "Disk cache",
+    section("Disk cache"),
     [
       "config/config",
       "disk_cache/demoter",
