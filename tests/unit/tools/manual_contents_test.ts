@@ -7,7 +7,7 @@ import { readPage } from "../../support/manual.ts";
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "README.md": ["STATS\\nCOMPACT", "-X PUT", "--consistency", " bench", "compile", "docker build"],
   "docs/cluster-operations.md": ["cluster add-group", "export all.rdb", "--only"],
-  "docs/compression.md": ["--compress-min-bytes"],
+  "docs/memory.md": ["--compress-min-bytes"],
   "docs/reference/http.md": ["-X DELETE", "HTTP_1_1"],
   "docs/messages.md": ["PUBLISH", "notify-keyspace-events", "clientSideCache"],
   "docs/monitoring.md": ["SLOWLOG GET", "MONITOR", "OTEL_DENO=true"],
