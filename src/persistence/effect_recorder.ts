@@ -104,16 +104,16 @@ export class EffectRecorder implements EffectLog {
   /** The bytes that the running command has requested for its effects. */
   #requestedBytes = 0;
   readonly #ringRecordBytesMax: number;
-  readonly #isWrittenInPlace: () => boolean;
+  readonly #syncsAfterRound: () => boolean;
 
   /**
-   * `isWrittenInPlace` returns true if workers write the WAL themselves, so that the WAL thread
-   * need not be woken.
+   * `syncsAfterRound` returns true if the worker starts a sync once it has served all ready
+   * clients. Waking the WAL thread for the first of them would split their writes over many syncs.
    */
-  constructor(store: Store, ring: Ring, isWrittenInPlace: () => boolean = () => false) {
+  constructor(store: Store, ring: Ring, syncsAfterRound: () => boolean = () => false) {
     this.#store = store;
     this.#ring = ring;
-    this.#isWrittenInPlace = isWrittenInPlace;
+    this.#syncsAfterRound = syncsAfterRound;
     this.#encoders = createEncoders(store);
     this.#lists = new ListEffects(store.createList());
     this.#carrier = new GroupCarrier(store);
@@ -606,7 +606,7 @@ export class EffectRecorder implements EffectLog {
     // cost.
     if (this.#publishedAtLastWake === this.published) return;
     this.#publishedAtLastWake = this.published;
-    if (!this.#isWrittenInPlace()) this.#ring.wake();
+    if (!this.#syncsAfterRound() || this.#ring.isGathering) this.#ring.wake();
   }
 
   /** Returns all credit when the worker exits. */

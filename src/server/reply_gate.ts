@@ -25,8 +25,7 @@ const WAIT_MS = 1000;
 
 /** Writes the WAL from this thread, while that is faster than waking the WAL thread. */
 interface LogInPlace {
-  readonly isFast: boolean;
-  /** Writes and syncs the ring's contents. Returns false if another thread is doing so. */
+  /** Writes and syncs the ring's contents. Returns false if it leaves that to another thread. */
   write(): boolean;
   /** Writes the ring's contents without a sync, or has the WAL thread do so. */
   append(): void;
@@ -230,13 +229,8 @@ export class ReplyGate implements ReplyHold {
   async #writeInPlace(): Promise<boolean> {
     const inPlace = this.#inPlace;
     if (inPlace === null) return false;
-    if (inPlace.isFast) {
-      await this.#endOfRound();
-      return inPlace.write();
-    }
-    // The WAL thread may not have been woken, if writing in place was fast until just now.
-    this.#ring.wake();
-    return false;
+    await this.#endOfRound();
+    return inPlace.write();
   }
 }
 

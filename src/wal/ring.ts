@@ -499,6 +499,10 @@ export class Ring extends WalState {
     Atomics.store(words, SLEEPING, AWAKE);
   }
 
+  get isGathering(): boolean {
+    return Atomics.load(this.words, SLEEPING) === GATHERING;
+  }
+
   /** The 8-byte units that are in the ring, or consumed but not yet synced. */
   get inFlightUnits(): number {
     return (Atomics.load(this.words, TAIL) - Atomics.load(this.words, SYNCED)) | 0;

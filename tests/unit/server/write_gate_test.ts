@@ -16,7 +16,6 @@ function start() {
   const state = { sent: "", appends: 0, published: 0, isStalled: false };
   ring.fsync = FSYNC_INTERVAL;
   const gate = new ReplyGate(ring, () => state.published, {
-    isFast: false,
     write: () => false,
     append() {
       state.appends++;
