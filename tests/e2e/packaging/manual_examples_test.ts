@@ -4,7 +4,12 @@ import assert from "node:assert/strict";
 import { type Example, examples, PAGES, readPage } from "../../support/manual.ts";
 import { needs } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
+import {
+  freePort,
+  runMayfly,
+  type RunningServer,
+  startServer,
+} from "../../support/servers/server.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ShellProcess } from "../../support/servers/shell_process.ts";
 import { until } from "../../support/polling.ts";
@@ -18,6 +23,11 @@ const blocks = PAGES.filter((page) => page !== "docs/proxy.md").flatMap(examples
 /** Whether the block runs redis-cli from a shell. Such a block gets its own server. */
 function isWalkthrough(block: readonly Example[]): boolean {
   return block.some(({ command }) => /\bredis-cli ./.test(command));
+}
+
+/** Whether the block serves the text protocol on the port that HTTP has by default. */
+function movesTextPort(block: readonly Example[]): boolean {
+  return block[0].command.includes("serve --port 7171");
 }
 
 /** Starts a line in a shell in `folder`, with the server's ports for the default ones. */
@@ -46,15 +56,31 @@ Deno.test({
   fn: async () => {
     using clock = new ServerClock();
     // tutorial_test.ts runs the requests to the model proxy.
-    const found = blocks.filter((block) => !isWalkthrough(block)).flat().filter(({ command }) =>
-      /^curl (?!.*:7272)|\| nc /.test(command)
-    );
+    const found = blocks.filter((block) => !isWalkthrough(block) && !movesTextPort(block)).flat()
+      .filter(({ command }) => /^curl (?!.*:7272)|\| nc /.test(command));
     assert.ok(found.length >= 12, `only ${found.length} examples were found`);
     using data = new DataDirectory();
     await using server = await startServer({ clock, workers: 2, flags: data.flags("interval") });
     for (const { command, output } of found) {
       assert.match(await shell(command, server, data.path), patternOf(output));
     }
+  },
+});
+
+Deno.test({
+  name: "the manual's example serves PUT to nc on HTTP's port",
+  ...needs("nc", "sh"),
+  fn: async () => {
+    const [serve, request] = blocks.find(movesTextPort)!;
+    const port = freePort();
+    const localize = (line: string) => line.replace("7171", String(port));
+    const flags = localize(serve.command).split(" ").slice(3);
+    // The example's flags must take the port away from HTTP.
+    await using server = await startServer({
+      port,
+      flags: ["--http-port", String(port), ...flags],
+    });
+    assert.equal(await shell(localize(request.command), server, "."), request.output);
   },
 });
 

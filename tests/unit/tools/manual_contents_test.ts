@@ -16,7 +16,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "docs/search.md": ["FT.SEARCH", "FT.AGGREGATE", "FT.HYBRID"],
   "docs/security.md": ["MAYFLY_REQUIREPASS", "ACL SETUSER"],
   "docs/semantic-cache.md": ["KNN"],
-  "docs/reference/text-protocol.md": ["--pipe"],
+  "docs/reference/text-protocol.md": ["--pipe", "--port 7171"],
 };
 
 function assertInTables(page: string, names: readonly string[]): void {

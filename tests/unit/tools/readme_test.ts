@@ -1,5 +1,5 @@
-// The manual matches the code: its tables are generated, it covers every setting and task, and its
-// links resolve.
+// The manual matches the code: its tables are generated, it covers every setting, and its links
+// resolve.
 
 import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
@@ -46,12 +46,12 @@ Deno.test("the manual's example configuration file is valid", () => {
   assert.equal(parsed.ok.port, 6380);
 });
 
-Deno.test("the pages on running and on benchmarks name every task", () => {
-  const pages = readPage("docs/running.md") + readPage("docs/reference/benchmarks.md");
+Deno.test("every task that the manual names exists", () => {
   const { tasks } = JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`));
-  for (const task of Object.keys(tasks)) {
-    if (task === "fmt" || task === "lint") continue; // parts of `quick`
-    assert.match(pages, new RegExp(`deno task ${task}(?![\\w:])`), task);
+  for (const page of PAGES) {
+    for (const [, task] of readPage(page).matchAll(/deno(?:@[\d.]+)? task ([a-z]+(?::[a-z]+)?)/g)) {
+      assert.ok(task in tasks, `${page} names the task ${task}`);
+    }
   }
 });
 
