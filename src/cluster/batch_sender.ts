@@ -115,7 +115,7 @@ export class BatchSender {
       if (!this.#hasUncommittedChanges) pollReplicas();
       await this.#awaitMoreWrites();
       this.send();
-      // A worker is still writing the ring's first record.
+      // The ring's first record is still being written by a worker, or copied by the batcher.
       if (member.canSend && this.#hasUncommittedChanges) {
         await sleep(0);
       }

@@ -1,8 +1,8 @@
 // A cluster node: applies the role changes and batches that `GroupMember` decides on to the store,
 // and tells the workers what they may serve.
 //
-// The cluster thread must never block for long, or the lease expires, so another thread scans the
-// store for snapshots. A loading node serves nobody and may block.
+// A primary that stalls loses its lease. So it never blocks on a shard's lock, works in slices, and
+// leaves the scans for snapshots to another thread. Replicas and loading nodes may block.
 import { fromWallMs, toWallMs } from "../clock.ts";
 import { HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
 import { FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../process/format_levels.ts";
@@ -140,6 +140,11 @@ export class Node implements StateActions {
       flush: () => sender.flush(),
     });
     this.backups = new BackupSource({ group, store: options.store, slots, sender, catalog });
+  }
+
+  /** Whether this thread has a lease to renew. */
+  get mustNotBlock(): boolean {
+    return this.member.role === "primary" && !this.#hasEnded;
   }
 
   /** Runs until `leave()`. */
@@ -431,12 +436,14 @@ export class Node implements StateActions {
    * stay scattered, and a new primary would evict further keys to make up for them.
    */
   #compactStore(durationMs: number): void {
-    const { store, settings } = this.#options, endMs = nowMs() + durationMs;
+    const { store, locks, settings } = this.#options, endMs = nowMs() + durationMs;
     let { shards } = store;
     while (
       shards.length > 0 && store.account.usedBytes > settings.maxmemoryBytes && nowMs() < endMs
     ) {
-      shards = shards.filter((shard) => store.compactBriefly(shard));
+      shards = shards.filter((shard) =>
+        locks.tryRun([shard], "write", () => store.compactBriefly(shard))?.result ?? true
+      );
     }
   }
 

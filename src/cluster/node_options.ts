@@ -14,10 +14,12 @@ import type { SlotTableEntry } from "./migration/slot_table.ts";
 import type { ReplicationLog } from "./replication/replication_log.ts";
 import type { SwitchRequest, SwitchResponse } from "./replication/switch_messages.ts";
 import { type HeartbeatOptions } from "./replication/heartbeats.ts";
-import type { Store } from "../store/store.ts";
+import type { LockQueue, Store } from "../store/store.ts";
 
 export interface NodeOptions extends HeartbeatOptions {
   readonly store: Store;
+  /** A primary takes shard locks only through this queue. */
+  readonly locks: LockQueue;
   readonly parts: PartSource;
   readonly effects: EffectRecorder;
   readonly loader: ReplicaLoader;

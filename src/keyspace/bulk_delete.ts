@@ -16,8 +16,6 @@ export interface BulkDeleteOptions {
   readonly store: Store;
   readonly effects: EffectLog | null;
   readonly clock: Clock;
-  /** Whether expired keys are deleted and logged like the others, instead of being expired. */
-  readonly ignoresExpiry: boolean;
   /** Yields to the thread's event loop. */
   yieldToEventLoop(): Promise<void>;
   /** The deletion stops when this returns false. */
@@ -55,15 +53,15 @@ export class BulkDelete {
     return await runPaced(work, { sliceMs: SLICE_MS, pause }) === true;
   }
 
-  /** Deletes every selected key of one database, or of all. */
-  deleteAll(isSelected: RecordFilter, database: number | null = null): Promise<boolean> {
+  /** Deletes every selected key of a database. */
+  deleteAll(isSelected: RecordFilter, database: number): Promise<boolean> {
     return this.run(this.#scanAndDelete(isSelected, database));
   }
 
-  *#scanAndDelete(isSelected: RecordFilter, database: number | null): Deletion {
+  *#scanAndDelete(isSelected: RecordFilter, database: number): Deletion {
     const { store } = this.#options, keys: KeyRange[] = [];
     const visit = (shard: Shard, ref: number) => {
-      const isInDatabase = database === null || record.databaseOf(shard, ref) === database;
+      const isInDatabase = record.databaseOf(shard, ref) === database;
       if (isInDatabase && isSelected(shard, ref)) keys.push(store.copyKey(shard, ref));
     };
     for (const shard of store.scanInSteps(CHAINS_PER_STEP, visit, database)) {
@@ -74,7 +72,7 @@ export class BulkDelete {
 
   /** Deletes the given keys if the filter still selects them. Most should be in `shard`. */
   *deleteKeys(shard: Shard, keys: readonly KeyRange[], isSelected: RecordFilter): Deletion {
-    const { store, effects, clock, ignoresExpiry, mayContinue } = this.#options;
+    const { store, effects, clock, mayContinue } = this.#options;
     yield null;
     if (keys.length === 0) return mayContinue();
     const bytes = keys.reduce((sum, { start, end }) => sum + end - start + EFFECT_BYTES, 0);
@@ -90,9 +88,7 @@ export class BulkDelete {
         moved.push(key);
         continue;
       }
-      const ref = ignoresExpiry
-        ? entries.findKey(shard, key)
-        : store.findForWrite(shard, key, nowMs);
+      const ref = store.findForWrite(shard, key, nowMs);
       if (ref === 0 || !isSelected(shard, ref)) continue;
       entries.removeFound(shard, ref);
       effects?.remove(shard.number, key);

@@ -9,7 +9,14 @@
 import type { RingPart } from "../wal/ring.ts";
 import type { PartSource } from "../wal/writer/frame_appender.ts";
 import { joinPieces, piecesOf, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { type Block, bytesOfRun, releaseForWal, type Store } from "../store/store.ts";
+import {
+  type Block,
+  bytesOfRun,
+  type LockQueue,
+  releaseForWal,
+  type Shard,
+  type Store,
+} from "../store/store.ts";
 
 export const PARTS_HEAD_BYTES = 8;
 export const PART_BYTES = 20;
@@ -60,8 +67,11 @@ function decodePartTable(table: Uint8Array): RingPart[] {
  */
 export class StoreParts implements PartSource {
   readonly #store: Store;
+  readonly #locks: LockQueue | null;
 
-  constructor(store: Store) {
+  /** With `locks`, a release never blocks: the pages of a busy shard are released later. */
+  constructor(store: Store, locks: LockQueue | null = null) {
+    this.#locks = locks;
     this.#store = store;
   }
 
@@ -83,9 +93,16 @@ export class StoreParts implements PartSource {
   }
 
   release(record: Uint8Array): void {
-    const { parts, carrier } = this.#decode(record), { shards } = this.#store;
-    for (const part of parts) releaseForWal(shards[part.shardNumber], part);
-    if (carrier !== null) this.#store.freeStaged(shards[carrier.shardNumber], carrier.firstPage);
+    const { parts, carrier } = this.#decode(record);
+    for (const part of parts) this.#release(part, (shard) => releaseForWal(shard, part));
+    if (carrier === null) return;
+    this.#release(carrier, (shard) => this.#store.freeStaged(shard, carrier.firstPage));
+  }
+
+  #release({ shardNumber }: RingPart, release: (shard: Shard) => void): void {
+    const shard = this.#store.shards[shardNumber];
+    if (this.#locks === null) release(shard);
+    else this.#locks.runSoon(shard, () => release(shard));
   }
 
   #decode(record: Uint8Array): { parts: RingPart[]; carrier: RingPart | null } {

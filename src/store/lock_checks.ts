@@ -1,4 +1,5 @@
-// Assertions that a thread changes only shards that it has locked, and a key only in its own shard.
+// Assertions that a thread changes only shards that it has locked, and a key only in its own shard,
+// and that it waits for a lock only if it may.
 //
 // The test runner switches them on. Otherwise they test a constant, and the compiler removes them.
 import { readVariable } from "../runtime/environment.ts";
@@ -14,6 +15,18 @@ interface CheckedShard {
 
 const IS_ON: boolean = readVariable(LOCK_CHECKS_VARIABLE) === "yes";
 const THREAD_ID: number = IS_ON ? crypto.getRandomValues(new Int32Array(1))[0] | 1 : 0;
+
+let mustNotBlock: () => boolean = () => false;
+
+/** While `isForbidden()` holds, this thread may take locks only through a `LockQueue`. */
+export function forbidBlocking(isForbidden: () => boolean): void {
+  mustNotBlock = isForbidden;
+}
+
+/** Fails for a free lock too, so that a test need not provoke the wait. */
+export function assertMayBlock(): void {
+  if (IS_ON && mustNotBlock()) throw new Error("Cannot lock a shard: this thread must not block");
+}
 
 export function noteLocked(words: Int32Array): void {
   if (IS_ON) words[LOCK_OWNER] = THREAD_ID;

@@ -5,13 +5,15 @@
 // writers' lock merged into the sequence. The barriers for arm64 are in `runtime/seqlock.ts`.
 import { afterMark, loadAcquire, loadAfterReads } from "../runtime/seqlock.ts";
 import { LOCK, LOCK_WAITS, WAITERS } from "./layout.ts";
-import { noteLocked, noteUnlocking } from "./lock_checks.ts";
+import { assertMayBlock, noteLocked, noteUnlocking } from "./lock_checks.ts";
 import { beginMutation, endMutation } from "./mutation.ts";
 import { incrementCount } from "./atomic_count.ts";
 
 const WRITE_LOCKED = 1;
 const READ_LOCKED = 2;
 const COUNT_STEP = 4;
+/** A flag in WAITERS: a thread that must not block wants a reservation. */
+const REQUESTED = 1 << 30;
 const SPINS_MAX = 1000;
 const WAIT_MS = 1000;
 /**
@@ -29,6 +31,7 @@ const pause: (count?: number) => void = (Atomics as { pause?: (count?: number) =
 
 /** Takes the write lock. Lock-free reads fail validation until `unlockWrite()`. */
 export function lockWrite(words: Int32Array): void {
+  assertMayBlock();
   const value = words[LOCK];
   if (
     (value & (WRITE_LOCKED | READ_LOCKED)) !== 0 ||
@@ -42,7 +45,7 @@ export function unlockWrite(words: Int32Array): void {
   noteUnlocking(words);
   // Only the holder changes the word while it is held.
   Atomics.store(words, LOCK, ((words[LOCK] & ~WRITE_LOCKED) + COUNT_STEP) | 0);
-  if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
+  if (loadAcquire(words, WAITERS) !== 0) wakeWaiter(words);
 }
 
 /** The shards that this thread has read-locked. */
@@ -56,6 +59,7 @@ export function unlockAllReads(): void {
 /** Takes the read lock, which excludes other lock holders but not lock-free readers. */
 export function lockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
+  assertMayBlock();
   const value = words[LOCK];
   if (
     (value & (WRITE_LOCKED | READ_LOCKED)) !== 0 ||
@@ -69,9 +73,7 @@ export function unlockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
   const last = readLockedShards.pop()!;
   if (last !== words) readLockedShards[readLockedShards.indexOf(words)] = last;
-  noteUnlocking(words);
-  Atomics.store(words, LOCK, words[LOCK] & ~READ_LOCKED);
-  if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
+  endReservation(words);
 }
 
 /**
@@ -120,9 +122,7 @@ export function hold(words: Int32Array): void {
 
 /** Like `hold()`, but returns false instead of waiting. For a caller that holds other shards. */
 export function tryHold(words: Int32Array): boolean {
-  const value = Atomics.load(words, LOCK);
-  if ((value & (WRITE_LOCKED | READ_LOCKED)) !== 0) return false;
-  if (Atomics.compareExchange(words, LOCK, value, value | WRITE_LOCKED) !== value) return false;
+  if (!trySet(words, WRITE_LOCKED)) return false;
   afterMark(words, LOCK);
   noteLocked(words);
   heldShards.push(words);
@@ -176,6 +176,73 @@ export function leaveWrite(words: Int32Array): void {
   if (!heldShards.includes(words)) unlockWrite(words);
 }
 
+// ---- reservations, for `lock_queue.ts` ----------------------------------------------------------
+//
+// A reservation is a read lock that may be kept across turns of the event loop. At most one thread
+// requests them. Another thread grants a request by setting READ_LOCKED, then clearing REQUESTED.
+
+/** Called before this thread blocks on a lock. They must end its requests and reservations. */
+export const beforeBlocking: Set<() => void> = new Set();
+
+/** Reserves the shard if it is free within microseconds. */
+export function tryReserve(words: Int32Array): boolean {
+  for (let spins = 0; spins < SPINS_MAX; spins++) {
+    if (trySet(words, READ_LOCKED)) return true;
+    pause();
+  }
+  return false;
+}
+
+/** Asks the shard's holder to hand it over. Resolves when the request is granted or ended. */
+export async function requestReservation(words: Int32Array): Promise<void> {
+  Atomics.or(words, WAITERS, REQUESTED);
+  // The holder may have left before it could see the request.
+  wakeWaiter(words);
+  for (;;) {
+    const waiters = Atomics.load(words, WAITERS);
+    if ((waiters & REQUESTED) === 0) return;
+    await Atomics.waitAsync(words, WAITERS, waiters, WAIT_MS).value;
+  }
+}
+
+/** Ends a request. Returns whether the other side was first, by granting or withdrawing it. */
+export function endRequest(words: Int32Array): boolean {
+  const hadEnded = (Atomics.and(words, WAITERS, ~REQUESTED) & REQUESTED) === 0;
+  Atomics.notify(words, WAITERS);
+  return hadEnded;
+}
+
+/** Turns a reservation into a lock that is reentrant until `release()`. */
+export function holdReserved(words: Int32Array, isWrite: boolean): void {
+  if (isWrite) {
+    Atomics.xor(words, LOCK, READ_LOCKED | WRITE_LOCKED);
+    afterMark(words, LOCK);
+  }
+  noteLocked(words);
+  heldShards.push(words);
+}
+
+export function endReservation(words: Int32Array): void {
+  noteUnlocking(words);
+  Atomics.store(words, LOCK, words[LOCK] & ~READ_LOCKED);
+  if (loadAcquire(words, WAITERS) !== 0) wakeWaiter(words);
+}
+
+// ---- waiting ------------------------------------------------------------------------------------
+
+function trySet(words: Int32Array, bit: number): boolean {
+  const value = Atomics.load(words, LOCK);
+  return (value & (WRITE_LOCKED | READ_LOCKED)) === 0 &&
+    Atomics.compareExchange(words, LOCK, value, value | bit) === value;
+}
+
+/** Grants a free shard to the thread that has requested it, or else wakes a blocked thread. */
+function wakeWaiter(words: Int32Array): void {
+  if ((Atomics.load(words, WAITERS) & REQUESTED) === 0 || !trySet(words, READ_LOCKED)) {
+    Atomics.notify(words, LOCK, 1);
+  } else if (endRequest(words)) endReservation(words);
+}
+
 let onWait = () => {}, isHolderBusy = () => true;
 
 /**
@@ -189,15 +256,12 @@ export function setWaitHeartbeat(heartbeat: () => void, isBusy: () => boolean = 
 }
 
 function acquire(words: Int32Array, bit: number): void {
+  if (beforeBlocking.size > 0) beforeBlocking.forEach((giveUp) => giveUp());
   let isCounted = false;
   // Only timeouts count. Being woken and losing the race does not indicate a dead holder.
   for (let timeouts = 0; timeouts < TIMEOUTS_MAX;) {
     for (let spins = 0; spins < SPINS_MAX; spins++) {
-      const value = Atomics.load(words, LOCK);
-      if (
-        (value & (WRITE_LOCKED | READ_LOCKED)) === 0 &&
-        Atomics.compareExchange(words, LOCK, value, value | bit) === value
-      ) return;
+      if (trySet(words, bit)) return;
       if (!isCounted) incrementCount(words, LOCK_WAITS);
       isCounted = true;
       pause();

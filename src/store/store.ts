@@ -148,6 +148,8 @@ export {
 } from "./tables/disk_state.ts";
 export { isInSlots, type SlotMask, slotOfRecord } from "./slot_counts.ts";
 export { StoreWatch } from "./store_watch.ts";
+export { forbidBlocking } from "./lock_checks.ts";
+export { LockQueue } from "./lock_queue.ts";
 export { setWaitHeartbeat } from "./shard_lock.ts";
 /** Record-level functions. The caller holds the shard's lock, or validates a lock-free read. */
 export { compressed, entries, hashes, record };
@@ -735,11 +737,11 @@ export class Store {
     const { words } = shard;
     const hasFreed = this.freeBriefly(shard);
     if (words[L.FREE_SLOT_UNITS] < L.PAGE_UNITS) return hasFreed;
-    lock.lockWrite(words);
+    lock.enterWrite(words);
     const moved = shard.counts[L.RECORDS_MOVED];
     this.#compact(shard, LONG_MOVES);
     const isMore = hasFreed || shard.counts[L.RECORDS_MOVED] !== moved;
-    lock.unlockWrite(words);
+    lock.leaveWrite(words);
     return isMore;
   }
 

@@ -45,7 +45,7 @@ import type {
   MessageToSnapshotThread,
 } from "../process/wal_messages.ts";
 import { indexReplicatedChanges } from "../search/replica_indexer.ts";
-import { setCounting, Store, type StoreMemory } from "../store/store.ts";
+import { forbidBlocking, LockQueue, setCounting, Store, type StoreMemory } from "../store/store.ts";
 import { SharedVersions } from "../process/shared_versions.ts";
 import { SharedUsers } from "../acl/shared_users.ts";
 import { DirectoryDisk, logBytesOf } from "../wal/disk/disk.ts";
@@ -195,6 +195,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     },
   });
   const id = crypto.getRandomValues(new Uint8Array(NODE_ID_BYTES)).toHex();
+  const locks = new LockQueue(store);
   const node: Node = new Node({
     node: id,
     id: createHash("sha1").update(`${name} ${group} ${address}`).digest("hex"),
@@ -205,7 +206,8 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     group,
     store,
     ring,
-    parts: new StoreParts(store),
+    locks,
+    parts: new StoreParts(store, locks),
     effects: new EffectRecorder(store, ring),
     loader,
     settings,
@@ -257,13 +259,15 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
         source,
         (text) => serverLog("warning", text),
       );
-      while (!runSlice(restoring, RESTORE_SLICE_MS).done) await sleep(0);
+      const restoreSlice = () => runSlice(restoring, RESTORE_SLICE_MS).done;
+      while (!await locks.run(store.shards, "write", restoreSlice)) await sleep(0);
       isRestored = true;
       scope.postMessage({ type: "loaded", serverId: NO_SERVER_ID });
     },
     onBroken: (why) => fail(why, false),
     serverLog,
   });
+  forbidBlocking(() => node.mustNotBlock);
   bus.listen({
     onHeartbeat: (heartbeat, from) => node.onHeartbeat(heartbeat, from),
     onSlotTable: (from, entries) => node.onSlotTable(from, entries),

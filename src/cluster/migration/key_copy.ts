@@ -1,16 +1,14 @@
 // Copies keys while clients write: one scan of the store, then the effects logged since it began.
 //
 // The scan is fuzzy, like a snapshot's. Replaying the effects on top of it gives the exact state.
-import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { COPY_BACKLOG_BYTES_MAX } from "../../limits.ts";
+import type { Work } from "../../runtime/pacing.ts";
 import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { DATABASES, FLUSH } from "../../wal/effect_kinds.ts";
-import { FRAME_SNAPSHOT_END } from "../../wal/files/frame.ts";
-import { FrameReader } from "../../wal/files/frame_reader.ts";
-import { applyRecords } from "../../wal/files/frame_records.ts";
-import { decodeFileHeader, FILE_HEADER_BYTES } from "../../wal/files/segment.ts";
+import { copyPieces, totalBytes } from "../replication/record_memory.ts";
 import { changesKey, COPY_EFFECTS, COPY_HEADER, CopyEncoder, visitRecords } from "./copy_format.ts";
+import { type MessageChunk, readScan } from "./scan_reader.ts";
 
 /** If the scan takes longer than this, an empty piece is sent as a keepalive. */
 const KEEPALIVE_MS = 1000;
@@ -42,7 +40,9 @@ export class KeyCopy {
   #backlog: Uint8Array[] = [];
   #backlogBytes = 0;
   #scan: Scan | null = null;
-  #frames: FrameReader | null = null;
+  #chunks: Iterator<MessageChunk, void> | null = null;
+  /** The headers that wait for the end of the scan's current message. Null between messages. */
+  #lateHeaders: string[] | null = null;
   #error: string | null = null;
   #isClosed = false;
 
@@ -60,14 +60,15 @@ export class KeyCopy {
   }
 
   addHeader(json: string): void {
-    this.#encoder.add(COPY_HEADER, new TextEncoder().encode(json));
+    if (this.#lateHeaders !== null) this.#lateHeaders.push(json);
+    else this.#encoder.add(COPY_HEADER, new TextEncoder().encode(json));
   }
 
   /** Collects the relevant effects of the WAL records in `bytes[start..end)`. */
-  watch(bytes: Uint8Array, start: number, end: number): void {
+  *watch(bytes: Uint8Array, start: number, end: number): Work {
     if (this.#error !== null) return;
     const mask = this.#mask, effects: Uint8Array[] = [];
-    visitRecords(bytes, start, end, ({ kind, keyStart, keyEnd }, from, to) => {
+    yield* visitRecords(bytes, start, end, ({ kind, keyStart, keyEnd }, from, to) => {
       if (mask === null || changesKey(kind) && mask[slotOf(bytes, keyStart, keyEnd)] !== 0) {
         effects.push(bytes.subarray(from, to));
       } else if (kind === FLUSH || kind === DATABASES) {
@@ -75,24 +76,34 @@ export class KeyCopy {
       }
     });
     if (effects.length === 0) return;
-    this.#backlog.push(joinBytes(effects));
-    this.#backlogBytes += this.#backlog.at(-1)!.byteLength;
-    if (this.#backlogBytes <= COPY_BACKLOG_BYTES_MAX) return;
-    this.#error = "keys change faster than they can be copied";
-    this.#backlog = [];
+    const length = totalBytes(effects);
+    if (this.#backlogBytes + length > COPY_BACKLOG_BYTES_MAX) {
+      this.#error = "keys change faster than they can be copied";
+      this.#backlog = [];
+      return;
+    }
+    const joined = new Uint8Array(length);
+    yield* copyPieces(effects, joined, 0);
+    this.#backlog.push(joined);
+    this.#backlogBytes += length;
   }
 
   /** Returns the next piece, which is empty if nothing is ready. Throws if the copy is invalid. */
   async next(): Promise<Uint8Array> {
-    if (this.#frames === null) {
+    if (this.#chunks === null) {
       const { promise, resolve } = Promise.withResolvers<void>();
       const timer = setTimeout(resolve, KEEPALIVE_MS);
       await Promise.race([this.scanned, promise]).finally(() => clearTimeout(timer));
     }
     this.check();
-    const encoder = this.#encoder, frames = this.#frames;
-    while (frames !== null && !this.isScanSent && encoder.length < this.#pieceBytesMax) {
-      this.#readFrame(frames);
+    const encoder = this.#encoder;
+    try {
+      while (this.#chunks !== null && !this.isScanSent && encoder.length < this.#pieceBytesMax) {
+        this.#readChunk(this.#chunks);
+      }
+    } catch (error) {
+      this.#error = (error as Error).message;
+      throw error;
     }
     if (this.isScanSent) {
       for (const effects of this.#backlog.splice(0)) encoder.add(COPY_EFFECTS, effects);
@@ -117,22 +128,16 @@ export class KeyCopy {
   #open(scan: Scan): void {
     if (this.#isClosed) return scan.remove();
     this.#scan = scan;
-    const head = new Uint8Array(FILE_HEADER_BYTES);
-    const header = decodeFileHeader(head.subarray(0, scan.file.read(head, 0)));
-    if ("error" in header) throw new Error(header.error);
-    this.#frames = new FrameReader(scan.file, header.ok.segmentId);
+    this.#chunks = readScan(scan.file);
   }
 
-  #readFrame(frames: FrameReader): void {
-    if (!frames.next()) throw new Error("the temporary snapshot file is corrupt");
-    this.isScanSent = frames.header.kind === FRAME_SNAPSHOT_END;
-    if (this.isScanSent) return;
-    const problem = applyRecords(frames, {
-      take: (bytes, _view, start, end) => {
-        this.#encoder.add(COPY_EFFECTS, bytes.slice(start, end));
-        return null;
-      },
-    }, 0);
-    if (problem !== null) throw new Error(problem.what);
+  #readChunk(chunks: Iterator<MessageChunk, void>): void {
+    const { done, value } = chunks.next();
+    this.isScanSent = done === true;
+    if (done) return;
+    this.#encoder.push(value.bytes);
+    const headers = this.#lateHeaders ?? [];
+    this.#lateHeaders = value.isLast ? null : headers;
+    if (value.isLast) headers.forEach((json) => this.addHeader(json));
   }
 }

@@ -2,23 +2,30 @@
 //
 // The effects are applied in slices, each with all shards locked and the WAL ring drained. So the
 // log has the changes in the same order as the store, and every eviction of an imported key is
-// known before the key changes again.
+// known before the key changes again. The rest of a key that is evicted halfway is skipped.
 import { latin1 } from "../../bytes/latin1.ts";
 import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { isVolatile, NO_EVICTION } from "../../config/eviction_policies.ts";
 import type { Settings } from "../../config/settings.ts";
-import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { ReplicaLoader } from "../../persistence/replica_loader.ts";
 import * as effects from "../../wal/effect_kinds.ts";
-import { EffectReader } from "../../wal/encoding/effect_reader.ts";
+import type { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../../wal/record.ts";
-import type { Batcher } from "../replication/batcher.ts";
+import { type Batcher, wrapEffects, type WrappedEffects } from "../replication/batcher.ts";
+import { runNow, runPaced, type Work } from "../../runtime/pacing.ts";
 import { sleep } from "../../runtime/sleep.ts";
-import { changesKey, COPY_HEADER, CopyDecoder, visitEffects, visitRecords } from "./copy_format.ts";
+import {
+  changesKey,
+  COPY_HEADER,
+  CopyDecoder,
+  DATABASE_AT,
+  visitEffects,
+  visitRecords,
+} from "./copy_format.ts";
 import type { Definitions } from "./definitions.ts";
-import { joinBytes } from "../../bytes/piecewise_bytes.ts";
-import type { Store } from "../../store/store.ts";
+import { type EffectSlice, sliceEffects } from "./effect_slices.ts";
+import type { LockQueue, Store } from "../../store/store.ts";
 
 /**
  * The bounds on the bytes of effects applied per lock hold. Keys that search indexes cover take far
@@ -31,25 +38,34 @@ const BUSY_MS_MAX = 10;
 const QUEUED_BYTES_MAX = 1_048_576;
 /** The most attempts to store a slice. Clients may use up the memory that was freed for it. */
 const MEMORY_TRIES = 100;
-const MEMORY_RETRY_MS = 5;
-/** The offset of the database in an effect, after the array header and the kind. */
-const DATABASE_AT = 2;
+const RETRY_MS = 5;
+const PACE = { sliceMs: BUSY_MS_MAX, pause: () => sleep(0) };
 
 export interface ImportOptions {
   readonly slots: readonly SlotRange[];
   readonly store: Store;
+  readonly locks: LockQueue;
   readonly loader: ReplicaLoader;
   readonly batcher: Batcher;
   readonly settings: Settings;
   isPrimary(): boolean;
   /** Whether JetStream has space for more data. */
   hasSpace(): boolean;
+  /** Moves the ring's current records to the batcher's queue, in slices. */
+  drain(): Promise<void>;
   /** Starts sending what the batcher has queued. */
   send(): void;
   /** Adopts the source's definitions, and returns the effects for its libraries and indexes. */
   adopt(definitions: Definitions, databases: readonly number[]): Uint8Array;
   /** Asks a worker to evict this many bytes, if the policy allows. Asynchronous. */
   evictFor(bytes: number): void;
+}
+
+/** The attempts to store one slice. */
+interface Attempts {
+  failures: number;
+  /** Deletes the keys that a failed attempt has logged, if the import is abandoned. */
+  removals: WrappedEffects | null;
 }
 
 export class SlotImport {
@@ -73,8 +89,8 @@ export class SlotImport {
   }
 
   /** Checks this group's own WAL records for flushes, and for evictions of imported keys. */
-  watch(bytes: Uint8Array, start: number, end: number): void {
-    visitRecords(bytes, start, end, (reader) => {
+  watch(bytes: Uint8Array, start: number, end: number): Work {
+    return visitRecords(bytes, start, end, (reader) => {
       const { kind, database, keyStart, keyEnd } = reader;
       if (kind === effects.FLUSH || kind === effects.DATABASES) {
         this.error ??= "a database was flushed or swapped";
@@ -100,22 +116,17 @@ export class SlotImport {
   }
 
   async #importEffects(payload: Uint8Array): Promise<void> {
-    const ends: number[] = [];
-    visitEffects(new EffectReader(payload), 0, payload.length, (_, _start, end) => ends.push(end));
-    let from = 0;
-    for (const end of ends) {
-      if (end - from < this.#sliceBytes && end < payload.length) continue;
-      const slice = payload.subarray(from, end);
-      from = end;
-      await this.#import(() => this.#translateEffects(slice));
+    for (const slice of sliceEffects(payload, () => this.#sliceBytes)) {
+      await this.#import(slice, (record) => this.#translateEffects(record));
+      if (this.error !== null) return;
       if (this.#busyMs < BUSY_MS_MAX) continue;
       this.#busyMs = 0;
       await sleep(0);
     }
   }
 
-  #adaptSlices(tookMs: number): void {
-    const bytes = tookMs > SLICE_MS ? this.#sliceBytes / 2 : this.#sliceBytes * 2;
+  #adaptSlices(tookMs: number, wantedMs: number): void {
+    const bytes = tookMs > wantedMs ? this.#sliceBytes / 2 : this.#sliceBytes * 2;
     this.#sliceBytes = Math.min(SLICE_BYTES_MAX, Math.max(SLICE_BYTES_MIN, bytes));
     this.#busyMs += tookMs;
   }
@@ -123,59 +134,83 @@ export class SlotImport {
   async #adoptDefinitions(definitions: Definitions): Promise<void> {
     const { settings, adopt } = this.#options, own = settings.databaseTable();
     definitions.databases.forEach((internal, number) => this.#databases[internal] = own[number]!);
-    await this.#import(() => joinWithPadding([adopt(definitions, this.#databases)]));
+    await this.#import([], () => runNow(wrapEffects([adopt(definitions, this.#databases)])));
   }
 
-  /** Applies and logs the effects that `select` returns under the lock. */
-  async #import(select: () => Uint8Array): Promise<void> {
-    const { store, batcher, isPrimary, hasSpace, send, evictFor } = this.#options;
-    while (isPrimary() && (batcher.queuedBytes > QUEUED_BYTES_MAX || !hasSpace())) await sleep(1);
-    for (let tries = 0; this.error === null; tries++) {
-      if (!isPrimary()) this.error = "this node is no longer primary";
-      const startMs = performance.now();
-      const missingBytes = store.changeAtomically(() => this.#tryApply(select, tries));
-      this.#adaptSlices(performance.now() - startMs);
+  /** Applies and logs the effects that `select` makes of the slice under the locks. */
+  async #import(
+    slice: EffectSlice,
+    select: (record: WrappedEffects) => WrappedEffects,
+  ): Promise<void> {
+    const { store, locks, batcher, isPrimary, send, evictFor } = this.#options;
+    const attempts: Attempts = { failures: 0, removals: null };
+    for (let isDone = false; !isDone;) {
+      // The batcher frees a record that it has sent, so each attempt needs its own.
+      const record = (await runPaced(wrapEffects(slice), PACE))!;
+      const { failures } = attempts;
+      const bytes = record.effects.length;
+      await this.#awaitLog();
+      isDone = await locks.run(store.shards, "write", (holdMs) => {
+        if (!isPrimary()) {
+          this.error = "this node is no longer primary";
+          return true;
+        }
+        if (!batcher.drain()) return false;
+        const startMs = performance.now();
+        const isApplied = this.error === null && this.#tryApply(select(record), attempts);
+        this.#adaptSlices(performance.now() - startMs, Math.max(SLICE_MS, holdMs));
+        if (this.error !== null && attempts.removals !== null) {
+          this.#apply(attempts.removals);
+          batcher.insert(attempts.removals);
+        }
+        return isApplied || this.error !== null;
+      });
       send();
-      if (missingBytes === 0) return;
-      evictFor(missingBytes);
-      await sleep(MEMORY_RETRY_MS);
+      if (!isDone && attempts.failures > failures) evictFor(bytes);
+      if (!isDone) await sleep(RETRY_MS);
     }
   }
 
-  /** Returns the bytes to evict before retrying, or 0 if no retry is needed. */
-  #tryApply(select: () => Uint8Array, tries: number): number {
-    const { batcher } = this.#options;
-    if (this.error !== null) return 0;
-    batcher.drain();
-    const bytes = select();
-    if (this.error !== null || bytes.length === 0) return 0;
-    const problem = this.#apply(bytes);
-    // A failed attempt may have stored some keys, so it is logged too. Replicas must have every key
-    // that the primary has.
-    if (problem === null || tries === 0) batcher.insert(bytes);
-    if (problem === null) return 0;
-    if (problem.startsWith("no memory") && tries < MEMORY_TRIES) return bytes.length;
-    this.error = problem;
-    const removals = removalsOf(bytes);
-    this.#apply(removals);
-    batcher.insert(removals);
-    return 0;
+  /** Waits until the log can take more, and until little is left to drain under the locks. */
+  async #awaitLog(): Promise<void> {
+    const { batcher, settings, isPrimary, hasSpace, drain } = this.#options;
+    // A switch-over needs everything committed.
+    const mustWait = () => batcher.queuedBytes > QUEUED_BYTES_MAX || !hasSpace() || settings.isHeld;
+    while (isPrimary() && mustWait()) await sleep(1);
+    await drain();
   }
 
-  #apply(bytes: Uint8Array): string | null {
-    const { loader } = this.#options, padded = new Uint8Array(bytes.buffer);
-    return loader.take(padded, new DataView(bytes.buffer), 0, bytes.length) ?? loader.endFrame();
+  /** Returns false if that failed. It then sets `error`, unless an eviction may help. */
+  #tryApply(record: WrappedEffects, attempts: Attempts): boolean {
+    if (this.error !== null || record.effects.length === 0) return true;
+    const problem = this.#apply(record);
+    // A failed attempt may have stored some keys, so it is logged too. Replicas must have every key
+    // that the primary has.
+    if (problem === null || attempts.failures === 0) this.#options.batcher.insert(record);
+    if (problem === null) return true;
+    attempts.failures++;
+    attempts.removals ??= removalsOf(record.effects);
+    if (!problem.startsWith("no memory") || attempts.failures > MEMORY_TRIES) this.error = problem;
+    return false;
+  }
+
+  #apply({ effects: { buffer, byteOffset: start, length } }: WrappedEffects): string | null {
+    const { loader } = this.#options;
+    return loader.take(new Uint8Array(buffer), new DataView(buffer), start, start + length) ??
+      loader.endFrame();
   }
 
   /**
-   * Returns a copy of the effects with this store's database numbers. It omits partial changes to
+   * Gives the effects this store's database numbers, and returns them without partial changes to
    * keys that were evicted here.
    */
-  #translateEffects(slice: Uint8Array): Uint8Array {
-    const bytes = joinWithPadding([slice]), evicted = this.#evicted, kept: Uint8Array[] = [];
+  #translateEffects(record: WrappedEffects): WrappedEffects {
+    const bytes = record.effects;
+    const evicted = this.#evicted;
+    const kept: Uint8Array[] = [];
     const { evictionPolicy: policy } = this.#options.settings;
     let from = 0;
-    visitEffects(new EffectReader(bytes), 0, bytes.length, (reader, start, end) => {
+    visitEffects(bytes, (reader, start, end) => {
       const { kind, expiresAtMs } = reader, database = this.#databases[reader.database]!;
       bytes[start + DATABASE_AT] = database;
       const name = evicted.size === 0 ? "" : nameOf(database, bytes, reader);
@@ -188,7 +223,7 @@ export class SlotImport {
       kept.push(bytes.subarray(from, start));
       from = end;
     });
-    return from === 0 ? bytes : joinWithPadding([...kept, bytes.subarray(from)]);
+    return from === 0 ? record : runNow(wrapEffects([...kept, bytes.subarray(from)]));
   }
 }
 
@@ -196,19 +231,13 @@ function nameOf(database: number, bytes: Uint8Array, { keyStart, keyEnd }: Effec
   return `${database} ${latin1(bytes.subarray(keyStart, keyEnd))}`;
 }
 
-/** Concatenates the pieces into a buffer with WORD_PADDING_BYTES of padding after them. */
-function joinWithPadding(pieces: readonly Uint8Array[]): Uint8Array {
-  const padded = joinBytes([...pieces, new Uint8Array(WORD_PADDING_BYTES)]);
-  return padded.subarray(0, -WORD_PADDING_BYTES);
-}
-
 /** Returns effects that delete every key that the effects in `bytes` change. */
-function removalsOf(bytes: Uint8Array): Uint8Array {
-  const writer = new EffectWriter(0), view = new DataView(bytes.buffer);
-  visitEffects(new EffectReader(bytes), 0, bytes.length, ({ kind, database, keyStart, keyEnd }) => {
+function removalsOf(bytes: Uint8Array): WrappedEffects {
+  const writer = new EffectWriter(0), view = new DataView(bytes.buffer, bytes.byteOffset);
+  visitEffects(bytes, ({ kind, database, keyStart, keyEnd }) => {
     if (!changesKey(kind)) return;
     writer.reserve(EFFECT_OVERHEAD_BYTES + keyEnd - keyStart);
     writer.remove({ database, view, start: keyStart, end: keyEnd });
   });
-  return writer.bytes.subarray(0, writer.length);
+  return runNow(wrapEffects([writer.bytes.subarray(0, writer.length)]));
 }

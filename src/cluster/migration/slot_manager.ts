@@ -2,11 +2,10 @@
 import { rangesOf, slotCount, slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { type Clock, fromWallMs, toWallMs } from "../../clock.ts";
 import { counted } from "../../config/counted.ts";
-import { BulkDelete } from "../../keyspace/bulk_delete.ts";
 import { SLOT_HOLD_MS_MAX } from "../../limits.ts";
 import type { EffectRecorder } from "../../persistence/effect_recorder.ts";
 import type { SlotRoutes } from "../../process/slot_routes.ts";
-import { slotOfRecord } from "../../store/store.ts";
+import type { Shard } from "../../store/store.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { type AdoptionOptions, DefinitionAdoption } from "./definition_adoption.ts";
@@ -20,6 +19,7 @@ import {
 } from "./migration_messages.ts";
 import { OutgoingMigration, type SlotCopy } from "./outgoing_migration.ts";
 import { type ImportOptions, SlotImport } from "./slot_import.ts";
+import { deleteSlotKeys } from "./slot_keys.ts";
 import { SlotOwners } from "./slot_owners.ts";
 import { noteRecord, type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
 import { StrayKeys } from "./stray_keys.ts";
@@ -32,7 +32,7 @@ export const NOT_PRIMARY = "this node is not the primary of its shard group";
 
 export interface SlotManagerOptions
   extends
-    Omit<ImportOptions, "slots" | "adopt" | "hasSpace">,
+    Omit<ImportOptions, "slots" | "adopt" | "hasSpace" | "drain">,
     Pick<KeyCopyOptions, "scan">,
     Omit<AdoptionOptions, "store"> {
   readonly slotRoutes: SlotRoutes;
@@ -52,8 +52,6 @@ export class SlotManager {
   readonly #options: SlotManagerOptions;
   readonly #owners: SlotOwners;
   readonly #strayKeys: StrayKeys;
-  /** The copies and imports that observe this group's WAL records. */
-  readonly #watchers = new Set<Pick<KeyCopy, "watch">>();
   /** For each import, the time from which its keys must not expire here. */
   readonly #expiryHolds = new Map<SlotImport, number>();
   #adoption!: DefinitionAdoption;
@@ -66,9 +64,6 @@ export class SlotManager {
     this.#options = options;
     this.#owners = new SlotOwners(options.group, options.slotRoutes);
     this.#strayKeys = new StrayKeys(options, this.#owners.table);
-    options.batcher.watch = (bytes, start, end) => {
-      for (const watcher of this.#watchers) watcher.watch(bytes, start, end);
-    };
   }
 
   get entries(): SlotTableEntry[] {
@@ -93,22 +88,25 @@ export class SlotManager {
 
   /** Applies a committed record of this group's log. */
   apply(record: SlotRecord): void {
-    if (record.step === "take") this.#endLeases(record.slots);
+    const { store, isPrimary } = this.#options;
+    // The primary has ended the leases before the import.
+    if (record.step === "take" && !isPrimary()) {
+      for (const shard of store.shards) this.#endLeases(shard, record.slots);
+    }
     this.#owners.apply(record);
     if (record.forfeited !== undefined) this.#strayKeys.scanSoon();
   }
 
   /**
-   * Ends the leases on keys of newly taken slots. Such a lease dates from before its slot moved
+   * Ends the leases on keys of arriving slots. Such a lease dates from before its slot moved
    * away, so it has missed the other group's changes to its key.
    */
-  #endLeases(slots: readonly SlotRange[]): void {
-    const { store } = this.#options, mask = slotMask(slots);
-    for (const shard of store.shards) {
-      store.lockRead(shard);
-      store.leases.endSelected(shard, (key) => mask[slotOf(key)] !== 0);
-      store.unlockRead(shard);
-    }
+  #endLeases(shard: Shard, slots: readonly SlotRange[]): void {
+    const { store } = this.#options;
+    const mask = slotMask(slots);
+    store.lockRead(shard);
+    store.leases.endSelected(shard, (key) => mask[slotOf(key)] !== 0);
+    store.unlockRead(shard);
   }
 
   /** Receives another group's slot table. */
@@ -178,7 +176,7 @@ export class SlotManager {
   stepDown(): void {
     this.#term++;
     this.#incoming = this.#outgoing = null;
-    this.#watchers.clear();
+    this.#options.batcher.watchers.clear();
     this.#expiryHolds.clear();
     this.#owners.release(null);
   }
@@ -186,6 +184,8 @@ export class SlotManager {
   /** Answers another group's primary. Null if this node is not primary. */
   async answer(request: MigrationRequest): Promise<MigrationResponse | null> {
     if (this.#options.settings.isHeld) await this.#afterSwitchOver();
+    // A flush, which invalidates the import, is noticed when its record leaves the ring.
+    if (request.type === "take") await this.#drain();
     if (this.#incoming === null) return null;
     // A key that has expired at the source must not return if this group's clock is behind.
     if (request.type === "take") this.#options.clock.raise(fromWallMs(request.clockMs));
@@ -236,8 +236,8 @@ export class SlotManager {
       scan,
       pieceBytesMax: recordBytesMax - REQUEST_OVERHEAD_BYTES,
     });
-    this.#watchers.add(copy);
-    return { copy, stopWatching: () => void this.#watchers.delete(copy) };
+    batcher.watchers.add(copy);
+    return { copy, stopWatching: () => void batcher.watchers.delete(copy) };
   }
 
   /**
@@ -246,6 +246,11 @@ export class SlotManager {
    */
   async #afterSwitchOver(): Promise<void> {
     while (this.#options.settings.isHeld) await sleep(1);
+  }
+
+  async #drain(): Promise<void> {
+    const { ring: { tail }, batcher, isPrimary } = this.#options;
+    while (isPrimary() && !batcher.drain(tail)) await sleep(0);
   }
 
   async #dropStrayKeys(): Promise<void> {
@@ -259,20 +264,10 @@ export class SlotManager {
   }
 
   /** Returns the number of keys deleted. */
-  async #deleteSlots(
-    mayContinue: () => boolean,
-    shouldDelete: (slot: number) => boolean,
-  ): Promise<number> {
+  #deleteSlots(mayContinue: () => boolean, isSelected: (slot: number) => boolean): Promise<number> {
     // A shorter pause would delay the commits of clients' writes.
-    const yieldToEventLoop = () => sleep(0).then(() => this.#afterSwitchOver());
-    const deletion = new BulkDelete({
-      ...this.#options,
-      ignoresExpiry: true,
-      yieldToEventLoop,
-      mayContinue,
-    });
-    await deletion.deleteAll((shard, ref) => shouldDelete(slotOfRecord(shard, ref)));
-    return deletion.count;
+    const pause = () => sleep(0).then(() => this.#afterSwitchOver());
+    return deleteSlotKeys({ ...this.#options, isSelected, mayContinue, pause });
   }
 
   #startSlotCopy(slots: readonly SlotRange[], isPrimary: () => boolean): SlotCopy {
@@ -349,7 +344,8 @@ export class SlotManager {
   }
 
   #startImport(request: MigrationRequest & { type: "begin" }, isPrimary: () => boolean): Importer {
-    const { ring, batcher, send, serverLog } = this.#options, { slots, from, oldestMs } = request;
+    const { store, locks, ring, batcher, send, serverLog } = this.#options;
+    const { slots, from, oldestMs } = request;
     // Drain first, so that an earlier attempt's deletions are not mistaken for evictions.
     batcher.drain();
     const adoption = this.#adoption;
@@ -359,14 +355,19 @@ export class SlotManager {
       adopt: (definitions, databases) => adoption.adopt(from, definitions, databases),
       isPrimary,
       hasSpace: () => ring.hasSpace,
+      drain: () => this.#drain(),
     });
-    this.#watchers.add(slotImport);
+    batcher.watchers.add(slotImport);
     this.#expiryHolds.set(slotImport, fromWallMs(oldestMs));
+    const leased = store.shards.filter((shard) => store.leases.countIn(shard) > 0);
+    const leasesEnded = locks.run(leased, "read", () => {
+      for (const shard of leased) this.#endLeases(shard, slots);
+    });
     return {
       put: (bytes) =>
-        slotImport.put(bytes).catch(({ message }: Error) => void (slotImport.error = message)),
+        leasesEnded.then(() => slotImport.put(bytes))
+          .catch(({ message }: Error) => void (slotImport.error = message)),
       isValid: () => {
-        // A flush is noticed when its record leaves the ring.
         if (isPrimary()) batcher.drain();
         send();
         const { error } = slotImport;
@@ -376,7 +377,7 @@ export class SlotManager {
         return error === null;
       },
       close: () => {
-        this.#watchers.delete(slotImport);
+        batcher.watchers.delete(slotImport);
         this.#expiryHolds.delete(slotImport);
         adoption.end(from);
       },

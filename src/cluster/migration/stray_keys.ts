@@ -4,15 +4,11 @@
 import { rangesOf, rangesText, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
 import type { Clock } from "../../clock.ts";
 import { counted } from "../../config/counted.ts";
-import { SNAPSHOT_CHAINS_PER_HOLD } from "../../limits.ts";
 import type { SlotRoutes } from "../../process/slot_routes.ts";
-import { record, slotOfRecord, type Store } from "../../store/store.ts";
-import { sleep } from "../../runtime/sleep.ts";
+import { type LockQueue, record, type Store } from "../../store/store.ts";
+import { visitSlotKeys } from "./slot_keys.ts";
 import type { SlotTable } from "./slot_table.ts";
-import { runPaced } from "../../runtime/pacing.ts";
 
-/** How long a scan runs before it yields to the event loop. */
-const SLICE_MS = 2;
 /**
  * Stray keys can expire or be flushed, so they are recounted. The interval is at least this long,
  * and at least RECOUNT_FACTOR times the scan's duration, which is 5 % of a core.
@@ -24,6 +20,7 @@ const RANGES_LISTED_MAX = 10;
 
 export interface StrayKeyOptions {
   readonly store: Store;
+  readonly locks: LockQueue;
   readonly clock: Clock;
   readonly slotRoutes: SlotRoutes;
   serverLog(level: "info" | "warning", text: string): void;
@@ -92,16 +89,15 @@ export class StrayKeys {
   }
 
   async #countInto(slots: Uint8Array, slotTable: SlotTable): Promise<number> {
-    const { store, clock } = this.#options;
+    const { store, locks, clock } = this.#options;
     let count = 0;
-    const steps = store.scanInSteps(SNAPSHOT_CHAINS_PER_HOLD, (shard, ref) => {
-      const slot = slotOfRecord(shard, ref);
-      if (!slotTable.isForeign(slot) || record.isExpired(shard, ref, clock.nowMs())) return;
+    const isSelected = (slot: number) => slotTable.isForeign(slot);
+    const mayContinue = () => slotTable === this.#slotTable;
+    await visitSlotKeys({ store, locks, isSelected, mayContinue }, (shard, ref, slot) => {
+      if (record.isExpired(shard, ref, clock.nowMs())) return;
       slots[slot] = 1;
       count++;
     });
-    const isCancelled = () => slotTable !== this.#slotTable;
-    await runPaced(steps, { sliceMs: SLICE_MS, pause: () => sleep(0), isCancelled });
     return count;
   }
 

@@ -1,11 +1,27 @@
 // Cuts the WAL records in a primary's ring into batches that fit the replication log.
-import { copyFromShared } from "../../bytes/shared_copy.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
+import { runSlice, type Work } from "../../runtime/pacing.ts";
 import { FRAME_RECORDS } from "../../wal/files/frame.ts";
 import type { PartSource } from "../../wal/writer/frame_appender.ts";
 import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../../wal/record.ts";
 import { type Ring, unitsOf } from "../../wal/ring.ts";
 import { BATCH_HEADER_BYTES, BATCH_PART } from "./batch.ts";
-import { allocateRecord, freeRecord } from "./record_memory.ts";
+import { allocateRecord, copyPieces, freeRecord, totalBytes } from "./record_memory.ts";
+
+/** How long one call works on the ring. A large record stays there until it has been copied. */
+const SLICE_MS = 10;
+
+export interface RecordWatcher {
+  /** Observes WAL records, `bytes[start..end)` with their headers, before they leave the ring. */
+  watch(bytes: Uint8Array, start: number, end: number): Work;
+}
+
+/** One WAL record, with space for a batch header in front. */
+export interface WrappedEffects {
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  /** A view of its effects. The buffer has WORD_PADDING_BYTES after them. */
+  readonly effects: Uint8Array<ArrayBuffer>;
+}
 
 /** A batch whose header is not written yet; `bytes` has space for it. */
 export interface PendingBatch {
@@ -24,8 +40,7 @@ export class Batcher {
   /** The total bytes that have entered and left the queue. */
   queuedTotal = 0;
   takenTotal = 0;
-  /** Observes the ring's records, `bytes[start..end)` with their headers, as they are queued. */
-  watch: ((bytes: Uint8Array, start: number, end: number) => void) | null = null;
+  readonly watchers: Set<RecordWatcher> = new Set();
 
   readonly #ring: Ring;
   readonly #parts: PartSource;
@@ -36,6 +51,8 @@ export class Batcher {
   #partOffset = 0;
   /** Holds the latest part. Only one batch is in flight, so it can be reused. */
   #partBuffer: Uint8Array<ArrayBuffer> | null = null;
+  /** The unfinished work on the ring's first records. */
+  #taking: Work | null = null;
 
   constructor(ring: Ring, parts: PartSource, recordBytesMax: number) {
     this.#ring = ring;
@@ -55,27 +72,36 @@ export class Batcher {
   /** Whether enough is waiting that a longer wait would not make the batch cheaper. */
   get hasFullBatch(): boolean {
     const ring = this.#ring;
-    return this.#queue.length > 0 || ((ring.tail - ring.head) | 0) * 16 >= this.#payloadBytesMax;
+    return this.#queue.length > 0 || this.#taking !== null ||
+      ((ring.tail - ring.head) | 0) * 16 >= this.#payloadBytesMax;
   }
 
-  /** Moves all published records from the ring to the queue, which frees the ring. */
-  drain(): void {
-    const end = this.#ring.tail;
-    while (this.#takeFromRing(end));
+  /**
+   * Moves the published records before `end` to the queue, which frees the ring. Returns false if
+   * that needs another call.
+   */
+  drain(end: number = this.#ring.tail): boolean {
+    const endsAtMs = performance.now() + SLICE_MS;
+    while (this.#hasRecordBefore(end)) {
+      if (performance.now() > endsAtMs) return false;
+      this.#takeFromRing(end);
+    }
+    return true;
   }
 
   /**
    * Queues effects that the cluster thread applies itself. To keep the log in the same order as the
-   * store, lock all shards and call `drain()` first.
+   * store, lock all shards and finish `drain()` first.
    */
-  insert(effects: Uint8Array): void {
-    this.#push({ bytes: wrap([effects]), kind: FRAME_RECORDS, groups: 1, cursor: null });
+  insert({ bytes }: WrappedEffects): void {
+    this.#push({ bytes, kind: FRAME_RECORDS, groups: 1, cursor: null });
   }
 
   /** Takes as many records as fit a batch, from the ring up to `end`. Null if there are none. */
   next(end: number): PendingBatch | null {
     const queue = this.#queue;
-    if (queue.length === 0 && !this.#takeFromRing(end)) return null;
+    if (queue.length === 0 && this.#hasRecordBefore(end)) this.#takeFromRing(end);
+    if (queue.length === 0) return null;
     let count = 0, bytes = 0;
     while (count < queue.length && bytes + payloadBytes(queue[count]!) <= this.#payloadBytesMax) {
       bytes += payloadBytes(queue[count++]!);
@@ -87,7 +113,7 @@ export class Batcher {
 
   /** Drops everything unsent, before the store is reloaded. */
   discard(): void {
-    this.drain();
+    while (!this.drain());
     this.#queue.length = this.#partOffset = 0;
     this.takenTotal = this.queuedTotal;
     this.#ring.setSynced(this.#ring.head);
@@ -98,8 +124,17 @@ export class Batcher {
     this.queuedTotal += payloadBytes(item);
   }
 
-  /** Queues one item. Returns false if the ring has no published record before `end`. */
-  #takeFromRing(end: number): boolean {
+  #hasRecordBefore(end: number): boolean {
+    const ring = this.#ring;
+    return ((end - ring.head) | 0) > 0 && ring.recordAt(ring.head) >= 0;
+  }
+
+  #takeFromRing(end: number): void {
+    this.#taking ??= this.#queueItem(end);
+    if (runSlice(this.#taking, SLICE_MS).done) this.#taking = null;
+  }
+
+  *#queueItem(end: number): Work {
     const ring = this.#ring, { head } = ring;
     let cursor = head, groups = 0, length = 0, hasParts = false;
     while (((end - cursor) | 0) > 0 && !hasParts) {
@@ -112,23 +147,24 @@ export class Batcher {
       length += units * 8;
       groups++;
     }
-    if (groups === 0) return false;
     const referenceBytes = ring.recordAt(head);
     let bytes = new Uint8Array(BATCH_HEADER_BYTES + length);
     ring.copy(head, cursor, bytes, BATCH_HEADER_BYTES);
-    ring.consume(cursor);
     if (hasParts) {
       const start = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES;
-      bytes = this.#inlineBlocks(bytes.subarray(start, start + referenceBytes));
+      bytes = yield* this.#inlineBlocks(bytes.subarray(start, start + referenceBytes));
     }
-    this.watch?.(bytes, BATCH_HEADER_BYTES, bytes.byteLength);
+    for (const watcher of this.watchers) {
+      yield* watcher.watch(bytes, BATCH_HEADER_BYTES, bytes.byteLength);
+    }
+    ring.consume(cursor);
     this.#push({ bytes, kind: FRAME_RECORDS, groups, cursor });
-    return true;
   }
 
-  #inlineBlocks(references: Uint8Array): Uint8Array<ArrayBuffer> {
-    const pieces = this.#parts.pieces(references), bytes = wrap(pieces);
-    this.#ring.addReferred(-pieces.reduce((sum, piece) => sum + piece.length, 0));
+  *#inlineBlocks(references: Uint8Array): Work<Uint8Array<ArrayBuffer>> {
+    const pieces = this.#parts.pieces(references);
+    const { bytes, effects } = yield* wrapEffects(pieces);
+    this.#ring.addReferred(-effects.byteLength);
     this.#parts.release(references);
     return bytes;
   }
@@ -154,19 +190,18 @@ function payloadBytes({ bytes }: PendingBatch): number {
   return bytes.byteLength - BATCH_HEADER_BYTES;
 }
 
-/** Makes one WAL record of the pieces, with space for a batch header in front. */
-function wrap(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  const bytes = allocateRecord(BATCH_HEADER_BYTES + unitsOf(length) * 8);
+/** Joins the pieces of whole effects into one WAL record. */
+export function* wrapEffects(pieces: readonly Uint8Array[]): Work<WrappedEffects> {
+  const length = totalBytes(pieces);
+  const end = BATCH_HEADER_BYTES + unitsOf(length) * 8;
+  const bytes = allocateRecord(end + WORD_PADDING_BYTES).subarray(0, end);
   const view = new DataView(bytes.buffer, BATCH_HEADER_BYTES);
   view.setInt32(0, recordFirstWord(length, false), true);
   view.setInt32(4, recordSecondWord(length), true);
-  let at = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES;
-  for (const piece of pieces) {
-    copyFromShared(piece, bytes, at);
-    at += piece.length;
-  }
-  return bytes.fill(NIL, at);
+  const start = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES;
+  yield* copyPieces(pieces, bytes, start);
+  bytes.fill(NIL, start + length);
+  return { bytes, effects: bytes.subarray(start, start + length) };
 }
 
 function merge(items: readonly PendingBatch[], length: number): PendingBatch {

@@ -13,7 +13,6 @@ export function createBulkDelete(c: CommandContext): BulkDelete {
     store,
     effects: c.effects as EffectLog | null,
     clock,
-    ignoresExpiry: false,
     async yieldToEventLoop() {
       await services.yieldToClients();
       await runners.whenWritable();

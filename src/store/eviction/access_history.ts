@@ -15,7 +15,7 @@ import * as L from "../layout.ts";
 import { type KeyVisitor, visitKeys } from "../buckets/key_visits.ts";
 import { databaseOf, hasDiskReference, keyBytesOf, keyStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
-import { lockWrite, unlockWrite } from "../shard_lock.ts";
+import { enterWrite, leaveWrite } from "../shard_lock.ts";
 import { readsOf, setReads } from "../string/disk_reference.ts";
 import { kindOf, rejuvenated } from "./access.ts";
 import { isAdmitting, setAdmitting } from "./admission.ts";
@@ -113,11 +113,11 @@ export class AccessHistory {
   *restore(shard: Shard, stamp: number, hasSketch: boolean): Generator<void, void> {
     const { words } = shard;
     for (let bucket = 0; bucket < words[L.BUCKETS];) {
-      lockWrite(words);
+      enterWrite(words);
       if (bucket === 0 && hasSketch) setAdmitting(shard, true);
       bucket = this.#collectSlots(shard, bucket);
       this.#restoreKeys(shard, this.#slots, this.#slotCount, stamp);
-      unlockWrite(words);
+      leaveWrite(words);
       yield;
     }
   }

@@ -50,9 +50,12 @@ export class EffectReader extends MessageCursor {
   error = "";
 
   readonly #reader: ElementReader;
+  readonly #checksPuts: boolean;
 
-  constructor(bytes: Uint8Array) {
+  /** Without `checksPuts`, the elements of a put are skipped at once, and are not counted. */
+  constructor(bytes: Uint8Array, checksPuts = true) {
     super(bytes);
+    this.#checksPuts = checksPuts;
     this.#reader = new ElementReader(bytes);
   }
 
@@ -109,7 +112,7 @@ export class EffectReader extends MessageCursor {
     }
     if (!this.#readValue()) return false;
     if ((parts & TABLE) !== 0) return this.valueEnd - this.valueStart === DATABASE_COUNT;
-    return this.elements === null || this.#checkElements(this.elements);
+    return this.elements === null || !this.#checksPuts || this.#checkElements(this.elements);
   }
 
   #readDatabase(parts: number): boolean {

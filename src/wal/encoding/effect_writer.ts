@@ -135,7 +135,7 @@ export class EffectWriter {
     this.#writeKeyHeaderFromWords(ARRAY_6, PUT, database, from, keyWord, keyBytes);
     this.bytes[this.length++] = type;
     this.time(expiresAtMs);
-    return this.#writeOpenLength(BIN_32);
+    return this.openLength(BIN_32);
   }
 
   /**
@@ -160,7 +160,7 @@ export class EffectWriter {
   ): number {
     this.#writeKeyHeaderFromWords(ARRAY_5, kind, database, from, keyWord, keyBytes);
     this.time(expiresAtMs);
-    return this.#writeOpenLength(ARRAY_32);
+    return this.openLength(ARRAY_32);
   }
 
   endList(kind: number, lengthAt: number, count: number): void {
@@ -311,7 +311,7 @@ export class EffectWriter {
   /**
    * Writes a header whose 4-byte length is filled in later, and returns the offset of that length.
    */
-  #writeOpenLength(typeByte: number): number {
+  openLength(typeByte: number): number {
     const lengthAt = this.length + 1;
     this.bytes[lengthAt - 1] = typeByte;
     this.length = lengthAt + 4;

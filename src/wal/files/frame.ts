@@ -101,7 +101,7 @@ export function isFrameValid(bytes: Uint8Array, at: number, header: FrameHeader)
  * Returns the CRC of `bytes[at..end)` without the CRC field. Each call of `crc32()` costs more than
  * a short frame's bytes, so the field is moved to the front for a moment, which leaves one range.
  */
-function frameCrc(bytes: Uint8Array, at: number, end: number): number {
+export function frameCrc(bytes: Uint8Array, at: number, end: number): number {
   for (let i = at + CRC_AT - 1; i >= at; i--) swap(bytes, i, i + CRC_BYTES);
   const crc = longCrc(bytes.subarray(at + CRC_BYTES, end), 0);
   for (let i = at; i < at + CRC_AT; i++) swap(bytes, i, i + CRC_BYTES);

@@ -16,6 +16,7 @@ import { Node } from "../../../src/cluster/node.ts";
 import { BlockedKeyNotifier } from "../../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
 import { ReplicaLoader } from "../../../src/persistence/replica_loader.ts";
+import { StoreParts } from "../../../src/persistence/ring_parts.ts";
 import { writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
 import { slotMask, type SlotRange } from "../../../src/bytes/slots.ts";
 import { SharedVersions } from "../../../src/process/shared_versions.ts";
@@ -24,7 +25,7 @@ import {
   createClusterMemory,
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
-import { slotOfRecord, Store } from "../../../src/store/store.ts";
+import { LockQueue, slotOfRecord, Store } from "../../../src/store/store.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { ByteQueue } from "../clients/byte_queue.ts";
 import { ReplyParser } from "../clients/reply_parser.ts";
@@ -175,6 +176,7 @@ export class LocalNode {
     }
     let files = 0;
     const { users } = this.path.engine.services;
+    const locks = new LockQueue(store);
     this.node = new Node({
       node: `${index}`,
       id: `${index}`,
@@ -186,7 +188,8 @@ export class LocalNode {
       log,
       recordBytesMax: RECORD_BYTES_MAX,
       ring,
-      parts: { pieces: (bytes) => [bytes], release: () => {} },
+      locks,
+      parts: new StoreParts(store, locks),
       store,
       settings,
       clock,

@@ -5,7 +5,7 @@ import { ROOT } from "../../../tools/build/runtime_flags.ts";
 import { filesIn } from "../../../tools/build/server_bundle.ts";
 import { openStore } from "../../support/store/store_access.ts";
 
-Deno.test("a change throws without this thread's write lock, or in a shard that its key has left", async () => {
+Deno.test("the store throws on a change without its key's write lock, and on a forbidden wait", async () => {
   const { store, memory } = openStore({ shardCount: 2 });
   const before = Deno.env.get(LOCK_CHECKS_VARIABLE) ?? "";
   Deno.env.set(LOCK_CHECKS_VARIABLE, "yes");
@@ -26,6 +26,8 @@ Deno.test("a change throws without this thread's write lock, or in a shard that 
     "none",
     "Cannot change shard 0: the key with hash 0 belongs in shard 1",
     "Cannot change shard 0: this thread has not locked it",
+    "Cannot lock a shard: this thread must not block",
+    "none",
   ]);
 });
 

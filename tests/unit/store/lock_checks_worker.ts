@@ -1,5 +1,5 @@
 // Breaks the store's locking rules, and reports the errors. The caller holds the lock of shard 1.
-import { entries, type StoreMemory } from "../../../src/store/store.ts";
+import { entries, forbidBlocking, LockQueue, type StoreMemory } from "../../../src/store/store.ts";
 import type { WorkerScope } from "../../../src/process/worker_scope.ts";
 import { StoreAccess, valueRange } from "../../support/store/store_access.ts";
 
@@ -31,7 +31,12 @@ scope.onmessage = ({ data }) => {
   store.placements.place(key.hash, 1);
   errors.push(errorsIn(own));
   store.unlockWrite(own);
-  scope.postMessage([...errors, errorsIn(own)]);
+  errors.push(errorsIn(own));
+  forbidBlocking(() => true);
+  const scan = () => store.scanShard(own, 0, 1, () => {});
+  errors.push([scan, () => store.lockWrite(own), () => store.hold(own)].map(errorOf));
+  errors.push([errorOf(() => new LockQueue(store).tryRun([own], "read", scan))]);
+  scope.postMessage(errors);
 };
 
 function errorOf(change: () => unknown): string {

@@ -112,7 +112,9 @@ Deno.test("Batcher cuts a record above 2 GiB into parts", () => {
   const reference = new Uint8Array(8);
   assert.ok(ring.takeCredit(unitsOf(reference.length)));
   ring.append(reference, new DataView(reference.buffer), reference.length, true);
-  batcher.watch = (_bytes, start, end) => assert.equal(end - start, 2049 * 2 ** 20 + 8);
+  assert.equal(batcher.next(ring.tail), null, "the record was copied in one call");
+  while (!batcher.drain());
+  assert.equal(batcher.queuedBytes, 2049 * 2 ** 20 + 8);
   const first = batcher.next(ring.tail);
   assert.deepEqual([first?.kind, first?.groups], [BATCH_PART, 0]);
 });

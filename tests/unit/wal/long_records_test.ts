@@ -2,6 +2,7 @@
 // WAL records whose lengths do not fit a signed 32-bit integer.
 import assert from "node:assert/strict";
 import { visitRecords } from "../../../src/cluster/migration/copy_format.ts";
+import { runNow } from "../../../src/runtime/pacing.ts";
 import { PUT, REMOVE, VALUE_LIST } from "../../../src/wal/effect_kinds.ts";
 import { EffectReader } from "../../../src/wal/encoding/effect_reader.ts";
 import { DirectoryWriter } from "../../../src/wal/files/directory_writer.ts";
@@ -86,7 +87,7 @@ Deno.test("recover() and scanFile() read a record above 4 GiB, whose lengths hav
 Deno.test("visitRecords() continues after a record above 2 GiB", () => {
   const bytes = joinSparse([...sparseRecord(listPut(4)), ...sparseRecord([REMOVAL])]);
   const effects: string[] = [];
-  visitRecords(bytes, 0, bytes.byteLength, (reader) => effects.push(describe(reader)));
+  runNow(visitRecords(bytes, 0, bytes.byteLength, (reader) => effects.push(describe(reader))));
   assert.deepEqual(effects, ["put 4", "remove"]);
 });
 
