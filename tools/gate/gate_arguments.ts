@@ -8,7 +8,7 @@ const HELP = `usage: deno task ${MODES.join("|")} [PATH...] [OPTIONS]
 
   check      format, lint, and the types of src/
   quick      check, and the unit tests of test
-  test       unit tests, and every feature end to end
+  test       unit tests, and the short end-to-end tests
   test:long  simulations, crash loops, load tests and the other I/O back ends
   test:all   test and test:long
   ok         check, test:all, and the benchmarks at toy size
