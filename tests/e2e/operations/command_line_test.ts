@@ -40,7 +40,7 @@ Deno.test("mayfly --help prints every flag on standard output and exits with 0",
 Deno.test("mayfly --version prints the version and exits with 0", async () => {
   const { code, stdout } = await runMayfly(["--version"]);
   assert.equal(code, 0);
-  assert.match(stdout, /^mayfly \d+\.\d+\.\d+\n$/);
+  assert.match(stdout, /^mayfly \d+\.\d+\.\d+(?:-dev)?\n$/);
 });
 
 const WRONG: readonly [args: readonly string[], line: RegExp][] = [

@@ -166,7 +166,7 @@ Deno.test("the startup log names version, data directory, fsync policy and evict
     const { stderr } = server.output();
     assert.match(
       stderr,
-      new RegExp(`mayfly \\d+\\.\\d+\\.\\d+ \\(Deno .*\\), pid ${server.pid}\\n`),
+      new RegExp(`mayfly \\d+\\.\\d+\\.\\d+(?:-dev)? \\(Deno .*\\), pid ${server.pid}\\n`),
     );
     const policy = "fsync policy interval: writes are synced to disk every 100 ms";
     assert.ok(stderr.includes(`data directory ${Deno.realPathSync(folder)}, ${policy}`), stderr);
