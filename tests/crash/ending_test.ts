@@ -186,7 +186,8 @@ Deno.test("startup rejects an unknown format version and reports its number", as
   view.setUint32(60, crc32(bytes.subarray(0, 60)), true);
   Deno.writeFileSync(path, bytes);
   const text = await refusedStart(data.path);
-  assert.match(text, /wal-\S+\.log .*format version 4711/);
+  assert.match(text, /wal-\S+\.log was written by a newer version .*format version 4711/);
+  assert.doesNotMatch(text, /corrupt|repair/);
 });
 
 Deno.test("startup fails if the data directory's path is a file", async () => {

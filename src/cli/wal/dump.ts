@@ -23,8 +23,7 @@ export function walDump(path: string, { progress }: ToolOutput): void {
   lines.flush();
   show(allBytes);
   if ("error" in result) {
-    const isNewer = lines.isNewer || result.error.includes(": format version ");
-    throw isNewer ? new Error(result.error) : new ToolFailure(EXIT_CORRUPT, result.error);
+    throw result.isNewer ? new Error(result.error) : new ToolFailure(EXIT_CORRUPT, result.error);
   }
   const { cut } = result.ok;
   if (cut !== null) throw new ToolFailure(EXIT_TORN, tornText(path, cut));
@@ -32,7 +31,6 @@ export function walDump(path: string, { progress }: ToolOutput): void {
 
 /** Prints WAL records as lines. Write errors propagate, so a partial dump cannot look complete. */
 class EffectLines implements RecordTarget {
-  isNewer = false;
   readonly #from: number;
   #text = "";
   #bytes: Uint8Array = new Uint8Array(0);
@@ -54,10 +52,7 @@ class EffectLines implements RecordTarget {
     if (bytes !== this.#bytes) this.#reader = new EffectReader(this.#bytes = bytes);
     for (let at = start; at < end;) {
       at = this.#reader.next(at, end);
-      if (at < 0) {
-        this.isNewer = this.#reader.error.includes("unknown kind");
-        return this.#reader.error;
-      }
+      if (at < 0) return this.#reader.error;
       writeEffectLine(this.#reader, bytes, sequence, this.#write);
     }
     return null;

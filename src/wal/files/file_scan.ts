@@ -9,6 +9,7 @@ import { EffectReader } from "../encoding/effect_reader.ts";
 import { paddedTo8, recordBytes } from "../record.ts";
 import { unwrappedBytes } from "../wrapped_lengths.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader } from "./segment.ts";
+import { isNewerFormat } from "./newer_format.ts";
 
 /** Called for each intact record, whose effects are `bytes[start..end)`. */
 export type RecordVisitor = (bytes: Uint8Array, start: number, end: number) => void;
@@ -56,7 +57,7 @@ export function scanFile(
       endOffset: 0,
       end: "broken",
       problem: decoded.error,
-      isNewer: decoded.error.startsWith("format version"),
+      isNewer: isNewerFormat(decoded.error),
     };
   }
   return new Scan(file, decoded.ok, visit, progress).run();
@@ -72,7 +73,6 @@ class Scan {
   #effects = 0;
   #problem = "";
   #problemOffset = 0;
-  #isNewer = false;
 
   constructor(
     file: DiskFile,
@@ -116,7 +116,6 @@ class Scan {
     const endKind = isSnapshot ? FRAME_SNAPSHOT_END : FRAME_CLOSED;
     if (header.kind !== FRAME_RECORDS && header.kind !== endKind) {
       this.#problem = `a frame of unknown kind ${header.kind}`;
-      this.#isNewer = header.kind > FRAME_SNAPSHOT_END;
     } else if (!isSnapshot && header.firstSequence !== firstSequence + this.#records) {
       this.#problem = `found sequence ${header.firstSequence}, expected ${
         firstSequence + this.#records
@@ -144,7 +143,6 @@ class Scan {
         effectAt = reader.next(effectAt, end);
         if (effectAt < 0) {
           this.#problem = reader.error;
-          this.#isNewer = reader.error.includes("unknown kind");
           return false;
         }
       }
@@ -173,7 +171,7 @@ class Scan {
       endOffset,
       end,
       problem: this.#problem,
-      isNewer: this.#isNewer,
+      isNewer: isNewerFormat(this.#problem),
     };
   }
 }

@@ -22,6 +22,7 @@ import {
   filesOf,
   sequenceOfName,
 } from "../files/segment.ts";
+import { isNewerFormat } from "../files/newer_format.ts";
 
 /** Called periodically with the bytes read so far and the total size of the files to read. */
 type Progress = (doneBytes: number, allBytes: number) => void;
@@ -50,7 +51,7 @@ export interface Recovered {
   };
 }
 
-export type RecoveryResult = Recovered | { readonly error: string };
+export type RecoveryResult = Recovered | { readonly error: string; readonly isNewer?: true };
 
 interface Segment {
   readonly name: string;
@@ -60,8 +61,10 @@ interface Segment {
 
 /** Aborts recovery. `recover()` turns it into an error result. */
 class RecoveryError extends Error {}
+class NewerFormatError extends RecoveryError {}
 
 const REPAIR = "run mayfly wal verify for details, or mayfly wal repair to copy the intact data";
+const GO_FORWARD = "use that version, or see its docs/upgrading.md on going back";
 
 /** The other threads that may help to load a snapshot. */
 interface Helpers {
@@ -89,6 +92,7 @@ export function recover(
   try {
     return { ok: new Recovery(disk, target, progress, helpers).run() };
   } catch (error) {
+    if (error instanceof NewerFormatError) return { error: error.message, isNewer: true };
     if (error instanceof RecoveryError) return { error: error.message };
     throw error;
   }
@@ -165,7 +169,7 @@ class Recovery {
     const name = found.at(-1);
     if (name === undefined) return null;
     const snapshot = this.#readHeader(name, "snapshot");
-    if (!snapshot.header.isSnapshot) throw this.#corruption(name, 0, "it is not a snapshot");
+    if (!snapshot.header.isSnapshot) throw this.#unreadable(name, 0, "it is not a snapshot");
     return snapshot;
   }
 
@@ -197,9 +201,9 @@ class Recovery {
     try {
       const bytes = new Uint8Array(FILE_HEADER_BYTES);
       const decoded = decodeFileHeader(bytes.subarray(0, file.read(bytes, 0)));
-      if ("error" in decoded) throw this.#corruption(name, 0, decoded.error);
+      if ("error" in decoded) throw this.#unreadable(name, 0, decoded.error);
       if (decoded.ok.firstSequence !== sequenceOfName(name, kind)) {
-        throw this.#corruption(name, 32, "its sequence number does not match its name");
+        throw this.#unreadable(name, 32, "its sequence number does not match its name");
       }
       return { name, header: decoded.ok, sizeBytes: file.sizeBytes() };
     } finally {
@@ -243,11 +247,11 @@ class Recovery {
       const frames = new FrameReader(file, header.segmentId);
       for (;;) {
         if (!frames.next()) {
-          throw this.#corruption(name, frames.offset, "a frame is incomplete or corrupt");
+          throw this.#unreadable(name, frames.offset, "a frame is incomplete or corrupt");
         }
         if (frames.header.kind === FRAME_SNAPSHOT_END) break;
         if (frames.header.kind !== FRAME_RECORDS) {
-          throw this.#corruption(
+          throw this.#unreadable(
             name,
             frames.offset,
             `a frame of unknown kind ${frames.header.kind}`,
@@ -257,7 +261,7 @@ class Recovery {
       }
       if (frames.header.firstSequence !== this.#records) {
         const declared = frames.header.firstSequence;
-        throw this.#corruption(
+        throw this.#unreadable(
           name,
           frames.offset,
           `${this.#records} records, but its end marker says ${declared}`,
@@ -280,7 +284,7 @@ class Recovery {
       while (frames.next()) {
         const { kind, records, firstSequence } = frames.header;
         if (firstSequence !== next) {
-          throw this.#corruption(
+          throw this.#unreadable(
             name,
             frames.offset,
             `found sequence ${firstSequence}, expected ${next}`,
@@ -288,7 +292,7 @@ class Recovery {
         }
         if (kind === FRAME_CLOSED) return { next, cut: null, isClosed: true };
         if (kind !== FRAME_RECORDS) {
-          throw this.#corruption(name, frames.offset, `a frame of unknown kind ${kind}`);
+          throw this.#unreadable(name, frames.offset, `a frame of unknown kind ${kind}`);
         }
         this.#applyFrame(name, frames, next);
         next += records;
@@ -298,13 +302,13 @@ class Recovery {
         // This segment was synced before the next one was started, so it cannot be torn. The caller
         // checks that the next one continues the sequence.
         if (end < frames.sizeBytes && !isEmptyFrom(file, end, frames.sizeBytes)) {
-          throw this.#corruption(name, end, "a frame is corrupt, and later segments follow");
+          throw this.#unreadable(name, end, "a frame is corrupt, and later segments follow");
         }
         return { next, cut: null, isClosed: false };
       }
       const synced = frames.syncedSequenceBeyond(end);
       if (synced >= next) {
-        throw this.#corruption(
+        throw this.#unreadable(
           name,
           end,
           `a frame is corrupt, but later ones show that ${synced} was synced`,
@@ -322,7 +326,7 @@ class Recovery {
     const problem = applyRecords(frames, this.#target, sequence);
     if (problem !== null) {
       const { offset, what, isCorruption } = problem;
-      if (isCorruption) throw this.#corruption(name, offset, what);
+      if (isCorruption || isNewerFormat(what)) throw this.#unreadable(name, offset, what);
       const where = `at offset ${offset}, record ${problem.sequence}`;
       throw new RecoveryError(`${this.#path(name)} cannot be loaded ${where}: ${what}`);
     }
@@ -331,7 +335,12 @@ class Recovery {
     this.#progress(this.#doneBytes, this.#allBytes);
   }
 
-  #corruption(name: string, offset: number, what: string): RecoveryError {
+  #unreadable(name: string, offset: number, what: string): RecoveryError {
+    if (isNewerFormat(what)) {
+      return new NewerFormatError(
+        `${this.#path(name)} was written by a newer version of mayfly: ${what}; ${GO_FORWARD}`,
+      );
+    }
     return new RecoveryError(
       `${this.#path(name)} is corrupt at offset ${offset}: ${what}; ${REPAIR}`,
     );

@@ -10,6 +10,7 @@ import { SERVER_ID } from "../../support/engine/log_maker.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
 
 const NO_LIMITS = { keyBytesMax: 1e6, valueBytesMax: 2 ** 29, elementNameBytesMax: 1e6 };
 const EXPIRES_AT_MS = 2 ** 42;
@@ -157,4 +158,17 @@ Deno.test("wal verify accepts a file of a newer version that startup does not ne
   assert.equal(verified.code, 0, verified.error);
   assert.match(verified.stdout, /unknown kind 63.*; not needed$/m);
   await using _server = await serve(directory.path);
+});
+
+Deno.test("startup calls an unknown effect newer, and advises no repair", async () => {
+  using data = new DataDirectory();
+  const writer = new DirectoryWriter({ disk: new DirectoryDisk(data.path), serverId: SERVER_ID });
+  writer.beginLog(1);
+  writer.record(Uint8Array.of(0x92, 63, 0xc0));
+  writer.finish();
+  const ports = ["--port", "0", "--http-port", "off"];
+  const { code, stderr } = await runMayfly([...ports, "--data-dir", data.path]);
+  assert.equal(code, 1);
+  assert.match(stderr, /written by a newer version of mayfly: effect of unknown kind 63/);
+  assert.doesNotMatch(stderr, /corrupt|repair/);
 });
