@@ -2,6 +2,8 @@
 # The command `mayfly` of the image and of the self-extracting file: runs the bundle on the Deno next to it.
 # portable_folder.ts fills in the placeholders.
 lib=${0%/*}/../lib/mayfly
+# Deno would load the modules that this variable names for Node.js programs, such as a tracing agent.
+unset NODE_OPTIONS
 export DENO_NO_UPDATE_CHECK=1 DENO_NO_PACKAGE_JSON=1
 if [ @IS_TRACING@ = true ]; then export OTEL_DENO="${OTEL_DENO-true}"; fi
 

@@ -23,7 +23,8 @@ function start() {
   const { denoArguments } = require(join(folder, "deno_arguments.json"));
   return spawn(deno, [...denoArguments, join(folder, "main.js"), ...process.argv.slice(2)], {
     stdio: "inherit",
-    env: { ...process.env, DENO_NO_UPDATE_CHECK: "1" },
+    // Deno would load the modules that NODE_OPTIONS names.
+    env: { ...process.env, DENO_NO_UPDATE_CHECK: "1", NODE_OPTIONS: undefined },
   });
 }
 

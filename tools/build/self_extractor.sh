@@ -7,10 +7,9 @@ fail() { printf 'mayfly: %s\n' "$1" >&2; exit 1; }
 # Prints the first folder from $1 upwards in which another user could replace files. A sticky folder is safe.
 exposed_ancestor() {
   path=$1
-  set -- /
-  while [ -n "$path" ]; do
-    set -- "$path" "$@"
+  while [ -n "$path" ] && [ "$MAYFLY_UNPACK_TRUST_PARENTS" != yes ]; do
     path=${path%/*}
+    set -- "${path:-/}" "$@"
   done
   cd / && find "$@" -prune \( ! -user "$uid" ! -user 0 -o \( -perm -020 -o -perm -002 \) ! -perm -1000 \) -print | tail -n 1
 }
@@ -21,7 +20,12 @@ use_root() {
     { problem="cannot create $1: ${problem:-Permission denied}"; return 1; }
   exposed=$(exposed_ancestor "$root")
   problem="cannot use $1: another user owns or can write $exposed; if it is yours, run chmod go-w on it"
-  [ -z "$exposed" ] || return 1
+  trust="MAYFLY_UNPACK_TRUST_PARENTS=yes, at the risk that such a user replaces the program"
+  case $exposed in
+    "") ;;
+    "$root") problem="$problem; or use a folder in it with $trust"; return 1 ;;
+    *) problem="$problem; or accept it with $trust"; return 1 ;;
+  esac
   problem="cannot unpack into $1: it is read-only"
   [ -w "$root" ] || [ -d "$root/$name" ]
 }
@@ -69,7 +73,7 @@ remove_leftovers() {
 # Prints the unpacked folder. It runs in a subshell, so the server inherits none of its settings.
 prepare() {
   umask 077
-  unset CDPATH GZIP TAR_OPTIONS
+  unset CDPATH GZIP NODE_OPTIONS TAR_OPTIONS
   export LC_ALL=C PATH="$PATH:/usr/bin:/bin"
   for program in cksum find gzip mktemp tar xargs; do
     command -v "$program" >/dev/null || fail "cannot unpack $0: the program $program is not installed"

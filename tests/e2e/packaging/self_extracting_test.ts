@@ -333,3 +333,25 @@ Deno.test(
     assert.deepEqual(readdirSync(root), []);
   },
 );
+
+Deno.test("MAYFLY_UNPACK_TRUST_PARENTS accepts only writable ancestors", UNIX, async () => {
+  const volume = newFolder();
+  const root = `${volume}/mayfly`;
+  const trusting = (word = "yes") =>
+    version({ MAYFLY_UNPACK_DIR: root, MAYFLY_UNPACK_TRUST_PARENTS: word });
+  Deno.chmodSync(volume, 0o777);
+  await assertRefuses(root, /MAYFLY_UNPACK_TRUST_PARENTS=yes, at the risk that .* replaces/);
+  assert.equal((await trusting("no")).code, 1);
+  assert.deepEqual(await trusting(), PRINTS_VERSION);
+  for (const path of [`${root}/${readdirSync(root)[0]}`, root]) {
+    Deno.chmodSync(path, 0o777);
+    const { code, stderr } = await trusting();
+    assert.equal(code, 1);
+    assert.ok(stderr.includes(`can write ${path};`), stderr);
+  }
+});
+
+Deno.test("the file ignores NODE_OPTIONS", UNIX, async () => {
+  const env = { MAYFLY_UNPACK_DIR: SHARED, NODE_OPTIONS: "--require /no/such/agent.cjs" };
+  assert.deepEqual(await version(env), PRINTS_VERSION);
+});
