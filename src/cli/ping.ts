@@ -5,7 +5,7 @@ import {
   addClientOptions,
   type ClientOptions,
   endpointOf,
-  integerParser,
+  timeParser,
 } from "./client/client_options.ts";
 import { askOnce } from "./client/connection.ts";
 
@@ -19,7 +19,7 @@ const TIMEOUT_MS_MAX = 600_000;
 export function pingCommand(print: (text: string) => void): Command {
   return addClientOptions(new Command("ping"))
     .description(SUBCOMMANDS.ping)
-    .option("--timeout <ms>", "time limit", integerParser(1, TIMEOUT_MS_MAX), 1000)
+    .option("--timeout <ms>", "time limit", timeParser("ms", 1, TIMEOUT_MS_MAX), 1000)
     .action(async (options: PingOptions) => {
       const reply = await askOnce(endpointOf(options), ["PING"], options.timeout);
       if (reply !== "PONG") throw new Error(`the server answered ${JSON.stringify(reply)}`);

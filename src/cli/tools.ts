@@ -10,6 +10,7 @@ import { importCommand } from "./transfer/import.ts";
 import { pingCommand } from "./ping.ts";
 import { ToolFailure, type ToolOutput } from "./tool_failure.ts";
 import { walCommand } from "./wal/wal.ts";
+import { idleOptionWarnings } from "./idle_options.ts";
 
 export { HELP_COLUMNS };
 
@@ -22,6 +23,9 @@ const EXIT_USAGE = 2;
 /** Runs the tool named by `argv[0]`. */
 export async function runTool(argv: readonly string[], output: ToolOutput): Promise<ToolResult> {
   const program = new Command("mayfly").exitOverride();
+  program.hook("preAction", (_, command) => {
+    for (const warning of idleOptionWarnings(command)) output.warn(warning);
+  });
   for (
     const tool of [
       pingCommand(output.print),

@@ -1,7 +1,7 @@
 // The parameter `client-output-buffer-limit`, with Redis's three client classes. The limits of
 // replicas are stored but have no effect.
 import { CLIENT_OUTPUT_BYTES_MIN } from "./flags.ts";
-import { LONG_MAX, parseLong, parseMemory } from "./value_kinds.ts";
+import { LONG_MAX, parseMemory, parseTime } from "./value_kinds.ts";
 import type { Parameter } from "./parameter_kinds.ts";
 import { REPLICA_LIMITS_AT } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
@@ -91,7 +91,7 @@ function parseLimits(text: string): Map<number, Limit> | string {
       return "Invalid client class specified in buffer limit configuration.";
     }
     const hard = parseMemory(words[i + 1]), soft = parseMemory(words[i + 2]);
-    const softS = parseLong(words[i + 3]);
+    const softS = parseTime(words[i + 3], "s");
     if (
       hard === null || soft === null || hard > LONG_MAX || soft > LONG_MAX || softS === null ||
       softS < 0n || softS >= 2n ** 31n

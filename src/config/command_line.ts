@@ -14,6 +14,7 @@ import { VERSION } from "../version.ts";
 const AFTER_FLAGS =
   "Each flag is also an environment variable (MAYFLY_MAX_CLIENTS for --max-clients) and a line " +
   "in the config file. Flags override variables, and variables override the file. " +
+  "A time may have a unit: 500ms, 30s, 5m, 1h or 7d. " +
   "Other commands have their own flags: mayfly ping --help.";
 const EXAMPLES = [
   "mayfly --maxmemory 4gb",

@@ -9,8 +9,8 @@ import {
   type Flag,
   FLAG_NAMES,
   type FlagName,
-  type FlagRows,
   FLAGS,
+  type FlagValues,
   MAXMEMORY_BYTES_MAX,
 } from "./flags.ts";
 import { type FileSettings, type FileUser, parseConfigFile } from "./config_file.ts";
@@ -34,6 +34,7 @@ import {
   type Recordings,
   unknownPrefix,
 } from "./proxy_settings.ts";
+import { type FlagOrigin, idleFlagWarnings } from "./idle_flags.ts";
 
 /**
  * Facts about the machine. `memoryBytes` is the cgroup's limit if there is one, or else all memory.
@@ -59,19 +60,8 @@ const PROXY_OPEN =
   "the proxy has no password and protected mode is off: any client that can reach its port can use the model server; set MAYFLY_PROXY_PASSWORD or --proxy-password-file";
 
 const PROXY_PASSWORD_FLAGS: readonly FlagName[] = ["proxy-password", "proxy-password-file"];
-const RECORDING_FLAGS: readonly FlagName[] = ["proxy-ignore-text", "proxy-miss-status"];
 
 const ALL_PORTS_OFF = "all ports are off: no client could connect";
-
-type ValueOf<Row> =
-  | (Row extends { readonly parse: (text: string) => infer Value } ? Exclude<Value, undefined>
-    : never)
-  | (Row extends { readonly absent: infer Absent } ? Absent : never);
-
-/** The parsed value of each flag, by its `field` name. */
-type FlagValues = {
-  readonly [Name in FlagName as FlagRows[Name]["field"]]: ValueOf<FlagRows[Name]>;
-};
 
 /** All settings as of startup. Plain data, because it is sent to the workers. */
 export interface Config extends Omit<ResolvedFlags, "workerCount"> {
@@ -140,7 +130,7 @@ export function parseConfig(
   }
 
   const values: Record<string, unknown> = {};
-  const explicit = new Set<FlagName>();
+  const explicit = new Map<FlagName, FlagOrigin>();
   for (const name of FLAG_NAMES) {
     const flag: Flag<unknown> = FLAGS[name] as Flag<unknown>;
     const fromLine = line.get(name);
@@ -162,7 +152,9 @@ export function parseConfig(
       : fromEnvironment !== undefined || fromFile === undefined
       ? variable
       : `${quoted(path)}, line ${fromFile.line}: ${name}`;
-    if (fromLine ?? fromEnvironment ?? fromFile) explicit.add(name);
+    if (fromLine ?? fromEnvironment ?? fromFile) {
+      explicit.set(name, fromLine ? "line" : fromEnvironment ? "environment" : "file");
+    }
     if (fromLine !== undefined && flag.commandLineRefusal !== undefined) {
       return { error: `--${name} ${flag.commandLineRefusal}` };
     }
@@ -222,11 +214,10 @@ export function parseConfig(
       error: `proxy-${recordings!.mode} and proxy-${rival.mode} are both set: use only one`,
     };
   }
-  if (recordings === null) {
-    for (const name of RECORDING_FLAGS.filter((each) => explicit.has(each))) {
-      warnings.push(`--${name} has no effect without --proxy-record or --proxy-replay`);
-    }
-  } else if (!explicit.has("proxy-grace-time")) settings.proxyGraceMs = RECORDING_GRACE_MS;
+  warnings.push(...idleFlagWarnings(values as FlagValues, explicit));
+  if (recordings !== null && !explicit.has("proxy-grace-time")) {
+    settings.proxyGraceMs = RECORDING_GRACE_MS;
+  }
   const listensBeyondLoopback = !settings.hosts.every(isLoopback);
   const prefixesByFlag = {
     "proxy-model-version": settings.proxyModelVersions.map(({ prefix }) => prefix),
@@ -238,17 +229,9 @@ export function parseConfig(
       return { error: `--${flag} ${unknownPrefix(routes)}` };
     }
   }
-  if (settings.proxyAllowedPaths.length > 0 && settings.proxyPassesOtherPaths) {
-    warnings.push("--proxy-allow-path has no effect without --proxy-other-paths no");
-  }
   if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
     if (recordings !== null) {
       return { error: `--proxy-${recordings.mode} needs --proxy and a --proxy-port` };
-    }
-    // A deployment may provide the password before it has a model server.
-    const unused = [...explicit].filter((name) => /^proxy-(?!password)/.test(name));
-    if (settings.proxyRoutes.length === 0 && unused.length > 0) {
-      warnings.push(`--${unused[0]} has no effect without --proxy`);
     }
     settings.proxyPort = null;
     settings.isProxyTls = false;

@@ -1,7 +1,7 @@
 // The kinds of values that flags take, with their help texts and parsers. Words, numbers, sizes and
 // lists have passed through `normalizeWord()`. Free texts arrive as they were typed.
 
-import { liveChoice, liveMemory, liveNumber, type LiveValue } from "./value_kinds.ts";
+import { liveChoice, liveMemory, liveNumber, liveTime, type LiveValue } from "./value_kinds.ts";
 
 export interface Shape<Value> {
   /** The value's placeholder in the help text. */
@@ -46,6 +46,19 @@ function numeric(placeholder: string, accepts: string, live: LiveValue): Shape<n
 
 export function wholeNumber(placeholder: string, min: number, max: number): Shape<number> {
   return numeric(placeholder, `an integer from ${min} to ${max}`, liveNumber(min, max));
+}
+
+const TIME_UNITS = {
+  ms: { name: "ms", example: "2s" },
+  s: { name: "seconds", example: "5m" },
+  m: { name: "minutes", example: "1h" },
+} as const;
+
+/** A time whose value, like a bare number, is in `unit`. */
+export function duration(unit: keyof typeof TIME_UNITS, min: number, max: number): Shape<number> {
+  const { name, example } = TIME_UNITS[unit];
+  const accepts = `an integer from ${min} to ${max}, or a time in whole ${name} such as ${example}`;
+  return numeric(`<${name}>`, accepts, liveTime(unit, min, max));
 }
 
 export function memorySize(

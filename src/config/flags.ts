@@ -12,6 +12,7 @@ import {
 import { EVENT_CLASSES } from "./event_classes.ts";
 import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN, GROUPS_MAX } from "../limits.ts";
 import {
+  duration,
   either,
   hostList,
   memorySize,
@@ -117,11 +118,12 @@ export interface Flag<Value> extends Shape<Value> {
 
 /** Redis's maximum for `lfu-log-factor` and `lfu-decay-time`. */
 const LFU_NUMBER_MAX = 2 ** 31 - 1;
+const DECAY_TIME = duration("m", 0, LFU_NUMBER_MAX);
 
 /** Parses minutes as Redis's `lfu-decay-time` does, and also accepts `auto`. */
 function parseDecayTime(text: string): number | undefined {
   if (text.toLowerCase() === LFU_DECAY_AUTO) return LFU_DECAY_BY_TURNOVER;
-  return wholeNumber("<minutes>", 0, LFU_NUMBER_MAX).parse(text);
+  return DECAY_TIME.parse(text);
 }
 
 const portOrOff = {
@@ -198,7 +200,7 @@ export const FLAGS = {
     help: "maximum number of connections",
   },
   "idle-timeout": {
-    ...wholeNumber("<seconds>", 0, SECONDS_MAX),
+    ...duration("s", 0, SECONDS_MAX),
     field: "idleTimeoutS",
     parameter: "timeout",
     group: "Network",
@@ -206,7 +208,7 @@ export const FLAGS = {
     help: "close connections that are idle this long; 0 disables",
   },
   "tcp-keepalive": {
-    ...wholeNumber("<seconds>", 0, SECONDS_MAX),
+    ...duration("s", 0, SECONDS_MAX),
     field: "tcpKeepaliveS",
     parameter: "tcp-keepalive",
     group: "Network",
@@ -214,7 +216,7 @@ export const FLAGS = {
     help: "send TCP keepalive probes after this idle time; 0 disables",
   },
   "write-timeout": {
-    ...wholeNumber("<seconds>", 1, 86_400),
+    ...duration("s", 1, 86_400),
     field: "writeTimeoutS",
     parameter: "write-timeout",
     group: "Network",
@@ -615,7 +617,7 @@ export const FLAGS = {
   },
   "lfu-decay-time": {
     placeholder: "<minutes>",
-    accepts: `an integer from 0 to ${LFU_NUMBER_MAX}, or ${LFU_DECAY_AUTO}`,
+    accepts: `${DECAY_TIME.accepts}, or ${LFU_DECAY_AUTO}`,
     parse: parseDecayTime,
     live: {
       isWide: false,
@@ -671,7 +673,7 @@ export const FLAGS = {
     help: "bytes per day that the disk cache may write, to limit the drive's wear; 0 is no limit",
   },
   "disk-cache-wait-ms": {
-    ...wholeNumber("<ms>", 0, 60_000),
+    ...duration("ms", 0, 60_000),
     field: "diskCacheWaitMs",
     group: "Memory",
     fallback: "500",
@@ -710,16 +712,16 @@ export const FLAGS = {
     help: "maximum value size, at most 512mb",
   },
   "default-ttl": {
-    ...wholeNumber("<seconds>", 0, SECONDS_MAX),
+    ...duration("s", 0, SECONDS_MAX),
     field: "defaultTtlS",
     parameter: "default-ttl",
     group: "Expiry",
     fallback: "0",
-    help: "TTL for keys stored without one; 0 disables",
+    help: "TTL for keys stored without one, such as 90 or 1h; 0 disables",
   },
   "ttl-rule": {
     placeholder: "<prefix*=seconds>",
-    accepts: `up to ${TTL_RULES_MAX} rules such as features:*=3600, each prefix once`,
+    accepts: `up to ${TTL_RULES_MAX} rules such as features:*=3600 or llm:*=1h, each prefix once`,
     parse: parseTtlRules,
     isFree: true,
     field: "ttlRules",
@@ -784,7 +786,7 @@ export const FLAGS = {
     help: "when to sync the WAL: always (before each reply), interval, or never",
   },
   "fsync-interval-ms": {
-    ...wholeNumber("<ms>", 1, 10_000),
+    ...duration("ms", 1, 10_000),
     field: "fsyncIntervalMs",
     group: "Durability",
     fallback: "100",
@@ -1071,6 +1073,17 @@ export const FLAGS = {
 
 export type FlagRows = typeof FLAGS;
 export type FlagName = keyof FlagRows;
+
+type ValueOf<Row> =
+  | (Row extends { readonly parse: (text: string) => infer Value } ? Exclude<Value, undefined>
+    : never)
+  | (Row extends { readonly absent: infer Absent } ? Absent : never);
+
+/** The parsed value of each flag, by its `field` name. */
+export type FlagValues = {
+  readonly [Name in FlagName as FlagRows[Name]["field"]]: ValueOf<FlagRows[Name]>;
+};
+
 /** Appends a text of a repeatable flag. */
 export function joinedTexts(name: FlagName, before: string, text: string): string {
   return before + ((FLAGS[name] as Flag<unknown>).separator ?? " ") + text;

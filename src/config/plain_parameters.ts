@@ -1,13 +1,13 @@
 // The run-time settings that have no flag.
 import { SLOW_LOG_ENTRIES_MAX } from "../limits.ts";
-import { INT_MAX, liveChoice, liveMemory, liveNumber, LONG_MAX } from "./value_kinds.ts";
+import { INT_MAX, liveChoice, liveMemory, liveNumber, liveTime, LONG_MAX } from "./value_kinds.ts";
 
 /** Keyed by the name in `Settings`. `names` are for CONFIG, and `start` is Redis's default. */
 export const WITHOUT_FLAG = {
   /** The slow log's threshold. A negative value disables the slow log. */
   slowLogSlowerThanUs: {
     names: ["slowlog-log-slower-than"],
-    live: liveNumber(-1, LONG_MAX),
+    live: liveTime("us", -1, LONG_MAX),
     start: 10_000,
   },
   slowLogEntriesMax: {
@@ -26,13 +26,13 @@ export const WITHOUT_FLAG = {
   /** The latency monitor's threshold. 0 disables the monitor. */
   latencyThresholdMs: {
     names: ["latency-monitor-threshold"],
-    live: liveNumber(0, LONG_MAX),
+    live: liveTime("ms", 0, LONG_MAX),
     start: 0,
   },
   /** The time limit of a script. 0 and values above `SCRIPT_MS_MAX` mean `SCRIPT_MS_MAX`. */
   scriptMsMax: {
     names: ["busy-reply-threshold", "lua-time-limit"],
-    live: liveNumber(0, LONG_MAX),
+    live: liveTime("ms", 0, LONG_MAX),
     start: 5000,
   },
   /**
@@ -89,7 +89,7 @@ export const WITHOUT_FLAG = {
     start: 64,
   },
   // The defaults of XCFGSET.
-  dedupDurationS: { names: ["stream-idmp-duration"], live: liveNumber(1, 86_400), start: 100 },
+  dedupDurationS: { names: ["stream-idmp-duration"], live: liveTime("s", 1, 86_400), start: 100 },
   dedupRecordsMax: { names: ["stream-idmp-maxsize"], live: liveNumber(1, 10_000), start: 100 },
   /** Not a setting: 1 once the eviction of a key without a TTL has been logged. */
   hasWarnedOfEviction: { names: [], live: liveNumber(0, 1), start: 0 },

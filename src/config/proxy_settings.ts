@@ -88,6 +88,11 @@ function routeOf(word: string): ProxyRoute | string {
   return { prefix, url: url.href.replace(/\/+$/, "") };
 }
 
+/** Returns what a client's base URL needs after the prefix: `/v1`, unless the URL has a version. */
+export function missingApiVersion(url: string): string {
+  return /\/v\d\w*(?:\/|$)/.test(new URL(url).pathname) ? "" : "/v1";
+}
+
 export interface DeclaredVersion {
   readonly prefix: string;
   readonly version: string;
@@ -135,9 +140,7 @@ function time(example: string, longest: string, zero?: string): Shape<number> {
     accepts: `a number of seconds or a time such as ${example}, ` +
       (zero === undefined ? `above 0 and up to ${longest}` : `up to ${longest}; or 0 for ${zero}`),
     parse: (text) => {
-      const ms = parseTimeMs(
-        /^\d+(?:\.\d\d?)?$/.test(text) ? `${text}s` : text.replace(/ (?=[a-z])/i, ""),
-      );
+      const ms = parseTimeMs(/^\d+(?:\.\d\d?)?$/.test(text) ? `${text}s` : text);
       const isZero = zero !== undefined && parseFloat(text) === 0;
       return ms <= parseTimeMs(longest) && (ms > 0 || isZero) ? ms : undefined;
     },

@@ -1,5 +1,7 @@
 // The syntax of `--ttl-rule`: default TTLs by key prefix.
 import { PREFIX_CHARACTERS_MAX, PREFIX_PATTERN } from "./prefix_table.ts";
+import { duration } from "./flag_shapes.ts";
+import { INT_MAX } from "./value_kinds.ts";
 
 /** The TTL of keys with this prefix that are stored without one. 0 means no expiry. */
 export interface TtlRule {
@@ -8,11 +10,11 @@ export interface TtlRule {
 }
 
 export const TTL_RULES_MAX = 64;
-const SECONDS_MAX = 2 ** 31 - 1;
-const RULE = new RegExp(String.raw`^${PREFIX_PATTERN}=(\d{1,10})$`);
+const TTL = duration("s", 0, INT_MAX);
+const RULE = new RegExp(String.raw`^${PREFIX_PATTERN}=([\w.]+)$`);
 
 /**
- * Parses rules of the form `prefix*=SECONDS`, separated by spaces. Returns undefined for any other
+ * Parses rules of the form `prefix*=TIME`, separated by spaces. Returns undefined for any other
  * text.
  */
 export function parseTtlRules(text: string): readonly TtlRule[] | undefined {
@@ -20,8 +22,9 @@ export function parseTtlRules(text: string): readonly TtlRule[] | undefined {
   for (const word of text.trim().split(/\s+/)) {
     const match = RULE.exec(word);
     if (match === null) return undefined;
-    const prefix = match[1], seconds = Number(match[2]);
-    if (prefix.length > PREFIX_CHARACTERS_MAX || seconds > SECONDS_MAX) return undefined;
+    const prefix = match[1];
+    const seconds = TTL.parse(match[2]);
+    if (prefix.length > PREFIX_CHARACTERS_MAX || seconds === undefined) return undefined;
     if (rules.some((rule) => rule.prefix === prefix)) return undefined;
     rules.push({ prefix, seconds });
   }

@@ -1,7 +1,7 @@
 // The parsers of integers, sizes, choices and times, for all settings.
 //
-// CONFIG SET uses them as they are, with Redis's strict syntax and error texts. `flag_shapes.ts`
-// adds the spellings that flags, variables, the config file and cache rules also accept.
+// CONFIG SET uses them as they are, with Redis's error texts. `flag_shapes.ts` adds
+// the spellings that flags, variables, the config file and cache rules also accept.
 import { parseMemorySize } from "./memory_size.ts";
 
 /** A kind of setting whose value is stored as a number in shared memory. */
@@ -17,8 +17,15 @@ export interface LiveValue {
 export const LONG_MAX = 2n ** 63n - 1n;
 export const INT_MAX = 2 ** 31 - 1;
 
+const NOT_INTEGER = "argument couldn't be parsed into an integer";
+
 export function liveNumber(min: number, max: number | bigint): LiveValue {
-  return ranged(min, max, parseLong, "argument couldn't be parsed into an integer");
+  return ranged(min, max, parseLong, NOT_INTEGER);
+}
+
+/** A time that is stored in `unit`, which is also that of a bare number. */
+export function liveTime(unit: TimeUnit, min: number, max: number | bigint): LiveValue {
+  return ranged(min, max, (text) => parseTime(text, unit), NOT_INTEGER);
 }
 
 /** A size in bytes, with or without a unit. */
@@ -95,10 +102,27 @@ export function parseMemory(text: string): bigint | null {
   return /^\d{16,19}$/.test(text) ? BigInt(text) : null;
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 3.6e6, d: 8.64e7 };
+const UNIT_US = { us: 1, ms: 1e3, s: 1e6, m: 6e7, h: 3.6e9, d: 8.64e10 } as const;
+export type TimeUnit = keyof typeof UNIT_US;
 
-/** Parses a time with a unit in any case, such as `1.5s` or `1H`. Returns milliseconds, or NaN. */
+/** Parses a time with a unit in any case, such as `1.5s` or `1 H`. Returns microseconds, or NaN. */
+function parseTimeUs(text: string): number {
+  const match = /^(\d{1,12}(?:\.\d{1,3})?) ?(us|ms|s|m|h|d)$/.exec(text.toLowerCase());
+  if (match === null) return NaN;
+  // Thousandths are exact, unlike a decimal fraction.
+  return Math.round(Number(match[1]) * 1000) * (UNIT_US[match[2] as TimeUnit] / 1000);
+}
+
+/** Parses a time with a unit. Returns rounded milliseconds, or NaN. */
 export function parseTimeMs(text: string): number {
-  const match = /^(\d{1,12}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text.toLowerCase());
-  return match === null ? NaN : Math.round(Number(match[1]) * UNIT_MS[match[2]]);
+  return Math.round(parseTimeUs(text) / 1000);
+}
+
+/**
+ * Parses an integer of `unit`, or a time with its own unit. A fraction of `unit` is invalid, because
+ * rounding could give 0, which turns most settings off.
+ */
+export function parseTime(text: string, unit: TimeUnit): bigint | null {
+  const count = parseTimeUs(text) / UNIT_US[unit];
+  return Number.isInteger(count) ? BigInt(count) : parseLong(text);
 }

@@ -3,7 +3,12 @@ import { counted } from "../../config/counted.ts";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../telemetry/metrics.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
-import { addClientOptions, endpointOf, integerParser } from "../client/client_options.ts";
+import {
+  addClientOptions,
+  endpointOf,
+  integerParser,
+  timeParser,
+} from "../client/client_options.ts";
 import { runClosedLoop } from "../client/closed_loop.ts";
 import { Connection, type Endpoint } from "../client/connection.ts";
 import { type ClientSocket, encodeRequest } from "../client/socket.ts";
@@ -68,11 +73,11 @@ export function benchCommand(output: ToolOutput): Command {
     )
     .addOption(
       new Option("--seconds <count>", "run a steady load for this long, instead of --requests")
-        .argParser(integerParser(1, 86_400)),
+        .argParser(timeParser("s", 1, 86_400)),
     )
     .option("--arrivals <count>", "new clients per second", integerParser(1, 10_000), 500)
     .option("--rate <count>", "requests per second per client", integerParser(1, 1000), 1)
-    .option("--ttl <seconds>", "TTL of written keys", integerParser(1, 1e9), 60)
+    .option("--ttl <seconds>", "TTL of written keys", timeParser("s", 1, 1e9), 60)
     .option("--html <file>", "write an HTML report with charts")
     .option("--json", "print a line of JSON for each command", false)
     .action(async (options: BenchOptions) => {

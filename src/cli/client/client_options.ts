@@ -6,6 +6,7 @@ import { invisibleTextError, normalizeWord } from "../../config/typed_text.ts";
 import { readPasswordFile } from "../../startup/password_file.ts";
 import type { Endpoint } from "./connection.ts";
 import { type ClientSocket, openSecure, openTcp, type TlsOptions } from "./socket.ts";
+import { duration, type Shape, wholeNumber } from "../../config/flag_shapes.ts";
 
 export interface ClientOptions extends TlsOptions {
   readonly host: string;
@@ -50,23 +51,27 @@ function portOf({ port, tls }: ClientOptions): number {
   if (port !== undefined) return port;
   const variable = tls ? "MAYFLY_TLS_PORT" : "MAYFLY_PORT", text = readVariable(variable);
   if (!text || isServiceLink(variable, text)) return PORT_DEFAULT;
-  const found = integerInRange(text, 1, PORT_MAX);
-  if (found === null) throw new Error(`${variable} must be an integer from 1 to ${PORT_MAX}`);
+  const found = wholeNumber("", 1, PORT_MAX).parse(normalizeWord(text));
+  if (found === undefined) throw new Error(`${variable} must be an integer from 1 to ${PORT_MAX}`);
   return found;
 }
 
 /** An integer parser for commander, whose error states the range. */
 export function integerParser(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = integerInRange(text, min, max);
-    if (value !== null) return value;
-    throw new InvalidArgumentError(`It must be an integer from ${min} to ${max}.`);
-  };
+  return parserOf(wholeNumber("", min, max));
 }
 
-function integerInRange(text: string, min: number, max: number): number | null {
-  const word = normalizeWord(text), value = /^\d{1,15}$/.test(word) ? Number(word) : -1;
-  return value >= min && value <= max ? value : null;
+/** Like `integerParser()`, but also converts a time such as `5m` to `unit`. */
+export function timeParser(unit: "ms" | "s", min: number, max: number): (text: string) => number {
+  return parserOf(duration(unit, min, max));
+}
+
+function parserOf({ parse, accepts }: Shape<number>): (text: string) => number {
+  return (text) => {
+    const value = parse(normalizeWord(text));
+    if (value !== undefined) return value;
+    throw new InvalidArgumentError(`It must be ${accepts}.`);
+  };
 }
 
 /**

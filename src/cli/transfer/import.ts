@@ -3,7 +3,7 @@ import { Command, Option } from "commander";
 import { globMatches } from "../../bytes/glob.ts";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
-import { endpointOf, integerParser } from "../client/client_options.ts";
+import { endpointOf, timeParser } from "../client/client_options.ts";
 import type { Endpoint } from "../client/connection.ts";
 import { ClusterMap } from "./cluster_map.ts";
 import { ClusterTarget } from "./cluster_target.ts";
@@ -50,7 +50,7 @@ export function importCommand(output: ToolOutput): Command {
     .option(
       "--ttl-tolerance <ms>",
       "the difference of TTLs that --verify accepts",
-      integerParser(0, TTL_TOLERANCE_MS_MAX),
+      timeParser("ms", 0, TTL_TOLERANCE_MS_MAX),
       TTL_TOLERANCE_MS,
     )
     .action(async (from: string, options: ImportOptions) => {
