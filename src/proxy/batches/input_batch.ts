@@ -167,7 +167,10 @@ export class InputBatch {
   get #reason(): string {
     if (this.#revalidation !== null) return this.#revalidation.hasMismatch ? "changed" : "check";
     if (this.#request.directives.refreshes) return "request";
-    return this.#forward === "fwd=partial" ? "new" : this.#parts.explain(this.#request);
+    // The explanation is about the first input, which did not miss if another call has supplied it.
+    const [{ output, isComputed }] = this.#outputs.slots;
+    const isShared = output !== null && !isComputed;
+    return isShared || this.#forward === "fwd=partial" ? "new" : this.#parts.explain(this.#request);
   }
 
   /** Runs a call for the missing outputs. */

@@ -92,6 +92,18 @@ Deno.test("the proxy explains misses", async (t) => {
       });
     },
 
+    async "concurrent batches with the same first input are not repeated requests"() {
+      const release = model.hold();
+      const answers = [];
+      for (const own of ["one", "two"]) {
+        answers.push(statusOf({ input: ["shared", own] }, {}, EMBEDDINGS));
+        await until("the model is called", () => model.calls.length === answers.length);
+      }
+      release();
+      await Promise.all(answers);
+      assert.deepEqual(await reasons(), { new: 2 });
+    },
+
     async "a credential is never suggested, and a client learns nothing about another"() {
       const credentials = [["x-api-key", ""], ["cookie", "id="], ["x-tenant", ""], [
         "x-own",
