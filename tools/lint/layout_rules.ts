@@ -76,7 +76,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "bytes",
   ],
   proxy: ["server", "engine", "telemetry", "process", "protocol", "config", "bytes", "runtime"],
-  dashboard: ["commands", "telemetry", "store", "process", "bytes"],
+  dashboard: ["commands", "telemetry", "store", "process", "config", "bytes"],
   server: [
     "dashboard",
     "engine",

@@ -108,9 +108,8 @@ function onFacts(facts) {
   state.facts = facts;
   if (before !== null) {
     // The server was restarted with another version or other flags.
-    if (["version", "isReadOnly", "hasProxy"].some((name) => before[name] !== facts[name])) {
-      location.reload();
-    }
+    const differs = (name) => JSON.stringify(before[name]) !== JSON.stringify(facts[name]);
+    if (["version", "isReadOnly", "upstreams"].some(differs)) location.reload();
     return;
   }
   const credentials = () => client.credentials, { isReadOnly } = facts;

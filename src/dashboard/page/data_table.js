@@ -3,7 +3,8 @@ import { element, setText } from "./dom.js";
 
 /**
  * A column has a `label`, and `text(row)` or, for a bar, `part(row)`. Its optional styles are
- * `number`, `mono`, `whole` (no line breaks) and `minor` (hidden on phones).
+ * `number`, `mono`, `whole` (no line breaks) and `minor` (hidden on phones). `copy` adds a button
+ * that copies the text.
  */
 export class DataTable {
   #columns;
@@ -39,8 +40,8 @@ export class DataTable {
     while (this.#body.rows.length < rows.length) this.#addRow();
     rows.forEach((row, i) => {
       const { cells } = this.#body.rows[i];
-      this.#columns.forEach(({ text, part }, j) => {
-        if (part === undefined) setText(cells[j], text(row));
+      this.#columns.forEach(({ text, part, copy }, j) => {
+        if (part === undefined) setText(copy ? cells[j].firstChild : cells[j], text(row));
         else cells[j].firstChild.value = part(row);
       });
     });
@@ -53,9 +54,22 @@ export class DataTable {
       if (column.part !== undefined) {
         cell.append(element("progress", { max: 1, ariaLabel: column.label }));
       }
+      if (column.copy) cell.append(...copyableText());
       return cell;
     }));
   }
+}
+
+function copyableText() {
+  const text = element("span");
+  const button = element("button", { type: "button", className: "copy" }, "Copy");
+  button.onclick = () => {
+    getSelection().selectAllChildren(text);
+    // `navigator.clipboard` does not exist on a remote page without TLS.
+    if (document.execCommand("copy")) setText(button, "Copied");
+  };
+  button.onblur = () => setText(button, "Copy");
+  return [text, button];
 }
 
 function classes({ number, mono, whole, minor }) {

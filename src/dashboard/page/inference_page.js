@@ -4,7 +4,7 @@ import { COUNT_INCREMENTS } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
 import { DataTable } from "./data_table.js";
 import { setText } from "./dom.js";
-import { INDEXES, MODELS, PREFIXES, REASONS, REQUESTS } from "./inference_tables.js";
+import { INDEXES, MODELS, PREFIXES, REASONS, REQUESTS, UPSTREAMS } from "./inference_tables.js";
 import { countText, durationText, estimated, timeText } from "./number_texts.js";
 import { QueryRates } from "./query_rates.js";
 import { Tiles } from "./tiles.js";
@@ -151,7 +151,7 @@ export class InferencePage {
   #failures;
   #now = null;
 
-  constructor(root, samples, { hasProxy }) {
+  constructor(root, samples, { hasProxy, upstreams }) {
     const find = (selector) => root.querySelector(selector);
     this.samples = samples;
     this.charts = chartList(hasProxy).map((spec) => new TimeChart(find(".charts"), spec));
@@ -161,6 +161,8 @@ export class InferencePage {
       find(`#${spec.id}`).hidden = !hasProxy;
       return [spec.id, new DataTable(find(`#${spec.id}`), spec)];
     });
+    find("#upstreams").hidden = !hasProxy;
+    new DataTable(find("#upstreams"), UPSTREAMS).show(upstreams);
     this.#prefixes = new DataTable(find("#prefixes"), PREFIXES);
     this.#indexes = new DataTable(find("#indexes"), INDEXES);
     this.#hint = hasProxy ? null : find("#inference-hint");

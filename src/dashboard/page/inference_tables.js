@@ -25,10 +25,31 @@ function bypassed(model) {
     .map(([name, count]) => [name.slice(BYPASSED.length), count]);
 }
 
+function baseUrl({ scheme, port, prefix }) {
+  return `${scheme}://${location.hostname}:${port}${prefix}`;
+}
+
+export const UPSTREAMS = {
+  id: "upstreams",
+  title: "Upstreams",
+  empty: "",
+  columns: [
+    { label: "Upstream", mono: true, whole: true, text: ({ target }) => target },
+    { label: "Base URL", mono: true, whole: true, copy: true, text: baseUrl },
+    {
+      label: "For OpenAI's SDKs",
+      mono: true,
+      whole: true,
+      copy: true,
+      text: (row) => baseUrl(row) + row.apiVersion,
+    },
+  ],
+};
+
 export const MODELS = {
   id: "models",
   title: "Models",
-  empty: "No requests yet. Set a client's base_url to the proxy's port.",
+  empty: "No requests yet. Give a client one of the base URLs above.",
   columns: [
     { label: "Model", mono: true, whole: true, text: ({ name }) => name === "" ? "(none)" : name },
     {

@@ -1,5 +1,5 @@
 // suite: long
-// The proxy's reasons for misses and its latest requests, on the Inference page.
+// The proxy's upstreams, reasons for misses and latest requests, on the Inference page.
 import assert from "node:assert/strict";
 import { TestBrowser } from "../../support/clients/browser.ts";
 import { untilText } from "../../support/clients/dashboard_page.ts";
@@ -29,3 +29,24 @@ Deno.test("an operator sees why requests miss, but no prompt", needs("chromium")
   }
   assert.deepEqual(errors, []);
 });
+
+Deno.test(
+  "an operator copies an upstream's base URL, and sees no key",
+  needs("chromium"),
+  async () => {
+    await using setup = await startProxy({
+      flags: ["--proxy", "/b=http://127.0.0.1:1/sk-secret1/openai/v1"],
+    });
+    const { model, proxy, server } = setup;
+    await using browser = await TestBrowser.start();
+    const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
+    await page.locator("#upstreams button").last().click();
+    assert.deepEqual(await page.locator("#upstreams tbody :is(th, span)").allTextContents(), [
+      ...["http://127.0.0.1:1/…/openai/v1", `${proxy.url}/b`, `${proxy.url}/b`],
+      ...[model.url, proxy.url, `${proxy.url}/v1`],
+    ]);
+    await page.context().grantPermissions(["clipboard-read"]);
+    assert.equal(await page.evaluate("navigator.clipboard.readText()"), `${proxy.url}/v1`);
+    assert.deepEqual(errors, []);
+  },
+);
