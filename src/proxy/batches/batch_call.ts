@@ -1,16 +1,10 @@
 // One model call of a batch: sends missing inputs, and splits the answer into their outputs.
 import { runPaced } from "../../runtime/pacing.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
-import type { AnswerSource } from "../answer_source.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { Bytes } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
 import { outputEncoder } from "../cache_entry.ts";
-import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
-import { storingObstacle } from "../calls/storing_obstacle.ts";
-import { ProxyError } from "../proxy_error.ts";
 import { type Header, headerValue, sharedHeaders } from "../proxy_headers.ts";
 import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
@@ -18,11 +12,11 @@ import { STEP_MS } from "../request_pacer.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { splitAnswer } from "./batch_answer.ts";
 import type { BatchOutputs, Slot } from "./batch_outputs.ts";
-import { partialBody } from "./batch_request.ts";
 import type { Envelope } from "./envelope.ts";
 import { entriesOf, type Output } from "./output_entries.ts";
 import type { Revalidation } from "./revalidation.ts";
 import { isPermutation, rowIndexOf } from "./row_index.ts";
+import { RequestCall } from "./request_call.ts";
 
 /**
  * Which inputs a call sends: the missing ones that no other call has, all that are still missing
@@ -40,36 +34,25 @@ export interface BatchAnswer extends ProxyAnswer {
   readonly sentCount: number;
 }
 
-export class BatchCall implements CallOwner {
-  readonly buffer: AnswerBuffer;
-  readonly charge: Charge;
-  /** Resolves to null if other calls have computed the inputs. */
-  readonly result = Promise.withResolvers<BatchAnswer | null>();
-  readonly isCommitted = false;
-  readonly isStopped = false;
-  showsProgress = false;
-  readonly #call: Call;
+/** Its result is null if other calls have computed the inputs. */
+export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOwner {
+  protected readonly call: Call;
   readonly #bytesMax: number;
   #sent: readonly Slot[] = [];
-  #head: AnswerHead | null = null;
   #envelope: Envelope | null = null;
-  /** Relays an answer that is too long for the buffer. */
-  #reader: AnswerSource | null = null;
 
   /** `onProgress` gets the headers of a slow answer, or null for that of an awaited call. */
   constructor(
-    readonly parts: ProxyParts,
-    readonly request: CacheableRequest,
+    parts: ProxyParts,
+    request: CacheableRequest,
     readonly outputs: BatchOutputs,
     readonly mode: BatchMode,
     readonly revalidation: Revalidation | null,
     readonly onProgress: (headers: Header[] | null) => void,
   ) {
-    const onLeft = request.client.onLeft = shortLived(() => this.#call.noteDeparture());
-    this.charge = request.charge;
-    this.buffer = new AnswerBuffer(this.charge, onLeft);
+    super(parts, request);
     this.#bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, parts.budget.bytesMax);
-    this.#call = new Call(parts, {
+    this.call = new Call(parts, {
       request: request.upstream,
       model: request.model,
       keys: outputs.missing().map(({ key }) => key),
@@ -79,71 +62,63 @@ export class BatchCall implements CallOwner {
       waitMsMax: mode === "original" ? 0 : Infinity,
       bytesMax: this.#bytesMax,
     }, this);
-    if (request.client.hasLeft) onLeft();
+    if (request.client.hasLeft) this.call.noteDeparture();
   }
 
-  get hasClients(): boolean {
-    return this.#reader === null ? !this.request.client.hasLeft : this.buffer.readerCount > 0;
-  }
-
-  async lookUp(keys: readonly string[]): Promise<readonly string[]> {
+  override async lookUp(keys: readonly string[]): Promise<readonly string[]> {
     const { outputs } = this, slots = keys.map((key) => outputs.slotOf(key));
     if (this.mode !== "original") await outputs.read(slots, false);
     this.parts.budget.endTurn(this.charge);
     return outputs.missing(slots).map(({ key }) => key);
   }
 
-  onAwaitedProgress(): boolean {
+  override onAwaitedProgress(): boolean {
     this.onProgress(null);
     return true;
   }
 
   bodyFor(keys: readonly string[]): Bytes {
-    const { outputs, request } = this;
+    const { outputs } = this;
     // An answer that cannot be buffered is of use only if it answers the client's own request.
     const isOriginal = this.mode === "original" || keys.length === outputs.ordered.length ||
       outputs.answerBytes(keys.length) > this.#bytesMax;
     this.#sent = isOriginal
       ? outputs.ordered
       : keys.map((key) => outputs.slotOf(key)).sort((a, b) => a.position - b.position);
-    this.parts.statistics.add(request.model, "sentInputs", this.#sent.length);
-    if (isOriginal) return request.body;
-    const body = partialBody(request, this.#sent.map(({ position }) => position));
-    this.charge.add(body.length);
-    return body;
+    return this.bodyWith(this.#sent, isOriginal);
   }
 
   onHead(head: AnswerHead): void {
     const { outputs, buffer: { expectedBytes } } = this;
-    this.#head = { ...head, headers: sharedHeaders(head.headers) };
+    this.head = { ...head, headers: sharedHeaders(head.headers) };
     if (expectedBytes > this.#bytesMax) return;
     // One turn covers the dropped outputs too, or batches would hold memory while they wait for more.
     const bytes = (expectedBytes || outputs.answerBytes(this.#sent.length)) + outputs.droppedBytes;
     const turn = this.charge.reserve(Math.min(bytes, this.#bytesMax), true);
-    if (turn instanceof Promise) this.#call.pauseFor(turn);
+    if (turn instanceof Promise) this.call.pauseFor(turn);
   }
 
   onData(): void {
     if (this.buffer.hasOverflowed) {
-      if (this.#reader === null) {
-        this.#reader = this.buffer.addReader();
-        this.#resolve(this.#reader, `; detail=${this.#obstacle ?? "size"}`);
+      if (this.reader === null) {
+        this.reader = this.buffer.addReader();
+        this.respond(this.reader, `; detail=${this.obstacle ?? "size"}`);
       }
       this.buffer.publish();
-    } else if (this.showsProgress) this.onProgress(this.#head!.headers);
+    } else if (this.showsProgress) this.onProgress(this.head!.headers);
   }
 
   onSlow(): void {
-    const head = this.#head!, type = headerValue(head.headers, "content-type") ?? "json";
-    this.showsProgress = this.#call.isOpen && /json|^text/i.test(type) &&
-      this.#obstacle !== "encoding";
+    const head = this.head!, type = headerValue(head.headers, "content-type") ?? "json";
+    this.showsProgress = this.call.isOpen && /json|^text/i.test(type) &&
+      this.obstacle !== "encoding";
     if (this.showsProgress) this.onProgress(head.headers);
   }
 
   async check(modelMs: number): Promise<CallEntries | string> {
     const { request, outputs, buffer, parts: { pacer, retention, versions } } = this,
       sent = this.#sent;
-    const obstacle = this.#obstacle;
+    const obstacle = this.obstacle;
     if (outputs.droppedBytes === 0) this.charge.endReserve();
     if (buffer.hasOverflowed || obstacle === "status") return obstacle ?? "size";
     await pacer.wait();
@@ -171,7 +146,7 @@ export class BatchCall implements CallOwner {
     // A mismatch sets its mark first, so that these outputs count as later ones.
     if (this.revalidation !== null) await this.revalidation.compare();
     const isCanary = this.mode === "unifying" && versions.isMinority(request, entries[0]);
-    const isAdmitted = await versions.admit(request, entries, this.#call.sentAtUnixMs);
+    const isAdmitted = await versions.admit(request, entries, this.call.sentAtUnixMs);
     if (!isAdmitted || isCanary) return "version";
     const encode = outputEncoder();
     return {
@@ -183,24 +158,17 @@ export class BatchCall implements CallOwner {
     };
   }
 
-  onEnding(ending: CallEnding): void {
-    const isAnswered = ending === "stored" || ending === "unstored" || ending === "storeSlow";
-    if (this.#reader !== null) this.buffer.finish(isAnswered ? "end" : "cut");
-    else if (isAnswered) this.#resolve([this.buffer.bytes], this.#call.storing);
-    else if (ending === "found") this.result.resolve(null);
-    else this.result.reject(this.#call.error ?? ProxyError.departed());
+  override onEnding(ending: CallEnding): void {
+    if (ending === "found" && this.reader === null) this.result.resolve(null);
+    else super.onEnding(ending);
   }
 
   get #replaces(): boolean {
     return this.mode === "replacing" || this.mode === "unifying";
   }
 
-  get #obstacle(): string | null {
-    return storingObstacle(this.#head!, this.request.upstream.url, this.parts.ignoresNoStore);
-  }
-
-  #resolve(body: ProxyAnswer["body"], storing: string): void {
-    const { status, headers } = this.#head!, sentCount = this.#sent.length;
+  protected respond(body: ProxyAnswer["body"], storing: string): void {
+    const { status, headers } = this.head!, sentCount = this.#sent.length;
     this.result.resolve({ status, headers, body, storing, sentCount, envelope: this.#envelope });
   }
 }

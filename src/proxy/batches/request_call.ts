@@ -1,0 +1,69 @@
+// What the model calls of a batch have in common: each serves one request, and uses its memory.
+import { shortLived } from "../../runtime/short_lived.ts";
+import type { AnswerSource } from "../answer_source.ts";
+import type { Bytes } from "../body_source.ts";
+import type { Charge } from "../buffer_budget.ts";
+import { AnswerBuffer } from "../calls/answer_buffer.ts";
+import type { Call } from "../calls/call.ts";
+import type { CallEnding } from "../calls/call_owner.ts";
+import { storingObstacle } from "../calls/storing_obstacle.ts";
+import { ProxyError } from "../proxy_error.ts";
+import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { AnswerHead } from "../upstream/upstream.ts";
+import type { Slot } from "./batch_outputs.ts";
+import { partialBody } from "./batch_request.ts";
+
+export abstract class RequestCall<Result> {
+  readonly buffer: AnswerBuffer;
+  readonly charge: Charge;
+  readonly result: PromiseWithResolvers<Result> = Promise.withResolvers();
+  readonly isCommitted: boolean = false;
+  readonly isStopped: boolean = false;
+  showsProgress: boolean = false;
+  protected abstract readonly call: Call;
+  protected head: AnswerHead | null = null;
+  /** Set once the client gets the answer as it arrives. */
+  protected reader: AnswerSource | null = null;
+
+  constructor(readonly parts: ProxyParts, readonly request: CacheableRequest) {
+    const onLeft = shortLived(() => this.call.noteDeparture());
+    request.client.onLeft = onLeft;
+    this.charge = request.charge;
+    this.buffer = new AnswerBuffer(this.charge, onLeft);
+  }
+
+  get hasClients(): boolean {
+    return this.reader === null ? !this.request.client.hasLeft : this.buffer.readerCount > 0;
+  }
+
+  lookUp(keys: readonly string[]): Promise<readonly string[]> {
+    return Promise.resolve(keys);
+  }
+
+  onAwaitedProgress(): boolean {
+    return false;
+  }
+
+  onEnding(ending: CallEnding): void {
+    const isAnswered = ending === "stored" || ending === "unstored" || ending === "storeSlow";
+    if (this.reader !== null) this.buffer.finish(isAnswered ? "end" : "cut");
+    else if (isAnswered) this.respond([this.buffer.bytes], this.call.storing);
+    else this.result.reject(this.call.error ?? ProxyError.departed());
+  }
+
+  /** Resolves `result`. `storing` is the parameter of Cache-Status. */
+  protected abstract respond(body: ProxyAnswer["body"], storing: string): void;
+
+  protected get obstacle(): string | null {
+    return storingObstacle(this.head!, this.request.upstream.url, this.parts.ignoresNoStore);
+  }
+
+  /** Counts the inputs as sent, and returns a body with them: the client's own if `isOriginal`. */
+  protected bodyWith(slots: readonly Slot[], isOriginal: boolean): Bytes {
+    this.parts.statistics.add(this.request.model, "sentInputs", slots.length);
+    if (isOriginal) return this.request.body;
+    const body = partialBody(this.request, slots.map(({ position }) => position));
+    this.charge.add(body.length);
+    return body;
+  }
+}
