@@ -1,9 +1,10 @@
 // Latin-1 decoding, which turns bytes into a string that can be compared or used as a map key.
+import { Buffer } from "node:buffer";
 import { asciiText } from "../runtime/byte_text.ts";
 import { pooledBytes } from "./pooled_arrays.ts";
 
-/** The number of bytes converted per call. More arguments might overflow the stack. */
-const CALL_BYTES_MAX = 1024;
+/** Up to this length, passing the bytes as arguments saves creating a Buffer. */
+const CALL_BYTES_MAX = 128;
 const SHORT_BYTES_MAX = 256;
 /** Up to this length, appending characters is faster than a native call. */
 const FLAT_CHARACTERS_MAX = 8;
@@ -12,11 +13,7 @@ const FLAT_CHARACTERS_MAX = 8;
 export function latin1(bytes: Uint8Array): string {
   if (bytes.length <= FLAT_CHARACTERS_MAX) return flatText(bytes, 0, bytes.length);
   if (bytes.length <= CALL_BYTES_MAX) return String.fromCharCode.apply(null, bytes as never);
-  let text = "";
-  for (let at = 0; at < bytes.length; at += CALL_BYTES_MAX) {
-    text += String.fromCharCode.apply(null, bytes.subarray(at, at + CALL_BYTES_MAX) as never);
-  }
-  return text;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
 }
 
 /**

@@ -29,7 +29,7 @@ export interface CacheRule {
   cachesSampled: boolean | null;
 }
 
-export const CACHE_RULES_MAX = 256;
+const CACHE_RULES_MAX = 256;
 /**
  * The maximum length of the setting, enough for CACHE_RULES_MAX rules with the longest prefixes.
  */

@@ -40,7 +40,7 @@ const WORKERS_FRACTION = 1 / 4;
  * pass through one WAL ring and one writer thread, each worker costs memory, and a typical pool of
  * 16 connections reaches only 10 of 16 workers.
  */
-export const DEFAULT_WORKERS_MAX = 8;
+const DEFAULT_WORKERS_MAX = 8;
 
 /** Returns the estimated peak memory of the process. */
 export function processBytes(maxmemoryBytes: number, workerCount: number): number {

@@ -91,7 +91,7 @@ export const LIVE_SWITCH: LiveValue = {
 };
 
 /** Parses an integer as Redis does: without spaces, a plus sign or leading zeros. */
-export function parseLong(text: string): bigint | null {
+function parseLong(text: string): bigint | null {
   return /^(?:0|-?[1-9]\d{0,18})$/.test(text) ? BigInt(text) : null;
 }
 

@@ -15,7 +15,7 @@ import {
   SECTOR_BYTES,
 } from "./ring_file.ts";
 
-export const CACHE_FILE_NAME = "disk-cache.mfc";
+const CACHE_FILE_NAME = "disk-cache.mfc";
 /** Appended to the name of a file while its values move to a smaller one. */
 export const OLD_SUFFIX = ".old";
 const ENOSPC = 28, EFBIG = 27;

@@ -34,7 +34,7 @@ const OVERRIDE = "MAYFLY_TEST_PLATFORM";
 /**
  * The capabilities of a platform. An unknown system or architecture gets the conservative choices.
  */
-export function platformOf(name: string): Platform {
+function platformOf(name: string): Platform {
   const [os, arch] = name.split("-");
   return {
     name,

@@ -10,7 +10,7 @@ const decoder = new TextDecoder();
 export const STATUS = 43;
 export const ERROR = 45;
 export const INTEGER = 58;
-export const BULK = 36;
+const BULK = 36;
 export const LIST = 42;
 
 export interface ByteSource {

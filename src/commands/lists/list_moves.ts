@@ -12,7 +12,7 @@ const RESERVED_ELEMENT_BYTES_MAX = 16_384;
 export const MOVED = 1;
 export const NOTHING = 0;
 /** The result if the command has replied with an error, or will be retried. */
-export const STOPPED = -1;
+const STOPPED = -1;
 
 /** Parses argument `index` as LEFT (1) or RIGHT (0). Returns −1 after replying with an error. */
 export function readListEnd(c: CommandContext, index: number): number {

@@ -44,7 +44,7 @@ function readDeletion(c: CommandContext, from: number): Deletion | null {
 }
 
 /** Whether any group has yet to read or acknowledge the entry. */
-export function isReferenced(stream: Stream, groups: readonly Group[], id: StreamId): boolean {
+function isReferenced(stream: Stream, groups: readonly Group[], id: StreamId): boolean {
   return groups.some(({ number, lastId }) =>
     lastId.compare(id) < 0 || stream.groups.findPending(number, id) !== null
   );

@@ -18,7 +18,7 @@ import {
 /** The values of `states`. */
 export const MISSING = 0;
 export const FOUND = 1;
-export const WRONG_LENGTH = 2;
+const WRONG_LENGTH = 2;
 
 export const ID_BYTES = 8;
 /** Keys are looked up in groups of this size, so that their cache misses overlap. */

@@ -2,12 +2,13 @@
 //
 // Servers differ on preambles, padding, bare line feeds and delimiters inside a line. Only a body
 // without those is read.
+import { latin1 } from "../../bytes/latin1.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import type { Span } from "../json_spans.ts";
 import { type Header, headerValue } from "../proxy_headers.ts";
 import { FIELDS_MAX } from "../proxy_limits.ts";
-import { findParts, latin1Of } from "./form_parts.ts";
+import { findParts } from "./form_parts.ts";
 import type { RequestContent } from "./request_content.ts";
 
 const CHARSET = '(?:; *charset=(?:[\\w-]+|"[\\w-]+"))?';
@@ -57,7 +58,7 @@ export function* formContent(
 }
 
 function startOf(body: Uint8Array, { start, end }: Span): string {
-  return latin1Of(body.subarray(start, Math.min(end, start + HEAD_BYTES_MAX)));
+  return latin1(body.subarray(start, Math.min(end, start + HEAD_BYTES_MAX)));
 }
 
 /** Returns false if the part's name is in doubt. */

@@ -1,5 +1,6 @@
 // The search for the parts of a multipart body (RFC 2046), for cache keys and for recordings.
 import { Buffer } from "node:buffer";
+import { latin1 } from "../../bytes/latin1.ts";
 import { includesAscii } from "../../runtime/byte_text.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import type { Span } from "../json_spans.ts";
@@ -28,7 +29,7 @@ export function* findParts(body: Uint8Array, boundary: string, countMax: number)
     if (from > 0) yield null;
     const window = body.subarray(from, from + WINDOW_BYTES + delimiter.length - 1);
     if (!includesAscii(window, delimiterBytes)) continue;
-    const text = latin1Of(window);
+    const text = latin1(window);
     for (
       let i = text.indexOf(delimiter);
       i >= 0;
@@ -45,9 +46,4 @@ export function* findParts(body: Uint8Array, boundary: string, countMax: number)
     }
   }
   return { parts, hasStrayDelimiter };
-}
-
-/** Returns a text with one character for each byte. */
-export function latin1Of(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }

@@ -44,7 +44,7 @@ export function tensorContent(
 }
 
 /** Returns the length of the JSON before binary tensors: null if absent, and 0 if invalid. */
-export function jsonLengthOf(headers: readonly Header[]): number | null {
+function jsonLengthOf(headers: readonly Header[]): number | null {
   const value = headerValue(headers, JSON_LENGTH_HEADER);
   if (value === undefined) return null;
   return /^[1-9]\d{0,9}$/.test(value) ? Number(value) : 0;

@@ -1,5 +1,6 @@
 // Replaces the random IDs of tool calls in a key with their numbers, which pair calls with results.
 import { Buffer } from "node:buffer";
+import { latin1 } from "../../bytes/latin1.ts";
 import { includesAscii } from "../../runtime/byte_text.ts";
 import type { CallFormat, FieldPath } from "../apis/api.ts";
 import type { ParsedBody } from "../apis/request_kind.ts";
@@ -74,7 +75,7 @@ const INSIDE_WORD = /(?<=[a-z\d])(?<!\\[a-z]|\\u....)[a-z\d]/iy;
 export function callNumbers({ body, fields }: ParsedBody, format: CallFormat): Edit[] {
   const { marks, paths, roleOf } = FORMATS[format];
   if (fields === null || !marks.some((mark) => includesAscii(body, mark))) return [];
-  const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString("latin1");
+  const text = latin1(body);
   const uses = new Map<string, Member[]>();
   const declared = new Set<string>();
   visitFields(body, [...fields.values()], paths, (member, _, siblings) => {

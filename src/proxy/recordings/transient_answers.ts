@@ -2,7 +2,7 @@
 //
 // An error inside status 200 is treated like the status that it stands for. Refusals, safety stops
 // and empty answers are the model's own, and are recorded although the cache does not store them.
-import { Buffer } from "node:buffer";
+import { latin1 } from "../../bytes/latin1.ts";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import { AnswerCheck } from "../answers/answer_check.ts";
 import { reportsError } from "../apis/answer_content.ts";
@@ -114,7 +114,7 @@ export class TransientCheck {
 
   #reportIn(check: AnswerCheck, body: Uint8Array): JsonObject | null {
     if (this.#type.includes("eventstream")) {
-      const end = Buffer.from(body.subarray(-EXCEPTION_BYTES_MAX)).toString("latin1");
+      const end = latin1(body.subarray(-EXCEPTION_BYTES_MAX));
       return BEDROCK_EXCEPTION.test(end) ? { error: { code: 503 } } : null;
     }
     if (this.#api.generation) {

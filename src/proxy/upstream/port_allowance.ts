@@ -2,7 +2,7 @@
 import type { SweepClock } from "../sweep.ts";
 
 /** Windows has the fewest ports: 16,384 in 120 s, or 136 a second for all workers. */
-export const PORTS_PER_SECOND = 16;
+const PORTS_PER_SECOND = 16;
 export const PORTS_BURST_MAX = 128;
 
 export class PortAllowance {

@@ -5,7 +5,7 @@ import * as schemas from "./json/json_schemas.ts";
 
 export { schemas, z };
 
-export const ANY_BYTES = {
+const ANY_BYTES = {
   "application/octet-stream": { schema: z.string().openapi({ format: "binary" }) },
 };
 
@@ -41,14 +41,14 @@ export const DATABASE = z.object({
     "the database; 0 by default. Others need the permission for SELECT",
   ),
 });
-export const TAG_CONDITIONS = z.object({
+const TAG_CONDITIONS = z.object({
   "if-match": z.string().optional(),
   "if-none-match": z.string().optional(),
 });
-export const TAG_HEADERS = {
+const TAG_HEADERS = {
   ETag: { description: "a hash of the value", schema: { type: "string" as const } },
 };
-export const VALUE_HEADERS = {
+const VALUE_HEADERS = {
   ...TAG_HEADERS,
   "Mayfly-TTL": { description: "remaining TTL in seconds", schema: { type: "integer" as const } },
   "Mayfly-PTTL": {
@@ -58,7 +58,7 @@ export const VALUE_HEADERS = {
 };
 
 /** Sent if a lease was requested, also with 404. */
-export const LEASE_HEADERS = {
+const LEASE_HEADERS = {
   "Mayfly-State": { description: "hit, stale, lease or busy", schema: { type: "string" as const } },
   "Mayfly-Lease": { description: "the lease token", schema: { type: "integer" as const } },
 };
