@@ -13,7 +13,7 @@ import {
 import { freePort } from "../../tests/support/servers/server.ts";
 import { median } from "../peers/report/statistics.ts";
 import { startChild } from "../peers/servers/children.ts";
-import { processCpuUs } from "../peers/servers/process_cpu.ts";
+import { compactedCpuUs } from "../peers/servers/compaction.ts";
 import { batchOf, runLoad, UNIQUE } from "./load.ts";
 
 /** A server in front of the model. */
@@ -94,9 +94,11 @@ export async function measureCpu(
     // The first round fills the caches, and warms up the JIT compiler.
     for (let round = -1; round < rounds; round++) {
       for (const [i, { url, pid }] of targets.entries()) {
-        const beforeUs = processCpuUs(pid), calls = model.callCount;
+        const port = i === 0 ? proxy.server.port : undefined;
+        const beforeUs = await compactedCpuUs(pid, port);
+        const calls = model.callCount;
         const { count } = await runLoad(folder, url + path, request, clients, runS);
-        const cpuUs = processCpuUs(pid) - beforeUs;
+        const cpuUs = await compactedCpuUs(pid, port) - beforeUs;
         // Let the streams end that wrk has left.
         if (isStreamed) await sleep(TOKENS * TOKEN_MS);
         if (round < 0) continue;

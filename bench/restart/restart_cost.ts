@@ -8,6 +8,7 @@ import { settledCpuUs } from "../peers/servers/process_cpu.ts";
 import { MeasuredServer } from "../search/measured_server.ts";
 import { isToy } from "../toy_size.ts";
 import { type DataSet, DIMENSIONS, vectorOf, VECTORS } from "./data_sets.ts";
+import { untilCompacted } from "../peers/servers/compaction.ts";
 
 export interface Cost {
   readonly cpuMs: number;
@@ -71,6 +72,7 @@ export function measureRestart(peer: Peer, set: DataSet): Promise<Cost> {
   return withServer(peer, set, async (server) => {
     const hasIndex = set === VECTORS && isMayfly(peer);
     if (hasIndex) await untilLinked(server);
+    await untilCompacted(server);
     const cpuMs = await quietCpuMs(server.pid);
     return hasIndex ? { cpuMs, recall: await recallOf(server) } : { cpuMs };
   });

@@ -19,7 +19,10 @@ export interface CacheSetup {
 
 export interface Cache {
   readonly name: string;
-  start(setup: CacheSetup): Promise<{ readonly url: string; readonly pid?: number }>;
+  /** `port` is for RESP, if the cache takes snapshots. */
+  start(
+    setup: CacheSetup,
+  ): Promise<{ readonly url: string; readonly pid?: number; readonly port?: number }>;
 }
 
 const LITELLM_START_MS_MAX = 300_000;
@@ -48,7 +51,7 @@ export const MAYFLY: Cache = {
     const server = stack.use(
       await startServer({ clock, flags, mainPath: ROOT + checkoutEntry(ROOT) }),
     );
-    return { url: (await ProxyClient.of(server)).url, pid: server.pid };
+    return { url: (await ProxyClient.of(server)).url, pid: server.pid, port: server.port };
   },
 };
 

@@ -5,6 +5,7 @@ import { processCpuUs } from "../peers/servers/process_cpu.ts";
 import type { Cache } from "./caches.ts";
 import type { CountingRelay } from "./counting_relay.ts";
 import type { TracedRequest } from "./trace.ts";
+import { untilCompacted } from "../peers/servers/compaction.ts";
 
 export interface Workload {
   readonly trace: readonly TracedRequest[];
@@ -36,7 +37,7 @@ export async function replay(cache: Cache, workload: Workload): Promise<Costs> {
     (path) => Deno.remove(path, { recursive: true }),
   );
   const clock = stack.use(new ServerClock());
-  const { url, pid } = await cache.start({ relay, model, clock, folder, stack });
+  const { url, pid, port } = await cache.start({ relay, model, clock, folder, stack });
   const offsetMs = clock.nowMs - trace[0].atMs;
   const before = { inputCount: relay.inputCount, model: cpuS(modelPid), cache: cpuS(pid) };
   let distanceMax = 0;
@@ -54,6 +55,7 @@ export async function replay(cache: Cache, workload: Workload): Promise<Costs> {
     clock.advance(Math.ceil(performance.now() - sentAtMs));
   }
   await sleep(SETTLE_MS);
+  if (port !== undefined) await untilCompacted({ port });
   return {
     inputCount: relay.inputCount - before.inputCount,
     modelCpuS: cpuS(modelPid) - before.model,

@@ -7,6 +7,7 @@ import {
   type RespClient,
 } from "../../tests/support/clients/resp_client.ts";
 import { processCpuUs } from "../peers/servers/process_cpu.ts";
+import { compactedCpuUs } from "../peers/servers/compaction.ts";
 
 const COMMANDS_PER_PIPELINE = 100;
 /** The minimum CPU time of a round. It is long because the kernel counts in steps of 10 ms. */
@@ -15,16 +16,21 @@ const WARM_UP_US = 8_000_000;
 const TIMEOUT_MS = 600_000;
 
 export class MeasuredServer implements Disposable {
-  private constructor(readonly client: RespClient, readonly pid: number) {}
+  private constructor(readonly client: RespClient, readonly pid: number, readonly port: number) {}
 
   static async connect(port: number): Promise<MeasuredServer> {
     const client = await connect(port, { timeoutMs: TIMEOUT_MS });
     const info = String(plain(await client.command("INFO", "server")));
-    return new MeasuredServer(client, Number(/process_id:(\d+)/.exec(info)![1]));
+    return new MeasuredServer(client, Number(/process_id:(\d+)/.exec(info)![1]), port);
   }
 
   get cpuUs(): number {
     return processCpuUs(this.pid);
+  }
+
+  /** Like `cpuUs`, but first waits for a running snapshot. */
+  compactedCpuUs(): Promise<number> {
+    return compactedCpuUs(this.pid, this.port);
   }
 
   async ask<Reply = unknown>(...command: Argument[]): Promise<Reply> {
@@ -64,12 +70,12 @@ export class MeasuredServer implements Disposable {
   }
 
   async #repeat(commands: readonly Argument[][], cpuUsMin: number): Promise<number> {
-    const startUs = this.cpuUs;
+    const startUs = await this.compactedCpuUs();
     let count = 0;
     for (; this.cpuUs - startUs < cpuUsMin; count += commands.length) {
       for (const command of commands) await this.ask(...command);
     }
-    return (this.cpuUs - startUs) / count / 1000;
+    return (await this.compactedCpuUs() - startUs) / count / 1000;
   }
 
   /** Returns a numeric field of FT.INFO. */

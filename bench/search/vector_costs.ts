@@ -76,7 +76,7 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
     await waitUntilLinked(server);
     report(
       "HSET, with linking",
-      `${((server.cpuUs - startUs) / rows / 1000).toFixed(3)} ms of CPU`,
+      `${((await server.compactedCpuUs() - startUs) / rows / 1000).toFixed(3)} ms of CPU`,
     );
     report(
       "index memory",

@@ -4,14 +4,9 @@ import { openTcp } from "../../src/cli/client/socket.ts";
 import { findRedisBenchmark, runRedisBenchmark } from "../peers/load/redis_benchmark.ts";
 import type { RunningServer } from "../peers/servers/peers.ts";
 import { compilerCpuUs, processCpuUs } from "../peers/servers/process_cpu.ts";
-import {
-  fillFor,
-  keyCountOf,
-  type Scenario,
-  untilCompacted,
-  valueBytesOf,
-} from "../peers/workloads/scenarios.ts";
+import { fillFor, keyCountOf, type Scenario, valueBytesOf } from "../peers/workloads/scenarios.ts";
 import type { Sizes } from "../peers/workloads/workload.ts";
+import { untilCompacted } from "../peers/servers/compaction.ts";
 
 /** Each key is overwritten this often on average, so that a run spans several snapshots. */
 const OVERWRITES: number = 20;

@@ -47,6 +47,7 @@ export interface RunningServer {
   readonly port: number;
   readonly tlsPort?: number | undefined;
   readonly pid: number;
+  readonly isPersistent?: boolean;
   stop(): Promise<void>;
 }
 
@@ -137,7 +138,7 @@ async function setUp(scratchDir: string, options: StartOptions): Promise<Setup> 
 async function waitUntilSetUp(
   peer: Peer,
   { folder, port, tlsPort }: Setup,
-  { dataName }: StartOptions,
+  { dataName, fsync }: StartOptions,
   child: Child,
 ): Promise<RunningServer> {
   const server = await waitUntilReady(peer, port, child);
@@ -145,7 +146,7 @@ async function waitUntilSetUp(
     await server.stop();
     if (dataName === undefined) Deno.removeSync(folder, { recursive: true });
   };
-  return { ...server, tlsPort, stop };
+  return { ...server, tlsPort, isPersistent: fsync !== undefined, stop };
 }
 
 export async function mayflyPeer(

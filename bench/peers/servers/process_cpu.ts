@@ -8,14 +8,18 @@ const TICK_US = 10_000;
  * microseconds, from the text of /proc/<pid>/stat. Redis rewrites its AOF in a forked child.
  */
 export function cpuUsFromStat(statText: string): number {
-  // The command name may itself contain spaces and parentheses, so count from the last ")".
-  const fields = statText.slice(statText.lastIndexOf(")") + 2).trim().split(" ");
+  const fields = statFields(statText);
   const userTicks = Number(fields[11]) + Number(fields[13]);
   const systemTicks = Number(fields[12]) + Number(fields[14]);
   if (!Number.isInteger(userTicks) || !Number.isInteger(systemTicks)) {
     throw new Error(`Cannot read a process's CPU time: received "${statText.slice(0, 200)}"`);
   }
   return (userTicks + systemTicks) * TICK_US;
+}
+
+function statFields(statText: string): string[] {
+  // The command name may itself contain spaces and parentheses, so count from the last ")".
+  return statText.slice(statText.lastIndexOf(")") + 2).trim().split(" ");
 }
 
 /** Resident bytes from the text of /proc/<pid>/status. */
@@ -78,7 +82,9 @@ export async function settledCpuUs(pid: number): Promise<number> {
     if (!threadFiles(pid, "stat").some(isRunning)) break;
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
-  return threadCpuUs(pid);
+  const fields = statFields(Deno.readTextFileSync(`/proc/${pid}/stat`));
+  const childTicks = Number(fields[13]) + Number(fields[14]);
+  return threadCpuUs(pid) + childTicks * TICK_US;
 }
 
 /** Returns the CPU time of V8's background threads, which compile code and help to collect garbage. */

@@ -16,8 +16,6 @@ export interface Pace {
   readonly seconds: number;
   /** An unmeasured command that is sent before each run, as often as the measured one. */
   readonly before?: readonly string[];
-  /** Waits for background work that a run has started, so that its CPU time counts for that run. */
-  readonly settle?: () => Promise<void>;
 }
 
 /** Runs a calibration, a warm-up and then the measurement, whose results it returns. */
@@ -25,7 +23,7 @@ export async function pacedBenchmark(
   executable: string,
   server: RunningServer,
   spec: Omit<RedisBenchmarkSpec, "port" | "operations">,
-  { firstOperations, warmSeconds, seconds, before, settle }: Pace,
+  { firstOperations, warmSeconds, seconds, before }: Pace,
 ): Promise<Sample["figures"]> {
   const operationsMin = spec.clients * spec.pipeline;
   const run = async (wanted: number) => {
@@ -41,7 +39,7 @@ export async function pacedBenchmark(
     }
     const [result, used] = await measured(
       server,
-      () => runRedisBenchmark(executable, all, secondsMax).finally(settle),
+      () => runRedisBenchmark(executable, all, secondsMax),
     );
     return { ...result, cpuUsPerOp: used.cpuUs / operations, stealPercent: used.stealPercent };
   };

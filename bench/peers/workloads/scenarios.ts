@@ -1,7 +1,5 @@
 // The headline workloads and their targets. `bench:peers` measures them and `profile` profiles
 // them.
-import { Connection } from "../../../src/cli/client/connection.ts";
-import { openTcp } from "../../../src/cli/client/socket.ts";
 import { pacedBenchmark } from "./paced_benchmark.ts";
 import type { RunningServer, StartOptions } from "../servers/peers.ts";
 import { findRedisBenchmark } from "../load/redis_benchmark.ts";
@@ -36,7 +34,6 @@ const KEY = "key:__rand_int__", GET = ["GET", KEY], SET = ["SET", KEY];
  * the CPU caches.
  */
 const DATA_FACTOR = 2, KEYS_MIN = 4;
-const COMPACTION_POLL_MS = 50, COMPACTION_MS_MAX = 60_000;
 /** As long as an embedding of 768 float32 values. */
 const VECTOR = "v".repeat(3 * KIB);
 
@@ -156,20 +153,6 @@ export function fillFor(scenario: Scenario, { port }: RunningServer, sizes: Size
   );
 }
 
-/** Waits until no snapshot or AOF rewrite runs. A forked child's CPU time counts only once it ends. */
-export async function untilCompacted({ port }: RunningServer): Promise<void> {
-  const open = () => openTcp({ hostname: "127.0.0.1", port });
-  const endAtMs = performance.now() + COMPACTION_MS_MAX;
-  using connection = new Connection({ name: `port ${port}`, login: null, open });
-  await connection.open();
-  while (
-    /(rewrite|bgsave)_in_progress:1/.test(`${await connection.ask(["INFO", "persistence"])}`)
-  ) {
-    if (performance.now() > endAtMs) throw new Error("the compaction does not end");
-    await new Promise((resolve) => setTimeout(resolve, COMPACTION_POLL_MS));
-  }
-}
-
 /** Warms the server up, and then measures it. */
 export async function runScenario(
   scenario: Scenario,
@@ -191,7 +174,6 @@ export async function runScenario(
     firstOperations: Math.min(2000 * (scenario.pipeline ?? 1), sizes.largeBytes / movedBytes),
     warmSeconds: sizes.warmSeconds,
     seconds: sizes.seconds,
-    settle: () => untilCompacted(server),
   });
   if (valueBytes < MIB) return figures;
   return { ...figures, gigabytesPerS: figures.throughputPerS! * valueBytes / 1e9 };

@@ -1,11 +1,7 @@
 // The types and helpers that all workload groups share.
-import {
-  machineTicks,
-  processCpuUs,
-  processRssBytes,
-  stealPercent,
-} from "../servers/process_cpu.ts";
+import { machineTicks, processRssBytes, stealPercent } from "../servers/process_cpu.ts";
 import type { Peer, RunningServer, StartOptions } from "../servers/peers.ts";
+import { compactedCpuUs } from "../servers/compaction.ts";
 
 /** The metrics that workloads can record. Each name includes its unit. */
 export type Metric =
@@ -90,16 +86,17 @@ export interface Usage {
   readonly stealPercent: number;
 }
 
-/** Runs `work`, and returns its result and the resources used meanwhile. */
+/** Runs `work`, and returns its result and the resources used, also by the snapshots it causes. */
 export async function measured<T>(
   server: RunningServer,
   work: () => Promise<T>,
 ): Promise<[T, Usage]> {
+  const port = server.isPersistent ? server.port : undefined;
   const ticks = machineTicks();
-  const cpuUs = processCpuUs(server.pid);
+  const cpuUs = await compactedCpuUs(server.pid, port);
   const result = await work();
   const used = {
-    cpuUs: processCpuUs(server.pid) - cpuUs,
+    cpuUs: await compactedCpuUs(server.pid, port) - cpuUs,
     stealPercent: stealPercent(ticks, machineTicks()),
   };
   return [result, used];
