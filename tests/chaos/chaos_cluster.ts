@@ -8,8 +8,10 @@ import {
   type ClusterProcesses,
   LOGS,
 } from "../../tools/cluster/cluster_processes.ts";
+import { until } from "../support/polling.ts";
 import { CutLink } from "./cut_link.ts";
 import { damageBlocks } from "./damaged_files.ts";
+import { parseElections } from "./write_gaps.ts";
 
 const FLAGS = ["--maxmemory", "128mb"];
 const PRIMARY_MS_MAX = 90_000;
@@ -19,6 +21,8 @@ export interface ClusterShape {
   readonly groups: number;
   /** Per group. */
   readonly nodes: number;
+  /** The checkout whose version the nodes run, with a trailing slash; this one by default. */
+  readonly checkout?: string | undefined;
 }
 
 export class ChaosCluster {
@@ -49,8 +53,8 @@ export class ChaosCluster {
     );
   }
 
-  /** `root` is the checkout whose version the nodes run; this one by default. */
-  async start(root?: string): Promise<void> {
+  /** `root` is the checkout whose version the nodes start with. */
+  async start(root = this.shape.checkout): Promise<void> {
     const { processes, shape } = this;
     await this.startLogs();
     for (const port of this.ports) this.startNode(port, { root });
@@ -81,7 +85,7 @@ export class ChaosCluster {
   /** `clock` is the query for `odd_clock.ts`. */
   startNode(
     port: number,
-    { clock, root }: { clock?: string; root?: string | undefined } = {},
+    { clock, root = this.shape.checkout }: { clock?: string; root?: string | undefined } = {},
   ): void {
     const preloaded = new URL(`./odd_clock.ts?${clock}`, import.meta.url);
     this.processes.startNode(port, this.groupOf(port), FLAGS, {
@@ -139,8 +143,30 @@ export class ChaosCluster {
       .map(({ link }) => link);
   }
 
+  natsServer(i: number): ClusterProcess {
+    return this.processes.all.get(`nats-server ${i}`)!;
+  }
+
+  /** Returns when NATS has elected a leader for any group's log, on the clock of `performance`. */
+  elections(): number[] {
+    const originMs = Date.now() - performance.now();
+    return Array.from({ length: LOGS }, (_, i) => Deno.readTextFileSync(this.natsServer(i).log))
+      .flatMap(parseElections).map((atMs) => atMs - originMs);
+  }
+
+  /** Returns the NATS server that leads the group's log. */
+  async findLeader(group: number): Promise<number> {
+    let leader: string | undefined;
+    await this.editLog(group, (streams, name) =>
+      until("the log has a leader", async () => {
+        leader = (await streams.info(name).catch(() => null))?.cluster?.leader;
+        return leader !== undefined;
+      }));
+    return Number(leader!.slice(1));
+  }
+
   async killLogs(logs: readonly number[] = [...Array(LOGS).keys()]): Promise<void> {
-    const processes = logs.map((i) => this.processes.all.get(`nats-server ${i}`)!);
+    const processes = logs.map((i) => this.natsServer(i));
     for (const process of processes) process.signal("SIGKILL");
     await Promise.all(processes.map(({ exit }) => exit));
   }

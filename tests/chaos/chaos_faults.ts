@@ -7,10 +7,12 @@ import { askOnce } from "../../src/cli/client/connection.ts";
 import { until } from "../support/polling.ts";
 import { pause } from "./chaos_client.ts";
 import type { ChaosCluster } from "./chaos_cluster.ts";
-import { LOGS } from "../../tools/cluster/cluster_processes.ts";
+import { NATS_TARGET_MS, NODE_TARGET_MS } from "./write_gaps.ts";
+import { type ClusterProcess, LOGS } from "../../tools/cluster/cluster_processes.ts";
 
-/** Longer than a lease, and than it takes a replica to claim. */
-const PAUSED_MS = 5000;
+/** Longer than the target, so that a client cannot meet it by waiting for the node. */
+const PAUSED_MS = 6000;
+const FULL_MS = 5000;
 const CUT_MS = 6000;
 /** So long that clients must find the new primary while the old one is still cut off. */
 const ISOLATED_MS = 16_000;
@@ -34,6 +36,12 @@ async function kill(cluster: ChaosCluster, group: number): Promise<void> {
   await cluster.killNode(port);
   await cluster.findPrimary(group);
   cluster.startNode(port);
+}
+
+async function suspend(process: ClusterProcess, ms: number): Promise<void> {
+  process.signal("SIGSTOP");
+  await pause(ms);
+  process.signal("SIGCONT");
 }
 
 async function cutOff(cluster: ChaosCluster, port: number, ms = CUT_MS): Promise<void> {
@@ -73,16 +81,24 @@ async function migrate(
   throw new Error(`the migration from group ${from} to group ${to} has not finished`);
 }
 
-export const FAULTS = {
+const NODE_FAULTS = {
   /** The primary is killed. */
   kill,
 
   /** The primary is suspended for a while. */
   async pause(cluster, group) {
-    const node = cluster.node(await cluster.findPrimary(group));
-    node.signal("SIGSTOP");
+    await suspend(cluster.node(await cluster.findPrimary(group)), PAUSED_MS);
+  },
+
+  async "kill-replica"(cluster, group) {
+    const port = await cluster.findReplica(group);
+    await cluster.killNode(port);
     await pause(PAUSED_MS);
-    node.signal("SIGCONT");
+    cluster.startNode(port);
+  },
+
+  async "pause-replica"(cluster, group) {
+    await suspend(cluster.node(await cluster.findReplica(group)), PAUSED_MS);
   },
 
   /** The primary is partitioned from NATS and all nodes; its clients still reach it. */
@@ -111,12 +127,40 @@ export const FAULTS = {
   cancel: (cluster, group) =>
     migrate(cluster, group, () => cluster.processes.runTool(["cluster", "cancel"])),
 
+  /** A replica with a wrong clock becomes primary, and is replaced again. */
+  async clock(cluster, group) {
+    const primary = await cluster.findPrimary(group), odd = await cluster.findReplica(group);
+    await cluster.killNode(odd);
+    cluster.startNode(odd, { clock: CLOCKS[clocks++ % CLOCKS.length]! });
+    await cluster.isReady();
+    for (const port of [primary, odd]) {
+      await cutOff(cluster, port);
+      await pause(SETTLE_MS);
+      await cluster.isReady();
+    }
+    await cluster.killNode(odd);
+    await cluster.findPrimary(group);
+    cluster.startNode(odd);
+  },
+} satisfies Record<string, Fault>;
+
+const NATS_FAULTS = {
   /** A NATS server is killed. */
   async log(cluster) {
     const logs = [below(LOGS)];
     await cluster.killLogs(logs);
     await pause(BRIEF_MS);
     await cluster.startLogs(logs);
+  },
+
+  /** The primary's NATS server is suspended. */
+  async freeze(cluster, group) {
+    await suspend(cluster.natsServer(cluster.logOf(await cluster.findPrimary(group))), SPLIT_MS);
+  },
+
+  /** The NATS server that leads the log is suspended. */
+  async "freeze-leader"(cluster, group) {
+    await suspend(cluster.natsServer(await cluster.findLeader(group)), SPLIT_MS);
   },
 
   /** The primary's NATS server is partitioned from both others, or from one. */
@@ -154,7 +198,7 @@ export const FAULTS = {
   full: (cluster, group) =>
     cluster.editLog(group, async (streams, name) => {
       await streams.update(name, { max_bytes: (await streams.info(name)).state.bytes + 50_000 });
-      await pause(PAUSED_MS);
+      await pause(FULL_MS);
       await streams.update(name, { max_bytes: -1 });
     }),
 
@@ -180,28 +224,18 @@ export const FAULTS = {
     await pause(BRIEF_MS);
     processes.setLogsLocked(false);
   },
-
-  /** A replica with a wrong clock becomes primary, and is replaced again. */
-  async clock(cluster, group) {
-    const primary = await cluster.findPrimary(group), odd = await cluster.findReplica(group);
-    await cluster.killNode(odd);
-    cluster.startNode(odd, { clock: CLOCKS[clocks++ % CLOCKS.length]! });
-    await cluster.isReady();
-    for (const port of [primary, odd]) {
-      await cutOff(cluster, port);
-      await pause(SETTLE_MS);
-      await cluster.isReady();
-    }
-    await cluster.killNode(odd);
-    await cluster.findPrimary(group);
-    cluster.startNode(odd);
-  },
 } satisfies Record<string, Fault>;
 
+export const FAULTS = { ...NODE_FAULTS, ...NATS_FAULTS };
 export type FaultKind = keyof typeof FAULTS;
 export const FAULT_KINDS = Object.keys(FAULTS) as FaultKind[];
 /** These need two shard groups. */
 export const MIGRATING_KINDS: readonly FaultKind[] = ["reshard", "cancel"];
+
+/** Returns how soon clients must write again after a fault, or after a step of an upgrade. */
+export function targetMsOf(kind: string): number {
+  return kind in NATS_FAULTS ? NATS_TARGET_MS : NODE_TARGET_MS;
+}
 
 /**
  * The steps of a rolling upgrade from the checkout `root`: replicas first. Each primary returns

@@ -13,6 +13,7 @@ const CLIENTS = 8;
 const TAGS = 12;
 const LOOK_MS = 5;
 const PROBE_MS = 200;
+const PROBE_TIMEOUT_MS = 1000;
 const RECOVERY_MS_MAX = 60_000;
 const PATIENCE_MS = 2000;
 /**
@@ -68,9 +69,9 @@ export class ChaosRecord {
     await Promise.all([...probes, ...clients]);
   }
 
-  /** Measures the availability of one slot. */
+  /** Measures the availability of one slot, as a client that retries at once. */
   async #probe(tag: string, times: number[]): Promise<void> {
-    const client = new ChaosClient(this.ports, PATIENCE_MS);
+    const client = new ChaosClient(this.ports, PROBE_TIMEOUT_MS);
     while (!this.#isOver) {
       if (!isAcknowledged(await client.ask(tag, ["SET", `${tag}probe`, ""]))) continue;
       times.push(performance.now());
@@ -139,12 +140,13 @@ export class ChaosRecord {
     }
   }
 
-  /** The longest time since then for which some slot accepted no write. */
-  longestPauseMs(fromMs: number): number {
-    return Math.max(...this.#acknowledgedMs.flatMap((all) => {
-      const times = [fromMs, ...all.filter((ms) => ms > fromMs)];
-      return times.slice(1).map((ms, i) => ms - times[i]! - PROBE_MS);
-    }));
+  /** Returns the start and end of the longest wait for a write that ended after `sinceMs`. */
+  longestGap(sinceMs: number): readonly [fromMs: number, toMs: number] {
+    return this.#acknowledgedMs.flatMap((times) =>
+      times.flatMap((toMs, i) =>
+        toMs > sinceMs ? [[Math.max(sinceMs, times[i - 1] + PROBE_MS), toMs] as const] : []
+      )
+    ).reduce((a, b) => a[1] - a[0] >= b[1] - b[0] ? a : b);
   }
 
   /** Waits until every slot has accepted another write. */

@@ -4,6 +4,7 @@ import { ChaosCluster, type ClusterShape } from "./chaos_cluster.ts";
 import { type FaultKind, FAULTS, upgradeSteps } from "./chaos_faults.ts";
 import { ChaosModel } from "./chaos_model.ts";
 import { ChaosRecord } from "./chaos_record.ts";
+import { gapBetween, type WriteGap } from "./write_gaps.ts";
 import { ROOT } from "../../tools/build/runtime_flags.ts";
 import { checkoutEntry } from "../../tools/build/server_entry.ts";
 import type { ClusterProcesses } from "../../tools/cluster/cluster_processes.ts";
@@ -20,7 +21,7 @@ export interface ChaosOptions extends ClusterShape {
    */
   readonly upgradeFrom?: string | undefined;
   /** `violations` has the differences and returned keys so far. */
-  onStep(kind: string, pausedMs: number, violations: readonly string[]): void;
+  onStep(kind: string, gap: WriteGap, violations: readonly string[]): void;
 }
 
 export interface Check {
@@ -53,7 +54,8 @@ export async function runChaos(
     await cluster.isReady();
     await pause(SETTLE_MS);
     await compare();
-    onStep(kind, record.longestPauseMs(beganMs), [...model.differences, ...record.returned]);
+    const gap = gapBetween(...record.longestGap(beganMs), cluster.elections());
+    onStep(kind, gap, [...model.differences, ...record.returned]);
   };
   const injectAll = async () => {
     await record.untilWritten();
@@ -68,7 +70,7 @@ export async function runChaos(
   try {
     model.isUpgrading = upgradeFrom !== undefined;
     // Building a bundle blocks this thread, and with it the links between the nodes and NATS.
-    if (upgradeFrom !== undefined) checkoutEntry(ROOT);
+    if (upgradeFrom !== undefined) checkoutEntry(options.checkout ?? ROOT);
     await cluster.start(upgradeFrom);
     clients = Promise.all([record.run(), model.run()]);
     // A client that fails ends the run.

@@ -2,10 +2,11 @@
 // saw. It touches only processes that it has started, on loopback ports.
 import { resolve } from "node:path";
 import { Command } from "commander";
-import { FAULT_KINDS, type FaultKind, MIGRATING_KINDS } from "./chaos_faults.ts";
+import { FAULT_KINDS, type FaultKind, MIGRATING_KINDS, targetMsOf } from "./chaos_faults.ts";
 import { type Check, runChaos } from "./chaos_run.ts";
 import { RECOVERY_MS_MAX, runClients } from "./client_run.ts";
 import { CLIENT_NAMES } from "./library_clients.ts";
+import { meetsTarget, type WriteGap } from "./write_gaps.ts";
 import {
   ClusterProcesses,
   findNats,
@@ -20,6 +21,7 @@ interface Options {
   readonly groups: number;
   readonly nodes: number;
   readonly rest: number;
+  readonly checkout?: string;
   readonly upgradeFrom?: string;
   readonly keepLogs?: string;
   readonly clients?: true;
@@ -29,17 +31,36 @@ interface Options {
 
 const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
 
-/** Prints the results as a table, and returns whether all checks have passed. */
-function report(checks: readonly Check[], pauses: ReadonlyMap<string, readonly number[]>): boolean {
-  console.log("\n| | |\n|---|---|");
-  for (const [kind, times] of pauses) {
-    const sorted = times.toSorted((a, b) => a - b), median = seconds(sorted[sorted.length >> 1]!);
-    const worst = seconds(sorted.at(-1)!);
-    console.log(
-      `| ${kind} × ${times.length} | writes paused for ${median} (median), ${worst} (worst) |`,
-    );
+function describeGap({ ms, electionMs }: WriteGap): string {
+  return seconds(ms) + (electionMs > 0 ? ` (NATS's election: ${seconds(electionMs)})` : "");
+}
+
+/** Prints the write gaps by kind of fault, and returns whether all meet their target. */
+function reportGaps(gapsByKind: ReadonlyMap<string, readonly WriteGap[]>): boolean {
+  let isMet = true;
+  console.log("\n| fault | median gap | worst gap | worst without elections | above the target |");
+  console.log("|---|---|---|---|---|");
+  for (const [kind, gaps] of gapsByKind) {
+    const sorted = gaps.toSorted((a, b) => a.ms - b.ms);
+    const misses = gaps.filter((gap) => !meetsTarget(gap, targetMsOf(kind))).length;
+    const cells = [
+      kind,
+      seconds(sorted[sorted.length >> 1].ms),
+      describeGap(sorted.at(-1)!),
+      seconds(Math.max(...gaps.map(({ ms, electionMs }) => ms - electionMs))),
+      `${misses} of ${gaps.length}`,
+    ];
+    console.log(`| ${cells.join(" | ")} |`);
+    // A node whose clock runs at half speed waits twice as long.
+    isMet &&= misses === 0 || kind === "clock";
   }
-  const isExcused = ({ trustsClocks }: Check) => trustsClocks === true && pauses.has("clock");
+  return isMet;
+}
+
+/** Prints the checks as a table, and returns whether all have passed. */
+function reportChecks(checks: readonly Check[], hasWrongClocks: boolean): boolean {
+  console.log("\n| check | violations |\n|---|---|");
+  const isExcused = ({ trustsClocks }: Check) => trustsClocks === true && hasWrongClocks;
   for (const check of checks) {
     const note = isExcused(check) ? " (allowed with wrong clocks)" : "";
     console.log(`| ${check.name} | ${check.violations.length} of ${check.of}${note} |`);
@@ -55,22 +76,22 @@ async function checkData(
   options: Options,
   faults: readonly FaultKind[],
 ): Promise<boolean> {
-  const { upgradeFrom } = options, pauses = new Map<string, number[]>();
+  const gaps = new Map<string, WriteGap[]>();
   let steps = 0;
   const checks = await runChaos(processes, {
     ...options,
     faults,
     restMs: options.rest,
-    upgradeFrom: upgradeFrom && `${resolve(upgradeFrom)}/`,
-    onStep: (kind, ms, violations) => {
-      pauses.set(kind, [...pauses.get(kind) ?? [], ms]);
+    onStep: (kind, gap, violations) => {
+      gaps.set(kind, [...gaps.get(kind) ?? [], gap]);
       const found = violations.length === 0
         ? ""
         : `; ${violations.length} violations so far, such as ${violations.at(-1)}`;
-      console.log(`${++steps}: ${kind}, writes paused for ${seconds(ms)}${found}`);
+      console.log(`${++steps}: ${kind}, writes paused for ${describeGap(gap)}${found}`);
     },
   });
-  return report(checks, pauses);
+  const isFast = reportGaps(gaps);
+  return reportChecks(checks, gaps.has("clock")) && isFast;
 }
 
 /** Prints a row for each fault, and returns whether all clients have recovered in time. */
@@ -125,6 +146,7 @@ const number = (text: string) => {
   if (!/^\d{1,5}$/.test(text)) throw new Error(`not an integer: ${text}`);
   return Number(text);
 };
+const directory = (path: string) => `${resolve(path)}/`;
 const kinds = (text: string) =>
   text.split(",").map((kind) => {
     if (!(FAULT_KINDS as string[]).includes(kind)) throw new Error(`unknown fault: ${kind}`);
@@ -139,7 +161,12 @@ const command = new Command("cluster:chaos")
   .option("--groups <count>", "shard groups", number, 2)
   .option("--nodes <count>", "nodes per group, 2 or more", number, 2)
   .option("--rest <ms>", "each client's pause between two commands", number, 10)
-  .option("--upgrade-from <checkout>", "start with that version, and begin with a rolling upgrade")
+  .option("--checkout <checkout>", "run the nodes of that version", directory)
+  .option(
+    "--upgrade-from <checkout>",
+    "start with that version, and begin with a rolling upgrade",
+    directory,
+  )
   .option(
     "--clients",
     "measure how soon client libraries write again, instead of checking the data",
