@@ -14,6 +14,7 @@ import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { fail, textOf } from "./argument_reader.ts";
+import { type Difference, replacementBy } from "./definition_digest.ts";
 import { noSuchIndex } from "./index_access.ts";
 import { clientOf, type QueryClient } from "./query_execution.ts";
 import {
@@ -80,8 +81,8 @@ export class ClusterSearch {
     const words = ["FT._SHARD", subcommand, ...args].map((arg) =>
       typeof arg === "string" ? encoder.encode(arg) : arg
     );
-    // ADOPT can be repeated, so a query that needs it is still a read.
-    const isRead = this.isQuery || subcommand !== "CHANGE" && subcommand !== "ADOPT";
+    // A copy can be repeated, so a query that needs it is still a read.
+    const isRead = this.isQuery || !["CHANGE", "SYNC", "ADOPT"].includes(subcommand);
     const reply = await this.#client.services.shardGroups!.ask(
       this.#client.session,
       group,
@@ -111,28 +112,51 @@ export class ClusterSearch {
     return JSON.parse(await this.#withFirstGroup((first) => this.#ask(first, "DEFINITIONS")));
   }
 
-  /** Copies the first group's definitions to all groups, and returns them. */
-  synchronize(): Promise<DefinitionList> {
-    return this.#withFirstGroup((first) => this.#copyFrom(first));
+  /** Returns how the first group's definitions differ from those with this digest. */
+  difference(digest: Uint8Array): Promise<Difference> {
+    return this.#withFirstGroup((first) => this.#ask(first, "DIFF", digest))
+      .then(JSON.parse, ifUnknown("DIFF", () => this.definitions().then(replacementBy)));
+  }
+
+  /**
+   * Copies the first group's definitions to all groups. Returns the name of the index with that name
+   * or alias, and throws if there is none.
+   */
+  async #synchronize(name: string): Promise<string> {
+    return await this.#withFirstGroup((first) => this.#copyFrom(first, name)) ??
+      fail(noSuchIndex(name));
   }
 
   /**
    * Copies the definitions of `source` to all groups. A group without slots needs them to
    * coordinate a query, and may be about to take slots, but the copy does not depend on it.
+   * Returns the name of the index that `name` refers to, or null.
    */
-  async #copyFrom(source: number): Promise<DefinitionList> {
-    const text = await this.#ask(source, "DEFINITIONS");
+  async #copyFrom(source: number, name: string = ""): Promise<string | null> {
+    // Older nodes exchange only whole lists.
+    let list: Promise<string> | undefined;
+    const fetchList = () => list ??= this.#ask(source, "DEFINITIONS");
+    const reply = await this.#ask(source, "CHECKSUM", name).catch(
+      ifUnknown("CHECKSUM", () => null),
+    );
+    const [checksum, ...nameParts] = reply?.split(" ") ?? [];
+    const copyTo = (group: number) => {
+      const sendList = async () => this.#ask(group, "ADOPT", await fetchList());
+      if (reply === null) return sendList();
+      return this.#ask(group, "SYNC", checksum).catch(ifUnknown("SYNC", sendList));
+    };
     const others = this.#client.services.cluster!.facts!.groups.filter((group) =>
       group.number !== source && (group.slots.length > 0 || group.members.some(isLeading))
     );
     await Promise.all(
       others.map(({ number, slots }) =>
-        this.#ask(number, "ADOPT", text).catch((error) => {
+        copyTo(number).catch((error) => {
           if (slots.length > 0 || areDefinitionsChanging(error)) throw error;
         })
       ),
     );
-    return JSON.parse(text);
+    if (reply === null) return resolveName(JSON.parse(await fetchList()), name);
+    return nameParts.length === 0 ? null : nameParts.join(" ");
   }
 
   /** Runs a command that changes an index on the first group, and copies the result to the others. */
@@ -160,7 +184,7 @@ export class ClusterSearch {
   async dropWithDocuments([command, given, option]: readonly Uint8Array[]): Promise<Finish> {
     const { services: { shardGroups }, session } = this.#client;
     // Resolve an alias only once, because it may be moved meanwhile.
-    const name = resolveName(await this.synchronize(), textOf(given));
+    const name = await this.#synchronize(textOf(given));
     const words = ["FT._SHARD", "EMPTY", name].map((word) => encoder.encode(word));
     const error = errorOf(await shardGroups!.askAll(session, words));
     if (error === null) return this.change([command, encoder.encode(name)]);
@@ -169,7 +193,7 @@ export class ClusterSearch {
     await Promise.all(
       this.#groups.map((group) => this.#ask(group, "CHANGE", command, name, option)),
     );
-    await this.synchronize();
+    await this.#withFirstGroup((first) => this.#copyFrom(first));
     return (reply) => reply.ok();
   }
 
@@ -206,7 +230,7 @@ export class ClusterSearch {
       if (performance.now() > endsAtMs) {
         fail("TRYAGAIN the shard groups disagree on their slots or indexes");
       }
-      if (results.includes(null)) resolveName(await this.synchronize(), name);
+      if (results.includes(null)) await this.#synchronize(name);
       await pause();
       index = searches.find(session.database, name);
       if (
@@ -243,11 +267,9 @@ export class ClusterSearch {
     const fingerprint = fingerprintOf(definition);
     const ask = (...words: [string, ...string[]]) =>
       Promise.all(this.#groups.map((group) => this.#ask(group, ...words, fingerprint, ...args)));
-    const texts = await ask("PART", `${bytesMax}`, ...request).catch((error) => {
-      if (error.message !== unknownSubcommand("PART", "FT._SHARD")) throw error;
-      // An older node sends all its hits, and rows cannot be merged with those.
-      return ask(...request);
-    });
+    // An older node sends all its hits, and rows cannot be merged with those.
+    const texts = await ask("PART", `${bytesMax}`, ...request)
+      .catch(ifUnknown("PART", () => ask(...request)));
     return texts.map((text) =>
       text === "null" ? null : { bytes: text.length * RESULT_COPIES, ...JSON.parse(text) }
     );
@@ -258,6 +280,14 @@ function pause(): Promise<void> {
   return sleep(FORWARD_RETRY_MS);
 }
 
+/** Returns an error handler that calls `fallback` if a group's release lacks the subcommand. */
+function ifUnknown<Result>(subcommand: string, fallback: () => Result): (error: Error) => Result {
+  return (error) => {
+    if (error.message !== unknownSubcommand(subcommand, "FT._SHARD")) throw error;
+    return fallback();
+  };
+}
+
 function areDefinitionsChanging(error: unknown): boolean {
   return (error as Error).message === DEFINITIONS_CHANGING;
 }
@@ -266,11 +296,11 @@ function errorOf(reply: Uint8Array): string | null {
   return reply[0] === MINUS ? textOf(reply.subarray(1, -2)) : null;
 }
 
-/** Returns the name of the index with that name or alias. Throws if there is none. */
-function resolveName(list: DefinitionList, name: string): string {
+/** Returns the name of the index with that name or alias, or null. */
+function resolveName(list: DefinitionList, name: string): string | null {
   const found = list.find(([each]) => each === name) ??
     list.find(([, { aliases }]) => aliases?.includes(name));
-  return found?.[0] ?? fail(noSuchIndex(name));
+  return found?.[0] ?? null;
 }
 
 /** Whether each slot was searched by exactly one group. */

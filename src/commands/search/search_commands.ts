@@ -196,6 +196,27 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         summary: "Internal: return a shard group's index definitions",
       },
       {
+        ...handledBy("shardChecksum", ["readonly", ...INTERNAL]),
+        name: "ft._shard|checksum",
+        syntax: "index",
+        complexity: "O(N) where N is the number of indexes.",
+        summary: "Internal: return a checksum of the index definitions, and resolve an alias",
+      },
+      {
+        ...handledBy("shardDiff", ["readonly", ...INTERNAL]),
+        name: "ft._shard|diff",
+        syntax: "digest",
+        complexity: "O(N) where N is the number of indexes.",
+        summary: "Internal: return the index definitions that another shard group lacks",
+      },
+      {
+        ...handledBy("shardSync", ["write", ...INTERNAL]),
+        name: "ft._shard|sync",
+        syntax: "checksum",
+        complexity: "O(N) where N is the number of keys in the database.",
+        summary: "Internal: fetch the index definitions that differ from the first shard group's",
+      },
+      {
         ...handledBy("shardChange", ["write", ...INTERNAL]),
         name: "ft._shard|change",
         syntax: "command argument...",

@@ -2,8 +2,6 @@
 // need.
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { CursorStore } from "../../search/cursor_store.ts";
-import type { IndexDefinition } from "../../search/definition.ts";
-import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import { groupReply } from "../cluster/slot_deletion.ts";
 import { repliesToGlide } from "../connection/glide_clients.ts";
@@ -16,6 +14,13 @@ import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.t
 import { ClusterQuery } from "./cluster_query.ts";
 import { ClusterSearch } from "./cluster_search.ts";
 import { insertDefaultDialect, warnOfDialect } from "./default_dialect.ts";
+import {
+  changesOf,
+  checksumOf,
+  type Difference,
+  differenceTo,
+  digestOf,
+} from "./definition_digest.ts";
 import { deleteDocuments } from "./document_deletion.ts";
 import {
   checkPermissions,
@@ -24,7 +29,7 @@ import {
   mayAccess,
   openIndex,
 } from "./index_access.ts";
-import { applyChange, type Definitions, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
+import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
 import { planAndRunQuery, PLANNERS, runTask, type ShardPart } from "./query_execution.ts";
 import type { Planner, QueryContext } from "./query_plan.ts";
@@ -172,9 +177,20 @@ export const handlers = {
 
   /** FT._SHARD DEFINITIONS */
   shardDefinitions(c: CommandContext): Outcome {
-    nodeArguments(c);
-    if (!isAuthoritative(c)) fail(DEFINITIONS_CHANGING);
-    return (reply) => reply.bulkText(JSON.stringify(localDefinitions(c)));
+    return describeDefinitions(c, (list) => JSON.stringify(list));
+  },
+
+  /** FT._SHARD CHECKSUM index: the checksum, then a space and the index's name if it exists. */
+  shardChecksum(c: CommandContext): Outcome {
+    return describeDefinitions(c, (list, [name]) => {
+      const index = c.services.searches.find(c.session.database, textOf(name));
+      return checksumOf(list) + (index === null ? "" : ` ${index.name}`);
+    });
+  },
+
+  /** FT._SHARD DIFF digest */
+  shardDiff(c: CommandContext): Outcome {
+    return describeDefinitions(c, (list, [digest]) => JSON.stringify(differenceTo(list, digest)));
   },
 
   /** FT._SHARD CHANGE command [argument ...] */
@@ -191,28 +207,52 @@ export const handlers = {
     return deleteDocuments(c, index).then(({ count, slots }) => groupReply(count, slots));
   },
 
-  /**
-   * FT._SHARD ADOPT definitions: if the database's index definitions differ from these, replaces them
-   * with the first group's. Those are read again, because a later copy may have overtaken this one.
-   */
+  /** FT._SHARD SYNC checksum */
+  shardSync(c: CommandContext): Outcome {
+    return adoptDefinitions(c, textOf(nodeArguments(c)[0]));
+  },
+
+  /** FT._SHARD ADOPT definitions */
   shardAdopt(c: CommandContext): Outcome {
-    let list: DefinitionList = JSON.parse(textOf(nodeArguments(c)[0]));
-    const { store, services: { searches }, session: { database } } = c;
-    const version = store.searches.changes;
-    const definitions = () => {
-      const changes = changesTo(list, searches.list(database));
-      const isSuperseded = isAuthoritative(c) || store.searches.changes !== version;
-      return changes.size > 0 && isSuperseded ? fail(DEFINITIONS_CHANGING) : changes;
-    };
-    if (definitions().size === 0) return (reply) => reply.ok();
-    return applyChange(c, {
-      definitions,
-      isCopy: true,
-      prepare: async () => void (list = await new ClusterSearch(c).definitions()),
-      skipsScan: (name) => list.some(([each, , skipsScan]) => each === name && skipsScan),
-    });
+    return adoptDefinitions(c, checksumOf(JSON.parse(textOf(nodeArguments(c)[0]))));
   },
 };
+
+/** Replies with a text about the database's definitions, if this is the first group. */
+function describeDefinitions(
+  c: CommandContext,
+  describe: (list: DefinitionList, args: Uint8Array[]) => string,
+): Outcome {
+  const args = nodeArguments(c);
+  if (!isAuthoritative(c)) fail(DEFINITIONS_CHANGING);
+  const text = describe(localDefinitions(c), args);
+  return (reply) => reply.bulkText(text);
+}
+
+/**
+ * Replaces the database's definitions with the first group's, unless they have that checksum. The
+ * group fetches them itself, because a later copy may have overtaken this one.
+ */
+function adoptDefinitions(c: CommandContext, checksum: string): Outcome {
+  const { store, session: { database } } = c;
+  const version = store.searches.changes;
+  const own = localDefinitions(c);
+  if (checksumOf(own) === checksum) return (reply) => reply.ok();
+  if (isAuthoritative(c)) fail(DEFINITIONS_CHANGING);
+  let difference: Difference = { list: [], buckets: [] };
+  return applyChange(c, {
+    isCopy: true,
+    async prepare() {
+      difference = await new ClusterSearch(c).difference(digestOf(own));
+    },
+    definitions() {
+      const changes = changesOf(difference, localDefinitions(c, database));
+      const isSuperseded = isAuthoritative(c) || store.searches.changes !== version;
+      return changes.size > 0 && isSuperseded ? fail(DEFINITIONS_CHANGING) : changes;
+    },
+    skipsScan: (name) => difference.list.some(([each, , skipsScan]) => each === name && skipsScan),
+  });
+}
 
 /** Runs this shard group's part of a query. The documents of LOAD are `Page.keys` as JSON. */
 function runPart(
@@ -238,19 +278,11 @@ function runPart(
   planAndRunQuery(c, index, PLANNERS[commandName(args)], args, { part });
 }
 
-/** Returns the changes that turn `indexes` into those of `list`. */
-function changesTo(list: DefinitionList, indexes: readonly SearchIndex[]): Definitions {
-  const wanted = new Map(list.map(([name, definition]) => [name, definition] as const).reverse());
-  const changes = new Map<string, IndexDefinition | null>();
-  for (const { name, definition } of indexes) {
-    if (!wanted.has(name)) changes.set(name, null);
-    else if (fingerprintOf(wanted.get(name)) === fingerprintOf(definition)) wanted.delete(name);
-  }
-  return new Map([...changes, ...wanted]);
-}
-
-function localDefinitions({ services: { searches }, session }: CommandContext): DefinitionList {
-  return searches.list(session.database).map((
+function localDefinitions(
+  c: CommandContext,
+  database: number = c.session.database,
+): DefinitionList {
+  return c.services.searches.list(database).map((
     { name, definition, hasSkippedScan },
   ) => [name, definition, hasSkippedScan]);
 }

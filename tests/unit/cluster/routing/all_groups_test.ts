@@ -6,6 +6,7 @@ import { WAIT } from "../../../../src/engine/run_result.ts";
 import { HALF_CLOSED_WAIT_MS } from "../../../../src/limits.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
 import { unknownSubcommand } from "../../../../src/protocol/error_replies.ts";
+import { plain } from "../../../support/clients/reply_parser.ts";
 import { EngineClient } from "../../../support/engine/engine_client.ts";
 import { LocalGroup } from "../../../support/engine/local_group.ts";
 import { LocalPubSub } from "../../../support/engine/node_pair.ts";
@@ -73,7 +74,7 @@ Deno.test("FT.DROPINDEX DD keeps the index if a group fails, so that it can be r
   const groups = await createGroups(), [first] = groups;
   let isDown = true;
   first.intercept(async (line, send, group) =>
-    isDown && group === 2 && !line.includes("ADOPT") ? "-CLUSTERDOWN down\r\n" : await send()
+    isDown && group === 2 && !line.includes("SYNC") ? "-CLUSTERDOWN down\r\n" : await send()
   );
   assert.equal(await first.ask("FT.DROPINDEX i DD"), "-CLUSTERDOWN down");
   isDown = false;
@@ -159,7 +160,7 @@ Deno.test("SKIPINITIALSCAN applies to every group, until FT.ALTER scans", async 
 for (const isCarried of [false, true]) {
   Deno.test(`FT.CREATE outlasts the first group, whose slots ${isCarried ? "carry" : "lack"} the index`, async () => {
     const groups = await createGroups(), [first, second] = groups;
-    const stepAfterMove = isCarried ? "DEFINITIONS" : "CHANGE";
+    const stepAfterMove = isCarried ? "CHECKSUM" : "CHANGE";
     const other = new EngineClient(second.path.engine);
     let hasSentChange = false, hasMoved = false;
     second.intercept(async (line, send) => {
@@ -180,7 +181,7 @@ for (const isCarried of [false, true]) {
 Deno.test("a copy of the definitions that another has overtaken does not undo it", async () => {
   const [first, second] = await createGroups();
   first.intercept(async (line, send) => {
-    if (line.includes("ADOPT") && line.includes('"j"')) {
+    if (line.includes("SYNC") && first.path.searches.all.length === 2) {
       await second.ask("FT.CREATE k SCHEMA t TAG");
     }
     return send();
@@ -188,6 +189,66 @@ Deno.test("a copy of the definitions that another has overtaken does not undo it
   assert.equal(await first.ask("FT.CREATE j SCHEMA t TAG"), "+OK");
   assert.deepEqual(second.path.searches.all.map(({ name }) => name), ["i", "j", "k"]);
 });
+
+function definitionsOf({ path }: LocalGroup): unknown {
+  return new Map(path.searches.all.map(({ name, definition }) => [name, definition]));
+}
+
+const INDEX_CHANGES = [
+  "FT.CREATE j SCHEMA t TAG",
+  "FT.ALTER j SCHEMA ADD u TAG",
+  "FT.ALIASADD alias j",
+  "FT.ALIASUPDATE alias i",
+  "FT.DROPINDEX j",
+  "FT.DROPINDEX alias DD",
+];
+
+Deno.test("the groups exchange only the definitions that differ", async () => {
+  const groups = await createGroups();
+  const [first, second] = groups;
+  let bytes = 0;
+  for (const group of groups) {
+    group.intercept(async (line, send) => {
+      const reply = await send();
+      bytes += line.length + reply.length;
+      return reply;
+    });
+  }
+  const create = (name: string) =>
+    `FT.CREATE ${name} PREFIX 1 ${name.repeat(200)} SKIPINITIALSCAN SCHEMA t TAG`;
+  for (let i = 0; i < 20; i++) assert.equal(await first.ask(create(`n${i}`)), "+OK");
+  for (const line of [...INDEX_CHANGES, "FT.INFO absent"]) {
+    bytes = 0;
+    assert.match(`${await second.ask(line)}`, line.endsWith("absent") ? /no such index/i : /OK/);
+    assert.ok(bytes < 5000, `${line}: ${bytes} bytes`);
+    assert.deepEqual(definitionsOf(second), definitionsOf(first));
+  }
+  const replies = await Promise.all(
+    ["a", "b", "c", "d"].map((name, i) =>
+      new EngineClient(groups[i % 2].path.engine).command(...create(name).split(" "))
+    ),
+  );
+  assert.deepEqual(replies.map(plain), Array(4).fill("+OK"));
+  assert.deepEqual(definitionsOf(second), definitionsOf(first));
+  assert.ok(bytes < 40_000, `simultaneous changes: ${bytes} bytes`);
+});
+
+for (const older of [1, 2]) {
+  Deno.test(`indexes change while group ${older} exchanges only whole lists`, async () => {
+    const groups = await createGroups();
+    for (const each of groups) {
+      each.intercept(async (line, send, group) => {
+        const subcommand = line.split(" ")[1];
+        const isUnknown = group === older && ["CHECKSUM", "DIFF", "SYNC"].includes(subcommand);
+        return isUnknown ? `-${unknownSubcommand(subcommand, "FT._SHARD")}\r\n` : await send();
+      });
+    }
+    for (const line of INDEX_CHANGES) {
+      assert.equal(await groups[2 - older].ask(line), "+OK", line);
+      assert.deepEqual(definitionsOf(groups[1]), definitionsOf(groups[0]));
+    }
+  });
+}
 
 Deno.test("DELPREFIX deletes a model's keys in all groups, if the user may", async () => {
   const [first] = await createGroups();
