@@ -147,7 +147,7 @@ export class ChaosCluster {
     return this.processes.all.get(`nats-server ${i}`)!;
   }
 
-  /** Returns when NATS has elected a leader for any group's log, on the clock of `performance`. */
+  /** Returns when NATS has elected leaders that a group needs, on the clock of `performance`. */
   elections(): number[] {
     const originMs = Date.now() - performance.now();
     return Array.from({ length: LOGS }, (_, i) => Deno.readTextFileSync(this.natsServer(i).log))
