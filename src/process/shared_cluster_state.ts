@@ -121,7 +121,7 @@ export interface GroupFacts {
 export interface Durability {
   /** The oldest version among the servers that have answered. */
   readonly natsVersion: string;
-  /** The number of copies that JetStream keeps. */
+  /** The number of copies in JetStream that are reachable and up to date. */
   readonly copies: number;
   /** The requirements that are not met. */
   readonly risks: readonly string[];

@@ -1,10 +1,12 @@
 // Connects to the NATS servers that --cluster names, and logs what happens to the connection.
+import type { Socket } from "node:net";
 import {
   type Authenticator,
   connect,
   credsAuthenticator,
   type NatsConnection,
   type NodeConnectionOptions,
+  type Server,
   TimeoutError,
   type TlsOptions,
 } from "@nats-io/transport-node";
@@ -14,6 +16,16 @@ import type { NatsErrorLog } from "./error_log.ts";
 /** The timeout per server, after which the next one is tried. */
 const CONNECT_TIMEOUT_MS = 5000;
 const CONNECT_ATTEMPTS = 3;
+/** Long, because the client library leaves the socket of a first attempt open after a timeout. */
+const PROBE_TIMEOUT_MS = 60_000;
+
+/** How a connection was opened, and the server that its next attempt should try. */
+interface Dialing {
+  readonly options: NodeConnectionOptions;
+  nextServer: string | null;
+}
+
+const dialings = new WeakMap<NatsConnection, Dialing>();
 
 export interface ConnectionOptions {
   readonly config: Config;
@@ -32,7 +44,7 @@ export function hostsOf({ cluster }: Config): string {
 export async function connectNats(options: ConnectionOptions): Promise<NatsConnection> {
   const { config } = options, servers = config.cluster!, tls = tlsOf(config);
   const hosts = servers.map((url) => new URL(url).host);
-  const connection = await connectWithRetries({
+  const common: NodeConnectionOptions = {
     servers: hosts,
     ...loginOf(servers[0]!),
     ...config.clusterCredentials === null ? {} : { authenticator: authenticatorOf(options) },
@@ -45,7 +57,13 @@ export async function connectNats(options: ConnectionOptions): Promise<NatsConne
     timeout: CONNECT_TIMEOUT_MS,
     // A stack trace for each request would double the cost of an append.
     noAsyncTraces: true,
+  };
+  const dialing: Dialing = { options: common, nextServer: null };
+  const connection = await connectWithRetries({
+    ...common,
+    reconnectToServer: (pool) => chooseServer(pool, dialing),
   });
+  dialings.set(connection, dialing);
   // The client library forgets the servers that were down during its first attempt.
   const known = connection.getServers();
   if (known.filter(({ gossiped }) => !gossiped).length < hosts.length) {
@@ -54,6 +72,49 @@ export async function connectNats(options: ConnectionOptions): Promise<NatsConne
   }
   void logStatus(connection, options);
   return connection;
+}
+
+/**
+ * Returns the requested server, or else the one that was tried longest ago. The client library's own
+ * order can begin with the server that has just failed.
+ */
+function chooseServer(pool: readonly Server[], dialing: Dialing): Server {
+  const requested = pool.find(({ listen }) => listen === dialing.nextServer);
+  dialing.nextServer = null;
+  return requested ?? pool.reduce((a, b) => a.lastConnect <= b.lastConnect ? a : b);
+}
+
+/** Reconnects to the server, or to the next one if it is null. Does nothing while disconnected. */
+export function moveConnection(connection: NatsConnection, server: string | null): void {
+  const dialing = dialings.get(connection);
+  if (dialing === undefined || connection.info === undefined) return;
+  dialing.nextServer = server;
+  // `reconnect()` would first wait for the unsent bytes, which a frozen server never takes.
+  socketOf(connection)?.destroy();
+}
+
+/** Returns the connection's socket, to which the client library offers no public access. */
+export function socketOf(connection: NatsConnection): Socket | undefined {
+  const { protocol } = connection as unknown as { protocol: { transport: { socket?: Socket } } };
+  return protocol.transport.socket;
+}
+
+/** Opens a connection to one of the servers of `main`, with the same login. It never reconnects. */
+export function connectForProbe(
+  main: NatsConnection,
+  { listen, tlsName }: Server,
+): Promise<NatsConnection> {
+  const options = dialings.get(main)?.options;
+  // The certificate of a server that was discovered by its IP address is checked against a name.
+  const tls = options?.tls && tlsName ? { ...options.tls, servername: tlsName } : null;
+  return connect({
+    ...options,
+    ...tls && { tls },
+    servers: listen,
+    reconnect: false,
+    ignoreClusterUpdates: true,
+    timeout: PROBE_TIMEOUT_MS,
+  });
 }
 
 /**

@@ -1,11 +1,13 @@
 // Checks whether NATS keeps acknowledged writes through the loss of a machine.
 //
-// That needs servers of version 2.12 or later, three copies, and `sync_interval: always`. NATS shows
-// the last only to its system account, so it is not checked.
+// That needs servers of version 2.12 or later, three current copies, and `sync_interval: always`.
+// NATS shows the last only to its system account, so it is not checked.
 import type { NatsConnection } from "@nats-io/transport-node";
 import { counted } from "../../config/counted.ts";
 import type { Durability } from "../../process/shared_cluster_state.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import { REPLICAS } from "./managed_stream.ts";
+import type { Copies } from "./stream_copies.ts";
 
 /** In earlier versions, a server that has lost its disk can help to elect an outdated leader. */
 const SAFE_VERSION = "2.12.0";
@@ -14,15 +16,14 @@ const USABLE_VERSION = "2.10.23";
 /** Every server answers this for any account, and names its version in the reply. */
 const PING_SERVERS = "$SYS.REQ.ACCOUNT.PING.CONNZ";
 const PING_MS = 1000;
-/**
- * The interval between checks. Servers may be upgraded, and streams gain copies, while a node runs.
- */
-const CHECK_MS = 30_000;
+const CHECK_MS = 10_000;
+/** A missing copy is reported only if it is still missing after this long. */
+const CONFIRM_MS = 2000;
 
 export interface DurabilityOptions {
   readonly connection: NatsConnection;
-  /** Returns the lowest number of copies among the group's streams. Throws on failure. */
-  copies(): Promise<number>;
+  /** Returns the lowest numbers of copies among the group's streams. Throws on failure. */
+  copies(): Promise<Copies>;
   serverLog(level: "info" | "warning", text: string): void;
 }
 
@@ -31,10 +32,14 @@ export class DurabilityCheck {
   readonly #options: DurabilityOptions;
   /** False if the account's permissions forbid the ping. */
   #mayPing = true;
+  #configured: number;
+  #hadLeaders = true;
 
-  /** Starts with the connected server and the known number of copies, and logs the result. */
-  constructor(options: DurabilityOptions, copies: number) {
+  /** Starts with the connected server and the configured number of copies, and logs the result. */
+  constructor(options: DurabilityOptions, configured: number) {
+    const copies = { configured, current: configured };
     this.#options = options;
+    this.#configured = configured;
     this.result = assessDurability([options.connection.info?.version ?? ""], copies);
     this.#report();
   }
@@ -48,10 +53,23 @@ export class DurabilityCheck {
 
   async refresh(): Promise<void> {
     const before = this.result;
-    const copies = await this.#options.copies().catch(() => before.copies);
+    let copies = await this.#askCopies();
+    if (copies.current < before.copies) {
+      await sleep(CONFIRM_MS);
+      copies = await this.#askCopies();
+    }
+    // The streams cannot be queried during an election, which ends before the next check.
+    const mayBeElecting = copies.current === 0 && this.#hadLeaders;
+    this.#hadLeaders = copies.current > 0;
+    if (mayBeElecting) return;
+    this.#configured = copies.configured;
     const versions = await this.#askVersions();
     this.result = assessDurability(versions.length > 0 ? versions : [before.natsVersion], copies);
     if (`${this.result.risks}` !== `${before.risks}`) this.#report();
+  }
+
+  #askCopies(): Promise<Copies> {
+    return this.#options.copies().catch(() => ({ configured: this.#configured, current: 0 }));
   }
 
   async #askVersions(): Promise<string[]> {
@@ -89,7 +107,10 @@ export class DurabilityCheck {
   }
 }
 
-export function assessDurability(versions: readonly string[], copies: number): Durability {
+export function assessDurability(
+  versions: readonly string[],
+  { configured, current }: Copies,
+): Durability {
   const natsVersion = versions.reduce((a, b) => versionNumber(a) <= versionNumber(b) ? a : b),
     risks = [];
   if (versionNumber(natsVersion) < versionNumber(SAFE_VERSION)) {
@@ -98,14 +119,19 @@ export function assessDurability(versions: readonly string[], copies: number): D
       : "";
     risks.push(`NATS ${natsVersion} is older than 2.12${crash}`);
   }
-  if (copies < REPLICAS) {
+  if (configured < REPLICAS) {
     risks.push(
       `JetStream keeps ${
-        counted(copies, "copy", "copies")
+        counted(configured, "copy", "copies")
       } until ${REPLICAS} NATS servers are available`,
     );
   }
-  return { natsVersion, copies, risks };
+  if (current === 0) risks.push("JetStream reports no current copy");
+  else if (current < configured) {
+    const verb = current === 1 ? "is" : "are";
+    risks.push(`only ${current} of ${configured} copies in JetStream ${verb} current`);
+  }
+  return { natsVersion, copies: current, risks };
 }
 
 function versionNumber(version: string): number {

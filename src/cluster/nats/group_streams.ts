@@ -7,6 +7,7 @@ import { CODE, hasCode, type JetStream } from "./jetstream_api.ts";
 import { JetStreamLog } from "./jetstream_log.ts";
 import { ManagedStream, REPLICAS, StreamRejected } from "./managed_stream.ts";
 import { SnapshotStore } from "./snapshot_store.ts";
+import type { Copies } from "./stream_copies.ts";
 import { logStreamOf, snapshotStreamOf, subjectOf } from "./subjects.ts";
 
 /** Reserved in each message for NATS headers. */
@@ -96,10 +97,13 @@ export class GroupStreams {
     return replicas;
   }
 
-  /** Returns the lowest number of copies among the streams. Throws on failure. */
-  async copies(): Promise<number> {
+  /** Returns the lowest numbers of copies among the streams. Throws on failure. */
+  async copies(): Promise<Copies> {
     const counts = await Promise.all([this.#logStream.copies(), this.#snapshotStream.copies()]);
-    return Math.min(...counts);
+    return {
+      configured: Math.min(...counts.map(({ configured }) => configured)),
+      current: Math.min(...counts.map(({ current }) => current)),
+    };
   }
 
   /** Reads the storage usage, and adds missing replicas. For the primary. Throws on failure. */

@@ -1,4 +1,5 @@
 // The replication log as a NATS JetStream stream.
+import type { StreamInfo } from "@nats-io/jetstream";
 import { LOG_ANSWER_MS } from "../../limits.ts";
 import {
   FULL,
@@ -17,10 +18,18 @@ import {
   publish,
   type StreamNames,
 } from "./jetstream_api.ts";
+import { ServerProbes } from "./server_probes.ts";
 import { ServerWatchdog } from "./server_watchdog.ts";
 import { StreamConsumer } from "./stream_consumer.ts";
 
 const EXPECTED_SEQUENCE = "Nats-Expected-Last-Sequence";
+/** A query that is sent during an election is lost, so it is repeated before its timeout. */
+const QUERY_REPEAT_MS = 250;
+/**
+ * Up to this many records at the log's end are read with queries. NATS may place a consumer on a
+ * server that has just failed, and a primary that awaits its own record would lose seconds.
+ */
+const TAIL_RECORDS_MAX = 3;
 
 export class JetStreamLog implements ReplicationLog {
   /** JetStream's error message for the last append that returned FULL. */
@@ -30,21 +39,26 @@ export class JetStreamLog implements ReplicationLog {
   readonly #restore: () => Promise<void>;
   readonly #consumers = new Set<StreamConsumer>();
   readonly #watchdog: ServerWatchdog;
+  /** Ends the wait for the latest append, whose request may be lost with its connection. */
+  #abandonAppend: (result: typeof UNKNOWN) => void = () => {};
 
   /** `restore` creates the stream again if it is lost. */
   constructor(jetStream: JetStream, names: StreamNames, restore: () => Promise<void>) {
-    const { connection, errors } = jetStream;
     this.#jetStream = jetStream;
     this.#names = names;
     this.#restore = restore;
-    // Reconnecting moves to the next server.
-    this.#watchdog = new ServerWatchdog(() =>
-      void connection.reconnect().catch((error) => errors.report("change the server", error))
-    );
-    void this.#endConsumersOnDisconnect();
+    this.#watchdog = new ServerWatchdog(new ServerProbes(jetStream, names.stream));
+    void this.#watchConnection();
   }
 
-  async append(expected: number, bytes: Uint8Array): Promise<number> {
+  append(expected: number, bytes: Uint8Array): Promise<number> {
+    return new Promise((resolve) => {
+      this.#abandonAppend = resolve;
+      void this.#append(expected, bytes).then(resolve);
+    });
+  }
+
+  async #append(expected: number, bytes: Uint8Array): Promise<number> {
     const jetStream = this.#jetStream, sentAtMs = performance.now();
     try {
       const condition = [EXPECTED_SEQUENCE, expected] as const;
@@ -70,7 +84,7 @@ export class JetStreamLog implements ReplicationLog {
       }
       // A rejection counts as a failure too, because a partitioned leader rejects all appends that
       // follow one that it cannot replicate.
-      this.#watchdog.recordFailure(sentAtMs, performance.now());
+      this.#watchdog.recordFailure(sentAtMs);
       return isRefused ? REFUSED : UNKNOWN;
     }
   }
@@ -82,24 +96,39 @@ export class JetStreamLog implements ReplicationLog {
     } catch (error) {
       this.#jetStream.errors.report("query the replication log", error);
       if (hasCode(error, CODE.streamNotFound)) await this.#restore();
-      else this.#watchdog.recordFailure(sentAtMs, performance.now());
+      else this.#watchdog.recordFailure(sentAtMs);
       return null;
     }
   }
 
   async #inspect(sequence: number): Promise<LogInfo> {
     const { streams } = this.#jetStream.queries, { stream, subject } = this.#names;
-    const { first_seq: first, last_seq: last, messages } = (await streams.info(stream)).state;
+    const { first_seq: first, last_seq: last, messages } = (await this.#streamInfo()).state;
     const read = async (seq: number) =>
       seq === 0 || seq < first || seq > last
         ? null
         : (await streams.getMessage(stream, { seq }))?.data ?? null;
-    const info = { first, last, record: await read(sequence || first) };
+    const tailLength = last - sequence <= TAIL_RECORDS_MAX ? last - sequence : 0;
+    const [record, ...tail] = await Promise.all([
+      read(sequence || first),
+      ...Array.from({ length: tailLength }, (_, i) => read(sequence + 1 + i)),
+    ]);
+    const hasTail = tail.length > 0 && tail.every((bytes) => bytes !== null);
+    const info = { first, last, record, ...hasTail && { tail } };
     if (sequence > 0 && sequence < first) return { ...info, firstRecord: await read(first) };
     if (messages === 0 || messages > last - first) return info;
     // A reader detects a gap when it sees the next record, so it cannot detect a gap at the end.
     const present = (await streams.getMessage(stream, { last_by_subj: subject }))?.seq ?? last;
     return present < last ? { ...info, missingFrom: present + 1 } : info;
+  }
+
+  #streamInfo(): Promise<StreamInfo> {
+    const { promise, resolve, reject } = Promise.withResolvers<StreamInfo>();
+    const ask = () =>
+      this.#jetStream.queries.streams.info(this.#names.stream).then(resolve, reject);
+    const timer = setInterval(ask, QUERY_REPEAT_MS);
+    void ask();
+    return promise.finally(() => clearInterval(timer));
   }
 
   read(from: number): LogReader {
@@ -116,8 +145,9 @@ export class JetStreamLog implements ReplicationLog {
     await this.#jetStream.manager.streams.purge(this.#names.stream, { seq: first });
   }
 
-  async #endConsumersOnDisconnect(): Promise<void> {
+  async #watchConnection(): Promise<void> {
     for await (const { type } of this.#jetStream.connection.status()) {
+      if (type === "reconnect") this.#abandonAppend(UNKNOWN);
       if (type === "disconnect" || type === "reconnect") {
         for (const consumer of this.#consumers) consumer.stop();
       }

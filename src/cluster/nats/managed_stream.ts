@@ -8,12 +8,14 @@ import {
   type StreamInfo,
 } from "@nats-io/jetstream";
 import { CODE, hasCode, type JetStream, type StreamNames } from "./jetstream_api.ts";
+import { type Copies, copiesOf, hasLeader } from "./stream_copies.ts";
 
 export const REPLICAS = 3;
 /** Streams that early 0.1.0 created have no description. */
 const DESCRIPTION = "mayfly shard group, format 2";
 /** JetStream's status for a temporary condition, such as an election. */
 const UNAVAILABLE = 503;
+const CREATION_POLL_MS = 250;
 
 /** JetStream will not create the stream, so retrying is pointless. */
 export class StreamRejected extends Error {}
@@ -49,9 +51,9 @@ export class ManagedStream {
     return info;
   }
 
-  /** Returns the stream's configured number of replicas. Throws on failure. */
-  async copies(): Promise<number> {
-    return (await this.#jetStream.queries.streams.info(this.#names.stream)).config.num_replicas;
+  /** Throws on failure. */
+  async copies(): Promise<Copies> {
+    return copiesOf(await this.#jetStream.queries.streams.info(this.#names.stream));
   }
 
   /**
@@ -72,10 +74,20 @@ export class ManagedStream {
     return true;
   }
 
+  /** Also polls for the stream, since NATS answers only one of the nodes that create it at once. */
+  #untilCreated(created: Promise<StreamInfo>): Promise<StreamInfo> {
+    const { promise: found, resolve } = Promise.withResolvers<StreamInfo>();
+    const timer = setInterval(async () => {
+      const info = await this.#jetStream.queries.streams.info(this.#names.stream).catch(() => null);
+      if (info !== null && hasLeader(info)) resolve(info);
+    }, CREATION_POLL_MS);
+    return Promise.race([created, found]).finally(() => clearInterval(timer));
+  }
+
   async #create(replicas: number, needsPeers: boolean): Promise<StreamInfo> {
     const { streams } = this.#jetStream.manager, { stream, subject } = this.#names;
     try {
-      return await streams.add({
+      const created = streams.add({
         name: stream,
         ...this.isLegacy ? {} : { description: DESCRIPTION },
         subjects: [subject],
@@ -88,6 +100,7 @@ export class ManagedStream {
         max_msgs: -1,
         max_bytes: this.#bytesMax ?? -1,
       });
+      return await this.#untilCreated(created);
     } catch (error) {
       // Another node created it first.
       if (hasCode(error, CODE.streamInUse)) return await streams.info(stream);

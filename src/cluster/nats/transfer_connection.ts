@@ -1,9 +1,8 @@
 // A separate NATS connection for each snapshot transfer. On the node's main connection, appends and
 // heartbeats would queue behind megabytes of chunks, and the lease could expire.
-import type { Readable } from "node:stream";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { sleep } from "../../runtime/sleep.ts";
-import { type ConnectionOptions, connectNats } from "./connection.ts";
+import { type ConnectionOptions, connectNats, socketOf } from "./connection.ts";
 
 /** A download reads for this long, and then rests until the main connection has answered a ping. */
 const READ_MS = 10;
@@ -41,9 +40,7 @@ export function createTransferRunner(
  * acknowledgements of appends would wait that long, and with them every write.
  */
 function readInSlices(connection: NatsConnection, main: NatsConnection): void {
-  // The client library has no public way to pause a connection.
-  const { protocol } = connection as unknown as { protocol: { transport: { socket: Readable } } };
-  const { socket } = protocol.transport;
+  const socket = socketOf(connection)!;
   let restsAtMs = 0;
   let roundTripMs = Infinity;
   socket.on("data", async () => {

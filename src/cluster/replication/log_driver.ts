@@ -25,6 +25,9 @@ export class LogDriver implements LogActions {
     void this.#log.inspect(sequence).then((logInfo) => {
       // A later check supersedes this one.
       if (number === this.#checks) this.#member.checked(logInfo, this.#nowMs());
+      for (const [i, bytes] of logInfo?.tail?.entries() ?? []) {
+        if (number === this.#checks) this.#member.read(sequence + 1 + i, bytes, this.#nowMs());
+      }
     });
   }
 

@@ -36,6 +36,8 @@ export interface LogInfo extends LogRange {
   readonly record: Uint8Array | null;
   /** The first record, if the requested one is before it. */
   readonly firstRecord?: Uint8Array | null;
+  /** All records after the requested one, if they are few. A reader delivers them too. */
+  readonly tail?: readonly Uint8Array[];
   /** Set if the records from this sequence to `last` are missing. */
   readonly missingFrom?: number;
 }

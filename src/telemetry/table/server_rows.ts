@@ -133,6 +133,8 @@ export const CLUSTER_GROUPS: readonly MetricGroup[] = [
     { help: "Records by which this node lags behind the most advanced one.",
       read: ({ members }) => Math.max(...members.map((member) => member.sequence)) - members[0].sequence,
       prometheus: "mayfly_cluster_lag_records" },
+    { help: "Current copies of the shard group's log and snapshots in NATS.", read: (it) => it.durability?.copies ?? 0,
+      prometheus: "mayfly_cluster_log_copies" },
     { help: "Times that this node had to reload.", read: (it) => it.loads, prometheus: "mayfly_cluster_loads_total" },
     { help: "Late or duplicate records in the replication log.", read: (it) => it.skipped,
       prometheus: "mayfly_cluster_records_skipped_total" },

@@ -25,12 +25,14 @@ Deno.test({
       const record = await reading.next();
       assert.deepEqual([record?.sequence, textOf(record!.bytes)], [sequence, text]);
     }
+    assert.deepEqual((await log.inspect(1))?.tail?.map(textOf), ["b"]);
     const waiting = reading.next();
     reading.stop();
     assert.equal(await waiting, null);
     // More than the server sends without an answer to its flow control.
     const large = new Uint8Array(500_000).fill(7);
     for (let i = 2; i < 102; i++) assert.equal(await appendAfter(log, i, large), i + 1);
+    assert.equal((await log.inspect(1))?.tail, undefined);
     const again = log.read(3);
     for (let i = 3; i < 103; i++) {
       const record = await again.next();
