@@ -30,6 +30,9 @@ export class ClusterBus implements PubSub {
   readonly #cluster: string;
   readonly #group: number;
   readonly #errors: NatsErrorLog;
+  /** By group, the epoch of the primary that was heard last. */
+  readonly #epochs = new Map<number, number>();
+  readonly #requests = new Set<{ readonly group: number; abandon(result: null): void }>();
   #listener!: BusListener;
   #imports: Subscription | null = null;
 
@@ -44,7 +47,10 @@ export class ClusterBus implements PubSub {
     const cluster = this.#cluster;
     this.#listener = listener;
     this.subscribe(subjectOf(cluster, "*", "beat"), (subject, bytes) => {
-      listener.onHeartbeat(decodeJson(bytes), groupOfSubject(subject));
+      const heartbeat = decodeJson<Heartbeat>(bytes);
+      const group = groupOfSubject(subject);
+      if (heartbeat.role === "primary") this.#notePrimary(group, heartbeat.last.epoch.number);
+      listener.onHeartbeat(heartbeat, group);
     });
     this.subscribe(subjectOf(cluster, "*", "slots"), (subject, bytes) => {
       listener.onSlotTable(groupOfSubject(subject), decodeJson(bytes));
@@ -59,6 +65,14 @@ export class ClusterBus implements PubSub {
       if (request.type === "take") await this.#answer(message, request);
       else message.respond(encodeJson("declined" satisfies MigrationResponse));
     });
+  }
+
+  /** Abandons the requests to a primary that has been replaced, since clients may wait for them. */
+  #notePrimary(group: number, epoch: number): void {
+    const isNew = epoch > (this.#epochs.get(group) ?? epoch);
+    this.#epochs.set(group, epoch);
+    if (!isNew) return;
+    for (const request of this.#requests) if (request.group === group) request.abandon(null);
   }
 
   /** Subscribes to other groups' migration requests while this node is primary. */
@@ -83,8 +97,16 @@ export class ClusterBus implements PubSub {
     this.publish(subjectOf(this.#cluster, this.#group, "slots"), encodeJson(entries));
   }
 
-  /** Sends a request to a group's primary. Null if it has none, or on a timeout. */
-  async request(group: number, request: MigrationRequest): Promise<MigrationResponse | null> {
+  /** Sends a request to a group's primary. Null if it has none or a new one, or on a timeout. */
+  request(group: number, request: MigrationRequest): Promise<MigrationResponse | null> {
+    const { promise, resolve } = Promise.withResolvers<MigrationResponse | null>();
+    const pending = { group, abandon: resolve };
+    this.#requests.add(pending);
+    void this.#request(group, request).then(resolve);
+    return promise.finally(() => this.#requests.delete(pending));
+  }
+
+  async #request(group: number, request: MigrationRequest): Promise<MigrationResponse | null> {
     try {
       const { data } = await this.#connection.request(
         subjectOf(this.#cluster, group, request.type === "take" ? "ask" : "import"),

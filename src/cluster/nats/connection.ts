@@ -1,5 +1,5 @@
 // Connects to the NATS servers that --cluster names, and logs what happens to the connection.
-import type { Socket } from "node:net";
+import type { Readable } from "node:stream";
 import {
   type Authenticator,
   connect,
@@ -94,8 +94,8 @@ export function moveConnection(connection: NatsConnection, server: string | null
 }
 
 /** Returns the connection's socket, to which the client library offers no public access. */
-export function socketOf(connection: NatsConnection): Socket | undefined {
-  const { protocol } = connection as unknown as { protocol: { transport: { socket?: Socket } } };
+export function socketOf(connection: NatsConnection): Readable | undefined {
+  const { protocol } = connection as unknown as { protocol: { transport: { socket?: Readable } } };
   return protocol.transport.socket;
 }
 

@@ -147,7 +147,10 @@ export class JetStreamLog implements ReplicationLog {
 
   async #watchConnection(): Promise<void> {
     for await (const { type } of this.#jetStream.connection.status()) {
-      if (type === "reconnect") this.#abandonAppend(UNKNOWN);
+      if (type === "reconnect") {
+        this.#watchdog.recordMove();
+        this.#abandonAppend(UNKNOWN);
+      }
       if (type === "disconnect" || type === "reconnect") {
         for (const consumer of this.#consumers) consumer.stop();
       }

@@ -53,6 +53,12 @@ export class ServerWatchdog {
     this.#silentSinceMs = null;
   }
 
+  /** The connection is new, so earlier failures and probes say nothing about its server. */
+  recordMove(): void {
+    this.#silentSinceMs = null;
+    this.#movedAtMs = this.#nowMs();
+  }
+
   /** A request sent at `sentAtMs` has failed. */
   recordFailure(sentAtMs: number): void {
     if (sentAtMs < this.#movedAtMs) return;
@@ -77,8 +83,7 @@ export class ServerWatchdog {
       // A move loses the messages in flight, so a server that answers gets a second chance.
       const hasFailed = own < best && (lackedLog || own === SERVER_SILENT);
       if (hasFailed || this.#failedAtMs - explainedAtMs >= LOG_SERVER_MS) {
-        this.#silentSinceMs = null;
-        this.#movedAtMs = this.#nowMs();
+        this.recordMove();
         return this.#servers.moveTo(best === SERVER_SILENT ? null : bestServer);
       }
       lackedLog = own < SERVER_HAS_LOG;

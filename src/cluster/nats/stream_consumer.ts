@@ -33,7 +33,8 @@ export class StreamConsumer implements LogReader {
   readonly #subscription: Subscription;
   readonly #listener: ConsumerListener | null;
   #delivered = 0;
-  #lastMessageAtMs = performance.now();
+  /** Counts intervals instead of time, so that a stall of this thread is no silence of the server. */
+  #silentBeats = 0;
   readonly #timer: ReturnType<typeof setInterval>;
   #hasEnded = false;
   #waiting: ((record: LogRecord | null) => void) | null = null;
@@ -52,8 +53,8 @@ export class StreamConsumer implements LogReader {
       callback: (error, message) => error === null ? this.#receive(message) : this.#fail(error),
     });
     this.#timer = setInterval(() => {
-      const isSilent = performance.now() - this.#lastMessageAtMs > 3 * LOG_BEAT_MS;
-      if (isSilent) this.#fail("the server is silent");
+      this.#silentBeats++;
+      if (this.#silentBeats > 3) this.#fail("the server is silent");
     }, LOG_BEAT_MS);
     const config = {
       deliver_subject: inbox,
@@ -104,7 +105,7 @@ export class StreamConsumer implements LogReader {
   }
 
   #receive(message: Msg): void {
-    this.#lastMessageAtMs = performance.now();
+    this.#silentBeats = 0;
     const { headers: status, reply } = message;
     if (status !== undefined && status.code !== 0) {
       // Flow control requests need a reply. A heartbeat may name a request that was missed.

@@ -250,11 +250,12 @@ export class Forwarder implements ShardGroups {
     const isOver = () => performance.now() >= endsAtMs;
     const members = this.#membersOf(group);
     // During a switch-over, neither node might take the command.
-    const isServed = members.some((member) => isLeading(member) && member.isSwitching !== true);
-    if (!isServed) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
+    const primary = members.find((member) => isLeading(member) && member.isSwitching !== true);
+    if (primary === undefined) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
     const reply = await this.#requests.ask(
       { group, level, database, holders, isGlide, args },
       FORWARD_ANSWER_MS,
+      () => this.#membersOf(group).some((each) => isLeading(each) && each.epoch > primary.epoch),
     );
     const error = reply?.[0] === MINUS ? decoder.decode(reply) : "";
     if (isRead && (reply === null || INTERRUPTED_ERROR.test(error))) {

@@ -1,5 +1,5 @@
 // Sends commands to the primaries of other shard groups, and matches their replies.
-import { NODE_DELIVERY_MS } from "../../limits.ts";
+import { LEASE_MS, NODE_DELIVERY_MS } from "../../limits.ts";
 import {
   encodeCommand,
   type NodeCommand,
@@ -8,6 +8,8 @@ import {
   setRequestNumber,
 } from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
+
+const REPLACEMENT_POLL_MS = 250;
 
 export class NodeRequests {
   readonly #inboxes: NodeInboxes;
@@ -24,8 +26,15 @@ export class NodeRequests {
     });
   }
 
-  /** Returns the reply in RESP3, or null on a timeout. The command may then have run or not. */
-  ask(command: NodeCommand, timeoutMs: number): Promise<Uint8Array | null> {
+  /**
+   * Returns the reply in RESP3, or null on a timeout or once the primary has been replaced. The
+   * command may then have run or not.
+   */
+  ask(
+    command: NodeCommand,
+    timeoutMs: number,
+    isReplaced?: () => boolean,
+  ): Promise<Uint8Array | null> {
     const ask = this.#lastRequestNumber = (this.#lastRequestNumber + 1) | 0,
       bytes = encodeCommand(command);
     setRequestNumber(bytes, this.#worker, ask);
@@ -35,7 +44,14 @@ export class NodeRequests {
         this.#waiting.delete(ask);
         resolve(reply);
       };
-      const timer = setTimeout(() => end(null), timeoutMs);
+      // A primary that hands over still replies. One that fails is not replaced within its lease.
+      let waitedMs = isReplaced === undefined ? timeoutMs : Math.min(timeoutMs, LEASE_MS);
+      const check = () => {
+        if (waitedMs >= timeoutMs || isReplaced?.()) return end(null);
+        waitedMs += REPLACEMENT_POLL_MS;
+        timer = setTimeout(check, REPLACEMENT_POLL_MS);
+      };
+      let timer = setTimeout(check, waitedMs);
       this.#waiting.set(ask, end);
       void this.#inboxes.send(this.#inboxes.cluster, NODE_TOPIC.command, bytes, NODE_DELIVERY_MS);
     });

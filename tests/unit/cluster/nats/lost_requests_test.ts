@@ -1,6 +1,8 @@
 // Requests that NATS never answers, whose timeouts a node does not wait for.
 import assert from "node:assert/strict";
 import { JetStreamApiError } from "@nats-io/jetstream";
+import { encodeJson } from "../../../../src/cluster/bigint_json.ts";
+import { ClusterBus } from "../../../../src/cluster/nats/cluster_bus.ts";
 import { CODE, type JetStream } from "../../../../src/cluster/nats/jetstream_api.ts";
 import { JetStreamLog } from "../../../../src/cluster/nats/jetstream_log.ts";
 import { ManagedStream } from "../../../../src/cluster/nats/managed_stream.ts";
@@ -39,4 +41,23 @@ Deno.test("ensure() finds a stream that another node has created at the same tim
   });
   const stream = new ManagedStream(createJetStream(() => Promise.reject(error)), NAMES, null);
   assert.equal(await stream.ensure(), INFO);
+});
+
+Deno.test("a migration's request ends when its group has a new primary", async () => {
+  type Options = { callback(error: null, message: object): void };
+  const subscriptions = new Map<string, Options>();
+  const connection = { request: lost, subscribe: subscriptions.set.bind(subscriptions) };
+  const bus = new ClusterBus(connection as never, "main", 1, null as never);
+  const beat = (group: number, number: number) =>
+    subscriptions.get("mayfly.main.*.beat")!.callback(null, {
+      subject: `mayfly.main.${group}.beat`,
+      data: encodeJson({ role: "primary", last: { epoch: { number } } }),
+    });
+  bus.listen({ onHeartbeat() {} } as never);
+  const response = bus.request(2, { type: "cancel", id: "a", from: 1 });
+  for (const [group, epoch] of [[2, 1], [2, 1], [3, 1], [3, 2]]) beat(group, epoch);
+  const waiting = new Promise((resolve) => setTimeout(resolve, 0, "waiting"));
+  assert.equal(await Promise.race([response, waiting]), "waiting");
+  beat(2, 2);
+  assert.equal(await response, null);
 });

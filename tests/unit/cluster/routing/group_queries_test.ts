@@ -201,3 +201,18 @@ Deno.test("a slow read is a timeout, and only a write has an unknown outcome", a
     NodeRequests.prototype.ask = ask;
   }
 });
+
+Deno.test("a forwarded command does not wait out its timeout on a replaced primary", async () => {
+  // Nobody serves the second group.
+  const lonely = new LocalGroup(1, new LocalPubSub());
+  const cluster = lonely.path.engine.services.cluster!;
+  const reply = askAll(lonely.client, "SET k{a} 1");
+  const [own, other] = cluster.facts!.groups;
+  const members = [{ ...other.members[0], epoch: 2 }];
+  cluster.setFacts({ ...cluster.facts!, groups: [own, { ...other, members }] });
+  // Timers fire in order, however busy the machine is.
+  const { promise: late, resolve } = Promise.withResolvers<string>();
+  const timer = setTimeout(resolve, FORWARD_ANSWER_MS - 1000, "still waiting");
+  assert.match(`${await Promise.race([reply, late])}`, /outcome is unknown/);
+  clearTimeout(timer);
+});
