@@ -19,6 +19,8 @@ export interface WorkOptions {
   /** The size of the large values, and the mean pause between two rounds of a job. */
   readonly megabytes: number;
   readonly restMs: number;
+  /** The checkout whose version the nodes run; this one by default. */
+  readonly checkout?: string;
 }
 
 export interface WorkResult {
@@ -127,12 +129,12 @@ async function sumOfEpochs(ports: readonly number[]): Promise<number> {
 /** Starts two groups of two nodes, and works on them. */
 export async function runHardWork(
   processes: ClusterProcesses,
-  { portBase, seconds, megabytes, restMs }: WorkOptions,
+  { portBase, seconds, megabytes, restMs, checkout: root }: WorkOptions,
 ): Promise<WorkResult> {
   const ports = [0, 1, 2, 3].map((i) => portBase + i);
   for (let i = 0; i < LOGS; i++) processes.startLog(i);
   for (let i = 0; i < LOGS; i++) await processes.logIsReady(i);
-  ports.forEach((port, i) => processes.startNode(port, 1 + (i >> 1), FLAGS));
+  ports.forEach((port, i) => processes.startNode(port, 1 + (i >> 1), FLAGS, { root }));
   for (const port of ports) await processes.nodeIsReady(port);
   await processes.addGroups([2]);
 

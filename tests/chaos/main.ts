@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { FAULT_KINDS, type FaultKind, MIGRATING_KINDS, targetMsOf } from "./chaos_faults.ts";
 import { type Check, runChaos } from "./chaos_run.ts";
 import { RECOVERY_MS_MAX, runClients } from "./client_run.ts";
+import { runHardWork } from "./hard_work.ts";
 import { CLIENT_NAMES } from "./library_clients.ts";
 import { meetsTarget, type WriteGap } from "./write_gaps.ts";
 import {
@@ -14,6 +15,8 @@ import {
 } from "../../tools/cluster/cluster_processes.ts";
 
 const EXAMPLES_MAX = 5;
+/** The mean pause of each job of --work. Without one, flushes would restart every migration. */
+const WORK_REST_MS = 60_000;
 
 interface Options {
   readonly faults?: number;
@@ -24,6 +27,8 @@ interface Options {
   readonly checkout?: string;
   readonly upgradeFrom?: string;
   readonly keepLogs?: string;
+  readonly work?: number;
+  readonly megabytes: number;
   readonly clients?: true;
   readonly python?: string;
   readonly portBase: number;
@@ -114,6 +119,20 @@ async function checkClients(
   return worstMs <= RECOVERY_MS_MAX;
 }
 
+/** Prints the work done, and returns whether it caused no failover and no failure. */
+async function checkWork(processes: ClusterProcesses, options: Options): Promise<boolean> {
+  const { rounds, failovers, failures } = await runHardWork(processes, {
+    ...options,
+    seconds: options.work!,
+    restMs: WORK_REST_MS,
+  });
+  const counts = { ...rounds, failovers, failures: failures.length };
+  console.log("| | |\n|---|---|");
+  for (const [name, count] of Object.entries(counts)) console.log(`| ${name} | ${count} |`);
+  for (const failure of failures.slice(0, EXAMPLES_MAX)) console.log(failure);
+  return failovers === 0 && failures.length === 0;
+}
+
 async function run(options: Options): Promise<number> {
   const { groups, keepLogs } = options, program = findNats();
   const kinds = options.only.filter((kind) => groups > 1 || !MIGRATING_KINDS.includes(kind));
@@ -130,7 +149,7 @@ async function run(options: Options): Promise<number> {
       Deno.addSignalListener(signal, () => reject(new Error("interrupted")));
     }
   });
-  const check = options.clients ? checkClients : checkData;
+  const check = options.work !== undefined ? checkWork : options.clients ? checkClients : checkData;
   try {
     return await Promise.race([stopped, check(processes, options, faults)]) ? 0 : 1;
   } catch (error) {
@@ -171,6 +190,8 @@ const command = new Command("cluster:chaos")
     "--clients",
     "measure how soon client libraries write again, instead of checking the data",
   )
+  .option("--work <seconds>", "inject no fault, but give two groups of two nodes hard work", number)
+  .option("--megabytes <count>", "the size of the large values of --work", number, 16)
   .option("--python <program>", "the Python whose redis-py --clients uses")
   .option("--keep-logs <directory>", "save the logs of all processes there")
   .option(
