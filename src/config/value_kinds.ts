@@ -18,6 +18,8 @@ export const LONG_MAX = 2n ** 63n - 1n;
 export const INT_MAX = 2 ** 31 - 1;
 
 const NOT_INTEGER = "argument couldn't be parsed into an integer";
+/** Other bad values get exactly Redis's error. */
+const ENDS_LIKE_TIME = /\d ?(?:[um]?s|sec|min|[mhdw])$/i;
 
 export function liveNumber(min: number, max: number | bigint): LiveValue {
   return ranged(min, max, parseLong, NOT_INTEGER);
@@ -25,7 +27,13 @@ export function liveNumber(min: number, max: number | bigint): LiveValue {
 
 /** A time that is stored in `unit`, which is also that of a bare number. */
 export function liveTime(unit: TimeUnit, min: number, max: number | bigint): LiveValue {
-  return ranged(min, max, (text) => parseTime(text, unit), NOT_INTEGER);
+  const live = ranged(min, max, (text) => parseTime(text, unit), NOT_INTEGER);
+  const hint = `, or a multiple of 1${unit} with one of the units us, ms, s, m, h and d`;
+  const read = (text: string): number | string => {
+    const value = live.read(text);
+    return value === NOT_INTEGER && ENDS_LIKE_TIME.test(text) ? value + hint : value;
+  };
+  return { ...live, read };
 }
 
 /** A size in bytes, with or without a unit. */

@@ -41,6 +41,12 @@ Deno.test("a time is neither rounded nor allowed beyond its range", () => {
   }
 });
 
+Deno.test("CONFIG SET names the units after a time that it cannot read", () => {
+  const { read } = WITHOUT_FLAG.dedupDurationS.live;
+  for (const text of ["1h30m", "60min", "1500ms"]) assert.match(`${read(text)}`, /multiple of 1s/);
+  assert.equal(read("abc"), "argument couldn't be parsed into an integer");
+});
+
 Deno.test("TTL rules and subcommands take times with and without a unit", () => {
   const rules = parseTtlRules("a*=1h b*=090 c*=0s d*=0.5m")!;
   assert.deepEqual(rules.map(({ seconds }) => seconds), [3600, 90, 0, 30]);
