@@ -28,8 +28,10 @@ async function simulate(seed: number): Promise<string[]> {
     const text = new TextDecoder().decode((answer ?? decodeOutput(value.slice(), Infinity))!.body);
     const call = model.calls[Number(/(?:call-|"embedding":\[\d+,)(\d+)/.exec(text)![1])];
     assert.ok(call.number >= firstCurrent, "an outdated answer is stored");
-    assert.ok(call.status === 200 && call.state === "ended" && call.sent === call.text, "a part");
-    assert.ok(answer === null || text === call.text, "other bytes are stored");
+    // A chat stream whose choices have finished needs no end marker.
+    const isWhole = [call.sent, `${call.sent}data: [DONE]\n\n`].includes(call.text);
+    assert.ok(call.status === 200 && call.state === "ended" && isWhole, "a part");
+    assert.ok(answer === null || text === call.sent, "other bytes are stored");
   };
   const actions: [weight: number, act: () => unknown][] = [
     [12, async () => {
