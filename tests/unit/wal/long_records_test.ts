@@ -86,9 +86,13 @@ Deno.test("recover() and scanFile() read a record above 4 GiB, whose lengths hav
 
 Deno.test("visitRecords() continues after a record above 2 GiB", () => {
   const bytes = joinSparse([...sparseRecord(listPut(4)), ...sparseRecord([REMOVAL])]);
-  const effects: string[] = [];
-  runNow(visitRecords(bytes, 0, bytes.byteLength, (reader) => effects.push(describe(reader))));
-  assert.deepEqual(effects, ["put 4", "remove"]);
+  const effects: number[][] = [];
+  runNow(
+    visitRecords(bytes, 0, bytes.byteLength, ({ kind }, start, end) => {
+      effects.push([kind, end - start]);
+    }),
+  );
+  assert.deepEqual(effects, [[PUT, lengthOf(listPut(4))], [REMOVE, REMOVAL.length]]);
 });
 
 Deno.test("DirectoryWriter writes a record above 2 GiB", () => {
