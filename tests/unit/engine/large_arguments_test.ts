@@ -53,6 +53,7 @@ Deno.test("a stream stores names at the limit, and rejects longer ones without a
 
 Deno.test("the allocator rejects a size that no slot can hold", () => {
   const { store } = createServer();
+  store.lockWrite(store.shards[0]);
   assert.throws(() => allocateSlot(store.shards[0], 66_000 / 8, false), /Cannot allocate a slot/);
   assert.equal(store.isMutating, false);
 });

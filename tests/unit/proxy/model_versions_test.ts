@@ -350,15 +350,16 @@ Deno.test("a suspended label returns only with its entry's own request", async (
 });
 
 Deno.test("the tolerance of checks is 3 % unless it is set", async () => {
-  const cases = [[1.029, []], [1.031, []], [1.01, ["0.5"]], [1.09, ["10%"]]] as const;
-  for (const [scale, given] of cases) {
+  // Above the default tolerance, two further calls show that the difference is no noise.
+  const cases = [[1.029, [], 2], [1.031, [], 5], [1.01, ["0.5"], 3], [1.09, ["10%"], 2]] as const;
+  for (const [scale, given, calls] of cases) {
     const flags = given.flatMap((percent) => ["--proxy-vector-tolerance", percent]);
     using s = new VersionSimulation(EMBEDDINGS, "http://model.invalid", ...flags);
     await s.expect("a b", "miss 1 1");
     await s.skip(25);
     s.model.vectorOf = () => [scale, 0.5 * scale];
     await s.post(versionedRequest("a b"));
-    assert.equal(s.model.calls.length, scale === 1.029 || scale === 1.09 ? 2 : 3, `${scale}`);
+    assert.equal(s.model.calls.length, calls, `${scale}`);
   }
   for (const percent of ["-1", "101", "x"]) {
     assert.throws(
