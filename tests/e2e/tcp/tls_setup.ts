@@ -34,6 +34,8 @@ export async function exchange(
   const sent = (async () => {
     for (let at = 0; at < bytes.length;) at += await conn.write(bytes.subarray(at));
   })();
+  // A refused client gets its error from the read.
+  sent.catch(() => {});
   const parts: string[] = [], decoder = new TextDecoder();
   for (let count = 0; count < length;) {
     const read = await conn.read(buffer);

@@ -87,3 +87,11 @@ Deno.test("a crowd that never reads is cut ever faster", async () => {
   }
   assert.equal(servedCount, 300);
 });
+
+Deno.test("a reader is not cut if the kernel has seen it make progress", () => {
+  const world = new World();
+  const [reading] = ["a", "b", "c"].map((name) => world.stall(name));
+  reading.askKernel = () => reading.noteProgress();
+  world.advance(HTTP_STALL_MS_MAX);
+  assert.deepEqual(world.cut, ["b"]);
+});
