@@ -29,7 +29,7 @@ export function liveNumber(min: number, max: number | bigint): LiveValue {
 export function liveTime(unit: TimeUnit, min: number, max: number | bigint): LiveValue {
   const live = ranged(min, max, (text) => parseTime(text, unit), NOT_INTEGER);
   const hint = `, or a multiple of 1${unit} with one of the units us, ms, s, m, h and d`;
-  const read = (text: string): number | string => {
+  const read: LiveValue["read"] = (text) => {
     const value = live.read(text);
     return value === NOT_INTEGER && ENDS_LIKE_TIME.test(text) ? value + hint : value;
   };
