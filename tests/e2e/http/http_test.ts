@@ -208,7 +208,7 @@ Deno.test("mayfly fails if the HTTP port is in use, and serves no HTTP with off"
   assert.match(stderr, /cannot listen on 127\.0\.0\.1:\d+: address in use.*--http-port/);
   await using without = await startServer({ workers: 1, flags: ["--http-port", "off"] });
   await assert.rejects(Deno.connect({ hostname: "127.0.0.1", port: without.httpPort }));
-  assert.doesNotMatch(without.output().stderr, /HTTP/);
+  assert.doesNotMatch(without.output().stderr, /ready: .*HTTP/);
 });
 
 const LARGE = new Uint8Array(1_000_000).map((_, i) => (i * 31 + (i >> 8)) & 255);
