@@ -57,7 +57,9 @@ Deno.test("Ticker sleeps on the thread's one-second timer, and wakes in step wit
   ticker.stop();
   stopOther();
   ticker.wake();
+  timers.firedCount = 0;
   timers.advance(5000);
+  assert.equal(timers.firedCount, 0);
   assert.deepEqual(runsMs, [6000, 7000, 7300, 7400]);
 });
 

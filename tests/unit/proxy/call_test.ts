@@ -273,6 +273,35 @@ test("the headers say whether a large, prompt answer is stored", {
   }
 });
 
+Deno.test("an unproven path relays an answer that exceeds the buffers, and stores none of it", async () => {
+  const simulation = new Simulation();
+  simulation.batchPath = "classify";
+  const answer = JSON.stringify({
+    model: "m",
+    data: [{ index: 0, probs: Array(100_000).fill(0.5) }],
+  });
+  for (const isFull of [true, false]) {
+    const client = await simulation.ask(question("batch", "1"));
+    assert.equal(simulation.model.open.length, 1);
+    const [call] = simulation.model.open;
+    simulation.fillBuffers(isFull);
+    call.head().send(answer);
+    call.end();
+    await simulation.finish();
+    assert.equal(client.cache, isFull ? "fwd=miss" : "fwd=miss; stored");
+    assert.ok(client.text === answer);
+  }
+});
+
+Deno.test("an error on an unproven path is not taken for another API's answer", async () => {
+  const simulation = new Simulation();
+  simulation.batchPath = "moderations";
+  const client = await simulation.ask(question("batch", "1"));
+  simulation.model.calls[0].head(503);
+  await simulation.finish();
+  assert.deepEqual([client.status, client.cache], [503, "fwd=miss; detail=status"]);
+});
+
 Deno.test("a call refuses a step that its state does not allow", async () => {
   const simulation = new Simulation();
   await simulation.ask(question("whole", "a"));

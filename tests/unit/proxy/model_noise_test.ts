@@ -1,5 +1,6 @@
 // The checks of a model whose vectors depend on their batch, and of changes that look like that.
 import assert from "node:assert/strict";
+import { CACHED_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
 import { WeeklyJob } from "../../support/proxy/simulation/weekly_job.ts";
 
 const TEXT_COUNT = 24;
@@ -92,4 +93,16 @@ Deno.test("a failed measurement neither fails the request nor proves anything", 
   assert.deepEqual(await job.week([["a0", "a1", "a2"]]), ["a0", "a0", "a1", "a2"]);
   await job.wait(1);
   assert.deepEqual([job.changeCount, job.store.leases.size], [0, 0]);
+});
+
+Deno.test("a measurement whose answer is too large to buffer proves nothing", async () => {
+  using job = await startNoisy(0.11);
+  job.onAnswer = (answer) => {
+    if (job.model.calls.length !== 2) return;
+    Object.assign(answer, { filler: "x".repeat(CACHED_BYTES_MAX) });
+  };
+  await job.week([["a0", "a1", "a2"]]);
+  assert.deepEqual(job.model.calls, [["a0"], ["a0", "a1"], ["a0", "a1", "a2"]]);
+  assert.doesNotMatch(job.log.join(), NOISE_LINE);
+  assert.equal(job.changeCount, 0);
 });

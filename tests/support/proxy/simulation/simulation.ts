@@ -29,9 +29,8 @@ export class SimulatedClient {
   readonly #leaving = new AbortController();
   #reader: ReadableStreamDefaultReader<Uint8Array> | null = null;
 
-  constructor(service: ProxyService, readonly question: Question, headers: object) {
+  constructor(service: ProxyService, readonly question: Question, headers: object, path: string) {
     const body = JSON.stringify({ model: "m", ...question });
-    const path = question.input ? "embeddings" : "chat/completions";
     const request = new Request(`http://localhost/v1/${path}`, {
       method: "POST",
       headers: { ...headers, "content-length": `${body.length}` },
@@ -73,6 +72,7 @@ export class Simulation {
   readonly store = new SimulatedStore(this.clock);
   readonly model = new SimulatedModel();
   readonly clients: SimulatedClient[] = [];
+  batchPath = "embeddings";
   readonly #sweep = new Sweep(this.clock);
   readonly #engines: EnginePath["engine"][];
   readonly #services: ProxyService[];
@@ -114,7 +114,8 @@ export class Simulation {
 
   /** Sends a request, and runs all that follows at the same moment. */
   async ask(question: Question, node = 0, headers = {}): Promise<SimulatedClient> {
-    const client = new SimulatedClient(this.#services[node], question, headers);
+    const path = question.input ? this.batchPath : "chat/completions";
+    const client = new SimulatedClient(this.#services[node], question, headers, path);
     this.clients.push(client);
     await this.clock.advance();
     return client;
