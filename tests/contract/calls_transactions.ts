@@ -140,7 +140,11 @@ export const TRANSACTIONS: Readonly<Record<string, readonly Transaction[]>> = {
     ["MULTI", "PING", "PING a", "ECHO b", "DBSIZE", "EXEC"],
     ["MULTI", "CLIENT GETNAME", "CLIENT SETNAME x", "CLIENT GETNAME", "CLIENT SETNAME", "EXEC"],
     ["MULTI", "MONITOR", "EXEC"],
-    ["MULTI", "SLOWLOG RESET", "SLOWLOG LEN", "LATENCY RESET", "CONFIG RESETSTAT", "EXEC"],
+    [
+      // On a busy machine, SLOWLOG RESET itself can be slow enough to be logged.
+      "CONFIG SET slowlog-log-slower-than -1",
+      ...["MULTI", "SLOWLOG RESET", "SLOWLOG LEN", "LATENCY RESET", "CONFIG RESETSTAT", "EXEC"],
+    ],
     ["MULTI", "AUTH x", "AUTH default x", "EXEC"],
     ["MULTI", "SET a 1", "COPY a b", "RENAME b c", "MOVE c 1", "EXISTS a b c", "EXEC"],
     ["MULTI", "APPEND l 123", "SETRANGE l 50000 x", "STRLEN l", "BITCOUNT l", "COPY l l2", "EXEC"],

@@ -4,6 +4,9 @@ import { EnginePath } from "../support/engine/engine_path.ts";
 import type { EngineTask } from "../support/engine/engine_workers.ts";
 import { ParkingClient } from "../support/engine/parking_client.ts";
 
+/** A worker that gets little CPU continues past the duration, until it has seen each state this often. */
+const REPLIES_MIN = 4;
+
 export interface LeaseTask {
   /** Calm keys only expire. Wild keys are in another database, and are also deleted and flushed. */
   readonly calmKeys: readonly string[];
@@ -84,9 +87,10 @@ scope.onmessage = async ({ data: { shared, task } }) => {
     }
     return end !== 1;
   };
+  const isCovered = () => ["hit", "lease", "busy"].every((name) => states[name] >= REPLIES_MIN);
   const serve = async () => {
     let client = new ParkingClient(path.engine, ++ids);
-    while (performance.now() < untilMs) {
+    while (performance.now() < untilMs || !isCovered()) {
       if (!await ask(client)) client = new ParkingClient(path.engine, ++ids);
       if (draw(4) === 0) await rest(draw(10));
     }

@@ -1,9 +1,12 @@
 // A worker of the blocking simulation. Its clients block on keys, and its producer writes values.
-import { EnginePath, type SharedMemories } from "../support/engine/engine_path.ts";
+import { EnginePath } from "../support/engine/engine_path.ts";
+import type { EngineTask } from "../support/engine/engine_workers.ts";
 import { ParkingClient } from "../support/engine/parking_client.ts";
 
+/** A producer that gets little CPU continues past the duration, until it has made this many values. */
+const VALUES_MIN = 200;
+
 export interface WaitingTask {
-  readonly shared: SharedMemories;
   readonly keys: readonly string[];
   readonly clientCount: number;
   readonly durationMs: number;
@@ -14,16 +17,15 @@ export interface WaitingReport {
   readonly made: readonly string[];
   readonly taken: readonly string[];
   readonly timeouts: number;
-  readonly watches: number;
 }
 
 const scope = self as unknown as {
-  onmessage: (event: MessageEvent<WaitingTask>) => void;
+  onmessage: (event: MessageEvent<EngineTask<WaitingTask>>) => void;
   postMessage(message: WaitingReport): void;
 };
 
-scope.onmessage = async ({ data: task }) => {
-  const { shared, keys, clientCount, durationMs } = task, { workerIndex } = shared;
+scope.onmessage = async ({ data: { shared, task } }) => {
+  const { keys, clientCount, durationMs } = task, { workerIndex } = shared;
   const path = new EnginePath(null, [], { shared, clock: "system" }),
     untilMs = performance.now() + durationMs;
   const made: string[] = [], taken: string[] = [];
@@ -33,9 +35,10 @@ scope.onmessage = async ({ data: task }) => {
     return (state >>> 8) % count;
   };
 
+  const isRunning = () => performance.now() < untilMs || made.length < VALUES_MIN;
   const serveClient = async (id: number) => {
     const client = new ParkingClient(path.engine, id);
-    while (performance.now() < untilMs) {
+    while (isRunning()) {
       const wanted = Array.from({ length: 1 + draw(3) }, () => keys[draw(keys.length)]);
       const reply = await client.take([...new Set(wanted)], 1 + draw(8));
       if (reply === "*-1\r\n") timeouts++;
@@ -43,7 +46,7 @@ scope.onmessage = async ({ data: task }) => {
     }
   };
   const produce = async () => {
-    for (let number = 0; performance.now() < untilMs; number++) {
+    for (let number = 0; isRunning(); number++) {
       const value = `${workerIndex}-${number}`, key = keys[draw(keys.length)];
       const isMulti = draw(4) === 0;
       const reply = path.replies(
@@ -59,5 +62,5 @@ scope.onmessage = async ({ data: task }) => {
   };
   const clients = Array.from({ length: clientCount }, (_, i) => serveClient(i + 1));
   await Promise.all([produce(), ...clients]);
-  scope.postMessage({ made, taken, timeouts, watches: path.engine.store.watchCount() });
+  scope.postMessage({ made, taken, timeouts });
 };

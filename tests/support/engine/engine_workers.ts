@@ -1,6 +1,6 @@
 // Starts several threads with an engine each on one store, like a server's workers, and collects
 // their results.
-import { createInboxMemory } from "../../../src/process/inbox.ts";
+import { createInboxMemory, Inbox } from "../../../src/process/inbox.ts";
 import type { StoreMemory } from "../../../src/store/store.ts";
 import type { SharedMemories } from "./engine_path.ts";
 
@@ -35,8 +35,12 @@ export async function runEngineWorkers<T, R>(
             event.preventDefault();
             reject(new Error(`${label}, worker ${workerIndex}: ${event.message}`));
           };
-          const late = new Error(`${label}: worker ${workerIndex} does not end`);
-          timers.push(setTimeout(() => reject(late), msMax));
+          timers.push(setTimeout(() => {
+            // The cursors tell a lost wake-up from a worker that has never received anything.
+            const { head, tail } = new Inbox(inboxes[workerIndex]);
+            const inbox = `its inbox is read to ${head} of ${tail}`;
+            reject(new Error(`${label}: worker ${workerIndex} does not end; ${inbox}`));
+          }, msMax));
           const message: EngineTask<T> = {
             shared: { store, inboxes, workerIndex, cacheBytes },
             task,

@@ -128,7 +128,10 @@ for (
       statuses.push(response.headers.get("cache-status")!);
       await response.body!.cancel();
     };
-    for (send(); statuses.pop() === undefined;) await passTurn();
+    // A miss may be answered before it is stored. The second request then waits for the store.
+    for (let i = 0; i < 2; i++) {
+      for (send(); statuses.pop() === undefined;) await passTurn();
+    }
     for (let i = 0; i < floodCount; i++) send();
     let turnCount = 0;
     for (; statuses.length < floodCount; turnCount++) await passTurn();
