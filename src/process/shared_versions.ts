@@ -149,6 +149,9 @@ function isLater(a: VersionRecord, b: VersionRecord): boolean {
 function describeChange(record: VersionRecord): string {
   const { model, upstream, version, source, mismatches, isLoad } = record;
   const subject = `the model ${JSON.stringify(model)} at ${upstream}`;
+  if (isLoad && model === "*") {
+    return `a model or adapter at ${upstream} was loaded or unloaded; all earlier answers are retired`;
+  }
   if (isLoad) return `${subject} was loaded or unloaded; its earlier answers are retired`;
   if (mismatches !== undefined) {
     return `${subject} has changed, because an old vector failed its check; ` +

@@ -53,6 +53,11 @@ export interface OutputDescription extends Description, OutputLayout {
   readonly model: string;
   /** The vector's length, as `vectorLength()` returns it. Absent from the first entries. */
   readonly length?: number;
+  /**
+   * The number of classes, or the length of a vector whose input is an object. It is 0 if it says
+   * nothing about the model, and absent up to 0.6.0.
+   */
+  readonly width?: number | undefined;
   /** The answer's other fields as JSON, for a hit. Absent from the first entries. */
   readonly envelope?: string;
   /** Set if results have an `index`, which has proved not to name their rows. */

@@ -7,6 +7,8 @@ export const CACHED_BYTES_MAX = 32 * 2 ** 20;
 export const BATCH_ANSWER_BYTES_MAX = 128 * 2 ** 20;
 /** The same for JSON or events that are parsed whole, to compare them with their API's shape. */
 export const SHAPED_BYTES_MAX = 4 * 2 ** 20;
+/** The same for the JSON of a compressed tensor request, which is inflated to look for a sequence. */
+export const INFLATED_BYTES_MAX = 4 * 2 ** 20;
 /**
  * The limit on the requests and answers that all workers buffer together. Above it, requests pass
  * through uncached.

@@ -9,18 +9,22 @@ import { credentialsDoubt } from "../config/proxy_settings.ts";
 import type { Engine } from "../engine/engine.ts";
 import { HTTP_REQUESTS_MAX } from "../limits.ts";
 import type { Logger } from "../process/logger.ts";
+import type { SummaryMessage } from "../process/worker_messages.ts";
 import type { EventLoop } from "../runtime/io/event_loop.ts";
-import type { WorkerMetrics } from "../telemetry/metrics.ts";
-import { type ProxyRequest, ProxyRequests } from "../telemetry/proxy_requests.ts";
-import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
+import { sleep } from "../runtime/sleep.ts";
 import type { AnswerGate } from "../server/command_runner.ts";
 import type { HandlerLog } from "../server/http/http_handler.ts";
 import type { Turns } from "../server/loop_turns.ts";
+import { servesProxy } from "../server/worker_ports.ts";
+import type { WorkerMetrics } from "../telemetry/metrics.ts";
+import { type ProxyRequest, ProxyRequests } from "../telemetry/proxy_requests.ts";
+import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
 import { AnswerCache } from "./answers/answer_cache.ts";
 import { CallHomes } from "./answers/call_homes.ts";
 import { CallRouter } from "./answers/call_router.ts";
 import { LISTED } from "./apis/api_table.ts";
 import { type Endpoint, pathReason } from "./apis/endpoints.ts";
+import { changesModel } from "./apis/model_repository.ts";
 import { ProvenPaths } from "./apis/proven_paths.ts";
 import { classify, type RequestKind } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
@@ -57,7 +61,11 @@ import {
 import { ProxyLog } from "./proxy_log.ts";
 import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
+import { missStatus } from "./recordings/miss_status.ts";
+import { Recorder } from "./recordings/recorder.ts";
+import type { TextMask } from "./recordings/request_matcher.ts";
 import { RequestPacer } from "./request_pacer.ts";
+import { RequestRouter, type RoutedRequest } from "./request_router.ts";
 import { Renewals } from "./retention/renewals.ts";
 import { Retention } from "./retention/retention.ts";
 import { SharedSet } from "./shared_set.ts";
@@ -65,16 +73,9 @@ import { StoreClient } from "./store/store_client.ts";
 import { Sweep } from "./sweep.ts";
 import { sentBy, type UpstreamRequest } from "./upstream/upstream.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
-import { sleep } from "../runtime/sleep.ts";
 import { ModelVersions } from "./versions/model_versions.ts";
 import { type VersionFile, versionFileIn } from "./versions/version_file.ts";
 import type { WaitingOutput } from "./waiting_output.ts";
-import { RequestRouter, type RoutedRequest } from "./request_router.ts";
-import type { SummaryMessage } from "../process/worker_messages.ts";
-import { servesProxy } from "../server/worker_ports.ts";
-import { missStatus } from "./recordings/miss_status.ts";
-import type { TextMask } from "./recordings/request_matcher.ts";
-import { Recorder } from "./recordings/recorder.ts";
 
 export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly logger: Pick<Logger, "info" | "warning">;
@@ -343,7 +344,7 @@ export class ProxyService {
       (recorder?.uploads.admits(received) ? received : await this.#guard.refuse(received));
     const routed = this.#route(admitted, report);
     const isCachedPath = routed.endpoints.length > 0 && !routed.isBypassed;
-    const mayBeKept = isCachedPath || recorder !== null;
+    const mayBeKept = isCachedPath || recorder !== null || changesModel(routed.target.url);
     const reading = requestBody(client, mayBeKept, charge);
     const body = reading instanceof Promise ? await reading : reading;
     if (recorder !== null) return recorder.answer({ ...routed, client, charge, report }, body);
@@ -407,7 +408,7 @@ export class ProxyService {
       content: kind.api.list ? null : parsed.content,
       isProbe,
       wasStored: false,
-      upstream: sentBy(client, target, isStateful || isProbe),
+      upstream: sentBy(client, target, isStateful || kind.api.shape !== undefined),
       version: version instanceof Promise ? await version : version,
       directives,
       charge,

@@ -16,14 +16,14 @@ const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
   sampled: ["# requests did not set temperature to 0",
     "replay one answer with --proxy-cache-sampled or a cache rule's option sampled; number several with an X-Sample header"],
   stateful: ["# requests kept state or ran tools on the model server",
-    "set store to false; use only tools that the client runs; sequences and shared memory are never cached"],
-  request: ["# requests asked for a new answer", "remove their Cache-Control header"],
+    "set store to false; use only tools that the client runs; send large compressed tensors as binary data; sequences and shared memory are never cached"],
+  request: ["# requests asked for a new answer", "remove no-cache and no-store from their Cache-Control header; or raise its max-age"],
   path: ["# requests had a path that is not cached", "none needed unless it is a model's own route; then see Other model servers in docs/reference/proxy.md"],
-  body: ["# requests had an empty input or an unexpected shape", "check the input field of --proxy-cache-rows; --proxy-cache-path caches any body whole"],
+  body: ["# requests had an empty input or an unexpected shape", "none needed for a built-in API; for your own route check the input field of --proxy-cache-rows or cache any body whole with --proxy-cache-path"],
   size: ["# requests were too large to cache", LIMITS],
   memory: ["# requests found the proxy's buffers full", LIMITS],
   store: ["# requests could not use the store", CHECK_STORE],
-  answer: ["# partly cached batches got no output for some input or shared calls for tensors failed", "check the model server's answer"],
+  answer: ["# partly cached batches got no output for some input or shared calls had an answer for one client only", "check the model server's answer"],
 };
 
 // deno-fmt-ignore
@@ -31,12 +31,12 @@ const REASONS: Readonly<Record<string, Texts>> = {
   ...BYPASSES,
   new: ["# requests had a prompt or inputs that were not seen recently", "none needed"],
   check: ["# requests recomputed old vectors to check them", "none needed; --proxy-revalidate sets the age"],
-  changed: ["# batches had old vectors that failed their check", "none needed if the model has changed; otherwise raise --proxy-vector-tolerance"],
+  changed: ["# batches had old vectors that failed their check", "none needed if the model has changed; otherwise set --proxy-vector-tolerance above its noise and above any percentage in the log"],
   live: ["# requests asked about the model server itself", "only Cache-Control: only-if-cached replays them"],
   unrecorded: ["# requests with only-if-cached matched no recording",
     "use the same upstream URL and API key and headers as when recording; or record again"],
   gone: ["# repeated requests found no entry",
-    "if entries expire or are evicted too soon raise --proxy-ttl or --maxmemory"],
+    "if entries are evicted raise --maxmemory; if they expire raise the TTL that you have set; or add a --ttl-rule for that model unless it embeds; see Retention in docs/reference/proxy.md"],
   unstored: ["# repeated requests had no stored answer",
     "see the reasons that start with unstored-; on a path that you added also send the fields in one order and spacing"],
   version: ["# requests had only answers of another version of their model", "none needed; INFO proxy lists the changes; only a router may need --proxy-learn-versions no"],
@@ -53,6 +53,8 @@ const REASONS: Readonly<Record<string, Texts>> = {
   "unstored-no-store": ["# answers had Cache-Control: no-store", "store them with --proxy-ignore-no-store"],
   "unstored-encoding": ["# answers had an unknown Content-Encoding", "let the model server use gzip or br or none"],
   "unstored-stream": ["# answers were streamed in a form that cannot be checked", "turn streaming off"],
+  "unstored-length": ["# answers were speech without a Content-Length and may have ended early",
+    "if fragments are acceptable and no client asks for events store them anyway with --proxy-cache-path '/audio/speech'"],
   "unstored-version": ["# answers were not of the current version of their model", "none needed"],
   "unstored-size": ["# answers were too large to store", LIMITS],
   "unstored-store": ["# answers were refused by the store or retired meanwhile", CHECK_STORE],
@@ -60,7 +62,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
 /** The reason `path` with the ending of an inference route. */
 const INFERENCE_PATH: Texts = [
   "# requests had a path that is not cached and ends in @",
-  "if equal requests may share an answer add --proxy-cache-path '@'",
+  "if equal requests may share an answer on all paths with that ending add --proxy-cache-path '@'",
 ];
 const OTHER: Texts = [`further headers or fields ${DIFFERED}`, "CONFIG RESETSTAT clears this list"];
 

@@ -6,8 +6,8 @@ import { pathReason } from "../apis/endpoints.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { ageS, type AnswerDescription, type Entry } from "../cache_entry.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
-import type { Presence } from "../presence.ts";
 import { AnswerKeys } from "../keys/answer_keys.ts";
+import type { Presence } from "../presence.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
@@ -71,7 +71,9 @@ export class AnswerCache {
     const joined = await whilePresent(following.joined, following, request.client);
     if (joined.kind === "head") {
       const id = request.content?.requestId;
-      if (id !== undefined && joined.isCollapsed && QUOTING_STATUSES.includes(joined.head.status)) {
+      const isPrivate = joined.head.storing === "; detail=shape" ||
+        id !== undefined && QUOTING_STATUSES.includes(joined.head.status);
+      if (joined.isCollapsed && isPrivate) {
         following.close();
         return { kind: "bypass", reason: "answer" };
       }

@@ -13,7 +13,7 @@ import { DONE, EVENT_STREAM } from "./answer_check.ts";
  * stored. `format` is the request's `response_format`.
  */
 export function readShaped(
-  { isAnswer, mediaType, mediaFormats, lastEvent }: AnswerShape,
+  { isAnswer, isEmpty, mediaType, mediaFormats, lastEvent }: AnswerShape,
   { headers, isCloseDelimited }: AnswerHead,
   body: Uint8Array,
   format: string,
@@ -22,15 +22,25 @@ export function readShaped(
   if (body.length === 0) return "incomplete";
   if (mediaType?.test(type) && (mediaFormats?.includes(format) ?? true)) {
     // Only the transport can show that such a body is whole.
-    return isCloseDelimited ? "incomplete" : {};
+    if (isCloseDelimited) return "incomplete";
+    const mayBeEmpty = isEmpty !== undefined && body.length <= SHAPED_BYTES_MAX;
+    return mayBeEmpty && isEmpty(utf8Text(body, 0, body.length)) ? "incomplete" : {};
   }
   if (body.length > SHAPED_BYTES_MAX) return "size";
   if (EVENT_STREAM.test(type)) {
     const event = lastEventOf(body);
-    return lastEvent !== undefined && event?.type === lastEvent ? event : "stream";
+    if (lastEvent === undefined || event?.type !== lastEvent) return "stream";
+    return isEmpty?.(event) ? "incomplete" : event;
   }
   const answer = parseJson(body);
-  return isObject(answer) && isAnswer(answer) ? answer : "shape";
+  if (!isObject(answer) || !isAnswer(answer)) return "shape";
+  return isEmpty?.(answer) ? "incomplete" : answer;
+}
+
+/** Whether an answer is media whose end could not be told from a failure. */
+export function lacksLength(shape: AnswerShape | undefined, head: AnswerHead): boolean {
+  return shape?.mediaNeedsLength === true && head.lengthBytes === Infinity &&
+    shape.mediaType!.test(headerValue(head.headers, "content-type") ?? "");
 }
 
 /** Whether an answer is neither JSON nor of known length. Its client may use each piece at once. */

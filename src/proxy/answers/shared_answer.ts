@@ -31,10 +31,10 @@ import type { ProxyParts } from "../proxy_parts.ts";
 import { renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import { answerDistance } from "../retention/vector_match.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
+import type { RequestVersion } from "../versions/request_version.ts";
 import { AnswerCheck, isStreamType, type StreamEnd } from "./answer_check.ts";
 import { isUntyped, isUntypedStream, mayBeFragment } from "./listed_answers.ts";
-import type { RequestVersion } from "../versions/request_version.ts";
-import { flows, readShaped } from "./shape_check.ts";
+import { flows, lacksLength, readShaped } from "./shape_check.ts";
 
 /** The entry that a call recomputes in order to check it. */
 export interface DueVector {
@@ -179,9 +179,11 @@ export class SharedAnswer implements CallOwner {
       : isListed && head.status === 200 && isUntypedStream(head);
     const obstacle = isUnknownStream
       ? "stream"
-      : storingObstacle(head, this.request.upstream.url, this.#parts.ignoresNoStore);
+      : storingObstacle(head, this.request.upstream.url, this.#parts.ignoresNoStore) ??
+        (lacksLength(api.shape, head) ? "length" : null);
     this.#received = { head, headers, check, isLive, obstacle };
-    if (isLive || api.shape && flows(head)) this.#publish();
+    if (obstacle === "length") this.call.stopBuffering();
+    if (isLive || (api.shape || /^audio\//i.test(type)) && flows(head)) this.#publish();
   }
 
   onData(piece: Uint8Array): void {

@@ -4,22 +4,33 @@ import type { AnswerShape, JsonObject } from "./api.ts";
 
 /** Users often call their own routes `/classify`, and a further field may report a side effect. */
 const CLASSIFICATION_FIELD = /^(?:id|object|created|model|data|usage|error)$/;
+/** The header of WebVTT, and the number and times of a cue. */
+const SUBTITLE_MARKUP = /^\ufeff?WEBVTT.*|^(?:\d+\r?\n)?[\d:.,]+ --> .*/gm;
+/** How far the sum of all classes' probabilities may be from 1, with floats of 16 bits. */
+const ROUNDING_ERROR_MAX = 0.01;
 
 /** vLLM has an object with `probs` for each input, and Infinity a list of scored labels. */
-export const CLASSIFICATION: AnswerShape = resultsIn(
-  "data",
-  (result) =>
-    isObject(result)
-      ? Number.isInteger(result.index) && isListOf(result.probs, Number.isFinite)
-      : isListOf(result, isScoredLabel),
-  (name) => CLASSIFICATION_FIELD.test(name),
-);
+export const CLASSIFICATION: AnswerShape = {
+  ...resultsIn(
+    "data",
+    (result) =>
+      isObject(result)
+        ? Number.isInteger(result.index) && isListOf(result.probs, Number.isFinite)
+        : isListOf(result, isScoredLabel),
+    (name) => CLASSIFICATION_FIELD.test(name),
+  ),
+  classCount: (result) => Object(isObject(result) ? result.probs : result).length ?? 0,
+  mayOmitClasses: (result) => Array.isArray(result) && !isDistribution(result),
+};
 
 /** Mistral's results lack OpenAI's `flagged`. */
-export const MODERATION: AnswerShape = resultsIn(
-  "results",
-  (result) => isObject(result) && isObject(result.categories) && isObject(result.category_scores),
-);
+export const MODERATION: AnswerShape = {
+  ...resultsIn(
+    "results",
+    (result) => isObject(result) && isObject(result.categories) && isObject(result.category_scores),
+  ),
+  classCount: (result) => Object.keys(Object(result).category_scores ?? {}).length,
+};
 
 /** OpenAI's answers are a list, and those of System One an object. */
 export const DECISION: AnswerShape = {
@@ -30,6 +41,8 @@ export const DECISION: AnswerShape = {
 
 export const TRANSCRIPT: AnswerShape = {
   isAnswer: ({ text }) => typeof text === "string",
+  isEmpty: (answer) =>
+    isBlank(typeof answer === "string" ? answer.replace(SUBTITLE_MARKUP, "") : answer.text),
   mediaType: /^(?:text\/(?:plain|vtt|srt)|application\/x-subrip)\b/i,
   mediaFormats: ["text", "srt", "vtt"],
   lastEvent: "transcript.text.done",
@@ -38,6 +51,7 @@ export const TRANSCRIPT: AnswerShape = {
 export const SPEECH: AnswerShape = {
   isAnswer: () => false,
   mediaType: /^(?:audio\/|application\/octet-stream)/i,
+  mediaNeedsLength: true,
   lastEvent: "speech.audio.done",
 };
 
@@ -62,6 +76,15 @@ function isListOf(list: unknown, isElement: (element: unknown) => boolean): bool
 
 function isScoredLabel(value: unknown): boolean {
   return isObject(value) && typeof value.label === "string" && Number.isFinite(value.score);
+}
+
+function isDistribution(labels: readonly JsonObject[]): boolean {
+  const total = labels.reduce((sum, { score }) => sum + Number(score), 0);
+  return labels.length > 1 && Math.abs(total - 1) <= ROUNDING_ERROR_MAX;
+}
+
+function isBlank(text: unknown): boolean {
+  return typeof text === "string" && text.trim() === "";
 }
 
 function hasType(value: unknown): boolean {

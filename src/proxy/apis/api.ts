@@ -52,10 +52,18 @@ export interface AnswerShape {
   isResult?(result: unknown): boolean;
   /** Checks the other fields of such an answer. */
   isEnvelope?(answer: JsonObject): boolean;
+  /** Returns the number of classes in such a result. */
+  classCount?(result: unknown): number;
+  /** Whether a result may list only the likeliest of its model's classes. */
+  mayOmitClasses?(result: unknown): boolean;
+  /** Whether a whole answer, a last event, or the text of a media answer has no output. */
+  isEmpty?(answer: JsonObject | string): boolean;
   /** The content types of answers that are not JSON. */
   readonly mediaType?: RegExp;
   /** The values of `response_format` that ask for such an answer. By default all do. */
   readonly mediaFormats?: readonly string[];
+  /** Set if servers end such an answer normally after a failure, so that it needs a length. */
+  readonly mediaNeedsLength?: true;
   /** The type of a stream's last event. */
   readonly lastEvent?: string;
 }

@@ -4,7 +4,7 @@ import type { AllowedPath, RowRule } from "../../config/proxy_settings.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import type { Api } from "./api.ts";
 import { APIS, LISTED, rowsApi } from "./api_table.ts";
-import { repositoryChangeOf } from "./model_repository.ts";
+import { changesModel } from "./model_repository.ts";
 
 export interface Endpoint {
   readonly api: Api;
@@ -60,7 +60,7 @@ export function endpointFinder(
     });
   const ofPath = memoized((path) => {
     // A load has to reach the server, even if a broad rule covers its path.
-    if (repositoryChangeOf(path) !== null) return [];
+    if (changesModel(path)) return [];
     const exact = find(path);
     // A flag for a path says that it has the user's own API.
     if (exact.some(({ api }) => api === LISTED || api.list?.kind === "rows")) {

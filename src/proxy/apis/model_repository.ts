@@ -1,25 +1,46 @@
-// The requests with which Triton, KServe and MLServer load and unload a model, and the paths by which
-// other requests name that model.
+// The requests that load and unload a model (Triton, KServe, MLServer) or an adapter (vLLM,
+// llama.cpp), and the paths by which other requests name a model.
 import { unescape } from "node:querystring";
 import { memoized } from "../../bytes/memoized.ts";
+import { membersOf, shortValue, wholeSpan } from "../json_spans.ts";
+import { FIELDS_MAX } from "../proxy_limits.ts";
 
 export interface RepositoryChange {
-  /** The URL of the server, which is the part before `/v2`. */
+  /** The URL of the server, which is the part before its API's path. */
   readonly root: string;
   readonly model: string;
   readonly action: "load" | "unload";
 }
 
+export const ALL_MODELS = "*";
 const CHANGE = /^([^?]*?)\/\/?v2\/repository\/models\/([^/?]+)\/(load|unload)\/?(?:\?|$)/;
+const ADAPTER_CHANGE =
+  /^([^?]*?)\/\/?(v1\/\/?)?(?:(load|unload)_lora_adapter|lora-adapters)\/?(?:\?|$)/;
 const MODEL_SEGMENT = /(?<=\/models\/)[^/]+/g;
 const VERB = /:\w+$/;
 
-/** Returns what a POST to this URL changes, or null. */
-export function repositoryChangeOf(url: string): RepositoryChange | null {
+/** Whether a POST to this URL loads or unloads a model or an adapter. */
+export function changesModel(url: string): boolean {
+  return CHANGE.test(url) || ADAPTER_CHANGE.test(url);
+}
+
+/** Returns what a POST changes, or null. `body` is empty if it is unknown. */
+export function repositoryChangeOf(url: string, body: Uint8Array): RepositoryChange | null {
   const match = CHANGE.exec(url);
-  if (match === null) return null;
+  if (match === null) return adapterChangeOf(url, body);
   const [, root, name, action] = match;
   return { root, model: unescape(name), action: action as RepositoryChange["action"] };
+}
+
+function adapterChangeOf(url: string, body: Uint8Array): RepositoryChange | null {
+  const match = ADAPTER_CHANGE.exec(url);
+  if (match === null) return null;
+  const [, root, version, action] = match;
+  // Only on vLLM, whose routes are below /v1, does each request name its adapter as its model.
+  const members = version && action ? membersOf(body, wholeSpan(body), FIELDS_MAX) : null;
+  const name = shortValue(body, members?.findLast((member) => member.name === "lora_name"));
+  const model = typeof name === "string" && name !== "" ? name : ALL_MODELS;
+  return { root, model, action: action === "unload" ? "unload" : "load" };
 }
 
 /** Returns the models that a URL may name, as in `/models/NAME/infer` or `/models/NAME:predict`. */

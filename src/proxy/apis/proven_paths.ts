@@ -1,7 +1,7 @@
 // The paths that have answered in their API's shape since the start, and in no other since.
 //
 // Users have their own routes with names such as `/classify`, which may have side effects. Until a
-// path is proven, each miss is a probe: it is sent unchanged, for one client, and only once. A route
+// path is proven, each miss is a probe: it is sent unchanged, and for one client. A route
 // may serve several purposes, so each query, model and kind of request is proven by itself.
 import { SharedSet } from "../shared_set.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
@@ -12,6 +12,9 @@ interface ShapedRequest {
   readonly api: Api;
   readonly model: string;
 }
+
+/** Long enough for most rolling deployments of a model. */
+const SUSPENSION_PERIOD_MS = 3_600_000;
 
 export class ProvenPaths {
   readonly #paths: SharedSet;
@@ -26,11 +29,24 @@ export class ProvenPaths {
 
   /** Records whether an answer with status 200 had the shape. */
   note(request: ShapedRequest, hasShape: boolean): void {
-    if (hasShape) this.#paths.add(addressOf(request));
-    else this.#paths.delete(addressOf(request));
+    const address = addressOf(request);
+    if (hasShape && !this.#paths.has(suspensionOf(address, 0))) this.#paths.add(address);
+    else this.#paths.delete(address);
+  }
+
+  /** Keeps a path unproven for one to two periods, because its answers did not fit together. */
+  suspend(request: ShapedRequest): void {
+    const address = addressOf(request);
+    this.#paths.add(suspensionOf(address, 0));
+    this.#paths.add(suspensionOf(address, 1));
+    this.#paths.delete(address);
   }
 }
 
 function addressOf({ upstream, api, model }: ShapedRequest): string {
   return `${upstream.url}\n${api.name}\n${model}`;
+}
+
+function suspensionOf(address: string, periodsAhead: number): string {
+  return `${Math.floor(Date.now() / SUSPENSION_PERIOD_MS) + periodsAhead} ${address}`;
 }

@@ -27,8 +27,8 @@ export interface ParsedBody {
   readonly fields: Fields | null;
   /** Set if the key of a whole answer leaves out bytes that vary. */
   readonly content?: RequestContent | null | undefined;
-  /** Set if tensors belong to a sequence, or are in shared memory. */
-  readonly isStateful?: true;
+  /** Whether tensors may belong to a sequence, or be in shared memory. */
+  readonly isStateful?: boolean;
 }
 
 export interface RequestKind {

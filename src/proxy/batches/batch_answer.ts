@@ -13,6 +13,7 @@ import { type Envelope, isReusable, parseEnvelope } from "./envelope.ts";
 /** The output for one input. */
 export interface Item extends OutputLayout {
   readonly body: Bytes;
+  /** The length of a vector, or the number of classes. Otherwise 0. */
   readonly length: number;
 }
 
@@ -113,7 +114,7 @@ function* splitList(
     }
     const span = spans[position], output = parsed[position - first];
     const values = vector ? Object(output)[vector] : output;
-    const length = hasVectors ? vectorLength(values) : 0;
+    const length = hasVectors ? vectorLength(values) : api.shape?.classCount?.(output) ?? 0;
     const fields = isIndexed ? fieldsOf(answer, span) : undefined;
     if (output === undefined || fields === null || length === 0 && hasVectors) return null;
     if (isObject(output) && output.error || api.shape?.isResult?.(output) === false) return null;
@@ -155,7 +156,11 @@ function vectorLength(vector: unknown): number {
 
 /** Returns the `vectorLength()` of an entry that lacks it, by parsing its body. */
 export function measureOutput(output: Entry<OutputDescription>): number {
-  return vectorLength(Object(parseJson(joinBytes(outputParts(output, 0)))).embedding);
+  return vectorLength(Object(parseOutput(output)).embedding);
+}
+
+export function parseOutput(output: Entry<OutputDescription>): unknown {
+  return parseJson(joinBytes(outputParts(output, 0)));
 }
 
 /** Returns the parts of an answer. They refer to the outputs, so a repeated input costs no memory. */
@@ -182,7 +187,7 @@ export function joinAnswer(
 }
 
 /** Returns the parts of an object, with the values of some fields replaced. */
-function objectParts(object: Envelope, replaced: ReadonlyMap<string, Bytes[]>): Bytes[] {
+export function objectParts(object: Envelope, replaced: ReadonlyMap<string, Bytes[]>): Bytes[] {
   let parts: Bytes[] = [], text = "", separator = "{";
   for (const name of new Set([...Object.keys(object), ...replaced.keys()])) {
     const value = replaced.get(name);

@@ -14,9 +14,9 @@ import { splitAnswer } from "./batch_answer.ts";
 import type { BatchOutputs, Slot } from "./batch_outputs.ts";
 import type { Envelope } from "./envelope.ts";
 import { entriesOf, type Output } from "./output_entries.ts";
+import { RequestCall } from "./request_call.ts";
 import type { Revalidation } from "./revalidation.ts";
 import { isPermutation, rowIndexOf } from "./row_index.ts";
-import { RequestCall } from "./request_call.ts";
 
 /**
  * Which inputs a call sends: the missing ones that no other call has, all that are still missing
@@ -31,7 +31,7 @@ export interface BatchAnswer extends ProxyAnswer {
   readonly envelope: Envelope | null;
   /** The parameter of Cache-Status that says whether the outputs are stored. */
   readonly storing: string;
-  readonly sentCount: number;
+  readonly sent: readonly Slot[];
 }
 
 /** Its result is null if other calls have computed the inputs. */
@@ -55,7 +55,7 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
     this.call = new Call(parts, {
       request: request.upstream,
       model: request.model,
-      keys: outputs.missing().map(({ key }) => key),
+      keys: outputs.missing().filter((slot) => outputs.maySend(slot)).map(({ key }) => key),
       replaces: this.#replaces,
       skipsBusyKeys: mode === "vacant",
       needsLease: false,
@@ -80,8 +80,9 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
   bodyFor(keys: readonly string[]): Bytes {
     const { outputs } = this;
     // An answer that cannot be buffered is of use only if it answers the client's own request.
-    const isOriginal = this.mode === "original" || keys.length === outputs.ordered.length ||
+    const prefersOriginal = this.mode === "original" || keys.length === outputs.ordered.length ||
       outputs.answerBytes(keys.length) > this.#bytesMax;
+    const isOriginal = prefersOriginal && outputs.slots.every((slot) => outputs.maySend(slot));
     this.#sent = isOriginal
       ? outputs.ordered
       : keys.map((key) => outputs.slotOf(key)).sort((a, b) => a.position - b.position);
@@ -168,7 +169,14 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
   }
 
   protected respond(body: ProxyAnswer["body"], storing: string): void {
-    const { status, headers } = this.head!, sentCount = this.#sent.length;
-    this.result.resolve({ status, headers, body, storing, sentCount, envelope: this.#envelope });
+    const { status, headers } = this.head!;
+    this.result.resolve({
+      status,
+      headers,
+      body,
+      storing,
+      sent: this.#sent,
+      envelope: this.#envelope,
+    });
   }
 }

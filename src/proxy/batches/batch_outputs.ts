@@ -15,6 +15,8 @@ export interface Slot {
   /** The position of the first input with this key. */
   readonly position: number;
   output: Output | null;
+  /** Whether this batch has sent the input to the model. */
+  isSent: boolean;
   /** Whether this batch has computed the output. */
   isComputed: boolean;
   /** Outputs that were stored until this time must not be used. */
@@ -58,6 +60,7 @@ export class BatchOutputs {
         storedKey: key,
         position,
         output: null,
+        isSent: false,
         isComputed: false,
         discardedAtMs: -1,
       };
@@ -73,6 +76,21 @@ export class BatchOutputs {
 
   missing(among: readonly Slot[] = this.slots): Slot[] {
     return among.filter(({ output }) => output === null);
+  }
+
+  /** Returns false if a route that may have side effects has already got this input. */
+  maySend({ isSent }: Slot): boolean {
+    return !isSent || !this.#request.upstream.isUnrepeatable;
+  }
+
+  /** Discards all outputs that may be computed again. */
+  discard(): void {
+    for (const slot of this.slots) if (this.maySend(slot)) slot.output = null;
+  }
+
+  /** Returns the outputs that the batch has so far. */
+  present(): Output[] {
+    return this.slots.map(({ output }) => output).filter((output) => output !== null);
   }
 
   /** Estimates the memory for the outputs of `count` inputs. */

@@ -2,7 +2,8 @@
 //
 // The batch looks its inputs up, and sends the missing ones that no other batch has claimed. A
 // second call then waits for the rest, and sends them if those batches fail. If the outputs turn out
-// to be of different models, or the model has changed meanwhile, the batch sends all inputs.
+// to be of different models, or the model has changed meanwhile, the batch sends all inputs. A
+// route that may have side effects gets only those that it has not had yet.
 //
 // An answer has to be complete before it can be put in order. While the model sends it slowly, the
 // client gets the headers, and a space for each piece that arrives.
@@ -13,11 +14,12 @@ import { type Header, withCacheStatus } from "../proxy_headers.ts";
 import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { renewerOf } from "../retention/vector_checks.ts";
 import { joinAnswer } from "./batch_answer.ts";
-import { BatchCall, type BatchMode } from "./batch_call.ts";
+import { type BatchAnswer, BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutputs } from "./batch_outputs.ts";
 import { BatchProbe } from "./batch_probe.ts";
 import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";
-import { findMismatch } from "./output_entries.ts";
+import { ForeignAnswer, unjoinable } from "./foreign_answer.ts";
+import { areOfTwoModels, findMismatch } from "./output_entries.ts";
 import { Revalidation } from "./revalidation.ts";
 
 /** What ends a batch early: the upstream's own answer, or a reason to pass the request through. */
@@ -45,6 +47,7 @@ export class InputBatch {
   /** The first parameter of Cache-Status. */
   #forward = "";
   #revalidation: Revalidation | null = null;
+  #foreign: ForeignAnswer | null = null;
   #sentCount = 0;
 
   constructor(parts: ProxyParts, request: CacheableRequest) {
@@ -107,21 +110,29 @@ export class InputBatch {
 
   /** Replaces the outputs that may be of another model than the latest answer. */
   async #keepToOneModel(): Promise<Exit | null> {
-    const { versions } = this.#parts;
-    const { slots } = this.#outputs;
-    const { version } = this.#request;
+    const { versions, provenPaths } = this.#parts;
+    const { api, version } = this.#request;
+    const outputs = this.#outputs;
     if (this.#isOneAnswer) return null;
     if (this.#revalidation?.hasMismatch) {
       await this.#revalidation.doubtTheRest();
       const exit = await this.#callUntilFilled("missing");
       if (exit !== null) return exit;
     }
-    if (versions.isCurrent(this.#request)) {
-      return this.#discardIfMixed() ? await this.#call("unifying") : null;
+    const isCurrent = versions.isCurrent(this.#request);
+    if (isCurrent && !this.#discardIfMixed()) return null;
+    if (!isCurrent) {
+      version.markedAtMs = versions.marks.timeOf(version);
+      outputs.discard();
     }
-    version.markedAtMs = versions.marks.timeOf(version);
-    for (const slot of slots) slot.output = null;
-    return await this.#call("replacing");
+    const exit = await this.#call(isCurrent ? "unifying" : "replacing");
+    if (exit !== null || this.#isOneAnswer || findMismatch(outputs.present(), api) === null) {
+      return exit;
+    }
+    // The model has answered in parts that differ, and none of the inputs may be sent again.
+    provenPaths.suspend(this.#request);
+    if (areOfTwoModels(outputs.present(), api)) throw unjoinable("are of two models");
+    return null;
   }
 
   /** A further call is needed for inputs that other calls had, and after a check has failed. */
@@ -187,7 +198,7 @@ export class InputBatch {
     );
     const answer = await result.promise;
     if (answer === null) return null;
-    const { status, body, envelope, sentCount } = answer;
+    const { status, body, envelope, sent: { length: sentCount } } = answer;
     this.#sentCount += sentCount;
     this.#storing = answer.storing;
     if (envelope !== null) {
@@ -203,10 +214,22 @@ export class InputBatch {
     if (sentCount === outputs.ordered.length || !POSITIONAL_STATUSES.includes(status)) {
       return { kind: "answer", answer };
     }
+    if (this.#request.upstream.isUnrepeatable) return await this.#completeForeign(answer);
     if ("next" in body) body.close();
     return this.#padded === null
       ? { kind: "bypass", reason: "answer" }
       : await this.#call("original");
+  }
+
+  /** Completes an answer that lacks the API's shape, and is for only some of the inputs. */
+  async #completeForeign(answer: BatchAnswer): Promise<Exit> {
+    const outputs = this.#outputs;
+    this.#foreign ??= new ForeignAnswer(this.#request, outputs, this.#parts.provenPaths);
+    if (!this.#foreign.add(answer)) return { kind: "answer", answer };
+    outputs.discard();
+    const exit = await this.#call("replacing");
+    this.#storing = answer.storing;
+    return exit ?? { kind: "answer", answer: this.#foreign.join(this.#envelope) };
   }
 
   #showProgress(headers: Header[] | null): void {
@@ -217,14 +240,16 @@ export class InputBatch {
 
   /** Discards the outputs, with a warning, if they are of different models or lengths. */
   #discardIfMixed(): boolean {
-    const { slots } = this.#outputs, [{ key }] = slots;
-    const mismatch = findMismatch(slots.map(({ output }) => output).filter((it) => it !== null));
+    const [{ key }] = this.#outputs.slots;
+    const mismatch = findMismatch(this.#outputs.present(), this.#request.api);
     if (mismatch === null) return false;
     this.#parts.log.warnOnce(
       `the proxy found outputs ${mismatch} under one name, and computes such batches again; ` +
-        `remove the old outputs with DELPREFIX ${key.slice(0, key.lastIndexOf(":") + 1)}`,
+        `after a change, remove the old outputs with DELPREFIX ${
+          key.slice(0, key.lastIndexOf(":") + 1)
+        }`,
     );
-    for (const slot of slots) slot.output = null;
+    this.#outputs.discard();
     return true;
   }
 

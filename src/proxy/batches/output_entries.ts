@@ -1,11 +1,12 @@
 // The entries of single outputs: creates them from an answer, and checks that they fit together.
-import { embeds, tokenCount } from "../apis/api.ts";
+import { includesAscii } from "../../runtime/byte_text.ts";
+import { type Api, embeds, tokenCount } from "../apis/api.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import type { Entry, OutputDescription } from "../cache_entry.ts";
 import type { Span } from "../json_spans.ts";
 import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest } from "../proxy_parts.ts";
-import { measureOutput, type SplitAnswer } from "./batch_answer.ts";
+import { type Item, measureOutput, parseOutput, type SplitAnswer } from "./batch_answer.ts";
 import { keptEnvelope } from "./envelope.ts";
 
 export type Output = Entry<OutputDescription>;
@@ -13,6 +14,8 @@ export type Output = Entry<OutputDescription>;
 /** The length of OpenAI's longest vectors, which is assumed if a request names none. */
 const ASSUMED_DIMENSIONS = 3072;
 const BASE64_FLOAT_BYTES = 16 / 3, TEXT_FLOAT_BYTES = 24, OUTPUT_OVERHEAD_BYTES = 100;
+/** Part of both spellings of Gemini's `outputDimensionality`. */
+const OWN_DIMENSIONS: Uint8Array = new TextEncoder().encode('imensionality"');
 
 /** Estimates the size of one output from the request's fields. */
 export function estimateOutputBytes(request: CacheableRequest): number {
@@ -27,19 +30,18 @@ export function estimateOutputBytes(request: CacheableRequest): number {
 export function entriesOf(
   { envelope, items }: SplitAnswer,
   inputs: readonly Span[],
-  { api, model: requestedModel }: CacheableRequest,
+  request: CacheableRequest,
   modelMs: number,
 ): Output[] {
+  const { api, model: requestedModel } = request;
   const name = typeof envelope.model === "string" ? envelope.model : requestedModel;
   const version = envelope.model_version ?? envelope.modelVersionId;
   const model = version === undefined ? name : `${name} ${JSON.stringify(version)}`;
   const shared = { storedAtMs: Date.now(), model, envelope: keptEnvelope(api, envelope) };
   const tokens = tokenCount(api, envelope);
   const allBytes = inputs.reduce((sum, input) => sum + roundedSize(input), 0);
-  // A length says nothing if the vectors vary in it, or if each input may choose its own.
-  const hasLength = api.list!.kind === "texts" &&
-    items.every((item) => item.length === items[0].length);
-  const length = hasLength ? items[0].length : 0, bySize = new Map<number, OutputDescription>();
+  const { length, width } = sizesOf(items, request);
+  const bySize = new Map<number, OutputDescription>();
   // The upstream reports only the total, so each input gets a share by its size.
   const share = (total: number, size: number) => Math.round(total * size / allBytes * 100) / 100;
   return items.map(({ body, indexAt, columns }, i) => {
@@ -47,11 +49,22 @@ export function entriesOf(
     let description = bySize.get(size);
     if (description === undefined || description.indexAt !== indexAt || columns) {
       const cost = { tokens: share(tokens, size), modelMs: share(modelMs, size) };
-      description = { ...shared, ...cost, indexAt, columns, length };
+      description = { ...shared, ...cost, indexAt, columns, length, width };
       bySize.set(size, description);
     }
     return { description, body };
   });
+}
+
+/** A size says nothing if one answer's outputs vary in it, or if each input may choose its own. */
+function sizesOf(
+  items: readonly Item[],
+  { api, body }: CacheableRequest,
+): { length: number; width?: number } {
+  const size = items.every(({ length }) => length === items[0].length) ? items[0].length : 0;
+  if (api.shape) return { length: 0, width: size };
+  if (api.list!.kind !== "objects") return { length: size };
+  return { length: 0, width: includesAscii(body, OWN_DIMENSIONS) ? 0 : size };
 }
 
 /** Keeps the top three bits of an input's size, so that many outputs have the same description. */
@@ -61,7 +74,8 @@ function roundedSize({ start, end }: Span): number {
 }
 
 /** Describes two outputs that differ in their model or shape, or returns null if none do. */
-export function findMismatch(outputs: Iterable<Output>): string | null {
+export function findMismatch(outputs: Iterable<Output>, { shape }: Api): string | null {
+  let firstWidth = 0;
   let first: { model: string; length: number; names: string | undefined } | undefined;
   for (const output of outputs) {
     const { model, columns, length = measureOutput(output) } = output.description;
@@ -72,6 +86,16 @@ export function findMismatch(outputs: Iterable<Output>): string | null {
       return `of the models ${[first.model, model].map(quote).sort().join(" and ")}`;
     }
     if (length !== first.length || names !== first.names) return "of two lengths";
+    const width = output.description.width ?? shape?.classCount?.(parseOutput(output)) ?? 0;
+    firstWidth ||= width;
+    if (width !== 0 && width !== firstWidth) return "of two lengths";
   }
   return null;
+}
+
+/** Whether fresh results differ in more than a threshold on their scores would explain. */
+export function areOfTwoModels(outputs: readonly Output[], api: Api): boolean {
+  const complete = outputs.filter((output) => !api.shape?.mayOmitClasses?.(parseOutput(output)));
+  return outputs.some(({ description }) => description.model !== outputs[0].description.model) ||
+    findMismatch(complete, api) !== null;
 }

@@ -61,6 +61,7 @@ export abstract class RequestCall<Result> {
   /** Counts the inputs as sent, and returns a body with them: the client's own if `isOriginal`. */
   protected bodyWith(slots: readonly Slot[], isOriginal: boolean): Bytes {
     this.parts.statistics.add(this.request.model, "sentInputs", slots.length);
+    for (const slot of slots) slot.isSent = true;
     if (isOriginal) return this.request.body;
     const body = partialBody(this.request, slots.map(({ position }) => position));
     this.charge.add(body.length);

@@ -113,6 +113,12 @@ export class Call implements AnswerSink, Swept {
     this.#release();
   }
 
+  /** Relays the answer, and keeps only what its clients have yet to read. */
+  stopBuffering(): void {
+    this.#owner.buffer.overflow(this.#exchange!);
+    this.relay();
+  }
+
   /** Starts the time after which the owner gets `onSlow()`. */
   holdBack(): void {
     this.#heldMs = Math.max(0, this.#heldMs);
@@ -146,7 +152,8 @@ export class Call implements AnswerSink, Swept {
     if (plan.needsLease && this.#leases.length === 0) return this.#end("storeFailed");
     if (!this.#owner.hasClients) return this.#end("unattended");
     this.#enter("sending");
-    this.#awaited = plan.replaces ? [] : keys;
+    // Another call's answer would not report this one's side effects.
+    this.#awaited = plan.replaces || plan.request.isUnrepeatable ? [] : keys;
     this.#hear();
     this.#sentAtMs = this.#renewedAtMs = sweep.nowMs();
     this.sentAtUnixMs = Date.now();
@@ -200,8 +207,7 @@ export class Call implements AnswerSink, Swept {
     const { buffer } = this.#owner;
     this.#hear();
     if (!buffer.hasOverflowed && !buffer.hasRoomFor(piece.length, this.#plan.bytesMax)) {
-      buffer.overflow(this.#exchange!);
-      this.relay();
+      this.stopBuffering();
     }
     buffer.append(piece);
     this.#owner.onData(piece);

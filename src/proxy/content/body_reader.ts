@@ -7,6 +7,7 @@ import type { RoutedRequest } from "../request_router.ts";
 import { formContent } from "./form_content.ts";
 import { gzipContent } from "./gzip_content.ts";
 import { tensorContent } from "./tensor_content.ts";
+import { mayUseState } from "./tensor_state.ts";
 
 /** Reads as much of a body as its endpoints need. `keptNames` is `--proxy-keep-in-key`. */
 export function parseBody(
@@ -18,14 +19,21 @@ export function parseBody(
   const { headers } = target;
   const fields = fieldsOf(body);
   const parsed = { body, fields };
-  if (!endpoints.some(({ api }) => api === LISTED || api.isForm)) return parsed;
-  if (fields === null && headerValue(headers, "content-encoding") !== undefined) {
-    return { body, fields, content: gzipContent(headers, body) };
-  }
-  if (fields === null && /^multipart\//i.test(headerValue(headers, "content-type") ?? "")) {
-    return pacer.run(formContent(headers, body)).then((content) => ({ body, fields, content }));
-  }
-  const content = tensorContent(target, parsed);
-  if (content === "stateful") return { body, fields, isStateful: true };
-  return keptNames.includes("id") ? parsed : { body, fields, content };
+  const hasContent = endpoints.some(({ api }) => api === LISTED || api.isForm);
+  if (!hasContent && endpoints[0].api.list?.kind !== "rows") return parsed;
+  const complete = (isStateful: boolean): ParsedBody | Promise<ParsedBody> => {
+    if (!hasContent) return { body, fields, isStateful };
+    if (fields === null && headerValue(headers, "content-encoding") !== undefined) {
+      return { body, fields, isStateful, content: gzipContent(headers, body) };
+    }
+    if (isStateful) return { body, fields, isStateful };
+    if (fields === null && /^multipart\//i.test(headerValue(headers, "content-type") ?? "")) {
+      return pacer.run(formContent(headers, body)).then((content) => ({ body, fields, content }));
+    }
+    return keptNames.includes("id")
+      ? parsed
+      : { body, fields, content: tensorContent(target, parsed) };
+  };
+  const isStateful = mayUseState(target, parsed, pacer);
+  return isStateful instanceof Promise ? isStateful.then(complete) : complete(isStateful);
 }

@@ -4,7 +4,6 @@
 // Binary tensors follow the JSON, whose length is then in a header. Requests without an ID share no
 // entry with the others, because some servers invent an ID for them and some do not.
 import { skipBlanks, skipValue } from "../../bytes/json_skipping.ts";
-import { includesAscii } from "../../runtime/byte_text.ts";
 import { fieldsOf, type ParsedBody, valueAt } from "../apis/request_kind.ts";
 import { typeOf } from "../json_spans.ts";
 import { type Header, headerValue, without } from "../proxy_headers.ts";
@@ -13,26 +12,17 @@ import type { RequestContent } from "./request_content.ts";
 
 export const JSON_LENGTH_HEADER = "inference-header-content-length";
 const INFER_URL = /^[^?]*\/v2\/models\/[^?]+\/infer(?:\?|$)/;
-const SEQUENCE_FIELDS: readonly string[] = ["id", "start", "end"]
-  .map((name) => `parameters.sequence_${name}`);
-const SHARED_MEMORY: Uint8Array = new TextEncoder().encode('"shared_memory_region"');
 
-/**
- * Returns `stateful` for a request with a sequence or shared memory. Otherwise returns null unless
- * it has tensors and an ID.
- */
+/** Returns null unless the request has tensors and an ID. */
 export function tensorContent(
   { url, headers }: UpstreamRequest,
   request: ParsedBody,
-): RequestContent | "stateful" | null {
+): RequestContent | null {
   if (!INFER_URL.test(url)) return null;
   const jsonBytes = jsonLengthOf(headers);
   if (jsonBytes !== null && jsonBytes > request.body.length) return null;
   const body = request.body.subarray(0, jsonBytes ?? undefined);
   const json = jsonBytes === null ? request : { body, fields: fieldsOf(body) };
-  if (SEQUENCE_FIELDS.some((path) => valueAt(json, path)) || includesAscii(body, SHARED_MEMORY)) {
-    return "stateful";
-  }
   const requestId = valueAt(json, "id");
   if (typeof requestId !== "string" || requestId === "" || !hasTensors(json)) return null;
   return {
@@ -44,7 +34,7 @@ export function tensorContent(
 }
 
 /** Returns the length of the JSON before binary tensors: null if absent, and 0 if invalid. */
-function jsonLengthOf(headers: readonly Header[]): number | null {
+export function jsonLengthOf(headers: readonly Header[]): number | null {
   const value = headerValue(headers, JSON_LENGTH_HEADER);
   if (value === undefined) return null;
   return /^[1-9]\d{0,9}$/.test(value) ? Number(value) : 0;

@@ -4,7 +4,7 @@
 // first load would hit again. To bound the records, one for all of a server's models replaces them.
 import { remembered } from "../../bytes/memoized.ts";
 import type { VersionRecord } from "../../process/shared_versions.ts";
-import { modelsIn, type RepositoryChange } from "../apis/model_repository.ts";
+import { ALL_MODELS, modelsIn, type RepositoryChange } from "../apis/model_repository.ts";
 import { isBelow } from "../upstream/upstream_url.ts";
 import { shortened } from "./named_version.ts";
 import { type NewRecord, timeAfter, type VersionRecords } from "./version_records.ts";
@@ -15,7 +15,6 @@ export const LOADS_MAX = 1024;
 const ROOT_LENGTH_MAX = 512;
 /** How long a replaced record remains, so that all its copies learn of its expiry. */
 const REPLACED_MS = 60_000;
-const ALL_MODELS = "*";
 
 type LoadsByModel = ReadonlyMap<string, readonly VersionRecord[]>;
 

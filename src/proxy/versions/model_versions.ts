@@ -170,7 +170,8 @@ export class ModelVersions implements EntryVersions {
     sent: Bytes | BodySource,
     send: (presence?: Presence) => Promise<ProxyAnswer>,
   ): Promise<ProxyAnswer> {
-    const change = request.method === "POST" ? repositoryChangeOf(request.url) : null;
+    const known = sent instanceof Uint8Array ? sent : NO_BYTES;
+    const change = request.method === "POST" ? repositoryChangeOf(request.url, known) : null;
     if (change !== null) {
       // The server finishes a load even if the client gives up, so the proxy awaits the result.
       const answer = await send(new Presence());
@@ -180,7 +181,6 @@ export class ModelVersions implements EntryVersions {
     const watch = this.#watches.get(base)!,
       rest = request.url.slice(watch.root.length);
     if (CHANGING_PATH.test(rest)) {
-      const known = sent instanceof Uint8Array ? sent : NO_BYTES;
       const deletion = rest.startsWith("/api/delete") ? known : null;
       return await relayChange(watch, this.#headersOf(request), deletion, send);
     }

@@ -1,27 +1,17 @@
 // suite: long
-// Each flag that the proxy advises is accepted at startup, and removes the reason that it is for.
+// The advice on paths, and where the proxy gives none. remedies_test.ts follows all other advice.
 import assert from "node:assert/strict";
 import { OTHER_INFERENCE, SEQUENCED_INFERENCE } from "../../../src/proxy/apis/endpoints.ts";
 import { patternTexts } from "../../../tools/manual/pattern_texts.ts";
 import { form, INFER, TENSOR } from "../../support/proxy/content_requests.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";
-import { wholeAnswer } from "../../support/proxy/model_answers.ts";
 import {
   CHAT,
   chat,
   EMBEDDINGS,
-  type ProxyClient,
   startProxy,
+  takeAdvice,
 } from "../../support/proxy/proxy_client.ts";
-
-/** Returns the remedies by their reason, and clears them. */
-async function takeAdvice(proxy: ProxyClient): Promise<Record<string, string>> {
-  const lines = String(await proxy.command("INFO", "proxy")).matchAll(
-    /reason="(.*?)",.*remedy="(.*)"/g,
-  );
-  await proxy.command("CONFIG", "RESETSTAT");
-  return Object.fromEntries(lines.map(([, reason, remedy]) => [reason, remedy]));
-}
 
 Deno.test("the reason path gives a flag with only the ending, which makes the path hit", async () => {
   await using before = await startProxy();
@@ -45,57 +35,6 @@ Deno.test("the reason path gives a flag with only the ending, which makes the pa
   for (const path of advised) {
     await after.proxy.post(path, ...form([["a", "b"]]));
     assert.equal((await after.proxy.post(path, ...form([["a", "b"]]))).cache, "hit", path);
-  }
-});
-
-Deno.test("the other flags make the repeated request hit", async () => {
-  type Send = (proxy: ProxyClient, value: string) => Promise<{ cache: string }>;
-  const cases: [reason: string, flag: string[], send: Send][] = [
-    [
-      "sampled",
-      ["--proxy-cache-sampled"],
-      (proxy) => proxy.post(CHAT, chat("a", { temperature: 1 })),
-    ],
-    [
-      "field user",
-      ["--proxy-ignore-field", "user"],
-      (proxy, user) => proxy.post(CHAT, chat("b", { user })),
-    ],
-    [
-      "header x-a",
-      ["--proxy-ignore-header", "x-a"],
-      (proxy, value) => proxy.post(CHAT, chat("c"), { "x-a": value }),
-    ],
-    ["body", ["--proxy-cache-path", "/embeddings"], (proxy) => proxy.post(EMBEDDINGS, { own: 1 })],
-    [
-      "path /classify",
-      ["--proxy-cache-path", "/classify"],
-      (proxy) => proxy.post("/classify", { input: "a" }),
-    ],
-    [
-      "unstored-shape",
-      ["--proxy-cache-path", "/v1/decisions"],
-      (proxy) => proxy.post("/v1/decisions", { questions: [1] }),
-    ],
-    [
-      "unstored-no-store",
-      ["--proxy-ignore-no-store"],
-      (proxy) => proxy.post(`${CHAT}?no-store`, chat("d")),
-    ],
-  ];
-  for (const flags of [[], cases.flatMap(([, flag]) => flag)]) {
-    await using setup = await startProxy({ flags });
-    setup.model.behave = (call) =>
-      sendJson(call, wholeAnswer("chat/completions", "id", ["a"]), 200, {
-        "cache-control": call.url.split("?")[1] ?? "",
-      });
-    for (const [reason, [name], send] of cases) {
-      await send(setup.proxy, "1");
-      const { cache } = await send(setup.proxy, "2");
-      const remedy = (await takeAdvice(setup.proxy))[reason];
-      if (flags.length === 0) assert.ok(remedy.includes(name.slice(2)), reason);
-      else assert.deepEqual([cache, remedy], ["hit", undefined], reason);
-    }
   }
 });
 
@@ -136,7 +75,7 @@ Deno.test("no flag is advised where none would help", async () => {
   assert.doesNotMatch(server.output().stderr, /path that is not cached/);
   await proxy.command("FLUSHALL");
   await proxy.post(EMBEDDINGS, { input: "d" });
-  assert.match((await takeAdvice(proxy)).gone, /--proxy-ttl/);
+  assert.match((await takeAdvice(proxy)).gone, /--ttl-rule/);
 });
 
 Deno.test("a closed port admits the model servers' clients, and the paths that are added", async () => {
@@ -167,6 +106,9 @@ Deno.test("a closed port admits the model servers' clients, and the paths that a
       "POST /download",
       "POST /reset/",
       "POST /v2/repository/models/m/load",
+      "POST /v1/load_lora_adapter",
+      "POST /v1/unload_lora_adapter",
+      "POST /lora-adapters",
       "DELETE /jobs/1",
       "GET /jobs/1/a",
       "POST /reset;/runs",

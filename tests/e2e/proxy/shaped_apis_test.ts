@@ -74,7 +74,11 @@ Deno.test("APIs that are recognized by their answers", async (t) => {
     headers = {},
   ): Promise<string> {
     const text = typeof answer === "string" ? answer : JSON.stringify(answer);
-    model.behave = ({ response }) => response.writeHead(200, { "content-type": type }).end(text);
+    model.behave = ({ response }) =>
+      response.writeHead(200, {
+        "content-type": type,
+        ...type === "audio/wav" && { "content-length": text.length },
+      }).end(text);
     await proxy.command("FLUSHALL");
     const ask = async () => {
       const [body, own] = typeof request === "function" ? request() : [request, {}];

@@ -141,3 +141,12 @@ export async function proxySteps(
     });
   }
 }
+
+/** Returns the remedies by their reason, and clears them. */
+export async function takeAdvice(proxy: ProxyClient): Promise<Record<string, string>> {
+  const lines = String(await proxy.command("INFO", "proxy")).matchAll(
+    /reason="(.*?)",.*remedy="(.*)"/g,
+  );
+  await proxy.command("CONFIG", "RESETSTAT");
+  return Object.fromEntries(lines.map(([, reason, remedy]) => [reason, remedy]));
+}

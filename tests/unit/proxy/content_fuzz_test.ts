@@ -130,7 +130,7 @@ Deno.test("tensorContent() and findId() find the ID that JSON.parse() finds", ()
         fields: fieldsOf(body),
       });
       const span = findId(body);
-      if (content === null || content === "stateful") {
+      if (content === null) {
         return assert.ok(faults.length > 0 || id === "");
       }
       const [{ start, end }] = content.cuts;

@@ -1,0 +1,137 @@
+// The answer of a route that has left its API's shape after it got only some of a batch's inputs.
+//
+// The route may have acted on those, so the batch sends only the others, and the answers are joined.
+// A list with one element per input in every part is put into the client's order. Any other field
+// comes from the first part that sets it.
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { utf8Text } from "../../runtime/byte_text.ts";
+import type { JsonObject } from "../apis/api.ts";
+import type { ProvenPaths } from "../apis/proven_paths.ts";
+import { type Bytes, NO_BYTES, totalBytes } from "../body_source.ts";
+import { ProxyError } from "../proxy_error.ts";
+import type { Header } from "../proxy_headers.ts";
+import { SHAPED_BYTES_MAX } from "../proxy_limits.ts";
+import type { CacheableRequest, ProxyAnswer } from "../proxy_parts.ts";
+import { joinAnswer, objectParts } from "./batch_answer.ts";
+import type { BatchAnswer } from "./batch_call.ts";
+import type { BatchOutputs, Slot } from "./batch_outputs.ts";
+import { arrayParts } from "./batch_request.ts";
+import { type Envelope, hasList, parseEnvelope, withUsageOf } from "./envelope.ts";
+import { isPermutation } from "./row_index.ts";
+
+/** The answer for some of the inputs. */
+interface Part {
+  readonly fields: JsonObject;
+  readonly sent: readonly Slot[];
+}
+
+/** The field that stands for an answer that is only a list. */
+const BARE = "";
+const TOO_LARGE = "are too large to be joined";
+/** The approximate memory of parsed JSON and its new text, per byte. */
+const PARSED_SIZE_FACTOR = 4;
+const encoder = new TextEncoder();
+
+/** Returns the error for a batch whose answers cannot be joined. `cause` completes "the answers". */
+export function unjoinable(cause: string): ProxyError {
+  return new ProxyError(
+    "upstreamFailed",
+    `the model server got this batch in parts, and its answers ${cause}; ` +
+      "a retry is forwarded unchanged",
+  );
+}
+
+export class ForeignAnswer {
+  readonly #parts: Part[] = [];
+  #headers: Header[] | null = null;
+
+  constructor(
+    readonly request: CacheableRequest,
+    readonly outputs: BatchOutputs,
+    readonly provenPaths: ProvenPaths,
+  ) {}
+
+  /** Takes an answer as a part. Returns false if it has no results, and so stands for all inputs. */
+  add({ status, headers, body, sent }: BatchAnswer): boolean {
+    if (status !== 200) return false;
+    if ("next" in body) {
+      body.close();
+      throw this.#failure(TOO_LARGE);
+    }
+    const fields = this.#parse(body);
+    if (!hasList({ ...fields, error: null })) return false;
+    this.#headers ??= headers;
+    this.#parts.push({ fields, sent });
+    return true;
+  }
+
+  /** Returns the whole answer. `envelope` is that of the batch's answers that had the shape. */
+  join(envelope: Envelope | null): ProxyAnswer {
+    const { api } = this.request;
+    const parts = envelope === null ? this.#parts : [...this.#parts, this.#shapedPart(envelope)];
+    const joined = parts.map(({ fields }) => fields).reduce((first, next) => {
+      const added = Object.entries(next).filter(([name]) => (first[name] ?? null) === null);
+      return { ...withUsageOf(api, next, first), ...Object.fromEntries(added) };
+    });
+    const names = Object.keys(joined).filter((name) =>
+      parts.every(({ fields: { [name]: list }, sent }) =>
+        Array.isArray(list) && list.length === sent.length
+      )
+    );
+    const lacksResults = hasList(joined[api.list!.outputs]) && !names.includes(api.list!.outputs);
+    if (names.length === 0 || lacksResults) throw this.#failure("do not have one result per input");
+    const lists = new Map(names.map((name) => [name, this.#joinLists(parts, name)]));
+    const body = lists.get(BARE) ?? objectParts(joined, lists);
+    return { status: 200, headers: this.#headers!, body };
+  }
+
+  #shapedPart(envelope: Envelope): Part {
+    const body = joinAnswer(this.request.api.list!, envelope, this.outputs.present(), () => []);
+    const sent = this.outputs.slots.filter(({ output }) => output !== null);
+    return { fields: this.#parse(body), sent };
+  }
+
+  /** Returns the JSON of one list. Repeated inputs share the bytes of their result. */
+  #joinLists(parts: readonly Part[], name: string): Bytes[] {
+    const lists = parts.map(({ fields }) => fields[name] as unknown[]);
+    const isIndexed = lists.every((list) => isPermutation(list.map(indexOf)));
+    const results = new Map<Slot, Bytes>();
+    parts.forEach(({ sent }, at) => {
+      lists[at].forEach((result, position) => {
+        const json = isIndexed ? textAfterIndex(result as JsonObject) : JSON.stringify(result);
+        results.set(sent[isIndexed ? indexOf(result)! : position], encoder.encode(json));
+      });
+    });
+    return arrayParts(this.outputs.ordered, (slot, index) => [
+      isIndexed ? encoder.encode(`{"index":${index}`) : NO_BYTES,
+      results.get(slot)!,
+    ]);
+  }
+
+  /** Returns no fields unless the body is a JSON object or list. */
+  #parse(body: readonly Bytes[]): JsonObject {
+    const lengthBytes = totalBytes(body);
+    if (lengthBytes > SHAPED_BYTES_MAX) throw this.#failure(TOO_LARGE);
+    this.request.charge.add(PARSED_SIZE_FACTOR * lengthBytes);
+    const json = utf8Text(joinBytes(body), 0, lengthBytes).trim();
+    const fields = parseEnvelope(json.startsWith("[") ? `{"${BARE}":${json}}` : json);
+    if (fields === null && /^[[{]/.test(json)) throw this.#failure("are not valid JSON");
+    return fields ?? {};
+  }
+
+  #failure(cause: string): ProxyError {
+    this.provenPaths.suspend(this.request);
+    return unjoinable(cause);
+  }
+}
+
+function indexOf(result: unknown): number | null {
+  const { index } = Object(result);
+  return Number.isInteger(index) && index >= 0 ? index : null;
+}
+
+/** Returns the JSON that follows a result's `index`, if that is its first field. */
+function textAfterIndex(result: JsonObject): string {
+  const others = JSON.stringify({ ...result, index: undefined }).slice(1);
+  return others === "}" ? others : `,${others}`;
+}
