@@ -1,5 +1,6 @@
-// The body of a response, which its client takes piece by piece.
+// A response, and the source of a body that its client takes piece by piece.
 import { type Bytes, partsReader, totalBytes } from "./body_source.ts";
+import type { Header } from "./proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "./proxy_limits.ts";
 
 /** Bytes that the taker owns, or the way in which the body has ended. */
@@ -10,6 +11,13 @@ export interface AnswerSource {
   next(take: (piece: Piece) => void): void;
   /** Frees the source. Call it in any case, even after the end. Idempotent. */
   close(): void;
+}
+
+export interface ProxyAnswer {
+  readonly status: number;
+  readonly headers: Header[];
+  /** The complete body as a list of parts, or a source for a body that is still arriving. */
+  readonly body: readonly Bytes[] | AnswerSource;
 }
 
 /** Returns a source of copies, because the runtime does not report when it has sent a piece. */

@@ -118,13 +118,12 @@ export function encodeStream(
   return encodeEntry({ description: compressed, body: frame.subarray(0, frameBytes) }, memory);
 }
 
-/** Returns null if the value is missing, invalid, or older than `maxAgeS`. */
+/** Returns null if the value is missing or invalid. */
 export function decodeAnswer(
   value: Bytes | null,
-  maxAgeS: number,
   memory: Allocator = HEAP,
 ): Entry<AnswerDescription> | null {
-  const entry = decode<AnswerDescription>(value, maxAgeS);
+  const entry = decode<AnswerDescription>(value);
   if (entry === null) return null;
   const { description } = entry, { headers, plainBytes } = description;
   if (!Array.isArray(headers) || !headers.every(isHeader)) return null;
@@ -137,17 +136,11 @@ export function decodeAnswer(
   return isIntact ? { description, body: plain.subarray(0, plainBytes) } : null;
 }
 
-/** Whether the value is an entry that is older than `maxAgeS`. Its body is not decompressed. */
-export function isOutdated(value: Bytes | null, maxAgeS: number): boolean {
-  return decode(value, Infinity) !== null && decode(value, maxAgeS) === null;
-}
-
 /** Entries with equal descriptions share the object, which must not be changed. */
 export function decodeOutput(
   value: Bytes | null,
-  maxAgeS: number,
 ): Entry<OutputDescription> | null {
-  const entry = decode<OutputDescription>(value, maxAgeS, sharedDescription);
+  const entry = decode<OutputDescription>(value, sharedDescription);
   if (entry === null) return null;
   const { indexAt, model, columns } = entry.description, { length } = entry.body;
   const isColumn = (each: unknown) =>
@@ -168,7 +161,6 @@ export function ageS({ storedAtMs }: Description): number {
 
 function decode<Of extends Description>(
   value: Bytes | null,
-  maxAgeS: number,
   parse = descriptionOf,
 ): Entry<Of> | null {
   if (value === null || value.length < HEADER_BYTES) return null;
@@ -177,9 +169,7 @@ function decode<Of extends Description>(
   const description = end <= value.length
     ? parse(utf8Text(value, HEADER_BYTES, end)) as Of | null
     : null;
-  if (description === null) return null;
-  const isFresh = maxAgeS === Infinity || Date.now() - description.storedAtMs <= maxAgeS * 1000;
-  return isFresh ? { description, body: value.subarray(end) } : null;
+  return description === null ? null : { description, body: value.subarray(end) };
 }
 
 function descriptionOf(json: string): Description | null {

@@ -1,10 +1,10 @@
 // Adapts redirects and errors to the client that gets them. Clients that share a call may differ.
 import type { ProxyRoute } from "../config/proxy_settings.ts";
+import type { ProxyAnswer } from "./answer_source.ts";
 import { parseJson } from "./json_spans.ts";
 import { ProxyError } from "./proxy_error.ts";
-import { headerValue, withCacheStatus, without } from "./proxy_headers.ts";
+import { headerValue, without } from "./proxy_headers.ts";
 import type { ProxyLog } from "./proxy_log.ts";
-import type { ProxyAnswer } from "./proxy_parts.ts";
 import { isBelow, routeOf } from "./upstream/upstream_url.ts";
 
 const OLLAMA_AGENT = /^ollama(?:-js|-python)?\//;
@@ -14,10 +14,6 @@ const OLLAMA_PATH =
 /** Vercel's SDK shows no message unless the body fits its provider, and AWS's look only at the top. */
 const STRICT_AGENT = /\bai-sdk|^Boto|\baws-sdk/;
 const OWN_ERROR_BYTES_MAX = 4096;
-
-export function errorAnswer({ status, headers, body, detail }: ProxyError): ProxyAnswer {
-  return { status, headers: withCacheStatus(headers, `detail=${detail}`), body: [body] };
-}
 
 /** Rewrites a redirect to the upstream's own address. `path` is the client's. */
 export function withProxyLocation(

@@ -1,6 +1,5 @@
 // The body of a response whose headers are sent before it is known where the body comes from.
-import { type AnswerSource, type Piece, sourceOf } from "./answer_source.ts";
-import type { ProxyAnswer } from "./proxy_parts.ts";
+import { type AnswerSource, type Piece, type ProxyAnswer, sourceOf } from "./answer_source.ts";
 
 const SPACE = 32;
 const CUT: AnswerSource = { next: (take) => take("cut"), close() {} };

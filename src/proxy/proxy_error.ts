@@ -1,4 +1,5 @@
 // The proxy's own errors, in the form that the SDKs of both OpenAI and Anthropic parse.
+import type { ProxyAnswer } from "./answer_source.ts";
 
 /** The status and `error.type` of each kind. */
 const KINDS = {
@@ -36,6 +37,11 @@ const NOT_RETRYABLE: readonly ErrorKind[] = [
   "loop",
 ];
 
+/** Returns an error's name in Cache-Status and the log, such as `upstream-failed`. */
+export function errorName(kind: ErrorKind): string {
+  return kind.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}
+
 /** An error of the proxy itself. `ProxyService` catches it and sends it as the response. */
 export class ProxyError extends Error {
   constructor(readonly kind: ErrorKind, message: string) {
@@ -66,9 +72,8 @@ export class ProxyError extends Error {
     return KINDS[this.kind][0];
   }
 
-  /** The error's name in Cache-Status, such as `upstream-failed`. */
-  get detail(): string {
-    return this.kind.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  get answer(): ProxyAnswer {
+    return { status: this.status, headers: this.headers, body: [this.body] };
   }
 
   get headers(): [string, string][] {

@@ -12,16 +12,10 @@ import {
   originRefusal,
 } from "../server/http/client_checks.ts";
 import type { RemoteClient } from "../server/http/request_context.ts";
+import type { ProxyAnswer } from "./answer_source.ts";
 import type { RequestHead } from "./front/client_exchange.ts";
 import { ProxyError } from "./proxy_error.ts";
-import {
-  type Header,
-  headerValue,
-  joinedValue,
-  withCacheStatus,
-  without,
-} from "./proxy_headers.ts";
-import type { ProxyAnswer } from "./proxy_parts.ts";
+import { type Header, headerValue, joinedValue, without } from "./proxy_headers.ts";
 import type { UpstreamRequest } from "./upstream/upstream.ts";
 
 const PREFLIGHT_SECONDS = "600";
@@ -116,7 +110,7 @@ export class ProxyGuard {
     if (method !== "OPTIONS") return null;
     const wanted = headerValue(headers, "access-control-request-method");
     if (wanted === undefined) return null;
-    const allowed: Header[] = [
+    return [
       ["access-control-allow-methods", wanted],
       [
         "access-control-allow-headers",
@@ -124,7 +118,6 @@ export class ProxyGuard {
       ],
       ["access-control-max-age", PREFLIGHT_SECONDS],
     ];
-    return withCacheStatus(allowed, "detail=preflight");
   }
 
   /** Lets a page of an allowed origin read the response. */

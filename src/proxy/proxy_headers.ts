@@ -1,4 +1,4 @@
-// Which headers are forwarded and stored, and the cache's own: Cache-Control and Cache-Status.
+// Which headers are forwarded and stored, and the directives of Cache-Control.
 
 /** An HTTP header, with its name in lower case. */
 export type Header = [name: string, value: string];
@@ -121,17 +121,4 @@ function parseDirectives(value: string): CacheDirectives {
     refreshes: items.includes("no-cache") || maxAgeS === 0,
     maxAgeS,
   };
-}
-
-/** Returns the headers with this cache's entry appended to Cache-Status (RFC 9211). */
-export function withCacheStatus(
-  headers: readonly Header[],
-  status: string,
-  key?: string,
-): Header[] {
-  const before = headerValue(headers, "cache-status");
-  const own = key === undefined ? `mayfly; ${status}` : `mayfly; ${status}; key="${key}"`;
-  return before === undefined
-    ? [...headers, ["cache-status", own]]
-    : [...without(headers, "cache-status"), ["cache-status", `${before}, ${own}`]];
 }

@@ -1,9 +1,10 @@
 // Counts what the proxy did, and warns when its upstreams fail.
 import { monotonicMs } from "../clock.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
-import type { ProxyRequest } from "../telemetry/proxy_requests.ts";
-import type { BypassReason, ModelCounter } from "../telemetry/table/proxy_rows.ts";
+import type { UnstoredReason } from "../telemetry/proxy_reasons.ts";
+import type { ModelCounter } from "../telemetry/table/proxy_rows.ts";
 import type { Cost } from "./cache_entry.ts";
+import type { Outcome } from "./outcomes/outcome.ts";
 import type { ProxyLog } from "./proxy_log.ts";
 
 type Log = Pick<ProxyLog, "warn" | "explainOnce">;
@@ -19,12 +20,6 @@ const FAILURE_CELLS: Readonly<Record<UpstreamFailure, number>> = {
   cut: COUNTER.upstreamCut,
   timeout: COUNTER.upstreamTimeout,
 };
-const OUTCOME_COUNTERS = {
-  hit: "hits",
-  collapsed: "collapsed",
-  partial: "partial",
-  miss: "misses",
-} as const;
 const STATUS_CELLS = [COUNTER.proxy2xx, COUNTER.proxy3xx, COUNTER.proxy4xx, COUNTER.proxy5xx];
 
 export class ProxyStatistics {
@@ -72,35 +67,24 @@ export class ProxyStatistics {
     this.#labelled.models.add(model, counter, amount);
   }
 
-  /** Counts how a request was answered, and notes that in its report. */
-  answered(
-    report: ProxyRequest,
-    outcome: keyof typeof OUTCOME_COUNTERS,
-    reason = "",
-    inputCount = 1,
-    savedCount: number = outcome === "miss" ? 0 : inputCount,
-  ): void {
-    this.add(report.model, "inputs", inputCount);
-    this.add(report.model, "savedInputs", savedCount);
-    this.add(report.model, OUTCOME_COUNTERS[outcome]);
-    this.#note(report, outcome, reason);
+  count(model: string, outcome: Outcome): void {
+    if (outcome.kind === "preflight") return;
+    if (outcome.kind === "hit") {
+      return this.#countInputs(model, "hits", outcome.inputCount, outcome.inputCount);
+    }
+    if (outcome.kind === "bypass") this.add(model, `bypassed_${outcome.cause}`);
+    else if (outcome.kind === "forwarded") {
+      const { cause, isCollapsed, inputCount, savedCount = 0 } = outcome;
+      if (isCollapsed) this.#countInputs(model, "collapsed", inputCount, inputCount);
+      else this.#countInputs(model, cause === "partial" ? cause : "misses", inputCount, savedCount);
+    }
+    if (outcome.reason !== undefined) this.#countReason(outcome.reason);
   }
 
-  /** `explained` is the reason with the names that it is about. */
-  bypassed(report: ProxyRequest, reason: BypassReason, explained: string = reason): void {
-    this.add(report.model, `bypassed_${reason}`);
-    this.#note(report, "bypass", explained);
-  }
-
-  /** Counts the reason of a miss for which the model may not be called. */
-  refused(report: ProxyRequest, reason: string): void {
-    this.#note(report, "error", reason);
-  }
-
-  /** Counts a call whose answer was not stored. `detail` is that of Cache-Status. */
-  notStored(model: string, detail: string): void {
+  /** Counts a call whose answer was not stored. */
+  notStored(model: string, reason: UnstoredReason): void {
     this.add(model, "notStored");
-    this.#countReason(`unstored-${detail}`);
+    this.#countReason(`unstored-${reason}`);
   }
 
   saved(model: string, { tokens, outputTokens = 0, modelMs }: Cost, times = 1): void {
@@ -110,10 +94,10 @@ export class ProxyStatistics {
     this.add(model, "savedMs", modelMs * times);
   }
 
-  #note(report: ProxyRequest, outcome: ProxyRequest["outcome"], reason: string): void {
-    report.outcome = outcome;
-    report.reason = reason;
-    if (reason !== "") this.#countReason(reason);
+  #countInputs(model: string, result: ModelCounter, inputCount: number, savedCount: number): void {
+    this.add(model, "inputs", inputCount);
+    this.add(model, "savedInputs", savedCount);
+    this.add(model, result);
   }
 
   #countReason(reason: string): void {

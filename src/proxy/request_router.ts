@@ -10,6 +10,7 @@ import {
   isAllowed,
   isInference,
 } from "./apis/endpoints.ts";
+import { changesModel } from "./apis/model_repository.ts";
 import { ProxyError } from "./proxy_error.ts";
 import { type CacheDirectives, cacheDirectives } from "./proxy_headers.ts";
 import type { UpstreamRequest } from "./upstream/upstream.ts";
@@ -23,6 +24,10 @@ export interface RoutedRequest {
   readonly endpoints: readonly Endpoint[];
   /** Whether `--proxy-bypass-path` keeps it out of the cache. */
   readonly isBypassed: boolean;
+  /** Whether it has an endpoint, and is not bypassed. */
+  readonly isCached: boolean;
+  /** Whether the proxy has to read its body, to cache it or to learn which adapter it loads. */
+  readonly needsBody: boolean;
   readonly directives: CacheDirectives;
 }
 
@@ -53,7 +58,9 @@ export class RequestRouter {
     const isBypassed = this.config.proxyBypassedPaths.map(endingPattern)
       .some((pattern) => pattern.test(path) || pattern.test(address));
     const directives = cacheDirectives(headers);
-    this.#last = { received, target, base, endpoints, isBypassed, directives };
+    const isCached = endpoints.length > 0 && !isBypassed;
+    const needsBody = isCached || changesModel(address);
+    this.#last = { received, target, base, endpoints, isBypassed, isCached, needsBody, directives };
     return this.#last;
   }
 }

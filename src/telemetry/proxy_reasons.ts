@@ -27,6 +27,26 @@ const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
 };
 
 // deno-fmt-ignore
+const UNSTORED = {
+  status: ["# calls failed or had a status other than 200", "check the model server and the requests"],
+  incomplete: ["# answers were incomplete or empty or of an unexpected shape", "check their finish reason; or the output field of --proxy-cache-rows"],
+  shape: ["# answers did not have the shape of the API that is built in for their path", "if the route is your own and equal requests may share an answer add it to --proxy-cache-path"],
+  index: ["# answers had results whose index may name their row", "if the model server sorts its results remove that rule of --proxy-cache-rows and cache the path whole"],
+  stateful: ["# answers were kept by the model server", "set store to false or opt in as for sampled answers"],
+  "no-store": ["# answers had Cache-Control: no-store", "store them with --proxy-ignore-no-store"],
+  encoding: ["# answers had an unknown Content-Encoding", "let the model server use gzip or br or none"],
+  stream: ["# answers were streamed in a form that cannot be checked", "turn streaming off"],
+  length: ["# answers were speech without a Content-Length and may have ended early",
+    "if fragments are acceptable and no client asks for events store them anyway with --proxy-cache-path '/audio/speech'"],
+  version: ["# answers were not of the current version of their model", "none needed"],
+  size: ["# answers were too large to store", LIMITS],
+  store: ["# answers were refused by the store or retired meanwhile", CHECK_STORE],
+} as const satisfies Record<string, Texts>;
+
+/** Why the answer of a model call is not stored. It is counted as `unstored-<reason>`. */
+export type UnstoredReason = keyof typeof UNSTORED;
+
+// deno-fmt-ignore
 const REASONS: Readonly<Record<string, Texts>> = {
   ...BYPASSES,
   new: ["# requests had a prompt or inputs that were not seen recently", "none needed"],
@@ -45,19 +65,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
   field: [`the field @ ${DIFFERED}`, "send one value; or add it to --proxy-ignore-field unless it affects the answer"],
   keyed: [`@ ${DIFFERED}`, "send one value; each value has its own answer"],
   query: [`the URL's query ${DIFFERED}`, "send the same query"],
-  "unstored-status": ["# calls failed or had a status other than 200", "check the model server and the requests"],
-  "unstored-incomplete": ["# answers were incomplete or empty or of an unexpected shape", "check their finish reason; or the output field of --proxy-cache-rows"],
-  "unstored-shape": ["# answers did not have the shape of the API that is built in for their path", "if the route is your own and equal requests may share an answer add it to --proxy-cache-path"],
-  "unstored-index": ["# answers had results whose index may name their row", "if the model server sorts its results remove that rule of --proxy-cache-rows and cache the path whole"],
-  "unstored-stateful": ["# answers were kept by the model server", "set store to false or opt in as for sampled answers"],
-  "unstored-no-store": ["# answers had Cache-Control: no-store", "store them with --proxy-ignore-no-store"],
-  "unstored-encoding": ["# answers had an unknown Content-Encoding", "let the model server use gzip or br or none"],
-  "unstored-stream": ["# answers were streamed in a form that cannot be checked", "turn streaming off"],
-  "unstored-length": ["# answers were speech without a Content-Length and may have ended early",
-    "if fragments are acceptable and no client asks for events store them anyway with --proxy-cache-path '/audio/speech'"],
-  "unstored-version": ["# answers were not of the current version of their model", "none needed"],
-  "unstored-size": ["# answers were too large to store", LIMITS],
-  "unstored-store": ["# answers were refused by the store or retired meanwhile", CHECK_STORE],
+  ...Object.fromEntries(Object.entries(UNSTORED).map(([reason, texts]) => [`unstored-${reason}`, texts])),
 };
 /** The reason `path` with the ending of an inference route. */
 const INFERENCE_PATH: Texts = [

@@ -9,13 +9,13 @@ export interface ProxyRequest {
   /** Unix time at which the request arrived. */
   readonly atMs: number;
   /** The time until the last byte of the response was handed over. */
-  durationMs: number;
-  status: number;
-  outcome: "hit" | "collapsed" | "partial" | "miss" | "bypass" | "error";
+  readonly durationMs: number;
+  readonly status: number;
+  readonly outcome: "hit" | "collapsed" | "partial" | "miss" | "bypass" | "error";
   /** A reason of proxy_reasons.ts, the name of an error, or nothing. */
-  reason: string;
+  readonly reason: string;
   readonly path: string;
-  model: string;
+  readonly model: string;
 }
 
 const SLOTS = 32, SLOT_BYTES = 1024, TEXT_AT = 32;

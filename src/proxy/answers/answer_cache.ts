@@ -1,19 +1,21 @@
 // Serves the requests whose whole answer is cached. A request looks up its entry, joins a model call
 // if there is none, and gets its response from one of the two.
 import { shortLived } from "../../runtime/short_lived.ts";
-import type { Piece } from "../answer_source.ts";
+import type { Piece, ProxyAnswer } from "../answer_source.ts";
 import { pathReason } from "../apis/endpoints.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import { ageS, type AnswerDescription, type Entry } from "../cache_entry.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
 import { AnswerKeys } from "../keys/answer_keys.ts";
+import type { Forwarded } from "../outcomes/outcome.ts";
+import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
+import { isLive, refreshes } from "../policy/request_policy.ts";
 import type { Presence } from "../presence.ts";
 import { ProxyError } from "../proxy_error.ts";
-import { withCacheStatus } from "../proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import type { StreamEnd } from "./answer_check.ts";
-import { lookUpAnswer, type Miss, needsOwnState, OUTDATED } from "./answer_lookup.ts";
+import { lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
 import type { CallRouter } from "./call_router.ts";
 import type { Following, Joined } from "./running_calls.ts";
 import type { CallHead, CallRequest } from "./shared_answer.ts";
@@ -71,7 +73,7 @@ export class AnswerCache {
     const joined = await whilePresent(following.joined, following, request.client);
     if (joined.kind === "head") {
       const id = request.content?.requestId;
-      const isPrivate = joined.head.storing === "; detail=shape" ||
+      const isPrivate = joined.head.storing === "shape" ||
         id !== undefined && QUOTING_STATUSES.includes(joined.head.status);
       if (joined.isCollapsed && isPrivate) {
         following.close();
@@ -85,12 +87,8 @@ export class AnswerCache {
         following.close();
         return { kind: "bypass", reason: "memory" };
       }
-      const { status, headers, body } = own?.answer ?? answer;
-      const cacheStatus = this.#report(request, miss, joined) + joined.head.storing;
-      return {
-        kind: "answer",
-        answer: { status, headers: withCacheStatus(headers, cacheStatus, call.key), body },
-      };
+      request.report.settle(this.#outcomeOf(request, call.key, miss, joined));
+      return { kind: "answer", answer: own?.answer ?? answer };
     }
     following.close();
     if (joined.kind === "stateful") return { kind: "bypass", reason: "stateful" };
@@ -103,22 +101,35 @@ export class AnswerCache {
     entry: Entry<AnswerDescription>,
   ): ProxyAnswer {
     const { description, body } = entry;
-    const headers = withCacheStatus(description.headers, "hit", key);
-    headers.push(["age", `${ageS(description)}`]);
-    this.#parts.statistics.answered(report, "hit");
+    const { headers } = description;
+    report.settle({ kind: "hit", key, ageS: ageS(description), inputCount: 1 });
     this.#parts.statistics.saved(model, costOf(api, key, entry));
     if (content?.requestId) return { status: 200, ...replaceId(headers, body, content.requestId) };
     return { status: 200, headers, body: [body] };
   }
 
-  /** Counts a request that a call answers. Returns the start of its Cache-Status. */
-  #report(request: CacheableRequest, miss: Miss, { isCollapsed, head }: JoinedCall): string {
-    const { statistics, explain } = this.#parts;
-    const isForeign = head.storing === "; detail=shape";
-    const reason = isForeign ? pathReason(request.upstream) : reasonOf(request, miss);
-    if (isCollapsed) statistics.answered(request.report, "collapsed");
-    else statistics.answered(request.report, "miss", reason ?? explain(request));
-    return `fwd=${reason === "request" ? reason : "miss"}${isCollapsed ? "; collapsed" : ""}`;
+  #outcomeOf(request: CacheableRequest, key: string, miss: Miss, joined: JoinedCall): Forwarded {
+    const { isCollapsed, head: { storing, error } } = joined;
+    const isForeign = storing === "shape";
+    const isAskedFor = miss.kind === "outdated" && !isLive(request) && !isForeign;
+    return {
+      kind: "forwarded",
+      cause: isAskedFor ? "request" : "miss",
+      isCollapsed,
+      storing,
+      error,
+      key,
+      reason: isCollapsed ? undefined : this.#reasonFor(request, miss, isForeign),
+      inputCount: 1,
+    };
+  }
+
+  /** Returns why the model was called. */
+  #reasonFor(request: CacheableRequest, { kind }: Miss, isForeign: boolean): string {
+    if (isForeign) return pathReason(request.upstream);
+    if (isLive(request)) return request.bypass ?? "live";
+    if (kind === "absent") return this.#parts.explain(request);
+    return kind === "due" ? "check" : "request";
   }
 }
 
@@ -144,7 +155,7 @@ function callOf(
     isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
     streamEnd: streamEndOf(request),
     responseFormat: request.content?.form?.get("response_format") ?? "",
-    needsOwnState: needsOwnState(request),
+    needsOwnState: request.needsOwnState,
     upstream,
   };
 }
@@ -153,26 +164,6 @@ function streamEndOf(request: CacheableRequest): StreamEnd {
   // A request for completions may have several prompts, each with choices of its own.
   if (!request.fields?.has("messages")) return "event";
   return valueAt(request, "stream_options.include_usage") ? "usage" : "choices";
-}
-
-/** Stateful requests, and lists of models that serve as health checks, replay only on request. */
-function isLive({ api, bypass, directives }: CacheableRequest): boolean {
-  return !directives.onlyIfCached &&
-    (bypass === "stateful" || api.isLive === true && directives.maxAgeS === Infinity);
-}
-
-/** Whether the request calls the model even if it has an entry. */
-function refreshes(request: CacheableRequest): boolean {
-  const { api, directives } = request;
-  const ignoresNoCache = api.generation?.streamsWithNoCache && valueAt(request, "stream") === true;
-  return isLive(request) || (ignoresNoCache ? directives.maxAgeS === 0 : directives.refreshes);
-}
-
-/** Returns why the model is called, or null if the entry is simply absent. */
-function reasonOf(request: CacheableRequest, { kind }: Miss): string | null {
-  if (isLive(request)) return request.bypass ?? "live";
-  if (kind === "absent") return null;
-  return kind === "due" ? "check" : "request";
 }
 
 /** Sends a short answer that has fully arrived in one piece, and streams any other. */

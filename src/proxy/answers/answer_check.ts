@@ -17,12 +17,10 @@ import {
 import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION } from "../apis/api_table.ts";
 import { hasFaultyVector } from "../apis/vector_check.ts";
 import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../json_spans.ts";
+import { EVENT_STREAM, LINE_STREAM } from "../messages/stream_types.ts";
 import { namedIn } from "../versions/named_version.ts";
 
 const JSON_TYPE = /^application\/json/i;
-export const EVENT_STREAM = /^text\/event-stream/i;
-const LINE_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl|stream\+json)/i;
-const OTHER_STREAM = /^application\/(?:x-)?json-seq|eventstream/i;
 /** Reasons that plainly report a failure, and so need no explanation in the log. */
 const FAILED_REASONS: readonly string[] = ["abort", "error", "failed"];
 /** Reasons that promise output. A token limit, a filter or a stop sequence may leave none. */
@@ -35,10 +33,6 @@ export const DONE = "[DONE]";
 
 /** What a stream in OpenAI's format needs: `[DONE]`, finished choices, or the usage after those. */
 export type StreamEnd = "event" | "choices" | "usage";
-
-export function isStreamType(type: string): boolean {
-  return EVENT_STREAM.test(type) || LINE_STREAM.test(type) || OTHER_STREAM.test(type);
-}
 
 export class AnswerCheck {
   /** Whether the answer reports a failure, or is malformed. */

@@ -1,16 +1,16 @@
-// Looks up the entry of a request whose whole answer is cached, and decides whether it may hit.
+// Looks up the entry of a request whose whole answer is cached.
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
-import { valueAt } from "../apis/request_kind.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
-import { type AnswerDescription, decodeAnswer, type Entry, isOutdated } from "../cache_entry.ts";
+import { type AnswerDescription, decodeAnswer, type Entry } from "../cache_entry.ts";
 import type { AnswerKeys } from "../keys/answer_keys.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { judgeEntry } from "../policy/hit_policy.ts";
 import { ProxyError } from "../proxy_error.ts";
 import { SHORT_HIT_BYTES_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import { inputSize } from "../retention/input_size.ts";
 import { checksKeyOf, freshSinceMs, renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
-import { mayBeFragment } from "./listed_answers.ts";
 import type { DueVector } from "./shared_answer.ts";
 
 export type Lookup =
@@ -48,11 +48,11 @@ export async function lookUpAnswer(
   const bytesMax = budget.isContended ? SHORT_HIT_BYTES_MAX : Infinity;
   const options = { memory: request.charge, bytesMax, isLookup: isFirst, allowsReplica: isFirst };
   const [value] = await store.read([key], options);
-  let found = judge(parts, request, key, value, bytesMax);
+  let found = lookupOf(parts, request, key, value, bytesMax);
   for (const keyOf of found === ABSENT ? keys.former : []) {
     const former = await keyOf();
     const [older] = await store.read([former], { ...options, isLookup: false });
-    found = judge(parts, request, former, older, bytesMax);
+    found = lookupOf(parts, request, former, older, bytesMax);
     if (found !== ABSENT) break;
   }
   if (found.kind === "large") found = await readInTurn(parts, request, found, options);
@@ -70,12 +70,6 @@ export async function lookUpAnswer(
   return found;
 }
 
-/** Whether the model server may keep the answer, and the client has not agreed to share one. */
-export function needsOwnState(request: CacheableRequest): boolean {
-  return request.api.generation?.mayBeKept === true && !request.hasOptedIn &&
-    valueAt(request, "store") !== false;
-}
-
 function readInTurn(
   parts: ProxyParts,
   request: CacheableRequest,
@@ -89,28 +83,26 @@ function readInTurn(
       bytesMax: Infinity,
       isLookup: false,
     });
-    const found = judge(parts, request, key, value, Infinity);
+    const found = lookupOf(parts, request, key, value, Infinity);
     return found.kind === "large" ? { kind: "bypass", reason: "memory" } : found;
   });
 }
 
-function judge(
+function lookupOf(
   { versions }: ProxyParts,
   request: CacheableRequest,
   key: string,
   value: ReadResult,
   bytesMax: number,
 ): Lookup | LargeEntry {
-  const { charge, directives: { maxAgeS } } = request;
+  const { charge } = request;
   if (value === "failed") return { kind: "bypass", reason: "store" };
   if (typeof value === "number") return { kind: "large", key, bytes: value };
-  const entry = decodeAnswer(value, maxAgeS, charge);
-  if (entry === null) return isOutdated(value, maxAgeS) ? OUTDATED : ABSENT;
-  if (request.isListed && mayBeFragment(entry)) return ABSENT;
-  if (!versions.accepts(request, entry)) return ABSENT;
-  if (entry.description.isKept && needsOwnState(request)) {
-    return { kind: "bypass", reason: "stateful" };
-  }
+  const entry = decodeAnswer(value, charge);
+  if (entry === null) return ABSENT;
+  const verdict = judgeEntry(versions, request, entry);
+  if (verdict === "stateful") return { kind: "bypass", reason: verdict };
+  if (verdict !== "hit") return verdict === "outdated" ? OUTDATED : ABSENT;
   const bytes = entry.body.length;
   if (bytes <= bytesMax) return { kind: "hit", key, entry };
   charge.freeBlocks();

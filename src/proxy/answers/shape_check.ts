@@ -3,10 +3,11 @@ import { createParser } from "eventsource-parser";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import type { AnswerShape, JsonObject } from "../apis/api.ts";
 import { isObject, parseJson } from "../json_spans.ts";
+import { EVENT_STREAM } from "../messages/stream_types.ts";
 import { headerValue } from "../proxy_headers.ts";
 import { SHAPED_BYTES_MAX } from "../proxy_limits.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
-import { DONE, EVENT_STREAM } from "./answer_check.ts";
+import { DONE } from "./answer_check.ts";
 
 /**
  * Returns the object that reports the answer's usage and errors, or why the answer must not be

@@ -3,8 +3,9 @@
 // It belongs to the key, not to its first client. Each client reads the buffer by itself. A prompt
 // answer is held back, so that its headers can say whether it was stored. So is a stream's last
 // event, at which the SDKs stop reading.
+import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import type { AnswerSource } from "../answer_source.ts";
-import { apiNamed, LISTED } from "../apis/api_table.ts";
+import { apiNamed } from "../apis/api_table.ts";
 import { type Bytes, NO_BYTES } from "../body_source.ts";
 import type { Charge } from "../buffer_budget.ts";
 import {
@@ -17,11 +18,13 @@ import {
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
-import { storingObstacle } from "../calls/storing_obstacle.ts";
+import type { Storing } from "../outcomes/outcome.ts";
+import { judgeEntry } from "../policy/hit_policy.ts";
+import { AnswerInspection, type ExpectedAnswer } from "../policy/storing_policy.ts";
+import type { ErrorKind } from "../proxy_error.ts";
 import {
   cacheDirectives,
   type Header,
-  headerValue,
   sharedHeaders,
   storedHeaders,
   without,
@@ -30,11 +33,9 @@ import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import { renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import { answerDistance } from "../retention/vector_match.ts";
-import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
+import type { AnswerHead } from "../upstream/upstream.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
-import { AnswerCheck, isStreamType, type StreamEnd } from "./answer_check.ts";
-import { isUntyped, isUntypedStream, mayBeFragment } from "./listed_answers.ts";
-import { flows, lacksLength, readShaped } from "./shape_check.ts";
+import { isUntyped } from "./listed_answers.ts";
 
 /** The entry that a call recomputes in order to check it. */
 export interface DueVector {
@@ -47,43 +48,24 @@ export interface DueVector {
 }
 
 /** The request for a model call. It is plain data, because it is sent between workers. */
-export interface CallRequest {
+export interface CallRequest extends ExpectedAnswer {
   readonly key: string;
   /** The keys of former versions that the answer replaces. */
   readonly formerKeys: readonly string[];
   readonly refreshes: boolean;
   readonly checked: DueVector | null;
-  readonly model: string;
   readonly version: RequestVersion;
-  readonly apiName: string;
-  readonly isListed: boolean;
   readonly isProbe: boolean;
-  readonly choices: number;
-  readonly isStreamed: boolean;
-  /** What completes a stream, if the transport proves the end of its body. */
-  readonly streamEnd: StreamEnd;
-  readonly responseFormat: string;
-  /** Whether the model server may keep the answer, and the client has not agreed to share one. */
-  readonly needsOwnState: boolean;
-  readonly upstream: UpstreamRequest;
 }
 
 export interface CallHead {
   readonly status: number;
   readonly headers: Header[];
-  /** The Cache-Status parameters that say whether the answer is stored, as far as that is known. */
-  readonly storing: string;
+  readonly storing: Storing;
+  /** Set if the call has failed, and this is the head of the proxy's error. */
+  readonly error?: ErrorKind;
   /** The body's length, or null if it is still arriving. */
   readonly lengthBytes: number | null;
-}
-
-/** What is known of the upstream's answer from its headers on. */
-interface Received {
-  readonly head: AnswerHead;
-  readonly headers: Header[];
-  readonly check: AnswerCheck;
-  readonly isLive: boolean;
-  obstacle: string | null;
 }
 
 /** The estimated memory of the connection to the upstream and the call's objects. */
@@ -101,7 +83,8 @@ export class SharedAnswer implements CallOwner {
   readonly #parts: ProxyParts;
   readonly #onEnded: () => void;
   #body: Bytes;
-  #received: Received | null = null;
+  #received: AnswerInspection | null = null;
+  #headers: Header[] = [];
   #hasSentHead = false;
   #isTruncated = false;
   #readersEver = 0;
@@ -150,9 +133,13 @@ export class SharedAnswer implements CallOwner {
 
   async lookUp(keys: readonly string[]): Promise<readonly string[]> {
     const entry = await this.#read(keys[0]);
-    if (entry === null || this.request.needsOwnState && entry.description.isKept) return keys;
-    if (this.request.isListed && mayBeFragment(entry)) return keys;
-    if (!this.#parts.versions.accepts(this.request, entry)) return keys;
+    const { apiName, upstream } = this.request;
+    const request = {
+      ...this.request,
+      api: apiNamed(apiName),
+      directives: cacheDirectives(upstream.headers),
+    };
+    if (entry === null || judgeEntry(this.#parts.versions, request, entry) !== "hit") return keys;
     this.#substitute = entry.body;
     return [];
   }
@@ -167,23 +154,13 @@ export class SharedAnswer implements CallOwner {
   }
 
   onHead(head: AnswerHead): void {
-    const { isListed, isProbe, isStreamed, choices, apiName } = this.request;
-    const headers = isProbe ? without(head.headers, "content-length") : sharedHeaders(head.headers);
-    const type = headerValue(headers, "content-type") ?? "";
-    const isStream = isStreamType(type), api = isListed && !isStream ? LISTED : apiNamed(apiName);
-    const check = new AnswerCheck(api, type, choices);
-    // Gemini may stream with the content type of plain JSON.
-    const isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
-    const isUnknownStream = isStream
-      ? !check.hasEvents && !api.shape?.lastEvent
-      : isListed && head.status === 200 && isUntypedStream(head);
-    const obstacle = isUnknownStream
-      ? "stream"
-      : storingObstacle(head, this.request.upstream.url, this.#parts.ignoresNoStore) ??
-        (lacksLength(api.shape, head) ? "length" : null);
-    this.#received = { head, headers, check, isLive, obstacle };
-    if (obstacle === "length") this.call.stopBuffering();
-    if (isLive || (api.shape || /^audio\//i.test(type)) && flows(head)) this.#publish();
+    const { headers } = head;
+    this.#headers = this.request.isProbe
+      ? without(headers, "content-length")
+      : sharedHeaders(headers);
+    this.#received = new AnswerInspection(this.#parts, this.request, head);
+    if (this.#received.obstacle === "length") this.call.stopBuffering();
+    if (this.#received.flows) this.#publish();
   }
 
   onData(piece: Uint8Array): void {
@@ -203,22 +180,20 @@ export class SharedAnswer implements CallOwner {
 
   /** Gives the clients the headers, and all that has arrived. */
   #publish(): void {
-    if (!this.#hasSentHead) {
-      const { head, headers, obstacle } = this.#received!;
-      this.#sendHead(head.status, headers, obstacle === null ? "" : `; detail=${obstacle}`, null);
-    }
+    if (!this.#hasSentHead) this.#sendHead(this.#received!.obstacle ?? "unknown", null);
     this.buffer.publish();
   }
 
-  async check(modelMs: number): Promise<CallEntries | string> {
-    const { head, headers, check, isLive, obstacle } = this.#received!;
+  async check(modelMs: number): Promise<CallEntries | UnstoredReason> {
+    const headers = this.#headers;
+    const { head, check, isLive, obstacle } = this.#received!;
     const { model, formerKeys, apiName, checked } = this.request;
     const { statistics, retention, versions } = this.#parts;
     // Read this before the check flushes the last event, which may be truncated.
     const wasMidway = check.hasEvents && check.isMidway;
     const flaw = head.status !== 200 || this.buffer.hasOverflowed
       ? null
-      : this.#findFlaw(check, head);
+      : this.#received!.findFlaw(this.buffer.bytes);
     const description: AnswerDescription = {
       storedAtMs: Date.now(),
       tokens: check.tokens,
@@ -250,14 +225,21 @@ export class SharedAnswer implements CallOwner {
     this.#onEnded();
     this.isKept.resolve(received?.check.isKept ?? null);
     if (ending === "stored" || ending === "unstored" || ending === "storeSlow") {
-      this.#sendHead(received!.head.status, received!.headers, storing, buffer.lengthBytes);
+      if (!this.#hasSentHead) this.#sendHead(storing, buffer.lengthBytes);
       buffer.finish(this.#isTruncated ? "cut" : "end");
     } else if (ending === "found" && this.#hasSentHead) {
       buffer.replace(this.#substitute);
       buffer.finish("end");
     } else if (error !== null && !this.#hasSentHead) {
       buffer.replace(error.body);
-      this.#sendHead(error.status, error.headers, `; detail=${error.detail}`, buffer.lengthBytes);
+      const { status, headers, kind } = error;
+      this.result.resolve({
+        status,
+        headers,
+        storing: "unknown",
+        error: kind,
+        lengthBytes: buffer.lengthBytes,
+      });
       buffer.finish("end");
     } else {
       if (!this.#hasSentHead) this.result.resolve(ending);
@@ -271,8 +253,7 @@ export class SharedAnswer implements CallOwner {
   async #read(key: string): Promise<Entry<AnswerDescription> | null> {
     const options = { memory: this.charge, bytesMax: Infinity, isLookup: false };
     const [value] = await this.#parts.store.read([key], options);
-    const { maxAgeS } = cacheDirectives(this.request.upstream.headers);
-    return typeof value === "object" ? decodeAnswer(value, maxAgeS, this.charge) : null;
+    return typeof value === "object" ? decodeAnswer(value, this.charge) : null;
   }
 
   /** Compares the answer with the stored entry, and returns whether they match. */
@@ -304,32 +285,9 @@ export class SharedAnswer implements CallOwner {
     this.call.noteDeparture();
   }
 
-  /** Returns why the content of the answer must not be stored, or null. */
-  #findFlaw(check: AnswerCheck, head: AnswerHead): string | null {
-    const { apiName, upstream, model, responseFormat, streamEnd } = this.request;
-    const api = apiNamed(apiName);
-    const { shape } = api;
-    if (shape !== undefined) {
-      const answer = readShaped(shape, head, this.buffer.bytes, responseFormat);
-      this.#parts.provenPaths.note({ upstream, api, model }, typeof answer === "object");
-      if (typeof answer === "string") return answer;
-      return check.isObjectComplete(answer) ? null : "incomplete";
-    }
-    const isComplete = check.hasEvents
-      ? check.isStreamComplete(head.isCloseDelimited ? "event" : streamEnd)
-      : this.buffer.lengthBytes > 0 && check.isBodyComplete(this.buffer.bytes);
-    if (check.unknownReason !== null) {
-      this.#parts.log.warnOnce(
-        `the proxy does not store answers that end with the reason ${check.unknownReason}, ` +
-          "because they are not known to be complete",
-      );
-    }
-    if (!isComplete) return "incomplete";
-    return check.isKept && this.request.needsOwnState ? "stateful" : null;
-  }
-
-  #sendHead(status: number, headers: Header[], storing: string, lengthBytes: number | null): void {
-    if (!this.#hasSentHead) this.result.resolve({ status, headers, storing, lengthBytes });
+  #sendHead(storing: Storing, lengthBytes: number | null): void {
+    const { status } = this.#received!.head;
+    this.result.resolve({ status, headers: this.#headers, storing, lengthBytes });
     this.#hasSentHead = true;
   }
 }

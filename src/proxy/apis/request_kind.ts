@@ -1,7 +1,6 @@
 // Decides from a request's fields which API it uses, and whether its answer may be cached.
 import { skipBlanks } from "../../bytes/json_skipping.ts";
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
-import { inputsOf, labelsOf } from "../batches/batch_request.ts";
 import type { RequestContent } from "../content/request_content.ts";
 import {
   type Edit,
@@ -17,6 +16,7 @@ import { FIELDS_MAX } from "../proxy_limits.ts";
 import type { Api, FieldPath, Generation } from "./api.ts";
 import { LISTED } from "./api_table.ts";
 import type { Endpoint } from "./endpoints.ts";
+import { inputsOf, labelsOf } from "./request_inputs.ts";
 
 /** The fields of a JSON object. */
 export type Fields = ReadonlyMap<string, Member>;

@@ -1,13 +1,17 @@
 // One model call of a batch: sends missing inputs, and splits the answer into their outputs.
 import { runPaced } from "../../runtime/pacing.ts";
+import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import type { ProxyAnswer } from "../answer_source.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { Bytes } from "../body_source.ts";
 import { outputEncoder } from "../cache_entry.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
+import type { Storing } from "../outcomes/outcome.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { type Header, headerValue, sharedHeaders } from "../proxy_headers.ts";
 import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import { STEP_MS } from "../request_pacer.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { splitAnswer } from "./batch_answer.ts";
@@ -29,8 +33,7 @@ export type BatchMode = "vacant" | "missing" | "original" | "replacing" | "unify
 export interface BatchAnswer extends ProxyAnswer {
   /** Null if the answer could not be split. Only then is the body valid. */
   readonly envelope: Envelope | null;
-  /** The parameter of Cache-Status that says whether the outputs are stored. */
-  readonly storing: string;
+  readonly storing: Storing;
   readonly sent: readonly Slot[];
 }
 
@@ -103,7 +106,7 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
     if (this.buffer.hasOverflowed) {
       if (this.reader === null) {
         this.reader = this.buffer.addReader();
-        this.respond(this.reader, `; detail=${this.obstacle ?? "size"}`);
+        this.respond(this.reader, this.obstacle ?? "size");
       }
       this.buffer.publish();
     } else if (this.showsProgress) this.onProgress(this.head!.headers);
@@ -116,7 +119,7 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
     if (this.showsProgress) this.onProgress(head.headers);
   }
 
-  async check(modelMs: number): Promise<CallEntries | string> {
+  async check(modelMs: number): Promise<CallEntries | UnstoredReason> {
     const { request, outputs, buffer, parts: { pacer, retention, versions } } = this,
       sent = this.#sent;
     const obstacle = this.obstacle;
@@ -168,7 +171,7 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
     return this.mode === "replacing" || this.mode === "unifying";
   }
 
-  protected respond(body: ProxyAnswer["body"], storing: string): void {
+  protected respond(body: ProxyAnswer["body"], storing: Storing): void {
     const { status, headers } = this.head!;
     this.result.resolve({
       status,

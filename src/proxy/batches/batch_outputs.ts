@@ -3,9 +3,10 @@ import { spanAt } from "../apis/request_kind.ts";
 import { decodeOutput } from "../cache_entry.ts";
 import type { Span } from "../json_spans.ts";
 import { formerKeysOf } from "../keys/former_keys.ts";
-import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { judgeEntry } from "../policy/hit_policy.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import { estimateOutputBytes, type Output } from "./output_entries.ts";
-import { mayBeMispaired } from "./row_index.ts";
 
 /** A distinct input. */
 export interface Slot {
@@ -146,7 +147,8 @@ export class BatchOutputs {
     grantedBytes = 0,
   ): Promise<"store" | "memory" | null> {
     if (keys.length === 0) return null;
-    const { charge, directives: { maxAgeS } } = this.#request, { store, budget } = this.#parts;
+    const { charge } = this.#request;
+    const { store, budget, versions } = this.#parts;
     const takesTurns = isLookup && budget.isContended;
     const bytesMax = grantedBytes || (takesTurns || charge.isExhausted ? 0 : UNRESERVED_BYTES_MAX);
     const values = await store.read(keys, { memory: charge, bytesMax, isLookup, allowsReplica });
@@ -159,10 +161,9 @@ export class BatchOutputs {
         leftBytes += value;
         return;
       }
-      const output = decodeOutput(value, maxAgeS);
-      if (output === null || output.description.storedAtMs <= slots[i].discardedAtMs) return;
-      if (this.#request.api.list!.kind === "rows" && mayBeMispaired(output)) return;
-      if (!this.#parts.versions.accepts(this.#request, output)) return;
+      const output = decodeOutput(value);
+      if (output === null) return;
+      if (judgeEntry(versions, this.#request, output, slots[i].discardedAtMs) !== "hit") return;
       slots[i].output = output;
       slots[i].storedKey = keys[i];
     });

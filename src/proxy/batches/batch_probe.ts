@@ -1,14 +1,17 @@
 // The call for a batch whose path is not proven; see proven_paths.ts. It relays the request and the
 // answer unchanged, and stores the results if the answer has the API's shape.
+import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import type { ProxyAnswer } from "../answer_source.ts";
 import { flows } from "../answers/shape_check.ts";
 import { pathReason } from "../apis/endpoints.ts";
 import type { Bytes } from "../body_source.ts";
 import { outputEncoder } from "../cache_entry.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEntries, CallOwner } from "../calls/call_owner.ts";
-import { withCacheStatus } from "../proxy_headers.ts";
+import type { Storing } from "../outcomes/outcome.ts";
+import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
 import { CACHED_BYTES_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { splitAnswer } from "./batch_answer.ts";
 import type { BatchOutputs } from "./batch_outputs.ts";
@@ -18,7 +21,6 @@ import { RequestCall } from "./request_call.ts";
 export class BatchProbe extends RequestCall<CacheResult> implements CallOwner {
   override readonly isCommitted: boolean = true;
   protected readonly call: Call;
-  #isForeign: boolean = false;
 
   constructor(parts: ProxyParts, request: CacheableRequest, readonly outputs: BatchOutputs) {
     super(parts, request);
@@ -52,12 +54,12 @@ export class BatchProbe extends RequestCall<CacheResult> implements CallOwner {
   onSlow(): void {
     if (this.reader === null) {
       this.reader = this.buffer.addReader();
-      this.respond(this.reader, "");
+      this.respond(this.reader, "unknown");
     }
     this.buffer.publish();
   }
 
-  async check(modelMs: number): Promise<CallEntries | string> {
+  async check(modelMs: number): Promise<CallEntries | UnstoredReason> {
     const { request, outputs, buffer, obstacle } = this;
     const { pacer, provenPaths, retention, versions } = this.parts;
     if (buffer.hasOverflowed || obstacle === "status") return obstacle ?? "size";
@@ -65,7 +67,6 @@ export class BatchProbe extends RequestCall<CacheResult> implements CallOwner {
     const copy = this.charge.allocate(buffer.lengthBytes);
     copy.set(buffer.bytes);
     const split = await pacer.run(splitAnswer(request.api, copy, outputs.ordered.length));
-    this.#isForeign = split === null;
     provenPaths.note(request, split !== null);
     if (split === null) return "shape";
     if (obstacle !== null) return obstacle;
@@ -79,21 +80,25 @@ export class BatchProbe extends RequestCall<CacheResult> implements CallOwner {
     };
   }
 
-  protected respond(body: ProxyAnswer["body"], storing: string): void {
+  protected respond(body: ProxyAnswer["body"], storing: Storing): void {
+    const { request } = this;
     const { slots, ordered } = this.outputs;
-    const reason = this.#reason();
-    const key = slots.length === 1 ? slots[0].key : undefined;
-    const forward = reason === "request" ? "fwd=request" : "fwd=miss";
-    const headers = withCacheStatus(this.head!.headers, forward + storing, key);
-    this.parts.statistics.answered(this.request.report, "miss", reason, ordered.length);
-    this.result.resolve({ kind: "answer", answer: { status: this.head!.status, headers, body } });
+    const { status, headers } = this.head!;
+    const isForeign = storing === "shape";
+    request.report.settle({
+      kind: "forwarded",
+      cause: request.directives.refreshes && !isForeign ? "request" : "miss",
+      isCollapsed: false,
+      storing,
+      key: slots.length === 1 ? slots[0].key : undefined,
+      reason: isForeign ? pathReason(request.upstream) : this.#reason(),
+      inputCount: ordered.length,
+    });
+    this.result.resolve({ kind: "answer", answer: { status, headers, body } });
   }
 
   #reason(): string {
-    const { request } = this;
-    if (this.#isForeign) return pathReason(request.upstream);
-    if (request.directives.refreshes) return "request";
-    const isPartial = this.outputs.slots.some(({ output }) => output !== null);
-    return isPartial ? "new" : this.parts.explain(request);
+    if (this.request.directives.refreshes) return "request";
+    return this.outputs.present().length > 0 ? "new" : this.parts.explain(this.request);
   }
 }

@@ -5,13 +5,14 @@
 // comes from the first part that sets it.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
+import type { ProxyAnswer } from "../answer_source.ts";
 import type { JsonObject } from "../apis/api.ts";
 import type { ProvenPaths } from "../apis/proven_paths.ts";
 import { type Bytes, NO_BYTES, totalBytes } from "../body_source.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { ProxyError } from "../proxy_error.ts";
 import type { Header } from "../proxy_headers.ts";
 import { SHAPED_BYTES_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest, ProxyAnswer } from "../proxy_parts.ts";
 import { joinAnswer, objectParts } from "./batch_answer.ts";
 import type { BatchAnswer } from "./batch_call.ts";
 import type { BatchOutputs, Slot } from "./batch_outputs.ts";

@@ -8,10 +8,13 @@
 // An answer has to be complete before it can be put in order. While the model sends it slowly, the
 // client gets the headers, and a space for each piece that arrives.
 import { crc32 } from "node:zlib";
+import type { ProxyAnswer } from "../answer_source.ts";
 import { ageS } from "../cache_entry.ts";
 import { DeferredSource } from "../deferred_source.ts";
-import { type Header, withCacheStatus } from "../proxy_headers.ts";
-import type { CacheableRequest, CacheResult, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { Forwarded, Storing } from "../outcomes/outcome.ts";
+import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
+import type { Header } from "../proxy_headers.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import { renewerOf } from "../retention/vector_checks.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import { type BatchAnswer, BatchCall, type BatchMode } from "./batch_call.ts";
@@ -43,9 +46,8 @@ export class InputBatch {
   /** The envelope and headers of that answer, and whether it was stored. */
   #envelope: Envelope | null = null;
   #headers: Header[] = [["content-type", "application/json"]];
-  #storing = "";
-  /** The first parameter of Cache-Status. */
-  #forward = "";
+  #storing: Storing = "unknown";
+  #cause: Forwarded["cause"] = "miss";
   #revalidation: Revalidation | null = null;
   #foreign: ForeignAnswer | null = null;
   #sentCount = 0;
@@ -66,7 +68,7 @@ export class InputBatch {
     if (refusal !== null) return { kind: "bypass", reason: refusal };
     const replaces = directives.refreshes || this.#discardIfMixed();
     this.#revalidation = await Revalidation.begin(this.#parts, this.#request, outputs.slots);
-    if (outputs.missing().length === 0) return { kind: "answer", answer: this.#assemble("hit") };
+    if (outputs.missing().length === 0) return { kind: "answer", answer: this.#assemble(true) };
     if (directives.onlyIfCached) return { kind: "notCached" };
     if (this.#request.isProbe) {
       return new BatchProbe(this.#parts, this.#request, outputs).result.promise;
@@ -82,20 +84,18 @@ export class InputBatch {
 
   /** Answers a request that is not a hit. */
   async #complete(replaces: boolean): Promise<Exit> {
-    const { charge, directives: { refreshes } } = this.#request;
+    const { charge, report, directives: { refreshes } } = this.#request;
     const isPartial = this.#outputs.slots.some(({ output }) => output !== null);
     // An answer to some inputs that cannot be split is useless, and would cost a second call.
     const isUnsplit = !isPartial && this.#parts.unsplitEndpoints.has(this.#endpoint);
-    this.#forward = `fwd=${refreshes ? "request" : isPartial ? "partial" : "miss"}`;
+    this.#cause = refreshes ? "request" : isPartial ? "partial" : "miss";
     const mode = replaces ? "replacing" : isUnsplit ? "original" : "vacant";
     const exit = await this.#fill(mode) ?? await this.#keepToOneModel();
     charge.endReserve();
     if (exit?.kind === "bypass") return exit;
-    this.#countProbe();
-    const status = this.#report(exit === null);
-    if (exit === null) return { kind: "answer", answer: this.#assemble(status) };
-    const headers = withCacheStatus(exit.answer.headers, status);
-    return { kind: "answer", answer: { ...exit.answer, headers } };
+    this.#countNoiseCalls();
+    report.settle(this.#outcome(exit === null));
+    return exit ?? { kind: "answer", answer: this.#assemble(false) };
   }
 
   /** Gets every missing output. Large cached ones are not held meanwhile. */
@@ -146,32 +146,33 @@ export class InputBatch {
   }
 
   /** The client is billed for the calls that have measured noise too. */
-  #countProbe(): void {
-    const probe = this.#revalidation?.probe;
-    if (!probe?.envelope) return;
+  #countNoiseCalls(): void {
+    const meter = this.#revalidation?.meter;
+    if (!meter?.envelope) return;
     const { api } = this.#request;
-    this.#sentCount += probe.sentCount;
+    this.#sentCount += meter.sentCount;
     this.#envelope = this.#envelope === null
-      ? probe.envelope
-      : withUsageOf(api, probe.envelope, this.#envelope);
+      ? meter.envelope
+      : withUsageOf(api, meter.envelope, this.#envelope);
   }
 
-  /** Counts a request that is not a hit. Returns its Cache-Status. */
-  #report(isAssembled: boolean): string {
-    const { statistics } = this.#parts;
-    const { report } = this.#request;
-    const { slots, ordered: { length: count } } = this.#outputs;
-    if (isAssembled && this.#envelope === null) {
-      statistics.answered(report, "collapsed", "", count);
-      return `${this.#forward}; collapsed`;
-    }
+  /** Returns the outcome of a request that is not a hit. */
+  #outcome(isAssembled: boolean): Forwarded {
+    const { slots, ordered: { length: inputCount } } = this.#outputs;
+    const isCollapsed = isAssembled && this.#envelope === null;
     if (this.#revalidation?.hasMismatch && slots.every(({ isComputed }) => isComputed)) {
-      this.#forward = "fwd=miss";
+      this.#cause = "miss";
     }
-    const outcome = this.#forward === "fwd=partial" ? "partial" : "miss";
-    const saved = isAssembled ? Math.max(0, count - this.#sentCount) : 0;
-    statistics.answered(report, outcome, this.#reason, count, saved);
-    return this.#forward + this.#storing;
+    return {
+      kind: "forwarded",
+      cause: this.#cause,
+      isCollapsed,
+      storing: isCollapsed ? "unknown" : this.#storing,
+      key: isAssembled ? this.#key : undefined,
+      reason: isCollapsed ? undefined : this.#reason,
+      inputCount,
+      savedCount: isAssembled ? Math.max(0, inputCount - this.#sentCount) : 0,
+    };
   }
 
   /** Why the model was called. */
@@ -181,7 +182,7 @@ export class InputBatch {
     // The explanation is about the first input, which did not miss if another call has supplied it.
     const [{ output, isComputed }] = this.#outputs.slots;
     const isShared = output !== null && !isComputed;
-    return isShared || this.#forward === "fwd=partial" ? "new" : this.#parts.explain(this.#request);
+    return isShared || this.#cause === "partial" ? "new" : this.#parts.explain(this.#request);
   }
 
   /** Runs a call for the missing outputs. */
@@ -234,8 +235,14 @@ export class InputBatch {
 
   #showProgress(headers: Header[] | null): void {
     if (this.#padded !== null) return this.#padded.pad();
-    const collapsed = headers === null && this.#envelope === null ? "; collapsed" : "";
-    this.#slow.resolve(withCacheStatus(headers ?? this.#headers, this.#forward + collapsed));
+    this.#request.report.anticipate({
+      kind: "forwarded",
+      cause: this.#cause,
+      isCollapsed: headers === null && this.#envelope === null,
+      storing: "unknown",
+      inputCount: this.#outputs.ordered.length,
+    });
+    this.#slow.resolve(headers ?? this.#headers);
   }
 
   /** Discards the outputs, with a warning, if they are of different models or lengths. */
@@ -253,12 +260,10 @@ export class InputBatch {
     return true;
   }
 
-  #assemble(status: string): ProxyAnswer {
+  #assemble(isHit: boolean): ProxyAnswer {
     const { statistics } = this.#parts;
     const { api, body, inputs, model, report } = this.#request;
     const { slots, ordered } = this.#outputs, found = ordered.map(({ output }) => output!);
-    const key = slots.length === 1 ? slots[0].storedKey : undefined;
-    const headers = withCacheStatus(this.#headers, status, key);
     const cached = { count: 0, tokens: 0, modelMs: 0, storedAtMs: Infinity };
     const renew = renewerOf(this.#parts, this.#request);
     for (const { output, isComputed, storedKey } of slots) {
@@ -272,14 +277,28 @@ export class InputBatch {
     }
     statistics.add(model, "cachedInputs", cached.count);
     statistics.saved(model, cached);
-    if (status === "hit") {
-      headers.push(["age", `${ageS(cached)}`]);
-      statistics.answered(report, "hit", "", ordered.length);
+    if (isHit) {
+      report.settle({
+        kind: "hit",
+        key: this.#key,
+        ageS: ageS(cached),
+        inputCount: ordered.length,
+      });
     }
     const { description } = found.find((each) => "envelope" in each.description) ?? found[0];
     const envelope = this.#envelope ?? cachedEnvelope(description.model, description.envelope);
     const texts = () => inputs!.map(({ start, end }) => body.subarray(start, end));
-    return { status: 200, headers, body: joinAnswer(api.list!, envelope, found, texts) };
+    return {
+      status: 200,
+      headers: this.#headers,
+      body: joinAnswer(api.list!, envelope, found, texts),
+    };
+  }
+
+  /** The entry's key, if the batch has only one. */
+  get #key(): string | undefined {
+    const { slots } = this.#outputs;
+    return slots.length === 1 ? slots[0].storedKey : undefined;
   }
 
   get #endpoint(): number {

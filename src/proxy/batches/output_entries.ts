@@ -4,8 +4,8 @@ import { type Api, embeds, tokenCount } from "../apis/api.ts";
 import { valueAt } from "../apis/request_kind.ts";
 import type { Entry, OutputDescription } from "../cache_entry.ts";
 import type { Span } from "../json_spans.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest } from "../proxy_parts.ts";
 import { type Item, measureOutput, parseOutput, type SplitAnswer } from "./batch_answer.ts";
 import { keptEnvelope } from "./envelope.ts";
 

@@ -1,14 +1,17 @@
 // What the model calls of a batch have in common: each serves one request, and uses its memory.
 import { shortLived } from "../../runtime/short_lived.ts";
-import type { AnswerSource } from "../answer_source.ts";
+import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import type { AnswerSource, ProxyAnswer } from "../answer_source.ts";
 import type { Bytes } from "../body_source.ts";
 import type { Charge } from "../buffer_budget.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import type { Call } from "../calls/call.ts";
 import type { CallEnding } from "../calls/call_owner.ts";
-import { storingObstacle } from "../calls/storing_obstacle.ts";
+import type { Storing } from "../outcomes/outcome.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { storingObstacle } from "../policy/storing_policy.ts";
 import { ProxyError } from "../proxy_error.ts";
-import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import type { Slot } from "./batch_outputs.ts";
 import { partialBody } from "./batch_request.ts";
@@ -51,10 +54,10 @@ export abstract class RequestCall<Result> {
     else this.result.reject(this.call.error ?? ProxyError.departed());
   }
 
-  /** Resolves `result`. `storing` is the parameter of Cache-Status. */
-  protected abstract respond(body: ProxyAnswer["body"], storing: string): void;
+  /** Resolves `result`. */
+  protected abstract respond(body: ProxyAnswer["body"], storing: Storing): void;
 
-  protected get obstacle(): string | null {
+  protected get obstacle(): UnstoredReason | null {
     return storingObstacle(this.head!, this.request.upstream.url, this.parts.ignoresNoStore);
   }
 

@@ -3,14 +3,15 @@
 // The fewest that can vouch for the rest count as missing, so they share the batch's call with its
 // new inputs. A sample that matches keeps its entry, so that small changes of the model add up.
 import { vectorFormat } from "../apis/vector_check.ts";
-import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import type { CheckCoverage, StoredVector } from "../retention/check_coverage.ts";
 import type { Check } from "../retention/check_record.ts";
 import { inputSize } from "../retention/input_size.ts";
 import { checksKeyOf, freshSinceMs, renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import { answerDistance, type Verdict } from "../retention/vector_match.ts";
 import type { Slot } from "./batch_outputs.ts";
-import { answerWith, NoiseProbe } from "./noise_probe.ts";
+import { answerWith, NoiseMeter } from "./noise_meter.ts";
 
 interface CachedVector extends StoredVector {
   readonly slot: Slot;
@@ -39,7 +40,7 @@ export class Revalidation {
   hasMismatch = false;
   /** The keys of the samples whose entries must not be replaced. */
   readonly keptKeys = new Set<string>();
-  readonly probe: NoiseProbe;
+  readonly meter: NoiseMeter;
   readonly #pending = new Set<PendingCheck>();
   /** The slots for which this batch's own samples have vouched. */
   readonly #vouched = new Set<Slot>();
@@ -50,7 +51,7 @@ export class Revalidation {
     readonly checks: VectorChecks,
     readonly slots: readonly Slot[],
   ) {
-    this.probe = new NoiseProbe(parts, request, checks, slots);
+    this.meter = new NoiseMeter(parts, request, checks, slots);
   }
 
   /** Empties the slots that are to be recomputed. Returns null if no vector needs a check. */
@@ -111,7 +112,7 @@ export class Revalidation {
       .filter(({ distance }) => distance !== null)
       .sort((a, b) => b.distance! - a.distance!);
     if (farthest === undefined) return;
-    await this.compare(await this.probe.run(farthest.slot, farthest.distance!));
+    await this.compare(await this.meter.run(farthest.slot, farthest.distance!));
   }
 
   /** After a mismatch, takes samples of the cached vectors that were not due before. */
@@ -127,7 +128,7 @@ export class Revalidation {
       answerWith(request, sample.slot.output!),
       vectorFormat(request),
     );
-    return sample.distance === null ? "unknown" : this.probe.verdictOn(sample.distance);
+    return sample.distance === null ? "unknown" : this.meter.verdictOn(sample.distance);
   }
 
   async #sample(

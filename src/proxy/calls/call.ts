@@ -7,6 +7,7 @@
 // for seconds, the call is abandoned: its leases are suspended, so the next equal request starts
 // another call, on any worker or node. The abandoned call goes on, because it may only be slow. The
 // first to finish stores the answer, and the others find it in the store.
+import type { Storing } from "../outcomes/outcome.ts";
 import { ProxyError } from "../proxy_error.ts";
 import {
   ABANDONED_AFTER_MS,
@@ -39,8 +40,7 @@ export class Call implements AnswerSink, Swept {
   sweepIndex = -1;
   /** When the request was sent to the model, on the clock of the entries. */
   sentAtUnixMs = 0;
-  /** The parameter of Cache-Status that says whether the answer is stored, once that is known. */
-  storing = "";
+  storing: Storing = "unknown";
   /** Set if the call has `failed`. */
   error: ProxyError | null = null;
   #state: CallState = "claiming";
@@ -250,7 +250,7 @@ export class Call implements AnswerSink, Swept {
       else if (entries.formerKeys.length > 0) await store.delete(entries.formerKeys);
     }
     if (obstacle !== null) statistics.notStored(model, obstacle);
-    this.storing = obstacle === null ? "; stored" : `; detail=${obstacle}`;
+    this.storing = obstacle ?? "stored";
     this.#end(obstacle === null ? "stored" : "unstored");
   }
 
@@ -325,8 +325,8 @@ export class Call implements AnswerSink, Swept {
     const key = this.#awaited.at(-1), owner = this.#owner;
     this.#isPolling = true;
     if (await this.#update(leases, action) === "lapsed" && key !== undefined) {
-      const probe = { memory: owner.charge, bytesMax: 0, isLookup: false };
-      const [length] = await this.#parts.store.read([key], probe);
+      const lengthOnly = { memory: owner.charge, bytesMax: 0, isLookup: false };
+      const [length] = await this.#parts.store.read([key], lengthOnly);
       if (typeof length === "number" && this.#isCalling) {
         const lacking = await owner.lookUp(this.#awaited);
         // An unusable value is not read again.

@@ -4,6 +4,7 @@
 //      ↓
 //   sending → receiving → checking → storing → ended      Every state can also lead to `ended`.
 //                  ↘ relaying ↗
+import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import type { Bytes } from "../body_source.ts";
 import type { Charge } from "../buffer_budget.ts";
 import type { NewEntries } from "../store/entry_store.ts";
@@ -105,7 +106,7 @@ export interface CallOwner {
   /** Reports that the answer is too slow to be held back until it is stored. */
   onSlow(): void;
   /** Returns the whole answer's entries, or why it must not be stored. */
-  check(modelMs: number): CallEntries | string | Promise<CallEntries | string>;
+  check(modelMs: number): Promise<CallEntries | UnstoredReason>;
   /** Called exactly once, and last. */
   onEnding(ending: CallEnding): void;
 }

@@ -1,9 +1,10 @@
 // The choice among the formats in which a request's body is read.
 import { LISTED } from "../apis/api_table.ts";
+import type { Endpoint } from "../apis/endpoints.ts";
 import { fieldsOf, type ParsedBody } from "../apis/request_kind.ts";
 import { headerValue } from "../proxy_headers.ts";
 import type { RequestPacer } from "../request_pacer.ts";
-import type { RoutedRequest } from "../request_router.ts";
+import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { formContent } from "./form_content.ts";
 import { gzipContent } from "./gzip_content.ts";
 import { tensorContent } from "./tensor_content.ts";
@@ -11,7 +12,7 @@ import { mayUseState } from "./tensor_state.ts";
 
 /** Reads as much of a body as its endpoints need. `keptNames` is `--proxy-keep-in-key`. */
 export function parseBody(
-  { target, endpoints }: Pick<RoutedRequest, "target" | "endpoints">,
+  { target, endpoints }: { target: UpstreamRequest; endpoints: readonly Endpoint[] },
   body: Uint8Array,
   keptNames: readonly string[],
   pacer: RequestPacer,

@@ -25,25 +25,25 @@ import { IdMap } from "../../runtime/id_map.ts";
 import { NativeSocket } from "../../runtime/io/native_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
+import { everySecond } from "../../runtime/second_timer.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { type Socket, socketOf } from "../../runtime/socket.ts";
 import type { Turns } from "../../server/loop_turns.ts";
 import { LingeringClose } from "../../server/tcp/lingering_close.ts";
 import type { TlsPem } from "../../server/tls/tls_files.ts";
 import { CLIENT_IDLE_MS_MAX } from "../proxy_limits.ts";
-import type { ProxyService } from "../proxy_service.ts";
 import type { WaitingOutput } from "../waiting_output.ts";
+import type { ClientExchange } from "./client_exchange.ts";
 import type { ConnectionHost, FrontConnection } from "./front_connection.ts";
 import { Http1Connection } from "./http1_connection.ts";
 import type { Http1Exchange } from "./http1_exchange.ts";
 import type { ListenerOrigin } from "./http1_head.ts";
 import { Http2Connection } from "./http2_connection.ts";
+import { rehearseParser } from "./parser_rehearsal.ts";
 import { type ListenerOptions, type ListenerUser, ProxyListeners } from "./proxy_listeners.ts";
 import { traced } from "./request_tracing.ts";
 import { TlsHandshake } from "./tls_handshake.ts";
 import type { WebClient } from "./web_exchange.ts";
-import { everySecond } from "../../runtime/second_timer.ts";
-import { rehearseParser } from "./parser_rehearsal.ts";
 
 const POLL_MS = 10;
 /** The free buffers that are kept for reads and writes. */
@@ -53,10 +53,16 @@ const SHORTAGE_MS = HTTP_RETIRED_SWEEPS_MAX * CONNECTION_SWEEP_MS;
 const HTTP2_PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const HTTP2_METHOD = Buffer.from("PRI ");
 
-type Service = Pick<
-  ProxyService,
-  "serve" | "handle" | "openCount" | "unreadMsMax" | "waitingOutput" | "sweep" | "stop"
->;
+/** What answers the requests that the server receives. */
+interface Service {
+  readonly openCount: number;
+  readonly unreadMsMax: number;
+  readonly waitingOutput: WaitingOutput;
+  serve(client: ClientExchange): Promise<void>;
+  handle(request: Request, remote: WebClient): Promise<Response>;
+  sweep(): void;
+  stop(): Promise<void>;
+}
 
 export interface ProxyServerOptions extends ListenerOptions {
   readonly counters: Float64Array;

@@ -4,8 +4,11 @@
 // order and spacing of top-level fields. An unknown field or header can therefore cost a hit, but
 // never gives another request's answer.
 import { memoized, remembered } from "../../bytes/memoized.ts";
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { modelPrefix } from "../../config/model_prefix.ts";
-import type { Input } from "../batches/batch_request.ts";
+import type { Input } from "../apis/request_inputs.ts";
+import type { Fields } from "../apis/request_kind.ts";
+import { totalBytes } from "../body_source.ts";
 import type { Edit, Member, Span } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
@@ -13,15 +16,19 @@ import { editedParts, isRemoved } from "./body_edits.ts";
 import { type EditedRequest, editsOf } from "./hashed_fields.ts";
 import { HashedHeaders } from "./hashed_headers.ts";
 import { addAsciiToHash, addToHash, beginHash, endHash } from "./key_hasher.ts";
-import type { RequestVersion } from "../versions/request_version.ts";
-import { pooledBytes } from "../../bytes/pooled_arrays.ts";
-import { totalBytes } from "../body_source.ts";
-import type { Fields } from "../apis/request_kind.ts";
+
+/** What a request's keys cover of its model's versions. */
+export interface KeySalts {
+  /** The text that the keys cover for the declared version, the digest and the last load. */
+  readonly salt: string;
+  /** The same for the version that answers name: that of new keys, then those of former keys. */
+  readonly namedSalts: readonly string[];
+}
 
 export interface KeyedRequest extends EditedRequest {
   readonly upstream: UpstreamRequest;
   readonly model: string;
-  readonly version?: Pick<RequestVersion, "salt" | "namedSalts">;
+  readonly version?: KeySalts;
   /** Such a body is hashed byte for byte, because its fields may be columns whose order matters. */
   readonly isListed: boolean;
 }

@@ -5,7 +5,7 @@
 // edits (body_edits.ts). The third numbered tool calls only in `messages`. The fourth covered the
 // bytes that request_content.ts leaves out.
 import { remembered } from "../../bytes/memoized.ts";
-import type { Input } from "../batches/batch_request.ts";
+import type { Input } from "../apis/request_inputs.ts";
 import type { Span } from "../json_spans.ts";
 import { type CacheKeys, headBytes, inputKeys, isFrame, type KeyedRequest } from "./cache_key.ts";
 import { thirdVersionEdits } from "./hashed_fields.ts";

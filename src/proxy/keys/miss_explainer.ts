@@ -7,13 +7,13 @@
 //
 //   slot   tag · number of parts · (checksum of the name, checksum of the value) per part
 import { crc32 } from "node:zlib";
+import { memoized } from "../../bytes/memoized.ts";
 import { ignoredFields } from "../../config/proxy_settings.ts";
 import type { Span } from "../json_spans.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import type { Header } from "../proxy_headers.ts";
-import type { CacheableRequest } from "../proxy_parts.ts";
 import { editedParts, isRemoved } from "./body_edits.ts";
 import { SAMPLE_HEADER } from "./hashed_headers.ts";
-import { memoized } from "../../bytes/memoized.ts";
 
 /** A header or field, such as `header x-call`, and the checksum of its value. */
 type Part = readonly [label: string, checksum: number];

@@ -1,6 +1,6 @@
 // A request to the recorder, before and after its body has been matched.
-import type { ProxyRequest } from "../../telemetry/proxy_requests.ts";
 import type { Charge } from "../buffer_budget.ts";
+import type { RequestReport } from "../outcomes/request_report.ts";
 import type { Presence } from "../presence.ts";
 import type { RoutedRequest } from "../request_router.ts";
 import type { MatchedRequest } from "./request_matcher.ts";
@@ -8,7 +8,7 @@ import type { MatchedRequest } from "./request_matcher.ts";
 export interface ClientRequest extends RoutedRequest {
   readonly client: Presence;
   readonly charge: Charge;
-  readonly report: ProxyRequest;
+  readonly report: RequestReport;
 }
 
 export interface KnownRequest extends ClientRequest {

@@ -7,16 +7,16 @@
 // counter.
 import type { Config } from "../../config/config.ts";
 import type { SummaryMessage } from "../../process/worker_messages.ts";
-import { sourceOf } from "../answer_source.ts";
+import { type ProxyAnswer, sourceOf } from "../answer_source.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
 import { BLOCK_BYTES } from "../buffer_budget.ts";
 import { passThrough } from "../calls/pass_through.ts";
 import { withProxyLocation } from "../client_answers.ts";
 import { withoutGzipTime } from "../content/gzip_content.ts";
 import { ProxyError } from "../proxy_error.ts";
-import { withCacheStatus, without } from "../proxy_headers.ts";
+import { without } from "../proxy_headers.ts";
 import { BATCH_ANSWER_BYTES_MAX, CACHED_BYTES_MAX } from "../proxy_limits.ts";
-import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import { sentBy } from "../upstream/upstream.ts";
 import {
   FILE_ORIGIN,
@@ -162,14 +162,21 @@ export class Recorder {
         continue;
       }
       if (answer.status < 400) this.#advisor.onAnswer(request);
-      this.#parts.statistics.answered(report, running ? "collapsed" : "miss", "", inputCount);
-      return this.#forClient(request, answer, running ? "fwd=miss; collapsed" : "fwd=miss");
+      const isCollapsed = running !== undefined;
+      report.settle({
+        kind: "forwarded",
+        cause: "miss",
+        isCollapsed,
+        storing: "unknown",
+        inputCount,
+      });
+      return this.#forClient(request, answer);
     }
   }
 
   /** Answers a request whose body could not be read whole. */
   async #answerLong(request: ClientRequest, body: BodySource): Promise<ProxyAnswer> {
-    const { upstream, statistics } = this.#parts;
+    const { upstream } = this.#parts;
     const { target, charge, client, report } = request;
     const limitMib = CACHED_BYTES_MAX / 2 ** 20;
     const reason = `the request exceeds ${limitMib} MiB or the proxy's free buffers`;
@@ -180,9 +187,9 @@ export class Recorder {
       throw this.#miss(request, () => reason);
     }
     this.#summary.addProblem(`not recorded: ${titleOf(request)}: ${reason}`);
-    statistics.bypassed(report, "size");
+    report.settle({ kind: "bypass", cause: "size", reason: "size" });
     const answer = await passThrough(upstream, sentBy(client, target, true), body, charge, client);
-    return this.#forClient(request, answer, "fwd=bypass; detail=size");
+    return this.#forClient(request, answer);
   }
 
   #mayCall({ directives }: ClientRequest): boolean {
@@ -202,7 +209,7 @@ export class Recorder {
     sizeBytes: number,
     inputCount: number,
   ): Promise<ProxyAnswer> {
-    const { budget, statistics } = this.#parts;
+    const { budget } = this.#parts;
     const { charge, report, target } = request;
     const wasUsed = file.isUsed;
     const reservedBytes = Math.min(sizeBytes, budget.bytesMax);
@@ -216,13 +223,12 @@ export class Recorder {
     const answer = this.#folder.read(file).response;
     budget.onFreed(sizeBytes);
     this.#summary.replayedCount++;
-    statistics.answered(report, "hit", "", inputCount);
+    report.settle({ kind: "hit", key: encodeURIComponent(file.name), inputCount });
     this.#advisor.onAnswer(request);
     this.#advisor.onReplay(request, file, answer, wasUsed);
     const { status } = answer;
     const links = this.#linksFor(request);
-    const name = encodeURIComponent(file.name);
-    const headers = withCacheStatus(relinkedHeaders(answer, links), "hit", name);
+    const headers = relinkedHeaders(answer, links);
     this.uploads.add(headers);
     if (target.method === "HEAD") return { status, headers, body: sourceOf([]) };
     const body = mayHaveLinks(request, answer) ? relinkedBody(answer.body, links) : answer.body;
@@ -282,10 +288,10 @@ export class Recorder {
     };
   }
 
-  #forClient(request: ClientRequest, answer: ProxyAnswer, status: string): ProxyAnswer {
+  #forClient(request: ClientRequest, answer: ProxyAnswer): ProxyAnswer {
     const adapted = withProxyLocation(answer, this.#config.proxyRoutes, request.report.path);
     const headers = relinkedHeaders(adapted, this.#linksFor(request));
     this.uploads.add(headers);
-    return { ...adapted, headers: withCacheStatus(headers, status) };
+    return { ...adapted, headers };
   }
 }

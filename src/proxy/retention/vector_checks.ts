@@ -6,9 +6,10 @@
 import { VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
 import { spanAt } from "../apis/request_kind.ts";
 import type { Charge } from "../buffer_budget.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { HOLD_MS } from "../proxy_limits.ts";
-import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
-import type { VersionedRequest } from "../versions/request_version.ts";
+import type { EntryVersions, VersionedRequest } from "../versions/request_version.ts";
+import type { VersionParts } from "../versions/version_parts.ts";
 import { CheckCoverage, type StoredVector } from "./check_coverage.ts";
 import {
   type CheckRecord,
@@ -19,6 +20,14 @@ import {
   type Noise,
   RECORD_BYTES_MAX,
 } from "./check_record.ts";
+import type { Renewals } from "./renewals.ts";
+import type { Retention } from "./retention.ts";
+
+export interface CheckParts extends VersionParts {
+  readonly versions: EntryVersions;
+  readonly retention: Retention;
+  readonly renewals: Renewals;
+}
 
 type CheckedRequest = Pick<CacheableRequest, "api" | "model" | "version">;
 
@@ -29,7 +38,7 @@ const WRITE_ATTEMPTS_MAX = 4;
 
 /** Returns the Unix time from which the request's entries need no check. */
 export function freshSinceMs(
-  { retention, versions }: ProxyParts,
+  { retention, versions }: CheckParts,
   { api, version }: CheckedRequest,
 ): number {
   return retention.isChecked(api)
@@ -42,7 +51,7 @@ export function freshSinceMs(
  * check. Vectors from before a known change expire, because their samples may have been spared by it.
  */
 export function renewerOf(
-  parts: ProxyParts,
+  parts: CheckParts,
   request: CheckedRequest,
 ): (key: string, storedAtMs: number) => void {
   if (!parts.retention.isRenewed(request.api, request.model)) return () => {};
@@ -57,7 +66,7 @@ function trustedSinceMs(revalidateMs: number, markedAtMs: number): number {
   return Math.max(Date.now() - revalidateMs, markedAtMs + 1);
 }
 
-export function checksKeyOf({ keys }: ProxyParts, request: CacheableRequest): string {
+export function checksKeyOf({ keys }: CheckParts, request: CacheableRequest): string {
   const { list, requires = "content" } = request.api;
   const none = { start: 0, end: 0 };
   const inputs = spanAt(request, list?.inputs ?? requires) ?? none;
@@ -65,13 +74,13 @@ export function checksKeyOf({ keys }: ProxyParts, request: CacheableRequest): st
 }
 
 export class VectorChecks {
-  readonly #parts: ProxyParts;
+  readonly #parts: CheckParts;
   readonly #request: VersionedRequest;
   readonly #key: string;
   readonly #charge: Charge;
   #record: CheckRecord = EMPTY_RECORD;
 
-  constructor(parts: ProxyParts, request: VersionedRequest, key: string, charge: Charge) {
+  constructor(parts: CheckParts, request: VersionedRequest, key: string, charge: Charge) {
     this.#parts = parts;
     this.#request = request;
     this.#key = key;

@@ -24,7 +24,7 @@ import { STORE_WAIT_MS_MAX } from "../proxy_limits.ts";
 import type { Sweep } from "../sweep.ts";
 
 /** How long a silent primary has to answer a PING. */
-const PROBE_MS = 1000;
+const PING_MS = 1000;
 /** The keys of one MGET, whose reply has no limit of its own. */
 const MGET_KEYS_MAX = 256;
 const DOLLAR = 36, MINUS = 45;
@@ -132,15 +132,15 @@ export class RemoteGroup {
 
   async #limit(sent: Promise<Uint8Array | null>): Promise<Uint8Array | null> {
     const message = await this.#parts.sweep.limit(sent, STORE_WAIT_MS_MAX);
-    if (message === null && !this.#isSilent) void this.#probe();
+    if (message === null && !this.#isSilent) void this.#pingUntilHeard();
     return message;
   }
 
   /** Treats the group as down until its primary answers, or the cluster has noticed its failure. */
-  async #probe(): Promise<void> {
+  async #pingUntilHeard(): Promise<void> {
     this.#isSilent = true;
     while (this.#isSilent && this.#members.some(isLeading) && !this.#parts.local.isClosed) {
-      await this.#send([encoder.encode("PING")], PROBE_MS);
+      await this.#send([encoder.encode("PING")], PING_MS);
     }
     this.#isSilent = false;
   }

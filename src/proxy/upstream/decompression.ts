@@ -14,7 +14,7 @@ const HEADER_BYTES = 10;
 const TRAILER_BYTES = 8;
 const FLAGS = { headerCrc: 2, extra: 4, name: 8, comment: 16, reserved: 0xe0 } as const;
 const TRUNCATED = "unexpected end of file";
-const PROBE: Uint8Array = new Uint8Array(1);
+const SPARE_BYTE: Uint8Array = new Uint8Array(1);
 
 /** Each function rejects if the data is truncated or corrupt, and may leave input unread. */
 export const DECOMPRESSORS = { gzip: gunzip, br: unbrotli } as const;
@@ -97,7 +97,7 @@ async function decompress(
   stream.on("readable", () => wake()).on("end", onDone).on("error", onDone);
   try {
     for (let offeredBytes = 0;;) {
-      const piece = await input.read() ?? PROBE;
+      const piece = await input.read() ?? SPARE_BYTE;
       offeredBytes += piece.length;
       isBusy = true;
       stream.write(piece, onDone);
@@ -105,12 +105,12 @@ async function decompress(
         if (stream.errored) break;
         const decoded: Uint8Array | null = stream.read();
         if (decoded === null) await progress();
-        else if (piece !== PROBE) await output(decoded);
+        else if (piece !== SPARE_BYTE) await output(decoded);
       }
       if (stream.errored) throw stream.errored;
       const unusedBytes = offeredBytes - stream.bytesWritten;
-      if (piece === PROBE && unusedBytes === 0) throw new Error(TRUNCATED);
-      if (piece === PROBE) return;
+      if (piece === SPARE_BYTE && unusedBytes === 0) throw new Error(TRUNCATED);
+      if (piece === SPARE_BYTE) return;
       if (unusedBytes > 0) return input.unread(piece.subarray(-unusedBytes));
     }
   } finally {

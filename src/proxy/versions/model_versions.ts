@@ -10,11 +10,11 @@ import type { Engine } from "../../engine/engine.ts";
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
+import type { ProxyAnswer } from "../answer_source.ts";
 import { repositoryChangeOf } from "../apis/model_repository.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../body_source.ts";
 import { Presence } from "../presence.ts";
 import type { Header } from "../proxy_headers.ts";
-import type { ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { DELETED, isOfCurrentDigest } from "./digest_history.ts";
 import { LearnedVersions } from "./learned_versions.ts";
@@ -32,6 +32,7 @@ import type {
 import { Scopes } from "./scopes.ts";
 import { RecordedMarks } from "./vector_marks.ts";
 import type { VersionFile } from "./version_file.ts";
+import type { VersionParts } from "./version_parts.ts";
 import { CENTURY_MS, type NewRecord, timeAfter, VersionRecords } from "./version_records.ts";
 
 const NATIVE_PATH = /^\/api\/(?:chat|generate|embed|embeddings|show|tags|ps)(?:\?|$)/;
@@ -52,7 +53,7 @@ export class ModelVersions implements EntryVersions {
 
   /** `parts.upstream` serves the polls. */
   constructor(
-    readonly parts: Pick<ProxyParts, "store" | "upstream" | "sweep" | "log" | "keys">,
+    readonly parts: VersionParts,
     readonly engine: Engine,
     file: VersionFile | null,
   ) {

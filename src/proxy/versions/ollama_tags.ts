@@ -3,7 +3,7 @@ import { memoized } from "../../bytes/memoized.ts";
 import { NO_BYTES } from "../body_source.ts";
 import { isObject, parseJson } from "../json_spans.ts";
 import type { Header } from "../proxy_headers.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import type { VersionParts } from "./version_parts.ts";
 
 const TIMEOUT_MS = 3000, TEXT_LENGTH_MAX = 4 * 2 ** 20;
 
@@ -18,7 +18,7 @@ export const ollamaName: (name: string) => string = memoized((name) =>
  * several rows with one name are joined, because any of them may answer.
  */
 export async function fetchDigests(
-  { upstream, sweep }: Pick<ProxyParts, "upstream" | "sweep">,
+  { upstream, sweep }: Pick<VersionParts, "upstream" | "sweep">,
   root: string,
   credentials: readonly Header[],
 ): Promise<Map<string, string> | number> {

@@ -1,12 +1,12 @@
 // Follows the digests of an upstream's models, once it has proved to be Ollama.
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import type { Header } from "../proxy_headers.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
 import { DELETED, firstDigest, withDigest } from "./digest_history.ts";
 import { checksumOf } from "./named_version.ts";
 import { fetchDigests, ollamaName } from "./ollama_tags.ts";
 import { Refresher } from "./refresher.ts";
 import { mayIdentify } from "./scopes.ts";
+import type { VersionParts } from "./version_parts.ts";
 import type { NewRecord, VersionRecords } from "./version_records.ts";
 
 /** A worker skips its poll if another's is this recent. Both ages add up to less than 5 s. */
@@ -39,7 +39,7 @@ export class OllamaWatch {
   readonly #sought = new Set<number>();
 
   constructor(
-    readonly parts: Pick<ProxyParts, "upstream" | "sweep" | "log">,
+    readonly parts: Pick<VersionParts, "upstream" | "sweep" | "log">,
     readonly records: VersionRecords,
     readonly root: string,
     /** One shared word: the Unix time at which the last successful poll of any worker began. */

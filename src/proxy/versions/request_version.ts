@@ -1,5 +1,6 @@
 // The versions of a request's model, and the interfaces that check entries against them.
 import type { AnswerDescription, Entry, OutputDescription } from "../cache_entry.ts";
+import type { KeySalts } from "../keys/cache_key.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import type { Scope } from "./recent_labels.ts";
 
@@ -10,11 +11,7 @@ export interface MarkedScope {
 }
 
 /** It is plain data, because it is sent between workers. */
-export interface RequestVersion extends MarkedScope {
-  /** The text that the keys cover for the declared version, the digest and the last load. */
-  readonly salt: string;
-  /** The same for the version that answers name: that of new keys, then those of former keys. */
-  readonly namedSalts: readonly string[];
+export interface RequestVersion extends MarkedScope, KeySalts {
   /** It differs after every load, and every change of the declared version or digest, even back. */
   readonly epoch: number;
   /** Whether the stored versions could be read, without which no entry may be used. */

@@ -13,9 +13,9 @@ import {
 } from "../../process/shared_versions.ts";
 import { HEAP } from "../cache_entry.ts";
 import { HOLD_MS } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
 import { Refresher } from "./refresher.ts";
 import type { VersionFile } from "./version_file.ts";
+import type { VersionParts } from "./version_parts.ts";
 
 export interface VersionHost {
   readonly memory: Readonly<Record<"text" | "state", SharedArrayBuffer>>;
@@ -53,7 +53,7 @@ export class VersionRecords {
   /** Whether the next refresh creates the key, if that is missing. */
   #createsKey = false;
 
-  constructor(readonly parts: Pick<ProxyParts, "store" | "sweep" | "log">, host: VersionHost) {
+  constructor(readonly parts: Pick<VersionParts, "store" | "sweep" | "log">, host: VersionHost) {
     this.#host = host;
     this.#shared = new SharedVersions(host.memory.text);
     this.#state = new Int32Array(host.memory.state);

@@ -1,7 +1,7 @@
 // suite: long
 // What real providers and clients send: broken vectors, no-store, redirects and repeated prefixes.
 import assert from "node:assert/strict";
-import { storingObstacle } from "../../../src/proxy/calls/storing_obstacle.ts";
+import { storingObstacle } from "../../../src/proxy/policy/storing_policy.ts";
 import type { AnswerHead } from "../../../src/proxy/upstream/upstream.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { MockModel, sendJson } from "../../support/proxy/mock_model.ts";

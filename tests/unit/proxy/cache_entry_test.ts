@@ -1,6 +1,10 @@
 // The age of the proxy's cached values, on a stopped system clock.
 import assert from "node:assert/strict";
 import { ageS, decodeAnswer, decodeOutput, encodeEntry } from "../../../src/proxy/cache_entry.ts";
+import { cacheDirectives } from "../../../src/proxy/proxy_headers.ts";
+import { LISTED } from "../../../src/proxy/apis/api_table.ts";
+import type { CacheableRequest } from "../../../src/proxy/policy/cacheable_request.ts";
+import { judgeEntry } from "../../../src/proxy/policy/hit_policy.ts";
 
 const STORED = { storedAtMs: Date.UTC(2026, 0), tokens: 1, modelMs: 1 };
 
@@ -18,10 +22,16 @@ Deno.test("an answer or embedding is fresh up to max-age, and not a millisecond 
   const body = new TextEncoder().encode('{"index":}');
   const answer = encodeEntry({ description: { ...STORED, headers: [] }, body });
   const embedding = encodeEntry({ description: { ...STORED, indexAt: 9, model: "m" }, body });
+  const versions = { accepts: () => true };
   for (const maxAgeS of [1, 3600]) {
-    const read = () => [decodeAnswer(answer, maxAgeS), decodeOutput(embedding, maxAgeS)];
-    assert.deepEqual(atAge(maxAgeS * 1000, read).map((each) => each?.body), [body, body]);
-    assert.deepEqual(atAge(maxAgeS * 1000 + 1, read), [null, null]);
+    const directives = cacheDirectives([["cache-control", `max-age=${maxAgeS}`]]);
+    const request = { api: LISTED, directives } as CacheableRequest;
+    const judge = () =>
+      [decodeAnswer(answer), decodeOutput(embedding)].map((entry) =>
+        judgeEntry(versions, request, entry!)
+      );
+    assert.deepEqual(atAge(maxAgeS * 1000, judge), ["hit", "hit"]);
+    assert.deepEqual(atAge(maxAgeS * 1000 + 1, judge), ["outdated", "outdated"]);
   }
 });
 

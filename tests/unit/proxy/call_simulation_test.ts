@@ -24,8 +24,8 @@ async function simulate(seed: number): Promise<string[]> {
   const oldestFor = new Map<SimulatedClient, number>();
   const readyCall = () => pick(model.open.filter(({ isReady }) => isReady));
   store.onWrite = (value) => {
-    const answer = decodeAnswer(value.slice(), Infinity);
-    const text = new TextDecoder().decode((answer ?? decodeOutput(value.slice(), Infinity))!.body);
+    const answer = decodeAnswer(value.slice());
+    const text = new TextDecoder().decode((answer ?? decodeOutput(value.slice()))!.body);
     const call = model.calls[Number(/(?:call-|"embedding":\[\d+,)(\d+)/.exec(text)![1])];
     assert.ok(call.number >= firstCurrent, "an outdated answer is stored");
     // A chat stream whose choices have finished needs no end marker.

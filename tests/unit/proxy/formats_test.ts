@@ -17,7 +17,7 @@ import {
 } from "../../../src/proxy/cache_entry.ts";
 import { apiNamed, APIS } from "../../../src/proxy/apis/api_table.ts";
 import { splitAnswer } from "../../../src/proxy/batches/batch_answer.ts";
-import { inputsOf } from "../../../src/proxy/batches/batch_request.ts";
+import { inputsOf } from "../../../src/proxy/apis/request_inputs.ts";
 import {
   elementsOf,
   membersOf,
@@ -94,8 +94,8 @@ Deno.test("damaged entries and answers are rejected or read, and never throw", (
         const bytes = cuts
           ? sample.slice(0, at % sample.length)
           : sample.with(at % sample.length, byte);
-        new Headers(decodeAnswer(bytes, Infinity)?.description.headers);
-        decodeOutput(bytes, Infinity);
+        new Headers(decodeAnswer(bytes)?.description.headers);
+        decodeOutput(bytes);
         for (const api of APIS.filter(({ list }) => list)) {
           if (runNow(splitAnswer(api, bytes.slice(), 2)) === null) continue;
           assert.notEqual(parseJson(bytes), undefined);
@@ -109,11 +109,10 @@ Deno.test("damaged entries and answers are rejected or read, and never throw", (
 Deno.test("an entry of the first format stays readable", () => {
   const json = '{"storedAtMs":1,"tokens":2,"modelMs":3,"headers":[["content-type","a/b"]]}';
   const value = bytesOf(`MFP1${String.fromCharCode(json.length)}\0\0\0${json}body`);
-  assert.deepEqual(decodeAnswer(value, Infinity), {
+  assert.deepEqual(decodeAnswer(value), {
     description: JSON.parse(json),
     body: bytesOf("body"),
   });
-  assert.equal(decodeAnswer(value, 60), null);
 });
 
 Deno.test("a stream is complete only with its last event, however it is divided", () => {

@@ -7,7 +7,7 @@ import {
   REQUEST_HEAD_MS_MAX,
   REQUEST_HEADERS_MAX,
 } from "../../../src/proxy/proxy_limits.ts";
-import type { ProxyAnswer } from "../../../src/proxy/proxy_parts.ts";
+import type { ProxyAnswer } from "../../../src/proxy/answer_source.ts";
 import { until } from "../../support/polling.ts";
 import { chunk, CHUNKED, sized } from "../../support/proxy/raw_upstream.ts";
 import {

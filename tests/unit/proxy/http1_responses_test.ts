@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
 import type { Header } from "../../../src/proxy/proxy_headers.ts";
 import { UNREAD_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
-import type { ProxyAnswer } from "../../../src/proxy/proxy_parts.ts";
+import type { ProxyAnswer } from "../../../src/proxy/answer_source.ts";
 import {
   budget,
   bytesOf,

@@ -160,7 +160,7 @@ Deno.test("entries without a version hit until a change is seen", async () => {
     s.model.namesVersion = !isOllama;
     await s.expect("a", "miss 1");
     for (const [key, value] of s.store.values) {
-      const entry = decodeAnswer(value.slice(), Infinity)!;
+      const entry = decodeAnswer(value.slice())!;
       delete entry.description.named;
       s.store.values.set(key, encodeEntry(entry));
     }

@@ -1,7 +1,8 @@
 // Decides for one batch how far a sample may differ, and asks the model if noise may explain it.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
-import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import {
   COMPANIONS_MIN,
   measureNoise,
@@ -15,16 +16,16 @@ import { shortened } from "../versions/named_version.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import type { Slot } from "./batch_outputs.ts";
 import { type Envelope, withUsageOf } from "./envelope.ts";
+import { NoiseCall } from "./noise_call.ts";
 import { entriesOf, type Output } from "./output_entries.ts";
-import { ProbeCall } from "./probe_call.ts";
 
 /** Returns an answer with only this output. */
 export function answerWith({ api }: CacheableRequest, output: Output): Uint8Array {
   return joinBytes(joinAnswer(api.list!, {}, [output], () => []));
 }
 
-export class NoiseProbe {
-  /** The inputs of the probe's calls, and an envelope with their usage. */
+export class NoiseMeter {
+  /** The inputs of the meter's calls, and an envelope with their usage. */
   sentCount = 0;
   envelope: Envelope | null = null;
   /** The measured noise, or why there is none. */
@@ -84,7 +85,7 @@ export class NoiseProbe {
   /** Returns the vectors of the first input. */
   async #ask(slots: readonly Slot[]): Promise<Vectors | null> {
     const { request } = this;
-    const split = await new ProbeCall(this.parts, request, slots).result.promise;
+    const split = await new NoiseCall(this.parts, request, slots).result.promise;
     if (split === null) return null;
     this.sentCount += slots.length;
     this.envelope = withUsageOf(request.api, this.envelope, split.envelope);

@@ -1,17 +1,19 @@
 // A model call for some of a batch's inputs, whose outputs are only compared, and never stored.
+import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import { type Bytes, NO_BYTES } from "../body_source.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEntries, CallOwner } from "../calls/call_owner.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { CACHED_BYTES_MAX } from "../proxy_limits.ts";
-import type { CacheableRequest, ProxyParts } from "../proxy_parts.ts";
+import type { ProxyParts } from "../proxy_parts.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { type SplitAnswer, splitAnswer } from "./batch_answer.ts";
 import type { Slot } from "./batch_outputs.ts";
 import { RequestCall } from "./request_call.ts";
 
 /** Its result is null if the call fails in any way. */
-export class ProbeCall extends RequestCall<SplitAnswer | null> implements CallOwner {
+export class NoiseCall extends RequestCall<SplitAnswer | null> implements CallOwner {
   protected readonly call: Call;
 
   constructor(parts: ProxyParts, request: CacheableRequest, readonly slots: readonly Slot[]) {
@@ -44,7 +46,7 @@ export class ProbeCall extends RequestCall<SplitAnswer | null> implements CallOw
 
   onSlow(): void {}
 
-  async check(): Promise<CallEntries | string> {
+  async check(): Promise<CallEntries | UnstoredReason> {
     const { request, buffer, slots } = this;
     if (this.head!.status !== 200) return "status";
     if (buffer.hasOverflowed) return "size";

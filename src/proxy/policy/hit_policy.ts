@@ -1,0 +1,47 @@
+// Decides whether a stored entry may answer a request. Every lookup asks here: those of whole answers
+// and of a batch's inputs, before a call and during it. An old vector that may hit must then also
+// pass its check; see retention/.
+import { mayBeFragment } from "../answers/listed_answers.ts";
+import { mayBeMispaired } from "../batches/row_index.ts";
+import type { AnswerDescription, Entry, OutputDescription } from "../cache_entry.ts";
+import type { AnyEntry, EntryVersions, VersionedRequest } from "../versions/request_version.ts";
+import type { CacheableRequest } from "./cacheable_request.ts";
+
+export type EntryVerdict =
+  | "hit"
+  /** The client has asked for a newer answer. */
+  | "outdated"
+  /** An earlier release has stored it, and it may be wrong. */
+  | "unsound"
+  /** It is not of the model's current version. */
+  | "retired"
+  /** The model server keeps the answer, and the client needs one of its own. */
+  | "stateful";
+
+type HitRequest =
+  & VersionedRequest
+  & Pick<CacheableRequest, "api" | "isListed" | "directives" | "needsOwnState">;
+
+/** Entries that were stored until `discardedAtMs` are being checked, or have failed a check. */
+export function judgeEntry(
+  versions: Pick<EntryVersions, "accepts">,
+  request: HitRequest,
+  entry: AnyEntry,
+  discardedAtMs: number = -1,
+): EntryVerdict {
+  const { description } = entry;
+  const { maxAgeS } = request.directives;
+  if (maxAgeS !== Infinity && Date.now() - description.storedAtMs > maxAgeS * 1000) {
+    return "outdated";
+  }
+  if (isUnsound(request, entry)) return "unsound";
+  if (description.storedAtMs <= discardedAtMs || !versions.accepts(request, entry)) {
+    return "retired";
+  }
+  return request.needsOwnState && (description as AnswerDescription).isKept ? "stateful" : "hit";
+}
+
+function isUnsound({ api, isListed }: HitRequest, entry: AnyEntry): boolean {
+  if (api.list?.kind === "rows") return mayBeMispaired(entry as Entry<OutputDescription>);
+  return isListed && mayBeFragment(entry as Entry<AnswerDescription>);
+}

@@ -1,0 +1,108 @@
+// Decides whether an answer may be stored: by its status and headers, and a whole answer also by its
+// content. The outputs of a batch are judged while they are split; see batch_answer.ts.
+import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import { AnswerCheck, type StreamEnd } from "../answers/answer_check.ts";
+import { isUntypedStream } from "../answers/listed_answers.ts";
+import { flows, lacksLength, readShaped } from "../answers/shape_check.ts";
+import { apiNamed, LISTED } from "../apis/api_table.ts";
+import type { ProvenPaths } from "../apis/proven_paths.ts";
+import { isStreamType } from "../messages/stream_types.ts";
+import { cacheDirectives, headerValue } from "../proxy_headers.ts";
+import type { ProxyLog } from "../proxy_log.ts";
+import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
+
+/** What a request says about a complete answer. */
+export interface ExpectedAnswer {
+  readonly upstream: UpstreamRequest;
+  readonly model: string;
+  readonly apiName: string;
+  readonly isListed: boolean;
+  readonly choices: number;
+  readonly isStreamed: boolean;
+  /** What completes a stream, if the transport proves the end of its body. */
+  readonly streamEnd: StreamEnd;
+  readonly responseFormat: string;
+  /** Whether the model server may keep the answer, and the client has not agreed to share one. */
+  readonly needsOwnState: boolean;
+}
+
+export interface StoringParts {
+  readonly provenPaths: ProvenPaths;
+  readonly log: ProxyLog;
+  /** Null leaves it to the upstream's host. */
+  readonly ignoresNoStore: boolean | null;
+}
+
+/** The providers that send `no-store` with ordinary answers. */
+const ALWAYS_NO_STORE = /^https?:\/\/api\.(?:cohere\.(?:com|ai)|groq\.com)(?::\d+)?\//;
+
+/** Returns why the answer from `url` must not be stored, or null. */
+export function storingObstacle(
+  { status, headers }: AnswerHead,
+  url: string,
+  ignoresNoStore: boolean | null,
+): UnstoredReason | null {
+  if (status !== 200) return "status";
+  if (cacheDirectives(headers).noStore && !(ignoresNoStore ?? ALWAYS_NO_STORE.test(url))) {
+    return "no-store";
+  }
+  const encoding = headerValue(headers, "content-encoding") ?? "identity";
+  return encoding === "identity" ? null : "encoding";
+}
+
+/** The inspection of a whole answer, from its headers on. */
+export class AnswerInspection {
+  /** Feed it the pieces of a stream. */
+  readonly check: AnswerCheck;
+  /** Whether the answer is a stream of events. */
+  readonly isLive: boolean;
+  /** Whether its client may use each piece at once. */
+  readonly flows: boolean;
+  /** Why it must not be stored, whatever its content. */
+  obstacle: UnstoredReason | null;
+  readonly #parts: StoringParts;
+
+  constructor(parts: StoringParts, readonly request: ExpectedAnswer, readonly head: AnswerHead) {
+    const { isListed, isStreamed, choices, apiName, upstream } = request;
+    const type = headerValue(head.headers, "content-type") ?? "";
+    const isStream = isStreamType(type);
+    const api = isListed && !isStream ? LISTED : apiNamed(apiName);
+    this.#parts = parts;
+    this.check = new AnswerCheck(api, type, choices);
+    // Gemini may stream with the content type of plain JSON.
+    this.isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
+    this.flows = this.isLive || (api.shape !== undefined || /^audio\//i.test(type)) && flows(head);
+    const isUnknownStream = isStream
+      ? !this.check.hasEvents && !api.shape?.lastEvent
+      : isListed && head.status === 200 && isUntypedStream(head);
+    this.obstacle = isUnknownStream
+      ? "stream"
+      : storingObstacle(head, upstream.url, parts.ignoresNoStore);
+    if (lacksLength(api.shape, head)) this.obstacle ??= "length";
+  }
+
+  /** Returns why the content of the answer must not be stored, or null. */
+  findFlaw(body: Uint8Array): UnstoredReason | null {
+    const { check, head } = this;
+    const { apiName, upstream, model, responseFormat, streamEnd } = this.request;
+    const api = apiNamed(apiName);
+    const { shape } = api;
+    if (shape !== undefined) {
+      const answer = readShaped(shape, head, body, responseFormat);
+      this.#parts.provenPaths.note({ upstream, api, model }, typeof answer === "object");
+      if (typeof answer === "string") return answer;
+      return check.isObjectComplete(answer) ? null : "incomplete";
+    }
+    const isComplete = check.hasEvents
+      ? check.isStreamComplete(head.isCloseDelimited ? "event" : streamEnd)
+      : body.length > 0 && check.isBodyComplete(body);
+    if (check.unknownReason !== null) {
+      this.#parts.log.warnOnce(
+        `the proxy does not store answers that end with the reason ${check.unknownReason}, ` +
+          "because they are not known to be complete",
+      );
+    }
+    if (!isComplete) return "incomplete";
+    return check.isKept && this.request.needsOwnState ? "stateful" : null;
+  }
+}
