@@ -7,27 +7,31 @@ import { credentialsDoubt } from "../config/proxy_settings.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { servesProxy } from "../server/worker_ports.ts";
 import { ProxyRequests } from "../telemetry/proxy_requests.ts";
+import {
+  withClientError,
+  withNotFoundCause,
+  withProxyLocation,
+} from "./admission/client_answers.ts";
+import { ProxyGuard } from "./admission/proxy_guard.ts";
 import { checkCapacity, checkForwardable } from "./admission/request_limits.ts";
-import type { ProxyAnswer } from "./answer_source.ts";
-import { totalBytes } from "./body_source.ts";
-import type { Charge } from "./buffer_budget.ts";
-import { withClientError, withNotFoundCause, withProxyLocation } from "./client_answers.ts";
+import { RequestRouter, type RoutedRequest } from "./admission/request_router.ts";
 import type { ClientExchange } from "./front/client_exchange.ts";
 import { requestBody } from "./front/request_body.ts";
 import { type WebClient, WebExchange } from "./front/web_exchange.ts";
+import type { ProxyAnswer } from "./messages/answer_source.ts";
+import { totalBytes } from "./messages/body_source.ts";
+import { CrossedClose, ProxyError } from "./messages/proxy_error.ts";
+import { joinedValue } from "./messages/proxy_headers.ts";
 import { withCacheStatus } from "./outcomes/cache_status.ts";
 import { RequestReport } from "./outcomes/request_report.ts";
-import { CrossedClose, ProxyError } from "./proxy_error.ts";
-import { ProxyGuard } from "./proxy_guard.ts";
-import { joinedValue } from "./proxy_headers.ts";
-import { PIECE_BYTES_MAX } from "./proxy_limits.ts";
 import { missStatus } from "./recordings/miss_status.ts";
 import { Recorder } from "./recordings/recorder.ts";
 import { RequestDispatcher } from "./request_dispatcher.ts";
-import { RequestRouter, type RoutedRequest } from "./request_router.ts";
+import type { Charge } from "./resources/buffer_budget.ts";
+import { PIECE_BYTES_MAX } from "./resources/proxy_limits.ts";
+import type { WaitingOutput } from "./resources/waiting_output.ts";
 import { createParts, type ProxyServiceOptions, type ServiceParts } from "./service_parts.ts";
 import type { UpstreamRequest } from "./upstream/upstream.ts";
-import type { WaitingOutput } from "./waiting_output.ts";
 
 /** How long the requests that are cut at shutdown get to release their leases and report it. */
 const STOP_POLL_MS = 10, STOP_POLLS_MAX = 50;

@@ -2,7 +2,7 @@
 // Other requests pass through, and so do those that the two cannot serve.
 import type { Engine } from "../engine/engine.ts";
 import type { BypassReason } from "../telemetry/table/proxy_rows.ts";
-import type { ProxyAnswer } from "./answer_source.ts";
+import type { RoutedRequest } from "./admission/request_router.ts";
 import { AnswerCache } from "./answers/answer_cache.ts";
 import { CallHomes } from "./answers/call_homes.ts";
 import { CallRouter } from "./answers/call_router.ts";
@@ -10,15 +10,15 @@ import { LISTED } from "./apis/api_table.ts";
 import { type Endpoint, pathReason } from "./apis/endpoints.ts";
 import { classify } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
-import { type BodySource, type Bytes, NO_BYTES } from "./body_source.ts";
 import { passThrough } from "./calls/pass_through.ts";
 import { parseBody } from "./content/body_reader.ts";
 import { AnswerKeys, UNPACED_BYTES_MAX } from "./keys/answer_keys.ts";
+import type { ProxyAnswer } from "./messages/answer_source.ts";
+import { type BodySource, type Bytes, NO_BYTES } from "./messages/body_source.ts";
+import { ProxyError } from "./messages/proxy_error.ts";
 import type { RequestReport } from "./outcomes/request_report.ts";
 import type { CacheableRequest, CacheResult } from "./policy/cacheable_request.ts";
 import { mayHaveSideEffects, needsOwnState, RequestPolicy } from "./policy/request_policy.ts";
-import { ProxyError } from "./proxy_error.ts";
-import type { RoutedRequest } from "./request_router.ts";
 import type { ServiceParts } from "./service_parts.ts";
 import { sentBy } from "./upstream/upstream.ts";
 

@@ -25,6 +25,38 @@ const REPLICATION_IMPORTS: readonly string[] = [
   "bytes",
 ];
 
+/** The proxy's folders. Each may import only those that follow it. */
+const PROXY_LAYERS: readonly string[] = [
+  "proxy",
+  "proxy/recordings",
+  "proxy/admission",
+  "proxy/front",
+  "proxy/batches",
+  "proxy/answers",
+  "proxy/calls",
+  "proxy/retention",
+  "proxy/policy",
+  "proxy/versions",
+  "proxy/keys",
+  "proxy/content",
+  "proxy/apis",
+  "proxy/upstream",
+  "proxy/outcomes",
+  "proxy/store",
+  "proxy/messages",
+  "proxy/resources",
+];
+const PROXY_IMPORTS: readonly string[] = [
+  "server",
+  "engine",
+  "telemetry",
+  "process",
+  "protocol",
+  "config",
+  "bytes",
+  "runtime",
+];
+
 /**
  * The layers of `src/`, and the layers that each may import besides its own files. A layer is a
  * folder with its subfolders, except those that have an entry of their own.
@@ -75,7 +107,9 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "config",
     "bytes",
   ],
-  proxy: ["server", "engine", "telemetry", "process", "protocol", "config", "bytes", "runtime"],
+  ...Object.fromEntries(
+    PROXY_LAYERS.map((layer, i) => [layer, [...PROXY_LAYERS.slice(i + 1), ...PROXY_IMPORTS]]),
+  ),
   dashboard: ["commands", "telemetry", "store", "process", "config", "bytes"],
   server: [
     "dashboard",

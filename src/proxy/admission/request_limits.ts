@@ -1,8 +1,8 @@
 // Refuses the requests that the proxy cannot serve, whoever sends them.
 import { HTTP_REQUESTS_MAX } from "../../limits.ts";
 import type { RequestHead } from "../front/client_exchange.ts";
-import { ProxyError } from "../proxy_error.ts";
-import { headerValue, joinedValue } from "../proxy_headers.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { headerValue, joinedValue } from "../messages/proxy_headers.ts";
 
 /** Throws for a WebSocket, and for a request that has passed this proxy, whose name is `via`. */
 export function checkForwardable({ lines, forwarded }: RequestHead, via: string): void {

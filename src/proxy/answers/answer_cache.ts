@@ -1,20 +1,20 @@
 // Serves the requests whose whole answer is cached. A request looks up its entry, joins a model call
 // if there is none, and gets its response from one of the two.
 import { shortLived } from "../../runtime/short_lived.ts";
-import type { Piece, ProxyAnswer } from "../answer_source.ts";
 import { pathReason } from "../apis/endpoints.ts";
 import { valueAt } from "../apis/request_kind.ts";
-import { ageS, type AnswerDescription, type Entry } from "../cache_entry.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
 import { AnswerKeys } from "../keys/answer_keys.ts";
+import type { Piece, ProxyAnswer } from "../messages/answer_source.ts";
+import type { Presence } from "../messages/presence.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 import type { Forwarded } from "../outcomes/outcome.ts";
+import type { StreamEnd } from "../policy/answer_check.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
 import { isLive, refreshes } from "../policy/request_policy.ts";
-import type { Presence } from "../presence.ts";
-import { ProxyError } from "../proxy_error.ts";
-import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
-import type { StreamEnd } from "./answer_check.ts";
+import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
+import { ageS, type AnswerDescription, type Entry } from "../store/cache_entry.ts";
 import { lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
 import type { CallRouter } from "./call_router.ts";
 import type { Following, Joined } from "./running_calls.ts";

@@ -1,15 +1,15 @@
 // Looks up the entry of a request whose whole answer is cached.
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
-import { type AnswerDescription, decodeAnswer, type Entry } from "../cache_entry.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { AnswerKeys } from "../keys/answer_keys.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
-import { ProxyError } from "../proxy_error.ts";
-import { SHORT_HIT_BYTES_MAX } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import { SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { inputSize } from "../retention/input_size.ts";
 import { checksKeyOf, freshSinceMs, renewerOf, VectorChecks } from "../retention/vector_checks.ts";
+import { type AnswerDescription, decodeAnswer, type Entry } from "../store/cache_entry.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
 import type { DueVector } from "./shared_answer.ts";
 

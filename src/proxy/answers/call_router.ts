@@ -5,15 +5,15 @@
 // behaves like a slow local one.
 //
 //   message   kind (u8) · ID (u32) · length of the JSON (u32) · JSON · bytes
+import { free } from "../../bytes/buffer_pool.ts";
 import type { Bus } from "../../process/bus.ts";
 import { TOPIC } from "../../process/topics.ts";
-import type { AnswerSource, Piece } from "../answer_source.ts";
-import { type Bytes, NO_BYTES } from "../body_source.ts";
-import { free } from "../../bytes/buffer_pool.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
-import type { CallRequest } from "./shared_answer.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { AnswerSource, Piece } from "../messages/answer_source.ts";
+import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import type { CallHomes } from "./call_homes.ts";
 import { type Following, type Joined, RunningCalls } from "./running_calls.ts";
+import type { CallRequest } from "./shared_answer.ts";
 
 /** The kinds of message to the worker that runs the call. */
 const FOLLOW = 0, READ = 1, CLOSE = 2;

@@ -1,13 +1,13 @@
 // The calls for whole answers that this worker runs, by key.
 import { IdMap } from "../../runtime/id_map.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
-import type { AnswerSource } from "../answer_source.ts";
-import type { Bytes } from "../body_source.ts";
 import type { CallEnding } from "../calls/call_owner.ts";
 import { passThrough } from "../calls/pass_through.ts";
-import { DeferredSource } from "../deferred_source.ts";
-import { Presence } from "../presence.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { AnswerSource } from "../messages/answer_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import { DeferredSource } from "../messages/deferred_source.ts";
+import { Presence } from "../messages/presence.ts";
 import type { CallHomes } from "./call_homes.ts";
 import { type CallHead, type CallRequest, SharedAnswer } from "./shared_answer.ts";
 

@@ -4,38 +4,38 @@
 // answer is held back, so that its headers can say whether it was stored. So is a stream's last
 // event, at which the SDKs stop reading.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
-import type { AnswerSource } from "../answer_source.ts";
 import { apiNamed } from "../apis/api_table.ts";
-import { type Bytes, NO_BYTES } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
-import {
-  type AnswerDescription,
-  decodeAnswer,
-  encodeEntry,
-  encodeStream,
-  type Entry,
-} from "../cache_entry.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
-import type { Storing } from "../outcomes/outcome.ts";
-import { judgeEntry } from "../policy/hit_policy.ts";
-import { AnswerInspection, type ExpectedAnswer } from "../policy/storing_policy.ts";
-import type { ErrorKind } from "../proxy_error.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { AnswerSource } from "../messages/answer_source.ts";
+import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
+import type { ErrorKind } from "../messages/proxy_error.ts";
 import {
   cacheDirectives,
   type Header,
   sharedHeaders,
   storedHeaders,
   without,
-} from "../proxy_headers.ts";
-import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+} from "../messages/proxy_headers.ts";
+import type { Storing } from "../outcomes/outcome.ts";
+import { judgeEntry } from "../policy/hit_policy.ts";
+import { isUntyped } from "../policy/listed_answers.ts";
+import { AnswerInspection, type ExpectedAnswer } from "../policy/storing_policy.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
+import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
 import { renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import { answerDistance } from "../retention/vector_match.ts";
+import {
+  type AnswerDescription,
+  decodeAnswer,
+  encodeEntry,
+  encodeStream,
+  type Entry,
+} from "../store/cache_entry.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
-import { isUntyped } from "./listed_answers.ts";
 
 /** The entry that a call recomputes in order to check it. */
 export interface DueVector {

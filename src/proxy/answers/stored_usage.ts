@@ -1,8 +1,8 @@
 // The cost of a stored answer. Entries of 0.4.0 and earlier record only the total of their tokens,
 // so the share of the output is read from their bodies.
 import type { Api } from "../apis/api.ts";
-import type { AnswerDescription, Cost, Entry } from "../cache_entry.ts";
-import { AnswerCheck } from "./answer_check.ts";
+import { AnswerCheck } from "../policy/answer_check.ts";
+import type { AnswerDescription, Cost, Entry } from "../store/cache_entry.ts";
 
 /** The number of earlier entries whose output tokens a thread remembers, to parse each only once. */
 const REMEMBERED_MAX = 4096;

@@ -1,6 +1,6 @@
 // Finds the output and the reports of failure in a generated answer, in any provider's format.
-import { elementsOf, isObject, membersOf, shortValue, type Span } from "../json_spans.ts";
-import { FIELDS_MAX, INPUTS_MAX } from "../proxy_limits.ts";
+import { elementsOf, isObject, membersOf, shortValue, type Span } from "../messages/json_spans.ts";
+import { FIELDS_MAX, INPUTS_MAX } from "../resources/proxy_limits.ts";
 import type { JsonObject } from "./api.ts";
 
 /** The fields that hold text, or lead to it. */

@@ -1,5 +1,5 @@
 // The shapes of the answers of classifiers, decisions and audio, from their makers' schemas.
-import { isObject } from "../json_spans.ts";
+import { isObject } from "../messages/json_spans.ts";
 import type { AnswerShape, JsonObject } from "./api.ts";
 
 /** Users often call their own routes `/classify`, and a further field may report a side effect. */

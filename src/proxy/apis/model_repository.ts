@@ -2,8 +2,8 @@
 // llama.cpp), and the paths by which other requests name a model.
 import { unescape } from "node:querystring";
 import { memoized } from "../../bytes/memoized.ts";
-import { membersOf, shortValue, wholeSpan } from "../json_spans.ts";
-import { FIELDS_MAX } from "../proxy_limits.ts";
+import { membersOf, shortValue, wholeSpan } from "../messages/json_spans.ts";
+import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 
 export interface RepositoryChange {
   /** The URL of the server, which is the part before its API's path. */

@@ -1,7 +1,7 @@
 // Takes the list of a request's inputs apart.
 import { asciiText } from "../../runtime/byte_text.ts";
-import { elementsOf, type Span, typeOf } from "../json_spans.ts";
-import { INPUTS_MAX } from "../proxy_limits.ts";
+import { elementsOf, type Span, typeOf } from "../messages/json_spans.ts";
+import { INPUTS_MAX } from "../resources/proxy_limits.ts";
 import type { InputList } from "./api.ts";
 
 export interface Input extends Span {

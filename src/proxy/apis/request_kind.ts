@@ -1,7 +1,6 @@
 // Decides from a request's fields which API it uses, and whether its answer may be cached.
 import { skipBlanks } from "../../bytes/json_skipping.ts";
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
-import type { RequestContent } from "../content/request_content.ts";
 import {
   type Edit,
   elementsOf,
@@ -11,11 +10,12 @@ import {
   type Span,
   typeOf,
   wholeSpan,
-} from "../json_spans.ts";
-import { FIELDS_MAX } from "../proxy_limits.ts";
+} from "../messages/json_spans.ts";
+import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 import type { Api, FieldPath, Generation } from "./api.ts";
 import { LISTED } from "./api_table.ts";
 import type { Endpoint } from "./endpoints.ts";
+import type { RequestContent } from "./request_content.ts";
 import { inputsOf, labelsOf } from "./request_inputs.ts";
 
 /** The fields of a JSON object. */

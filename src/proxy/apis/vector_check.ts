@@ -1,5 +1,5 @@
 // Recognizes the vectors that a model returns when it fails: all zeros, or not finite.
-import { isObject } from "../json_spans.ts";
+import { isObject } from "../messages/json_spans.ts";
 import { unpackVector } from "./packed_vectors.ts";
 import { type ParsedBody, valueAt } from "./request_kind.ts";
 

@@ -4,9 +4,16 @@ import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { type Api, embeds, type InputList } from "../apis/api.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
 import { isFaultyVector } from "../apis/vector_check.ts";
-import type { Bytes } from "../body_source.ts";
-import type { Entry, OutputDescription, OutputLayout } from "../cache_entry.ts";
-import { elementsOf, isObject, parseJson, type Span, typeOf, wholeSpan } from "../json_spans.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import {
+  elementsOf,
+  isObject,
+  parseJson,
+  type Span,
+  typeOf,
+  wholeSpan,
+} from "../messages/json_spans.ts";
+import type { Entry, OutputDescription, OutputLayout } from "../store/cache_entry.ts";
 import { arrayParts } from "./batch_request.ts";
 import { type Envelope, isReusable, parseEnvelope } from "./envelope.ts";
 

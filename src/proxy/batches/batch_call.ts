@@ -1,18 +1,19 @@
 // One model call of a batch: sends missing inputs, and splits the answer into their outputs.
 import { runPaced } from "../../runtime/pacing.ts";
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
-import type { ProxyAnswer } from "../answer_source.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
-import type { Bytes } from "../body_source.ts";
-import { outputEncoder } from "../cache_entry.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import { type Header, headerValue, sharedHeaders } from "../messages/proxy_headers.ts";
 import type { Storing } from "../outcomes/outcome.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { type Header, headerValue, sharedHeaders } from "../proxy_headers.ts";
-import { BATCH_ANSWER_BYTES_MAX } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
-import { STEP_MS } from "../request_pacer.ts";
+import { isPermutation, rowIndexOf } from "../policy/row_index.ts";
+import { BATCH_ANSWER_BYTES_MAX } from "../resources/proxy_limits.ts";
+import { STEP_MS } from "../resources/request_pacer.ts";
+import { outputEncoder } from "../store/cache_entry.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { splitAnswer } from "./batch_answer.ts";
 import type { BatchOutputs, Slot } from "./batch_outputs.ts";
@@ -20,7 +21,6 @@ import type { Envelope } from "./envelope.ts";
 import { entriesOf, type Output } from "./output_entries.ts";
 import { RequestCall } from "./request_call.ts";
 import type { Revalidation } from "./revalidation.ts";
-import { isPermutation, rowIndexOf } from "./row_index.ts";
 
 /**
  * Which inputs a call sends: the missing ones that no other call has, all that are still missing

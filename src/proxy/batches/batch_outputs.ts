@@ -1,11 +1,11 @@
 // The keys of a batch's inputs, and the outputs that have been found or computed for them.
 import { spanAt } from "../apis/request_kind.ts";
-import { decodeOutput } from "../cache_entry.ts";
-import type { Span } from "../json_spans.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { formerKeysOf } from "../keys/former_keys.ts";
+import type { Span } from "../messages/json_spans.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import { decodeOutput } from "../store/cache_entry.ts";
 import { estimateOutputBytes, type Output } from "./output_entries.ts";
 
 /** A distinct input. */

@@ -1,17 +1,17 @@
 // The call for a batch whose path is not proven; see proven_paths.ts. It relays the request and the
 // answer unchanged, and stores the results if the answer has the API's shape.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
-import type { ProxyAnswer } from "../answer_source.ts";
-import { flows } from "../answers/shape_check.ts";
 import { pathReason } from "../apis/endpoints.ts";
-import type { Bytes } from "../body_source.ts";
-import { outputEncoder } from "../cache_entry.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEntries, CallOwner } from "../calls/call_owner.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
 import type { Storing } from "../outcomes/outcome.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
-import { CACHED_BYTES_MAX } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import { flows } from "../policy/shape_check.ts";
+import { CACHED_BYTES_MAX } from "../resources/proxy_limits.ts";
+import { outputEncoder } from "../store/cache_entry.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { splitAnswer } from "./batch_answer.ts";
 import type { BatchOutputs } from "./batch_outputs.ts";

@@ -1,7 +1,7 @@
 // Builds a request for some of a batch's inputs.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
-import type { Bytes } from "../body_source.ts";
-import type { Span } from "../json_spans.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import type { Span } from "../messages/json_spans.ts";
 
 const encoder = new TextEncoder();
 const [OPEN, COMMA, CLOSE] = ["[", ",", "]"].map((text) => encoder.encode(text));

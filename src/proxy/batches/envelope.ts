@@ -1,6 +1,6 @@
 // The envelope of a batch's answer: its fields other than the outputs, which a hit has to supply.
 import { type Api, type JsonObject, usageFields } from "../apis/api.ts";
-import { isObject } from "../json_spans.ts";
+import { isObject } from "../messages/json_spans.ts";
 
 /** The lists of outputs are empty, and a field that repeats the inputs is `true`. */
 export type Envelope = JsonObject;

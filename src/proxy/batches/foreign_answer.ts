@@ -5,20 +5,20 @@
 // comes from the first part that sets it.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
-import type { ProxyAnswer } from "../answer_source.ts";
 import type { JsonObject } from "../apis/api.ts";
-import type { ProvenPaths } from "../apis/proven_paths.ts";
-import { type Bytes, NO_BYTES, totalBytes } from "../body_source.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import { type Bytes, NO_BYTES, totalBytes } from "../messages/body_source.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { ProxyError } from "../proxy_error.ts";
-import type { Header } from "../proxy_headers.ts";
-import { SHAPED_BYTES_MAX } from "../proxy_limits.ts";
+import type { ProvenPaths } from "../policy/proven_paths.ts";
+import { isPermutation } from "../policy/row_index.ts";
+import { SHAPED_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { joinAnswer, objectParts } from "./batch_answer.ts";
 import type { BatchAnswer } from "./batch_call.ts";
 import type { BatchOutputs, Slot } from "./batch_outputs.ts";
 import { arrayParts } from "./batch_request.ts";
 import { type Envelope, hasList, parseEnvelope, withUsageOf } from "./envelope.ts";
-import { isPermutation } from "./row_index.ts";
 
 /** The answer for some of the inputs. */
 interface Part {

@@ -8,14 +8,14 @@
 // An answer has to be complete before it can be put in order. While the model sends it slowly, the
 // client gets the headers, and a space for each piece that arrives.
 import { crc32 } from "node:zlib";
-import type { ProxyAnswer } from "../answer_source.ts";
-import { ageS } from "../cache_entry.ts";
-import { DeferredSource } from "../deferred_source.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import { DeferredSource } from "../messages/deferred_source.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 import type { Forwarded, Storing } from "../outcomes/outcome.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
-import type { Header } from "../proxy_headers.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
 import { renewerOf } from "../retention/vector_checks.ts";
+import { ageS } from "../store/cache_entry.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import { type BatchAnswer, BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutputs } from "./batch_outputs.ts";

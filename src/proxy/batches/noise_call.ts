@@ -1,12 +1,12 @@
 // A model call for some of a batch's inputs, whose outputs are only compared, and never stored.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
-import { type Bytes, NO_BYTES } from "../body_source.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEntries, CallOwner } from "../calls/call_owner.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { CACHED_BYTES_MAX } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import { CACHED_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { type SplitAnswer, splitAnswer } from "./batch_answer.ts";
 import type { Slot } from "./batch_outputs.ts";

@@ -1,8 +1,8 @@
 // Decides for one batch how far a sample may differ, and asks the model if noise may explain it.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
 import {
   COMPANIONS_MIN,
   measureNoise,

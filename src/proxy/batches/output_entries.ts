@@ -2,10 +2,10 @@
 import { includesAscii } from "../../runtime/byte_text.ts";
 import { type Api, embeds, tokenCount } from "../apis/api.ts";
 import { valueAt } from "../apis/request_kind.ts";
-import type { Entry, OutputDescription } from "../cache_entry.ts";
-import type { Span } from "../json_spans.ts";
+import type { Span } from "../messages/json_spans.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
+import { MODEL_NAME_BYTES_MAX } from "../resources/proxy_limits.ts";
+import type { Entry, OutputDescription } from "../store/cache_entry.ts";
 import { type Item, measureOutput, parseOutput, type SplitAnswer } from "./batch_answer.ts";
 import { keptEnvelope } from "./envelope.ts";
 

@@ -1,17 +1,17 @@
 // What the model calls of a batch have in common: each serves one request, and uses its memory.
 import { shortLived } from "../../runtime/short_lived.ts";
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
-import type { AnswerSource, ProxyAnswer } from "../answer_source.ts";
-import type { Bytes } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import type { Call } from "../calls/call.ts";
 import type { CallEnding } from "../calls/call_owner.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { AnswerSource, ProxyAnswer } from "../messages/answer_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 import type { Storing } from "../outcomes/outcome.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { storingObstacle } from "../policy/storing_policy.ts";
-import { ProxyError } from "../proxy_error.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import type { Slot } from "./batch_outputs.ts";
 import { partialBody } from "./batch_request.ts";

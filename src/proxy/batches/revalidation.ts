@@ -3,8 +3,8 @@
 // The fewest that can vouch for the rest count as missing, so they share the batch's call with its
 // new inputs. A sample that matches keeps its entry, so that small changes of the model add up.
 import { vectorFormat } from "../apis/vector_check.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
 import type { CheckCoverage, StoredVector } from "../retention/check_coverage.ts";
 import type { Check } from "../retention/check_record.ts";
 import { inputSize } from "../retention/input_size.ts";

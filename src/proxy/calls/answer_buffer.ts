@@ -3,10 +3,10 @@
 // The buffer keeps everything, so that late clients can start at the beginning and the answer can
 // be stored. After `overflow()` it keeps only what some client has yet to read, and the fastest
 // client sets the upstream's pace.
-import type { AnswerSource, Piece } from "../answer_source.ts";
-import { type Bytes, NO_BYTES } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
-import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../proxy_limits.ts";
+import type { AnswerSource, Piece } from "../messages/answer_source.ts";
+import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
+import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { Exchange } from "../upstream/upstream.ts";
 
 interface Cursor {

@@ -7,8 +7,8 @@
 // for seconds, the call is abandoned: its leases are suspended, so the next equal request starts
 // another call, on any worker or node. The abandoned call goes on, because it may only be slow. The
 // first to finish stores the answer, and the others find it in the store.
+import { ProxyError } from "../messages/proxy_error.ts";
 import type { Storing } from "../outcomes/outcome.ts";
-import { ProxyError } from "../proxy_error.ts";
 import {
   ABANDONED_AFTER_MS,
   ABANDONED_CALLS_MAX,
@@ -16,10 +16,9 @@ import {
   HOLD_MS,
   LEASE_RENEWAL_MS,
   PROGRESS_MS,
-} from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+} from "../resources/proxy_limits.ts";
+import { SWEEP_MS, type Swept } from "../resources/sweep.ts";
 import type { ClaimMode, Lease, LeaseAction, LeaseState } from "../store/entry_store.ts";
-import { SWEEP_MS, type Swept } from "../sweep.ts";
 import type { AnswerHead, AnswerSink, Exchange } from "../upstream/upstream.ts";
 import {
   type CallEnding,
@@ -28,6 +27,7 @@ import {
   type CallState,
   NEXT_STATES,
 } from "./call_owner.ts";
+import type { ProxyParts } from "./proxy_parts.ts";
 
 /** How often a call that has a rival asks whether that has finished. */
 const RIVAL_POLL_MS = 250;

@@ -5,8 +5,8 @@
 //   sending → receiving → checking → storing → ended      Every state can also lead to `ended`.
 //                  ↘ relaying ↗
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
-import type { Bytes } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
 import type { NewEntries } from "../store/entry_store.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import type { AnswerBuffer } from "./answer_buffer.ts";

@@ -1,10 +1,10 @@
 // Relays a request that is not cached. It ends when its client leaves.
 import { shortLived } from "../../runtime/short_lived.ts";
-import type { ProxyAnswer } from "../answer_source.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
-import type { Presence } from "../presence.ts";
-import { ProxyError } from "../proxy_error.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
+import type { Presence } from "../messages/presence.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
 import type { AnswerHead, Upstream, UpstreamRequest } from "../upstream/upstream.ts";
 import { AnswerBuffer } from "./answer_buffer.ts";
 

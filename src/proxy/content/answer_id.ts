@@ -2,12 +2,17 @@
 // request that computed it, so each client's copy gets that client's own.
 import { skipBlanks, skipString, skipValue } from "../../bytes/json_skipping.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
-import { type AnswerSource, type Piece, type ProxyAnswer, sourceOf } from "../answer_source.ts";
-import { type Bytes, NO_BYTES, totalBytes } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
-import { shortValue, type Span } from "../json_spans.ts";
-import type { Header } from "../proxy_headers.ts";
-import { CACHED_BYTES_MAX, FIELDS_MAX, PIECE_BYTES_MAX } from "../proxy_limits.ts";
+import {
+  type AnswerSource,
+  type Piece,
+  type ProxyAnswer,
+  sourceOf,
+} from "../messages/answer_source.ts";
+import { type Bytes, NO_BYTES, totalBytes } from "../messages/body_source.ts";
+import { shortValue, type Span } from "../messages/json_spans.ts";
+import type { Header } from "../messages/proxy_headers.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
+import { CACHED_BYTES_MAX, FIELDS_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { JSON_LENGTH_HEADER } from "./tensor_content.ts";
 
 const [OPEN_OBJECT, QUOTE, COLON, COMMA] = new TextEncoder().encode('{":,');

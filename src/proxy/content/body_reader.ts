@@ -2,8 +2,8 @@
 import { LISTED } from "../apis/api_table.ts";
 import type { Endpoint } from "../apis/endpoints.ts";
 import { fieldsOf, type ParsedBody } from "../apis/request_kind.ts";
-import { headerValue } from "../proxy_headers.ts";
-import type { RequestPacer } from "../request_pacer.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
+import type { RequestPacer } from "../resources/request_pacer.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { formContent } from "./form_content.ts";
 import { gzipContent } from "./gzip_content.ts";

@@ -5,11 +5,11 @@
 import { latin1 } from "../../bytes/latin1.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import type { Work } from "../../runtime/pacing.ts";
-import type { Span } from "../json_spans.ts";
-import { type Header, headerValue } from "../proxy_headers.ts";
-import { FIELDS_MAX } from "../proxy_limits.ts";
+import type { RequestContent } from "../apis/request_content.ts";
+import type { Span } from "../messages/json_spans.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
+import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 import { findParts } from "./form_parts.ts";
-import type { RequestContent } from "./request_content.ts";
 
 const CHARSET = '(?:; *charset=(?:[\\w-]+|"[\\w-]+"))?';
 const FORM_TYPE = new RegExp(

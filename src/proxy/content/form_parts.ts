@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { latin1 } from "../../bytes/latin1.ts";
 import { includesAscii } from "../../runtime/byte_text.ts";
 import type { Work } from "../../runtime/pacing.ts";
-import type { Span } from "../json_spans.ts";
+import type { Span } from "../messages/json_spans.ts";
 
 export interface FormParts {
   /**

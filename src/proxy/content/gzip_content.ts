@@ -1,9 +1,9 @@
 // The content of a gzipped request (RFC 1952), which is every byte but the time in its header.
 //
 //   1f 8b · method · flags · time (u32) · extra flags · system · data · CRC-32 · length
-import type { Span } from "../json_spans.ts";
-import { type Header, headerValue } from "../proxy_headers.ts";
-import type { RequestContent } from "./request_content.ts";
+import type { RequestContent } from "../apis/request_content.ts";
+import type { Span } from "../messages/json_spans.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
 
 const GZIP = /^(?:x-)?gzip$/i;
 const SIGNATURE: readonly number[] = [0x1f, 0x8b, 8];

@@ -4,11 +4,11 @@
 // Binary tensors follow the JSON, whose length is then in a header. Requests without an ID share no
 // entry with the others, because some servers invent an ID for them and some do not.
 import { skipBlanks, skipValue } from "../../bytes/json_skipping.ts";
+import type { RequestContent } from "../apis/request_content.ts";
 import { fieldsOf, type ParsedBody, valueAt } from "../apis/request_kind.ts";
-import { typeOf } from "../json_spans.ts";
-import { type Header, headerValue, without } from "../proxy_headers.ts";
+import { typeOf } from "../messages/json_spans.ts";
+import { type Header, headerValue, without } from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import type { RequestContent } from "./request_content.ts";
 
 export const JSON_LENGTH_HEADER = "inference-header-content-length";
 const INFER_URL = /^[^?]*\/v2\/models\/[^?]+\/infer(?:\?|$)/;

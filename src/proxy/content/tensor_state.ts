@@ -3,9 +3,9 @@
 import { constants, unzipSync } from "node:zlib";
 import { includesAscii } from "../../runtime/byte_text.ts";
 import { fieldsOf, type ParsedBody, valueAt } from "../apis/request_kind.ts";
-import { headerValue } from "../proxy_headers.ts";
-import { INFLATED_BYTES_MAX } from "../proxy_limits.ts";
-import type { RequestPacer } from "../request_pacer.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
+import { INFLATED_BYTES_MAX } from "../resources/proxy_limits.ts";
+import type { RequestPacer } from "../resources/request_pacer.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { jsonLengthOf } from "./tensor_content.ts";
 

@@ -1,10 +1,10 @@
 // A client's request and the way back for its response, in any version of HTTP.
 import type { RemoteClient } from "../../server/http/request_context.ts";
-import type { ProxyAnswer } from "../answer_source.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
-import type { Presence } from "../presence.ts";
-import type { Header } from "../proxy_headers.ts";
-import type { RequestMemory } from "../waiting_output.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
+import type { Presence } from "../messages/presence.ts";
+import type { Header } from "../messages/proxy_headers.ts";
+import type { RequestMemory } from "../resources/waiting_output.ts";
 
 export const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
 

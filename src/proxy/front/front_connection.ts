@@ -3,7 +3,7 @@ import type { BufferPool } from "../../bytes/buffer_pool.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import type { Turns } from "../../server/loop_turns.ts";
 import type { LingeringClose } from "../../server/tcp/lingering_close.ts";
-import type { WaitingOutput } from "../waiting_output.ts";
+import type { WaitingOutput } from "../resources/waiting_output.ts";
 import type { Http1Exchange } from "./http1_exchange.ts";
 import type { WebClient } from "./web_exchange.ts";
 

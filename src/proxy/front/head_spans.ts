@@ -1,8 +1,8 @@
 // The positions of the target and the headers in a request's head, as llhttp reports them.
-import { NO_BYTES } from "../body_source.ts";
-import { OK, REFUSED, withoutTrailingBlanks } from "../llhttp.ts";
-import type { Header } from "../proxy_headers.ts";
-import { REQUEST_HEAD_BYTES_MAX, REQUEST_HEADERS_MAX } from "../proxy_limits.ts";
+import { NO_BYTES } from "../messages/body_source.ts";
+import { OK, REFUSED, withoutTrailingBlanks } from "../messages/llhttp.ts";
+import type { Header } from "../messages/proxy_headers.ts";
+import { REQUEST_HEAD_BYTES_MAX, REQUEST_HEADERS_MAX } from "../resources/proxy_limits.ts";
 
 const OFFSETS_PER_HEADER = 4;
 

@@ -1,11 +1,11 @@
 // A request on an HTTP/1 connection. It collects the body that the connection passes to it.
 import { sleep } from "../../runtime/sleep.ts";
 import type { RemoteClient } from "../../server/http/request_context.ts";
-import type { ProxyAnswer } from "../answer_source.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
-import { Presence } from "../presence.ts";
-import type { ProxyError } from "../proxy_error.ts";
-import type { RequestMemory } from "../waiting_output.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
+import { Presence } from "../messages/presence.ts";
+import type { ProxyError } from "../messages/proxy_error.ts";
+import type { RequestMemory } from "../resources/waiting_output.ts";
 import type { ClientExchange } from "./client_exchange.ts";
 import type { Http1Head } from "./http1_head.ts";
 

@@ -2,8 +2,8 @@
 import { isUtf8 } from "node:buffer";
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
-import { ProxyError } from "../proxy_error.ts";
-import { forwardedHeaders, type Header, without } from "../proxy_headers.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { forwardedHeaders, type Header, without } from "../messages/proxy_headers.ts";
 import type { RequestHead } from "./client_exchange.ts";
 
 /** A head whose syntax llhttp has accepted. Its texts have one character per byte. */

@@ -1,11 +1,11 @@
 // Writes one HTTP/1 response: chooses its framing, and takes its body at the client's pace.
 import { STATUS_CODES } from "node:http";
 import { remembered } from "../../bytes/memoized.ts";
-import type { AnswerSource, Piece, ProxyAnswer } from "../answer_source.ts";
-import { type Bytes, partsReader, totalBytes } from "../body_source.ts";
-import { freePiece } from "../buffer_budget.ts";
-import { headerValue } from "../proxy_headers.ts";
-import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
+import type { AnswerSource, Piece, ProxyAnswer } from "../messages/answer_source.ts";
+import { type Bytes, partsReader, totalBytes } from "../messages/body_source.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
+import { freePiece } from "../resources/buffer_budget.ts";
+import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { STATUSES_WITHOUT_BODY } from "./client_exchange.ts";
 import type { Http1Head } from "./http1_head.ts";
 import type { SocketOutput } from "./socket_output.ts";

@@ -6,8 +6,8 @@ import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_MAX } from "../../limits.ts";
 import type { ConnectionServer, RequestHandlers } from "../../runtime/connection_server.ts";
 import { callInMicrotask } from "../../runtime/microtask_call.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
-import { Presence } from "../presence.ts";
-import { ProxyError } from "../proxy_error.ts";
+import { Presence } from "../messages/presence.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 import type { ConnectionHost, FrontConnection } from "./front_connection.ts";
 import { AnswerCut, type WebClient } from "./web_exchange.ts";
 

@@ -1,6 +1,6 @@
 // The two departures from strict HTTP/1 that scripts rely on: the methods `get` and `post`, and lines
 // that end with a bare LF. llhttp stays strict, and gets a corrected copy.
-import { ProxyError } from "../proxy_error.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 import type { Http1Head } from "./http1_head.ts";
 
 const LOWER_CASE_METHODS: readonly string[] = ["get", "post"];

@@ -1,8 +1,8 @@
 // Decides whether a request's body is buffered or streamed, and charges the buffer.
 import { HTTP_BODY_BYTES_START } from "../../limits.ts";
-import { type BodySource, type Bytes, gather, NO_BYTES } from "../body_source.ts";
-import { BLOCK_BYTES, type Charge } from "../buffer_budget.ts";
-import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../proxy_limits.ts";
+import { type BodySource, type Bytes, gather, NO_BYTES } from "../messages/body_source.ts";
+import { BLOCK_BYTES, type Charge } from "../resources/buffer_budget.ts";
+import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { hasRequestBody } from "../upstream/request_head.ts";
 import type { ClientExchange } from "./client_exchange.ts";
 

@@ -3,10 +3,10 @@
 // llhttp pauses after each head and each body, so the connection decides when the next part is
 // parsed. The callbacks only note offsets. A complete head is decoded once, and cut at them.
 import { latin1 } from "../../bytes/latin1.ts";
-import { NO_BYTES } from "../body_source.ts";
-import { INPUT_BYTES_MAX, Llhttp, OK, PAUSED } from "../llhttp.ts";
-import { ProxyError } from "../proxy_error.ts";
-import { REQUEST_HEAD_BYTES_MAX, REQUEST_HEADERS_MAX } from "../proxy_limits.ts";
+import { NO_BYTES } from "../messages/body_source.ts";
+import { INPUT_BYTES_MAX, Llhttp, OK, PAUSED } from "../messages/llhttp.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { REQUEST_HEAD_BYTES_MAX, REQUEST_HEADERS_MAX } from "../resources/proxy_limits.ts";
 import { HeadSpans } from "./head_spans.ts";
 import { type Http1Head, http1Head, type ListenerOrigin } from "./http1_head.ts";
 import { LineEnds, mayBeLowerCaseMethod, mayHaveBareLf, methodOf } from "./lenient_head.ts";

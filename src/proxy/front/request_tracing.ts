@@ -1,7 +1,7 @@
 // Gives an HTTP/1 request the span and the metrics that `Deno.serve` gives its own requests.
 import { ACTIVE_SPAN, type Attributes, type TelemetryApi } from "../../runtime/active_span.ts";
 import { VERSION } from "../../version.ts";
-import { type Header, joinedValue } from "../proxy_headers.ts";
+import { type Header, joinedValue } from "../messages/proxy_headers.ts";
 import type { Http1Exchange } from "./http1_exchange.ts";
 
 type Serve = (exchange: Http1Exchange) => void;

@@ -1,8 +1,8 @@
 // Reads from a client's socket on request. It waits with a short buffer, and borrows a block for a
 // body that arrives faster.
 import { isNative, type Socket } from "../../runtime/socket.ts";
-import type { Bytes } from "../body_source.ts";
-import { INPUT_BYTES_MAX } from "../llhttp.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import { INPUT_BYTES_MAX } from "../messages/llhttp.ts";
 import type { ConnectionHost } from "./front_connection.ts";
 
 /** Holds an SDK's headers and a short prompt. It is most of an idle connection's memory. */

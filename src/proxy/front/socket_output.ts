@@ -1,7 +1,7 @@
 // The bytes that a connection has yet to send. It holds a buffer only while there are any.
 import type { Socket } from "../../runtime/socket.ts";
-import { type Bytes, NO_BYTES } from "../body_source.ts";
-import { type RequestMemory, SlowReader } from "../waiting_output.ts";
+import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
+import { type RequestMemory, SlowReader } from "../resources/waiting_output.ts";
 import type { ConnectionHost } from "./front_connection.ts";
 
 const BUFFER_BYTES_MIN = 4096;

@@ -2,7 +2,7 @@
 import { CONNECTION_SWEEP_MS } from "../../limits.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { shutDownConnection } from "../../runtime/received_bytes.ts";
-import { REQUEST_HEAD_MS_MAX } from "../proxy_limits.ts";
+import { REQUEST_HEAD_MS_MAX } from "../resources/proxy_limits.ts";
 import type { ConnectionHost, FrontConnection } from "./front_connection.ts";
 
 export class TlsHandshake implements FrontConnection {

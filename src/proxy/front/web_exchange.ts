@@ -7,14 +7,19 @@ import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import { contentLength } from "../../server/http/content_length.ts";
 import type { RemoteClient } from "../../server/http/request_context.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
-import { type AnswerSource, type Piece, type ProxyAnswer, sourceOf } from "../answer_source.ts";
-import { type BodySource, type Bytes, partsReader, totalBytes } from "../body_source.ts";
-import { BLOCK_BYTES, type BufferBudget, freePiece } from "../buffer_budget.ts";
-import { Presence } from "../presence.ts";
-import { ProxyError } from "../proxy_error.ts";
-import { forwardedHeaders, without } from "../proxy_headers.ts";
-import { SWEEP_MS, type Swept } from "../sweep.ts";
-import { type RequestMemory, SlowReader } from "../waiting_output.ts";
+import {
+  type AnswerSource,
+  type Piece,
+  type ProxyAnswer,
+  sourceOf,
+} from "../messages/answer_source.ts";
+import { type BodySource, type Bytes, partsReader, totalBytes } from "../messages/body_source.ts";
+import { Presence } from "../messages/presence.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { forwardedHeaders, without } from "../messages/proxy_headers.ts";
+import { BLOCK_BYTES, type BufferBudget, freePiece } from "../resources/buffer_budget.ts";
+import { SWEEP_MS, type Swept } from "../resources/sweep.ts";
+import { type RequestMemory, SlowReader } from "../resources/waiting_output.ts";
 import { type ClientExchange, type RequestHead, STATUSES_WITHOUT_BODY } from "./client_exchange.ts";
 
 /** A request's signal is polled from this age on, which is cheaper than a listener. */

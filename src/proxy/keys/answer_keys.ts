@@ -1,6 +1,6 @@
 // The current and former keys of one request's whole answer. A long body is hashed in time slices,
 // and only once for each key.
-import type { RequestPacer } from "../request_pacer.ts";
+import type { RequestPacer } from "../resources/request_pacer.ts";
 import { type CacheKeys, type KeyedRequest, prefixOf } from "./cache_key.ts";
 import { formerAnswerHashes } from "./former_keys.ts";
 import { endHash, endHashInSteps } from "./key_hasher.ts";

@@ -4,8 +4,14 @@
 // with one that lacks the field, and a request without edits keeps the key of earlier releases.
 import type { FieldPath } from "../apis/api.ts";
 import type { ParsedBody } from "../apis/request_kind.ts";
-import { type Edit, elementsOf, type Member, membersOf, type Span } from "../json_spans.ts";
-import { FIELDS_MAX } from "../proxy_limits.ts";
+import {
+  type Edit,
+  elementsOf,
+  type Member,
+  membersOf,
+  type Span,
+} from "../messages/json_spans.ts";
+import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 
 /** Field names by level. A path ends in null, and passes through arrays. */
 export type PathTree = Map<string, PathTree | null>;

@@ -4,7 +4,7 @@ import { latin1 } from "../../bytes/latin1.ts";
 import { includesAscii } from "../../runtime/byte_text.ts";
 import type { CallFormat, FieldPath } from "../apis/api.ts";
 import type { ParsedBody } from "../apis/request_kind.ts";
-import { type Edit, type Member, shortValue } from "../json_spans.ts";
+import { type Edit, type Member, shortValue } from "../messages/json_spans.ts";
 import { type PathTree, pathTree, visitFields } from "./body_edits.ts";
 
 /** Tells from its siblings whether an ID declares a call, refers to one, or does neither. */

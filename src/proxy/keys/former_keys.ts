@@ -6,7 +6,7 @@
 // bytes that request_content.ts leaves out.
 import { remembered } from "../../bytes/memoized.ts";
 import type { Input } from "../apis/request_inputs.ts";
-import type { Span } from "../json_spans.ts";
+import type { Span } from "../messages/json_spans.ts";
 import { type CacheKeys, headBytes, inputKeys, isFrame, type KeyedRequest } from "./cache_key.ts";
 import { thirdVersionEdits } from "./hashed_fields.ts";
 import { addToHash, beginHash, endHash } from "./key_hasher.ts";

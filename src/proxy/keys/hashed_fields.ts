@@ -2,7 +2,7 @@
 import { memoized } from "../../bytes/memoized.ts";
 import type { Api } from "../apis/api.ts";
 import { type ParsedBody, type RequestKind, valueAt } from "../apis/request_kind.ts";
-import type { Edit } from "../json_spans.ts";
+import type { Edit } from "../messages/json_spans.ts";
 import { fieldRemovals, pathTree } from "./body_edits.ts";
 import { callNumbers } from "./call_numbers.ts";
 

@@ -5,7 +5,7 @@
 // `x-amzn-oidc-identity`, `cf-access-jwt-assertion` and `l5d-client-id`.
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
-import type { Header } from "../proxy_headers.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 
 /** The header with which the manual numbers the samples of one prompt. */
 export const SAMPLE_HEADER = "x-sample";

@@ -1,7 +1,7 @@
 // The headers that report an outcome to the client: Cache-Status (RFC 9211) and Age.
-import type { ProxyAnswer } from "../answer_source.ts";
-import { errorName, type ProxyError } from "../proxy_error.ts";
-import { type Header, headerValue, without } from "../proxy_headers.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import { errorName, type ProxyError } from "../messages/proxy_error.ts";
+import { type Header, headerValue, without } from "../messages/proxy_headers.ts";
 import type { Forwarded, Outcome } from "./outcome.ts";
 
 /** Returns the answer with this cache's entry appended to Cache-Status. */

@@ -1,7 +1,7 @@
 // The outcome of a request. Its Cache-Status, its counters and its line in the log derive from it.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
-import type { ErrorKind } from "../proxy_error.ts";
+import type { ErrorKind } from "../messages/proxy_error.ts";
 
 export type Outcome = Hit | Forwarded | Bypass | Failure | { readonly kind: "preflight" };
 

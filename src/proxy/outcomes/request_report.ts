@@ -1,8 +1,8 @@
 // The report of one request, which holds its outcome from the decision until the response has ended.
 import type { ProxyRequest } from "../../telemetry/proxy_requests.ts";
-import { errorName } from "../proxy_error.ts";
-import type { ProxyStatistics } from "../proxy_statistics.ts";
+import { errorName } from "../messages/proxy_error.ts";
 import type { Forwarded, Outcome } from "./outcome.ts";
+import type { ProxyStatistics } from "./proxy_statistics.ts";
 
 /** The status of a request whose client left first, as in nginx's log. */
 const STATUS_DEPARTED = 499;

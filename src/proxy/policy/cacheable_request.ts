@@ -1,12 +1,12 @@
 // A request whose answer may be cached, and what the cache makes of it.
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
-import type { ProxyAnswer } from "../answer_source.ts";
 import type { ParsedBody, RequestKind } from "../apis/request_kind.ts";
-import type { Bytes } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import type { Presence } from "../messages/presence.ts";
+import type { CacheDirectives } from "../messages/proxy_headers.ts";
 import type { RequestReport } from "../outcomes/request_report.ts";
-import type { Presence } from "../presence.ts";
-import type { CacheDirectives } from "../proxy_headers.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
 

@@ -1,11 +1,11 @@
 // Decides whether a stored entry may answer a request. Every lookup asks here: those of whole answers
 // and of a batch's inputs, before a call and during it. An old vector that may hit must then also
 // pass its check; see retention/.
-import { mayBeFragment } from "../answers/listed_answers.ts";
-import { mayBeMispaired } from "../batches/row_index.ts";
-import type { AnswerDescription, Entry, OutputDescription } from "../cache_entry.ts";
+import type { AnswerDescription, Entry, OutputDescription } from "../store/cache_entry.ts";
 import type { AnyEntry, EntryVersions, VersionedRequest } from "../versions/request_version.ts";
 import type { CacheableRequest } from "./cacheable_request.ts";
+import { mayBeFragment } from "./listed_answers.ts";
+import { mayBeMispaired } from "./row_index.ts";
 
 export type EntryVerdict =
   | "hit"

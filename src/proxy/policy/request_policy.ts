@@ -7,7 +7,7 @@ import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import type { Api } from "../apis/api.ts";
 import { type ParsedBody, type RequestKind, valueAt } from "../apis/request_kind.ts";
 import { prefixOf } from "../keys/cache_key.ts";
-import type { CacheDirectives } from "../proxy_headers.ts";
+import type { CacheDirectives } from "../messages/proxy_headers.ts";
 import type { CacheableRequest } from "./cacheable_request.ts";
 
 /**

@@ -1,15 +1,15 @@
 // Decides whether an answer may be stored: by its status and headers, and a whole answer also by its
 // content. The outputs of a batch are judged while they are split; see batch_answer.ts.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
-import { AnswerCheck, type StreamEnd } from "../answers/answer_check.ts";
-import { isUntypedStream } from "../answers/listed_answers.ts";
-import { flows, lacksLength, readShaped } from "../answers/shape_check.ts";
 import { apiNamed, LISTED } from "../apis/api_table.ts";
-import type { ProvenPaths } from "../apis/proven_paths.ts";
+import { cacheDirectives, headerValue } from "../messages/proxy_headers.ts";
 import { isStreamType } from "../messages/stream_types.ts";
-import { cacheDirectives, headerValue } from "../proxy_headers.ts";
-import type { ProxyLog } from "../proxy_log.ts";
+import type { ProxyLog } from "../outcomes/proxy_log.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
+import { AnswerCheck, type StreamEnd } from "./answer_check.ts";
+import { isUntypedStream } from "./listed_answers.ts";
+import type { ProvenPaths } from "./proven_paths.ts";
+import { flows, lacksLength, readShaped } from "./shape_check.ts";
 
 /** What a request says about a complete answer. */
 export interface ExpectedAnswer {

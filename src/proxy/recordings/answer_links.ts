@@ -4,12 +4,12 @@
 // proxy's address nor the upstream's need be the same in a replay.
 import { Buffer } from "node:buffer";
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
-import type { Bytes } from "../body_source.ts";
-import { proxyPathOf } from "../client_answers.ts";
-import { membersOf, shortValue, wholeSpan } from "../json_spans.ts";
+import { proxyPathOf } from "../admission/client_answers.ts";
 import { pathTree, visitFields } from "../keys/body_edits.ts";
-import { type Header, headerValue } from "../proxy_headers.ts";
-import { FIELDS_MAX } from "../proxy_limits.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import { membersOf, shortValue, wholeSpan } from "../messages/json_spans.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
+import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { routeOf } from "../upstream/upstream_url.ts";
 import type { KnownRequest } from "./client_request.ts";

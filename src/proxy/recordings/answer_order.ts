@@ -1,9 +1,9 @@
 // Decides whether equal requests get one answer, or their own answers in sequence.
+import type { RoutedRequest } from "../admission/request_router.ts";
 import { DISGUISED, OTHER_INFERENCE } from "../apis/endpoints.ts";
 import { isFilled, type ParsedBody, valueAt } from "../apis/request_kind.ts";
-import { type Span, typeOf } from "../json_spans.ts";
 import { pathTree, visitFields } from "../keys/body_edits.ts";
-import type { RoutedRequest } from "../request_router.ts";
+import { type Span, typeOf } from "../messages/json_spans.ts";
 
 /** The inference routes that `--proxy-other-paths no` does not admit. */
 const FURTHER_INFERENCE = /(?:\/responses\/compact|\/interactions|:(?:raw|streamRaw)Predict)$/;

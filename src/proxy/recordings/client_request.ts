@@ -1,8 +1,8 @@
 // A request to the recorder, before and after its body has been matched.
-import type { Charge } from "../buffer_budget.ts";
+import type { RoutedRequest } from "../admission/request_router.ts";
+import type { Presence } from "../messages/presence.ts";
 import type { RequestReport } from "../outcomes/request_report.ts";
-import type { Presence } from "../presence.ts";
-import type { RoutedRequest } from "../request_router.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
 import type { MatchedRequest } from "./request_matcher.ts";
 
 export interface ClientRequest extends RoutedRequest {

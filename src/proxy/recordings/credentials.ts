@@ -3,7 +3,7 @@
 // A field that is left out takes no part in matching. Common words such as `key` therefore count
 // only where they cannot be a model's input.
 import { createHash } from "node:crypto";
-import type { Header } from "../proxy_headers.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 
 /** The endings of names that mean a credential. All names are compared without case, `_` and `-`. */
 const CREDENTIAL_NAME = new RegExp(

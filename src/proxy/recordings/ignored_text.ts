@@ -6,7 +6,7 @@ import { Buffer } from "node:buffer";
 import type { RE2JS } from "re2js";
 import { skipString } from "../../bytes/json_skipping.ts";
 import { compilePattern } from "../../config/text_patterns.ts";
-import { parseJson } from "../json_spans.ts";
+import { parseJson } from "../messages/json_spans.ts";
 import { isDigest, looksLikeJson } from "./request_text.ts";
 
 const QUOTE = 34;

@@ -3,7 +3,7 @@
 // A replayed ID may be one that the provider has forgotten, or that another test had when it was
 // recorded. An error or a miss can thus be traced to the files that need a new recording.
 import { utf8Text } from "../../runtime/byte_text.ts";
-import { headerValue } from "../proxy_headers.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
 import type { RecordedAnswer, RecordedRequest } from "./recording_file.ts";
 import type { MatchedRequest } from "./request_matcher.ts";
 

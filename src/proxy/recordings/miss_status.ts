@@ -1,5 +1,5 @@
 // Chooses a status for a miss that its client does not retry.
-import { type Header, joinedValue } from "../proxy_headers.ts";
+import { type Header, joinedValue } from "../messages/proxy_headers.ts";
 
 /** Returns the status that replaces 424, or null. `setting` is `--proxy-miss-status`. */
 export function missStatus(lines: readonly Header[], setting: number | null): number | null {

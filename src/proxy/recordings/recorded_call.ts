@@ -1,16 +1,16 @@
 // A call whose answer is recorded. Its clients read the answer as it arrives, and may leave.
 import { skipBlanks } from "../../bytes/json_skipping.ts";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
-import type { ProxyAnswer } from "../answer_source.ts";
-import type { Bytes } from "../body_source.ts";
-import type { Charge } from "../buffer_budget.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
-import type { Presence } from "../presence.ts";
-import { ProxyError } from "../proxy_error.ts";
-import { without } from "../proxy_headers.ts";
-import { ABANDONED_AFTER_MS, DEPARTURE_MS_MAX } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
-import type { Swept } from "../sweep.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import type { Presence } from "../messages/presence.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { without } from "../messages/proxy_headers.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
+import { ABANDONED_AFTER_MS, DEPARTURE_MS_MAX } from "../resources/proxy_limits.ts";
+import type { Swept } from "../resources/sweep.ts";
 import type { AnswerHead, AnswerSink, Exchange, UpstreamRequest } from "../upstream/upstream.ts";
 import type { TransientCheck } from "./transient_answers.ts";
 

@@ -7,16 +7,16 @@
 // counter.
 import type { Config } from "../../config/config.ts";
 import type { SummaryMessage } from "../../process/worker_messages.ts";
-import { type ProxyAnswer, sourceOf } from "../answer_source.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
-import { BLOCK_BYTES } from "../buffer_budget.ts";
+import { withProxyLocation } from "../admission/client_answers.ts";
 import { passThrough } from "../calls/pass_through.ts";
-import { withProxyLocation } from "../client_answers.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { withoutGzipTime } from "../content/gzip_content.ts";
-import { ProxyError } from "../proxy_error.ts";
-import { without } from "../proxy_headers.ts";
-import { BATCH_ANSWER_BYTES_MAX, CACHED_BYTES_MAX } from "../proxy_limits.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import { type ProxyAnswer, sourceOf } from "../messages/answer_source.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { without } from "../messages/proxy_headers.ts";
+import { BLOCK_BYTES } from "../resources/buffer_budget.ts";
+import { BATCH_ANSWER_BYTES_MAX, CACHED_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { sentBy } from "../upstream/upstream.ts";
 import {
   FILE_ORIGIN,

@@ -4,9 +4,9 @@
 // A body is a list of strings to be joined, even if it is JSON. Formatters respell numbers and sort
 // members, and git converts line ends, but neither changes the value of a string.
 import { isUtf8 } from "node:buffer";
-import type { Bytes } from "../body_source.ts";
-import { isObject, parseJson } from "../json_spans.ts";
-import { type Header, headerValue } from "../proxy_headers.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import { isObject, parseJson } from "../messages/json_spans.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
 
 /** A request without its credentials, and without the parts that matching ignores. */
 export interface RecordedRequest {

@@ -11,12 +11,12 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Recordings } from "../../config/proxy_settings.ts";
 import { reasonOf } from "../../runtime/file_errors.ts";
+import { replaceFile } from "../../runtime/file_replacement.ts";
 import { sleep } from "../../runtime/sleep.ts";
-import { ProxyError } from "../proxy_error.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 import { parseRecording, type Recording } from "./recording_file.ts";
 import { firstDifference, nearest, type Sketch, sketchOf } from "./request_difference.ts";
 import type { MatchedRequest, RequestMatcher } from "./request_matcher.ts";
-import { replaceFile } from "../../runtime/file_replacement.ts";
 
 export interface RecordingFile {
   readonly name: string;

@@ -1,8 +1,8 @@
 // Turns the outcome of a call into a file, or into an entry of the run's summary.
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
 import { reasonOf } from "../../runtime/file_errors.ts";
-import { repeatedBasePath, withProxyLocation } from "../client_answers.ts";
-import type { ProxyParts } from "../proxy_parts.ts";
+import { repeatedBasePath, withProxyLocation } from "../admission/client_answers.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
 import {
   FILE_ORIGIN,
   type LinkOptions,

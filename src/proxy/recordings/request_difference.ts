@@ -1,7 +1,7 @@
 // Finds the recorded request that is nearest to a missed one, and names their first difference.
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { elementsOf, membersOf, typeOf, wholeSpan } from "../json_spans.ts";
+import { elementsOf, membersOf, typeOf, wholeSpan } from "../messages/json_spans.ts";
 import type { RecordedRequest } from "./recording_file.ts";
 import { DEPTH_MAX, ITEMS_MAX, looksLikeJson } from "./request_text.ts";
 

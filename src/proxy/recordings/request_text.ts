@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { isBlank, skipBlanks, skipString } from "../../bytes/json_skipping.ts";
 import { runNow } from "../../runtime/pacing.ts";
 import { findParts } from "../content/form_parts.ts";
-import { elementsOf, membersOf, parseJson, type Span, wholeSpan } from "../json_spans.ts";
+import { elementsOf, membersOf, parseJson, type Span, wholeSpan } from "../messages/json_spans.ts";
 import { type Credentials, fieldRole } from "./credentials.ts";
 import { textOf } from "./recording_file.ts";
 

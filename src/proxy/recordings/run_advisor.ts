@@ -1,6 +1,6 @@
 // Warns where a recording may change a test's result, and names the remedy.
 import { SAMPLE_HEADER } from "../keys/hashed_headers.ts";
-import { headerValue } from "../proxy_headers.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
 import { type KnownRequest, titleOf } from "./client_request.ts";
 import { IssuedIds, type Issuer, newIds } from "./issued_ids.ts";
 import type { RecordedAnswer } from "./recording_file.ts";

@@ -2,7 +2,7 @@
 import { counted } from "../../config/counted.ts";
 import type { Recordings } from "../../config/proxy_settings.ts";
 import type { SummaryMessage } from "../../process/worker_messages.ts";
-import type { ProxyLog } from "../proxy_log.ts";
+import type { ProxyLog } from "../outcomes/proxy_log.ts";
 import type { RecordingFolder } from "./recording_folder.ts";
 
 /** A call that has left no recording. */

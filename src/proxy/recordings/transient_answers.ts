@@ -2,14 +2,14 @@
 //
 // An error inside status 200 is treated like the status that it stands for. Refusals, safety stops
 // and empty answers are the model's own, and are recorded although the cache does not store them.
-import { latin1 } from "../../bytes/latin1.ts";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
-import { AnswerCheck } from "../answers/answer_check.ts";
+import { latin1 } from "../../bytes/latin1.ts";
 import { reportsError } from "../apis/answer_content.ts";
 import type { Api, JsonObject } from "../apis/api.ts";
 import { apiNamed, LISTED } from "../apis/api_table.ts";
-import { isObject, shortValue, wholeSpan } from "../json_spans.ts";
-import { headerValue } from "../proxy_headers.ts";
+import { isObject, shortValue, wholeSpan } from "../messages/json_spans.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
+import { AnswerCheck } from "../policy/answer_check.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { textOf } from "./recording_file.ts";
 

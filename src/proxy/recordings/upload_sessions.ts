@@ -1,7 +1,7 @@
 // The upload URLs that clients have been given, which they may use without the proxy's password.
 //
 // Gemini's SDKs send no credentials to such a URL, because its session's ID is one.
-import { type Header, headerValue } from "../proxy_headers.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 
 const SESSIONS_MAX = 4096;

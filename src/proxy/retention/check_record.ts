@@ -3,7 +3,7 @@
 //
 //   "MFC2" · the noise (2 × f64) · each check (5 × f64), all little-endian
 import { latin1, latin1Bytes } from "../../bytes/latin1.ts";
-import type { Bytes } from "../body_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
 import type { Allocator } from "../store/entry_store.ts";
 
 /** A sample that has matched, and the vectors that it covers. Times are Unix times. */

@@ -1,5 +1,5 @@
 // Estimates how long an input is for a model, whose tokenizer the proxy does not know.
-import type { Span } from "../json_spans.ts";
+import type { Span } from "../messages/json_spans.ts";
 
 /** The rest of a longer input, such as an image, counts by its bytes. */
 const WEIGHED_BYTES_MAX = 8192;

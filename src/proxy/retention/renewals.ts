@@ -1,8 +1,8 @@
 // Extends the TTL of the checked vectors that requests have used, after those have been answered.
 import { VECTOR_AGE_MS_MAX, VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
 import { PROXY_RENEWAL_MS_MIN } from "../../limits.ts";
+import type { Sweep } from "../resources/sweep.ts";
 import type { EntryStore } from "../store/entry_store.ts";
-import type { Sweep } from "../sweep.ts";
 
 /** While the store is slow, further keys are left to their next use. Each takes about 200 bytes. */
 const WAITING_KEYS_MAX = 65_536;

@@ -5,9 +5,9 @@
 // mismatch sets a mark (vector_marks.ts), which cancels both and makes all earlier vectors due.
 import { VECTOR_TTL_MS } from "../../config/proxy_settings.ts";
 import { spanAt } from "../apis/request_kind.ts";
-import type { Charge } from "../buffer_budget.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { HOLD_MS } from "../proxy_limits.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
+import { HOLD_MS } from "../resources/proxy_limits.ts";
 import type { EntryVersions, VersionedRequest } from "../versions/request_version.ts";
 import type { VersionParts } from "../versions/version_parts.ts";
 import { CheckCoverage, type StoredVector } from "./check_coverage.ts";

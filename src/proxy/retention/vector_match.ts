@@ -1,6 +1,6 @@
 // Measures how far the vectors of two answers are apart.
 import { unpackVector } from "../apis/packed_vectors.ts";
-import { isObject, parseJson } from "../json_spans.ts";
+import { isObject, parseJson } from "../messages/json_spans.ts";
 
 /** `unknown` proves nothing about the model, as when an answer has no usable vector. */
 export type Verdict = "same" | "different" | "unknown";

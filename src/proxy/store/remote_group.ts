@@ -19,9 +19,9 @@ import {
   releaseOf,
 } from "../../server/entries/entry_task.ts";
 import { replyForError } from "../../server/entries/entry_writer.ts";
-import type { BufferBudget } from "../buffer_budget.ts";
-import { STORE_WAIT_MS_MAX } from "../proxy_limits.ts";
-import type { Sweep } from "../sweep.ts";
+import type { BufferBudget } from "../resources/buffer_budget.ts";
+import { STORE_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
+import type { Sweep } from "../resources/sweep.ts";
 
 /** How long a silent primary has to answer a PING. */
 const PING_MS = 1000;

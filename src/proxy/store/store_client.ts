@@ -2,11 +2,11 @@
 // the shard groups.
 import { type EntryHost, EntryRunner } from "../../server/entries/entry_runner.ts";
 import { type EntryReply, type EntryTask, PER_RIVAL } from "../../server/entries/entry_task.ts";
-import type { BufferBudget } from "../buffer_budget.ts";
-import { STORE_WAIT_MS_MAX } from "../proxy_limits.ts";
-import type { Sweep } from "../sweep.ts";
-import type * as store from "./entry_store.ts";
+import type { BufferBudget } from "../resources/buffer_budget.ts";
+import { STORE_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
+import type { Sweep } from "../resources/sweep.ts";
 import { TaskRouter } from "./task_router.ts";
+import type * as store from "./entry_store.ts";
 
 export interface StoreClientOptions extends Pick<EntryHost, "engine" | "gate" | "fail" | "pause"> {
   readonly sweep: Sweep;

@@ -3,7 +3,7 @@
 import { slotOf } from "../../bytes/slots.ts";
 import { HELD } from "../../process/slot_routes.ts";
 import type { EntryReply, EntryTask } from "../../server/entries/entry_task.ts";
-import { STORE_WAIT_MS_MAX } from "../proxy_limits.ts";
+import { STORE_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
 import { type ClusterParts, RemoteGroup } from "./remote_group.ts";
 
 /** Finding the groups of this many keys takes about a millisecond. */

@@ -2,7 +2,7 @@
 //
 // `fetch` cannot choose or close a single connection, so all clients share its connections. After a
 // refusal the whole pool is replaced, as far as the allowance of ports goes.
-import { UNREPEATABLE_IDLE_MS_MAX, UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
+import { UNREPEATABLE_IDLE_MS_MAX, UPSTREAM_IDLE_MS_MAX } from "../resources/proxy_limits.ts";
 import type { PortAllowance } from "./port_allowance.ts";
 import type { ConnectionPool } from "./upstream_connection.ts";
 

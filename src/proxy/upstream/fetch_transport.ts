@@ -2,9 +2,9 @@
 import { openSocket } from "../../runtime/outgoing_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { streamedBlob } from "../../runtime/streamed_blob.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
-import { returnedHeaders } from "../proxy_headers.ts";
-import { UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
+import { returnedHeaders } from "../messages/proxy_headers.ts";
+import { UPSTREAM_IDLE_MS_MAX } from "../resources/proxy_limits.ts";
 import type { FetchRoute } from "./fetch_route.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { hasRequestBody } from "./request_head.ts";

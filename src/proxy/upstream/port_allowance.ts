@@ -1,5 +1,5 @@
 // Limits the connections that a worker closes by choice, where each keeps a local port in TIME_WAIT.
-import type { SweepClock } from "../sweep.ts";
+import type { SweepClock } from "../resources/sweep.ts";
 
 /** Windows has the fewest ports: 16,384 in 120 s, or 136 a second for all workers. */
 const PORTS_PER_SECOND = 16;

@@ -1,7 +1,7 @@
 // The request line and headers for a model server, which equal those that `fetch` sends.
-import { type Header, headerValue } from "../proxy_headers.ts";
-import type { TransportUser } from "./transport.ts";
 import { remembered } from "../../bytes/memoized.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
+import type { TransportUser } from "./transport.ts";
 
 const DEFAULTS = [["accept", "*/*"], ["accept-language", "*"], ["user-agent", navigator.userAgent]];
 /** Matches the targets that need no normalization. */

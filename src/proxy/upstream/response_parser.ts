@@ -1,8 +1,8 @@
 // Parses the responses of one connection with llhttp, the parser of Node.js.
 import { Buffer } from "node:buffer";
-import { Llhttp, OK, PAUSED, REFUSED, withoutTrailingBlanks } from "../llhttp.ts";
-import { type Header, headerValue, returnedHeaders, without } from "../proxy_headers.ts";
-import { ANSWER_HEAD_BYTES_MAX, ANSWER_HEADERS_MAX } from "../proxy_limits.ts";
+import { Llhttp, OK, PAUSED, REFUSED, withoutTrailingBlanks } from "../messages/llhttp.ts";
+import { type Header, headerValue, returnedHeaders, without } from "../messages/proxy_headers.ts";
+import { ANSWER_HEAD_BYTES_MAX, ANSWER_HEADERS_MAX } from "../resources/proxy_limits.ts";
 import type { AnswerHead } from "./upstream.ts";
 
 const DECODED_BYTES_MIN = 256;

@@ -1,5 +1,5 @@
 // The interface between an exchange and the connection or `fetch` that carries it.
-import type { BodySource, Bytes } from "../body_source.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
 import type { AnswerHead, Exchange, UpstreamRequest } from "./upstream.ts";
 
 /** A transport must not be used after `cancel()`, or after it has called `onEnd()`. */

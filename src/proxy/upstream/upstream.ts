@@ -1,8 +1,8 @@
 // The interface through which the proxy reaches model servers.
-import type { BodySource, Bytes } from "../body_source.ts";
-import type { Presence } from "../presence.ts";
-import type { ProxyError } from "../proxy_error.ts";
-import type { Header } from "../proxy_headers.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
+import type { Presence } from "../messages/presence.ts";
+import type { ProxyError } from "../messages/proxy_error.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 
 export interface UpstreamRequest {
   readonly method: string;

@@ -1,13 +1,13 @@
 // A worker's HTTP client for model servers.
+import { remembered } from "../../bytes/memoized.ts";
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
-import type { BodySource, Bytes } from "../body_source.ts";
-import type { Presence } from "../presence.ts";
-import { ProxyError } from "../proxy_error.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
+import type { Presence } from "../messages/presence.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 import type { AnswerSink, Exchange, Upstream, UpstreamRequest } from "./upstream.ts";
 import { type ExchangeHost, UpstreamExchange } from "./upstream_exchange.ts";
 import { UpstreamOrigin } from "./upstream_origin.ts";
-import { remembered } from "../../bytes/memoized.ts";
 
 export interface UpstreamOptions extends Omit<ExchangeHost, "via" | "running"> {
   /** The ID, the routes and the memory for `isAwaited()` are the same in all workers. */

@@ -11,16 +11,16 @@ import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import { keepClassOf } from "../../runtime/kept_classes.ts";
 import { openSocket } from "../../runtime/outgoing_socket.ts";
-import { hasPeerClosed, hasPeerMissedBytes } from "../../runtime/tcp_state.ts";
 import { isNative, type Socket, writeAll } from "../../runtime/socket.ts";
-import { INPUT_BYTES_MAX } from "../llhttp.ts";
-import type { Presence } from "../presence.ts";
+import { hasPeerClosed, hasPeerMissedBytes } from "../../runtime/tcp_state.ts";
+import { INPUT_BYTES_MAX } from "../messages/llhttp.ts";
+import type { Presence } from "../messages/presence.ts";
 import {
   UNREPEATABLE_IDLE_MS_MAX,
   UPSTREAM_CLOSE_MS_MAX,
   UPSTREAM_IDLE_MS_MAX,
-} from "../proxy_limits.ts";
-import type { Sweep, Swept } from "../sweep.ts";
+} from "../resources/proxy_limits.ts";
+import type { Sweep, Swept } from "../resources/sweep.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { requestHead } from "./request_head.ts";
 import { ResponseParser } from "./response_parser.ts";

@@ -1,12 +1,12 @@
 // One request to a model server, on any transport: its deadlines, statistics and single ending.
 import { keepClassOf, KEPT_BYTES_MAX } from "../../runtime/kept_classes.ts";
 import { runtimeWork } from "../../runtime/runtime_work.ts";
-import { type BodySource, type Bytes, NO_BYTES } from "../body_source.ts";
-import { CrossedClose, ProxyError } from "../proxy_error.ts";
-import { headerValue, without } from "../proxy_headers.ts";
-import { UPSTREAM_SILENCE_MS_MAX } from "../proxy_limits.ts";
-import type { ProxyStatistics, UpstreamFailure } from "../proxy_statistics.ts";
-import type { Sweep, Swept } from "../sweep.ts";
+import { type BodySource, type Bytes, NO_BYTES } from "../messages/body_source.ts";
+import { CrossedClose, ProxyError } from "../messages/proxy_error.ts";
+import { headerValue, without } from "../messages/proxy_headers.ts";
+import type { ProxyStatistics, UpstreamFailure } from "../outcomes/proxy_statistics.ts";
+import { UPSTREAM_SILENCE_MS_MAX } from "../resources/proxy_limits.ts";
+import type { Sweep, Swept } from "../resources/sweep.ts";
 import { BodyDecoder } from "./body_decoder.ts";
 import type { Encoding } from "./decompression.ts";
 import { failureReason } from "./failure_reason.ts";

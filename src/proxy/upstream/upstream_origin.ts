@@ -6,8 +6,8 @@
 // connection used last, or else gets a new one.
 import { isTracing } from "../../runtime/active_span.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
-import type { Presence } from "../presence.ts";
-import type { Sweep } from "../sweep.ts";
+import type { Presence } from "../messages/presence.ts";
+import type { Sweep } from "../resources/sweep.ts";
 import { FetchRoute } from "./fetch_route.ts";
 import { FetchTransport } from "./fetch_transport.ts";
 import { forwardProxyOf } from "./forward_proxy.ts";

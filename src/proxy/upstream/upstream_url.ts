@@ -1,6 +1,6 @@
 // Maps the path of a request to the URL of its model server.
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
-import { ProxyError } from "../proxy_error.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 
 /**
  * Matches dot segments, fragments and spaces. A URL would resolve or drop them, so a request

@@ -4,9 +4,9 @@
 // last filled a window is the record's version. Unless it is the first, it is part of new keys, so
 // that its entries do not replace those that a rollback needs.
 import type { Labels, VersionRecord } from "../../process/shared_versions.ts";
-import type { AnswerDescription } from "../cache_entry.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
 import { isStreamType } from "../messages/stream_types.ts";
-import { headerValue } from "../proxy_headers.ts";
+import type { AnswerDescription } from "../store/cache_entry.ts";
 import { fillsWindow, isCurrent, isLate, labelsAfter } from "./label_rules.ts";
 import { checksumOf, namedVersion, shortened } from "./named_version.ts";
 import type { LabelWindow, RecentLabels, Scope } from "./recent_labels.ts";

@@ -1,9 +1,9 @@
 // Relays a request that changes one of Ollama's models. Its client learns of the success only when
 // all nodes know the new digest.
 import { Buffer } from "node:buffer";
-import type { AnswerSource, ProxyAnswer } from "../answer_source.ts";
-import { parseJson } from "../json_spans.ts";
-import { type Header, headerValue } from "../proxy_headers.ts";
+import type { AnswerSource, ProxyAnswer } from "../messages/answer_source.ts";
+import { parseJson } from "../messages/json_spans.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
 import type { OllamaWatch } from "./ollama_watch.ts";
 
 /** `deletion` is the body of a request to `/api/delete`, or null for any other change. */

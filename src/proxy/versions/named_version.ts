@@ -2,8 +2,8 @@
 import { crc32 } from "node:zlib";
 import { memoized } from "../../bytes/memoized.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
-import { isObject, parseJson, shortValue } from "../json_spans.ts";
-import { MODEL_NAME_BYTES_MAX } from "../proxy_limits.ts";
+import { isObject, parseJson, shortValue } from "../messages/json_spans.ts";
+import { MODEL_NAME_BYTES_MAX } from "../resources/proxy_limits.ts";
 
 /** `system_fingerprint` is left out, because it varies among the servers of one model. */
 const FIELDS = ["model", "model_name", "model_version", "modelVersion", "modelVersionId"];

@@ -1,8 +1,8 @@
 // Fetches the digests of Ollama's models.
 import { memoized } from "../../bytes/memoized.ts";
-import { NO_BYTES } from "../body_source.ts";
-import { isObject, parseJson } from "../json_spans.ts";
-import type { Header } from "../proxy_headers.ts";
+import { NO_BYTES } from "../messages/body_source.ts";
+import { isObject, parseJson } from "../messages/json_spans.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 import type { VersionParts } from "./version_parts.ts";
 
 const TIMEOUT_MS = 3000, TEXT_LENGTH_MAX = 4 * 2 ** 20;

@@ -1,6 +1,6 @@
 // Follows the digests of an upstream's models, once it has proved to be Ollama.
 import type { VersionRecord } from "../../process/shared_versions.ts";
-import type { Header } from "../proxy_headers.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 import { DELETED, firstDigest, withDigest } from "./digest_history.ts";
 import { checksumOf } from "./named_version.ts";
 import { fetchDigests, ollamaName } from "./ollama_tags.ts";

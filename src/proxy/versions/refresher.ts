@@ -1,5 +1,5 @@
 // Keeps a copy of remote state fresh while requests use it. Only a request after a pause waits.
-import type { Sweep } from "../sweep.ts";
+import type { Sweep } from "../resources/sweep.ts";
 
 export class Refresher {
   /** Set if the last attempt has failed. The owner then retries. */

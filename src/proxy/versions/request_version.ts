@@ -1,6 +1,6 @@
 // The versions of a request's model, and the interfaces that check entries against them.
-import type { AnswerDescription, Entry, OutputDescription } from "../cache_entry.ts";
 import type { KeySalts } from "../keys/cache_key.ts";
+import type { AnswerDescription, Entry, OutputDescription } from "../store/cache_entry.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import type { Scope } from "./recent_labels.ts";
 

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { remembered } from "../../bytes/memoized.ts";
 import { SAMPLE_HEADER } from "../keys/hashed_headers.ts";
-import type { Header } from "../proxy_headers.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 import type { Scope } from "./recent_labels.ts";
 
 const SCOPES_BYTES_MAX = 2 ** 20;

@@ -2,7 +2,7 @@
 //
 // A mark is a version record, so it survives eviction, a full store and simultaneous writes.
 import type { VersionRecord } from "../../process/shared_versions.ts";
-import { HOLD_MS } from "../proxy_limits.ts";
+import { HOLD_MS } from "../resources/proxy_limits.ts";
 import { shortened } from "./named_version.ts";
 import type { MarkedScope, VectorMarks, VersionedRequest } from "./request_version.ts";
 import { timeAfter, type VersionRecords } from "./version_records.ts";

@@ -2,7 +2,7 @@
 import { isRecord } from "../../process/shared_versions.ts";
 import { platform } from "../../runtime/platform.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
-import type { ProxyLog } from "../proxy_log.ts";
+import type { ProxyLog } from "../outcomes/proxy_log.ts";
 
 export interface VersionFile {
   /** Returns an empty text if there is no usable file. */

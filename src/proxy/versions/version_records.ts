@@ -11,8 +11,8 @@ import {
   type VersionRecord,
   VERSIONS_KEY,
 } from "../../process/shared_versions.ts";
-import { HEAP } from "../cache_entry.ts";
-import { HOLD_MS } from "../proxy_limits.ts";
+import { HOLD_MS } from "../resources/proxy_limits.ts";
+import { HEAP } from "../store/cache_entry.ts";
 import { Refresher } from "./refresher.ts";
 import type { VersionFile } from "./version_file.ts";
 import type { VersionParts } from "./version_parts.ts";

@@ -2,7 +2,7 @@
 // The model proxy's connections to an upstream that hangs, sends slowly or accepts nobody.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ABANDONED_AFTER_MS } from "../../../src/proxy/proxy_limits.ts";
+import { ABANDONED_AFTER_MS } from "../../../src/proxy/resources/proxy_limits.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { checkHungCalls } from "../../support/proxy/hung_calls.ts";

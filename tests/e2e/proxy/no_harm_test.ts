@@ -1,7 +1,7 @@
 // The proxy stores no failure, repeats no side effect, and mixes no two models' results.
 import assert from "node:assert/strict";
 import { deflateSync, gzipSync } from "node:zlib";
-import { INFLATED_BYTES_MAX, SHAPED_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { INFLATED_BYTES_MAX, SHAPED_BYTES_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { until } from "../../support/polling.ts";
 import { form, INFER, TENSOR, tensors } from "../../support/proxy/content_requests.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";

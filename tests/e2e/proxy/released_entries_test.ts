@@ -1,7 +1,7 @@
 // suite: long
 // The entries that earlier releases of the model proxy stored still hit.
 import assert from "node:assert/strict";
-import { encodeEntry } from "../../../src/proxy/cache_entry.ts";
+import { encodeEntry } from "../../../src/proxy/store/cache_entry.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";
 import { embeddingAnswer } from "../../support/proxy/model_answers.ts";
 import {

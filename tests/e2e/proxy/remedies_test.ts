@@ -3,7 +3,7 @@
 // and their checks.
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
-import { CACHED_BYTES_MAX, INFLATED_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { CACHED_BYTES_MAX, INFLATED_BYTES_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { explanationOf, REASON_KINDS } from "../../../src/telemetry/proxy_reasons.ts";
 import { INFER, tensors } from "../../support/proxy/content_requests.ts";
 import { type ModelCall, sendJson } from "../../support/proxy/mock_model.ts";

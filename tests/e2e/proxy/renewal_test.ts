@@ -1,7 +1,7 @@
 // suite: long
 // The TTL of vectors that are in use.
 import assert from "node:assert/strict";
-import { encodeEntry } from "../../../src/proxy/cache_entry.ts";
+import { encodeEntry } from "../../../src/proxy/store/cache_entry.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { MockModel, sendJson } from "../../support/proxy/mock_model.ts";

@@ -2,7 +2,7 @@
 // Clients that do not read their answers stay within a small container, and cost others nothing.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CONTESTED_STALL_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { CONTESTED_STALL_MS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { wholeAnswer } from "../../support/proxy/model_answers.ts";

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
-import { UPSTREAM_CLOSE_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { UPSTREAM_CLOSE_MS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { ProxyClient, proxyFlags, received } from "../../support/proxy/proxy_client.ts";

@@ -2,7 +2,7 @@
 // What `--proxy-record` keeps of equal requests, failures, credentials and clients that leave.
 import assert from "node:assert/strict";
 import { sleep } from "../../../src/runtime/sleep.ts";
-import { ABANDONED_AFTER_MS, CACHED_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { ABANDONED_AFTER_MS, CACHED_BYTES_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { until } from "../../support/polling.ts";
 import { EVENT_HEADERS, sendJson } from "../../support/proxy/mock_model.ts";
 import {

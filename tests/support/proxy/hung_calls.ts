@@ -3,7 +3,7 @@
 // Each case has its own prompt, so that all can wait at the same time.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ABANDONED_AFTER_MS } from "../../../src/proxy/proxy_limits.ts";
+import { ABANDONED_AFTER_MS } from "../../../src/proxy/resources/proxy_limits.ts";
 import { until } from "../polling.ts";
 import type { MockModel, ModelCall } from "./mock_model.ts";
 import { embeddingAnswer, wholeAnswer } from "./model_answers.ts";

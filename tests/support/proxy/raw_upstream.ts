@@ -4,10 +4,10 @@ import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { BodySource, Bytes } from "../../../src/proxy/body_source.ts";
-import { Presence } from "../../../src/proxy/presence.ts";
-import type { ProxyError } from "../../../src/proxy/proxy_error.ts";
-import { Sweep } from "../../../src/proxy/sweep.ts";
+import type { BodySource, Bytes } from "../../../src/proxy/messages/body_source.ts";
+import { Presence } from "../../../src/proxy/messages/presence.ts";
+import type { ProxyError } from "../../../src/proxy/messages/proxy_error.ts";
+import { Sweep } from "../../../src/proxy/resources/sweep.ts";
 import type {
   AnswerHead,
   AnswerSink,

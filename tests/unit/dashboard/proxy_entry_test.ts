@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import * as fzstd from "fzstd";
 import { answerTexts } from "../../../src/dashboard/page/answer_text.js";
 import { entryText } from "../../../src/dashboard/page/proxy_entry.js";
-import { encodeEntry, encodeStream } from "../../../src/proxy/cache_entry.ts";
+import { encodeEntry, encodeStream } from "../../../src/proxy/store/cache_entry.ts";
 import { answerEvents, CHAT_APIS, wholeAnswer } from "../../support/proxy/model_answers.ts";
 import fc from "../../support/seeded_fast_check.ts";
 

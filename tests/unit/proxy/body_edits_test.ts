@@ -6,7 +6,7 @@ import { cacheRows, ignoredFields } from "../../../src/config/proxy_settings.ts"
 import { endpointFinder } from "../../../src/proxy/apis/endpoints.ts";
 import { classify, fieldsOf, spanAt } from "../../../src/proxy/apis/request_kind.ts";
 import { partialBody } from "../../../src/proxy/batches/batch_request.ts";
-import { parseJson } from "../../../src/proxy/json_spans.ts";
+import { parseJson } from "../../../src/proxy/messages/json_spans.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
 import { formerKeysOf } from "../../../src/proxy/keys/former_keys.ts";
 import { CACHED_TURNS } from "../../support/proxy/tool_turns.ts";

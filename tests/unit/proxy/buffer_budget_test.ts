@@ -1,6 +1,6 @@
 // The buffers that the proxy lends to requests.
 import assert from "node:assert/strict";
-import { BLOCK_BYTES, BufferBudget } from "../../../src/proxy/buffer_budget.ts";
+import { BLOCK_BYTES, BufferBudget } from "../../../src/proxy/resources/buffer_budget.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
 import { until } from "../../support/polling.ts";
 

@@ -1,7 +1,12 @@
 // The age of the proxy's cached values, on a stopped system clock.
 import assert from "node:assert/strict";
-import { ageS, decodeAnswer, decodeOutput, encodeEntry } from "../../../src/proxy/cache_entry.ts";
-import { cacheDirectives } from "../../../src/proxy/proxy_headers.ts";
+import {
+  ageS,
+  decodeAnswer,
+  decodeOutput,
+  encodeEntry,
+} from "../../../src/proxy/store/cache_entry.ts";
+import { cacheDirectives } from "../../../src/proxy/messages/proxy_headers.ts";
 import { LISTED } from "../../../src/proxy/apis/api_table.ts";
 import type { CacheableRequest } from "../../../src/proxy/policy/cacheable_request.ts";
 import { judgeEntry } from "../../../src/proxy/policy/hit_policy.ts";

@@ -5,7 +5,7 @@ import { answerKeysOf } from "../../support/proxy/answer_keys.ts";
 import fc from "../../support/seeded_fast_check.ts";
 import { APIS } from "../../../src/proxy/apis/api_table.ts";
 import { fieldsOf } from "../../../src/proxy/apis/request_kind.ts";
-import { elementsOf } from "../../../src/proxy/json_spans.ts";
+import { elementsOf } from "../../../src/proxy/messages/json_spans.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
 
 const REQUEST = {

@@ -1,7 +1,7 @@
 // Random joins, departures, stalls, failures, deletions and full memory, on a simulated clock.
 // MAYFLY_PROXY_RUNS sets the number of runs.
 import assert from "node:assert/strict";
-import { decodeAnswer, decodeOutput } from "../../../src/proxy/cache_entry.ts";
+import { decodeAnswer, decodeOutput } from "../../../src/proxy/store/cache_entry.ts";
 import {
   KINDS,
   question,

@@ -7,7 +7,7 @@ import {
   LEASE_MS,
   LEASE_RENEWAL_MS,
   UNREAD_MS_MAX,
-} from "../../../src/proxy/proxy_limits.ts";
+} from "../../../src/proxy/resources/proxy_limits.ts";
 import type { SimulatedCall } from "../../support/proxy/simulation/simulated_model.ts";
 import {
   type Kind,

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { Presence } from "../../../src/proxy/presence.ts";
+import { Presence } from "../../../src/proxy/messages/presence.ts";
 import {
   UNREPEATABLE_IDLE_MS_MAX,
   UPSTREAM_CLOSE_MS_MAX,
-} from "../../../src/proxy/proxy_limits.ts";
+} from "../../../src/proxy/resources/proxy_limits.ts";
 import { until } from "../../support/polling.ts";
 import {
   clientWithEnv,

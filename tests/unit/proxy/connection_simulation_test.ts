@@ -2,8 +2,8 @@
 // Random clients, refusals, pauses and unannounced closes, against the laws of upstream connections.
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { Presence } from "../../../src/proxy/presence.ts";
-import { UNREPEATABLE_IDLE_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { Presence } from "../../../src/proxy/messages/presence.ts";
+import { UNREPEATABLE_IDLE_MS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { type Peer, RawServer, sized, TestClient } from "../../support/proxy/raw_upstream.ts";
 import fc from "../../support/seeded_fast_check.ts";
 

@@ -1,7 +1,7 @@
 // Failures under status 200, and the unusual answers that must not be taken for them.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";
-import { AnswerCheck } from "../../../src/proxy/answers/answer_check.ts";
+import { AnswerCheck } from "../../../src/proxy/policy/answer_check.ts";
 import { apiNamed, APIS, rowsApi } from "../../../src/proxy/apis/api_table.ts";
 import { isFaultyVector } from "../../../src/proxy/apis/vector_check.ts";
 import { splitAnswer } from "../../../src/proxy/batches/batch_answer.ts";

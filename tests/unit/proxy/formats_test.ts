@@ -8,13 +8,13 @@ import {
   proxyTtl,
 } from "../../../src/config/proxy_settings.ts";
 import { runNow } from "../../../src/runtime/pacing.ts";
-import { AnswerCheck } from "../../../src/proxy/answers/answer_check.ts";
+import { AnswerCheck } from "../../../src/proxy/policy/answer_check.ts";
 import {
   decodeAnswer,
   decodeOutput,
   encodeEntry,
   encodeStream,
-} from "../../../src/proxy/cache_entry.ts";
+} from "../../../src/proxy/store/cache_entry.ts";
 import { apiNamed, APIS } from "../../../src/proxy/apis/api_table.ts";
 import { splitAnswer } from "../../../src/proxy/batches/batch_answer.ts";
 import { inputsOf } from "../../../src/proxy/apis/request_inputs.ts";
@@ -24,7 +24,7 @@ import {
   parseJson,
   type Span,
   wholeSpan,
-} from "../../../src/proxy/json_spans.ts";
+} from "../../../src/proxy/messages/json_spans.ts";
 import { answerEvents, CHAT_APIS, embeddingAnswer } from "../../support/proxy/model_answers.ts";
 
 const bytesOf = (text: string) => new TextEncoder().encode(text);

@@ -2,7 +2,10 @@
 // The deadlines of the proxy's connections that need real sockets: TLS and HTTP/2.
 import assert from "node:assert/strict";
 import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
-import { CLIENT_IDLE_MS_MAX, REQUEST_HEAD_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import {
+  CLIENT_IDLE_MS_MAX,
+  REQUEST_HEAD_MS_MAX,
+} from "../../../src/proxy/resources/proxy_limits.ts";
 import { socketsOnPort } from "../../../src/runtime/io/port_sockets.ts";
 import { bindLibc, boundLibc } from "../../../src/runtime/libc.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";

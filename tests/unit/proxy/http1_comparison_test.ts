@@ -1,7 +1,7 @@
 // suite: long
 // Generated and mutated requests, compared between the proxy's front end and `Deno.serve`.
 import assert from "node:assert/strict";
-import { forwardedHeaders } from "../../../src/proxy/proxy_headers.ts";
+import { forwardedHeaders } from "../../../src/proxy/messages/proxy_headers.ts";
 import { requestHeaderLines } from "../../../src/runtime/request_parts.ts";
 import { chunk } from "../../support/proxy/raw_upstream.ts";
 import { bytesOf, GET, ScriptedFront, textOf } from "../../support/proxy/scripted_front.ts";

@@ -6,8 +6,8 @@ import {
   REQUEST_HEAD_BYTES_MAX,
   REQUEST_HEAD_MS_MAX,
   REQUEST_HEADERS_MAX,
-} from "../../../src/proxy/proxy_limits.ts";
-import type { ProxyAnswer } from "../../../src/proxy/answer_source.ts";
+} from "../../../src/proxy/resources/proxy_limits.ts";
+import type { ProxyAnswer } from "../../../src/proxy/messages/answer_source.ts";
 import { until } from "../../support/polling.ts";
 import { chunk, CHUNKED, sized } from "../../support/proxy/raw_upstream.ts";
 import {

@@ -1,9 +1,9 @@
 // How the proxy's HTTP/1 connections send responses.
 import assert from "node:assert/strict";
 import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
-import type { Header } from "../../../src/proxy/proxy_headers.ts";
-import { UNREAD_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
-import type { ProxyAnswer } from "../../../src/proxy/answer_source.ts";
+import type { Header } from "../../../src/proxy/messages/proxy_headers.ts";
+import { UNREAD_MS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
+import type { ProxyAnswer } from "../../../src/proxy/messages/answer_source.ts";
 import {
   budget,
   bytesOf,

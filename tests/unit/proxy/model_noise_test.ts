@@ -1,6 +1,6 @@
 // The checks of a model whose vectors depend on their batch, and of changes that look like that.
 import assert from "node:assert/strict";
-import { CACHED_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { CACHED_BYTES_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { WeeklyJob } from "../../support/proxy/simulation/weekly_job.ts";
 
 const TEXT_COUNT = 24;

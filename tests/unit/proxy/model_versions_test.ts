@@ -1,7 +1,7 @@
 // suite: long
 // A changed model retires its answers, on a simulated clock.
 import assert from "node:assert/strict";
-import { decodeAnswer, encodeEntry } from "../../../src/proxy/cache_entry.ts";
+import { decodeAnswer, encodeEntry } from "../../../src/proxy/store/cache_entry.ts";
 import { namedVersion } from "../../../src/proxy/versions/named_version.ts";
 import { VERSION_TEXT_BYTES, VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";

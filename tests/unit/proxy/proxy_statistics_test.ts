@@ -1,7 +1,7 @@
 // The proxy's figures for an outage in INFO, /metrics and the history, and its warning.
 import assert from "node:assert/strict";
 import { TextBuffer } from "../../../src/bytes/text_buffer.ts";
-import { ProxyStatistics } from "../../../src/proxy/proxy_statistics.ts";
+import { ProxyStatistics } from "../../../src/proxy/outcomes/proxy_statistics.ts";
 import { writeInfoSection } from "../../../src/telemetry/info_lines.ts";
 import { MetricSource } from "../../../src/telemetry/metric_source.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";

@@ -5,7 +5,7 @@ import { LISTED } from "../../../src/proxy/apis/api_table.ts";
 import { parseBody } from "../../../src/proxy/content/body_reader.ts";
 import { AnswerKeys } from "../../../src/proxy/keys/answer_keys.ts";
 import { CacheKeys } from "../../../src/proxy/keys/cache_key.ts";
-import { RequestPacer } from "../../../src/proxy/request_pacer.ts";
+import { RequestPacer } from "../../../src/proxy/resources/request_pacer.ts";
 import {
   form,
   type FormField,

@@ -1,7 +1,7 @@
 // The order in which requests of different sizes start while the proxy is saturated.
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
-import { RequestPacer } from "../../../src/proxy/request_pacer.ts";
+import { RequestPacer } from "../../../src/proxy/resources/request_pacer.ts";
 
 const CLIENTS = 50, FLOOD_REQUESTS = 50_000;
 

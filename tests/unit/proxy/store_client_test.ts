@@ -2,11 +2,11 @@
 // The contract of `EntryStore`, on an engine in this thread.
 import assert from "node:assert/strict";
 import { LEASE_KEPT_MS, PROXY_LEASE_MS, PROXY_PROGRESS_MS } from "../../../src/limits.ts";
-import { BufferBudget } from "../../../src/proxy/buffer_budget.ts";
-import { STORE_WAIT_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { BufferBudget } from "../../../src/proxy/resources/buffer_budget.ts";
+import { STORE_WAIT_MS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import type { ClaimMode, Lease, NewEntries } from "../../../src/proxy/store/entry_store.ts";
 import { StoreClient } from "../../../src/proxy/store/store_client.ts";
-import { Sweep } from "../../../src/proxy/sweep.ts";
+import { Sweep } from "../../../src/proxy/resources/sweep.ts";
 import type { AnswerGate } from "../../../src/server/command_runner.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
 import { plain } from "../../support/clients/resp_client.ts";

@@ -1,10 +1,10 @@
 // Request bodies that are not buffered, on both transports.
 import assert from "node:assert/strict";
-import { BufferBudget } from "../../../src/proxy/buffer_budget.ts";
+import { BufferBudget } from "../../../src/proxy/resources/buffer_budget.ts";
 import { requestBody } from "../../../src/proxy/front/request_body.ts";
 import { WebExchange } from "../../../src/proxy/front/web_exchange.ts";
-import { CACHED_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
-import { Sweep } from "../../../src/proxy/sweep.ts";
+import { CACHED_BYTES_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
+import { Sweep } from "../../../src/proxy/resources/sweep.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
 import {
   clientWithEnv,

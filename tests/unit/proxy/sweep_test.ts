@@ -1,6 +1,6 @@
 // The proxy's timer while its members rest.
 import assert from "node:assert/strict";
-import { Sweep, SWEEP_MS } from "../../../src/proxy/sweep.ts";
+import { Sweep, SWEEP_MS } from "../../../src/proxy/resources/sweep.ts";
 import { SimulatedClock } from "../../support/proxy/simulation/simulated_clock.ts";
 
 Deno.test("Sweep pauses while all members rest, and resumes for a new deadline", async () => {

@@ -5,13 +5,13 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
-import { ProxyError } from "../../../src/proxy/proxy_error.ts";
-import type { Header } from "../../../src/proxy/proxy_headers.ts";
+import { ProxyError } from "../../../src/proxy/messages/proxy_error.ts";
+import type { Header } from "../../../src/proxy/messages/proxy_headers.ts";
 import {
   UPSTREAM_CLOSE_MS_MAX,
   UPSTREAM_IDLE_MS_MAX,
   UPSTREAM_SILENCE_MS_MAX,
-} from "../../../src/proxy/proxy_limits.ts";
+} from "../../../src/proxy/resources/proxy_limits.ts";
 import { forwardProxyOf } from "../../../src/proxy/upstream/forward_proxy.ts";
 import { ResponseParser } from "../../../src/proxy/upstream/response_parser.ts";
 import { bindLibc } from "../../../src/runtime/libc.ts";

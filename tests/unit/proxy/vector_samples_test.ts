@@ -1,6 +1,6 @@
 // Which vectors the checks recompute over many weeks.
 import assert from "node:assert/strict";
-import { HEAP } from "../../../src/proxy/cache_entry.ts";
+import { HEAP } from "../../../src/proxy/store/cache_entry.ts";
 import { CheckCoverage } from "../../../src/proxy/retention/check_coverage.ts";
 import {
   type Check,

@@ -1,7 +1,7 @@
 // The warnings about a corrupt file of model versions.
 import assert from "node:assert/strict";
 import { parseRecords } from "../../../src/process/shared_versions.ts";
-import { ProxyLog } from "../../../src/proxy/proxy_log.ts";
+import { ProxyLog } from "../../../src/proxy/outcomes/proxy_log.ts";
 import { firstDigest } from "../../../src/proxy/versions/digest_history.ts";
 import { versionFileIn } from "../../../src/proxy/versions/version_file.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";

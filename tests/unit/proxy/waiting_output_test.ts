@@ -2,10 +2,13 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
-import { BufferBudget } from "../../../src/proxy/buffer_budget.ts";
-import { CONTESTED_STALL_MS_MAX, SHORT_HIT_BYTES_MAX } from "../../../src/proxy/proxy_limits.ts";
-import { Sweep } from "../../../src/proxy/sweep.ts";
-import { SlowReader } from "../../../src/proxy/waiting_output.ts";
+import { BufferBudget } from "../../../src/proxy/resources/buffer_budget.ts";
+import {
+  CONTESTED_STALL_MS_MAX,
+  SHORT_HIT_BYTES_MAX,
+} from "../../../src/proxy/resources/proxy_limits.ts";
+import { Sweep } from "../../../src/proxy/resources/sweep.ts";
+import { SlowReader } from "../../../src/proxy/resources/waiting_output.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
 
 const MB = 1e6;

@@ -1,6 +1,6 @@
 // A clock for the proxy that moves only when a test advances it.
 import { setImmediate } from "node:timers/promises";
-import { SWEEP_MS, type SweepClock } from "../../../../src/proxy/sweep.ts";
+import { SWEEP_MS, type SweepClock } from "../../../../src/proxy/resources/sweep.ts";
 
 export class SimulatedClock implements SweepClock {
   #nowMs = 0;

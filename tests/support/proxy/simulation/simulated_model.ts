@@ -1,5 +1,5 @@
 // An upstream without sockets, whose answers a test sends step by step.
-import { ProxyError } from "../../../../src/proxy/proxy_error.ts";
+import { ProxyError } from "../../../../src/proxy/messages/proxy_error.ts";
 import type {
   AnswerSink,
   Exchange,

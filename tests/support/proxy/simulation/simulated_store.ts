@@ -1,5 +1,5 @@
 // The proxy's store as two maps on a simulated clock, with delays and faults.
-import { LEASE_MS, PROGRESS_MS } from "../../../../src/proxy/proxy_limits.ts";
+import { LEASE_MS, PROGRESS_MS } from "../../../../src/proxy/resources/proxy_limits.ts";
 import type {
   ClaimMode,
   ClaimResult,

@@ -1,8 +1,8 @@
 // Two proxies that share a simulated store and model, as the nodes of a cluster do.
 import assert from "node:assert/strict";
-import { BUFFERED_BYTES_MAX } from "../../../../src/proxy/proxy_limits.ts";
+import { BUFFERED_BYTES_MAX } from "../../../../src/proxy/resources/proxy_limits.ts";
 import { ProxyService } from "../../../../src/proxy/proxy_service.ts";
-import { Sweep } from "../../../../src/proxy/sweep.ts";
+import { Sweep } from "../../../../src/proxy/resources/sweep.ts";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";
 import { EnginePath } from "../../engine/engine_path.ts";
 import { SimulatedClock } from "./simulated_clock.ts";

@@ -1,9 +1,9 @@
 // A proxy on a simulated clock and store, in front of a `VersionedModel`. It can be restarted.
 import assert from "node:assert/strict";
-import { ProxyError } from "../../../../src/proxy/proxy_error.ts";
-import { headerValue } from "../../../../src/proxy/proxy_headers.ts";
+import { ProxyError } from "../../../../src/proxy/messages/proxy_error.ts";
+import { headerValue } from "../../../../src/proxy/messages/proxy_headers.ts";
 import { ProxyService } from "../../../../src/proxy/proxy_service.ts";
-import { Sweep } from "../../../../src/proxy/sweep.ts";
+import { Sweep } from "../../../../src/proxy/resources/sweep.ts";
 import type {
   AnswerSink,
   Exchange,

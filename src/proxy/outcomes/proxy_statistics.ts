@@ -1,10 +1,10 @@
 // Counts what the proxy did, and warns when its upstreams fail.
-import { monotonicMs } from "../clock.ts";
-import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
-import type { UnstoredReason } from "../telemetry/proxy_reasons.ts";
-import type { ModelCounter } from "../telemetry/table/proxy_rows.ts";
-import type { Cost } from "./cache_entry.ts";
-import type { Outcome } from "./outcomes/outcome.ts";
+import { monotonicMs } from "../../clock.ts";
+import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
+import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import type { ModelCounter } from "../../telemetry/table/proxy_rows.ts";
+import type { Cost } from "../store/cache_entry.ts";
+import type { Outcome } from "./outcome.ts";
 import type { ProxyLog } from "./proxy_log.ts";
 
 type Log = Pick<ProxyLog, "warn" | "explainOnce">;

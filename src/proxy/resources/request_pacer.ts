@@ -3,8 +3,8 @@
 //
 // The runtime serves every ready request before it polls again, but a stream advances by only about
 // one token per poll. Work is estimated, because a clock would miss the runtime's part of it.
-import { runPaced } from "../runtime/pacing.ts";
-import type { Turns } from "../server/loop_turns.ts";
+import { runPaced } from "../../runtime/pacing.ts";
+import type { Turns } from "../../server/loop_turns.ts";
 
 /** The approximate CPU time of a request, of an input of a batch, and of a byte of a body. */
 const REQUEST_US = 100, INPUT_US = 20, BYTE_US = 0.002;

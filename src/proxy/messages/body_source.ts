@@ -1,6 +1,6 @@
 // A request's body that is read piece by piece, and functions on lists of such pieces.
-import { sleep } from "../runtime/sleep.ts";
-import { type Charge, freePiece } from "./buffer_budget.ts";
+import { sleep } from "../../runtime/sleep.ts";
+import { type Charge, freePiece } from "../resources/buffer_budget.ts";
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 

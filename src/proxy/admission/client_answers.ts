@@ -1,11 +1,11 @@
 // Adapts redirects and errors to the client that gets them. Clients that share a call may differ.
-import type { ProxyRoute } from "../config/proxy_settings.ts";
-import type { ProxyAnswer } from "./answer_source.ts";
-import { parseJson } from "./json_spans.ts";
-import { ProxyError } from "./proxy_error.ts";
-import { headerValue, without } from "./proxy_headers.ts";
-import type { ProxyLog } from "./proxy_log.ts";
-import { isBelow, routeOf } from "./upstream/upstream_url.ts";
+import type { ProxyRoute } from "../../config/proxy_settings.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import { parseJson } from "../messages/json_spans.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { headerValue, without } from "../messages/proxy_headers.ts";
+import type { ProxyLog } from "../outcomes/proxy_log.ts";
+import { isBelow, routeOf } from "../upstream/upstream_url.ts";
 
 const OLLAMA_AGENT = /^ollama(?:-js|-python)?\//;
 /** A browser hides the SDK's name. */

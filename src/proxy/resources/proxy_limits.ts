@@ -1,5 +1,5 @@
 // The limits of the model proxy. docs/reference/proxy.md lists those that users can run into.
-export { PROXY_LEASE_MS as LEASE_MS, PROXY_PROGRESS_MS as PROGRESS_MS } from "../limits.ts";
+export { PROXY_LEASE_MS as LEASE_MS, PROXY_PROGRESS_MS as PROGRESS_MS } from "../../limits.ts";
 
 /** A longer request or decoded answer passes through uncached. */
 export const CACHED_BYTES_MAX = 32 * 2 ** 20;
@@ -30,7 +30,7 @@ export const PIECE_BYTES_MAX = 256 * 1024;
 export const INPUTS_MAX = 65_536;
 /** The most top-level fields, or tools, of a request. One with more passes through uncached. */
 export const FIELDS_MAX = 4096;
-export { MODEL_NAME_BYTES_MAX } from "../config/model_prefix.ts";
+export { MODEL_NAME_BYTES_MAX } from "../../config/model_prefix.ts";
 
 /** The limit on a request line and its headers together. It must fit llhttp's input. */
 export const REQUEST_HEAD_BYTES_MAX = 65_536;

@@ -4,15 +4,15 @@
 //
 // Any client with access to `proxy:*` can write these keys, so a value is checked when it is read.
 import { Buffer } from "node:buffer";
-import { memoized } from "../bytes/memoized.ts";
-import { utf8Text } from "../runtime/byte_text.ts";
-import { keepClassOf } from "../runtime/kept_classes.ts";
-import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.ts";
-import { type Bytes, NO_BYTES } from "./body_source.ts";
-import { isObject, parseJson } from "./json_spans.ts";
-import type { Header } from "./proxy_headers.ts";
-import { CACHED_BYTES_MAX } from "./proxy_limits.ts";
-import type { Allocator } from "./store/entry_store.ts";
+import { memoized } from "../../bytes/memoized.ts";
+import { utf8Text } from "../../runtime/byte_text.ts";
+import { keepClassOf } from "../../runtime/kept_classes.ts";
+import { zstdCompressInto, zstdDecompressInto } from "../../runtime/zstd_contexts.ts";
+import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
+import { isObject, parseJson } from "../messages/json_spans.ts";
+import type { Header } from "../messages/proxy_headers.ts";
+import { CACHED_BYTES_MAX } from "../resources/proxy_limits.ts";
+import type { Allocator } from "./entry_store.ts";
 
 /** The cost of computing an answer, which each cache hit saves. */
 export interface Cost {

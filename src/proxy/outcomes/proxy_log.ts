@@ -1,9 +1,9 @@
 // The proxy's lines in the server log: notices that appear once per process, and `--proxy-log`.
 import { crc32 } from "node:zlib";
-import { memoized } from "../bytes/memoized.ts";
-import type { Logger } from "../process/logger.ts";
-import { explanationOf } from "../telemetry/proxy_reasons.ts";
-import { type ProxyRequest, REQUEST_TEXT_LENGTH_MAX } from "../telemetry/proxy_requests.ts";
+import { memoized } from "../../bytes/memoized.ts";
+import type { Logger } from "../../process/logger.ts";
+import { explanationOf } from "../../telemetry/proxy_reasons.ts";
+import { type ProxyRequest, REQUEST_TEXT_LENGTH_MAX } from "../../telemetry/proxy_requests.ts";
 
 /** Reasons that need no remedy. */
 const EXPECTED_REASONS: readonly string[] = ["new", "live", "check", "request", "path", "unstored"];

@@ -9,11 +9,11 @@
 import { crc32 } from "node:zlib";
 import { memoized } from "../../bytes/memoized.ts";
 import { ignoredFields } from "../../config/proxy_settings.ts";
-import type { Span } from "../json_spans.ts";
-import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import type { Header } from "../proxy_headers.ts";
-import { editedParts, isRemoved } from "./body_edits.ts";
-import { SAMPLE_HEADER } from "./hashed_headers.ts";
+import { editedParts, isRemoved } from "../keys/body_edits.ts";
+import { SAMPLE_HEADER } from "../keys/hashed_headers.ts";
+import type { Span } from "../messages/json_spans.ts";
+import type { Header } from "../messages/proxy_headers.ts";
+import type { CacheableRequest } from "./cacheable_request.ts";
 
 /** A header or field, such as `header x-call`, and the checksum of its value. */
 type Part = readonly [label: string, checksum: number];

@@ -2,10 +2,10 @@
 import { createParser } from "eventsource-parser";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import type { AnswerShape, JsonObject } from "../apis/api.ts";
-import { isObject, parseJson } from "../json_spans.ts";
+import { isObject, parseJson } from "../messages/json_spans.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
 import { EVENT_STREAM } from "../messages/stream_types.ts";
-import { headerValue } from "../proxy_headers.ts";
-import { SHAPED_BYTES_MAX } from "../proxy_limits.ts";
+import { SHAPED_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { DONE } from "./answer_check.ts";
 

@@ -1,7 +1,7 @@
 // The content of a request whose bytes vary although its meaning does not: a form with a random
 // boundary, gzip data with a time, or tensors with an ID. The upstream always gets the original.
-import type { Span } from "../json_spans.ts";
-import type { Header } from "../proxy_headers.ts";
+import type { Span } from "../messages/json_spans.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 
 export interface RequestContent {
   /** The parts of the body that the key leaves out, in order. */

@@ -3,9 +3,9 @@
 // Users have their own routes with names such as `/classify`, which may have side effects. Until a
 // path is proven, each miss is a probe: it is sent unchanged, and for one client. A route
 // may serve several purposes, so each query, model and kind of request is proven by itself.
-import { SharedSet } from "../shared_set.ts";
+import type { Api } from "../apis/api.ts";
+import { SharedSet } from "../resources/shared_set.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import type { Api } from "./api.ts";
 
 interface ShapedRequest {
   readonly upstream: UpstreamRequest;

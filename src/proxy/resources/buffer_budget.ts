@@ -9,9 +9,9 @@
 //
 // Each worker has a share of the process's budget, and borrows what the others do not use. The size
 // of the largest answer that can be stored therefore does not depend on the number of workers.
-import { BufferPool } from "../bytes/buffer_pool.ts";
-import { HTTP_STALL_MS_MAX } from "../limits.ts";
-import { COUNTER, type Metrics } from "../telemetry/metrics.ts";
+import { BufferPool } from "../../bytes/buffer_pool.ts";
+import { HTTP_STALL_MS_MAX } from "../../limits.ts";
+import { COUNTER, type Metrics } from "../../telemetry/metrics.ts";
 import { BUFFER_WAIT_MS_MAX, UNREAD_MS_MAX } from "./proxy_limits.ts";
 import { Sweep, type Swept } from "./sweep.ts";
 import { type ByteAccount, type RequestMemory, WaitingOutput } from "./waiting_output.ts";

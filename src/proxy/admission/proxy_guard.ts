@@ -1,22 +1,22 @@
 // Decides who may use the proxy. Without `--proxy-password` the rules of protected mode apply, even
 // if the server has a password of its own.
 import { createHash, timingSafeEqual } from "node:crypto";
-import { remembered } from "../bytes/memoized.ts";
-import type { Config } from "../config/config.ts";
-import type { Settings } from "../config/settings.ts";
+import { remembered } from "../../bytes/memoized.ts";
+import type { Config } from "../../config/config.ts";
+import type { Settings } from "../../config/settings.ts";
 import {
   hostOf,
   isAllowedOrigin,
   isLocalClient,
   isLocalName,
   originRefusal,
-} from "../server/http/client_checks.ts";
-import type { RemoteClient } from "../server/http/request_context.ts";
-import type { ProxyAnswer } from "./answer_source.ts";
-import type { RequestHead } from "./front/client_exchange.ts";
-import { ProxyError } from "./proxy_error.ts";
-import { type Header, headerValue, joinedValue, without } from "./proxy_headers.ts";
-import type { UpstreamRequest } from "./upstream/upstream.ts";
+} from "../../server/http/client_checks.ts";
+import type { RemoteClient } from "../../server/http/request_context.ts";
+import type { RequestHead } from "../front/client_exchange.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { type Header, headerValue, joinedValue, without } from "../messages/proxy_headers.ts";
+import type { UpstreamRequest } from "../upstream/upstream.ts";
 
 const PREFLIGHT_SECONDS = "600";
 const ALLOW_ORIGIN = "access-control-allow-origin";

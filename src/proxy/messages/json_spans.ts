@@ -2,8 +2,8 @@
 //
 // Keys are made of the bytes as sent, and a parsed tree can take twenty times the memory of its
 // text. Only the syntax of the level that is split is checked; the upstream rejects the rest.
-import { isBlank, skipBlanks, skipString, skipValue } from "../bytes/json_skipping.ts";
-import { utf8Text } from "../runtime/byte_text.ts";
+import { isBlank, skipBlanks, skipString, skipValue } from "../../bytes/json_skipping.ts";
+import { utf8Text } from "../../runtime/byte_text.ts";
 
 /** The bytes `[start, end)` of one value. */
 export interface Span {

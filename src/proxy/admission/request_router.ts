@@ -2,19 +2,19 @@
 //
 // A busy client sends the same URL and headers again and again. It then gets the same objects, so
 // that what is derived from them can be `remembered()`.
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import {
   endingPattern,
   type Endpoint,
   endpointFinder,
   isAllowed,
   isInference,
-} from "./apis/endpoints.ts";
-import { changesModel } from "./apis/model_repository.ts";
-import { ProxyError } from "./proxy_error.ts";
-import { type CacheDirectives, cacheDirectives } from "./proxy_headers.ts";
-import type { UpstreamRequest } from "./upstream/upstream.ts";
-import { routeOf, upstreamUrl } from "./upstream/upstream_url.ts";
+} from "../apis/endpoints.ts";
+import { changesModel } from "../apis/model_repository.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
+import { type CacheDirectives, cacheDirectives } from "../messages/proxy_headers.ts";
+import type { UpstreamRequest } from "../upstream/upstream.ts";
+import { routeOf, upstreamUrl } from "../upstream/upstream_url.ts";
 
 export interface RoutedRequest {
   readonly received: UpstreamRequest;

@@ -4,9 +4,9 @@
 // while its write waits. Slow readers therefore turn no hit into a model call. Once the allowance is
 // full, large hits wait, and the readers that have stalled the longest are cut.
 import { setImmediate } from "node:timers";
-import { HTTP_STALL_MS_MAX } from "../limits.ts";
-import type { Socket } from "../runtime/socket.ts";
-import { sendPauseMs } from "../runtime/tcp_state.ts";
+import { HTTP_STALL_MS_MAX } from "../../limits.ts";
+import type { Socket } from "../../runtime/socket.ts";
+import { sendPauseMs } from "../../runtime/tcp_state.ts";
 import { CONTESTED_STALL_MS_MAX, SHORT_HIT_BYTES_MAX } from "./proxy_limits.ts";
 import type { Sweep, Swept } from "./sweep.ts";
 

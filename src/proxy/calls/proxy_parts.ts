@@ -1,11 +1,11 @@
 // The objects that one worker's proxy components share.
-import type { BufferBudget } from "./buffer_budget.ts";
-import type { CacheableRequest } from "./policy/cacheable_request.ts";
-import type { StoringParts } from "./policy/storing_policy.ts";
-import type { ProxyStatistics } from "./proxy_statistics.ts";
-import type { RequestPacer } from "./request_pacer.ts";
-import type { CheckParts } from "./retention/vector_checks.ts";
-import type { SharedSet } from "./shared_set.ts";
+import type { ProxyStatistics } from "../outcomes/proxy_statistics.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import type { StoringParts } from "../policy/storing_policy.ts";
+import type { BufferBudget } from "../resources/buffer_budget.ts";
+import type { RequestPacer } from "../resources/request_pacer.ts";
+import type { SharedSet } from "../resources/shared_set.ts";
+import type { CheckParts } from "../retention/vector_checks.ts";
 
 export interface ProxyParts extends CheckParts, StoringParts {
   readonly budget: BufferBudget;

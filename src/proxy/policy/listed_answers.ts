@@ -2,8 +2,8 @@
 //
 // LitServe streams without a content type, and ends the body normally if its model fails. An answer
 // without a type therefore needs a declared length.
-import type { AnswerDescription, Entry } from "../cache_entry.ts";
-import { type Header, headerValue } from "../proxy_headers.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
+import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 
 export function isUntyped(headers: readonly Header[]): boolean {

@@ -1,7 +1,7 @@
 // A response, and the source of a body that its client takes piece by piece.
+import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { type Bytes, partsReader, totalBytes } from "./body_source.ts";
 import type { Header } from "./proxy_headers.ts";
-import { PIECE_BYTES_MAX } from "./proxy_limits.ts";
 
 /** Bytes that the taker owns, or the way in which the body has ended. */
 export type Piece = Bytes | "end" | "cut";

@@ -1,10 +1,10 @@
 // The field `index` in the results of a row rule. A server that sorts its results, as a reranker
 // does, uses it to name each result's row. Such results cannot be paired with rows by position.
 import { includesAscii } from "../../runtime/byte_text.ts";
-import type { Bytes } from "../body_source.ts";
-import type { Entry, OutputDescription, OutputLayout } from "../cache_entry.ts";
-import { membersOf, shortValue, type Span, wholeSpan } from "../json_spans.ts";
-import { INPUTS_MAX } from "../proxy_limits.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import { membersOf, shortValue, type Span, wholeSpan } from "../messages/json_spans.ts";
+import { INPUTS_MAX } from "../resources/proxy_limits.ts";
+import type { Entry, OutputDescription, OutputLayout } from "../store/cache_entry.ts";
 
 const OPEN_OBJECT = 123;
 const QUOTED_NAME: Uint8Array = new TextEncoder().encode('"index"');

@@ -16,7 +16,7 @@ import {
 } from "../apis/api.ts";
 import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION } from "../apis/api_table.ts";
 import { hasFaultyVector } from "../apis/vector_check.ts";
-import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../json_spans.ts";
+import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../messages/json_spans.ts";
 import { EVENT_STREAM, LINE_STREAM } from "../messages/stream_types.ts";
 import { namedIn } from "../versions/named_version.ts";
 
