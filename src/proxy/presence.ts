@@ -5,8 +5,8 @@ export class Presence {
   /** Set by whatever serves the request at the moment. */
   onLeft: (() => void) | null = null;
 
-  /** The presence of a request has that of its `connection`. */
-  constructor(readonly connection?: Presence) {}
+  /** The presence of a request has that of its `connection`, and its `offeredEncodings()`. */
+  constructor(readonly connection?: Presence, readonly encodings?: string) {}
 
   leave(): void {
     if (this.hasLeft) return;

@@ -1,4 +1,5 @@
 // Which headers are forwarded and stored, and the cache's own: Cache-Control and Cache-Status.
+import { memoized } from "../bytes/memoized.ts";
 
 /** An HTTP header, with its name in lower case. */
 export type Header = [name: string, value: string];
@@ -91,6 +92,25 @@ export function joinedValue(lines: readonly Header[], name: string): string | nu
 function listItems(value: string): string[] {
   return value.toLowerCase().split(",").map((item) => item.trim());
 }
+
+/**
+ * Returns the Accept-Encoding for the upstream: those of gzip and br that the client accepts, or else
+ * `identity`. Compressing can cost a model server more than its inference.
+ */
+export function offeredEncodings(lines: readonly Header[]): string {
+  return decodableAmong(joinedValue(lines, "accept-encoding") ?? "");
+}
+
+const decodableAmong = memoized((value: string): string => {
+  const accepted = new Map<string, boolean>();
+  for (const item of listItems(value)) {
+    const name = item.split(";")[0].trim();
+    const weight = Number(/;\s*q\s*=([^;]*)/.exec(item)?.[1] ?? 1);
+    accepted.set(name, weight > 0 && accepted.get(name) !== false);
+  }
+  const names = ["gzip", "br"].filter((name) => accepted.get(name) ?? accepted.get("*"));
+  return names.join() || "identity";
+});
 
 export interface CacheDirectives {
   readonly noStore: boolean;

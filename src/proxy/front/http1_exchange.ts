@@ -45,7 +45,7 @@ export class Http1Exchange extends Presence implements ClientExchange {
   #reader: PromiseWithResolvers<Bytes | null> | null = null;
 
   constructor(readonly head: Http1Head, readonly remote: ExchangeConnection) {
-    super(remote.presence);
+    super(remote.presence, head.encodings);
     this.#isComplete = head.lengthBytes === 0;
   }
 

@@ -3,7 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import { ProxyError } from "../proxy_error.ts";
-import { forwardedHeaders, type Header, without } from "../proxy_headers.ts";
+import { forwardedHeaders, type Header, offeredEncodings, without } from "../proxy_headers.ts";
 import type { RequestHead } from "./client_exchange.ts";
 
 /** A head whose syntax llhttp has accepted. Its texts have one character per byte. */
@@ -19,6 +19,8 @@ export interface Http1Head extends RequestHead {
   readonly version: "1.0" | "1.1";
   readonly keepsAlive: boolean;
   readonly expectsContinue: boolean;
+  /** The Accept-Encoding for the upstream. */
+  readonly encodings: string;
 }
 
 export interface ListenerOrigin {
@@ -71,6 +73,7 @@ export function http1Head(parsed: ParsedHead, origin: ListenerOrigin): Http1Head
     version,
     keepsAlive,
     expectsContinue: expectsContinue && version === "1.1",
+    encodings: offeredEncodings(lines),
   };
 }
 

@@ -37,6 +37,16 @@ export class RecentHead {
     if (!DIGITS.test(digits)) return null;
     const { method, url, lines, forwarded, version, keepsAlive, expectsContinue } = this.#head;
     const lengthBytes = Number(digits);
-    return { method, url, lines, forwarded, lengthBytes, version, keepsAlive, expectsContinue };
+    return {
+      method,
+      url,
+      lines,
+      forwarded,
+      lengthBytes,
+      version,
+      keepsAlive,
+      expectsContinue,
+      encodings: this.#head.encodings,
+    };
   }
 }

@@ -12,7 +12,7 @@ import { type BodySource, type Bytes, partsReader, totalBytes } from "../body_so
 import { BLOCK_BYTES, type BufferBudget, freePiece } from "../buffer_budget.ts";
 import { Presence } from "../presence.ts";
 import { ProxyError } from "../proxy_error.ts";
-import { forwardedHeaders, without } from "../proxy_headers.ts";
+import { forwardedHeaders, offeredEncodings, without } from "../proxy_headers.ts";
 import type { ProxyAnswer } from "../proxy_parts.ts";
 import { SWEEP_MS, type Swept } from "../sweep.ts";
 import { type RequestMemory, SlowReader } from "../waiting_output.ts";
@@ -56,13 +56,13 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     readonly counters: Float64Array,
     readonly budget: BufferBudget,
   ) {
-    super(remote.presence);
+    const lines = requestHeaderLines(request);
+    super(remote.presence, offeredEncodings(lines));
     const { method: sent, url } = request;
     const method = LOWER_CASE_METHOD.test(sent) ? sent.toUpperCase() : sent;
     const announced = contentLength(request);
     // `request.body` would double the cost of a request that has a length.
     const lengthBytes = announced < 0 && request.body === null ? 0 : announced;
-    const lines = requestHeaderLines(request);
     this.head = { method, url, lines, forwarded: forwardedHeaders(lines), lengthBytes };
     // A signal that is created later misses a departure that has already happened.
     this.#signal = request.signal;

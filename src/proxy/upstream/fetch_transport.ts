@@ -7,12 +7,12 @@ import { returnedHeaders } from "../proxy_headers.ts";
 import { UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
 import type { FetchRoute } from "./fetch_route.ts";
 import { PauseGate } from "./pause_gate.ts";
-import { hasRequestBody } from "./request_head.ts";
+import { acceptEncoding, hasRequestBody } from "./request_head.ts";
 import { mayLeaveBodyUnread, type Transport, type TransportUser } from "./transport.ts";
 
 export class FetchTransport extends PauseGate implements Transport {
   readonly needsRuntime = true;
-  readonly decodes = true;
+  decodes = false;
   isConnecting = false;
   readonly #abort = new AbortController();
   #reader: ReadableStreamDefaultReader<Bytes> | undefined;
@@ -45,11 +45,14 @@ export class FetchTransport extends PauseGate implements Transport {
       closeQuietly((await openSocket(route.firstHop, signal).catch(() => null))?.socket);
       this.isConnecting = false;
     }
+    const encodings = acceptEncoding(request);
+    // A server may compress unasked, and `fetch` then leaves the body as it is.
+    this.decodes = encodings !== "identity";
     const content = contentOf(user);
     const client = route.clientFor(user.isRepeatable, !(content instanceof Uint8Array));
     const { status, headers, body: answer } = await fetch(request.url, {
       method: request.method,
-      headers: [...request.headers, ["via", user.via]],
+      headers: [...request.headers, ["via", user.via], ["accept-encoding", encodings]],
       body: hasRequestBody(request.method) ? content : null,
       redirect: "manual",
       client,

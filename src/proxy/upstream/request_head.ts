@@ -1,6 +1,7 @@
 // The request line and headers for a model server, which equal those that `fetch` sends.
 import { type Header, headerValue } from "../proxy_headers.ts";
 import type { TransportUser } from "./transport.ts";
+import type { UpstreamRequest } from "./upstream.ts";
 import { remembered } from "../../bytes/memoized.ts";
 
 const DEFAULTS = [["accept", "*/*"], ["accept-language", "*"], ["user-agent", navigator.userAgent]];
@@ -12,22 +13,35 @@ export function hasRequestBody(method: string): boolean {
   return method !== "GET" && method !== "HEAD";
 }
 
+/** Returns the Accept-Encoding to send. A range of compressed bytes could not be decoded. */
+export function acceptEncoding({ headers, encodings = "identity" }: UpstreamRequest): string {
+  return headerValue(headers, "range") === undefined ? encodings : "identity";
+}
+
 /** Returns the head as Latin-1 text. Throws if the request must not be sent. */
 export function requestHead(
   { request, body, via }: TransportUser,
   server: URL,
   keepsAlive: boolean,
 ): string {
-  const start = startOf(request.method, request.url, request.headers, via, server) +
+  const { method, url, headers } = request;
+  const start = startOf(method, url, headers, acceptEncoding(request), via, server) +
     (keepsAlive ? "" : "connection: close\r\n");
   const lengthBytes = body instanceof Uint8Array ? body.length : body.lengthBytes;
   if (lengthBytes === undefined) return `${start}transfer-encoding: chunked\r\n\r\n`;
   return start +
-    (hasRequestBody(request.method) ? `content-length: ${lengthBytes}\r\n\r\n` : "\r\n");
+    (hasRequestBody(method) ? `content-length: ${lengthBytes}\r\n\r\n` : "\r\n");
 }
 
 const startOf = remembered(
-  (method: string, url: string, headers: readonly Header[], via: string, server: URL): string => {
+  (
+    method: string,
+    url: string,
+    headers: readonly Header[],
+    encodings: string,
+    via: string,
+    server: URL,
+  ): string => {
     if (/^(?:connect|trac[ek])$/i.test(method)) throw new Error("Method is forbidden");
     const pathAt = server.href.length - 1;
     let target = url.slice(pathAt);
@@ -41,7 +55,6 @@ const startOf = remembered(
     for (const { 0: name, 1: value } of DEFAULTS) {
       if (headerValue(headers, name) === undefined) lines.push(`${name}: ${value}\r\n`);
     }
-    const encodings = headerValue(headers, "range") === undefined ? "gzip,br" : "identity";
     lines.push(`accept-encoding: ${encodings}\r\nhost: ${server.host}\r\n`);
     return lines.join("");
   },

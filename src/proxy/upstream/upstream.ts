@@ -8,6 +8,8 @@ export interface UpstreamRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: readonly Header[];
+  /** The Accept-Encoding, by default `identity`. Unlike `headers`, it is in no key or recording. */
+  readonly encodings?: string | undefined;
   /** Whether the request may have side effects, and so must not be sent twice. */
   readonly isUnrepeatable?: boolean;
   /** The client connection on which it has arrived. In another worker it is a copy, without methods. */
@@ -16,11 +18,11 @@ export interface UpstreamRequest {
 
 /** Returns the request to send for a client. */
 export function sentBy(
-  { connection: sender }: Presence,
+  { connection: sender, encodings }: Presence,
   { method, url, headers }: UpstreamRequest,
   isUnrepeatable: boolean,
 ): UpstreamRequest {
-  return { method, url, headers, isUnrepeatable, sender };
+  return { method, url, headers, encodings, isUnrepeatable, sender };
 }
 
 export interface AnswerHead {

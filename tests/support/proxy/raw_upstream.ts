@@ -181,7 +181,13 @@ export class TestClient {
     body: Bytes | BodySource = new Uint8Array(),
   ): Recording {
     const sink = new Recording(),
-      request = { method: "POST", url: this.url, headers: [], sender: this.sender };
+      request = {
+        method: "POST",
+        url: this.url,
+        headers: [],
+        encodings: "gzip,br",
+        sender: this.sender,
+      };
     sink.exchange = this.upstream.send({ ...request, ...changes }, body, sink);
     assert.ok(!sink.hasEnded);
     return sink;

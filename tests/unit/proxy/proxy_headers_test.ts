@@ -1,0 +1,18 @@
+// The headers that the proxy derives from those of its clients and upstreams.
+import assert from "node:assert/strict";
+import { type Header, offeredEncodings } from "../../../src/proxy/proxy_headers.ts";
+
+Deno.test("offeredEncodings() returns those of gzip and br that the client accepts", () => {
+  const cases: Record<string, string[][]> = {
+    identity: [[], [""], ["deflate, zstd"], ["gzip;q=0"], ["br ; Q=0.000"], ["*;q=0"], ["brotli"]],
+    gzip: [["GZip"], ["gzip;q=0.001"], ["*, br;q=0"], ["gzip, *;q=0"], ["br;q=0", "gzip, br"]],
+    br: [["gzip;q=0, *"], [",\tbr ,"], ["gzip;q=x, br"]],
+    "gzip,br": [["*"], ["br", "gzip"], ["gzip, deflate, br, zstd"]],
+  };
+  for (const [expected, offers] of Object.entries(cases)) {
+    for (const values of offers) {
+      const lines = values.map((value): Header => ["accept-encoding", value]);
+      assert.equal(offeredEncodings(lines), expected, values.join("|"));
+    }
+  }
+});
