@@ -67,6 +67,8 @@ const ALL_PORTS_OFF = "all ports are off: no client could connect";
 export interface Config extends Omit<ResolvedFlags, "workerCount"> {
   readonly workerCount: number;
   readonly recordings: Recordings | null;
+  /** The memory of the machine or container, or `--memory-limit` if that is less. */
+  readonly grantedBytes: number;
   /** The memory that the machine or container leaves for each kind of a worker's buffers. */
   readonly bufferBytes: number;
   /** Whether each worker loads Lua as soon as the server is ready. */
@@ -357,6 +359,7 @@ type Sizes = Pick<
   | "maxmemoryBytes"
   | "maxmemoryDefaultBytes"
   | "isMaxmemoryDefault"
+  | "grantedBytes"
   | "bufferBytes"
   | "preloadsLua"
 >;
@@ -396,6 +399,7 @@ function sizesFor(
     maxmemoryBytes,
     maxmemoryDefaultBytes,
     isMaxmemoryDefault: isDefault,
+    grantedBytes: granted,
     bufferBytes: bufferShareBytes(granted, maxmemoryBytes, workerCount),
     preloadsLua: explicit.luaPreload === "auto"
       ? needed + workerCount * LUA_BYTES <= granted

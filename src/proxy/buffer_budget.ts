@@ -12,7 +12,7 @@
 import { BufferPool } from "../bytes/buffer_pool.ts";
 import { HTTP_STALL_MS_MAX } from "../limits.ts";
 import { COUNTER, type Metrics } from "../telemetry/metrics.ts";
-import { BUFFER_WAIT_MS_MAX, UNREAD_MS_MAX } from "./proxy_limits.ts";
+import { BUFFER_WAIT_MS_MAX, PIECE_BYTES_MAX, UNREAD_MS_MAX } from "./proxy_limits.ts";
 import { Sweep, type Swept } from "./sweep.ts";
 import { type ByteAccount, type RequestMemory, WaitingOutput } from "./waiting_output.ts";
 
@@ -70,9 +70,9 @@ export class BufferBudget implements Swept {
     return this.#ownBytes >= this.shareBytes && this.freeBytes <= 0;
   }
 
-  /** Whether large hits must take turns; see waiting_output.ts. */
+  /** Whether large hits must take turns, and relayed answers must hold as little as they can. */
   get isContended(): boolean {
-    return this.isSpent || this.output.isFull;
+    return this.isSpent || this.output.exceedsAllowance;
   }
 
   get freeBytes(): number {
@@ -194,6 +194,11 @@ export class Charge implements RequestMemory {
   /** Whether the holder should take no more memory. */
   get isExhausted(): boolean {
     return this.#reservedBytes === 0 && this.#budget.isSpent;
+  }
+
+  /** How much of a relayed answer may wait for its client before the upstream is paused. */
+  get readAheadBytesMax(): number {
+    return this.#budget.isContended ? 0 : PIECE_BYTES_MAX;
   }
 
   add(bytes: number): void {

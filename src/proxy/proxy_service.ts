@@ -156,6 +156,7 @@ export class ProxyService {
       OUTPUT_SHARES * config.bufferBytes,
     );
     budget.output.onCut = () => log.warnOnce(READER_CUT);
+    budget.output.process = engine.services;
     this.#store = new StoreClient({ engine, gate, fail, sweep, budget, pause: () => pacer.wait() });
     const upstreamOptions = {
       id: runId.slice(0, 12),
@@ -171,6 +172,7 @@ export class ProxyService {
       ...upstreamOptions,
       // The runtime serves TLS and HTTP/2, and a token is cheapest if one loop serves both sides.
       loop: () => config.isProxyTls || this.#servesHttp2 ? null : options.loop ?? null,
+      isMemoryContended: () => budget.isContended,
     });
     this.#polls = new UpstreamClient({
       ...upstreamOptions,

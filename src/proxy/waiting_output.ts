@@ -1,8 +1,11 @@
 // Bounds the memory of the responses that one worker's clients have yet to take.
 //
 // A large complete answer counts here instead of in the buffer budget, and so does any other response
-// while its write waits. Slow readers therefore turn no hit into a model call. Once the allowance is
-// full, large hits wait, and the readers that have stalled the longest are cut.
+// while its write waits. Slow readers therefore turn no hit into a model call.
+//
+// The allowance assumes that the store and all other buffers are full, which is rare. Beyond it, output
+// therefore borrows the memory that the process does not use. Only when that runs out do large hits
+// wait, and the readers that have stalled the longest are cut.
 import { setImmediate } from "node:timers";
 import { HTTP_STALL_MS_MAX } from "../limits.ts";
 import type { Socket } from "../runtime/socket.ts";
@@ -15,6 +18,18 @@ const PRESSURE_EXPONENT = 3;
 /** About 50 cuts reach the minimum, so that a crowd which never reads holds up no hit for minutes. */
 const STALL_DECAY = 0.95;
 const CONTESTED_STALL_MS_MIN = 250;
+/** The resident fractions of the memory limit from which large hits wait, and memory is short. */
+const LENDING_FRACTION_MAX = 7 / 8;
+const SHORT_FRACTION_MIN = 15 / 16;
+/** The most that all workers borrow. On a large machine, other processes may use the rest. */
+const BORROWED_BYTES_MAX = 512 * 2 ** 20;
+/** What the runtime may buffer for one reader, mostly in `fetch`. */
+const UNCOUNTED_BYTES_MAX = 512 * 1024;
+
+export interface ProcessMemory {
+  readonly config: { readonly grantedBytes: number; readonly workerCount: number };
+  residentBytes(): number;
+}
 
 export interface ByteAccount {
   /** Counts `bytes` more, or fewer if negative. */
@@ -35,7 +50,14 @@ export class WaitingOutput implements ByteAccount, Swept {
   sweepIndex = -1;
   readonly readers: SlowReader[] = [];
   onCut: () => void = () => {};
+  /** Without it, nothing is borrowed. */
+  process: ProcessMemory | null = null;
   #bytes = 0;
+  /** How far the total may exceed the allowance until the next sweep. */
+  #creditBytes = 0;
+  #isMemoryShort = true;
+  /** How far the process exceeds its memory limit. */
+  #excessBytes = 0;
   readonly #hits: WaitingHit[] = [];
   /** How long a reader may stall while hits wait. It shrinks while one after another has to be cut. */
   #contestedMsMax = CONTESTED_STALL_MS_MAX;
@@ -45,18 +67,22 @@ export class WaitingOutput implements ByteAccount, Swept {
   /** `gauge` follows the total. */
   constructor(readonly bytesMax: number, readonly sweep: Sweep, readonly gauge: ByteAccount) {}
 
-  get isFull(): boolean {
+  get exceedsAllowance(): boolean {
     return this.#bytes >= this.bytesMax;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= this.bytesMax + this.#creditBytes;
   }
 
   add(bytes: number): void {
     this.#bytes += bytes;
     this.gauge.add(bytes);
-    if (this.isFull) this.sweep.add(this);
-    else if (this.#hits.length > 0) this.#schedule();
+    if (this.exceedsAllowance) this.sweep.add(this);
+    this.#schedule();
   }
 
-  /** Lets a large hit wait until the allowance is not full, and counts it while `load` reads it. */
+  /** Lets a large hit wait until there is memory, and counts it while `load` reads it. */
   async inTurn<Result>(bytes: number, load: () => Result | Promise<Result>): Promise<Result> {
     if (bytes <= SHORT_HIT_BYTES_MAX) return await load();
     await new Promise<void>((resolve) => {
@@ -72,7 +98,10 @@ export class WaitingOutput implements ByteAccount, Swept {
   }
 
   onSweep(nowMs: number): void {
-    if (!this.isFull) return this.sweep.delete(this);
+    this.#creditBytes = 0;
+    if (!this.exceedsAllowance) return this.sweep.delete(this);
+    if (this.process !== null) this.#borrow(this.process);
+    if (!this.isFull) return this.#schedule();
     for (const reader of this.readers.toSorted((a, b) => a.progressAtMs - b.progressAtMs)) {
       if (!this.isFull || nowMs - reader.progressAtMs < this.#stallMsMax) return;
       reader.askKernel(nowMs);
@@ -84,22 +113,45 @@ export class WaitingOutput implements ByteAccount, Swept {
     }
   }
 
+  #borrow(process: ProcessMemory): void {
+    const { grantedBytes, workerCount } = process.config;
+    const residentBytes = process.residentBytes();
+    const borrowedBytes = this.#bytes - this.bytesMax;
+    const borrowedBytesMax = BORROWED_BYTES_MAX / workerCount;
+    this.#isMemoryShort = residentBytes >= grantedBytes * SHORT_FRACTION_MIN ||
+      borrowedBytes >= borrowedBytesMax;
+    this.#excessBytes = Math.max(0, residentBytes - grantedBytes);
+    if (this.#isMemoryShort) return;
+    // Only half is taken at a time, because a response also needs memory that is not counted.
+    const spareBytes = (grantedBytes * LENDING_FRACTION_MAX - residentBytes) / workerCount / 2;
+    this.#creditBytes = Math.max(
+      0,
+      Math.min(borrowedBytes + spareBytes, borrowedBytesMax * LENDING_FRACTION_MAX),
+    );
+  }
+
   get #stallMsMax(): number {
+    const { length } = this.readers;
+    const bytes = this.#bytes + Math.min(this.#excessBytes, length * UNCOUNTED_BYTES_MAX);
     // A single answer may be larger than the allowance.
-    const pressure = Math.min(this.#bytes / this.bytesMax, this.readers.length);
-    const stallMs = HTTP_STALL_MS_MAX / pressure ** PRESSURE_EXPONENT;
+    const pressure = Math.min(bytes / this.bytesMax, length);
+    const stallMs = this.#isMemoryShort
+      ? HTTP_STALL_MS_MAX / pressure ** PRESSURE_EXPONENT
+      : Infinity;
     return this.#hits.length > 0 ? Math.min(stallMs, this.#contestedMsMax) : stallMs;
   }
 
   /** Admits hits in a later turn, when those before them have been sent or are counted as waiting. */
   #schedule(): void {
-    if (this.#isScheduled) return;
+    if (this.#hits.length === 0 || this.#isScheduled || this.isFull) return;
     this.#isScheduled = true;
     setImmediate(() => this.#admitHits());
   }
 
   #admitHits(): void {
-    while (!this.isFull && this.#hits.length > 0) {
+    // A hit grows when it is sent, so one turn must not spend a large credit.
+    const turnBytesMax = Math.max(this.bytesMax, this.#bytes + this.bytesMax / 4);
+    while (!this.isFull && this.#bytes < turnBytesMax && this.#hits.length > 0) {
       // Both ends take turns, so that no hit starves, and a new one need not outlast a crowd.
       const hit = this.#isNewestNext ? this.#hits.pop()! : this.#hits.shift()!;
       this.#isNewestNext = !this.#isNewestNext;
@@ -107,6 +159,7 @@ export class WaitingOutput implements ByteAccount, Swept {
       hit.resolve();
     }
     this.#isScheduled = false;
+    this.#schedule();
   }
 }
 

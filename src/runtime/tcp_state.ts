@@ -6,8 +6,9 @@ const TCP_LINGER2 = 8;
 const TCP_INFO = 11;
 const ESTABLISHED = 1;
 const CLOSED = 7;
-/** The offsets of `tcpi_state`, `tcpi_unacked` and `tcpi_last_data_sent` in `struct tcp_info`. */
+/** The offsets of `tcpi_state`, `tcpi_snd_mss`, `tcpi_unacked` and `tcpi_last_data_sent`. */
 const STATE_AT = 0;
+const SEGMENT_SIZE_AT = 16;
 const UNACKNOWLEDGED_AT = 24;
 const LAST_SENT_AT = 44;
 
@@ -34,7 +35,8 @@ export function resetConnection(fd: number): void {
 
 /** Returns how long ago the kernel could last send data, or Infinity if that is unknown. */
 export function sendPauseMs(fd: number): number {
-  return readInfo(fd) ? words[LAST_SENT_AT / 4] : Infinity;
+  // gVisor leaves this time at 0, and also the segment size, which is never 0 on Linux.
+  return readInfo(fd) && words[SEGMENT_SIZE_AT / 4] > 0 ? words[LAST_SENT_AT / 4] : Infinity;
 }
 
 /** Whether the peer is known to have closed, even if no read has reported that yet. */

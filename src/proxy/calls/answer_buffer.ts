@@ -93,7 +93,7 @@ export class AnswerBuffer {
       this.#serve(cursor);
       fastest = Math.max(fastest, cursor.offset);
     }
-    if (this.#end - fastest > PIECE_BYTES_MAX) this.#exchange?.pause();
+    if (this.#end - fastest > this.#charge.readAheadBytesMax) this.#exchange?.pause();
   }
 
   /** Ends the answer. Readers get the remaining bytes, and then `ending`. */

@@ -28,6 +28,8 @@ export interface TransportUser {
   readonly via: string;
   /** False if the request may have side effects, or its body cannot be read again. */
   readonly isRepeatable: boolean;
+  /** Whether the answer should arrive in short pieces, of which a stalled client holds several. */
+  readonly needsShortPieces: boolean;
   onHead(head: AnswerHead): void;
   onData(piece: Uint8Array): void;
   onEnd(breakage: Breakage | null): void;

@@ -191,7 +191,7 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
         if (this.#user === null) throw new Error("unexpected bytes");
         this.#receive(this.#user, parser, buffer.subarray(0, count), count === buffer.length);
         if (isBehind && spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(buffer);
-        isBehind = count === buffer.length;
+        isBehind = count === buffer.length && !this.#user?.needsShortPieces;
       }
     } catch (caught) {
       error = caught;

@@ -17,6 +17,8 @@ import type { UpstreamOrigin } from "./upstream_origin.ts";
 
 /** A call that is cancelled after this silence counts as a timeout, or a hung model would not show. */
 const HUNG_MS = 10_000;
+/** So many answers are read in long pieces even while memory is contended, which saves CPU. */
+const LONG_PIECE_EXCHANGES_MAX = 64;
 const SILENT = "has sent nothing for too long";
 const UNACCEPTED = "accepted no connection within --proxy-connect-timeout";
 
@@ -27,6 +29,7 @@ export interface ExchangeHost {
   readonly sweep: Sweep;
   readonly statistics: Pick<ProxyStatistics, "upstreamAnswered" | "upstreamFailed">;
   readonly connectMsMax: number;
+  isMemoryContended?(): boolean;
   /** Reports an exception of a sink. */
   logError(error: unknown): void;
 }
@@ -74,6 +77,11 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     this.#runningIndex = host.running.push(this) - 1;
     host.sweep.add(this);
     Atomics.add(origin.awaited, 0, 1);
+  }
+
+  get needsShortPieces(): boolean {
+    const host = this.#host;
+    return host.running.length > LONG_PIECE_EXCHANGES_MAX && host.isMemoryContended?.() === true;
   }
 
   send(transport: Transport): void {

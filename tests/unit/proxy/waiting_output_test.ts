@@ -9,6 +9,7 @@ import { SlowReader } from "../../../src/proxy/waiting_output.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
 
 const MB = 1e6;
+const CONTAINER = { grantedBytes: 256 * MB, workerCount: 1 };
 
 /** Buffers of 1 MB, and an allowance of 3 MB. */
 class World {
@@ -94,4 +95,44 @@ Deno.test("a reader is not cut if the kernel has seen it make progress", () => {
   reading.askKernel = () => reading.noteProgress();
   world.advance(HTTP_STALL_MS_MAX);
   assert.deepEqual(world.cut, ["b"]);
+});
+
+Deno.test("beyond the allowance, readers stay and hits go on until memory is short", async () => {
+  const world = new World();
+  const { output } = world.budget;
+  let residentBytes = 160 * MB;
+  output.process = { config: CONTAINER, residentBytes: () => residentBytes };
+  for (let i = 0; i < 30; i++) world.stall(`${i}`);
+  const hit = output.inTurn(MB, () => world.cut.length);
+  world.advance(10 * HTTP_STALL_MS_MAX);
+  assert.equal(await hit, 0);
+  const remaining = [230, 250].map((size) => {
+    residentBytes = size * MB;
+    world.advance(1);
+    return output.readers.length;
+  });
+  assert.deepEqual(remaining, [30, 2]);
+});
+
+Deno.test("hits borrow only the memory that the process has left", async () => {
+  const world = new World();
+  const { output } = world.budget;
+  output.process = { config: CONTAINER, residentBytes: () => (200 + output.readers.length) * MB };
+  for (let i = 0; i < 100; i++) void output.inTurn(MB, () => world.stall(`${i}`));
+  for (let i = 0; i < 50; i++) {
+    await nextTurn();
+    world.advance(1);
+  }
+  assert.deepEqual([output.readers.length, world.cut], [24, []]);
+});
+
+Deno.test("readers are cut sooner while the process exceeds its limit", () => {
+  const cutCounts = [250, 300].map((size) => {
+    const world = new World();
+    world.budget.output.process = { config: CONTAINER, residentBytes: () => size * MB };
+    for (let i = 0; i < 40; i++) world.stall(`${i}`, MB / 10);
+    world.advance(1000);
+    return world.cut.length;
+  });
+  assert.deepEqual(cutCounts, [0, 11]);
 });
