@@ -2,7 +2,9 @@
 
 /** Returns the error's stack, or else its message. */
 export function failureText(error: unknown): string {
-  return error instanceof Error ? error.stack ?? error.message : String(error);
+  const text = error instanceof Error ? error.stack ?? error.message : String(error);
+  // The runtime quotes a request's invalid URL, which may hold credentials.
+  return text.replace(/Invalid URL: .*/, "Invalid URL");
 }
 
 /** Whether the error needs a trace. Deno's own functions also throw a TypeError for bad input. */

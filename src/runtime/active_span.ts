@@ -8,18 +8,22 @@ import { isPublicOnly } from "./public_only.ts";
 
 export type Attributes = Readonly<Record<string, string | number>>;
 
-interface Span {
+export interface Span {
   updateName(name: string): void;
-  setAttribute(name: string, value: string): void;
+  setAttribute(name: string, value: string): Span;
   setStatus(status: { code: number }): void;
-  end(): void;
+  end(atMs?: number): void;
 }
 interface Context {
   getValue(key: symbol): unknown;
   setValue(key: symbol, value: unknown): Context;
 }
 interface Tracer {
-  startSpan(name: string, options: { kind: number; attributes: Attributes }, parent: Context): Span;
+  startSpan(
+    name: string,
+    options?: { kind: number; attributes: Attributes },
+    parent?: Context,
+  ): Span;
 }
 type Measure = (value: number, attributes: Attributes) => void;
 interface Meter {

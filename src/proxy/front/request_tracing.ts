@@ -1,5 +1,6 @@
 // Gives an HTTP/1 request the span and the metrics that `Deno.serve` gives its own requests.
 import { ACTIVE_SPAN, type Attributes, type TelemetryApi } from "../../runtime/active_span.ts";
+import { redactSpans } from "../../runtime/span_redaction.ts";
 import { VERSION } from "../../version.ts";
 import { type Header, joinedValue } from "../proxy_headers.ts";
 import type { Http1Exchange } from "./http1_exchange.ts";
@@ -17,21 +18,18 @@ const HEADER_GETTER = {
 
 /** Returns a function that runs `serve` in the request's span. Call it outside of any span. */
 export function traced(api: TelemetryApi, serve: Serve): Serve {
+  redactSpans();
   const root = api.context.active();
   const tracer = api.trace.getTracer("mayfly", VERSION);
   const measure = requestMeter(api);
   return (exchange) => {
     const { method, url, lines } = exchange.head;
-    const parsed = URL.parse(url);
     const labels = { "http.request.method": method, "url.scheme": url.slice(0, url.indexOf(":")) };
-    const attributes = {
-      ...labels,
-      "url.full": url,
-      "url.path": parsed?.pathname ?? "",
-      "url.query": parsed?.search.slice(1) ?? "",
-    };
+    const attributes = { ...labels, "url.path": URL.parse(url)?.pathname ?? "" };
     const parent = api.propagation.extract(root, lines, HEADER_GETTER);
     const span = tracer.startSpan(method, { kind: KIND_SERVER, attributes }, parent);
+    // Only this method redacts the URL. It also adds `url.query`.
+    span.setAttribute("url.full", url);
     const record = measure(exchange, labels);
     exchange.onEnded = () => {
       span.setAttribute("http.response.status_code", `${exchange.status}`);

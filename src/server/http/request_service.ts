@@ -18,6 +18,8 @@ import {
   HTTP_STALL_MS_MAX,
 } from "../../limits.ts";
 import { activeSpan } from "../../runtime/active_span.ts";
+import { redactSpans, showParameters } from "../../runtime/span_redaction.ts";
+import { COMMAND_OPTIONS } from "./query_options.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
 import { CONSISTENCY_QUORUM } from "../../session.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
@@ -67,6 +69,8 @@ export interface RequestServiceOptions extends HandlerLog {
 
 const importSockets = lateImport("WebSocket support", () => import("./sockets/socket_clients.ts"));
 const SPAN_METHOD = /^(?:GET|HEAD|PUT|POST|DELETE|OPTIONS)$/;
+/** The API's own query parameters. Any other may be a credential, such as that of a gateway. */
+const SPAN_PARAMETERS = [...COMMAND_OPTIONS, "db", "cursor", "count", "match", "type"];
 
 export class RequestService implements HttpHandler {
   readonly #options: RequestServiceOptions;
@@ -113,6 +117,7 @@ export class RequestService implements HttpHandler {
       upgrade: (context) => this.#upgrade(context),
     };
     this.#tools.downloads.isSentAtOnce = options.isSentAtOnce;
+    redactSpans();
   }
 
   handle(request: Request, client: RemoteClient): Answer {
@@ -246,5 +251,7 @@ export class RequestService implements HttpHandler {
 function nameSpan(method: string, path: string): void {
   const span = activeSpan!(), name = SPAN_METHOD.test(method) ? method : "HTTP";
   span?.updateName(isRoute(path) ? `${name} ${path}` : name);
-  if (isRoute(path)) span?.setAttribute("http.route", path);
+  if (span === undefined || !isRoute(path)) return;
+  span.setAttribute("http.route", path);
+  showParameters(span, path === "/get" ? ["key", "db"] : SPAN_PARAMETERS);
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";
-import { startProxy } from "../../support/proxy/proxy_client.ts";
+import { CHAT, chat, startProxy } from "../../support/proxy/proxy_client.ts";
 
 const KIND_SERVER = 2;
 const PARENT = "b".repeat(16);
@@ -60,4 +60,53 @@ Deno.test("a request has the same span and metrics in both versions of HTTP", as
   for (const client of [http1, http2]) assert.equal((await spanOf(client, {})).parentSpanId, "");
   await until("the metrics", () => metrics.size === 2);
   assert.deepEqual(metrics.get("mayfly"), metrics.get("deno"));
+});
+
+Deno.test("credentials in a URL reach only the upstream", async () => {
+  let exported = "";
+  const address = { hostname: "127.0.0.1", port: 0, onListen() {} };
+  await using collector = Deno.serve(address, async (request) => {
+    const text = await request.text();
+    exported += text;
+    return Response.json({});
+  });
+  await using setup = await startProxy({
+    workers: 1,
+    flags: ["--proxy-log", "yes"],
+    env: {
+      OTEL_DENO: "true",
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${collector.addr.port}`,
+      OTEL_EXPORTER_OTLP_PROTOCOL: "http/json",
+      OTEL_BSP_SCHEDULE_DELAY: "50",
+    },
+  });
+  const { model, proxy, server } = setup;
+  const api = `http://127.0.0.1:${server.httpPort}`;
+  const texts: string[] = [];
+  const send = async (url: string, init: RequestInit = {}): Promise<void> => {
+    const response = await fetch(url, init);
+    texts.push([...response.headers].join(), await response.text());
+  };
+  for (const fails of [false, true]) {
+    if (fails) model.behave = ({ response }) => response.destroy();
+    for (const http1 of [true, false]) {
+      using client = Deno.createHttpClient({ http1 });
+      const target = `${CHAT}?alt=sse&key=s3cret&code=s3cret${texts.length}`;
+      const request = { method: "POST", body: JSON.stringify(chat("a")), client };
+      await send(proxy.url + target, request);
+      assert.equal(model.calls.at(-1)!.response.req.url, target);
+      await send(api + target, request);
+    }
+  }
+  texts.push(await proxy.raw("GET http://user:s3cret@localhost/a HTTP/1.1\r\nhost: localhost"));
+  using client = Deno.createHttpClient({ allowHost: true });
+  await send(`${api}/a?key=s3cret`, { headers: { host: "localhost:99999" }, client });
+  await until("the warning", () => server.output().stderr.includes("Invalid URL"));
+  await send(`${api}/metrics?key=s3cret`);
+  await send(`${api}/get?key=last&token=s3cret`);
+  await until("the last span", () => exported.includes("/get?key=last"));
+  assert.doesNotMatch([exported, server.output().stderr, ...texts].join(), /s3cret/);
+  for (const origin of [proxy.url, model.url]) {
+    assert.ok(exported.includes(`"${origin}${CHAT}?alt=sse&key=REDACTED&code=REDACTED"`));
+  }
 });

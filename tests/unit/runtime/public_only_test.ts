@@ -112,6 +112,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "tcp_state.ts",
     "streamed_blob.ts",
     "tcp_connect.ts",
+    "span_redaction.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);
