@@ -52,7 +52,12 @@ export const ANSWER_HEAD_BYTES_MAX = 512 * 1024, ANSWER_HEADERS_MAX = 256;
 export const UPSTREAM_SILENCE_MS_MAX = 15 * 60_000;
 /** How long an idle upstream connection is kept. vLLM and llama.cpp close theirs after 5 s. */
 export const UPSTREAM_IDLE_MS_MAX = 2000;
-/** The same for a request that cannot be resent. A server's shortest idle timeout is usually 1 s. */
+/**
+ * The same for a request that cannot be resent, on its client's own connection. The server's timer
+ * starts earlier than ours, so this stays just below the 2 s after which gunicorn closes.
+ */
+export const OWN_IDLE_MS_MAX = 1950;
+/** The same on a connection that clients share. A server's shortest idle timeout is usually 1 s. */
 export const UNREPEATABLE_IDLE_MS_MAX = 500;
 /** How long a server may take to close a connection, after it has announced that. */
 export const UPSTREAM_CLOSE_MS_MAX = 50;

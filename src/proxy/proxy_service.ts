@@ -466,7 +466,8 @@ export class ProxyService {
     if (joinedValue(head.lines, "upgrade")?.toLowerCase().includes("websocket")) {
       throw new ProxyError("unsupported", "WebSocket is not proxied: connect to the model server");
     }
-    if (!this.#options.hasFiles(this.openCount + this.#upstream.socketCount + 1)) {
+    while (!this.#options.hasFiles(this.openCount + this.#upstream.socketCount + 1)) {
+      if (this.#upstream.closeIdle()) continue;
       throw new ProxyError("overloaded", "too few file descriptors are left: raise ulimit -n");
     }
     if (this.openCount > HTTP_REQUESTS_MAX) {

@@ -1,9 +1,14 @@
 // The connection pools of `fetch` for one model server.
 //
-// `fetch` cannot choose or close a single connection, so all clients share its connections. After a
+// `fetch` cannot choose or close a single connection, so clients share its connections. After a
 // refusal the whole pool is replaced, as far as the allowance of ports goes.
+//
+// A client that pauses for longer than a shared connection may idle gets a pool of its own.
+import type { Presence } from "../presence.ts";
 import { UNREPEATABLE_IDLE_MS_MAX, UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
-import type { PortAllowance } from "./port_allowance.ts";
+import { OwnPool } from "./own_pool.ts";
+import { PortAllowance } from "./port_allowance.ts";
+import { ownIdleMsMax } from "./transport.ts";
 import type { ConnectionPool } from "./upstream_connection.ts";
 
 interface RouteOrigin extends Pick<ConnectionPool, "server" | "sweep" | "reusesConnections"> {
@@ -14,7 +19,12 @@ export class FetchRoute {
   /** The forward proxy or else the server, or null if that is unknown. */
   readonly firstHop: URL | null;
   answeredAtMs = -Infinity;
-  /** The pools, by how long they keep an idle connection. */
+  /** The Keep-Alive header of the last answer, or "". */
+  keepAlive = "";
+  readonly #ownPools = new WeakMap<Presence, OwnPool>();
+  /** A separate allowance, so that own pools never prevent a `discard()`. */
+  readonly #ownPorts: PortAllowance;
+  /** The shared pools, by how long they keep an idle connection. */
   readonly #clients = new Map<number, Deno.HttpClient>();
 
   /** `proxy` is the result of `forwardProxyOf()`. */
@@ -23,6 +33,7 @@ export class FetchRoute {
     readonly proxy: string | null,
     readonly ports: PortAllowance,
   ) {
+    this.#ownPorts = new PortAllowance(origin.sweep);
     this.firstHop = proxy === null ? null : URL.parse(proxy || origin.server);
     if (this.firstHop?.protocol.startsWith("socks")) this.firstHop.port ||= "1080";
   }
@@ -36,6 +47,27 @@ export class FetchRoute {
     if (isRepeatable) return this.#client(UPSTREAM_IDLE_MS_MAX);
     // Unless its body is streamed, `fetch` repeats a request if a reused connection closes.
     return this.#client(isStreamed ? UNREPEATABLE_IDLE_MS_MAX : 0);
+  }
+
+  /** Begins an unrepeatable request with a streamed body. The caller must call `endRequest()`. */
+  enterOwnPool(sender: Presence): OwnPool {
+    const pool = this.#ownPools.get(sender) ?? new OwnPool(this.origin.sweep);
+    this.#ownPools.set(sender, pool);
+    const { idleMs } = pool;
+    if (
+      pool.client === null && idleMs > UNREPEATABLE_IDLE_MS_MAX && this.origin.reusesConnections
+    ) {
+      const idleMsMax = ownIdleMsMax(this.keepAlive);
+      if (idleMs <= idleMsMax && this.#ownPorts.take(1)) {
+        pool.client = httpClient(this.proxy, idleMsMax);
+      }
+    }
+    pool.beginRequest();
+    return pool;
+  }
+
+  closeOwnPool(sender: Presence): void {
+    this.#ownPools.get(sender)?.close();
   }
 
   /** Gives up a pool that holds an unsafe connection. Its running requests go on. */

@@ -6,6 +6,7 @@ import type { BodySource, Bytes } from "../body_source.ts";
 import { returnedHeaders } from "../proxy_headers.ts";
 import { UPSTREAM_IDLE_MS_MAX } from "../proxy_limits.ts";
 import type { FetchRoute } from "./fetch_route.ts";
+import type { OwnPool } from "./own_pool.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { acceptEncoding, hasRequestBody } from "./request_head.ts";
 import { mayLeaveBodyUnread, type Transport, type TransportUser } from "./transport.ts";
@@ -15,6 +16,7 @@ export class FetchTransport extends PauseGate implements Transport {
   decodes = false;
   isConnecting = false;
   readonly #abort = new AbortController();
+  #ownPool: OwnPool | null = null;
   #reader: ReadableStreamDefaultReader<Bytes> | undefined;
 
   constructor(readonly route: FetchRoute) {
@@ -22,7 +24,11 @@ export class FetchTransport extends PauseGate implements Transport {
   }
 
   send(user: TransportUser): void {
-    this.#run(user).then(() => user.onEnd(null), (failure: Error) => {
+    this.#run(user).then(() => {
+      this.#ownPool?.endRequest();
+      user.onEnd(null);
+    }, (failure: Error) => {
+      this.#ownPool?.endRequest();
       const error = failure.cause ?? failure;
       user.onEnd({ kind: String(error).includes("(Connect)") ? "connect" : "cut", error });
     });
@@ -49,7 +55,9 @@ export class FetchTransport extends PauseGate implements Transport {
     // A server may compress unasked, and `fetch` then leaves the body as it is.
     this.decodes = encodings !== "identity";
     const content = contentOf(user);
-    const client = route.clientFor(user.isRepeatable, !(content instanceof Uint8Array));
+    const isStreamed = !(content instanceof Uint8Array);
+    if (isStreamed && request.sender) this.#ownPool = route.enterOwnPool(request.sender);
+    const client = this.#ownPool?.client ?? route.clientFor(user.isRepeatable, isStreamed);
     const { status, headers, body: answer } = await fetch(request.url, {
       method: request.method,
       headers: [...request.headers, ["via", user.via], ["accept-encoding", encodings]],
@@ -59,7 +67,11 @@ export class FetchTransport extends PauseGate implements Transport {
       signal,
     });
     route.answeredAtMs = route.nowMs();
-    if (mayLeaveBodyUnread(user, status)) route.discard(client);
+    route.keepAlive = headers.get("keep-alive") ?? "";
+    if (mayLeaveBodyUnread(user, status)) {
+      this.#ownPool?.close();
+      route.discard(client);
+    }
     this.#reader = answer?.getReader();
     if (signal.aborted) return this.cancel();
     const isChunked = headers.has("transfer-encoding");
@@ -74,6 +86,7 @@ export class FetchTransport extends PauseGate implements Transport {
       user.onData(piece);
       while (this.isPaused) await this.resumed();
     }
+    if (!signal.aborted) route.answeredAtMs = route.nowMs();
   }
 }
 

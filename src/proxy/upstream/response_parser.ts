@@ -37,6 +37,8 @@ export class ResponseParser {
   isReusable = true;
   /** Whether the server has announced that it closes the connection after this response. */
   isLast = false;
+  /** The last Keep-Alive header, or "". */
+  keepAlive = "";
   error: Error | null = null;
   readonly #pointer = llhttp.allocate("response");
   #isHeadRequest = false;
@@ -107,6 +109,7 @@ export class ResponseParser {
     const hasBody = !this.#isHeadRequest && status !== 204 && status !== 304;
     // A faulty server may still send a body that it has announced.
     const announcesBody = isChunked || length !== undefined && lengthBytes > 0;
+    this.keepAlive = headerValue(lines, "keep-alive") ?? "";
     this.isLast = !keepsAlive;
     this.isReusable &&= keepsAlive && (hasBody || !announcesBody);
     const isCloseDelimited = hasBody && api.llhttp_message_needs_eof(this.#pointer) === 1;

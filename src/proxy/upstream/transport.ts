@@ -1,5 +1,6 @@
 // The interface between an exchange and the connection or `fetch` that carries it.
 import type { BodySource, Bytes } from "../body_source.ts";
+import { OWN_IDLE_MS_MAX, UNREPEATABLE_IDLE_MS_MAX } from "../proxy_limits.ts";
 import type { AnswerHead, Exchange, UpstreamRequest } from "./upstream.ts";
 
 /** A transport must not be used after `cancel()`, or after it has called `onEnd()`. */
@@ -41,4 +42,12 @@ export interface TransportUser {
  */
 export function mayLeaveBodyUnread({ body }: TransportUser, status: number): boolean {
   return status >= 300 && (body instanceof Uint8Array ? body.length : body.lengthBytes) !== 0;
+}
+
+/**
+ * Returns how long a client's own connection may idle after an answer with this Keep-Alive header. A
+ * direct client could heed a shorter timeout, but the header does not pass a proxy.
+ */
+export function ownIdleMsMax(keepAlive: string): number {
+  return /\btimeout="?[01]\b/i.test(keepAlive) ? UNREPEATABLE_IDLE_MS_MAX : OWN_IDLE_MS_MAX;
 }

@@ -72,6 +72,13 @@ export class UpstreamClient implements Upstream {
     return Atomics.load(this.#origins.get(originOf(url))!.awaited, 0) > 0;
   }
 
+  /** Closes an idle connection, to free its file descriptor. Returns false if there is none. */
+  closeIdle(): boolean {
+    const oldest = this.#origins.values().find(({ idle }) => idle.length > 0)?.idle[0];
+    oldest?.cancel();
+    return oldest !== undefined;
+  }
+
   /** Fails all running and later requests, and closes the idle connections. */
   stop(): void {
     this.#stopError = new ProxyError("stopping", "the server is shutting down");

@@ -16,6 +16,7 @@ import { isNative, type Socket, writeAll } from "../../runtime/socket.ts";
 import { INPUT_BYTES_MAX } from "../llhttp.ts";
 import type { Presence } from "../presence.ts";
 import {
+  OWN_IDLE_MS_MAX,
   UNREPEATABLE_IDLE_MS_MAX,
   UPSTREAM_CLOSE_MS_MAX,
   UPSTREAM_IDLE_MS_MAX,
@@ -24,7 +25,12 @@ import type { Sweep, Swept } from "../sweep.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { requestHead } from "./request_head.ts";
 import { ResponseParser } from "./response_parser.ts";
-import { mayLeaveBodyUnread, type Transport, type TransportUser } from "./transport.ts";
+import {
+  mayLeaveBodyUnread,
+  ownIdleMsMax,
+  type Transport,
+  type TransportUser,
+} from "./transport.ts";
 
 /** A connection waits with a short buffer, and borrows a block while its reads fill their buffer. */
 const SHORT_BUFFER_BYTES = 8192, SPARE_BLOCKS_MAX = 8;
@@ -92,17 +98,19 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
 
   /** Whether it is kept for the next request of its sender, who could use no other. */
   get isReserved(): boolean {
-    return this.isDedicated && !this.sender!.hasLeft && this.#isRecent;
-  }
-
-  /** Whether it is open, and far from the server's idle timeout. */
-  get isFresh(): boolean {
-    return this.#isRecent && !hasPeerClosed(this.#fd);
+    return this.isDedicated && !this.sender!.hasLeft && this.#idleMs <= OWN_IDLE_MS_MAX;
   }
 
   /** The exchange that looks for a connection has just read the clock. */
-  get #isRecent(): boolean {
-    return this.#pool.sweep.recentMs - this.#idleAtMs <= UNREPEATABLE_IDLE_MS_MAX;
+  get #idleMs(): number {
+    return this.#pool.sweep.recentMs - this.#idleAtMs;
+  }
+
+  /** Whether it is open, and recent enough for a request that cannot be resent. */
+  isFresh(isOwn: boolean): boolean {
+    const isRecent = this.#idleMs <= UNREPEATABLE_IDLE_MS_MAX ||
+      isOwn && this.#idleMs <= ownIdleMsMax(this.#parser!.keepAlive);
+    return isRecent && !hasPeerClosed(this.#fd);
   }
 
   send(user: TransportUser): void {

@@ -45,7 +45,7 @@ export class UpstreamOrigin implements ConnectionPool {
     if (found === undefined) return this.newConnection();
     if (isRepeatable) return found;
     // Sharing a connection fails less often than running out of ports.
-    if (found.isFresh && (found === own || !this.#mayClose(found))) return found;
+    if (found.isFresh(found === own) && (found === own || !this.#mayClose(found))) return found;
     // A server with a thread per connection may have no thread for another.
     found.cancel();
     return this.newConnection();
@@ -56,6 +56,7 @@ export class UpstreamOrigin implements ConnectionPool {
   }
 
   closeDedicated(sender: Presence): void {
+    this.#fetchRoute?.closeOwnPool(sender);
     const dedicated = this.idle.filter((each) => each.isDedicated && each.sender === sender);
     for (const connection of dedicated) if (this.#mayClose(connection)) connection.cancel();
   }

@@ -4,6 +4,7 @@ import { createServer } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Presence } from "../../../src/proxy/presence.ts";
 import {
+  OWN_IDLE_MS_MAX,
   UNREPEATABLE_IDLE_MS_MAX,
   UPSTREAM_CLOSE_MS_MAX,
 } from "../../../src/proxy/proxy_limits.ts";
@@ -68,11 +69,11 @@ test("only a repeatable request is resent, and only once", async (server, client
 
 test("an unrepeatable request avoids a connection that may time out", async (server, client) => {
   const first = await roundTrip(server, client);
-  client.advance(UNREPEATABLE_IDLE_MS_MAX);
+  client.advance(OWN_IDLE_MS_MAX);
   assert.equal(await answer(server, sendOnce(client)), first);
-  client.advance(UNREPEATABLE_IDLE_MS_MAX + 1);
+  client.advance(OWN_IDLE_MS_MAX + 1);
   assert.equal(await roundTrip(server, client), first);
-  client.advance(UNREPEATABLE_IDLE_MS_MAX + 1);
+  client.advance(OWN_IDLE_MS_MAX + 1);
   assert.notEqual(await answer(server, sendOnce(client)), first);
   await first.closed();
 });
@@ -162,4 +163,43 @@ Deno.test("through a forward proxy, an unrepeatable request reuses connections, 
     peer.end();
     assert.match(await call.result, CUT);
   }
+});
+
+test("clients that send once a second keep their own connections", async (server, client) => {
+  const senders = [new Presence(), new Presence(), new Presence()];
+  for (let i = 0; i < 9; i++) {
+    assert.equal(await answer(server, sendOnce(client, senders[i % 3])), server.peers[i % 3]);
+    client.advance(333);
+  }
+  assert.ok(client.upstream.closeIdle());
+  await server.peers[0].closed();
+});
+
+test("an announced timeout of 1 s shortens the idle time", async (server, client) => {
+  for (const seconds of [10, 2, 1]) {
+    const peer = await answer(server, sendOnce(client), `${OK}Keep-Alive: timeout=${seconds}\r\n`);
+    client.advance(UNREPEATABLE_IDLE_MS_MAX + 1);
+    assert.equal(await answer(server, sendOnce(client)) === peer, seconds > 1);
+  }
+});
+
+Deno.test("through a forward proxy, a client that pauses gets its own connection", async () => {
+  using server = await new RawServer().listen();
+  using client = clientWithEnv(server.url, { HTTP_PROXY: server.url });
+  const afterPause = (start?: string): Promise<Peer> => {
+    client.advance(1000);
+    return answer(server, sendOnce(client), start);
+  };
+  const shared = await afterPause();
+  const used = new Set<Peer>();
+  await until(
+    "a connection is reused",
+    async () => used.size === used.add(await afterPause()).size,
+  );
+  assert.ok(!used.has(shared) && !used.has(await answer(server, sendOnce(client, new Presence()))));
+  const refused = await afterPause("HTTP/1.1 401 \r\n");
+  const last = await afterPause();
+  assert.notEqual(last, refused);
+  client.sender.leave();
+  await last.closed();
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Presence } from "../../../src/proxy/presence.ts";
-import { UNREPEATABLE_IDLE_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
+import { OWN_IDLE_MS_MAX } from "../../../src/proxy/proxy_limits.ts";
 import { type Peer, RawServer, sized, TestClient } from "../../support/proxy/raw_upstream.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
@@ -13,7 +13,7 @@ const steps = fc.array(
   fc.record({
     client: fc.nat(2),
     reconnects: rarely,
-    pauseMs: fc.constantFrom(0, 0, 0, 60, 300, 2500),
+    pauseMs: fc.constantFrom(0, 0, 0, 60, 300, 1000, 2500),
     isUnrepeatable: fc.boolean(),
     status: fc.constantFrom(200, 200, 200, 204, 401, 500),
     /** Whether the server closes the connection just as the next request arrives on it. */
@@ -51,7 +51,7 @@ Deno.test("connections are as safe as direct ones, and a busy client keeps its o
       const own = lastUses.get(sender);
       assert.ok((former?.status ?? 200) < 300, "a refused body reaches another request");
       if (isUnrepeatable && former !== undefined) assert.ok(former === own, "a foreign connection");
-      if (own?.isUnrepeatable && own.status < 300 && atMs - own.atMs <= UNREPEATABLE_IDLE_MS_MAX) {
+      if (own?.isUnrepeatable && own.status < 300 && atMs - own.atMs <= OWN_IDLE_MS_MAX) {
         assert.ok(peer === own.peer, "a needless handshake");
       }
       if (former?.dooms) {
