@@ -129,7 +129,7 @@ export class BufferBudget implements Swept {
   onSweep(nowMs: number): void {
     this.#serveWaiters();
     // The hits that wait for slow readers hold buffers, and will get their turn.
-    if (this.output.isFull && this.output.readers.length > 0) this.#restartWait();
+    if (this.output.delaysHits) this.#restartWait();
     if (nowMs < this.#waitEndsAtMs) return;
     this.sweep.delete(this);
     this.#isStuck = true;

@@ -75,6 +75,12 @@ export class WaitingOutput implements ByteAccount, Swept {
     return this.#bytes >= this.bytesMax + this.#creditBytes;
   }
 
+  /** Whether hits wait for memory that slow readers will soon have to give up. */
+  get delaysHits(): boolean {
+    return this.exceedsAllowance && this.readers.length > 0 &&
+      (this.#hits.length > 0 || this.#isMemoryShort);
+  }
+
   add(bytes: number): void {
     this.#bytes += bytes;
     this.gauge.add(bytes);
@@ -121,7 +127,10 @@ export class WaitingOutput implements ByteAccount, Swept {
     this.#isMemoryShort = residentBytes >= grantedBytes * SHORT_FRACTION_MIN ||
       borrowedBytes >= borrowedBytesMax;
     this.#excessBytes = Math.max(0, residentBytes - grantedBytes);
-    if (this.#isMemoryShort) return;
+    // No credit could satisfy such a crowd, and serving it leaves garbage that needs the memory.
+    const isCrowded =
+      this.#hits.reduce((sum, { bytes }) => sum + bytes, 0) > grantedBytes / workerCount;
+    if (this.#isMemoryShort || isCrowded) return;
     // Only half is taken at a time, because a response also needs memory that is not counted.
     const spareBytes = (grantedBytes * LENDING_FRACTION_MAX - residentBytes) / workerCount / 2;
     this.#creditBytes = Math.max(

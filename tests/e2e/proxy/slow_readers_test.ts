@@ -21,6 +21,8 @@ for reader in readers:
     reader.connect(("127.0.0.1", int(os.environ["PORT"])))
 for reader in readers:
     reader.sendall(os.environ["REQUEST"].encode())
+    if "AWAITS_HEAD" in os.environ:
+        assert reader.recv(12) == b"HTTP/1.1 200"
 print("sent", flush=True)
 time.sleep(120)`;
 const REQUESTS = [
@@ -94,3 +96,43 @@ Deno.test(
     assert.ok(anonymousPeakMib(server) < 192, `${anonymousPeakMib(server)} MiB`);
   },
 );
+
+Deno.test(
+  "2,000 stalled readers of relayed answers fit 256 MiB",
+  needsAll(needsLinux("/proc"), needs("python3")),
+  async () => {
+    const flags = ["--memory-limit", "256mb", "--maxmemory", "0"];
+    await using setup = await startProxy({ workers: 1, flags });
+    const { model, proxy, server } = setup;
+    const audio = new Uint8Array(400_000);
+    model.behave = ({ response }) => response.end(audio);
+    await using readers = new ShellProcess('exec python3 -c "$READERS"', {
+      READERS,
+      AWAITS_HEAD: "yes",
+      PORT: `${proxy.port}`,
+      REQUEST: "GET /audio HTTP/1.1\r\nhost: localhost\r\n\r\n",
+    });
+    await until(() => `all requests: ${readers.output}`, () => readers.output.includes("sent"));
+    assert.ok(await proxy.metric("mayfly_proxy_waiting_output_bytes") > 0);
+    assert.ok(anonymousPeakMib(server) < 224, `${anonymousPeakMib(server)} MiB`);
+  },
+);
+
+for (const http1 of [true, false]) {
+  Deno.test(`paused listeners of HTTP/${http1 ? 1 : 2} lose nothing in a small container`, async () => {
+    const flags = ["--memory-limit", "256mb", "--maxmemory", "0"];
+    await using setup = await startProxy({ workers: 1, flags });
+    const { model, proxy } = setup;
+    const audio = new Uint8Array(8 * 2 ** 20);
+    model.behave = ({ response }) => response.end(audio);
+    const listen = async (): Promise<void> => {
+      using client = Deno.createHttpClient({ http1 });
+      const { body } = await fetch(`${proxy.url}/audio`, { client });
+      await sleep(2 * CONTESTED_STALL_MS_MAX);
+      let lengthBytes = 0;
+      for await (const piece of body!) lengthBytes += piece.length;
+      assert.equal(lengthBytes, audio.length);
+    };
+    await Promise.all(Array.from({ length: 60 }, listen));
+  });
+}

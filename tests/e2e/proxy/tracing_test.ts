@@ -83,7 +83,10 @@ Deno.test("credentials in a URL reach only the upstream", async () => {
   const { model, proxy, server } = setup;
   const api = `http://127.0.0.1:${server.httpPort}`;
   const texts: string[] = [];
-  const send = async (url: string, init: RequestInit = {}): Promise<void> => {
+  const send = async (
+    url: string,
+    init?: RequestInit & { client: Deno.HttpClient },
+  ): Promise<void> => {
     const response = await fetch(url, init);
     texts.push([...response.headers].join(), await response.text());
   };

@@ -126,6 +126,18 @@ Deno.test("hits borrow only the memory that the process has left", async () => {
   assert.deepEqual([output.readers.length, world.cut], [24, []]);
 });
 
+Deno.test("a crowd of hits that can never fit borrows nothing", async () => {
+  const world = new World();
+  const { output } = world.budget;
+  output.process = { config: CONTAINER, residentBytes: () => 100 * MB };
+  for (let i = 0; i < 300; i++) void output.inTurn(MB, () => world.stall(`${i}`));
+  for (let i = 0; i < 5; i++) {
+    await nextTurn();
+    world.advance(1);
+  }
+  assert.deepEqual([output.readers.length, output.delaysHits], [3, true]);
+});
+
 Deno.test("readers are cut sooner while the process exceeds its limit", () => {
   const cutCounts = [250, 300].map((size) => {
     const world = new World();
