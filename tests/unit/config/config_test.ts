@@ -62,6 +62,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     maxmemoryBytes: 4 * GIB,
     evictionPolicy: "allkeys-lru",
     admission: "none",
+    grantedBytes: 8 * GIB,
     bufferBytes: 141 * 2 ** 20,
     lfuLogFactor: 1,
     lfuDecayMinutes: -1,
