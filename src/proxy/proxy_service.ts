@@ -171,13 +171,11 @@ export class ProxyService {
     report: RequestReport,
   ): Promise<ProxyAnswer> {
     const { method, url, forwarded: headers } = client.head;
-    const { callClient } = this.#parts;
-    const { openCount } = this;
     const guard = this.#guard;
     const recorder = this.#recorder;
     guard.check(client.head, client.remote);
-    checkForwardable(client.head, callClient.via);
-    checkCapacity(openCount, this.#options.hasFiles(openCount + callClient.socketCount + 1));
+    checkForwardable(client.head, this.#parts.callClient.via);
+    checkCapacity(this.openCount, this.#findFile());
     const preflight = guard.preflight(method, headers);
     if (preflight !== null) {
       report.settle({ kind: "preflight" });
@@ -193,6 +191,15 @@ export class ProxyService {
       return await recorder.answer({ ...routed, client, charge, report }, body);
     }
     return await this.#dispatcher.answer(routed, body, { client, charge, report });
+  }
+
+  /** Returns whether a call can get a file descriptor. Closes idle connections if necessary. */
+  #findFile(): boolean {
+    const { callClient } = this.#parts;
+    while (!this.#options.hasFiles(this.openCount + callClient.socketCount + 1)) {
+      if (!callClient.closeIdle()) return false;
+    }
+    return true;
   }
 
   #route(received: UpstreamRequest, report: RequestReport): RoutedRequest {

@@ -88,6 +88,7 @@ export function createParts(
     OUTPUT_SHARES * config.bufferBytes,
   );
   budget.output.onCut = () => log.warnOnce(READER_CUT);
+  budget.output.process = engine.services;
   const storeClient = new StoreClient({
     engine,
     gate,
@@ -110,6 +111,7 @@ export function createParts(
     ...upstreamOptions,
     // The runtime serves TLS and HTTP/2, and a token is cheapest if one loop serves both sides.
     loop: () => config.isProxyTls || servesHttp2() ? null : options.loop ?? null,
+    isMemoryContended: () => budget.isContended,
   });
   // The proxy's own requests are neither counted nor a model's work.
   const pollClient = new UpstreamClient({

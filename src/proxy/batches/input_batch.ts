@@ -250,11 +250,10 @@ export class InputBatch {
     const [{ key }] = this.#outputs.slots;
     const mismatch = findMismatch(this.#outputs.present(), this.#request.api);
     if (mismatch === null) return false;
+    const prefix = key.slice(0, key.lastIndexOf(":") + 1);
     this.#parts.log.warnOnce(
       `the proxy found outputs ${mismatch} under one name, and computes such batches again; ` +
-        `after a change, remove the old outputs with DELPREFIX ${
-          key.slice(0, key.lastIndexOf(":") + 1)
-        }`,
+        `after a change, remove the old outputs with DELPREFIX ${prefix}`,
     );
     this.#outputs.discard();
     return true;

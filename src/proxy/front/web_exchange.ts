@@ -16,7 +16,7 @@ import {
 import { type BodySource, type Bytes, partsReader, totalBytes } from "../messages/body_source.ts";
 import { Presence } from "../messages/presence.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
-import { forwardedHeaders, without } from "../messages/proxy_headers.ts";
+import { forwardedHeaders, offeredEncodings, without } from "../messages/proxy_headers.ts";
 import { BLOCK_BYTES, type BufferBudget, freePiece } from "../resources/buffer_budget.ts";
 import { SWEEP_MS, type Swept } from "../resources/sweep.ts";
 import { type RequestMemory, SlowReader } from "../resources/waiting_output.ts";
@@ -60,13 +60,13 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     readonly counters: Float64Array,
     readonly budget: BufferBudget,
   ) {
-    super(remote.presence);
+    const lines = requestHeaderLines(request);
+    super(remote.presence, offeredEncodings(lines));
     const { method: sent, url } = request;
     const method = LOWER_CASE_METHOD.test(sent) ? sent.toUpperCase() : sent;
     const announced = contentLength(request);
     // `request.body` would double the cost of a request that has a length.
     const lengthBytes = announced < 0 && request.body === null ? 0 : announced;
-    const lines = requestHeaderLines(request);
     this.head = { method, url, lines, forwarded: forwardedHeaders(lines), lengthBytes };
     // A signal that is created later misses a departure that has already happened.
     this.#signal = request.signal;
