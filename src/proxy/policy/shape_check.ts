@@ -40,7 +40,7 @@ export function readShaped(
 
 /** Whether an answer is media whose end could not be told from a failure. */
 export function lacksLength(shape: AnswerShape | undefined, head: AnswerHead): boolean {
-  return shape?.mediaNeedsLength === true && head.lengthBytes === Infinity &&
+  return shape?.mediaNeedsLength === true && (head.encodedBytes ?? head.lengthBytes) === Infinity &&
     shape.mediaType!.test(headerValue(head.headers, "content-type") ?? "");
 }
 

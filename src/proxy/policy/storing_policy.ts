@@ -33,6 +33,8 @@ export interface StoringParts {
   readonly ignoresNoStore: boolean | null;
 }
 
+/** Listing this path, to store speech without a length, must not delay the first audio. */
+const SPEECH_URL = /^[^?]*\/audio\/speech(?:\?|$)/;
 /** The providers that send `no-store` with ordinary answers. */
 const ALWAYS_NO_STORE = /^https?:\/\/api\.(?:cohere\.(?:com|ai)|groq\.com)(?::\d+)?\//;
 
@@ -71,7 +73,8 @@ export class AnswerInspection {
     this.check = new AnswerCheck(api, type, choices);
     // Gemini may stream with the content type of plain JSON.
     this.isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
-    this.flows = this.isLive || (api.shape !== undefined || /^audio\//i.test(type)) && flows(head);
+    const mayFlow = api.shape !== undefined || isListed && SPEECH_URL.test(upstream.url);
+    this.flows = this.isLive || mayFlow && flows(head);
     const isUnknownStream = isStream
       ? !this.check.hasEvents && !api.shape?.lastEvent
       : isListed && head.status === 200 && isUntypedStream(head);

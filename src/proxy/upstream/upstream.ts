@@ -31,6 +31,8 @@ export interface AnswerHead {
   readonly headers: Header[];
   /** The length of the body that the sink gets, or Infinity if it is unknown. */
   readonly lengthBytes: number;
+  /** The length before decompression, or Infinity. Set only if the body is decompressed. */
+  readonly encodedBytes?: number;
   /** Whether the body ends with the connection, so that a truncated one looks complete. */
   readonly isCloseDelimited: boolean;
 }

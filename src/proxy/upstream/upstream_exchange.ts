@@ -172,7 +172,12 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
       transport.resume();
     }
     const headers = without(head.headers, "content-encoding", "content-length");
-    return { ...head, headers, lengthBytes: isEmpty ? 0 : Infinity };
+    return {
+      ...head,
+      headers,
+      lengthBytes: isEmpty ? 0 : Infinity,
+      encodedBytes: head.lengthBytes,
+    };
   }
 
   async #readUpload(source: BodySource): Promise<Bytes | null> {

@@ -101,6 +101,13 @@ Deno.test("the proxy does no harm", async (t) => {
         response.writeHead(200, { "content-type": "audio/mpeg", "content-length": 3 }).end("all");
       await speak();
       assert.equal((await speak()).cache, "hit");
+      await proxy.command("FLUSHALL");
+      const body = gzipSync("all");
+      const headers = { "content-encoding": "gzip", "content-length": body.length };
+      model.behave = ({ response }) =>
+        response.writeHead(200, { "content-type": "audio/mpeg", ...headers }).end(body);
+      await speak();
+      assert.equal((await speak()).cache, "hit");
     },
 
     async "a route that leaves its shape gets each input once, and its answers are joined"() {
