@@ -24,7 +24,11 @@ import { judgeEntry } from "../policy/hit_policy.ts";
 import { isUntyped } from "../policy/listed_answers.ts";
 import { AnswerInspection, type ExpectedAnswer } from "../policy/storing_policy.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
-import { CACHED_BYTES_MAX, STREAM_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
+import {
+  CACHED_BYTES_MAX,
+  PIECE_BYTES_MAX,
+  STREAM_WAIT_MS_MAX,
+} from "../resources/proxy_limits.ts";
 import { renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import { answerDistance } from "../retention/vector_match.ts";
 import {
@@ -248,6 +252,10 @@ export class SharedAnswer implements CallOwner {
     this.charge.add(-CALL_BYTES - this.#body.length);
     this.#body = NO_BYTES;
     if (!this.hasClients) this.charge.release();
+    else if (buffer.lengthBytes > PIECE_BYTES_MAX && !this.#parts.budget.output.exceedsAllowance) {
+      // Paused readers must not hold the buffers that other calls need.
+      this.charge.becomeOutput();
+    }
   }
 
   async #read(key: string): Promise<Entry<AnswerDescription> | null> {

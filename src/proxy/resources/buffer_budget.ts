@@ -86,7 +86,8 @@ export class BufferBudget implements Swept {
 
   /** How long a client may hold its response's memory without reading. */
   get unreadMsMax(): number {
-    return this.freeBytes < this.bytesMax / 2 ? HTTP_STALL_MS_MAX : UNREAD_MS_MAX;
+    const isShort = this.freeBytes < this.bytesMax / 2 && this.output.isProcessShort;
+    return isShort ? HTTP_STALL_MS_MAX : UNREAD_MS_MAX;
   }
 
   open(): Charge {

@@ -75,6 +75,13 @@ export class WaitingOutput implements ByteAccount, Swept {
     return this.#bytes >= this.bytesMax + this.#creditBytes;
   }
 
+  /** Whether the process is close to its memory limit, or cannot tell. */
+  get isProcessShort(): boolean {
+    const { process } = this;
+    return process === null ||
+      process.residentBytes() >= process.config.grantedBytes * SHORT_FRACTION_MIN;
+  }
+
   /** Whether hits wait for memory that slow readers will soon have to give up. */
   get delaysHits(): boolean {
     return this.exceedsAllowance && this.readers.length > 0 &&

@@ -136,3 +136,15 @@ for (const http1 of [true, false]) {
     await Promise.all(Array.from({ length: 60 }, listen));
   });
 }
+
+Deno.test("the unread answer of a finished call leaves the buffers to other calls", async () => {
+  await using setup = await startProxy({ workers: 1, flags: ["--proxy-cache-path", "/audio"] });
+  const { model, proxy } = setup;
+  const audio = new Uint8Array(30 * 2 ** 20);
+  model.behave = ({ response }) => response.end(audio);
+  const paused = await proxy.open("/audio", {});
+  const waiting = () => proxy.metric("mayfly_proxy_waiting_output_bytes");
+  await until("the answer counts as output", waiting, (bytes) => bytes >= audio.length);
+  assert.equal((await paused.bytes()).length, audio.length);
+  await proxy.untilIdle();
+});

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { BLOCK_BYTES, BufferBudget } from "../../../src/proxy/resources/buffer_budget.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
 import { until } from "../../support/polling.ts";
+import { UNREAD_MS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
+import { HTTP_STALL_MS_MAX } from "../../../src/limits.ts";
 
 const MIB = 2 ** 20, BUDGET_BYTES = 256 * MIB;
 const newBudget = () => new BufferBudget(new Float64Array(COUNTER.proxyBytesNow + 1), BUDGET_BYTES);
@@ -68,4 +70,16 @@ Deno.test("a charge that is kept for some work is released after it", async () =
   assert.equal(budget.freeBytes, BUDGET_BYTES - MIB);
   work.reject();
   await until("the release", () => budget.freeBytes === BUDGET_BYTES);
+});
+
+Deno.test("full buffers shorten a reader's pause only if the process is short of memory", () => {
+  const budget = newBudget();
+  budget.add(BUDGET_BYTES);
+  for (const [resident, pauseMs] of [[90, UNREAD_MS_MAX], [95, HTTP_STALL_MS_MAX]]) {
+    budget.output.process = {
+      config: { grantedBytes: 100, workerCount: 1 },
+      residentBytes: () => resident,
+    };
+    assert.equal(budget.unreadMsMax, pauseMs);
+  }
 });
