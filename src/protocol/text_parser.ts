@@ -14,8 +14,8 @@ const [A, E, L, P, S, T, U, X] = [97, 101, 108, 112, 115, 116, 117, 120];
  * without updating `argCount`, and returns their number.
  *
  * For SET and PUT, the value is the rest of the line after the key and one blank. SET splits off a
- * trailing `EX|PX|EXAT|PXAT|TTL <integer>` and the blank before it, unless that would leave the
- * value empty. TTL is rewritten to EX in place.
+ * trailing `EX|PX|EXAT|PXAT|TTL <integer>` with one blank before it and any after it, unless that
+ * would leave the value empty. TTL is rewritten to EX in place.
  */
 export function splitText(batch: RequestBatch, start: number, end: number): number {
   batch.reserveArguments(batch.argCount + ((end - start) >> 1) + 1);
@@ -52,7 +52,8 @@ export function splitText(batch: RequestBatch, start: number, end: number): numb
 function splitExpiry(batch: RequestBatch, value: number): number {
   const { bytes, argStart, argEnd } = batch;
   const start = argStart[value];
-  const end = argEnd[value];
+  let end = argEnd[value];
+  while (end > start && isBlank(bytes[end - 1])) end--;
   let number = end;
   while (number > start && bytes[number - 1] >= ZERO && bytes[number - 1] <= ZERO + 9) number--;
   if (number === end) return 3;

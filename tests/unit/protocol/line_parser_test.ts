@@ -185,6 +185,19 @@ Deno.test("parseRequests() splits a trailing expiry off SET's value if a value r
   assert.deepEqual(text("SET k v EX 5 PX 6"), ["SET", "k", "v EX 5", "PX", "6"]);
 });
 
+Deno.test("parseRequests() ignores blanks after SET's expiry, and keeps those after a value", () => {
+  for (const blanks of [" ", "\t", "  \t "]) {
+    for (const option of ["EX", "PX", "EXAT", "PXAT"]) {
+      assert.deepEqual(text(`SET k v ${option} 60${blanks}`), ["SET", "k", "v", option, "60"]);
+    }
+    assert.deepEqual(text(`SET k v  TTL 60${blanks}`), ["SET", "k", "v ", "ex", "60"]);
+    for (const value of ["", "v", "v 60", "EX 60", "v EX", "v EX 6 0"]) {
+      assert.deepEqual(text(`SET k ${value}${blanks}`), ["SET", "k", value + blanks]);
+    }
+    assert.deepEqual(text(`PUT k v EX 60${blanks}`), ["PUT", "k", `v EX 60${blanks}`]);
+  }
+});
+
 Deno.test("restoreLines() undoes changes in place, so that a waiting command parses the same", () => {
   for (const line of ["SET k v TTL 5\n", "set k v ttl 5\n", 'SET k "a\\tb" EX 5\r\n']) {
     const input = `PING\n${line}`, bytes = new Uint8Array(input.length + 8);
@@ -201,7 +214,7 @@ Deno.test("restoreLines() undoes changes in place, so that a waiting command par
 Deno.test("parseRequests() leaves a suffix that is not an expiry in SET's value", () => {
   const values = [
     ...["EX 5", "TTL 5", " EX 5", "EX", "5", "v EX", "v EX 5x", "v EX x5", "v EX5", "vEX 5"],
-    ...["v EX 5 ", "v EX +5", "v EX -", "v EX 5.0", "v EXX 5", "v PTTL 5", "v TT 5", "v E 5"],
+    ...["v EX 5 x", "v EX +5", "v EX -", "v EX 5.0", "v EXX 5", "v PTTL 5", "v TT 5", "v E 5"],
     ...["v EXAX 5", "v KEEPTTL", "v NX", "-5", " 5", "v 5", "v -5", ""],
   ];
   for (const value of values) {
