@@ -186,6 +186,8 @@ export interface Session {
   readonly isNode?: boolean;
   /** True if the session lasts for only one request, as with HTTP. */
   readonly isOneRequest?: boolean;
+  /** True for an HTTP read of one key, whose PTTL needs only the permission for GET. */
+  readonly readsTtlWithValue?: boolean;
   /** The lease holder IDs of a forwarded command's client, as the other node has computed them. */
   holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */

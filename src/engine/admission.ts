@@ -36,6 +36,8 @@ import type { WorkerMetrics } from "../telemetry/metrics.ts";
 
 const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
 const FLUSHALL = COMMANDS.get("flushall"), FLUSHDB = COMMANDS.get("flushdb");
+const GET = COMMANDS.get("get");
+const PTTL = COMMANDS.get("pttl");
 
 /**
  * The ring space reserved for a script. A longer WAL record spills into a block, and the reserved
@@ -136,7 +138,8 @@ export class Admission {
       return errors.NOT_IN_MULTI;
     }
     if (session.permissions !== null) {
-      const denial = session.permissions.denial(command, c.batch, c.first, c.argCount);
+      const checked = this.#checkedAs(command);
+      const denial = session.permissions.denial(checked, c.batch, c.first, c.argCount);
       if (denial !== null) return this.#deny(command, denial, path);
     }
     const isFromClient = path <= QUEUEING;
@@ -248,7 +251,10 @@ export class Admission {
     if (!this.#isShortKey(command, first, argCount)) return null;
     if (command.deniesOom && c.store.account.isOverdrawn) return null;
     const permissions = c.session.permissions, router = this.#router;
-    if (permissions !== null && permissions.denial(command, batch, first, argCount) !== null) {
+    if (
+      permissions !== null &&
+      permissions.denial(this.#checkedAs(command), batch, first, argCount) !== null
+    ) {
       return null;
     }
     if (router === null || !router.isActive) return command;
@@ -416,12 +422,19 @@ export class Admission {
 
   #deny(command: Command, denial: Denial, path: EntryPath): string {
     const { session, services } = this.#context;
+    // The ACL log already has this denial, from the GET of the same request.
+    if (this.#checkedAs(command) !== command) return denialText(denial, session.user);
     const isInMulti = path === QUEUEING || path === IN_EXEC;
     const context = path === IN_SCRIPT ? "lua" : isInMulti ? "multi" : "toplevel";
     services.denials.note(session, reasonWord(denial), context, denial.object);
     if (command.name === "client|setinfo") noteLibrary(this.#context);
     if (path === IN_SCRIPT) return scriptDenialText(denial, session.user);
     return path === IN_EXEC ? queuedDenialText(denial) : denialText(denial, session.user);
+  }
+
+  /** Returns the command whose permissions apply to `command`. */
+  #checkedAs(command: Command): Command {
+    return command === PTTL && this.#context.session.readsTtlWithValue === true ? GET : command;
   }
 
   #isDebugEnabled(): boolean {

@@ -77,6 +77,7 @@ export function getKey(c: RequestContext): Answer {
   if (lease !== null) return getLease(c, key, lease);
   const { runner, writers } = c.tools, writer = writers.takeRaw();
   if (isHead) c.session.readMode = READ_PLAIN;
+  c.session.readsTtlWithValue = true;
   // The reads of a batch are validated together, so both see one state. GET comes first, because it
   // may wait.
   return andThen(runner.run(c.session, [["GET", key], ["PTTL", key]], writer), () => {

@@ -67,6 +67,30 @@ Deno.test("the GET shortcut works with passwords, and passes admission", async (
   assert.equal(commands.totals(COMMAND_NAMES.indexOf("get"))!.rejected, 4);
 });
 
+Deno.test("+get on a key suffices for every read of it, and allows nothing else", async () => {
+  const http = new HttpPath({ users: "user reader on >pw %R~a* +get (~b* +pttl)" });
+  const headers = { authorization: `Basic ${btoa("reader:pw")}` };
+  const reads = [["GET", ""], ["HEAD", ""], ["GET", "?db=0"]];
+  for (const name of ["", "%20x", "x".repeat(300)]) {
+    for (const bytes of [1, 20_000, 2 ** 21]) {
+      const body = "v".repeat(bytes);
+      for (const [key, status, ttl] of [[`a${name}`, 200, "60"], [`b${name}`, 403, null]]) {
+        await http.request(`/v1/keys/${key}?ttl=60`, { method: "PUT", body });
+        for (const [method, query] of reads) {
+          const response = await http.request(`/v1/keys/${key}${query}`, { method, headers });
+          assert.deepEqual(
+            [response.status, response.headers.get("mayfly-ttl"), await response.text() === body],
+            [status, ttl, status === 200 && method === "GET"],
+            `${method} ${key}${query} of ${bytes} bytes`,
+          );
+        }
+      }
+    }
+  }
+  assert.equal((await http.request("/v1/keys/a%20missing", { headers })).status, 404);
+  assert.match(await (await http.post("/v1/command", ["PTTL", "a"], headers)).text(), /NOPERM/);
+});
+
 Deno.test("Mayfly-Consistency sets the level of a request's session on a cluster node", async () => {
   const http = new HttpPath(), { engine } = http.path, run = engine.run.bind(engine);
   Object.assign(http.services, { cluster: { facts: null } });
