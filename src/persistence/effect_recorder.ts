@@ -75,6 +75,8 @@ export class EffectRecorder implements EffectLog {
   published = 0;
   /** Tracks the keys with uncommitted writes on a cluster node. Null on a standalone server. */
   changedKeys: ChangedKeys | null = null;
+  /** Takes over waking the WAL thread after a batch, if `scheduleSync()` returns true. */
+  syncScheduler: { scheduleSync(): boolean } | null = null;
 
   readonly #store: Store;
   readonly #ring: Ring;
@@ -104,16 +106,10 @@ export class EffectRecorder implements EffectLog {
   /** The bytes that the running command has requested for its effects. */
   #requestedBytes = 0;
   readonly #ringRecordBytesMax: number;
-  readonly #syncsAfterRound: () => boolean;
 
-  /**
-   * `syncsAfterRound` returns true if the worker starts a sync once it has served all ready
-   * clients. Waking the WAL thread for the first of them would split their writes over many syncs.
-   */
-  constructor(store: Store, ring: Ring, syncsAfterRound: () => boolean = () => false) {
+  constructor(store: Store, ring: Ring) {
     this.#store = store;
     this.#ring = ring;
-    this.#syncsAfterRound = syncsAfterRound;
     this.#encoders = createEncoders(store);
     this.#lists = new ListEffects(store.createList());
     this.#carrier = new GroupCarrier(store);
@@ -606,7 +602,7 @@ export class EffectRecorder implements EffectLog {
     // cost.
     if (this.#publishedAtLastWake === this.published) return;
     this.#publishedAtLastWake = this.published;
-    if (!this.#syncsAfterRound() || this.#ring.isGathering) this.#ring.wake();
+    if (this.syncScheduler?.scheduleSync() !== true || this.#ring.isGathering) this.#ring.wake();
   }
 
   /** Returns all credit when the worker exits. */

@@ -6,7 +6,7 @@ import { clockKindOf } from "../config/eviction_policies.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Store } from "../store/store.ts";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
-import { FSYNC_ALWAYS, ROLE_FIRST_WORKER } from "../wal/wal_state.ts";
+import { ROLE_FIRST_WORKER } from "../wal/wal_state.ts";
 import { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import type { Ring } from "../wal/ring.ts";
 import { InPlaceWriter } from "../wal/writer/in_place_writer.ts";
@@ -40,7 +40,7 @@ export function openWorkerLog(
   const role = ROLE_FIRST_WORKER + workerIndex;
   const disk: DirectoryDisk | null = isOnDisk ? new DirectoryDisk(config.dataDir) : null;
   const inPlace = disk && new InPlaceWriter(disk, ring, role, new StoreParts(store));
-  const recorder = new EffectRecorder(store, ring, () => isOnDisk && ring.fsync === FSYNC_ALWAYS);
+  const recorder = new EffectRecorder(store, ring);
   return { disk, inPlace, recorder };
 }
 

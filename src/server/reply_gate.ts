@@ -15,6 +15,7 @@ import type { ReadDependencies } from "../engine/router.ts";
 import { FSYNC_ALWAYS } from "../wal/wal_state.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { ReplyHold } from "./tcp/output_queue.ts";
+import { RESOLVED } from "../runtime/microtask_call.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { isWriteTicket, WriteGate } from "./write_gate.ts";
 
@@ -84,6 +85,8 @@ export class ReplyGate implements ReplyHold {
   #publishedAtBegin = 0;
   #failuresAtBegin = 0;
   #wasPaused = false;
+  /** The WAL position that `scheduleSync()` has yet to see synced, or null. */
+  #scheduledTo: number | null = null;
 
   constructor(
     ring: Ring,
@@ -206,6 +209,26 @@ export class ReplyGate implements ReplyHold {
     });
   }
 
+  /**
+   * Ensures that the published records are synced, whether or not a reply waits for them. Held
+   * replies start that sync once all ready clients are served, because waking the WAL thread for
+   * the first would split their writes over many syncs. Returns false, and leaves the waking to the
+   * caller, unless the WAL is on disk and the policy is `always`.
+   */
+  scheduleSync(): boolean {
+    if (this.#inPlace === null || this.#ring.fsync !== FSYNC_ALWAYS) return false;
+    if (this.#scheduledTo === null) void RESOLVED.then(this.#wakeUnlessHeld);
+    this.#scheduledTo = this.#ring.tail;
+    return true;
+  }
+
+  /** Leaves the scheduled records to the WAL thread, once no held reply can start their sync. */
+  readonly #wakeUnlessHeld = (): void => {
+    if (this.#isRunning || this.#scheduledTo === null) return;
+    if (!this.#ring.isSynced(this.#scheduledTo)) this.#ring.wake();
+    this.#scheduledTo = null;
+  };
+
   async #run(): Promise<void> {
     this.#isRunning = true;
     const ring = this.#ring, lease = this.#lease;
@@ -223,6 +246,7 @@ export class ReplyGate implements ReplyHold {
       else if (!await this.#writeInPlace()) await awaitInRuntime(ring.syncedChanged(seen, WAIT_MS));
     }
     this.#isRunning = false;
+    this.#wakeUnlessHeld();
   }
 
   /** Writes the records of this event loop iteration. Returns false if another thread will. */

@@ -318,8 +318,8 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
     cluster,
     lease,
     ...own,
-    createGate: (engine: Engine) =>
-      new ReplyGate(
+    createGate: (engine: Engine) => {
+      const gate = new ReplyGate(
         ring,
         () => own.recorder.published,
         own.inPlace,
@@ -327,7 +327,10 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
         defaultLevel(config),
         io.loop && (() => io.loop!.wait()),
         engine.readDependencies,
-      ),
+      );
+      own.recorder.syncScheduler = gate;
+      return gate;
+    },
     helpLoading: () => {
       if (onDisk !== null) parts.startLoadHelper(onDisk, store, config, settings);
     },
