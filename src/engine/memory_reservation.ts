@@ -230,7 +230,9 @@ export class MemoryReservation {
     if (!retry.needsMemory) return false;
     let bytes = retry.bytes;
     if (command.copiesValue && c.peek(1) !== 0) bytes = store.bytesOf(c.shard, c.ref);
-    this.#neededBytes = Math.max(bytes, this.logBytes - fixedBytes(c.argCount));
+    this.#neededBytes = retry.isTotal
+      ? bytes
+      : Math.max(bytes, this.logBytes - fixedBytes(c.argCount));
     // A single-key write evicts its own key as a last resort. A source key cannot be evicted.
     this.#hasSources = command.kind === CHANGE_ALL && command.valueArgument >= 0;
     if (store.account.overdraft !== NO_OVERDRAFT) return false;
@@ -241,6 +243,7 @@ export class MemoryReservation {
       }
       for (const size of sizes.values()) bytes += size;
     }
+    if (retry.isTotal) bytes += c.staging.bytes;
     return bytes > store.account.limitBytes;
   }
 

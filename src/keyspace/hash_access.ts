@@ -2,17 +2,20 @@
 import { BAD_FORMAT } from "../protocol/error_replies.ts";
 import {
   type ChangeEvent,
+  DRAINING_OVERDRAFT,
   entries,
   isOutsideName,
   KEEP_EXPIRY,
   mutating,
-  NameReservation,
+  OutsideReservation,
+  segmentBytes,
+  segmentBytesMin,
   type Shard,
   TYPE_HASH,
 } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
 import type { HashFields } from "../rdb/hash.ts";
-import { isStaged } from "./large_arguments.ts";
+import { discardStaged, isStaged, unstagedBytes } from "./large_arguments.ts";
 import { hasLogSpaceForNames } from "./long_names.ts";
 import type { Staging } from "./staging.ts";
 import { COMPUTED, DELETED, EXPIRES, HashChanges, SET } from "./hash_changes.ts";
@@ -42,7 +45,9 @@ export class HashAccess extends HashReader {
   readonly computed: PaddedBytes = new PaddedBytes();
   /** Preallocated long values, as triples of argument index, length and reference. */
   readonly #preallocated: number[] = [];
-  readonly #names = new NameReservation();
+  readonly #names = new OutsideReservation();
+  /** The size of the entries for which a new hash was created. */
+  #createdWords = 0;
 
   constructor(c: KeyAccess, readonly staging: Staging) {
     super(c);
@@ -124,9 +129,8 @@ export class HashAccess extends HashReader {
    * Reserves memory for `count` field-value pairs, starting at argument `from`, so that the command
    * cannot fail midway. Call it after `findForWrite()`.
    *
-   * For a large hash the memory is preallocated, and `commit()` frees what is unused. If only free
-   * slots of mixed sizes remain, the check is an estimate. A command that then fails midway keeps
-   * and logs the fields that it has already stored.
+   * For a large hash the memory is preallocated, and `commit()` frees what is unused. A write that
+   * outgrows its reservation cannot restore the values that it has replaced, so it uses the overdraft.
    */
   admitPairs(keyIndex: number, from: number, count: number, expires = false): boolean {
     this.c.store.beginUnloggedChange();
@@ -136,8 +140,10 @@ export class HashAccess extends HashReader {
       count,
       expires || this.c.fieldExpiresAtMs !== 0,
     );
-    if (!isAdmitted && this.#preallocated.length > 0) this.#freePreallocated();
-    return isAdmitted;
+    if (isAdmitted) return true;
+    this.#freePreallocated();
+    this.#discard();
+    return false;
   }
 
   #admitPairs(keyIndex: number, from: number, count: number, expires: boolean): boolean {
@@ -152,21 +158,28 @@ export class HashAccess extends HashReader {
       if (each > wordsEach) wordsEach = each;
       if (hash.isLong(nameBytes, valueBytes)) hasLong = true;
       if (isOutsideName(nameBytes) && !this.findField(at - c.first)) {
-        this.#names.add(nameBytes);
+        this.#names.addName(nameBytes);
         hasLong = true;
       }
     }
-    if (!this.exists) return this.#create(keyIndex, words);
+    if (!this.exists) {
+      if (!this.#create(keyIndex, words)) return false;
+      // A new hash that does not fit is discarded, but that would also free its staged blocks.
+      if (this.staging.isEmpty) return true;
+    }
     if (hash.hasSpace(words) && !hasLong) return true;
     // If there is memory for all pairs, they need not be looked up to see which are new.
-    if (!hasLong && hash.reserveAmply(words)) return this.#hasReservation = true;
+    if (!hasLong && hash.reserveAmply(words, count)) return this.#hasReservation = true;
     words = 0;
+    let fields = 0;
     for (let at = first; at < end; at += 2) {
       const valueBytes = argEnd[at + 1] - argStart[at + 1];
       if (!this.#preallocate(at, valueBytes)) return false;
-      words += hash.wordsToSet(view, argStart[at], argEnd[at], valueBytes, expires);
+      const each = hash.wordsToSet(view, argStart[at], argEnd[at], valueBytes, expires);
+      words += each;
+      if (each > 0) fields++;
     }
-    return this.#admit(words, wordsEach, count);
+    return this.#admit(words, wordsEach, fields);
   }
 
   /** Like `admitPairs()`, but reserves memory for the expiry times of `count` fields. */
@@ -188,16 +201,22 @@ export class HashAccess extends HashReader {
 
   #admit(words: number, wordsEach: number, fields: number): boolean {
     if (words === 0) return true;
-    this.#hasReservation = this.hash.reserve(words, wordsEach, fields, this.#names.pages);
-    return this.#hasReservation || this.#requestMemory(words * 4 + this.#names.bytes);
+    this.#hasReservation = this.hash.reserve(words, wordsEach, fields, this.#names.bytes);
+    if (this.#hasReservation) return true;
+    if (this.#hasBacklog) return this.#requestMemory(0);
+    // The retry allocates the long values again.
+    const preallocated = this.#preallocated;
+    for (let i = 0; i < preallocated.length; i += 3) this.#names.addValue(preallocated[i + 1]);
+    return this.c.retry.forTotalMemory(segmentBytes(words * 4, fields) + this.#names.bytes);
   }
 
   /** Creates a hash for `commit()` to link. Returns false if out of memory. */
   #create(keyIndex: number, words: number): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs)) {
-      return this.c.requestMemory(words * 4);
+      return this.c.requestMemory(segmentBytesMin(words * 4));
     }
+    this.#createdWords = words;
     this.isNew = true;
     return true;
   }
@@ -329,10 +348,40 @@ export class HashAccess extends HashReader {
     );
     if (result < 0) {
       if (typeof allocated === "number" && allocated !== 0) hash.freeValue(valueBytes, allocated);
-      this.#requestMemory(valueBytes + Math.max(end - start, this.#names.bytes));
+      if (this.#mayOverdraw) {
+        return this.#setOverdrawn(keyIndex, fieldIndex, valueIndex, expiresAtMs);
+      }
+      const missingBytes = valueIndex === COMPUTED
+        ? valueBytes
+        : unstagedBytes(c, this.staging, valueIndex);
+      this.#requestMemory(missingBytes + Math.max(end - start, this.#names.bytes));
+      if (this.isNew) c.retry.forMemory(c.retry.bytes + segmentBytesMin(this.#createdWords * 4));
       this.#discard();
     } else this.#changes.add(SET, fieldIndex, valueIndex, hash.location.expiresAtMs);
     return result;
+  }
+
+  /** Whether a write that lacks memory is past the point where it can fail, and may yet get more. */
+  get #mayOverdraw(): boolean {
+    return !this.#changes.isEmpty && (!this.isNew || !this.staging.isEmpty) &&
+      this.c.store.account.overdraft !== DRAINING_OVERDRAFT;
+  }
+
+  // The closures have their own methods, so that the callers allocate no context for them.
+  #setOverdrawn(
+    keyIndex: number,
+    fieldIndex: number,
+    valueIndex: number,
+    expiresAtMs: number,
+  ): number {
+    return this.c.store.account.withOverdraft(() =>
+      this.set(keyIndex, fieldIndex, valueIndex, expiresAtMs)
+    );
+  }
+
+  #setExpiryOverdrawn(fieldIndex: number, expiresAtMs: number): boolean {
+    this.findField(fieldIndex);
+    return this.c.store.account.withOverdraft(() => this.setFieldExpiry(fieldIndex, expiresAtMs));
   }
 
   /** Deletes the field that argument `fieldIndex` names. Returns false if it does not exist. */
@@ -352,6 +401,7 @@ export class HashAccess extends HashReader {
   setFieldExpiry(fieldIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     if (this.hash.setFoundExpiry(expiresAtMs) < 0) {
+      if (this.#mayOverdraw) return this.#setExpiryOverdrawn(fieldIndex, expiresAtMs);
       this.#requestMemory(0);
       this.#discard();
       return false;
@@ -420,6 +470,7 @@ export class HashAccess extends HashReader {
     const c = this.c, hash = this.hash;
     if (this.#preallocated.length > 0) this.#freePreallocated();
     if (!this.#changes.isEmpty && this.#wantsFields(hash.shard)) this.#changes.reportFields();
+    this.#endReservation();
     if (this.isNew) {
       if (hash.fieldCount === 0) {
         this.#discard();
@@ -428,10 +479,6 @@ export class HashAccess extends HashReader {
       this.#link(keyIndex);
       c.notify(event, keyIndex);
       return true;
-    }
-    if (this.#hasReservation) {
-      this.#hasReservation = false;
-      hash.endReservation();
     }
     if (this.#changes.isEmpty) return false;
     if (hash.fieldCount === 0 || this.#hasBacklog && !hash.hasLiveField()) {
@@ -486,9 +533,17 @@ export class HashAccess extends HashReader {
     c.logCreated(keyIndex, hash.shard, hash.slot, hash.ref);
   }
 
+  #endReservation(): void {
+    if (!this.#hasReservation) return;
+    this.#hasReservation = false;
+    this.hash.endReservation();
+  }
+
   /** Frees a new hash that will not be linked. */
   #discard(): void {
     if (!this.isNew) return;
+    this.#endReservation();
+    if (!this.#changes.isEmpty) discardStaged(this.c, this.staging, this.hash.shard);
     this.hash.discard();
     this.#changes.clear();
     this.isNew = false;

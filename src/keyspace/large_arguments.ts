@@ -1,6 +1,6 @@
 // Staging of list elements and field values that need a block. The blocks are filled before any
 // lock is taken.
-import { LONG_VALUE_BYTES_MAX } from "../store/store.ts";
+import { LONG_VALUE_BYTES_MAX, type Shard } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
 import { blockBytes, type Staging } from "./staging.ts";
 
@@ -13,7 +13,17 @@ export function isStaged(c: KeyAccess, staging: Staging, index: number, step = 1
   if (c.argLength(index) <= LONG_VALUE_BYTES_MAX || staging.of(index) !== null) return true;
   // Options may follow the last value.
   const last = c.argCount - 1 - (c.argCount - 1 - index) % step;
-  return c.retry.after(() => stageLargeArguments(c, staging, step, last));
+  // No key is evicted for the blocks unless the shorter arguments can fit too.
+  return c.retry.after(() =>
+    staging.canFit(elementBytes(c)) && stageLargeArguments(c, staging, step, last)
+  );
+}
+
+/** Returns the total length of the arguments after the key. */
+function elementBytes(c: KeyAccess): number {
+  let bytes = 0;
+  for (let i = 2; i < c.argCount; i++) bytes += c.argLength(i);
+  return bytes;
 }
 
 /**
@@ -33,4 +43,15 @@ export function stageLargeArguments(
     if (!staging.stageArgument(batch, i, first + i, shard, c.nowMs)) return false;
   }
   return true;
+}
+
+/** Returns the length of argument `index`, or 0 if it is staged and so has its memory. */
+export function unstagedBytes(c: KeyAccess, staging: Staging, index: number): number {
+  const bytes = c.argLength(index);
+  return bytes > LONG_VALUE_BYTES_MAX && staging.of(index) !== null ? 0 : bytes;
+}
+
+/** Frees the staged blocks, after undoing a write has freed some of them. The retry stages again. */
+export function discardStaged(c: KeyAccess, staging: Staging, shard: Shard): void {
+  if (!staging.isEmpty) c.store.withReentrantLock(shard, () => staging.discard());
 }

@@ -5,10 +5,16 @@ import { copyOut } from "../bytes/shared_copy.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
 import { readPieces, startsWith } from "../bytes/piecewise_bytes.ts";
 import { LIST_ELEMENTS_MAX, WORD_PADDING_BYTES } from "../limits.ts";
-import { type ChangeEvent, INLINE_VALUE_BYTES_MAX, type List, TYPE_LIST } from "../store/store.ts";
+import {
+  type ChangeEvent,
+  INLINE_VALUE_BYTES_MAX,
+  type List,
+  PushSize,
+  TYPE_LIST,
+} from "../store/store.ts";
 import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
-import { isStaged } from "./large_arguments.ts";
+import { discardStaged, isStaged, unstagedBytes } from "./large_arguments.ts";
 import type { Staging } from "./staging.ts";
 import type { RestoredElements } from "../rdb/list.ts";
 import { collectionFull } from "../protocol/error_replies.ts";
@@ -37,6 +43,7 @@ export class ListAccess {
   /** The list that the last lookup found. */
   readonly list: List;
   exists = false;
+  readonly #size = new PushSize();
 
   constructor(readonly c: KeyAccess, readonly staging: Staging) {
     this.list = c.store.createList();
@@ -139,15 +146,17 @@ export class ListAccess {
       this.#logElements(keyIndex, isFirst ? 0 : list.count - 1, 1, event);
       return true;
     }
-    let bytes = 0;
+    const size = this.#size;
+    size.clear();
     for (let i = from; i < c.argCount; i++) {
       if (!isStaged(c, this.staging, i)) return false;
-      bytes += c.argLength(i);
+      size.add(c.argLength(i));
     }
-    if (!this.exists) {
-      if (!this.#create(keyIndex, count, bytes, isFirst)) return false;
-    } else if (count > 1 && !list.reserve(isFirst, count, bytes)) {
-      return this.c.requestMemory(bytes);
+    if (!this.exists && !this.#create(keyIndex, count, size.bytes, isFirst)) return false;
+    // A new list that does not fit is discarded, but that would also free its staged blocks.
+    if (count > 1 && (this.exists || !this.staging.isEmpty) && !list.reserve(isFirst, size)) {
+      if (!this.exists) list.discard();
+      return c.retry.forTotalMemory(size.reservedBytes);
     }
     let pushed = 0;
     for (const { batch } = c; pushed < count; pushed++) {
@@ -157,7 +166,10 @@ export class ListAccess {
       if (!list.push(isFirst)) break;
     }
     if (count > 1) list.endReservation();
-    return this.#endPush(keyIndex, pushed, count, isFirst) || this.c.requestMemory(bytes);
+    if (this.#endPush(keyIndex, pushed, count, isFirst)) return true;
+    let bytes = 0;
+    for (let i = from; i < c.argCount; i++) bytes += unstagedBytes(c, this.staging, i);
+    return c.requestMemory(bytes);
   }
 
   #append(index: number, isFirst: boolean): boolean {
@@ -194,14 +206,7 @@ export class ListAccess {
    */
   #endPush(keyIndex: number, pushed: number, count: number, isFirst: boolean): boolean {
     const { c, list } = this, isComplete = pushed === count, event = isFirst ? "lpush" : "rpush";
-    // Undoing the push frees the blocks of the elements that were pushed, so the retry has to stage
-    // again. If nothing was pushed, the blocks stay staged.
-    if (!isComplete && pushed > 0 && !this.staging.isEmpty) {
-      c.store.withReentrantLock(
-        c.store.shardOf(c.key(keyIndex).hash),
-        () => this.staging.discard(),
-      );
-    }
+    if (!isComplete && pushed > 0) discardStaged(c, this.staging, list.shard);
     if (!this.exists) {
       if (isComplete) this.#link(keyIndex);
       else list.discard();
@@ -241,7 +246,7 @@ export class ListAccess {
     if (!isStaged(c, this.staging, index)) return false;
     list.seek(position);
     this.#setPendingElement(index);
-    if (!list.replace()) return this.c.requestMemory(c.argLength(index));
+    if (!list.replace()) return c.requestMemory(unstagedBytes(c, this.staging, index));
     this.#logElements(keyIndex, position, 1, "lset");
     return true;
   }
@@ -260,7 +265,9 @@ export class ListAccess {
       number = list.adjacentNumber(isAfter);
     }
     this.#setPendingElement(index);
-    if (!list.insertAdjacent(isAfter, number)) return c.requestMemory(c.argLength(index));
+    if (!list.insertAdjacent(isAfter, number)) {
+      return c.requestMemory(unstagedBytes(c, this.staging, index));
+    }
     this.#logElements(keyIndex, at, 1, "linsert");
     return true;
   }
@@ -381,9 +388,9 @@ export class ListAccess {
   ): boolean {
     this.c.store.beginUnloggedChange();
     const { c, list } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    const neededBytes = bytes + count * LOG_BYTES_PER_ELEMENT + c.argLength(keyIndex);
-    if (!c.hasLogSpace(neededBytes)) return false;
-    if (!list.prepare(shard, key, bytes + count * 2, expiresAtMs, false)) {
+    if (!c.hasLogSpace(bytes + count * LOG_BYTES_PER_ELEMENT + c.argLength(keyIndex))) return false;
+    const neededBytes = bytes + count * 2;
+    if (!list.prepare(shard, key, neededBytes, expiresAtMs, false)) {
       return this.c.requestMemory(neededBytes);
     }
     let pushed = 0;

@@ -14,6 +14,8 @@ export class Retry {
    * is the amount needed in addition to the arguments.
    */
   bytes = 0;
+  /** Whether `bytes` covers the whole write, however long its arguments are. */
+  isTotal = false;
   #reason = NO_REQUEST;
   #preparation: (() => boolean) | null = null;
 
@@ -40,6 +42,13 @@ export class Retry {
 
   forMemory(bytes = 0): false {
     return this.#request(MEMORY, bytes, null);
+  }
+
+  /** Requests the memory for a whole write, whose size the handler has computed. */
+  forTotalMemory(bytes: number): false {
+    this.forMemory(bytes);
+    this.isTotal = true;
+    return false;
   }
 
   forLogSpace(bytes: number): false {
@@ -73,6 +82,7 @@ export class Retry {
     if (this.#reason > MEMORY) return false;
     this.#reason = reason;
     this.bytes = bytes;
+    this.isTotal = false;
     this.#preparation = preparation;
     return false;
   }

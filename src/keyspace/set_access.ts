@@ -10,7 +10,9 @@ import {
   INTEGER_SET_MAX,
   type MemberSet,
   mutating,
-  NameReservation,
+  OutsideReservation,
+  segmentBytes,
+  segmentBytesMin,
   TYPE_SET,
 } from "../store/store.ts";
 import { ADD_MEMBERS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
@@ -37,7 +39,9 @@ export class SetAccess {
   #changed = new Int32Array(64);
   #changedCount = 0;
   #kind = ADD_MEMBERS;
-  readonly #names = new NameReservation();
+  readonly #names = new OutsideReservation();
+  /** The size of the entries that `add()` has admitted. */
+  #admittedWords = 0;
   readonly #sources: MemberSet[] = [];
   #spareList: NameList | null = null;
 
@@ -198,8 +202,9 @@ export class SetAccess {
       const start = argStart[first + i], nameEnd = argEnd[first + i];
       const result = set.add(bytes, view, start, nameEnd);
       if (result < 0) {
-        this.#discard();
-        c.requestMemory(Math.max(nameEnd - start, this.#names.bytes));
+        this.#undoAdd();
+        if (end - from > 1) this.#requestAdmitted();
+        else c.requestMemory(nameEnd - start);
         return -1;
       }
       if (result === 0) continue;
@@ -209,7 +214,17 @@ export class SetAccess {
     return added;
   }
 
-  /** Reserves memory for arguments `[from, end)`, so that the command cannot fail midway. */
+  /** Removes the members that a failed `add()` has added. */
+  #undoAdd(): void {
+    const { batch: { bytes, view, argStart, argEnd }, first } = this.c;
+    for (; this.#changedCount > 0; this.#changedCount--) {
+      const at = first + this.#changed[this.#changedCount - 1];
+      this.set.remove(bytes, view, argStart[at], argEnd[at]);
+    }
+    this.#discard();
+  }
+
+  /** Reserves memory for arguments `[from, end)`. */
   #admit(keyIndex: number, from: number, end: number): boolean {
     const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
     let members = 0, words = 0, wordsEach = 0, areIntegers = true;
@@ -217,12 +232,13 @@ export class SetAccess {
       const start = argStart[first + i], nameEnd = argEnd[first + i];
       if (this.exists && set.has(bytes, view, start, nameEnd)) continue;
       const each = set.wordsFor(nameEnd - start);
-      this.#names.add(nameEnd - start);
+      this.#names.addName(nameEnd - start);
       members++;
       words += each;
       if (each > wordsEach) wordsEach = each;
       areIntegers &&= isInteger(bytes, start, nameEnd);
     }
+    this.#admittedWords = words;
     if (this.exists) {
       if (members === 0) return true;
       this.#hasReservation = set.reserve(
@@ -230,16 +246,23 @@ export class SetAccess {
         words,
         wordsEach,
         areIntegers,
-        this.#names.pages,
+        this.#names.bytes,
       );
-      return this.#hasReservation || c.requestMemory(words * 4 + this.#names.bytes);
+      return this.#hasReservation ||
+        c.retry.forTotalMemory(segmentBytes(words * 4, members) + this.#names.bytes);
     }
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const expiresAtMs = c.defaultExpiry(keyIndex);
     // The arguments may contain duplicates, so the final size is unknown.
     const known = areIntegers ? Math.min(members, INTEGER_SET_MAX) : 1;
     this.isNew = set.prepare(shard, key, known, words, areIntegers, expiresAtMs, c.nowMs);
-    return this.isNew || c.requestMemory(words * 4);
+    return this.isNew || this.#requestAdmitted();
+  }
+
+  #requestAdmitted(): false {
+    return this.c.retry.forTotalMemory(
+      segmentBytesMin(this.#admittedWords * 4) + this.#names.bytes,
+    );
   }
 
   /** Removes the member at argument `argIndex`. Returns false if the set does not have it. */
@@ -336,7 +359,7 @@ export class SetAccess {
     for (members.rewind(); members.next();) {
       const { bytes, start, end } = members;
       words += set.wordsFor(end - start);
-      this.#names.add(end - start);
+      this.#names.addName(end - start);
       areIntegers &&= isInteger(bytes, start, end);
     }
     const { count } = members, totalBytes = words * 4 + this.#names.bytes;
@@ -381,13 +404,14 @@ export class SetAccess {
     if (!c.hasLogSpace(bytes + (bytes >>> LOG_SLACK_SHIFT))) return false;
     const { shard: from, ref } = largest, expiresAtMs = c.defaultExpiry(keyIndex);
     if (!set.prepareCopy(from, ref, shard, key, expiresAtMs, c.nowMs)) {
-      return c.requestMemory(bytes);
+      return c.requestMemory(largest.bytesBound(0));
     }
     for (const other of others) {
       for (other.rewind(); other.next();) {
         if (set.add(other.bytes, other.view, other.start, other.end) >= 0) continue;
+        const unionBytes = set.bytesBound(0) + missingBytes(set, others);
         set.discard();
-        return c.requestMemory(others.reduce((sum, each) => sum + each.bytesBound(0), bytes));
+        return c.requestMemory(unionBytes);
       }
     }
     if (c.hasLogSpace(set.bytesBound(LOG_BYTES_PER_MEMBER))) this.#link(keyIndex);
@@ -426,6 +450,19 @@ export function replyMember(c: KeyAccess, set: MemberSet): void {
   if (set.outside !== null) return replyName(c, set.bank, set.nameWord, end - start);
   const { memory } = set;
   c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
+}
+
+/** Returns the size of the members of `others` that `set` lacks. */
+function missingBytes(set: MemberSet, others: readonly MemberSet[]): number {
+  let total = 0;
+  for (const other of others) {
+    for (other.rewind(); other.next();) {
+      const { bytes, view, start, end } = other;
+      if (set.has(bytes, view, start, end)) continue;
+      total += Math.max(end - start, set.wordsFor(end - start) * 4);
+    }
+  }
+  return total;
 }
 
 function isInteger(bytes: Uint8Array, start: number, end: number): boolean {

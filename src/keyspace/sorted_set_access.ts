@@ -1,9 +1,10 @@
 // Read and write access to sorted sets through a cursor (`c.sortedSet`). `commit()` logs all
 // changes of one command together.
+import { grown } from "../bytes/grown_array.ts";
 import {
+  AdditionSize,
   type ChangeEvent,
   isOutsideName,
-  NameReservation,
   record,
   type SortedSet,
   TYPE_SORTED_SET,
@@ -18,8 +19,6 @@ import { KEPT_CURSORS } from "./source_cursors.ts";
 
 /** The maximum WAL overhead of a member, in addition to its size in memory. */
 export const LOG_BYTES_PER_MEMBER = 24;
-/** The memory that each member of a large sorted set takes in the score table. */
-const SCORE_TABLE_BYTES_PER_MEMBER = 12;
 /**
  * The number of members from which bulk operations are faster. Handling a million members one by
  * one takes a second.
@@ -29,6 +28,8 @@ const MANY_MEMBERS = 1_000;
 const COPIED_BYTES_MAX = 16 * 2 ** 20;
 /** How many members can be removed in the time it takes to add one, at most. */
 const REMOVALS_PER_INSERTION = 4;
+/** The length of the undo log between commands. */
+const UNDO_LENGTH_KEPT = 4096;
 
 export class SortedSetAccess {
   /** The sorted set that the last lookup found. */
@@ -45,7 +46,10 @@ export class SortedSetAccess {
    */
   readonly #scored = new ScoredMembers();
   readonly #removed = new ScoredMembers();
-  readonly #names = new NameReservation();
+  readonly #size = new AdditionSize();
+  /** The changes under a reservation, as pairs of argument index and old score, or NaN for none. */
+  #undoLog = new Float64Array(UNDO_LENGTH_KEPT);
+  #undoLength = 0;
   readonly #sources: SortedSet[] = [];
 
   constructor(readonly c: KeyAccess) {
@@ -137,32 +141,42 @@ export class SortedSetAccess {
   }
 
   /**
-   * Reserves memory for the members at arguments `from`, `from + step` and so on, so that the
-   * command cannot fail midway.
+   * Reserves memory for the members at arguments `from`, `from + step` and so on. `adds` and
+   * `updates` say whether the command may add members, and change scores.
    */
-  admit(keyIndex: number, from: number, step: number, scores: readonly number[]): boolean {
+  admit(
+    keyIndex: number,
+    from: number,
+    step: number,
+    scores: readonly number[],
+    adds: boolean,
+    updates: boolean,
+  ): boolean {
     this.c.store.beginUnloggedChange();
-    const c = this.c, { set } = this, count = scores.length, names = this.#names;
-    names.clear();
+    const c = this.c, { set } = this, count = scores.length, size = this.#size;
     if (count === 1) return true;
-    let words = 0, width = 0;
-    for (let i = 0, index = from; i < count; i++, index += step) {
-      const bytes = c.argLength(index);
-      if (isOutsideName(bytes) && !this.findMember(index)) names.add(bytes);
-      words += set.wordsFor(bytes, 0);
-      width = Math.max(width, set.widthFor(scores[i]));
+    size.clear();
+    for (let i = 0; i < count; i++) size.add(c.argLength(from + i * step), scores[i]);
+    this.#admittedBytes = size.bytes;
+    if (!this.exists) return this.#create(keyIndex, size.words, count);
+    // If there is memory for all members, they need not be looked up to see which are new.
+    this.#hasReservation = set.reserve(size);
+    if (this.#hasReservation) return true;
+    size.clear();
+    for (let i = 0; i < count; i++) {
+      const index = from + i * step;
+      if (!this.findMember(index)) {
+        if (adds) size.add(c.argLength(index), scores[i]);
+      } else if (updates && set.score !== scores[i]) size.move(c.argLength(index), scores[i]);
     }
-    words += count * width;
-    this.#admittedBytes = words * 4 + count * SCORE_TABLE_BYTES_PER_MEMBER + names.bytes;
-    if (!this.exists) return this.#create(keyIndex, words, count);
-    this.#hasReservation = set.reserve(words, count, width, names.pages);
-    return this.#hasReservation || this.c.requestMemory(this.#admittedBytes);
+    this.#hasReservation = set.reserve(size);
+    return this.#hasReservation || c.retry.forTotalMemory(size.reservedBytes);
   }
 
   #create(keyIndex: number, words: number, members: number): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     if (!this.set.prepare(shard, key, words, members, c.defaultExpiry(keyIndex))) {
-      return this.c.requestMemory(Math.max(words * 4, this.#admittedBytes));
+      return c.requestMemory(this.#admittedBytes === 0 ? words * 4 : this.#size.bytesMin);
     }
     this.#isNew = true;
     return true;
@@ -200,15 +214,8 @@ export class SortedSetAccess {
       if (!this.#create(keyIndex, set.wordsFor(bytes, set.widthFor(score)), 1)) return false;
       this.findMember(index);
     }
-    if (!set.add(score)) {
-      // Discard a new sorted set, rather than create the key with only some of its members.
-      if (this.#isNew) {
-        set.discard();
-        this.#isNew = this.#hasChanged = false;
-      }
-      return this.c.requestMemory(Math.max(bytes, this.#admittedBytes));
-    }
-    this.#noteScored(index, score);
+    if (!set.add(score)) return this.#fail(bytes);
+    this.#noteScored(index, score, NaN);
     return true;
   }
 
@@ -218,13 +225,47 @@ export class SortedSetAccess {
    */
   setScore(index: number, score: number): boolean {
     this.c.store.beginUnloggedChange();
-    if (!this.set.setScore(score)) return this.c.requestMemory(this.c.argLength(index));
-    this.#noteScored(index, score);
+    const oldScore = this.set.score;
+    if (!this.set.setScore(score)) return this.#fail(this.c.argLength(index));
+    this.#noteScored(index, score, oldScore);
     return true;
   }
 
-  #noteScored(index: number, score: number): void {
+  /** Undoes the command's changes after a member has not fitted, and requests a retry. */
+  #fail(memberBytes: number): false {
+    const { c } = this;
+    if (this.#hasReservation) {
+      c.store.account.withOverdraft(() => this.#undo());
+      return c.retry.forTotalMemory(this.#size.reservedBytes);
+    }
+    if (this.#isNew) {
+      this.set.discard();
+      this.#isNew = false;
+      this.#hasChanged = false;
+    }
+    return c.requestMemory(this.#admittedBytes === 0 ? memberBytes : this.#size.bytesMin);
+  }
+
+  /** Undoes changes from last to first. If even that lacks memory, the rest stay and are logged. */
+  #undo(): void {
+    for (let at = this.#undoLength - 2; at >= 0; at -= 2) {
+      const oldScore = this.#undoLog[at + 1];
+      this.findMember(this.#undoLog[at]);
+      if (Number.isNaN(oldScore)) this.set.remove();
+      else if (!this.set.setScore(oldScore)) return;
+      if (this.c.effects !== null) this.#scored.count--;
+    }
+    this.#hasChanged = false;
+  }
+
+  #noteScored(index: number, score: number, oldScore: number): void {
     this.#hasChanged = true;
+    if (this.#hasReservation) {
+      if (this.#undoLength === this.#undoLog.length) this.#undoLog = grown(this.#undoLog);
+      this.#undoLog[this.#undoLength] = index;
+      this.#undoLog[this.#undoLength + 1] = oldScore;
+      this.#undoLength += 2;
+    }
     if (this.#isNew || this.c.effects === null) return;
     const { batch, first } = this.c, at = first + index;
     this.#scored.add(batch.bytes, batch.argStart[at], batch.argEnd[at], score);
@@ -309,6 +350,8 @@ export class SortedSetAccess {
     if (this.#hasReservation) {
       this.#hasReservation = false;
       set.endReservation();
+      if (this.#undoLength > UNDO_LENGTH_KEPT) this.#undoLog = new Float64Array(UNDO_LENGTH_KEPT);
+      this.#undoLength = 0;
     }
     if (this.#isNew) {
       this.#isNew = false;

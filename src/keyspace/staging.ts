@@ -51,6 +51,11 @@ export class Staging {
     return this.#staged.length === 0;
   }
 
+  /** The total length of the staged blocks. */
+  get bytes(): number {
+    return this.#staged.reduce((sum, { block }) => sum + block.lengthBytes, 0);
+  }
+
   /** Removes and returns the staged blocks, for a command that runs later. */
   take(): Staged[] {
     return this.#staged.splice(0);

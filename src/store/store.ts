@@ -110,13 +110,10 @@ export { STREAM_NAME_BYTES_MAX } from "./stream/stream_groups.ts";
 export * as streamRows from "./stream/row_text.ts";
 export type { StreamRow } from "./stream/row_text.ts";
 /** Field names and members, which may be stored outside their segment. */
-export {
-  isOutsideName,
-  NameReader,
-  NameReservation,
-  outsideName,
-  stubHash,
-} from "./memory/outside_name.ts";
+export { isOutsideName, NameReader, outsideName, stubHash } from "./memory/outside_name.ts";
+export { OutsideReservation, segmentBytes, segmentBytesMin } from "./memory/reservation.ts";
+export { PushSize } from "./list/push_size.ts";
+export { AdditionSize } from "./sorted_set/addition_size.ts";
 export type { ShardBank } from "./shard.ts";
 export { isBlockLength, pinAt } from "./memory/outside_value.ts";
 export { transferValue } from "./value_transfer.ts";

@@ -87,7 +87,7 @@ export function changeScores(
   if (found === 0 && (options & XX) !== 0) {
     return increments ? c.reply.nil() : c.reply.integer(0);
   }
-  if (!sortedSet.admit(1, first, step, scores)) return;
+  if (!sortedSet.admit(1, first, step, scores, (options & XX) === 0, (options & NX) === 0)) return;
   let added = found === 0 ? sortedSet.addAscending(first, step, scores) : 0;
   let updated = 0, score = NaN, isDone = added >= 0;
   for (let i = added, index = first; i < scores.length && isDone; i++, index += step) {

@@ -11,7 +11,8 @@ import type { KeyRange } from "../entries.ts";
 import { hashKey } from "../key_hash.ts";
 import * as L from "../layout.ts";
 import { assertKeyLocked, assertWriteLocked } from "../lock_checks.ts";
-import { endGrant, grantPages } from "../memory/page.ts";
+import { endGrant } from "../memory/page.ts";
+import { grant, grantAmply, segmentBytes } from "../memory/reservation.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { compactSegment } from "./segment_compaction.ts";
@@ -52,13 +53,6 @@ const BRIEF_REAP_PARTS = 4;
 /** A segment shrinks when less than a quarter of it is used, unless it is small anyway. */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 64;
-/** `reserve()` reserves this many times the data's size, to allow for segment splits. */
-const RESERVE_FACTOR = 3;
-/**
- * Extra pages that `reserve()` takes if they are available, because growing parts pass through many
- * size classes.
- */
-const RESERVE_EXTRA_PAGES = 16;
 /** Extra free slots that `reserve()` requires if no pages are available. */
 const RESERVE_EXTRA_SLOTS = 8;
 /** Up to this length, copying by words is faster than `set()`. */
@@ -573,17 +567,17 @@ export class Hash extends HashReader {
   }
 
   /**
-   * Reserves memory so that adding `fields` fields cannot fail midway. `words` is the total size of
-   * their entries, and `wordsEach` the size of the largest. `namePages` is the number of pages for
+   * Reserves memory for adding `fields` fields. `words` is the total size of
+   * their entries, and `wordsEach` the size of the largest. `outsideBytes` is the memory for
    * names that are stored outside their segment. Returns false if out of memory.
    *
    * For a large hash it reserves pages, or else checks that the shard has a free slot for every
    * field. `endReservation()` releases the unused pages.
    */
-  reserve(words: number, wordsEach: number, fields: number, namePages = 0): boolean {
+  reserve(words: number, wordsEach: number, fields: number, outsideBytes = 0): boolean {
     this.#isReserved = true;
     const { shard } = this, i32 = shard.i32;
-    if (!this.isInParts && namePages === 0) {
+    if (!this.isInParts && outsideBytes === 0) {
       const need = words + S.EXPIRY_WORDS, free = S.freeWords(i32, this.base, this.capacity);
       if (free + S.deadWords(i32, this.base) >= need) return true;
       const wanted = this.#usedWords() + need;
@@ -591,16 +585,15 @@ export class Hash extends HashReader {
         return this.#resize(wanted, -1);
       }
     }
-    const pages = reservedPages(words) + namePages;
-    if (grantPages(shard, pages + RESERVE_EXTRA_PAGES) || grantPages(shard, pages)) return true;
-    if (namePages > 0) return false;
+    if (grant(shard, segmentBytes(words * 4, fields) + outsideBytes)) return true;
+    if (outsideBytes > 0) return false;
     const slots = fields + (fields >>> 2) + RESERVE_EXTRA_SLOTS;
     return hasFreeParts(shard, wordsEach + S.HEADER_WORDS + S.EXPIRY_WORDS, slots);
   }
 
   /** Like `reserve()`, but only for a large hash, and only if memory is plentiful. */
-  reserveAmply(words: number): boolean {
-    return this.isInParts && grantPages(this.shard, reservedPages(words) + RESERVE_EXTRA_PAGES);
+  reserveAmply(words: number, fields: number): boolean {
+    return this.isInParts && grantAmply(this.shard, segmentBytes(words * 4, fields));
   }
 
   /** Releases what is left of the reservation of `reserve()`. */
@@ -896,10 +889,6 @@ export class Hash extends HashReader {
     if (this.isInParts) lowerBounds(shard, this.header, this.number, expiresAtMs);
     if (this.isLinked) entries.noteExpiry(shard, this.#ownerHash, expiresAtMs);
   }
-}
-
-function reservedPages(words: number): number {
-  return Math.ceil(words * 4 * RESERVE_FACTOR / L.PAGE_BYTES) + 1;
 }
 
 const NO_VALUE = new Uint8Array(0);

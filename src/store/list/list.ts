@@ -21,6 +21,7 @@ import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { ListLayout, SMALL_BYTES_MAX, STEPS_MAX } from "./list_layout.ts";
 import * as P from "./list_parts.ts";
+import { INLINE_BYTES_MAX } from "./push_size.ts";
 import {
   type ElementSource,
   entryBytes,
@@ -30,8 +31,6 @@ import {
 } from "./segment.ts";
 import type { Renumbering } from "./element_numbers.ts";
 
-/** Longer elements are stored outside their segment. */
-const INLINE_BYTES_MAX = 1024;
 /**
  * A removal of at least this many elements unlinks whole subtrees. Removing a million elements leaf
  * by leaf would take milliseconds.

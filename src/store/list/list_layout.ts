@@ -4,9 +4,11 @@
 // Every change requires the write lock. If memory runs out, the list keeps the same elements.
 import * as entries from "../entries.ts";
 import * as L from "../layout.ts";
-import { endGrant, grantPages } from "../memory/page.ts";
+import { endGrant } from "../memory/page.ts";
+import { grant } from "../memory/reservation.ts";
 import { hasFreeParts, PART_HEADER_BYTES } from "../memory/part.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
+import type { PushSize } from "./push_size.ts";
 import * as P from "./list_parts.ts";
 import { ListReader } from "./list_reader.ts";
 import { entryBytes, HEADER_BYTES, ListSegment, writeElement } from "./segment.ts";
@@ -33,10 +35,6 @@ const SHRINK_BYTES_MIN = 256;
  * split.
  */
 export const STEPS_MAX = 8;
-/** `reserve()` reserves this many times the data's size. */
-const RESERVE_FACTOR = 3;
-/** Extra pages that it takes if available, because growing parts pass through many size classes. */
-const RESERVE_EXTRA_PAGES = 16;
 
 const scratchBytes = new Uint8Array(L.INLINE_VALUE_BYTES_MAX);
 const scratch = { u8: scratchBytes, view: new DataView(scratchBytes.buffer) };
@@ -45,19 +43,22 @@ const target = new ListSegment();
 
 export class ListLayout extends ListReader {
   /**
-   * Reserves memory so that pushing `elements` elements, of `bytes` in all, cannot fail midway.
+   * Reserves memory so that pushing elements of this size cannot fail midway.
    * Returns false if out of memory. `endReservation()` releases what was not used.
    */
-  reserve(isFirst: boolean, elements: number, bytes: number): boolean {
+  reserve(isFirst: boolean, size: PushSize): boolean {
+    const { elements, bytes } = size;
     const { shard } = this, segment = this.segment;
-    if (!this.isLarge && segment.isBackwards === isFirst && bytes <= SMALL_BYTES_MAX) {
+    if (
+      !this.isLarge && segment.isBackwards === isFirst && !size.hasOutside &&
+      bytes <= SMALL_BYTES_MAX
+    ) {
       if (segment.hasSpaceAtEnd(elements, bytes)) return true;
       const need = segment.bytesWith(elements, bytes, segment.isNumbered);
       if (this.repack(need, need + (need >>> 3), segment.isNumbered, -1)) return true;
     }
+    if (grant(shard, size.reservedBytes)) return true;
     const all = bytes + elements * entryBytes(false);
-    const pages = Math.ceil(all * RESERVE_FACTOR / L.PAGE_BYTES) + 1;
-    if (grantPages(shard, pages + RESERVE_EXTRA_PAGES) || grantPages(shard, pages)) return true;
     return hasFreeParts(shard, LEAF_BYTES_MAX >>> 2, Math.ceil(all / LEAF_BYTES_MAX) + 2);
   }
 

@@ -227,6 +227,17 @@ export class Account {
     return words[ACCOUNT_USED] > limit + (limit >>> 5) + words[ACCOUNT_LENT];
   }
 
+  /** Runs `finish` with the whole overdraft, for a write that cannot stop where it is. */
+  withOverdraft<Result>(finish: () => Result): Result {
+    const { overdraft } = this;
+    this.overdraft = DRAINING_OVERDRAFT;
+    try {
+      return finish();
+    } finally {
+      this.overdraft = overdraft;
+    }
+  }
+
   /** The ceiling on used memory for this thread's allocations, if clients hold no memory. */
   get ceilingBytes(): number {
     if (this.overdraft === NO_OVERDRAFT) return this.limitBytes;

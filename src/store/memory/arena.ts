@@ -25,8 +25,8 @@ const CLASS_OF_UNITS: Uint8Array = classTable(CLASS_UNITS);
  * than take a new page. A small shard cannot afford a half-empty page per size class: with 16
  * shards, a 64 MiB cache took 1.4 to 1.7 times the size of its values.
  */
-const SMALL_SHARD_PAGES = 512;
-const NEARBY_SIZE_FACTOR = 1.25;
+export const SMALL_SHARD_PAGES = 512;
+export const NEARBY_SIZE_FACTOR = 1.25;
 /** Compaction starts when free slots exceed this fraction of the slab pages. */
 const FRAGMENTED_FRACTION = 1 / 8;
 /** The `fillMax` with which any page that has a free slot may be evacuated. */

@@ -14,7 +14,6 @@ import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
 import type { Shard, ShardBank } from "../shard.ts";
-import { CLASS_UNITS } from "./arena.ts";
 import {
   allocateValue,
   freeValue,
@@ -173,34 +172,5 @@ export class NameReader {
     for (let at = 0; at < lengthBytes;) at += copyPiece(name, at, lengthBytes - at, memory.u8, at);
     this.#copied = name;
     return memory;
-  }
-}
-
-/**
- * Adds up the memory that a command must reserve so that storing its outside names cannot fail
- * midway.
- */
-export class NameReservation {
-  #units = 0;
-  #chains = 0;
-
-  clear(): void {
-    this.#units = this.#chains = 0;
-  }
-
-  /** Adds the memory for a name of this length. A name that fits in its segment adds nothing. */
-  add(nameBytes: number): void {
-    if (nameBytes <= INLINE_NAME_BYTES_MAX) return;
-    this.#units += valueUnits(nameBytes);
-    if (!isBlockLength(nameBytes)) this.#chains++;
-  }
-
-  get pages(): number {
-    // The last part of each chain may open a page of another size class.
-    return Math.ceil(this.#units / L.PAGE_UNITS) + Math.min(this.#chains, CLASS_UNITS.length);
-  }
-
-  get bytes(): number {
-    return this.pages * L.PAGE_BYTES;
   }
 }

@@ -51,7 +51,9 @@ export function freeSlabPage(shard: Shard, page: number): void {
   removeOwnPage(shard, page);
   returnToBank(shard, page);
   Atomics.sub(shard.words, L.PAGES_USED, 1);
-  shard.account.give(L.PAGE_ACCOUNT_UNITS);
+  // A grant covers the growth of a write, which must be able to reuse the pages that it frees.
+  if (shard.grantedUnits > 0) shard.grantedUnits += L.PAGE_ACCOUNT_UNITS;
+  else shard.account.give(L.PAGE_ACCOUNT_UNITS);
 }
 
 /**

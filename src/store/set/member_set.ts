@@ -381,9 +381,9 @@ export class MemberSet {
   }
 
   /**
-   * Reserves memory so that adding `members` members cannot fail midway. Returns false if out of
+   * Reserves memory for adding `members` members. Returns false if out of
    * memory. `words` is the total size of their entries, `wordsEach` the size of the largest, and
-   * `namePages` the pages for members stored outside their segment. `endReservation()` releases
+   * `outsideBytes` the memory for members stored outside their segment. `endReservation()` releases
    * what was not used.
    */
   reserve(
@@ -391,7 +391,7 @@ export class MemberSet {
     words: number,
     wordsEach: number,
     areNumbers: boolean,
-    namePages = 0,
+    outsideBytes = 0,
   ): boolean {
     if (this.isIntegerSet) {
       const wanted = this.count + members;
@@ -401,8 +401,8 @@ export class MemberSet {
       }
       if (!this.#convertToHash()) return false;
     }
-    if (namePages === 0 && this.#hash.hasSpace(words)) return true;
-    return this.#hash.reserve(words, wordsEach, members, namePages);
+    if (outsideBytes === 0 && this.#hash.hasSpace(words)) return true;
+    return this.#hash.reserve(words, wordsEach, members, outsideBytes);
   }
 
   endReservation(): void {

@@ -7,9 +7,11 @@ import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
 import { isOutsideName, storeName } from "../memory/outside_name.ts";
 import { freeValue, valueUnits } from "../memory/outside_value.ts";
-import { endGrant, grantPages } from "../memory/page.ts";
+import { endGrant } from "../memory/page.ts";
+import { grant } from "../memory/reservation.ts";
 import { partWords, payloadBank, payloadBase } from "../memory/part.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
+import type { AdditionSize } from "./addition_size.ts";
 import { Member } from "./member.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
@@ -28,29 +30,24 @@ const SHRINK_WORDS_MIN = 32;
 /** Adjacent leaves merge if they are within these limits together. */
 export const MERGED_MEMBERS_MAX = 80;
 const MERGED_WORDS_MAX = 1200;
-/** `reserve()` reserves this many times the data's size. */
-const RESERVE_FACTOR = 3;
-/** Extra pages that it takes if available, because growing parts pass through many size classes. */
-const RESERVE_EXTRA_PAGES = 16;
 
 const movedMember = new Member();
 
 export class SortedSetLayout extends SortedSetReader {
   /**
-   * Reserves memory so that adding `members` members cannot fail midway. They take `words` at this
-   * score width, and their outside names take `namePages`. Returns false if out of memory.
+   * Reserves memory for adding members of this size. Returns false if out of memory.
    * `endReservation()` releases what was not used.
    */
-  reserve(words: number, members: number, width: number, namePages = 0): boolean {
+  reserve(size: AdditionSize): boolean {
     const { shard } = this, { i32 } = shard;
-    if (!this.isLarge && namePages === 0) {
+    const { words, members, width } = size;
+    if (!this.isLarge && !size.hasLong) {
       const wanted = S.usedWordsAtWidth(i32, this.base, width) + words;
       if (this.count + members <= S.MEMBERS_MAX && wanted <= SMALL_WORDS_MAX) {
         return this.resize(wanted, width);
       }
     }
-    const pages = Math.ceil(words * 4 * RESERVE_FACTOR / L.PAGE_BYTES) + 1 + namePages;
-    return grantPages(shard, pages + RESERVE_EXTRA_PAGES) || grantPages(shard, pages);
+    return size.reservedBytes === 0 || grant(shard, size.reservedBytes);
   }
 
   endReservation(): void {
