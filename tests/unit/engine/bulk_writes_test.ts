@@ -1,5 +1,6 @@
 // Writes of many elements evict nothing if they fit, and change nothing if they are refused.
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { PAGE_BYTES } from "../../../src/store/layout.ts";
 import { BULK_COMMANDS, elements, MIB, SmallCache } from "../../support/engine/bulk_writes.ts";
 import { errorOf } from "../../support/engine/engine_client.ts";
@@ -27,7 +28,8 @@ Deno.test("a new hash keeps its large values if its other fields need evictions"
   const reply = await cache.run(["HSET", "key", "large", value, ...elements("HSET", 0, 3000, 500)]);
   assert.equal(reply, 3001);
   checkInvariants(cache.store);
-  assert.deepEqual(await cache.run(["HGET", "key", "large"]), new TextEncoder().encode(value));
+  const stored = await cache.run(["HGET", "key", "large"]);
+  assert.ok(isDeepStrictEqual(stored, new TextEncoder().encode(value)), "the value has changed");
 });
 
 /** Takes the next reservation away and leaves two free pages, so that its write runs out midway. */
@@ -52,7 +54,7 @@ for (const [name, ...read] of [["SADD", "SORT", "key", "ALPHA"], ["ZADD", "DUMP"
     const reply = await cache.run([name, "key", ...updates, ...elements(name, 200, 2000, 500)]);
     assert.match(errorOf(reply) ?? "", /^OOM/);
     cache.store.account.limitBytes = 16 * MIB;
-    assert.deepEqual(await cache.run(read), before);
+    assert.ok(isDeepStrictEqual(await cache.run(read), before), "the key has changed");
     checkInvariants(cache.store);
   });
 }
@@ -65,6 +67,6 @@ Deno.test("writes to hash fields are completed if they outgrow their reservation
   cache.store.account.limitBytes = 16 * MIB;
   const fields = elements("SADD", 1, 20_000, 1);
   const replies = await cache.run(["HEXPIRE", "key", "100", "FIELDS", "20000", ...fields]);
-  assert.deepEqual(replies, fields.map(() => 1));
+  assert.ok(isDeepStrictEqual(replies, fields.map(() => 1)), "a field has no TTL");
   checkInvariants(cache.store);
 });
