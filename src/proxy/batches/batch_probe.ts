@@ -61,13 +61,13 @@ export class BatchProbe extends RequestCall<CacheResult> implements CallOwner {
 
   async check(modelMs: number): Promise<CallEntries | UnstoredReason> {
     const { request, outputs, buffer, obstacle } = this;
-    const { pacer, provenPaths, retention, versions } = this.parts;
+    const { pacer, retention, versions } = this.parts;
     if (buffer.hasOverflowed || obstacle === "status") return obstacle ?? "size";
     // Splitting overwrites the answer.
     const copy = this.charge.allocate(buffer.lengthBytes);
     copy.set(buffer.bytes);
     const split = await pacer.run(splitAnswer(request.api, copy, outputs.ordered.length));
-    provenPaths.note(request, split !== null);
+    this.noteShape(split !== null);
     if (split === null) return "shape";
     if (obstacle !== null) return obstacle;
     const entries = entriesOf(split, request.inputs!, request, modelMs);

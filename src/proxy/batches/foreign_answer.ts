@@ -1,11 +1,11 @@
 // The answer of a route that has left its API's shape after it got only some of a batch's inputs.
 //
 // The route may have acted on those, so the batch sends only the others, and the answers are joined.
-// A list with one element per input in every part is put into the client's order. Any other field
-// comes from the first part that sets it.
+// A list with one element per input in every part is put into the client's order. Other lists are
+// concatenated, and any other field comes from the first part that sets it.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
-import type { JsonObject } from "../apis/api.ts";
+import type { Api, JsonObject } from "../apis/api.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import { type Bytes, NO_BYTES, totalBytes } from "../messages/body_source.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
@@ -14,11 +14,12 @@ import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import type { ProvenPaths } from "../policy/proven_paths.ts";
 import { isPermutation } from "../policy/row_index.ts";
 import { SHAPED_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { joinAnswer, objectParts } from "./batch_answer.ts";
+import { joinAnswer, objectParts, parseOutput } from "./batch_answer.ts";
 import type { BatchAnswer } from "./batch_call.ts";
 import type { BatchOutputs, Slot } from "./batch_outputs.ts";
 import { arrayParts } from "./batch_request.ts";
 import { type Envelope, hasList, parseEnvelope, withUsageOf } from "./envelope.ts";
+import { findMismatch } from "./output_entries.ts";
 
 /** The answer for some of the inputs. */
 interface Part {
@@ -61,24 +62,36 @@ export class ForeignAnswer {
     }
     const fields = this.#parse(body);
     if (!hasList({ ...fields, error: null })) return false;
+    this.provenPaths.markAsOwn(this.request);
     this.#headers ??= headers;
     this.#parts.push({ fields, sent });
     return true;
   }
 
+  /** Whether only the other fields are unusual, so that cached results can save a further call. */
+  get fitsCache(): boolean {
+    const { shape, list } = this.request.api;
+    if (this.outputs.droppedBytes > 0) return false;
+    const cached = this.outputs.present();
+    if (cached.length === 0 || findMismatch(cached, this.request.api) !== null) return false;
+    const classCount = shape!.classCount!(parseOutput(cached[0]));
+    const fits = (result: unknown): boolean =>
+      shape!.isResult!(result) && shape!.classCount!(result) === classCount;
+    return this.#parts.every(({ fields: { [list!.outputs]: results, ...others }, sent }) =>
+      others.model === cached[0].description.model && isListFor(results, sent) &&
+      results.every(fits) &&
+      !Object.values(others).some((value) => isListFor(value, sent))
+    );
+  }
+
   /** Returns the whole answer. `envelope` is that of the batch's answers that had the shape. */
   join(envelope: Envelope | null): ProxyAnswer {
     const { api } = this.request;
-    const parts = envelope === null ? this.#parts : [...this.#parts, this.#shapedPart(envelope)];
-    const joined = parts.map(({ fields }) => fields).reduce((first, next) => {
-      const added = Object.entries(next).filter(([name]) => (first[name] ?? null) === null);
-      return { ...withUsageOf(api, next, first), ...Object.fromEntries(added) };
-    });
-    const names = Object.keys(joined).filter((name) =>
-      parts.every(({ fields: { [name]: list }, sent }) =>
-        Array.isArray(list) && list.length === sent.length
-      )
-    );
+    const parts = [...this.#parts];
+    if (this.outputs.present().length > 0) parts.push(this.#shapedPart(envelope ?? {}));
+    const joined = parts.map(({ fields }) => fields).reduce((a, b) => joinFields(api, a, b));
+    const names = Object.keys(joined)
+      .filter((name) => parts.every(({ fields, sent }) => isListFor(fields[name], sent)));
     const lacksResults = hasList(joined[api.list!.outputs]) && !names.includes(api.list!.outputs);
     if (names.length === 0 || lacksResults) throw this.#failure("do not have one result per input");
     const lists = new Map(names.map((name) => [name, this.#joinLists(parts, name)]));
@@ -121,9 +134,25 @@ export class ForeignAnswer {
   }
 
   #failure(cause: string): ProxyError {
-    this.provenPaths.suspend(this.request);
+    this.provenPaths.markAsOwn(this.request);
     return unjoinable(cause);
   }
+}
+
+function isListFor(value: unknown, sent: readonly Slot[]): value is unknown[] {
+  return Array.isArray(value) && value.length === sent.length;
+}
+
+function joinFields(api: Api, first: JsonObject, next: JsonObject): JsonObject {
+  const joined = new Map(Object.entries(withUsageOf(api, next, first)));
+  for (const [name, value] of Object.entries(next)) {
+    const earlier = joined.get(name);
+    joined.set(
+      name,
+      Array.isArray(earlier) && Array.isArray(value) ? earlier.concat(value) : earlier ?? value,
+    );
+  }
+  return Object.fromEntries(joined);
 }
 
 function indexOf(result: unknown): number | null {

@@ -227,7 +227,7 @@ export class InputBatch {
     const outputs = this.#outputs;
     this.#foreign ??= new ForeignAnswer(this.#request, outputs, this.#parts.provenPaths);
     if (!this.#foreign.add(answer)) return { kind: "answer", answer };
-    outputs.discard();
+    if (!this.#foreign.fitsCache) outputs.discard();
     const exit = await this.#call("replacing");
     this.#storing = answer.storing;
     return exit ?? { kind: "answer", answer: this.#foreign.join(this.#envelope) };

@@ -1,6 +1,7 @@
 // What the model calls of a batch have in common: each serves one request, and uses its memory.
 import { shortLived } from "../../runtime/short_lived.ts";
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import { fieldsOf, isFilled } from "../apis/request_kind.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import type { Call } from "../calls/call.ts";
 import type { CallEnding } from "../calls/call_owner.ts";
@@ -59,6 +60,15 @@ export abstract class RequestCall<Result> {
 
   protected get obstacle(): UnstoredReason | null {
     return storingObstacle(this.head!, this.request.upstream.url, this.parts.ignoresNoStore);
+  }
+
+  /** Records whether the whole answer has its API's shape. A mere error is no sign of another API. */
+  protected noteShape(hasShape: boolean): void {
+    const { request, buffer: { bytes }, parts: { provenPaths } } = this;
+    const hasOwnResults = !hasShape &&
+      isFilled(bytes, fieldsOf(bytes)?.get(request.api.list!.outputs));
+    if (hasOwnResults) provenPaths.markAsOwn(request);
+    else provenPaths.note(request, hasShape);
   }
 
   /** Counts the inputs as sent, and returns a body with them: the client's own if `isOriginal`. */

@@ -30,8 +30,16 @@ export class ProvenPaths {
   /** Records whether an answer with status 200 had the shape. */
   note(request: ShapedRequest, hasShape: boolean): void {
     const address = addressOf(request);
-    if (hasShape && !this.#paths.has(suspensionOf(address, 0))) this.#paths.add(address);
+    const isBarred = this.#paths.has(`own ${address}`) || this.#paths.has(suspensionOf(address, 0));
+    if (hasShape && !isBarred) this.#paths.add(address);
     else this.#paths.delete(address);
+  }
+
+  /** Keeps a path unproven until a restart, because it has results in a form of its own. */
+  markAsOwn(request: ShapedRequest): void {
+    const address = addressOf(request);
+    this.#paths.add(`own ${address}`);
+    this.#paths.delete(address);
   }
 
   /** Keeps a path unproven for one to two periods, because its answers did not fit together. */

@@ -123,15 +123,39 @@ Deno.test("the proxy does no harm", async (t) => {
         (texts) => ({ labels: texts }),
         (texts) => texts,
       ];
-      for (const route of routes) {
-        for (const [texts, calls] of [["bacb", ["bc", "a"]], ["bb", ["b"]]] as const) {
-          await prove();
+      for (const [i, route] of routes.entries()) {
+        // The first two have the cached results' shape.
+        const parts = i < 2 ? ["bc"] : ["bc", "a"];
+        for (const [texts, calls] of [["bacb", parts], ["bb", ["b"]]] as const) {
+          await prove(i === 1 ? vllm : infinity);
           serve(route);
           const answer = await ask(texts);
           assert.deepEqual([JSON.parse(answer.text), sent()], [route([...texts]), calls]);
           assert.notEqual((await ask("b")).cache, "hit");
         }
       }
+    },
+
+    async "a route that has once had a field of its own gets whole batches from then on"() {
+      for (const first of ["ab", "b"]) {
+        await prove();
+        serve((texts) => ({
+          ...infinity(texts),
+          at: texts.includes("b") ? texts.indexOf("b") : null,
+        }));
+        await ask(first);
+        await ask("c");
+        assert.equal(JSON.parse((await ask("acb")).text).at, 2);
+      }
+    },
+
+    async "joined answers keep the tickets of all parts, and have one model's classes"() {
+      await prove();
+      serve((texts) => ({ ...infinity(texts, 4), tickets: texts.filter((text) => text !== "c") }));
+      assert.deepEqual(JSON.parse((await ask("bca")).text), {
+        ...infinity([..."bca"], 4),
+        tickets: ["b", "a"],
+      });
     },
 
     async "joined answers follow their indexes, and add up their usage"() {
