@@ -18,6 +18,7 @@ import { ageS, type AnswerDescription, type Entry } from "../store/cache_entry.t
 import { lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
 import type { CallRouter } from "./call_router.ts";
 import type { Following, Joined } from "./running_calls.ts";
+import { SentBodies } from "./sent_bodies.ts";
 import type { CallHead, CallRequest } from "./shared_answer.ts";
 import { costOf } from "./stored_usage.ts";
 
@@ -35,6 +36,7 @@ const STORE_FAILED: CacheResult = { kind: "bypass", reason: "store" };
 export class AnswerCache {
   readonly #parts: ProxyParts;
   readonly #router: CallRouter;
+  readonly #sent = new SentBodies();
 
   constructor(parts: ProxyParts, router: CallRouter) {
     this.#parts = parts;
@@ -47,9 +49,10 @@ export class AnswerCache {
     for (let attempt = 0; attempt < LOOKUPS_MAX; attempt++) {
       const found = refreshes(request)
         ? OUTDATED
-        : await lookUpAnswer(this.#parts, request, key, keys, attempt === 0);
+        : await lookUpAnswer(this.#parts, request, key, keys, this.#sent, attempt === 0);
       if (found.kind === "bypass") return found;
       if (found.kind === "hit") {
+        this.#sent.offer(found.key, found.entry, request.charge);
         return { kind: "answer", answer: this.#respondWithHit(request, found.key, found.entry) };
       }
       request.wasStored = this.#parts.storedKeys.has(key);

@@ -6,11 +6,12 @@ import type { AnswerKeys } from "../keys/answer_keys.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
-import { SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.ts";
+import { PIECE_BYTES_MAX, SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { inputSize } from "../retention/input_size.ts";
 import { checksKeyOf, freshSinceMs, renewerOf, VectorChecks } from "../retention/vector_checks.ts";
 import { type AnswerDescription, decodeAnswer, type Entry } from "../store/cache_entry.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
+import type { SentBodies } from "./sent_bodies.ts";
 import type { DueVector } from "./shared_answer.ts";
 
 export type Lookup =
@@ -42,6 +43,7 @@ export async function lookUpAnswer(
   request: CacheableRequest,
   key: string,
   keys: AnswerKeys,
+  sent: SentBodies,
   isFirst: boolean,
 ): Promise<Lookup> {
   const { store, budget } = parts;
@@ -55,7 +57,7 @@ export async function lookUpAnswer(
     found = lookupOf(parts, request, former, older, bytesMax);
     if (found !== ABSENT) break;
   }
-  if (found.kind === "large") found = await readInTurn(parts, request, found, options);
+  if (found.kind === "large") found = await readInTurn(parts, request, found, options, sent);
   if (found.kind !== "hit") return found;
   const { storedAtMs } = found.entry.description;
   if (storedAtMs >= freshSinceMs(parts, request)) return found;
@@ -75,8 +77,10 @@ function readInTurn(
   request: CacheableRequest,
   { key, bytes }: LargeEntry,
   options: ReadOptions,
+  sent: SentBodies,
 ): Promise<Lookup> {
-  return parts.budget.output.inTurn(bytes, async () => {
+  const { output } = parts.budget;
+  const read = async (): Promise<Lookup> => {
     if (request.client.hasLeft) throw ProxyError.departed();
     const [value] = await parts.store.read([key], {
       ...options,
@@ -84,8 +88,14 @@ function readInTurn(
       isLookup: false,
     });
     const found = lookupOf(parts, request, key, value, Infinity);
+    if (found.kind === "hit") {
+      return { ...found, entry: sent.share(key, found.entry, request.charge) };
+    }
     return found.kind === "large" ? { kind: "bypass", reason: "memory" } : found;
-  });
+  };
+  return sent.has(key)
+    ? output.inTurn(PIECE_BYTES_MAX, () => sent.inOrder(read))
+    : output.inTurn(bytes, read);
 }
 
 function lookupOf(

@@ -3,6 +3,9 @@
 // It belongs to the key, not to its first client. Each client reads the buffer by itself. A prompt
 // answer is held back, so that its headers can say whether it was stored. So is a stream's last
 // event, at which the SDKs stop reading.
+//
+// A long answer counts as waiting output once it is complete or only relayed, so that paused readers
+// hold none of the buffers that other calls need. While they fill its allowance, none is kept whole.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import { apiNamed } from "../apis/api_table.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
@@ -163,13 +166,21 @@ export class SharedAnswer implements CallOwner {
       ? without(headers, "content-length")
       : sharedHeaders(headers);
     this.#received = new AnswerInspection(this.#parts, this.request, head);
-    if (this.#received.obstacle === "length") this.call.stopBuffering();
+    const lacksMemory = this.buffer.expectedBytes > PIECE_BYTES_MAX &&
+      this.#parts.budget.output.isHeldUp;
+    if (lacksMemory || this.#received.obstacle === "length") this.call.stopBuffering();
     if (this.#received.flows) this.#publish();
   }
 
   onData(piece: Uint8Array): void {
     const { call, buffer } = this, received = this.#received!, { check } = received;
-    if (buffer.hasOverflowed) received.obstacle ??= "size";
+    const isGrowing = !buffer.hasOverflowed &&
+      buffer.lengthBytes > Math.max(PIECE_BYTES_MAX, buffer.expectedBytes);
+    if (isGrowing && this.#parts.budget.output.isHeldUp) call.stopBuffering();
+    if (buffer.hasOverflowed) {
+      received.obstacle ??= "size";
+      this.charge.becomeOutput();
+    }
     if (check.hasEvents && call.isOpen) check.feed(piece);
     if (check.hasFailed) call.relay();
     // After an overflow, a reader that waited for this would hold up the buffer.
@@ -252,10 +263,7 @@ export class SharedAnswer implements CallOwner {
     this.charge.add(-CALL_BYTES - this.#body.length);
     this.#body = NO_BYTES;
     if (!this.hasClients) this.charge.release();
-    else if (buffer.lengthBytes > PIECE_BYTES_MAX && !this.#parts.budget.output.exceedsAllowance) {
-      // Paused readers must not hold the buffers that other calls need.
-      this.charge.becomeOutput();
-    }
+    else if (buffer.lengthBytes > PIECE_BYTES_MAX) this.charge.becomeOutput();
   }
 
   async #read(key: string): Promise<Entry<AnswerDescription> | null> {

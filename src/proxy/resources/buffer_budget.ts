@@ -165,6 +165,8 @@ export class BufferBudget implements Swept {
 
 /** The bytes that one holder has charged to the budget. */
 export class Charge implements RequestMemory {
+  /** Called once, when the memory has been released. */
+  onReleased: (() => void) | null = null;
   readonly #budget: BufferBudget;
   #account: ByteAccount;
   #isOutput = false;
@@ -211,6 +213,7 @@ export class Charge implements RequestMemory {
 
   /** Counts the memory as waiting output until it is released. */
   becomeOutput(): void {
+    if (this.#isOutput) return;
     this.#isOutput = true;
     this.moveTo(null);
   }
@@ -310,6 +313,9 @@ export class Charge implements RequestMemory {
     this.freeBlocks();
     this.add(-this.#bytes);
     this.#budget.endTurn(this);
+    const { onReleased } = this;
+    this.onReleased = null;
+    onReleased?.();
   }
 }
 

@@ -82,9 +82,14 @@ export class WaitingOutput implements ByteAccount, Swept {
       process.residentBytes() >= process.config.grantedBytes * SHORT_FRACTION_MIN;
   }
 
+  /** Whether the allowance is used up, and some clients are slow to read. */
+  get isHeldUp(): boolean {
+    return this.exceedsAllowance && this.readers.length > 0;
+  }
+
   /** Whether hits wait for memory that slow readers will soon have to give up. */
   get delaysHits(): boolean {
-    return this.exceedsAllowance && this.readers.length > 0 &&
+    return this.isHeldUp &&
       (this.#hits.length > 0 || this.#isMemoryShort);
   }
 

@@ -2,6 +2,7 @@
 // Clients that do not read their answers stay within a small container, and cost others nothing.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { crc32 } from "node:zlib";
 import { CONTESTED_STALL_MS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
@@ -148,3 +149,28 @@ Deno.test("the unread answer of a finished call leaves the buffers to other call
   assert.equal((await paused.bytes()).length, audio.length);
   await proxy.untilIdle();
 });
+
+for (const kind of ["streamed", "whole", "cached"]) {
+  Deno.test(`paused listeners of ${kind} speech lose nothing, and other clients keep hitting`, async () => {
+    const flags = ["--memory-limit", "256mb", "--maxmemory", "64mb", "--proxy-cache-sampled"];
+    await using setup = await startProxy({ workers: 1, flags });
+    const { model, proxy } = setup;
+    const embed = () => proxy.post(EMBEDDINGS, { input: "a" });
+    await embed();
+    const audio = new Uint8Array(8 * 2 ** 20).map((_, i) => i % 251);
+    const headers = {
+      "content-type": "audio/wav",
+      ...kind !== "streamed" && { "content-length": audio.length },
+    };
+    model.behave = ({ response }) => response.writeHead(200, headers).end(audio);
+    const speak = (i: number) =>
+      proxy.open("/audio/speech", { input: kind === "cached" ? "a" : `${i}` });
+    await (await speak(-1)).bytes();
+    await proxy.untilIdle();
+    const listeners = await Promise.all(Array.from({ length: 60 }, (_, i) => speak(i)));
+    await sleep(2 * CONTESTED_STALL_MS_MAX);
+    assert.equal((await embed()).cache, "hit");
+    for (const listener of listeners) assert.equal(crc32(await listener.bytes()), crc32(audio));
+    await proxy.untilIdle();
+  });
+}
