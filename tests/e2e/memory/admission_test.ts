@@ -25,7 +25,8 @@ Deno.test("CONFIG SET admission turns the filter on and off in a full cache", as
     assert.ok(rejected > before + 1000, `${rejected} in round ${round}, ${before} before`);
     before = rejected;
     assert.equal(await config("SET", "admission", "none"), "+OK");
-    // Those that one worker ran before it saw that.
+    // The other worker may be in an eviction step that began earlier. It answers this after that step.
+    await client.command("CLIENT", "LIST");
     const ended = await infoNumber(client, "admission_rejected_keys");
     await each(client, 20_000, (i) => ["SET", `off:${round}:${i}`, VALUE]);
     assert.equal(await infoNumber(client, "admission_rejected_keys"), ended);
