@@ -107,3 +107,14 @@ export const UNSAFE_REQUESTS: typeof RECORDED_REQUESTS = [
   ["/own/empty", { text: "a" }],
   ["/own/untyped", { text: "a" }],
 ];
+
+/**
+ * The server of b65f0be (0.6.0) that wrote tests/fixtures/proxy-b65f0be had FOURTH_FLAGS, and stopped
+ * after this time. It stored FIFTH_REQUESTS, and the vectors of `a` to `d` for three models. Two days
+ * later `steady` and `noisy` passed a check. `swapped` failed that of `a`, and then passed that of `b`.
+ * `answers.json.gz` has null for the answers that were not cacheable.
+ */
+export const FIFTH_RUN_MS = 2 * 86_400_000 + 60_000;
+export const FIFTH_REQUESTS: typeof RECORDED_REQUESTS = FOURTH_REQUESTS.filter(([path]) =>
+  !/^\/own\/|embed/.test(path)
+);
