@@ -7,9 +7,14 @@ const REDIS_URL = Deno.env.get("EXAMPLE_REDIS_URL") ?? "redis://127.0.0.1:6379";
 const SERVE = "npx --yes deno@2.9.6 task serve --proxy http://127.0.0.1:8000";
 
 export const CHAT_MODEL = "simulated";
-export const EMBEDDING_MODEL = "simulated-embedding";
 
 export const openai = new OpenAI({ baseURL: PROXY_URL, apiKey: "unused", maxRetries: 0 });
+
+/** Asks which model `task model` serves. Under one name, two models would share their cached vectors. */
+export async function embeddingModel(): Promise<string> {
+  const { data } = await openai.models.list().catch(explain);
+  return data[0].id;
+}
 
 export async function connectRedis() {
   const redis = await createClient({ url: REDIS_URL, socket: { reconnectStrategy: false } })

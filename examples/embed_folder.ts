@@ -1,7 +1,7 @@
 // Embeds each paragraph of a folder's Markdown and text files. Run it, edit a file, and run it
 // again: the program sends everything, and the proxy passes only new paragraphs to the model.
 import { globSync } from "node:fs";
-import { connectRedis, EMBEDDING_MODEL, explain, fail, openai } from "./clients.ts";
+import { connectRedis, embeddingModel, explain, fail, openai } from "./clients.ts";
 
 const BATCH_SIZE = 500;
 
@@ -13,12 +13,13 @@ const paragraphs = globSync("**/*.{md,txt}", { cwd: folder })
 if (paragraphs.length === 0) fail(`Cannot find .md or .txt files with text in ${folder}`);
 
 const redis = await connectRedis();
+const model = await embeddingModel();
 const sentBefore = await inputsSent();
 
 const vectors: number[][] = [];
 for (let start = 0; start < paragraphs.length; start += BATCH_SIZE) {
   const input = paragraphs.slice(start, start + BATCH_SIZE);
-  const { data } = await openai.embeddings.create({ model: EMBEDDING_MODEL, input }).catch(explain);
+  const { data } = await openai.embeddings.create({ model, input }).catch(explain);
   for (const { index, embedding } of data) vectors[start + index] = embedding;
 }
 

@@ -1,9 +1,8 @@
 // A semantic cache: a question gets the stored answer of the nearest earlier one, if that is near
 // enough. The simulated model's embeddings compare only words, while real ones compare meaning.
 import { Buffer } from "node:buffer";
-import { CHAT_MODEL, connectRedis, EMBEDDING_MODEL, explain, openai } from "./clients.ts";
+import { CHAT_MODEL, connectRedis, embeddingModel, explain, openai } from "./clients.ts";
 
-const INDEX = "questions";
 const DIMENSIONS = 256;
 /** A cosine distance. Even this one gives wrong answers; docs/semantic-cache.md says how many. */
 const DISTANCE_MAX = 0.1;
@@ -16,8 +15,11 @@ const QUESTIONS = [
 ];
 
 const redis = await connectRedis();
-if (!(await redis.ft._list()).includes(INDEX)) {
-  await redis.ft.create(INDEX, {
+const model = await embeddingModel();
+// The vectors of two models cannot be compared.
+const index = `questions:${model}`;
+if (!(await redis.ft._list()).includes(index)) {
+  await redis.ft.create(index, {
     vector: {
       type: "VECTOR",
       ALGORITHM: "FLAT",
@@ -25,7 +27,7 @@ if (!(await redis.ft._list()).includes(INDEX)) {
       DIM: DIMENSIONS,
       DISTANCE_METRIC: "COSINE",
     },
-  }, { PREFIX: "question:" });
+  }, { PREFIX: `${index}:` });
 }
 
 let hits = 0;
@@ -40,13 +42,13 @@ await redis.close();
 
 async function embed(input: string): Promise<Buffer> {
   const { data } = await openai.embeddings
-    .create({ model: EMBEDDING_MODEL, dimensions: DIMENSIONS, input })
+    .create({ model, dimensions: DIMENSIONS, input })
     .catch(explain);
   return Buffer.from(Float32Array.from(data[0].embedding).buffer);
 }
 
 async function nearestAnswer(vector: Buffer): Promise<string | undefined> {
-  const { documents } = await redis.ft.search(INDEX, "*=>[KNN 1 @vector $vector AS distance]", {
+  const { documents } = await redis.ft.search(index, "*=>[KNN 1 @vector $vector AS distance]", {
     PARAMS: { vector },
     RETURN: ["answer", "distance"],
   });
@@ -59,7 +61,7 @@ async function askAndStore(question: string, vector: Buffer): Promise<string> {
     .create({ model: CHAT_MODEL, messages: [{ role: "user", content: question }] })
     .catch(explain);
   const answer = choices[0].message.content ?? "";
-  const key = `question:${crypto.randomUUID()}`;
+  const key = `${index}:${crypto.randomUUID()}`;
   await redis.multi().hSet(key, { question, answer, vector }).expire(key, TTL_SECONDS).exec();
   return answer;
 }

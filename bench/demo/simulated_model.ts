@@ -1,6 +1,6 @@
 // The demo's simulated model on a fixed port, for the tutorial and the examples.
 import { crc32 } from "node:zlib";
-import { MockModel, type ModelCall } from "../../tests/support/proxy/mock_model.ts";
+import { MockModel, type ModelCall, sendJson } from "../../tests/support/proxy/mock_model.ts";
 import type { ModelOptions } from "./model_options.ts";
 
 /** Repeats the prompt after the call's number, by which a reader recognizes a cached answer. */
@@ -24,6 +24,7 @@ function wordCounts(input: unknown, dimensions = 256): number[] {
 export async function serveModel(
   { port, modelMs }: ModelOptions,
   embed?: (call: ModelCall) => Promise<void>,
+  embeddingModel: string = "simulated-embedding",
 ): Promise<string> {
   const model = await MockModel.start(port).catch((error) => {
     console.error(`Cannot listen on port ${port}: ${error.code}. Choose another with --port.`);
@@ -35,6 +36,10 @@ export async function serveModel(
   model.vectorOf = wordCounts;
   model.behave = (call) => {
     console.log(`call ${call.number}: ${call.method} ${call.url}`);
+    if (call.url === "/v1/models") {
+      const data = [embeddingModel, "simulated"].map((id) => ({ id, object: "model" }));
+      return sendJson(call, { object: "list", data });
+    }
     return embed && /\/embeddings(?:\?|$)/.test(call.url) ? embed(call) : model.answer(call);
   };
   return model.url;

@@ -18,6 +18,7 @@ const embed = await loadEmbedder(options).catch((error) => {
 const url = await serveModel(
   options,
   (call) => answer(call).catch((error) => refuse(call, error.message, 500)),
+  `${options.trained}-${options.dtype}`,
 );
 console.log(`Trained model at ${url}: ${options.trained} in ${options.dtype}. Chat is simulated.`);
 
