@@ -42,18 +42,19 @@ time.time = lambda *_: struct.unpack("d", clock)[0] / 1000
 
 export const DIRECT: Cache = { name: "direct", start: ({ relay }) => Promise.resolve(relay) };
 
-export const MAYFLY: Cache = {
+export const mayfly = (auditShare: string | undefined): Cache => ({
   name: "mayfly",
   async start({ relay, clock, folder, stack }) {
     // These restore the defaults that `startServer()` changes.
     const defaults = ["--persistence", "on", "--preload-lua", "auto"];
     const flags = [...proxyFlags(relay.url), ...defaults, "--data-dir", folder];
+    if (auditShare !== undefined) flags.push("--proxy-audit-share", auditShare);
     const server = stack.use(
       await startServer({ clock, flags, mainPath: ROOT + checkoutEntry(ROOT) }),
     );
     return { url: (await ProxyClient.of(server)).url, pid: server.pid, port: server.port };
   },
-};
+});
 
 export const LITELLM: readonly Cache[] = [
   { name: "LiteLLM, 30 days", start: (setup) => startLiteLlm(setup, 30) },

@@ -6,7 +6,7 @@ import { findProgram } from "../../tests/support/needs.ts";
 import { freePort } from "../../tests/support/servers/free_port.ts";
 import { upTo } from "../demo/integer_option.ts";
 import { startTrainedModel } from "../demo/trained_process.ts";
-import { DIRECT, LITELLM, MAYFLY } from "./caches.ts";
+import { DIRECT, LITELLM, mayfly } from "./caches.ts";
 import { CountingRelay } from "./counting_relay.ts";
 import { type Costs, embed, replay } from "./replay.ts";
 import { queryTrace, revisionTrace, type TracedRequest } from "./trace.ts";
@@ -21,6 +21,7 @@ interface Options {
   readonly model: string;
   readonly pid?: number;
   readonly dtype: string;
+  readonly auditShare?: string;
   readonly litellm: boolean;
   readonly yes?: true;
 }
@@ -55,6 +56,7 @@ const options = new Command("deno task bench:savings")
     new Option("--dtype <type>", "MiniLM's weights").choices(["fp32", "int8"]).default("fp32")
       .conflicts("url"),
   )
+  .option("--audit-share <percent>", "mayfly's --proxy-audit-share")
   .option("--no-litellm", "leave out LiteLLM, even if it is on PATH")
   .option("--yes", "do not ask before sending to a server that is not local")
   .parse(Deno.args, { from: "user" })
@@ -75,7 +77,11 @@ async function compare(): Promise<void> {
   if (inputs.length === 0) {
     throw new Error("The trace has no text. Check --files, --from or --queries.");
   }
-  const caches = [DIRECT, MAYFLY, ...options.litellm && findProgram("litellm") ? LITELLM : []];
+  const caches = [
+    DIRECT,
+    mayfly(options.auditShare),
+    ...options.litellm && findProgram("litellm") ? LITELLM : [],
+  ];
   console.log(
     `${count(trace.length)} requests with ${count(inputs.length)} inputs, ${
       count(new Set(inputs).size)

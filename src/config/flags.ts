@@ -50,7 +50,7 @@ import {
   recordedHeaders,
   revalidateTime,
   type RowRule,
-  vectorTolerance,
+  vectorPercentage,
 } from "./proxy_settings.ts";
 import { parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
 import { REDIS_VERSION } from "../version.ts";
@@ -393,8 +393,16 @@ export const FLAGS = {
     byDefault: "1d, or 0 with --proxy-ttl",
     help: "age from which an embedding hits only after a check; 0 checks none",
   },
+  "proxy-audit-share": {
+    ...vectorPercentage,
+    field: "proxyAuditPercent",
+    group: "Model proxy",
+    fallback: "2",
+    help:
+      "percentage of old embeddings that are computed again at random; 0 leaves only the checks",
+  },
   "proxy-vector-tolerance": {
-    ...vectorTolerance,
+    ...vectorPercentage,
     field: "proxyTolerancePercent",
     group: "Model proxy",
     fallback: null,

@@ -153,7 +153,7 @@ export const drainTime = time("2m", "1d", "no wait");
 export const graceTime = time("30s", "1h", "no wait");
 export const connectTimeout = time("500ms", "1h");
 
-export const vectorTolerance: Shape<number> = {
+export const vectorPercentage: Shape<number> = {
   placeholder: "<percent>",
   accepts: "a percentage from 0 to 100, such as 3 or 0.5",
   parse: (text) => {

@@ -16,6 +16,8 @@ export interface Labels {
   readonly former: readonly (readonly [label: number, untilMs: number])[];
 }
 
+export type VectorState = "doubted" | "cleared" | "retired";
+
 export interface VersionRecord {
   /** An upstream's URL or a client's scope, followed by a model's name or a word for some kinds. */
   readonly id: string;
@@ -40,6 +42,10 @@ export interface VersionRecord {
   readonly labels?: Labels;
   /** Set if vectors have failed their check: the times at which they were stored. */
   readonly mismatches?: readonly number[];
+  /** With `mismatches`, the time until which vectors of any parameters are in doubt. */
+  readonly doubtedUntilMs?: number;
+  /** Set if `version` is a `VectorState`, which applies to the vectors stored until this time. */
+  readonly ruledUntilMs?: number;
   /** Set if the model was loaded or unloaded through the proxy, as `version` says. */
   readonly isLoad?: true;
 }
@@ -53,6 +59,12 @@ const CAUSES: Readonly<Record<VersionRecord["source"], string>> = {
   command: "MODELVERSION has declared it",
   digest: "Ollama's list of digests has changed",
   answers: "consecutive answers to one client have named it",
+};
+const RULINGS: Readonly<Record<VectorState, string>> = {
+  doubted: "may have changed, because an old vector failed its check; " +
+    "earlier vectors are in doubt, and are computed again",
+  cleared: "has matched enough vectors in a row; the doubt has ended, and the rest hit again",
+  retired: "has changed beyond doubt; its earlier vectors are retired",
 };
 
 /** One thread's view. */
@@ -97,8 +109,7 @@ export class SharedVersions {
         const old = byId.get(record.id);
         if (old !== undefined && !isLater(record, old)) continue;
         byId.set(record.id, record);
-        const isSame = record.version === old?.version && record.changedAtMs === old.changedAtMs;
-        if (record.changedAtMs > 0 && !isSame) lines.push(describeChange(record));
+        if (isNews(record, old)) lines.push(describeChange(record));
       }
       const merged = JSON.stringify([...byId.keys()].sort().map((id) => byId.get(id)));
       return merged === (text || "[]") ? null : merged;
@@ -121,16 +132,23 @@ export function parseRecords(text: string): VersionRecord[] {
 export function isRecord(record: unknown): boolean {
   const { id, upstream, model, version, source, savedAtMs, changedAtMs } = Object(record);
   const { expiresAtMs = 0, listedAtMs = 0, periods = [], mismatches = [], labels } = Object(record);
+  const { doubtedUntilMs = 0, ruledUntilMs = 0 } = Object(record);
   const labelLists = labels === undefined
     ? []
     : [labels?.current, labels?.suspended, labels?.former];
   return [id, upstream, model, version, source].every((each) => typeof each === "string") &&
     Object.hasOwn(CAUSES, source) &&
     typeof expiresAtMs === "number" && areIntegers([savedAtMs, changedAtMs, listedAtMs]) &&
-    areIntegers(mismatches) &&
+    areIntegers(mismatches) && areIntegers([doubtedUntilMs, ruledUntilMs]) &&
+    (ruledUntilMs === 0 || Object.hasOwn(RULINGS, version)) &&
     Array.isArray(periods) &&
     periods.every((each) => Array.isArray(each) && areIntegers(each.slice(1))) &&
     labelLists.every((list) => Array.isArray(list) && list.every(areIntegers));
+}
+
+/** Returns a mark's `doubtedUntilMs`. Up to 0.6.0, marks did not say which parameters had failed. */
+export function doubtOf(mark: VersionRecord | undefined): number {
+  return mark?.doubtedUntilMs ?? mark?.changedAtMs ?? 0;
 }
 
 function areIntegers(list: unknown): boolean {
@@ -146,6 +164,13 @@ function isLater(a: VersionRecord, b: VersionRecord): boolean {
   return JSON.stringify(a) > JSON.stringify(b);
 }
 
+function isNews(record: VersionRecord, old: VersionRecord | undefined): boolean {
+  const { version, changedAtMs, ruledUntilMs, mismatches } = record;
+  if (ruledUntilMs) return ruledUntilMs !== old?.ruledUntilMs;
+  if (mismatches !== undefined) return doubtOf(record) > doubtOf(old);
+  return changedAtMs > 0 && (version !== old?.version || changedAtMs !== old.changedAtMs);
+}
+
 function describeChange(record: VersionRecord): string {
   const { model, upstream, version, source, mismatches, isLoad } = record;
   const subject = `the model ${JSON.stringify(model)} at ${upstream}`;
@@ -153,10 +178,8 @@ function describeChange(record: VersionRecord): string {
     return `a model or adapter at ${upstream} was loaded or unloaded; all earlier answers are retired`;
   }
   if (isLoad) return `${subject} was loaded or unloaded; its earlier answers are retired`;
-  if (mismatches !== undefined) {
-    return `${subject} has changed, because an old vector failed its check; ` +
-      "all earlier vectors need a new check";
-  }
+  if (mismatches !== undefined) return `${subject} ${RULINGS.doubted}`;
+  if (record.ruledUntilMs) return `${subject} ${RULINGS[version as VectorState]}`;
   const effect = source === "answers" ? "suspended until they are confirmed" : "retired";
   return `the version of ${subject} is now ${JSON.stringify(version)}, ` +
     `because ${CAUSES[source]}; other versions' answers are ${effect}`;

@@ -19,6 +19,8 @@ import { BUFFER_SHARES, BUFFERED_BYTES_MAX, OUTPUT_SHARES } from "./resources/pr
 import { RequestPacer } from "./resources/request_pacer.ts";
 import { SharedSet } from "./resources/shared_set.ts";
 import { Sweep } from "./resources/sweep.ts";
+import { AuditSchedule } from "./retention/audit_schedule.ts";
+import { RecentWidths } from "./retention/recent_widths.ts";
 import { Renewals } from "./retention/renewals.ts";
 import { Retention } from "./retention/retention.ts";
 import { StoreClient } from "./store/store_client.ts";
@@ -44,8 +46,12 @@ export interface ProxyServiceOptions extends Pick<HandlerLog, "logError"> {
   readonly ignoredText?: TextMask | null;
   /** Ends the process after a broken invariant. */
   fail(error: unknown): void;
-  /** The clock, store, upstream and file of a simulation. */
-  readonly replaced?: Pick<ProxyParts, "sweep" | "store" | "upstream"> & { file?: VersionFile };
+  readonly replaced?: SimulatedParts;
+}
+
+interface SimulatedParts extends Pick<ProxyParts, "sweep" | "store" | "upstream"> {
+  readonly file?: VersionFile;
+  readonly random?: () => number;
 }
 
 /** The shared parts, and the clients that the service has to stop. */
@@ -143,6 +149,13 @@ export function createParts(
     storedKeys: new SharedSet(shared.stored),
     retention: new Retention(config),
     renewals: new Renewals(store, sweep),
+    audits: new AuditSchedule(
+      config.proxyAuditPercent / 100,
+      new SharedSet(shared.paused),
+      replaced?.random ?? Math.random,
+    ),
+    widths: new RecentWidths(shared.widths),
+    unixMs: () => Date.now(),
     ignoresNoStore: config.proxyIgnoresNoStore,
     graceMs: config.proxyGraceMs,
     // The requests of other nodes cannot be seen.

@@ -95,9 +95,12 @@ export interface MetricsMemory {
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
   readonly upstream: SharedArrayBuffer;
-  /** The proxy's latest requests, checksums of misses, log lines, keys and paths, and its waits. */
+  /** The tables that the proxy's workers share; see proxy/service_parts.ts. */
   readonly proxy: Readonly<
-    Record<"requests" | "misses" | "logged" | "awaited" | "stored" | "proven", SharedArrayBuffer>
+    Record<
+      "requests" | "misses" | "logged" | "awaited" | "stored" | "proven" | "paused" | "widths",
+      SharedArrayBuffer
+    >
   >;
   /** What the proxy knows of model versions; see proxy/versions. */
   readonly versions: Readonly<Record<"text" | "labels" | "words" | "state", SharedArrayBuffer>>;
@@ -129,6 +132,8 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       awaited: new SharedArrayBuffer(PROXY_AWAITED_BYTES),
       stored: new SharedArrayBuffer(PROXY_SET_BYTES),
       proven: new SharedArrayBuffer(PROXY_SET_BYTES),
+      paused: new SharedArrayBuffer(PROXY_SET_BYTES),
+      widths: new SharedArrayBuffer(PROXY_SET_BYTES),
     },
     versions: {
       text: new SharedArrayBuffer(VERSION_TEXT_BYTES),

@@ -6,10 +6,13 @@ import { bytesText, durationText } from "./number_texts.js";
 import { bytesOf, formattedJson, keyText } from "./value_texts.js";
 import { isLikelyFloat32, vectorText } from "./vectors.js";
 
-export const ENTRY_KEY = /^proxy:([^:]*):[\da-f]{64}(?::checks)?$/;
+export const ENTRY_KEY = /^proxy:([^:]*):[\da-f]{64}(?:(?::3)?:checks)?$/;
 const HEADER_BYTES = 8, MAGIC_BYTES = 4;
 /** The offset of the first check and the size of each, by the value's magic. */
-const CHECK_LAYOUTS = new Map([["MFC1", [4, 16]], ["MFC2", [20, 40]]]);
+const CHECK_LAYOUTS = new Map([["MFC1", () => [4, 16]], ["MFC2", () => [20, 40]], [
+  "MFC3",
+  (view) => [68 + 16 * view.getFloat64(60, true), 32],
+]]);
 /** The longest answer that the proxy stores. */
 const PLAIN_BYTES_MAX = 32 * 2 ** 20;
 const SHOWN_LENGTH_MAX = 262_144;
@@ -38,7 +41,7 @@ export function entryText(key, bytes, lengthBytes) {
 function sectionsOf(bytes, isPart) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const magic = decoder.decode(bytes.subarray(0, MAGIC_BYTES));
-  const layout = CHECK_LAYOUTS.get(magic);
+  const layout = CHECK_LAYOUTS.get(magic)?.(view);
   if (layout) return ["Checks of old vectors", ...checkTexts(view, layout)];
   const end = HEADER_BYTES + view.getUint32(MAGIC_BYTES, true), body = bytes.subarray(end);
   const description = JSON.parse(decoder.decode(bytes.subarray(HEADER_BYTES, end)));

@@ -14,8 +14,8 @@ import type { StreamEnd } from "../policy/answer_check.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
 import { isLive, refreshes } from "../policy/request_policy.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { ageS, type AnswerDescription, type Entry } from "../store/cache_entry.ts";
-import { lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
+import { ageS } from "../store/cache_entry.ts";
+import { type FoundEntry, lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
 import type { CallRouter } from "./call_router.ts";
 import type { Following, Joined } from "./running_calls.ts";
 import { SentBodies } from "./sent_bodies.ts";
@@ -31,6 +31,14 @@ type JoinedCall = Extract<Joined, { kind: "head" }>;
 const LOOKUPS_MAX = 3;
 /** Errors whose text may quote the ID of a tensor request, as Triton's does. */
 const QUOTING_STATUSES: readonly number[] = [400, 422, 500];
+const AUDITED: Forwarded = {
+  kind: "forwarded",
+  cause: "miss",
+  isCollapsed: false,
+  storing: "unknown",
+  reason: "audit",
+  inputCount: 1,
+};
 const STORE_FAILED: CacheResult = { kind: "bypass", reason: "store" };
 
 export class AnswerCache {
@@ -53,7 +61,7 @@ export class AnswerCache {
       if (found.kind === "bypass") return found;
       if (found.kind === "hit") {
         this.#sent.offer(found.key, found.entry, request.charge);
-        return { kind: "answer", answer: this.#respondWithHit(request, found.key, found.entry) };
+        return { kind: "answer", answer: this.#respondWithHit(request, found) };
       }
       request.wasStored = this.#parts.storedKeys.has(key);
       const replaced = found.kind === "outdated" ? await keys.allFormer() : [];
@@ -100,13 +108,15 @@ export class AnswerCache {
 
   #respondWithHit(
     { api, report, model, content }: CacheableRequest,
-    key: string,
-    entry: Entry<AnswerDescription>,
+    { key, entry, isAudited }: FoundEntry,
   ): ProxyAnswer {
     const { description, body } = entry;
     const { headers } = description;
-    report.settle({ kind: "hit", key, ageS: ageS(description), inputCount: 1 });
-    this.#parts.statistics.saved(model, costOf(api, key, entry));
+    if (isAudited) report.settle({ ...AUDITED, key });
+    else {
+      report.settle({ kind: "hit", key, ageS: ageS(description), inputCount: 1 });
+      this.#parts.statistics.saved(model, costOf(api, key, entry));
+    }
     if (content?.requestId) return { status: 200, ...replaceId(headers, body, content.requestId) };
     return { status: 200, headers, body: [body] };
   }

@@ -1,30 +1,36 @@
 // Looks up the entry of a request whose whole answer is cached.
 import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
-import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { AnswerKeys } from "../keys/answer_keys.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
 import { PIECE_BYTES_MAX, SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { inputSize } from "../retention/input_size.ts";
-import { checksKeyOf, freshSinceMs, renewerOf, VectorChecks } from "../retention/vector_checks.ts";
+import { freshSinceMs } from "../retention/vector_checks.ts";
 import { type AnswerDescription, decodeAnswer, type Entry } from "../store/cache_entry.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
+import { type DueVector, reviewAnswer } from "./answer_review.ts";
 import type { SentBodies } from "./sent_bodies.ts";
-import type { DueVector } from "./shared_answer.ts";
 
 export type Lookup =
-  | { readonly kind: "hit"; readonly key: string; readonly entry: Entry<AnswerDescription> }
+  | FoundEntry
   | { readonly kind: "bypass"; readonly reason: BypassReason }
   | Miss;
+
+export interface FoundEntry {
+  readonly kind: "hit";
+  readonly key: string;
+  readonly entry: Entry<AnswerDescription>;
+  /** Whether the request has waited for the model to compute it again. */
+  readonly isAudited?: boolean;
+}
 
 export type Miss =
   /** There is no entry of the model's current version. */
   | { readonly kind: "absent" }
   /** The client has asked for a newer answer. */
   | { readonly kind: "outdated" }
-  /** The entry is a vector that needs a check. */
+  /** The entry is a vector that has to be computed again. */
   | { readonly kind: "due"; readonly vector: DueVector };
 
 export const OUTDATED: Miss = { kind: "outdated" };
@@ -61,15 +67,9 @@ export async function lookUpAnswer(
   if (found.kind !== "hit") return found;
   const { storedAtMs } = found.entry.description;
   if (storedAtMs >= freshSinceMs(parts, request)) return found;
-  const checksKey = checksKeyOf(parts, request);
-  const size = inputSize(request.body, { start: 0, end: request.body.length });
-  const coverage = await new VectorChecks(parts, request, checksKey, request.charge).read();
-  if (coverage.isDue({ storedAtMs, size })) {
-    const format = vectorFormat(request);
-    return { kind: "due", vector: { key: found.key, checksKey, format, size } };
-  }
-  renewerOf(parts, request)(found.key, storedAtMs);
-  return found;
+  const review = await reviewAnswer(parts, request, found.key, found.entry);
+  if (typeof review === "object") return { kind: "due", vector: review };
+  return { ...found, isAudited: review === "audited" };
 }
 
 function readInTurn(

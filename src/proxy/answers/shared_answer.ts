@@ -32,8 +32,7 @@ import {
   PIECE_BYTES_MAX,
   STREAM_WAIT_MS_MAX,
 } from "../resources/proxy_limits.ts";
-import { renewerOf, VectorChecks } from "../retention/vector_checks.ts";
-import { answerDistance } from "../retention/vector_match.ts";
+import { SampleCalls, wholeInput } from "../retention/sample_calls.ts";
 import {
   type AnswerDescription,
   decodeAnswer,
@@ -43,16 +42,7 @@ import {
 } from "../store/cache_entry.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
-
-/** The entry that a call recomputes in order to check it. */
-export interface DueVector {
-  readonly key: string;
-  readonly checksKey: string;
-  /** The request's `vectorFormat()`. */
-  readonly format: string;
-  /** The `inputSize()` of the request. */
-  readonly size: number;
-}
+import { confirmAnswer, type DueVector } from "./answer_review.ts";
 
 /** The request for a model call. It is plain data, because it is sent between workers. */
 export interface CallRequest extends ExpectedAnswer {
@@ -225,7 +215,7 @@ export class SharedAnswer implements CallOwner {
     }
     const refusal = obstacle ?? flaw, entry = { description, body: this.buffer.bytes };
     if (refusal !== null) return refusal;
-    const isConfirmed = checked !== null && await this.#compare(checked);
+    const isConfirmed = checked !== null && await this.#confirm(checked);
     if (!await versions.admit(this.request, [entry], this.call.sentAtUnixMs)) return "version";
     return {
       ttlMs: retention.ttlMs(apiNamed(apiName), model),
@@ -272,20 +262,11 @@ export class SharedAnswer implements CallOwner {
     return typeof value === "object" ? decodeAnswer(value, this.charge) : null;
   }
 
-  /** Compares the answer with the stored entry, and returns whether they match. */
-  async #compare({ key, checksKey, format, size }: DueVector): Promise<boolean> {
-    const { retention } = this.#parts;
-    const { apiName, model, version } = this.request;
-    const old = await this.#read(key);
-    const distance = old && answerDistance(old.body, this.buffer.bytes, format);
-    if (old === null || distance === null) return false;
-    const { storedAtMs } = old.description;
-    const isSame = distance <= retention.tolerance;
-    const vectors = [{ storedAtMs, size }];
-    await new VectorChecks(this.#parts, this.request, checksKey, this.charge)
-      .record(isSame ? vectors : [], isSame ? [] : vectors);
-    if (isSame) renewerOf(this.#parts, { api: apiNamed(apiName), model, version })(key, storedAtMs);
-    return isSame;
+  async #confirm(due: DueVector): Promise<boolean> {
+    const request = { ...this.request, api: apiNamed(this.request.apiName) };
+    const inputs = wholeInput(this.#body, due.format);
+    const calls = new SampleCalls(this.#parts, request, inputs, this.charge, () => this.hasClients);
+    return await confirmAnswer(calls, due, await this.#read(due.key), this.buffer.bytes);
   }
 
   #onReaderLeft(): void {

@@ -146,9 +146,9 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
       if (indexes !== null && indexes[i] !== null) entry.description.isIndexChecked = true;
     });
     this.#envelope = split.envelope;
-    if (obstacle !== null) return obstacle;
     // A mismatch sets its mark first, so that these outputs count as later ones.
-    if (this.revalidation !== null) await this.revalidation.compare();
+    if (this.revalidation !== null) await this.revalidation.compare(sent);
+    if (obstacle !== null) return obstacle;
     const isCanary = this.mode === "unifying" && versions.isMinority(request, entries[0]);
     const isAdmitted = await versions.admit(request, entries, this.call.sentAtUnixMs);
     if (!isAdmitted || isCanary) return "version";

@@ -86,7 +86,10 @@ export class BatchOutputs {
 
   /** Discards all outputs that may be computed again. */
   discard(): void {
-    for (const slot of this.slots) if (this.maySend(slot)) slot.output = null;
+    for (const slot of this.slots.filter((each) => this.maySend(each))) {
+      slot.output = null;
+      slot.isComputed = false;
+    }
   }
 
   /** Returns the outputs that the batch has so far. */

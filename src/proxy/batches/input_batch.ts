@@ -8,13 +8,13 @@
 // An answer has to be complete before it can be put in order. While the model sends it slowly, the
 // client gets the headers, and a space for each piece that arrives.
 import { crc32 } from "node:zlib";
+import { embeds } from "../apis/api.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import { DeferredSource } from "../messages/deferred_source.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 import type { Forwarded, Storing } from "../outcomes/outcome.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
-import { renewerOf } from "../retention/vector_checks.ts";
 import { ageS } from "../store/cache_entry.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import { type BatchAnswer, BatchCall, type BatchMode } from "./batch_call.ts";
@@ -48,7 +48,8 @@ export class InputBatch {
   #headers: Header[] = [["content-type", "application/json"]];
   #storing: Storing = "unknown";
   #cause: Forwarded["cause"] = "miss";
-  #revalidation: Revalidation | null = null;
+  /** Null unless the outputs are vectors. */
+  readonly #revalidation: Revalidation | null;
   #foreign: ForeignAnswer | null = null;
   #sentCount = 0;
 
@@ -56,6 +57,9 @@ export class InputBatch {
     this.#parts = parts;
     this.#request = request;
     this.#outputs = new BatchOutputs(parts, request);
+    this.#revalidation = embeds(request.api)
+      ? new Revalidation(parts, request, this.#outputs.slots)
+      : null;
   }
 
   async answer(): Promise<CacheResult> {
@@ -66,9 +70,11 @@ export class InputBatch {
     const refusal = directives.refreshes ? null : await outputs.read(outputs.slots, true);
     charge.endReserve();
     if (refusal !== null) return { kind: "bypass", reason: refusal };
+    this.#revalidation?.discardRetired();
     const replaces = directives.refreshes || this.#discardIfMixed();
-    this.#revalidation = await Revalidation.begin(this.#parts, this.#request, outputs.slots);
-    if (outputs.missing().length === 0) return { kind: "answer", answer: this.#assemble(true) };
+    await this.#revalidation?.begin();
+    const isHit = outputs.missing().length === 0 && !this.#revalidation?.reason;
+    if (isHit) return { kind: "answer", answer: this.#assemble(true) };
     if (directives.onlyIfCached) return { kind: "notCached" };
     if (this.#request.isProbe) {
       return new BatchProbe(this.#parts, this.#request, outputs).result.promise;
@@ -90,10 +96,11 @@ export class InputBatch {
     const isUnsplit = !isPartial && this.#parts.unsplitEndpoints.has(this.#endpoint);
     this.#cause = refreshes ? "request" : isPartial ? "partial" : "miss";
     const mode = replaces ? "replacing" : isUnsplit ? "original" : "vacant";
-    const exit = await this.#fill(mode) ?? await this.#keepToOneModel();
+    const isOnlyAudited = this.#outputs.missing().length === 0;
+    const exit = isOnlyAudited ? null : await this.#fill(mode) ?? await this.#keepToOneModel();
     charge.endReserve();
     if (exit?.kind === "bypass") return exit;
-    this.#countNoiseCalls();
+    this.#countSampleCalls();
     report.settle(this.#outcome(exit === null));
     return exit ?? { kind: "answer", answer: this.#assemble(false) };
   }
@@ -113,12 +120,11 @@ export class InputBatch {
     const { versions, provenPaths } = this.#parts;
     const { api, version } = this.#request;
     const outputs = this.#outputs;
-    if (this.#isOneAnswer) return null;
-    if (this.#revalidation?.hasMismatch) {
-      await this.#revalidation.doubtTheRest();
+    while (versions.isCurrent(this.#request) && await this.#revalidation?.resume()) {
       const exit = await this.#callUntilFilled("missing");
       if (exit !== null) return exit;
     }
+    if (this.#isOneAnswer) return null;
     const isCurrent = versions.isCurrent(this.#request);
     if (isCurrent && !this.#discardIfMixed()) return null;
     if (!isCurrent) {
@@ -135,32 +141,31 @@ export class InputBatch {
     return null;
   }
 
-  /** A further call is needed for inputs that other calls had, and after a check has failed. */
+  /** A further call is needed for inputs that other calls had. */
   async #callUntilFilled(first: BatchMode): Promise<Exit | null> {
     for (let mode = first; this.#outputs.missing().length > 0; mode = "missing") {
       const exit = await this.#call(mode);
       if (exit !== null) return exit;
-      if (this.#revalidation !== null) await this.#revalidation.decide();
     }
     return null;
   }
 
-  /** The client is billed for the calls that have measured noise too. */
-  #countNoiseCalls(): void {
-    const meter = this.#revalidation?.meter;
-    if (!meter?.envelope) return;
+  /** The client is billed for audits and measurements of noise too. */
+  #countSampleCalls(): void {
+    const bill = this.#revalidation?.bill;
+    if (!bill?.envelope) return;
     const { api } = this.#request;
-    this.#sentCount += meter.sentCount;
+    this.#sentCount += bill.sentCount;
     this.#envelope = this.#envelope === null
-      ? meter.envelope
-      : withUsageOf(api, meter.envelope, this.#envelope);
+      ? bill.envelope
+      : withUsageOf(api, bill.envelope, this.#envelope);
   }
 
   /** Returns the outcome of a request that is not a hit. */
   #outcome(isAssembled: boolean): Forwarded {
     const { slots, ordered: { length: inputCount } } = this.#outputs;
     const isCollapsed = isAssembled && this.#envelope === null;
-    if (this.#revalidation?.hasMismatch && slots.every(({ isComputed }) => isComputed)) {
+    if (this.#revalidation?.reason && slots.every(({ isComputed }) => isComputed)) {
       this.#cause = "miss";
     }
     return {
@@ -177,7 +182,7 @@ export class InputBatch {
 
   /** Why the model was called. */
   get #reason(): string {
-    if (this.#revalidation !== null) return this.#revalidation.hasMismatch ? "changed" : "check";
+    if (this.#revalidation?.reason) return this.#revalidation.reason;
     if (this.#request.directives.refreshes) return "request";
     // The explanation is about the first input, which did not miss if another call has supplied it.
     const [{ output, isComputed }] = this.#outputs.slots;
@@ -255,6 +260,7 @@ export class InputBatch {
       `the proxy found outputs ${mismatch} under one name, and computes such batches again; ` +
         `after a change, remove the old outputs with DELPREFIX ${prefix}`,
     );
+    this.#revalidation?.sampleWidths();
     this.#outputs.discard();
     return true;
   }
@@ -264,11 +270,11 @@ export class InputBatch {
     const { api, body, inputs, model, report } = this.#request;
     const { slots, ordered } = this.#outputs, found = ordered.map(({ output }) => output!);
     const cached = { count: 0, tokens: 0, modelMs: 0, storedAtMs: Infinity };
-    const renew = renewerOf(this.#parts, this.#request);
+    const renew = this.#revalidation?.checks?.renewer();
     for (const { output, isComputed, storedKey } of slots) {
       if (isComputed) continue;
       const { tokens, modelMs, storedAtMs } = output!.description;
-      renew(storedKey, storedAtMs);
+      renew?.(storedKey, storedAtMs);
       cached.count++;
       cached.tokens += tokens;
       cached.modelMs += modelMs;

@@ -1,180 +1,254 @@
-// Revalidates the old vectors of a batch; see vector_checks.ts.
+// Applies the checks, audits and doubts of retention/ to the slots of a batch.
 //
-// The fewest that can vouch for the rest count as missing, so they share the batch's call with its
-// new inputs. A sample that matches keeps its entry, so that small changes of the model add up.
+// The vectors to compute again count as missing, so they share the batch's call with its new inputs.
+// A sample that matches keeps its entry, so that small changes of the model add up.
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import type { CheckCoverage, StoredVector } from "../retention/check_coverage.ts";
-import type { Check } from "../retention/check_record.ts";
+import type { StoredVector } from "../retention/check_coverage.ts";
+import { auditHit, type AuditSample } from "../retention/hit_audit.ts";
 import { inputSize } from "../retention/input_size.ts";
-import { checksKeyOf, freshSinceMs, renewerOf, VectorChecks } from "../retention/vector_checks.ts";
-import { answerDistance, type Verdict } from "../retention/vector_match.ts";
+import type { Finding, SampleRole } from "../retention/sample.ts";
+import { SampleCalls } from "../retention/sample_calls.ts";
+import { type Choice, chooseSamples } from "../retention/sample_choice.ts";
+import { SampleJudge } from "../retention/sample_judge.ts";
+import { freshSinceMs, subjectOf, VectorChecks } from "../retention/vector_checks.ts";
+import { usableVectors } from "../retention/vector_match.ts";
+import { answerWith, BatchInputs, type Bill } from "./batch_inputs.ts";
 import type { Slot } from "./batch_outputs.ts";
-import { answerWith, NoiseMeter } from "./noise_meter.ts";
+import type { Output } from "./output_entries.ts";
 
 interface CachedVector extends StoredVector {
-  readonly slot: Slot;
+  readonly index: number;
 }
 
-/** A vector that is recomputed. */
-interface Sample extends CachedVector {
-  /** An answer with only its old vector. */
-  readonly old: Uint8Array;
-  /** Set once it has been recomputed, if it has a usable vector. */
-  distance: number | null;
-}
-
-/** A check that passes if all its samples match, and the other vectors for which it then vouches. */
-interface PendingCheck {
-  readonly check: Check;
-  readonly samples: Sample[];
-  readonly others: CachedVector[];
+interface BatchSample extends AuditSample {
+  /** A copy of an audited output, which the client gets unless it is wrong. */
+  readonly cached: Output | null;
 }
 
 /** The vectors that are examined before other clients get a turn. */
 const VECTORS_PER_STEP = 128;
+/** Enough for an audit, the doubt that it begins, and the checks after that. */
+const SAMPLED_CALLS_MAX = 4;
+const WIDTHS_MAX = 4;
 
 export class Revalidation {
-  /** Whether a vector has proved that the model has changed. */
-  hasMismatch = false;
+  /** Why it has called the model, as in proxy_reasons.ts. */
+  reason: "audit" | "check" | "changed" | null = null;
   /** The keys of the samples whose entries must not be replaced. */
   readonly keptKeys = new Set<string>();
-  readonly meter: NoiseMeter;
-  readonly #pending = new Set<PendingCheck>();
-  /** The slots for which this batch's own samples have vouched. */
-  readonly #vouched = new Set<Slot>();
+  /** The cost of its own calls. */
+  readonly bill: Bill = { sentCount: 0, envelope: null };
+  /** Null until a vector needs them. */
+  checks: VectorChecks | null = null;
+  readonly #samples = new Map<Slot, BatchSample>();
+  readonly #subject = (): string => subjectOf(this.parts, this.request);
+  /** As of the request's arrival. Vectors that grow old during its calls need no check. */
+  readonly #freshSinceMs: number;
+  #callsLeft = SAMPLED_CALLS_MAX;
+  /** The roles of the samples that have differed. */
+  readonly #mismatches: SampleRole[] = [];
 
-  private constructor(
+  constructor(
     readonly parts: ProxyParts,
     readonly request: CacheableRequest,
-    readonly checks: VectorChecks,
     readonly slots: readonly Slot[],
   ) {
-    this.meter = new NoiseMeter(parts, request, checks, slots);
+    this.#freshSinceMs = freshSinceMs(parts, request);
   }
 
-  /** Empties the slots that are to be recomputed. Returns null if no vector needs a check. */
-  static async begin(
-    parts: ProxyParts,
-    request: CacheableRequest,
-    slots: readonly Slot[],
-  ): Promise<Revalidation | null> {
-    const sinceMs = freshSinceMs(parts, request);
-    const old = slots.filter((slot) => slot.output !== null && timeOf(slot) < sinceMs);
-    if (old.length === 0) return null;
-    const checks = new VectorChecks(parts, request, checksKeyOf(parts, request), request.charge);
-    const coverage = await checks.read();
-    const revalidation = new Revalidation(parts, request, checks, slots);
-    await revalidation.#sample(old, coverage, (vector) => coverage.isDue(vector));
-    return revalidation.#pending.size === 0 ? null : revalidation;
-  }
-
-  /** Judges the recomputed samples, unless that takes more calls. Empties the slots that fail. */
-  async compare(measuredNoise: number | null = null): Promise<void> {
-    const { pacer } = this.parts;
+  /** Call it first, so that the batch does not count as mixed because of retired vectors. */
+  discardRetired(): void {
     const { version } = this.request;
-    const renew = renewerOf(this.parts, this.request);
-    const matched: Sample[] = [];
-    const mismatched: Sample[] = [];
-    for (const pending of this.#pending) {
-      const { samples, others } = pending;
-      if (samples.some(({ slot }) => slot.output === null)) continue;
-      await pacer.wait();
-      const verdicts = samples.map((sample) => this.#verdictOn(sample));
-      const hasFailed = verdicts.includes("different") || verdicts.includes("unknown");
-      for (const { slot } of samples) {
-        if (!hasFailed) this.keptKeys.add(slot.key);
-        // The call that has recomputed this sample has ended without storing it.
-        else if (this.keptKeys.delete(slot.key)) slot.output = null;
-      }
-      if (!hasFailed && verdicts.includes(null)) continue;
-      this.#pending.delete(pending);
-      for (const { slot } of hasFailed ? samples : [...samples, ...others]) this.#vouched.add(slot);
-      if (hasFailed) {
-        mismatched.push(...samples.filter((_, i) => verdicts[i] === "different"));
-        for (const { slot } of others) if (!slot.isComputed) discard(slot);
-      } else {
-        matched.push(samples[0]);
-        for (const { slot, storedAtMs } of samples) renew(slot.storedKey, storedAtMs);
-      }
+    if (version.markedAtMs === 0) return;
+    const { retiredUntilMs } = this.parts.versions.marks.standingOf(version, this.#subject());
+    for (const slot of this.slots) {
+      if (!hasOutput(slot) || timeOf(slot) > retiredUntilMs) continue;
+      discard(slot);
+      this.reason = "changed";
     }
-    // Later mismatches of the same change may renew the mark, which the batch's calls still follow.
-    if (this.hasMismatch) version.markedAtMs = this.checks.markedAtMs;
-    this.hasMismatch ||= mismatched.length > 0;
-    await this.checks.record(matched, mismatched, measuredNoise);
   }
 
-  /** Judges all recomputed samples. Call it between the batch's calls. */
-  async decide(): Promise<void> {
-    await this.compare();
-    const [farthest] = [...this.#pending].flatMap(({ samples }) => samples)
-      .filter(({ distance }) => distance !== null)
-      .sort((a, b) => b.distance! - a.distance!);
-    if (farthest === undefined) return;
-    await this.compare(await this.meter.run(farthest.slot, farthest.distance!));
+  /** Empties the slots whose vectors cannot hit. If there are none, runs the audits. */
+  async begin(): Promise<void> {
+    const { slots, request: { directives, version } } = this;
+    const choice = await this.#choose(!directives.onlyIfCached);
+    const suspect = directives.onlyIfCached ? -1 : this.#findOtherWidth();
+    const isHit = suspect < 0 && choice.values().every((role) => role === "audit") &&
+      slots.every(hasOutput);
+    if (isHit && choice.size > 0) await this.#audit([...choice.keys()]);
+    else this.#take(choice);
+    if (suspect >= 0 && hasOutput(slots[suspect])) {
+      this.#take(new Map([[this.#vectorAt(suspect), "width"]]));
+    }
+    // The batch's calls are still to come, and `resume()` applies the mark to what is cached.
+    version.markedAtMs = this.parts.versions.marks.timeOf(version);
   }
 
-  /** After a mismatch, takes samples of the cached vectors that were not due before. */
-  async doubtTheRest(): Promise<void> {
-    const rest = this.slots.filter((slot) => !slot.isComputed && !this.#vouched.has(slot));
-    if (rest.length > 0) await this.#sample(rest, await this.checks.read(), () => true);
+  /** Empties the slots that cannot hit after what the calls have shown. Returns false if none. */
+  async resume(): Promise<boolean> {
+    this.#samples.clear();
+    this.#callsLeft--;
+    const choice = await this.#choose(false);
+    this.#take(choice);
+    return choice.size > 0;
   }
 
-  #verdictOn(sample: Sample): Verdict | null {
-    const { request } = this;
-    sample.distance ??= answerDistance(
-      sample.old,
-      answerWith(request, sample.slot.output!),
-      vectorFormat(request),
+  /** Takes a sample of each width before a mixed batch is computed again. */
+  sampleWidths(): void {
+    const indexes = new Map<number, number>();
+    this.slots.forEach(({ output }, index) => {
+      if (output !== null && indexes.size < WIDTHS_MAX) indexes.getOrInsert(widthOf(output), index);
+    });
+    for (const index of indexes.size > 1 ? indexes.values() : []) {
+      this.#samples.set(this.slots[index], this.#sampleOf(this.#vectorAt(index), "width"));
+    }
+  }
+
+  /** Judges the samples among the slots that a call has just computed. */
+  async compare(computed: readonly Slot[]): Promise<void> {
+    const { parts, request } = this;
+    const { version, charge, client } = request;
+    parts.widths.note(version.scope, widthOf(computed[0].output!), this.#subject);
+    const samples = [...this.#samples.values()].filter(({ index }) => this.slots[index].isComputed);
+    if (samples.length > 0) {
+      const inputs = new BatchInputs(parts, request, this.slots, this.bill);
+      const calls = new SampleCalls(parts, request, inputs, charge, () => !client.hasLeft);
+      const answers = samples.map(({ index }) => answerWith(request, this.slots[index].output!));
+      const judge = new SampleJudge(await this.#readChecks(), calls);
+      this.#apply(samples, await judge.judge(samples, answers, version.markedAtMs));
+    }
+    // The answer differs from the old vectors, so it is of the model after the mark.
+    if (this.#mismatches.length > 0) version.markedAtMs = parts.versions.marks.timeOf(version);
+  }
+
+  async #audit(vectors: readonly CachedVector[]): Promise<void> {
+    const { parts, request, slots, bill } = this;
+    const samples = vectors.map((vector) => this.#sampleOf(vector, "audit"));
+    const { markedAtMs } = this.checks!.standing;
+    parts.budget.endTurn(request.charge);
+    const findings = await auditHit(
+      this.checks!,
+      samples,
+      request.body,
+      (body) => new BatchInputs(parts, { ...request, body }, slots, bill),
     );
-    return sample.distance === null ? "unknown" : this.meter.verdictOn(sample.distance);
-  }
-
-  async #sample(
-    slots: readonly Slot[],
-    coverage: CheckCoverage,
-    isDue: (vector: StoredVector) => boolean,
-  ): Promise<void> {
-    const { body, inputs } = this.request;
-    const due: CachedVector[] = [];
-    const added: PendingCheck[] = [];
-    await this.parts.pacer.forEach(slots, VECTORS_PER_STEP, (slot) => {
-      const size = inputSize(body, inputs![slot.position]);
-      const vector = { slot, storedAtMs: timeOf(slot), size };
-      if (isDue(vector)) due.push(vector);
-    });
-    due.sort((a, b) => a.storedAtMs - b.storedAtMs || b.size - a.size);
-    await this.parts.pacer.forEach(due, VECTORS_PER_STEP, (vector) => {
-      const voucher = added.findLast(({ check }) => coverage.vouches(check, vector));
-      if (voucher !== undefined) return void voucher.others.push(vector);
-      const check = coverage.checkOf(vector, Date.now());
-      added.push({ check, samples: [this.#take(vector)], others: [] });
-    });
-    for (const pending of added) {
-      const { samples, others } = pending;
-      const shortest = others.reduce((a, b) => b.size < a.size ? b : a, samples[0]);
-      if (coverage.needsShortSample(samples[0], shortest)) {
-        others.splice(others.indexOf(shortest), 1);
-        samples.push(this.#take(shortest));
-      }
-      this.#pending.add(pending);
+    if (findings !== null) {
+      this.reason = "audit";
+      for (const { index } of samples) discard(slots[index]);
+      this.#apply(samples, findings);
+    }
+    if (this.#mismatches.length > 0 || markedAtMs !== this.checks!.standing.markedAtMs) {
+      await this.resume();
     }
   }
 
-  #take(vector: CachedVector): Sample {
-    const old = answerWith(this.request, vector.slot.output!);
-    this.request.charge.add(old.length);
-    discard(vector.slot);
-    return { ...vector, old, distance: null };
+  #apply(samples: readonly BatchSample[], findings: readonly Finding[]): void {
+    const checks = this.checks!;
+    const renew = checks.renewer();
+    findings.forEach((finding, i) => {
+      const { index, role, verdict, storedAtMs } = finding;
+      const slot = this.slots[index];
+      this.#samples.delete(slot);
+      if (verdict === "different") {
+        this.reason = "changed";
+        this.#mismatches.push(role);
+      } else if (verdict === "unknown" && (role === "check" || role === "doubted")) {
+        this.#callsLeft = 0;
+      }
+      if (!checks.keeps(finding)) return;
+      this.keptKeys.add(slot.key);
+      renew(slot.storedKey, storedAtMs);
+      slot.output = samples[i].cached ?? slot.output;
+      slot.isComputed = true;
+    });
+    const widths = findings.filter(({ role }) => role === "width");
+    if (widths.length > 0 && !widths.some(({ hasOtherWidth }) => hasOtherWidth)) {
+      this.parts.widths.noteVarying(this.request.version.scope);
+    }
   }
+
+  async #choose(allowsAudits: boolean): Promise<Choice<CachedVector>> {
+    const markedAtMs = this.parts.versions.marks.timeOf(this.request.version);
+    const sinceMs = Math.max(this.#freshSinceMs, markedAtMs + 1);
+    const isOld = (slot: Slot): boolean => hasOutput(slot) && timeOf(slot) < sinceMs;
+    if (!this.slots.some(isOld)) return new Map();
+    const checks = await this.#readChecks();
+    const { distrustedUntilMs } = checks.standing;
+    const vectors: CachedVector[] = [];
+    await this.parts.pacer.forEach(this.slots, VECTORS_PER_STEP, (slot, index) => {
+      // Computing a vector once more could go on for as long as two replicas disagree.
+      const isSettled = slot.isComputed &&
+        (this.#callsLeft < 0 || timeOf(slot) > distrustedUntilMs);
+      if (isOld(slot) && !isSettled) vectors.push(this.#vectorAt(index));
+    });
+    return await chooseSamples(checks, vectors, {
+      allowsAudits,
+      // That may be a lone outlier.
+      expectsMatches: this.#mismatches.length === 1 && this.#mismatches[0] === "audit",
+      takesNoSamples: this.#callsLeft <= 0,
+    });
+  }
+
+  /** Returns the index of a dense vector that is unlike the model's latest, or −1. */
+  #findOtherWidth(): number {
+    const { request, parts: { widths } } = this;
+    const index = this.slots.findIndex(hasOutput);
+    const output = this.slots[index]?.output;
+    if (!output || !widths.contradicts(request.version.scope, widthOf(output), this.#subject)) {
+      return -1;
+    }
+    return usableVectors(answerWith(request, output), vectorFormat(request)) === null ? -1 : index;
+  }
+
+  #take(choice: Choice<CachedVector>): void {
+    for (const [vector, role] of choice) {
+      const slot = this.slots[vector.index];
+      if (role === "doubted" || role === "replaced" && this.#callsLeft > 0) this.reason = "changed";
+      else if (role !== "audit") this.reason ??= "check";
+      if (role !== "replaced") this.#samples.set(slot, this.#sampleOf(vector, role));
+      this.keptKeys.delete(slot.key);
+      discard(slot);
+    }
+  }
+
+  #sampleOf(vector: CachedVector, role: SampleRole): BatchSample {
+    const { output, storedKey: key } = this.slots[vector.index];
+    const old = answerWith(this.request, output!);
+    const cached = role === "audit" ? { ...output!, body: new Uint8Array(output!.body) } : null;
+    // The new vector is copied too.
+    this.request.charge.add((cached ? 3 : 2) * old.length);
+    return { ...vector, role, key, old, cached };
+  }
+
+  #vectorAt(index: number): CachedVector {
+    const { body, inputs } = this.request;
+    const slot = this.slots[index];
+    return { index, storedAtMs: timeOf(slot), size: inputSize(body, inputs![slot.position]) };
+  }
+
+  async #readChecks(): Promise<VectorChecks> {
+    this.checks ??= await VectorChecks.read(this.parts, this.request, this.#subject());
+    return this.checks;
+  }
+}
+
+function hasOutput({ output }: Slot): boolean {
+  return output !== null;
 }
 
 function timeOf({ output }: Slot): number {
   return output!.description.storedAtMs;
 }
 
+/** Returns 0 if the entry does not say. */
+function widthOf({ description }: Output): number {
+  return description.width ?? description.length ?? 0;
+}
+
 function discard(slot: Slot): void {
   slot.discardedAtMs = timeOf(slot);
   slot.output = null;
+  slot.isComputed = false;
 }

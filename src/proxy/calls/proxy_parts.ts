@@ -1,16 +1,12 @@
 // The objects that one worker's proxy components share.
-import type { ProxyStatistics } from "../outcomes/proxy_statistics.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import type { StoringParts } from "../policy/storing_policy.ts";
-import type { BufferBudget } from "../resources/buffer_budget.ts";
-import type { RequestPacer } from "../resources/request_pacer.ts";
 import type { SharedSet } from "../resources/shared_set.ts";
-import type { CheckParts } from "../retention/vector_checks.ts";
+import type { CheckParts } from "../retention/check_parts.ts";
+import type { RecentWidths } from "../retention/recent_widths.ts";
 
 export interface ProxyParts extends CheckParts, StoringParts {
-  readonly budget: BufferBudget;
-  readonly statistics: ProxyStatistics;
-  readonly pacer: RequestPacer;
+  readonly widths: RecentWidths;
   /** Checksums of the paths and models whose last answer to a batch had an unexpected shape. */
   readonly unsplitEndpoints: Set<number>;
   /** The first key of each recent call whose answer was stored. */
@@ -21,5 +17,4 @@ export interface ProxyParts extends CheckParts, StoringParts {
   hasOtherWork(url: string): boolean;
   /** Returns the reason why a request has found no entry. */
   explain(request: CacheableRequest): string;
-  logError(error: unknown): void;
 }

@@ -6,7 +6,15 @@ import { explanationOf } from "../../telemetry/proxy_reasons.ts";
 import { type ProxyRequest, REQUEST_TEXT_LENGTH_MAX } from "../../telemetry/proxy_requests.ts";
 
 /** Reasons that need no remedy. */
-const EXPECTED_REASONS: readonly string[] = ["new", "live", "check", "request", "path", "unstored"];
+const EXPECTED_REASONS: readonly string[] = [
+  "new",
+  "live",
+  "check",
+  "audit",
+  "request",
+  "path",
+  "unstored",
+];
 const checksumOf = memoized((text: string): number => crc32(text) || 1);
 
 export class ProxyLog {

@@ -1,13 +1,14 @@
-// Decides for which old vectors the checks vouch.
+// Decides which old vectors the checks have covered.
 //
-// A matching sample covers the vectors that were stored in the hour after it. Older ones may predate
-// a swap of the model, and much later ones may come from a model that was rolled back. It does not
-// cover much longer inputs, which a new limit on their length would change.
+// A round of checks begins with a match, and lasts for `--proxy-revalidate`. A vector needs two things:
 //
-// Samples that match within an hour of each other are of one model, so the vectors that they cover
-// form a group, which outlasts the checks. A sample from a group also vouches for its later members.
-// It never vouches for earlier ones, which a slowly changing model has left further behind.
-import { type Check, CHECKS_MAX, COVERED_MS, NO_GROUP } from "./check_record.ts";
+// - A sample of this round that is as old, and nearly as long. An older vector may predate a swap or
+//   have drifted further, and a longer input may exceed a new limit.
+// - A sample from the hour before it was stored, since another model may have served in between. One
+//   match is enough: the periods that have passed a round together are confirmed by any of them.
+//
+// Both lists are bounded. When one is full, two neighbours are joined, and only audits examine the
+// vectors between them.
 
 export interface StoredVector {
   readonly storedAtMs: number;
@@ -15,123 +16,120 @@ export interface StoredVector {
   readonly size: number;
 }
 
-/** What decides whether a check still counts. All are Unix times. */
-export interface CheckTimes {
-  /** Earlier checks have lapsed, and earlier vectors need one. */
-  readonly sinceMs: number;
-  /** The last proof of a change, which has cancelled all checks and groups before it. */
-  readonly markedAtMs: number;
-  /** When the vectors that gave such proof were stored. */
-  readonly mismatches: readonly number[];
+/** Covers the vectors that were stored from a Unix time on, up to an `inputSize()`. */
+export interface Bound {
+  readonly fromMs: number;
+  readonly sizeMax: number;
 }
 
+export interface Period extends Bound {
+  readonly toMs: number;
+  /** The start of the last round that has confirmed it. */
+  readonly roundAtMs: number;
+}
+
+/** Both lists are sorted by time. */
+export interface Coverage {
+  /** The start of the current round, or 0 before its first match. */
+  readonly roundAtMs: number;
+  readonly bounds: readonly Bound[];
+  readonly periods: readonly Period[];
+}
+
+export const NO_COVERAGE: Coverage = { roundAtMs: 0, bounds: [], periods: [] };
+export const BOUNDS_MAX = 6;
+export const PERIODS_MAX = 24;
+/** The longest period that one sample covers. */
+export const COVERED_MS = 3_600_000;
 /** About 32 tokens, which no model truncates. */
-const SHORT_SIZE_MAX = 128;
+export const SHORT_SIZE_MAX = 128;
 /** A job that sends ever longer inputs needs a sample each time they grow by this factor. */
 const SIZE_MARGIN = 1.25;
 
-export class CheckCoverage {
-  readonly #times: CheckTimes;
-  readonly #checks: readonly Check[];
-  readonly #valid: readonly Check[];
-  readonly #checksByTime = new Map<number, readonly Check[]>();
-
-  constructor(checks: readonly Check[], times: CheckTimes) {
-    this.#times = times;
-    this.#checks = checks
-      .filter((it) => it.group === NO_GROUP ? this.#isValid(it) : it.matchedAtMs > times.markedAtMs)
-      .map((it) => it.group === NO_GROUP ? this.#withoutMixedHour(it) : it);
-    this.#valid = this.#checks.filter((it) => this.#isValid(it));
-  }
-
-  isDue(vector: StoredVector): boolean {
-    return vector.storedAtMs < this.#times.sinceMs &&
-      !this.#valid.some((check) => this.vouches(check, vector));
-  }
-
-  vouches({ fromMs, toMs, sizeMax, group }: Check, vector: StoredVector): boolean {
-    if (vector.storedAtMs < fromMs || vector.size > sizeMax) return false;
-    return vector.storedAtMs <= toMs || group !== NO_GROUP && group === this.#groupOf(vector);
-  }
-
-  /** Returns the check that results if this vector matches at `matchedAtMs`. */
-  checkOf(sample: StoredVector, matchedAtMs: number): Check {
-    const { storedAtMs, size } = sample;
-    // The known change may be a limit just above this sample's length.
-    const margin = storedAtMs <= this.#times.markedAtMs ? 1 : SIZE_MARGIN;
-    return this.#withoutMixedHour({
-      fromMs: storedAtMs,
-      matchedAtMs,
-      toMs: Math.min(storedAtMs + COVERED_MS, Math.max(storedAtMs, matchedAtMs)),
-      sizeMax: Math.max(SHORT_SIZE_MAX, size * margin),
-      group: this.#groupOf(sample),
-    });
-  }
-
-  /**
-   * Whether a check also needs the shortest of its vectors, which a fine-tune or a prefix moves most.
-   * That holds until one check has passed, and for all vectors from before a known change.
-   */
-  needsShortSample(sample: StoredVector, shortest: StoredVector): boolean {
-    return sample.size > Math.max(SHORT_SIZE_MAX, 2 * shortest.size) &&
-      (this.#valid.length === 0 || sample.storedAtMs <= this.#times.markedAtMs);
-  }
-
-  /** Returns the checks to keep after these samples have matched. */
-  withMatches(samples: readonly StoredVector[], matchedAtMs: number): readonly Check[] {
-    if (samples.length === 0) return this.#checks;
-    const added = samples.slice(0, CHECKS_MAX).map((sample) => this.checkOf(sample, matchedAtMs));
-    const recent = this.#valid.filter((check) => matchedAtMs - check.matchedAtMs <= COVERED_MS);
-    const merged = new Set([...recent, ...added].map(({ group }) => group));
-    merged.delete(NO_GROUP);
-    const group = 1 + Math.max(NO_GROUP, ...this.#checks.map((check) => check.group));
-    const kept = this.#checks
-      .filter((check) => !added.some((other) => includes(other, check)))
-      .map((check) => merged.has(check.group) ? { ...check, group } : check);
-    return [
-      ...joinOverlaps(kept.filter((check) => !this.#isValid(check))),
-      ...kept.filter((check) => this.#isValid(check)),
-      ...added.map((check) => ({ ...check, group })),
-    ].slice(-CHECKS_MAX);
-  }
-
-  #isValid({ matchedAtMs }: Check): boolean {
-    return matchedAtMs >= this.#times.sinceMs;
-  }
-
-  #groupOf({ storedAtMs, size }: StoredVector): number {
-    const checks = this.#checksByTime.getOrInsertComputed(
-      storedAtMs,
-      () => this.#checks.filter((check) => isInPeriod(storedAtMs, check)),
+export function covers({ roundAtMs, bounds, periods }: Coverage, vector: StoredVector): boolean {
+  return bounds.some((bound) => isWithin(bound, vector)) &&
+    periods.some((it) =>
+      vector.storedAtMs <= it.toMs && it.roundAtMs === roundAtMs && isWithin(it, vector)
     );
-    return checks.findLast(({ sizeMax }) => size <= sizeMax)?.group ?? NO_GROUP;
-  }
-
-  /** In an hour in which another model has served, a sample covers only its own answer. */
-  #withoutMixedHour(check: Check): Check {
-    const isMixed = this.#times.mismatches.some((atMs) => isInPeriod(atMs, check));
-    return isMixed ? { ...check, toMs: check.fromMs } : check;
-  }
 }
 
-function isInPeriod(atMs: number, { fromMs, toMs }: Check): boolean {
-  return atMs >= fromMs && atMs <= toMs;
+/** Ends the round if it has begun before `sinceMs`. */
+export function lapsedBefore(coverage: Coverage, sinceMs: number): Coverage {
+  return coverage.roundAtMs >= sinceMs ? coverage : { ...NO_COVERAGE, periods: coverage.periods };
 }
 
-function includes(outer: Check, inner: Check): boolean {
-  return outer.fromMs <= inner.fromMs && outer.toMs >= inner.toMs && outer.sizeMax >= inner.sizeMax;
+/** Adds a sample that has matched. `markedAtMs` is the time of the last mismatch. */
+export function withMatch(
+  coverage: Coverage,
+  { storedAtMs, size }: StoredVector,
+  nowMs: number,
+  markedAtMs: number,
+): Coverage {
+  const isMarked = storedAtMs <= markedAtMs;
+  const period: Period = {
+    fromMs: storedAtMs,
+    toMs: Math.min(storedAtMs + COVERED_MS, Math.max(storedAtMs, isMarked ? markedAtMs : nowMs)),
+    // The cause of that mismatch may be a limit just above this sample's length.
+    sizeMax: Math.max(SHORT_SIZE_MAX, isMarked ? size : size * SIZE_MARGIN),
+    roundAtMs: coverage.roundAtMs || nowMs,
+  };
+  return {
+    roundAtMs: period.roundAtMs,
+    bounds: withBound(coverage.bounds, period),
+    periods: withPeriod(coverage.periods, period),
+  };
 }
 
-/** Lapsed checks only say who belongs to a group, so steady traffic needs few of them. */
-function joinOverlaps(lapsed: readonly Check[]): Check[] {
-  const joined: Check[] = [];
-  for (const check of lapsed.toSorted((a, b) => a.sizeMax - b.sizeMax || a.fromMs - b.fromMs)) {
-    const last = joined.at(-1);
-    if (
-      last?.group === check.group && last.sizeMax === check.sizeMax && check.fromMs <= last.toMs
-    ) {
-      joined[joined.length - 1] = { ...last, toMs: Math.max(last.toMs, check.toMs) };
-    } else joined.push(check);
-  }
-  return joined.sort((a, b) => a.toMs - b.toMs);
+/** Keeps only the bounds that no other includes, so later ones have larger sizes. */
+export function withBound(bounds: readonly Bound[], { fromMs, sizeMax }: Bound): readonly Bound[] {
+  if (bounds.some((it) => it.fromMs <= fromMs && it.sizeMax >= sizeMax)) return bounds;
+  const all = [
+    ...bounds.filter((it) => it.fromMs < fromMs),
+    { fromMs, sizeMax },
+    ...bounds.filter((it) => it.sizeMax > sizeMax),
+  ];
+  if (all.length <= BOUNDS_MAX) return all;
+  const at = indexOfLeast(all.slice(1).map((next, i) => next.fromMs - all[i].fromMs));
+  return all.toSpliced(at, 2, { fromMs: all[at].fromMs, sizeMax: all[at + 1].sizeMax });
+}
+
+/** If the period begins within a known one, confirms that and the others of its round. */
+export function withPeriod(periods: readonly Period[], added: Period): readonly Period[] {
+  const { fromMs, roundAtMs } = added;
+  const earlier = periods.filter((it) => it.toMs < fromMs);
+  const later = periods.filter((it) => it.fromMs > fromMs);
+  const known = periods.find((it) => it.fromMs <= fromMs && it.toMs >= fromMs);
+  const clipped = { ...added, toMs: Math.min(added.toMs, (later[0]?.fromMs ?? Infinity) - 1) };
+  const all = [...earlier, known ? joined(known, clipped) : clipped, ...later]
+    .map((it) => it.roundAtMs === known?.roundAtMs ? { ...it, roundAtMs } : it);
+  return all.length > PERIODS_MAX ? shortened(all, roundAtMs) : all;
+}
+
+/** Closes a short or an old gap. Unchecked vectors are not renewed, so old gaps are empty. */
+function shortened(periods: readonly Period[], nowMs: number): Period[] {
+  const risks = periods.slice(1).map((next, i) =>
+    next.roundAtMs === periods[i].roundAtMs
+      ? (next.fromMs - periods[i].toMs) / Math.max(1, nowMs - next.fromMs)
+      : Infinity
+  );
+  const at = indexOfLeast(risks);
+  return risks[at] < Infinity
+    ? periods.toSpliced(at, 2, joined(periods[at], periods[at + 1]))
+    : periods.toSpliced(indexOfLeast(periods.map(({ roundAtMs }) => roundAtMs)), 1);
+}
+
+function joined(first: Period, next: Period): Period {
+  return {
+    ...first,
+    toMs: Math.max(first.toMs, next.toMs),
+    sizeMax: Math.max(first.sizeMax, next.sizeMax),
+  };
+}
+
+function isWithin({ fromMs, sizeMax }: Bound, { storedAtMs, size }: StoredVector): boolean {
+  return storedAtMs >= fromMs && size <= sizeMax;
+}
+
+function indexOfLeast(numbers: readonly number[]): number {
+  return numbers.reduce((least, number, i) => number < numbers[least] ? i : least, 0);
 }

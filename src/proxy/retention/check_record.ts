@@ -1,22 +1,19 @@
 // The format of the value that holds the checks of old vectors.
 // docs/internals/file-formats.md specifies it.
 //
-//   "MFC2" · the noise (2 × f64) · each check (5 × f64), all little-endian
+//   "MFC3" · header (8 × f64) · each bound (2 × f64) · each period (4 × f64), all little-endian
 import { latin1, latin1Bytes } from "../../bytes/latin1.ts";
 import type { Bytes } from "../messages/body_source.ts";
 import type { Allocator } from "../store/entry_store.ts";
-
-/** A sample that has matched, and the vectors that it covers. Times are Unix times. */
-export interface Check {
-  /** When the sample was stored, which is the start of the covered period. */
-  readonly fromMs: number;
-  readonly matchedAtMs: number;
-  readonly toMs: number;
-  /** The `inputSize()` of the longest covered input. */
-  readonly sizeMax: number;
-  /** Equal for the checks whose vectors are known to be of one model. */
-  readonly group: number;
-}
+import {
+  type Bound,
+  BOUNDS_MAX,
+  type Coverage,
+  NO_COVERAGE,
+  type Period,
+  PERIODS_MAX,
+} from "./check_coverage.ts";
+import { NO_STREAK, type Streak } from "./doubt_streak.ts";
 
 /** How far the model's own answers for one input were apart, as a fraction of their length. */
 export interface Noise {
@@ -25,63 +22,84 @@ export interface Noise {
 }
 
 export interface CheckRecord {
+  /** The mark under which it was written. A later one cancels the noise and the coverage. */
+  readonly markedAtMs: number;
+  /** The same for the doubt. A later one cancels the coverage and the streak. */
+  readonly doubtedAtMs: number;
   readonly noise: Noise;
-  readonly checks: readonly Check[];
+  readonly coverage: Coverage;
+  readonly streak: Streak;
 }
 
-export const NO_GROUP = 0;
 export const NO_NOISE: Noise = { distance: 0, measuredAtMs: 0 };
-export const EMPTY_RECORD: CheckRecord = { noise: NO_NOISE, checks: [] };
-/** The longest period that one sample covers. */
-export const COVERED_MS = 3_600_000;
-/** The vectors of a check that is dropped need a sample of their own again. */
-export const CHECKS_MAX = 2048;
-const MAGIC_BYTES = 4;
-const HEADER_BYTES = MAGIC_BYTES + 16;
-const CHECK_BYTES = 40;
-const FIRST_CHECK_BYTES = 16;
-export const RECORD_BYTES_MAX = HEADER_BYTES + CHECKS_MAX * CHECK_BYTES;
+export const EMPTY_RECORD: CheckRecord = {
+  markedAtMs: 0,
+  doubtedAtMs: 0,
+  noise: NO_NOISE,
+  coverage: NO_COVERAGE,
+  streak: NO_STREAK,
+};
+const MAGIC = "MFC3";
+const HEADER_LENGTH = 8;
+export const RECORD_BYTES_MAX = MAGIC.length +
+  8 * (HEADER_LENGTH + 2 * BOUNDS_MAX + 4 * PERIODS_MAX);
 
-export function encodeRecord({ noise, checks }: CheckRecord, memory: Allocator): Bytes {
-  const value = memory.allocate(HEADER_BYTES + checks.length * CHECK_BYTES);
-  const view = new DataView(value.buffer, value.byteOffset);
-  const numbers = [noise.distance, noise.measuredAtMs];
-  for (const { fromMs, matchedAtMs, toMs, sizeMax, group } of checks) {
-    numbers.push(fromMs, matchedAtMs, toMs, sizeMax, group);
-  }
-  value.set(latin1Bytes("MFC2"));
-  numbers.forEach((number, i) => view.setFloat64(MAGIC_BYTES + 8 * i, number, true));
+export function encodeRecord(record: CheckRecord, memory: Allocator): Bytes {
+  const { noise, streak, coverage: { roundAtMs, bounds, periods } } = record;
+  const numbers = [
+    ...[noise.distance, noise.measuredAtMs, record.markedAtMs, record.doubtedAtMs],
+    ...[streak.matchCount, streak.grossCount, roundAtMs, bounds.length],
+    ...bounds.flatMap((it) => [it.fromMs, it.sizeMax]),
+    ...periods.flatMap((it) => [it.fromMs, it.roundAtMs, it.toMs, it.sizeMax]),
+  ];
+  const value = memory.allocate(MAGIC.length + 8 * numbers.length);
+  const view = new DataView(value.buffer, value.byteOffset + MAGIC.length);
+  value.set(latin1Bytes(MAGIC));
+  numbers.forEach((number, i) => view.setFloat64(8 * i, number, true));
   return value;
 }
 
-/** Reads either version. Any other value is an empty record. */
+/** Any other value is an empty record. */
 export function decodeRecord(value: Uint8Array): CheckRecord {
-  const view = new DataView(value.buffer, value.byteOffset, value.length);
-  const numberAt = (at: number): number => view.getFloat64(at, true);
-  const magic = latin1(value.subarray(0, MAGIC_BYTES));
-  const checks: Check[] = [];
-  if (magic === "MFC1" && value.length % FIRST_CHECK_BYTES === MAGIC_BYTES) {
-    for (let at = MAGIC_BYTES; at < value.length; at += FIRST_CHECK_BYTES) {
-      checks.push({
-        fromMs: numberAt(at),
-        matchedAtMs: numberAt(at + 8),
-        toMs: numberAt(at) + COVERED_MS,
-        sizeMax: Infinity,
-        group: NO_GROUP,
-      });
-    }
-    return { noise: NO_NOISE, checks };
+  const numbers = numbersAfter(MAGIC, value);
+  const [distance, measuredAtMs, markedAtMs, doubtedAtMs] = numbers;
+  const [matchCount, grossCount, roundAtMs, boundCount] = numbers.slice(4, HEADER_LENGTH);
+  const periodsAt = HEADER_LENGTH + 2 * boundCount;
+  const periodCount = (numbers.length - periodsAt) / 4;
+  if (!isCount(boundCount, BOUNDS_MAX) || !isCount(periodCount, PERIODS_MAX)) return EMPTY_RECORD;
+  const bounds: Bound[] = [];
+  const periods: Period[] = [];
+  for (let at = HEADER_LENGTH; at < periodsAt; at += 2) {
+    bounds.push({ fromMs: numbers[at], sizeMax: numbers[at + 1] });
   }
-  if (magic !== "MFC2" || value.length % CHECK_BYTES !== HEADER_BYTES) return EMPTY_RECORD;
-  for (let at = HEADER_BYTES; at < value.length; at += CHECK_BYTES) {
-    checks.push({
-      fromMs: numberAt(at),
-      matchedAtMs: numberAt(at + 8),
-      toMs: numberAt(at + 16),
-      sizeMax: numberAt(at + 24),
-      group: numberAt(at + 32),
+  for (let at = periodsAt; at < numbers.length; at += 4) {
+    periods.push({
+      fromMs: numbers[at],
+      toMs: numbers[at + 2],
+      sizeMax: numbers[at + 3],
+      roundAtMs: numbers[at + 1],
     });
   }
-  const noise = { distance: numberAt(MAGIC_BYTES) || 0, measuredAtMs: numberAt(MAGIC_BYTES + 8) };
-  return { noise, checks };
+  return {
+    markedAtMs,
+    doubtedAtMs,
+    noise: { distance, measuredAtMs },
+    coverage: { roundAtMs, bounds, periods },
+    streak: { matchCount, grossCount },
+  };
+}
+
+/** Returns none unless the value consists of this magic and numbers that are not negative. */
+export function numbersAfter(magic: string, value: Uint8Array): number[] {
+  if (value.length % 8 !== magic.length || latin1(value.subarray(0, magic.length)) !== magic) {
+    return [];
+  }
+  const view = new DataView(value.buffer, value.byteOffset);
+  const numbers: number[] = [];
+  for (let at = magic.length; at < value.length; at += 8) numbers.push(view.getFloat64(at, true));
+  return numbers.every((number) => number >= 0) ? numbers : [];
+}
+
+function isCount(number: number, countMax: number): boolean {
+  return Number.isInteger(number) && number >= 0 && number <= countMax;
 }

@@ -42,11 +42,6 @@ export class Retention {
 
   /** Whether use under a check renews an entry's TTL. One that the user has set is absolute. */
   isRenewed(api: Api, model: string): boolean {
-    return this.isChecked(api) && (this.#ttlMs ?? this.#ruleTtlMs(model)) === null;
-  }
-
-  /** Whether this API's entries need a check when they are old. */
-  isChecked(api: Api): boolean {
-    return this.revalidateMs > 0 && embeds(api);
+    return this.revalidateMs > 0 && embeds(api) && (this.#ttlMs ?? this.#ruleTtlMs(model)) === null;
   }
 }

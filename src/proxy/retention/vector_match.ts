@@ -1,4 +1,5 @@
 // Measures how far the vectors of two answers are apart.
+import { includesAscii } from "../../runtime/byte_text.ts";
 import { unpackVector } from "../apis/packed_vectors.ts";
 import { isObject, parseJson } from "../messages/json_spans.ts";
 
@@ -8,11 +9,26 @@ export type Verdict = "same" | "different" | "unknown";
 /** All vectors of one answer. */
 export type Vectors = readonly (readonly number[])[];
 
-/** Takes two answers as JSON. Returns their distance, or null if either has no usable vectors. */
-export function answerDistance(old: Uint8Array, fresh: Uint8Array, format: string): number | null {
+export interface Difference {
+  /** NaN if either answer has no usable vectors. */
+  readonly distance: number;
+  /** Whether dense vectors have another number of dimensions. */
+  readonly hasOtherWidth: boolean;
+}
+
+export interface Comparison extends Difference {
+  readonly verdict: Verdict;
+}
+
+const SPARSE_FIELD: Uint8Array = new TextEncoder().encode('"indices"');
+
+/** Takes two answers for one input, as JSON. */
+export function differenceOf(old: Uint8Array, fresh: Uint8Array, format: string): Difference {
   const olds = usableVectors(old, format);
   const freshes = usableVectors(fresh, format);
-  return olds && freshes && distanceBetween(olds, freshes);
+  if (olds === null || freshes === null) return { distance: NaN, hasOtherWidth: false };
+  const hasOtherWidth = olds[0].length !== freshes[0].length && !includesAscii(old, SPARSE_FIELD);
+  return { distance: distanceBetween(olds, freshes), hasOtherWidth };
 }
 
 /** Takes an answer as JSON, and its request's `vectorFormat()`. */

@@ -106,7 +106,9 @@ export class LearnedVersions {
     const isChange = isConfirmation || !window.labels.includes(window.oldest);
     const mayHaveOthers = window.mayHaveForgotten || this.#options.hasForeignEntries();
     if (!isChange && !(mayHaveOthers && named !== model)) return null;
-    const count = this.#records.count((it) => it.source === "answers" && !it.mismatches);
+    const count = this.#records.count((it) =>
+      it.source === "answers" && !it.mismatches && !it.ruledUntilMs
+    );
     if (count >= (isChange ? RECORDS_MAX : RECORDS_MAX / 2)) {
       this.#records.parts.log.warnOnce(
         "the proxy knows the model versions of too many clients, and keeps further ones only in memory",

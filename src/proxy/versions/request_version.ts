@@ -1,4 +1,5 @@
 // The versions of a request's model, and the interfaces that check entries against them.
+import type { VectorState } from "../../process/shared_versions.ts";
 import type { KeySalts } from "../keys/cache_key.ts";
 import type { AnswerDescription, Entry, OutputDescription } from "../store/cache_entry.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
@@ -51,12 +52,30 @@ export interface EntryVersions {
   isMinority(request: VersionedRequest, entry: AnyEntry): boolean;
 }
 
-/** A mark is the Unix time at which a check of old vectors has proved a change of the model. */
+/** What the marks say about the vectors of one subject. All are Unix times, or 0. */
+export interface Standing {
+  readonly markedAtMs: number;
+  /** The start of the last doubt, which may have ended. */
+  readonly doubtedAtMs: number;
+  readonly clearedUntilMs: number;
+  readonly retiredUntilMs: number;
+  /** The vectors that were stored until then are retired or in doubt. */
+  readonly distrustedUntilMs: number;
+}
+
+/** A decision about the earlier vectors of a subject: one set of parameters within a scope. */
+export interface Ruling {
+  readonly subject: string;
+  readonly state: VectorState;
+}
+
+/** A mark is the Unix time at which a cached vector of a scope has differed from the model's. */
 export interface VectorMarks {
   /** Returns 0 without a mark. */
   timeOf(scope: MarkedScope): number;
-  /** Returns when the latest vectors that failed a check were stored. */
-  mismatchesOf(scope: MarkedScope): readonly number[];
-  /** Sets a mark, because the vectors of these times have failed. Resolves when all nodes know. */
-  add(request: VersionedRequest, storedAtMs: readonly number[]): Promise<void>;
+  standingOf(scope: MarkedScope, subject: string): Standing;
+  /** Sets a mark for a vector of this time, with a ruling up to it. Resolves when all nodes know. */
+  add(request: VersionedRequest, storedAtMs: number, ruling: Ruling | null): Promise<void>;
+  /** Applies a ruling to the vectors up to the time of an existing mark. */
+  rule(request: VersionedRequest, ruling: Ruling, untilMs: number): Promise<void>;
 }

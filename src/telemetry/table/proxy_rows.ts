@@ -47,5 +47,11 @@ export const MODEL_COUNTERS = {
     info: { input_tokens_saved: Math.round }, prometheus: "mayfly_proxy_input_tokens_saved_total" },
   savedOutputTokens: { help: "The saved tokens that were output, including reasoning.",
     info: { output_tokens_saved: Math.round }, prometheus: "mayfly_proxy_output_tokens_saved_total" },
+  audits: { help: "Cached vectors that were drawn at random and compared with the model's.",
+    info: "vector_audits", prometheus: "mayfly_proxy_vector_audits_total" },
+  mismatches: { help: "Cached vectors that differed from the model's, in a check, an audit or a doubt.",
+    info: "vector_mismatches", prometheus: "mayfly_proxy_vector_mismatches_total" },
+  retirements: { help: "Times that a model's earlier vectors were retired.",
+    info: "vector_retirements", prometheus: "mayfly_proxy_vector_retirements_total" },
 } as const satisfies Record<string, MetricNames>;
 export type ModelCounter = keyof typeof MODEL_COUNTERS;

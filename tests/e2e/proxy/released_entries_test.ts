@@ -12,6 +12,8 @@ import {
   startProxy,
 } from "../../support/proxy/proxy_client.ts";
 import {
+  FIFTH_REQUESTS,
+  FIFTH_RUN_MS,
   FOURTH_FLAGS,
   FOURTH_REQUESTS,
   LABELLED_FRAME,
@@ -114,6 +116,31 @@ Deno.test("the entries and the file of versions of cce51f7 still apply, unless u
   }
   await assertVersionsApply(proxy);
   assert.doesNotMatch(server.output().stderr, /the proxy ignores/);
+});
+
+Deno.test("the entries and checks of b65f0be still apply, and a change stays noticed", async () => {
+  using data = new DataDirectory();
+  using clock = new ServerClock();
+  clock.advance(FIFTH_RUN_MS);
+  await using server = await startOnFixture("b65f0be", data, FOURTH_FLAGS, { clock });
+  const proxy = await ProxyClient.of(server);
+  const answers = JSON.parse(Deno.readTextFileSync(`${data.path}/answers.json`));
+  for (const [i, [path, body]] of FIFTH_REQUESTS.entries()) {
+    const { cache, text } = await proxy.post(path, body, HEADERS);
+    assert.equal(cache === "hit" ? text : null, answers[i], `${path} ${JSON.stringify(body)}`);
+  }
+  const formerKeys = await proxy.command("KEYS", "*:checks") as string[];
+  const digests = () => Promise.all(formerKeys.map((key) => proxy.command("DIGEST", key)));
+  const before = await digests();
+  const statusOf = async (model: string, letters: string) =>
+    (await proxy.post(EMBEDDINGS, { model, input: [...letters] }, HEADERS)).status;
+  assert.equal(await statusOf("steady", "abcd"), 200);
+  assert.equal(await statusOf("noisy", "abcd"), 200);
+  assert.equal(await statusOf("swapped", "a"), 200);
+  assert.equal(await statusOf("swapped", "c"), 504);
+  assert.deepEqual(await digests(), before, "nodes of that release still read them");
+  await proxy.command("DEL", ...formerKeys);
+  assert.equal(await statusOf("steady", "abcd"), 200);
 });
 
 Deno.test("a fresh answer replaces an unsafe entry", async () => {

@@ -13,6 +13,7 @@ import {
   chat,
   EMBEDDINGS,
   keyOf,
+  NO_AUDITS,
   startProxy,
   takeAdvice,
 } from "../../support/proxy/proxy_client.ts";
@@ -143,7 +144,7 @@ async function run([reason, words, before, change]: Remedy, isFollowed: boolean)
     ...isFollowed && change,
   };
   using clock = new ServerClock();
-  await using setup = await startProxy({ workers: 1, clock, flags });
+  await using setup = await startProxy({ workers: 1, clock, flags: [...flags, ...NO_AUDITS] });
   const { model, proxy } = setup;
   if (answer !== undefined) model.behave = answer;
   await proxy.post(...request!(0));

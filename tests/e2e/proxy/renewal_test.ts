@@ -9,6 +9,7 @@ import { embeddingAnswer, vectorOf } from "../../support/proxy/model_answers.ts"
 import {
   EMBEDDINGS,
   keyOf,
+  NO_AUDITS,
   ProxyClient,
   proxyFlags,
   proxySteps,
@@ -24,7 +25,11 @@ const DAY_MS = 86_400_000;
 Deno.test("use under a check renews a vector", async (t) => {
   using clock = new ServerClock();
   using data = new DataDirectory();
-  await using setup = await startProxy({ clock, workers: 1, flags: data.flags("always") });
+  await using setup = await startProxy({
+    clock,
+    workers: 1,
+    flags: [...data.flags("always"), ...NO_AUDITS],
+  });
   const { model, proxy } = setup;
   const post = (input: string | string[], headers = {}) =>
     proxy.post(EMBEDDINGS, { model: "e", input }, headers);

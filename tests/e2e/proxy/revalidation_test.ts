@@ -8,6 +8,7 @@ import {
   chat,
   EMBEDDINGS,
   keyOf,
+  NO_AUDITS,
   ProxyClient,
   proxyFlags,
   proxySteps,
@@ -22,7 +23,7 @@ const HOUR_MS = 3_600_000, DAY_MS = 24 * HOUR_MS;
 Deno.test("old vectors hit only after a check", async (t) => {
   using clock = new ServerClock();
   using data = new DataDirectory();
-  await using setup = await startProxy({ clock, flags: data.flags("always") });
+  await using setup = await startProxy({ clock, flags: [...data.flags("always"), ...NO_AUDITS] });
   const { model, proxy } = setup;
   const serve = (weights: string, scale = 1) =>
     model.behave = (call) => {
@@ -71,7 +72,7 @@ Deno.test("old vectors hit only after a check", async (t) => {
       }
       serve("2");
       assert.deepEqual(await embed("cd"), ["c"]);
-      assert.deepEqual(await embed("abcdef", { weights: "2" }), ["ae", "bf", "c"]);
+      assert.deepEqual(await embed("abcdef", { weights: "2" }), ["ae", "bcdf"]);
       assert.deepEqual(await embed("abcdef", { weights: "2" }), []);
       assert.match(String(await proxy.command("INFO", "proxy")), /reason="changed",count=1/);
     },
@@ -85,7 +86,7 @@ Deno.test("old vectors hit only after a check", async (t) => {
           "a",
           "ab",
           "ac",
-          "abc",
+          "bc",
         ]]] as const
       ) {
         serve("1", scale);
@@ -134,7 +135,7 @@ Deno.test("old vectors hit only after a check", async (t) => {
     clock.advance(2 * DAY_MS);
     assert.deepEqual(await embed("u"), ["u"]);
     await setup.server.kill();
-    const flags = [...data.flags("always"), ...proxyFlags(model.url)];
+    const flags = [...data.flags("always"), ...proxyFlags(model.url), ...NO_AUDITS];
     await using server = await startServer({ clock, flags });
     setup.proxy = await ProxyClient.of(server);
     assert.deepEqual(await embed("uvw"), []);

@@ -15,7 +15,8 @@ Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t
   using folder = new DataDirectory();
   const queries = `${folder.path}/queries`;
   const run = async (flags: string, exitCode = 0) => {
-    const task = `"$DENO" task bench:savings --no-litellm --url ${model.url}/v1 ${flags}`;
+    const task =
+      `"$DENO" task bench:savings --no-litellm --audit-share 0 --url ${model.url}/v1 ${flags}`;
     const process = new ShellProcess(task, { EMBEDDING_API_KEY: "fake" });
     assert.equal(await process.exit, exitCode, process.output);
     return process.output;

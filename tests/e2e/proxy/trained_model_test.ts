@@ -3,7 +3,12 @@
 import assert from "node:assert/strict";
 import { startTrainedModel } from "../../../bench/demo/trained_process.ts";
 import { needsUnix } from "../../support/needs.ts";
-import { EMBEDDINGS, ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
+import {
+  EMBEDDINGS,
+  NO_AUDITS,
+  ProxyClient,
+  proxyFlags,
+} from "../../support/proxy/proxy_client.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { freePort, startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
@@ -28,7 +33,7 @@ for (const [dtype, distanceMax, inputsMax] of [["fp32", 1e-4, 2], ["int8", 0.25,
     using data = new DataDirectory();
     const port = freePort();
     const url = `http://127.0.0.1:${port}`;
-    const flags = [...proxyFlags(url), ...data.flags("interval")];
+    const flags = [...proxyFlags(url), ...data.flags("interval"), ...NO_AUDITS];
     const runJob = async () => {
       clock.advance(21 * 86_400_000);
       await using server = await startServer({ clock, workers: 2, flags });
@@ -60,29 +65,30 @@ for (const [dtype, distanceMax, inputsMax] of [["fp32", 1e-4, 2], ["int8", 0.25,
   });
 }
 
-Deno.test("the examples work with task model --trained", SHELL, async () => {
+Deno.test("the examples work after a switch to task model --trained", SHELL, async () => {
   const port = freePort();
-  await using model = new ShellProcess(
-    `exec "$DENO" task model --trained --port ${port} --model-ms 1`,
-  );
+  const task = `exec "$DENO" task model --port ${port} --model-ms 1`;
   await using server = await startServer({ flags: proxyFlags(`http://127.0.0.1:${port}`) });
   const proxy = await ProxyClient.of(server);
-  await model.untilPrinted(/^Trained model/m);
-  for (
-    const [example, saving] of [
-      ["semantic_cache.ts", /Saved 2 of 4/],
-      ["embed_folder.ts examples", /Saved 0 of/],
-      ["embed_folder.ts examples", /Saved (\d+) of \1/],
-      ["evaluation.ts", /Passed 6 of 6/],
-    ] as const
-  ) {
+  const expect = async (example: string, saving: RegExp) => {
     const process = new ShellProcess(`"$DENO" run -A --quiet examples/${example}`, {
       EXAMPLE_REDIS_URL: `redis://127.0.0.1:${server.port}`,
       EXAMPLE_PROXY_URL: `${proxy.url}/v1`,
     });
     await process.exit;
     assert.match(process.output, saving);
+  };
+  {
+    await using simulated = new ShellProcess(task);
+    await simulated.untilPrinted(/model at /);
+    await expect("embed_folder.ts examples", /Saved 0 of/);
   }
+  await using model = new ShellProcess(`${task} --trained`);
+  await model.untilPrinted(/^Trained model/m);
+  await expect("semantic_cache.ts", /Saved 2 of 4/);
+  await expect("embed_folder.ts examples", /Saved 0 of/);
+  await expect("embed_folder.ts examples", /Saved (\d+) of \1/);
+  await expect("evaluation.ts", /Passed 6 of 6/);
   for (const body of ["{", { input: [1] }, { input: "a", dimensions: 385 }]) {
     assert.equal((await proxy.post(EMBEDDINGS, body)).status, 400);
   }

@@ -25,6 +25,9 @@ export function proxyFlags(upstream: string): string[] {
   return ["--proxy", upstream, "--proxy-port", "0"];
 }
 
+/** For tests that count the calls for old vectors. */
+export const NO_AUDITS: readonly string[] = ["--proxy-audit-share", "0"];
+
 export class ProxyClient {
   constructor(readonly server: RunningServer, readonly port: number) {}
 

@@ -94,6 +94,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyModelVersions: [],
     proxyLearnsVersions: true,
     proxyTolerancePercent: null,
+    proxyAuditPercent: 2,
     proxyOllamaPrefixes: [],
     proxyIgnoresNoStore: null,
     proxyGraceMs: 10_000,

@@ -26,11 +26,11 @@ Deno.test("a noisy model keeps its cache, is measured once a month, and loses it
   }
 });
 
-Deno.test("a fine-tune of an exact model is noticed, for five more inputs in all", async () => {
+Deno.test("a fine-tune of an exact model is noticed, for four more inputs in all", async () => {
   using job = await startNoisy(0.009);
   job.shiftOf = () => 0.04;
   const computed = await job.week();
-  assert.deepEqual([new Set(computed).size, computed.length], [TEXT_COUNT, TEXT_COUNT + 5]);
+  assert.deepEqual([new Set(computed).size, computed.length], [TEXT_COUNT, TEXT_COUNT + 4]);
   assert.deepEqual([await job.week(), job.changeCount], [["a0"], 1]);
 });
 
@@ -80,7 +80,7 @@ Deno.test("a request of two inputs proves a change of an exact model, but not of
     job.batches = [["title", "text"]];
     await job.week();
     job.shiftOf = () => shift;
-    assert.deepEqual([(await job.week()).length, job.changeCount], [6, changeCount]);
+    assert.deepEqual([(await job.week()).length, job.changeCount], [5, changeCount]);
   }
 });
 
@@ -90,7 +90,7 @@ Deno.test("a failed measurement neither fails the request nor proves anything", 
   job.onAnswer = () => {
     job.model.status = statuses.shift() ?? 200;
   };
-  assert.deepEqual(await job.week([["a0", "a1", "a2"]]), ["a0", "a0", "a1", "a2"]);
+  assert.deepEqual(await job.week([["a0", "a1", "a2"]]), ["a0", "a1", "a2"]);
   await job.wait(1);
   assert.deepEqual([job.changeCount, job.store.leases.size], [0, 0]);
 });
@@ -102,7 +102,7 @@ Deno.test("a measurement whose answer is too large to buffer proves nothing", as
     Object.assign(answer, { filler: "x".repeat(CACHED_BYTES_MAX) });
   };
   await job.week([["a0", "a1", "a2"]]);
-  assert.deepEqual(job.model.calls, [["a0"], ["a0", "a1"], ["a0", "a1", "a2"]]);
+  assert.deepEqual(job.model.calls, [["a0"], ["a0", "a1"], ["a1", "a2"]]);
   assert.doesNotMatch(job.log.join(), NOISE_LINE);
   assert.equal(job.changeCount, 0);
 });

@@ -1,11 +1,9 @@
 // The checks of old vectors, on a simulated clock.
 import assert from "node:assert/strict";
 import { VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
+import { BATCH, SINGLE } from "../../support/proxy/simulation/aged_cache.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 import { versionedRequest } from "../../support/proxy/versioned_model.ts";
-
-const BATCH = "/v1/embeddings";
-const SINGLE = "/v1/models/m:embedContent";
 
 /** Requests some inputs. Returns the inputs of each call that this causes. */
 async function callsFor(s: VersionSimulation, input: string, outcome: string): Promise<string[]> {
@@ -63,8 +61,8 @@ Deno.test("the answer that brings the proof has no vector of the old model", asy
   await s.skip(2);
   await s.expect("g h", "miss 2 2");
   const all = "a b c d e f g h";
-  const calls = await callsFor(s, all, "partial 2 2 2 2 2 2 2 2");
-  assert.deepEqual(calls, ["a", "b", "c g", "d e f"]);
+  const calls = await callsFor(s, all, "miss 2 2 2 2 2 2 2 2");
+  assert.deepEqual(calls, ["a", "b c d e f g h"]);
   await s.expect(all, "hit 2 2 2 2 2 2 2 2");
 });
 
@@ -114,7 +112,7 @@ Deno.test("a batch that has found the change computes no input twice", async () 
   await s.wait(1);
   assert.equal(await slow, "miss 2 2");
   assert.deepEqual(s.model.calls.flat().sort(), ["a", "b", "c", "d"]);
-  assert.equal(s.log.filter((line) => line.includes("failed its check")).length, 2);
+  assert.equal(s.log.filter((line) => line.includes("failed its check")).length, 1);
 });
 
 Deno.test("a match does not vouch for an hour in which another model has served", async () => {
@@ -126,7 +124,7 @@ Deno.test("a match does not vouch for an hour in which another model has served"
   }
   s.model.weights = 1;
   await s.skip(25);
-  for (const [input, outcome] of [["c", "miss"], ["a", "miss"], ["b", "hit"], ["d", "miss"]]) {
+  for (const [input, outcome] of [["c", "miss"], ["a", "miss"], ["b", "miss"], ["d", "miss"]]) {
     await s.expect(input, `${outcome} 1`);
   }
 });

@@ -1,7 +1,7 @@
 // The comparison of an old vector with its recomputation, in each encoding.
 import assert from "node:assert/strict";
 import { unpackVector } from "../../../src/proxy/apis/packed_vectors.ts";
-import { answerDistance } from "../../../src/proxy/retention/vector_match.ts";
+import { differenceOf } from "../../../src/proxy/retention/vector_match.ts";
 
 const base64 = ({ buffer }: ArrayBufferView) => new Uint8Array(buffer).toBase64();
 const halves = (vector: number[]) => new Uint16Array(Float32Array.from(vector).buffer);
@@ -17,11 +17,13 @@ const FORMS: [format: string, answerOf: (vector: number[]) => unknown][] = [
   ["base64 int8", (vector) => [base64(Int8Array.from(vector, (each) => each * 127))]],
 ];
 
-Deno.test("answerDistance() is small for rounding noise, and nothing else", () => {
+Deno.test("differenceOf() is small for rounding noise, and nothing else", () => {
   for (const [format, answerOf] of FORMS) {
     const json = (vector: number[]) => new TextEncoder().encode(JSON.stringify(answerOf(vector)));
     const verdictOn = (fresh: number[]) =>
-      answerDistance(json([1, -0.5, 1e-4]), json(fresh), format)! <= 0.03 ? "same" : "different";
+      differenceOf(json([1, -0.5, 1e-4]), json(fresh), format).distance <= 0.03
+        ? "same"
+        : "different";
     assert.equal(verdictOn([0.98, -0.51, -1e-4]), "same", format);
     for (const other of [[1, -0.5, 0.1], [0.5, -0.25, 0], [1, -0.5, 0, 0]]) {
       assert.equal(verdictOn(other), "different", `${format} ${other}`);
@@ -29,11 +31,11 @@ Deno.test("answerDistance() is small for rounding noise, and nothing else", () =
   }
 });
 
-Deno.test("answerDistance() finds no proof in a broken vector", () => {
+Deno.test("differenceOf() finds no proof in a broken vector", () => {
   const json = (text: string) => new TextEncoder().encode(text);
   const packed = JSON.stringify([base64(Float32Array.of(1, NaN))]);
   for (const broken of ["[[0,0]]", "[[null,1]]", "[[1,NaN]]", "[[]]", "{}", packed]) {
-    assert.equal(answerDistance(json("[[1,2]]"), json(broken), "base64"), null, broken);
+    assert.equal(differenceOf(json("[[1,2]]"), json(broken), "base64").distance, NaN, broken);
   }
 });
 
@@ -49,4 +51,12 @@ Deno.test("unpackVector() reads floats of one byte, and any bytes in any format"
       assert.equal(unpack(bytes, format).length, Math.floor(length / widthBytes));
     }
   }
+});
+
+Deno.test("differenceOf() finds another width only in dense vectors", () => {
+  const differs = (old: string, fresh: string) =>
+    differenceOf(new TextEncoder().encode(old), new TextEncoder().encode(fresh), "").hasOtherWidth;
+  assert.equal(differs("[[1,2]]", "[[1,2,3]]"), true);
+  assert.equal(differs("[[1,2]]", "[[1,2],[3,4]]"), false);
+  assert.equal(differs('{"indices":[7],"values":[1]}', '{"indices":[7,9],"values":[1,1]}'), false);
 });

@@ -1,18 +1,6 @@
 // Which vectors the checks recompute over many weeks.
 import assert from "node:assert/strict";
-import { HEAP } from "../../../src/proxy/store/cache_entry.ts";
-import { CheckCoverage } from "../../../src/proxy/retention/check_coverage.ts";
-import {
-  type Check,
-  decodeRecord,
-  EMPTY_RECORD,
-  encodeRecord,
-} from "../../../src/proxy/retention/check_record.ts";
 import { WeeklyJob } from "../../support/proxy/simulation/weekly_job.ts";
-import { SEED } from "../../support/seed.ts";
-import { randomFrom } from "../../support/store/store_access.ts";
-
-const HOUR_MS = 3_600_000;
 
 Deno.test("each week's edits are checked once, and then the oldest vector vouches for them", async () => {
   using job = new WeeklyJob();
@@ -28,7 +16,7 @@ Deno.test("each week's edits are checked once, and then the oldest vector vouche
   assert.deepEqual(await job.week([["edit2"], ["edit3"], ["edit1"]]), ["edit2", "edit1"]);
 });
 
-Deno.test("a group does not vouch for a week between its members", async () => {
+Deno.test("two matches do not cover a week between them", async () => {
   using job = new WeeklyJob();
   job.shiftOf = (weights) => weights - 1;
   for (const [weights, input] of [[1, "first"], [2, "other"], [1, "last"]] as const) {
@@ -80,16 +68,6 @@ Deno.test("a change that moves only short inputs is noticed in every batch", asy
   assert.deepEqual(new Set(await job.week()), new Set(job.batches.flat()));
 });
 
-Deno.test("vectors from before a known change are not renewed, even if their sample matches", async () => {
-  using job = new WeeklyJob();
-  await job.week();
-  job.shiftOf = (_, input) => input === "a0" ? 1 : 0;
-  await job.week();
-  assert.deepEqual(await job.week([job.batches[1]]), ["b0"]);
-  await job.wait(1);
-  assert.ok(!job.store.operations.includes("extend"));
-});
-
 Deno.test("code is sampled before longer prose, which has fewer tokens", async () => {
   using job = new WeeklyJob();
   job.batches = [["word".repeat(100), "f(x);".repeat(50)]];
@@ -97,52 +75,35 @@ Deno.test("code is sampled before longer prose, which has fewer tokens", async (
   assert.deepEqual(await job.week(), [job.batches[0][1]]);
 });
 
-Deno.test("months of steady traffic need few stored checks", () => {
-  let checks: readonly Check[] = [];
-  for (let hour = 100; hour < 3000; hour++) {
-    const nowMs = hour * HOUR_MS;
-    const times = { sinceMs: nowMs - 24 * HOUR_MS, markedAtMs: 0, mismatches: [] };
-    checks = new CheckCoverage(checks, times).withMatches([{
-      storedAtMs: nowMs - 25 * HOUR_MS,
-      size: 9,
-    }], nowMs);
-  }
-  assert.equal(checks.length, 26);
-});
-
-Deno.test("decodeRecord() reads back what it has written, and survives any bytes", () => {
-  const { below } = randomFrom(SEED);
-  const check = { fromMs: 1, matchedAtMs: 2, toMs: 3, sizeMax: 4, group: 5 };
-  const record = { noise: { distance: 0.1, measuredAtMs: 6 }, checks: [check, check] };
-  assert.deepEqual(decodeRecord(encodeRecord(record, HEAP)), record);
-  assert.equal(decodeRecord(encodeRecord(record, HEAP).subarray(0, -1)), EMPTY_RECORD);
-  for (let i = 0; i < 500; i++) {
-    const value = Uint8Array.of(
-      77,
-      70,
-      67,
-      49 + below(2),
-      ...Array.from({ length: 96 }, () => below(256)),
-    );
-    const { checks } = decodeRecord(value.subarray(0, below(2) ? 100 : below(100)));
-    const times = { sinceMs: 50, markedAtMs: 0, mismatches: [] };
-    const vector = { storedAtMs: 10, size: 1 };
-    const added = new CheckCoverage(checks, times).withMatches([vector], 60);
-    assert.equal(new CheckCoverage(added, times).isDue(vector), false);
-  }
-});
-
-Deno.test("a check in the format of 0.5.0 vouches until it lapses", async () => {
+Deno.test("a few hours of another model are noticed between the oldest and the newest vector", async () => {
   using job = new WeeklyJob();
-  await job.week();
-  await job.week();
-  const [key, value] = [...job.store.values].find(([key]) => key.endsWith(":checks"))!;
-  const [{ fromMs, matchedAtMs }] = decodeRecord(value).checks;
-  const times = new Uint8Array(Float64Array.of(fromMs, matchedAtMs).buffer);
-  job.store.values.set(key, Uint8Array.of(...new TextEncoder().encode("MFC1"), ...times));
-  await job.expect("a0 c7", "hit");
-  assert.deepEqual(await job.week(), ["a0"]);
-  assert.equal(decodeRecord(job.store.values.get(key)!).checks[0].group, 1);
+  job.shiftOf = (weights) => weights - 1;
+  for (const [weights, input] of [[1, "first"], [2, "other"], [1, "last"]] as const) {
+    job.model.weights = weights;
+    await job.expect(input, "miss");
+    await job.skip(2);
+  }
+  await job.week([["first", "other", "last"]]);
+  assert.equal(job.changeCount, 1);
+});
+
+Deno.test("a rollback is noticed although each model's vectors have matched in their time", async () => {
+  using job = new WeeklyJob();
+  job.shiftOf = (weights) => weights - 1;
+  for (const weights of [1, 1, 2, 2]) {
+    job.model.weights = weights;
+    await job.week([[`of${weights}`]]);
+  }
+  job.model.weights = 1;
+  assert.deepEqual(await job.week([["of1"], ["of2"]]), ["of1", "of2"]);
+});
+
+Deno.test("an old short sample and a new long one do not cover an old long vector", async () => {
+  using job = new WeeklyJob();
+  const [old, recent] = ["o".repeat(500), "r".repeat(500)];
+  await job.week([["short", old]]);
+  await job.week([["short", old, recent]]);
+  assert.deepEqual(await job.week([["short"], [recent], [old]]), ["short", recent, old]);
 });
 
 Deno.test("a hit does not wait for its renewal, which is tried once", async () => {

@@ -32,6 +32,8 @@ export class VersionSimulation implements Disposable {
   isDiskFull = false;
   /** Reports an answer that the proxy has received in full. */
   onAnswer: (answer: object) => void = () => {};
+  /** By default no vector is drawn for an audit. */
+  random = (): number => 0.5;
   engine!: EnginePath["engine"];
   #service!: ProxyService;
   #kill = (): void => {};
@@ -82,6 +84,7 @@ export class VersionSimulation implements Disposable {
       replaced: {
         sweep: new Sweep({ nowMs: () => this.clock.nowMs(), schedule }),
         store: this.store,
+        random: () => this.random(),
         upstream: {
           send: (request, body, sink) => this.#send(request, body, sink, () => isKilled),
           isAwaited: () => false,

@@ -32,6 +32,7 @@ export abstract class VersionWorld implements Disposable {
   /** What the run has covered. */
   readonly seen = new Set<string>();
   #newInputs = 1000;
+  #linesAtLastJob = 0;
   /** When the model last computed each of the job's inputs, by its weights and the input. */
   readonly #computedAtMs = new Map<number, Map<string, number>>();
 
@@ -151,12 +152,13 @@ export abstract class VersionWorld implements Disposable {
     }
     if (this.warm.has(s.model.weights)) {
       const cost = costs.reduce((sum, each) => sum + each);
-      // In an hour in which another model has served, each answer needs a check of its own.
-      const hasMismatch = s.log.some((line) => line.includes("failed its check"));
-      const costMax = this.doubtInputsMax + checksMax + (hasMismatch ? JOB_REQUESTS : 0);
+      // A doubt about any vector replaces those of the job once.
+      const hasDoubt = s.log.slice(this.#linesAtLastJob).some((line) => line.includes("in doubt"));
+      const costMax = this.doubtInputsMax + checksMax + (hasDoubt ? times.size : 0);
       assert.ok(cost <= costMax, `an unchanged model has lost its cache: ${costs}`);
       this.seen.add("kept");
     }
+    this.#linesAtLastJob = s.log.length;
     this.warm.add(s.model.weights);
     await s.wait(3);
   }

@@ -1,5 +1,6 @@
 // The kinds of upstream that the simulation of versions covers, one for each way to notice a change.
 import assert from "node:assert/strict";
+import { parseRecords } from "../../../../src/process/shared_versions.ts";
 import { type Action, VersionWorld } from "./version_world.ts";
 
 const CHAT = "/v1/chat/completions";
@@ -89,6 +90,7 @@ class OllamaWorld extends VersionWorld {
 class VectorWorld extends VersionWorld {
   /** The weights of each input's stored vector. */
   readonly #stored = new Map<number, number>();
+  readonly #storedAtMs = new Map<number, number>();
   #areReplicasEqual = true;
   #changedAtMs = 0;
   #isSuspected = false;
@@ -103,18 +105,26 @@ class VectorWorld extends VersionWorld {
     store.onWrite = (value) => {
       for (const [weights, id] of vectorsIn(new TextDecoder().decode(value))) {
         this.#stored.set(id, weights);
+        this.#storedAtMs.set(id, Date.now());
       }
     };
     this.s.onAnswer = (answer) => {
       for (const [weights, id] of vectorsIn(JSON.stringify(answer))) {
         const old = this.#stored.get(id) ?? weights;
         if (weights !== model.weights || old === weights || !this.#areReplicasEqual) continue;
+        // A retired vector is known to differ.
+        if (this.#storedAtMs.get(id)! <= this.#retiredUntilMs) continue;
         const mayBeNoise = this.isBatched && Math.abs(weights - old) <= Math.hypot(old, 0.5) / 2;
         if (mayBeNoise) this.#isSuspected = true;
         // The other inputs of a call that measures noise are not compared.
         else if (!this.#isSuspected) this.proven = weights;
       }
     };
+  }
+
+  get #retiredUntilMs(): number {
+    return parseRecords(this.s.file).find(({ version }) => version === "retired")?.ruledUntilMs ??
+      0;
   }
 
   /** A moderate difference is proof once its request has been able to ask the model again. */

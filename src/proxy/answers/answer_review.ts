@@ -1,0 +1,80 @@
+// Applies the checks, audits and doubts of retention/ to an embedding that is cached whole.
+import { vectorFormat } from "../apis/vector_check.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { auditHit } from "../retention/hit_audit.ts";
+import { inputSize } from "../retention/input_size.ts";
+import type { Finding, SampleRole } from "../retention/sample.ts";
+import { type SampleCalls, wholeInput } from "../retention/sample_calls.ts";
+import { chooseSamples } from "../retention/sample_choice.ts";
+import { SampleJudge } from "../retention/sample_judge.ts";
+import { subjectOf, VectorChecks } from "../retention/vector_checks.ts";
+import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
+
+/** The entry that a call computes again. It is plain data, because it is sent between workers. */
+export interface DueVector {
+  readonly key: string;
+  readonly subject: string;
+  readonly role: SampleRole | "replaced";
+  /** The request's `vectorFormat()`. */
+  readonly format: string;
+  /** The `inputSize()` of the request. */
+  readonly size: number;
+}
+
+/** Decides whether an entry from before `freshSinceMs()` is served, and may audit it first. */
+export async function reviewAnswer(
+  parts: ProxyParts,
+  request: CacheableRequest,
+  key: string,
+  { body, description: { storedAtMs } }: Entry<AnswerDescription>,
+): Promise<"hit" | "audited" | DueVector> {
+  const subject = subjectOf(parts, request);
+  const checks = await VectorChecks.read(parts, request, subject);
+  const size = inputSize(request.body, { start: 0, end: request.body.length });
+  const vector = { storedAtMs, size };
+  const choose = async (allowsAudits: boolean): Promise<DueVector["role"] | undefined> =>
+    (await chooseSamples(checks, [vector], { allowsAudits })).get(vector);
+  let role = await choose(!request.directives.onlyIfCached);
+  let findings: Finding[] | null = null;
+  if (role === "audit") {
+    const sample = { ...vector, role, key, index: 0, old: new Uint8Array(body) };
+    findings = await auditHit(
+      checks,
+      [sample],
+      request.body,
+      (copy) => wholeInput(copy, vectorFormat(request)),
+    );
+    role = findings?.[0].verdict === "different" ? "replaced" : await choose(false);
+  }
+  if (role === undefined) {
+    checks.renewer()(key, storedAtMs);
+    return findings === null ? "hit" : "audited";
+  }
+  request.version.markedAtMs = checks.standing.markedAtMs;
+  return { key, subject, role, size, format: vectorFormat(request) };
+}
+
+/** Compares a call's answer with the entry that was due. Returns whether that stays. */
+export async function confirmAnswer(
+  calls: SampleCalls,
+  { key, subject, role, size }: DueVector,
+  old: Entry<AnswerDescription> | null,
+  answer: Uint8Array,
+): Promise<boolean> {
+  if (old === null || role === "replaced") return false;
+  const { parts, request } = calls;
+  const { storedAtMs } = old.description;
+  const checks = await VectorChecks.read(parts, request, subject);
+  const sample = { storedAtMs, size, role, index: 0, old: old.body };
+  const [finding] = await new SampleJudge(checks, calls).judge(
+    [sample],
+    [answer],
+    request.version.markedAtMs,
+  );
+  // The answer differs from the old vector, so it is of the model after the mark.
+  if (finding.verdict === "different") request.version.markedAtMs = checks.standing.markedAtMs;
+  if (!checks.keeps(finding)) return false;
+  checks.renewer()(key, storedAtMs);
+  return true;
+}

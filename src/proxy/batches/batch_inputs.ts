@@ -1,0 +1,57 @@
+// A batch's inputs as `SampleCalls` sends them, and what the model bills for those calls.
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { vectorFormat } from "../apis/vector_check.ts";
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import type { SampleInputs } from "../retention/sample_calls.ts";
+import { joinAnswer, splitAnswer } from "./batch_answer.ts";
+import type { Slot } from "./batch_outputs.ts";
+import { partialBody } from "./batch_request.ts";
+import { type Envelope, withUsageOf } from "./envelope.ts";
+import { entriesOf, type Output } from "./output_entries.ts";
+
+/** The inputs that the model has computed, and an envelope with their usage. */
+export interface Bill {
+  sentCount: number;
+  envelope: Envelope | null;
+}
+
+/** Returns an answer with only this output, in memory of its own. */
+export function answerWith({ api }: CacheableRequest, output: Output): Uint8Array {
+  return joinBytes(joinAnswer(api.list!, {}, [output], () => []));
+}
+
+export class BatchInputs implements SampleInputs {
+  readonly count: number;
+  readonly format: string;
+  readonly #positions: readonly number[];
+
+  constructor(
+    readonly parts: ProxyParts,
+    readonly request: CacheableRequest,
+    slots: readonly Slot[],
+    readonly bill: Bill,
+  ) {
+    this.count = slots.length;
+    this.format = vectorFormat(request);
+    this.#positions = slots.map(({ position }) => position);
+  }
+
+  bodyFor(indexes: readonly number[]): Bytes {
+    this.parts.statistics.add(this.request.model, "sentInputs", indexes.length);
+    return partialBody(this.request, indexes.map((index) => this.#positions[index]));
+  }
+
+  async split(answer: Bytes, indexes: readonly number[]): Promise<Uint8Array[] | null> {
+    const { request, bill } = this;
+    const split = await this.parts.pacer.run(
+      splitAnswer(request.api, answer, indexes.length, this.format),
+    );
+    if (split === null) return null;
+    bill.sentCount += indexes.length;
+    bill.envelope = withUsageOf(request.api, bill.envelope, split.envelope);
+    const inputs = indexes.map((index) => request.inputs![this.#positions[index]]);
+    return entriesOf(split, inputs, request, 0).map((output) => answerWith(request, output));
+  }
+}

@@ -1,0 +1,27 @@
+// What the checks of old vectors need of a worker and of a request.
+import type { Api } from "../apis/api.ts";
+import type { ProxyStatistics } from "../outcomes/proxy_statistics.ts";
+import type { BufferBudget } from "../resources/buffer_budget.ts";
+import type { RequestPacer } from "../resources/request_pacer.ts";
+import type { EntryVersions, VersionedRequest } from "../versions/request_version.ts";
+import type { VersionParts } from "../versions/version_parts.ts";
+import type { AuditSchedule } from "./audit_schedule.ts";
+import type { Renewals } from "./renewals.ts";
+import type { Retention } from "./retention.ts";
+
+export interface CheckParts extends VersionParts {
+  readonly versions: EntryVersions;
+  readonly retention: Retention;
+  readonly renewals: Renewals;
+  readonly audits: AuditSchedule;
+  readonly budget: BufferBudget;
+  readonly statistics: ProxyStatistics;
+  readonly pacer: RequestPacer;
+  /** Returns the time on the clock of the entries. */
+  unixMs(): number;
+  logError(error: unknown): void;
+}
+
+export interface VectorRequest extends VersionedRequest {
+  readonly api: Api;
+}

@@ -1,0 +1,33 @@
+// Decides when a doubt ends, from the comparisons of the vectors that it has replaced.
+//
+// The rule is Dodge's continuous sampling plan CSP-1: after a defect every unit is inspected, until a
+// run of them has passed. Retiring at the first mismatch would let rare outliers empty the cache.
+import { NOISY_TOLERANCE_MAX } from "./model_noise.ts";
+import type { Comparison } from "./vector_match.ts";
+
+/** The latest consecutive matches, or mismatches that only another model explains. */
+export interface Streak {
+  readonly matchCount: number;
+  readonly grossCount: number;
+}
+
+export const NO_STREAK: Streak = { matchCount: 0, grossCount: 0 };
+export const MATCHES_TO_CLEAR = 100;
+const MISMATCHES_TO_RETIRE = 10;
+
+/** Adds the comparisons of one answer. Its matches count only if it has no mismatch. */
+export function withAnswer(streak: Streak, comparisons: readonly Comparison[]): Streak {
+  const decided = comparisons.filter(({ verdict }) => verdict !== "unknown");
+  const isClean = decided.every(({ verdict }) => verdict === "same");
+  let { grossCount } = streak;
+  for (const { verdict, distance } of decided) {
+    if (grossCount >= MISMATCHES_TO_RETIRE) break;
+    grossCount = verdict === "different" && distance > NOISY_TOLERANCE_MAX ? grossCount + 1 : 0;
+  }
+  return { matchCount: isClean ? streak.matchCount + decided.length : 0, grossCount };
+}
+
+export function endingOf({ matchCount, grossCount }: Streak): "retired" | "cleared" | null {
+  if (grossCount >= MISMATCHES_TO_RETIRE) return "retired";
+  return matchCount >= MATCHES_TO_CLEAR ? "cleared" : null;
+}

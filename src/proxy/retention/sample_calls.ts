@@ -1,0 +1,90 @@
+// The model calls for audits and for measuring noise. Their answers are only compared, so they need
+// no leases, and their failures reach no client.
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
+import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
+import type { Swept } from "../resources/sweep.ts";
+import type { CheckParts, VectorRequest } from "./check_parts.ts";
+
+/** A request's distinct inputs. */
+export interface SampleInputs {
+  readonly count: number;
+  /** The request's `vectorFormat()`. */
+  readonly format: string;
+  /** Returns a request with these inputs. */
+  bodyFor(indexes: readonly number[]): Bytes;
+  /** Returns an answer for each input, or null. */
+  split(answer: Bytes, indexes: readonly number[]): Promise<Uint8Array[] | null>;
+}
+
+/** Returns the inputs of a request that is cached whole, and so counts as one. */
+export function wholeInput(body: Bytes, format: string): SampleInputs {
+  return { count: 1, format, bodyFor: () => body, split: (answer) => Promise.resolve([answer]) };
+}
+
+export class SampleCalls {
+  hasFailed = false;
+
+  /** A call is cancelled once `isWanted` returns false. */
+  constructor(
+    readonly parts: CheckParts,
+    readonly request: VectorRequest,
+    readonly inputs: SampleInputs,
+    readonly charge: Charge,
+    readonly isWanted: () => boolean,
+  ) {}
+
+  /** Returns an answer for each input, or null if the call fails in any way. */
+  async ask(indexes: readonly number[]): Promise<Uint8Array[] | null> {
+    const { statistics, sweep, budget } = this.parts;
+    const { model } = this.request;
+    if (!this.isWanted()) return null;
+    const body = this.inputs.bodyFor(indexes);
+    const sentAtMs = sweep.nowMs();
+    this.charge.add(body.length);
+    budget.endTurn(this.charge);
+    statistics.add(model, "calls");
+    const answer = await this.#send(body);
+    statistics.add(model, "callMs", Math.round(sweep.nowMs() - sentAtMs));
+    const answers = answer && await this.inputs.split(answer, indexes);
+    if (answers === null) statistics.notStored(model, answer === null ? "status" : "incomplete");
+    this.hasFailed ||= answers === null;
+    return answers;
+  }
+
+  #send(body: Bytes): Promise<Bytes | null> {
+    const { upstream, sweep } = this.parts;
+    const { promise, resolve } = Promise.withResolvers<Bytes | null>();
+    const pieces: Bytes[] = [];
+    let lengthBytes = 0;
+    const end = (answer: Bytes | null): void => {
+      sweep.delete(watcher);
+      exchange.cancel();
+      resolve(answer);
+    };
+    const watcher: Swept = {
+      sweepIndex: -1,
+      onSweep: () => {
+        if (!this.isWanted()) end(null);
+      },
+    };
+    const exchange = upstream.send(this.request.upstream, body, {
+      onHead({ status }) {
+        if (status !== 200) end(null);
+      },
+      onData: (piece) => {
+        lengthBytes += piece.length;
+        if (lengthBytes > (this.charge.isExhausted ? PIECE_BYTES_MAX : CACHED_BYTES_MAX)) {
+          return end(null);
+        }
+        this.charge.add(2 * piece.length);
+        pieces.push(new Uint8Array(piece));
+      },
+      onEnd: () => end(joinBytes(pieces)),
+      onFailure: () => end(null),
+    });
+    sweep.add(watcher);
+    return promise;
+  }
+}

@@ -1,0 +1,141 @@
+// The random audits of old vectors, on a simulated clock.
+import assert from "node:assert/strict";
+import { AgedCache, BATCH, SINGLE, texts } from "../../support/proxy/simulation/aged_cache.ts";
+import { WeeklyJob } from "../../support/proxy/simulation/weekly_job.ts";
+import { SEED } from "../../support/seed.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
+
+const [FIRST, RIGHT, WRONG] = texts(0, 3);
+
+/** Returns a cache whose check has passed, and which audits every old vector. */
+async function startChecked(path: string, ...flags: string[]): Promise<AgedCache> {
+  const cache = await AgedCache.start(path, 120, [WRONG], ...flags);
+  await cache.expect(FIRST, "miss 1");
+  cache.auditNext(Infinity);
+  return cache;
+}
+
+for (const path of [BATCH, SINGLE]) {
+  Deno.test(`an audit keeps a right vector, and replaces a wrong one, at ${path}`, async () => {
+    using cache = await startChecked(path);
+    const stored = new Map(cache.store.values);
+    await cache.expect(RIGHT, "miss 1");
+    assert.deepEqual(cache.store.values, stored);
+    await cache.expect(WRONG, "miss 1");
+    await cache.expect(WRONG, "hit 1");
+    assert.deepEqual(cache.rulings, ["in doubt"]);
+  });
+
+  Deno.test(`a failed audit serves the cached vector and pauses audits, at ${path}`, async () => {
+    using cache = await startChecked(path);
+    for (const status of [0, 429, 500, 400]) {
+      cache.model.status = status;
+      await cache.expect(RIGHT, "hit 1");
+      cache.model.status = 200;
+      await cache.wait(58);
+      assert.equal(await cache.embed([RIGHT]), 0);
+      await cache.wait(63);
+      assert.equal(await cache.embed([RIGHT]), 1);
+    }
+    cache.model.vectorOf = () => [0, 0];
+    await cache.expect(RIGHT, "miss 1");
+    assert.deepEqual(cache.rulings, []);
+  });
+
+  Deno.test(`a slow audit delays one request for 2 s, and is compared later, at ${path}`, async () => {
+    using cache = await startChecked(path);
+    const startMs = Date.now();
+    cache.delayMs = 30_000;
+    await cache.expect(WRONG, "hit 9");
+    await cache.expect(RIGHT, "hit 1");
+    assert.equal(Math.floor((Date.now() - startMs) / 250), 8);
+    cache.delayMs = 0;
+    await cache.wait(30);
+    await cache.embed(texts(10, 110));
+    await cache.embed([FIRST]);
+    assert.deepEqual(cache.rulings, ["in doubt", "ended"]);
+    await cache.expect(WRONG, "miss 1");
+  });
+
+  Deno.test(`young vectors, only-if-cached and a share of 0 get no audit, at ${path}`, async () => {
+    using cache = await startChecked(path);
+    await cache.expect(WRONG, "hit 9", { "cache-control": "only-if-cached" });
+    await cache.expect("young", "miss 1");
+    await cache.expect("young", "hit 1");
+    cache.restart("--proxy-audit-share", "0");
+    await cache.expect(WRONG, "hit 9");
+  });
+
+  Deno.test(`an audit allows for 9 %, or for the user's tolerance, at ${path}`, async () => {
+    for (const [percent, tolerance, doubts] of [[8, 0, 0], [10, 0, 1], [4, 3, 1], [19, 20, 0]]) {
+      using cache = await startChecked(
+        path,
+        ...tolerance ? [`--proxy-vector-tolerance=${tolerance}`] : [],
+      );
+      cache.model.vectorOf = () => [1, 0.5].map((each) => each * (1 + percent / 100));
+      await cache.expect(RIGHT, doubts === 0 ? "miss 1" : "miss");
+      assert.equal(cache.rulings.length, doubts);
+    }
+  });
+
+  Deno.test(`vectors that vary from call to call prove no change, at ${path}`, async () => {
+    using cache = await AgedCache.start(path, 1);
+    let angle = 0;
+    cache.model.vectorOf = () => {
+      angle += 2;
+      return [1 + Math.cos(angle) / 20, 0.5 + Math.sin(angle) / 20];
+    };
+    assert.equal(await cache.embed([FIRST]), 3);
+    assert.deepEqual(cache.rulings, []);
+  });
+}
+
+Deno.test("audits share the call for new inputs, and their unusable vectors are not served", async () => {
+  using cache = await startChecked(BATCH);
+  cache.model.vectorOf = (_, input) => input === RIGHT ? [0, 0] : [1, 0.5];
+  cache.model.calls.length = 0;
+  await cache.expect(`${RIGHT} new`, "miss 1 1");
+  assert.deepEqual(cache.model.calls, [[RIGHT, "new"]]);
+  await cache.expect(`${WRONG} other`, "miss 1 1");
+  await cache.expect(`${WRONG} other`, "hit 1 1");
+});
+
+Deno.test("a hung model gets a bounded number of audits", async () => {
+  using cache = await startChecked(BATCH);
+  cache.delayMs = 1e9;
+  for (let round = 0; round < 2; round++) {
+    cache.model.calls.length = 0;
+    const answers = [];
+    for (const text of texts(10, 110)) answers.push(cache.start(cache.requestFor(text)));
+    await cache.wait(3);
+    assert.deepEqual(new Set(await Promise.all(answers)), new Set(["hit 1"]));
+    assert.equal(cache.model.calls.length, 32);
+    await cache.wait(430);
+  }
+});
+
+Deno.test("audits cost 2 %, and rid a weekly job of a faulty replica's vectors", async () => {
+  const { below } = randomFrom(SEED);
+  using cache = await AgedCache.start(BATCH, 1000, texts(300, 700));
+  cache.random = () => below(1000) / 1000;
+  for (let week = 0; week < 6; week++) {
+    await cache.embed(texts(0, 1000));
+    await cache.skip(168);
+  }
+  assert.doesNotMatch(await cache.post(cache.requestFor(texts(0, 1000).join(" "))), /9/);
+  let drawCount = 0;
+  cache.random = () => drawCount++ / 1000;
+  assert.equal(await cache.embed(texts(0, 1000)), 20);
+});
+
+Deno.test("audits of a noisy model match, and an outlier does not cancel its measured noise", async () => {
+  using job = new WeeklyJob();
+  job.noise = 0.2;
+  await job.week();
+  job.random = () => 0;
+  await job.week([job.batches[0].slice(0, 5), ["b0"]]);
+  assert.equal(job.changeCount, 0);
+  job.shiftOf = (_, input) => Number(input === "b1");
+  await job.expect("b1", "miss");
+  assert.deepEqual(await job.week([["c0", "c1", "c2"]]), ["c0", "c1", "c2"]);
+});

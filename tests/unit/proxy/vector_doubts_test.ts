@@ -1,0 +1,162 @@
+// The doubt after a mismatch and its two endings, on a simulated clock.
+import assert from "node:assert/strict";
+import { AgedCache, BATCH, SINGLE, texts } from "../../support/proxy/simulation/aged_cache.ts";
+
+const CACHED_ONLY = { "cache-control": "only-if-cached" };
+const [FIRST, SECOND, THIRD] = texts(0, 3);
+
+for (const path of [BATCH, SINGLE]) {
+  Deno.test(`a doubt ends after 100 matches in a row, also across a restart, at ${path}`, async () => {
+    using cache = await AgedCache.start(path, 200, [FIRST, SECOND]);
+    await cache.expect(FIRST, "miss 1");
+    assert.equal(await cache.embed(texts(10, 60)), 50);
+    await cache.expect(SECOND, "miss 1");
+    assert.equal(await cache.embed(texts(60, 159)), 99);
+    await cache.wait(1);
+    assert.ok(!cache.store.operations.includes("extend"));
+    cache.restart();
+    await cache.expect(THIRD, "error", CACHED_ONLY);
+    assert.deepEqual(cache.rulings, ["in doubt"]);
+    await cache.embed(texts(159, 160));
+    cache.restart();
+    assert.equal(await cache.embed(texts(160, 200)), 1);
+    await cache.wait(1);
+    assert.deepEqual(cache.rulings, ["in doubt", "ended"]);
+    assert.ok(cache.store.operations.includes("extend"));
+  });
+
+  Deno.test(`ten gross mismatches in a row retire the rest for good, at ${path}`, async () => {
+    using cache = await AgedCache.start(path, 150);
+    for (const [weights, start, end] of [[2, 0, 9], [1, 9, 10], [2, 10, 19], [2, 19, 20]]) {
+      assert.ok(!cache.rulings.includes("retired"));
+      cache.model.weights = weights;
+      await cache.embed(texts(start, end));
+    }
+    for (const key of cache.store.values.keys()) {
+      if (/checks|versions/.test(key)) cache.store.values.delete(key);
+    }
+    cache.restart();
+    cache.model.weights = 1;
+    assert.equal(await cache.embed(texts(20, 130)), 110);
+    cache.restart("--proxy-revalidate", "0");
+    assert.equal(await cache.embed(texts(20, 150)), 20);
+    assert.deepEqual(cache.rulings, ["in doubt", "retired"]);
+  });
+
+  Deno.test(`a check that finds another width retires at once, at ${path}`, async () => {
+    using cache = await AgedCache.start(path, 3);
+    cache.model.vectorOf = () => [2, 0.5, 0];
+    await cache.expect(FIRST, "miss 2");
+    await cache.expect(FIRST, "hit 2");
+    assert.deepEqual(cache.rulings, ["retired"]);
+  });
+}
+
+Deno.test("the last old replica of a fine-tune revives no vectors", async () => {
+  using cache = await AgedCache.start(BATCH, 300);
+  cache.model.vectorOf = (weights) => [1, weights === 1 ? 0.5 : 0.7];
+  for (const [weights, start, end] of [[2, 0, 50], [1, 50, 200]]) {
+    cache.model.weights = weights;
+    await cache.embed(texts(start, end));
+  }
+  cache.model.weights = 2;
+  await cache.expect(texts(200, 300).join(" "), "miss");
+  assert.ok(!cache.rulings.includes("retired"));
+});
+
+Deno.test("just after a doubt, a slightly different check covers nothing and begins no other", async () => {
+  using cache = await AgedCache.start(BATCH, 200, [FIRST]);
+  await cache.embed(texts(0, 101));
+  cache.model.vectorOf = () => [1, 0.55];
+  for (const start of [110, 120]) assert.equal(await cache.embed(texts(start, start + 10)), 10);
+  assert.deepEqual(cache.rulings, ["in doubt", "ended"]);
+  await cache.skip(24);
+  await cache.embed(texts(130, 140));
+  assert.deepEqual(cache.rulings, ["in doubt", "ended", "in doubt"]);
+});
+
+Deno.test("a lone outlier costs a large batch about 100 inputs", async () => {
+  using cache = await AgedCache.start(BATCH, 2000, [SECOND]);
+  await cache.embed([FIRST]);
+  cache.auditNext();
+  await cache.embed(texts(1, 2000));
+  assert.deepEqual(cache.model.calls.map(({ length }) => length), [1, 101, 1]);
+  await cache.expect(SECOND, "hit 1");
+});
+
+Deno.test("vectors in doubt fail with the model, and unusable ones do not end the doubt", async () => {
+  using cache = await AgedCache.start(BATCH, 150, [FIRST]);
+  await cache.embed([FIRST]);
+  cache.model.status = 429;
+  await cache.expect(SECOND, "429");
+  cache.model.status = 200;
+  cache.model.vectorOf = () => [0, 0];
+  await cache.embed(texts(1, 150));
+  assert.deepEqual(cache.rulings, ["in doubt"]);
+});
+
+Deno.test("a full store neither prevents a retirement nor makes checks repeat in a request", async () => {
+  using cache = await AgedCache.start(BATCH, 30);
+  cache.store.isFull = true;
+  assert.equal(await cache.embed(texts(0, 30)), 1);
+  cache.model.weights = 2;
+  assert.equal(await cache.embed(texts(0, 30)), 30);
+  assert.deepEqual(cache.rulings, ["in doubt", "retired"]);
+});
+
+Deno.test("a retirement costs other parameters a check, and other clients nothing", async () => {
+  using cache = await AgedCache.start(BATCH, 10, texts(0, 10));
+  const other = { ...cache.requestFor("a b"), dimensions: 2 };
+  await cache.post(other);
+  await cache.expect("a", "miss 1", { authorization: "k" });
+  await cache.embed(texts(0, 10));
+  assert.equal(await cache.post(other), "partial 1 1");
+  await cache.expect("a", "hit 1", { authorization: "k" });
+  assert.deepEqual(cache.rulings, ["in doubt", "retired"]);
+});
+
+Deno.test("a doubt holds when no further ruling fits", async () => {
+  using cache = await AgedCache.start(BATCH, 5, [FIRST]);
+  const ruling = {
+    upstream: "",
+    model: "",
+    version: "doubted",
+    source: "answers",
+    savedAtMs: 1,
+    changedAtMs: 0,
+    ruledUntilMs: 1,
+  };
+  cache.file = JSON.stringify(texts(0, 4096).map((id) => ({ ...ruling, id })));
+  cache.restart();
+  await cache.embed([FIRST]);
+  assert.equal(await cache.embed(texts(1, 5)), 4);
+  assert.equal(JSON.parse(cache.file).length, 4097);
+});
+
+Deno.test("another width retires young vectors, whether or not a batch mixes the two", async () => {
+  for (const flags of [[], ["--proxy-ttl", "0"]]) {
+    for (const requests of [["a new"], ["new", "a"]]) {
+      using cache = new AgedCache(BATCH, undefined, ...flags);
+      await cache.expect("a b c d", "miss 1 1 1 1");
+      cache.model.vectorOf = () => [2, 0.5, 0];
+      for (const input of requests) {
+        assert.doesNotMatch(await cache.post(cache.requestFor(input)), /1/);
+      }
+      cache.restart(...flags);
+      await cache.expect("b", "miss 2");
+      assert.equal(await cache.embed([..."abcd"]), 2);
+      assert.deepEqual(cache.rulings, ["retired"]);
+    }
+  }
+});
+
+Deno.test("widths that depend on the input or on the parameters retire nothing", async () => {
+  using cache = new AgedCache(BATCH);
+  cache.model.vectorOf = (_, input) => [1, 0.5, ...Array(input.length).fill(1)];
+  await cache.expect("a", "miss 1");
+  await cache.post({ ...cache.requestFor("ccc"), dimensions: 5 });
+  await cache.expect("a", "hit 1");
+  for (const input of ["bb", "a", "dddd"]) await cache.expect(input, "miss 1");
+  for (const input of ["bb", "a"]) await cache.expect(input, "hit 1");
+  assert.deepEqual(cache.rulings, []);
+});
