@@ -21,6 +21,7 @@ import { type BatchAnswer, BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutputs } from "./batch_outputs.ts";
 import { BatchProbe } from "./batch_probe.ts";
 import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";
+import { withClientPositions } from "./error_positions.ts";
 import { ForeignAnswer, unjoinable } from "./foreign_answer.ts";
 import { areOfTwoModels, findMismatch } from "./output_entries.ts";
 import { Revalidation } from "./revalidation.ts";
@@ -231,7 +232,7 @@ export class InputBatch {
   async #completeForeign(answer: BatchAnswer): Promise<Exit> {
     const outputs = this.#outputs;
     this.#foreign ??= new ForeignAnswer(this.#request, outputs, this.#parts.provenPaths);
-    if (!this.#foreign.add(answer)) return { kind: "answer", answer };
+    if (!this.#foreign.add(answer)) return { kind: "answer", answer: withClientPositions(answer) };
     if (!this.#foreign.fitsCache) outputs.discard();
     const exit = await this.#call("replacing");
     this.#storing = answer.storing;

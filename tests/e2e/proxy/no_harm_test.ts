@@ -184,6 +184,24 @@ Deno.test("the proxy does no harm", async (t) => {
       assert.deepEqual([(await ask("ab")).status, sent()], [502, ["b"]]);
     },
 
+    async "a validation error names the client's position"() {
+      const errors = [
+        (at: number) => ({
+          detail: [{ loc: ["body", "input", at], input: 'é "loc":["input",0]' }],
+        }),
+        (at: number) => ({ detail: [{ loc: ["body", "input", "list[str]", at] }] }),
+        (at: number) => ({ message: `[{'loc': ('body', 'input', 'list[str]', ${at})}]` }),
+        (at: number) => ({ error: { message: `Invalid 'input[${at}]'`, param: `input[${at}]` } }),
+      ];
+      for (const errorAt of errors) {
+        await prove();
+        model.calls = [];
+        model.behave = (call) => sendJson(call, errorAt(call.json.input.indexOf("c")), 422);
+        const { text } = await ask(`${"a".repeat(10)}bc`);
+        assert.deepEqual([JSON.parse(text), sent()], [errorAt(11), ["bc"]]);
+      }
+    },
+
     async "answers that cannot be joined fail, and the retry is forwarded unchanged"() {
       const routes: Route[] = [
         (texts) => ({ nested: { texts } }),
