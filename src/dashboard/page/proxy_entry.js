@@ -11,7 +11,7 @@ const HEADER_BYTES = 8, MAGIC_BYTES = 4;
 /** The offset of the first check and the size of each, by the value's magic. */
 const CHECK_LAYOUTS = new Map([["MFC1", () => [4, 16]], ["MFC2", () => [20, 40]], [
   "MFC3",
-  (view) => [68 + 16 * view.getFloat64(60, true), 32],
+  (view) => [76 + 16 * view.getFloat64(68, true), 32],
 ]]);
 /** The longest answer that the proxy stores. */
 const PLAIN_BYTES_MAX = 32 * 2 ** 20;

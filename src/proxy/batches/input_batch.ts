@@ -121,8 +121,8 @@ export class InputBatch {
     const { versions, provenPaths } = this.#parts;
     const { api, version } = this.#request;
     const outputs = this.#outputs;
-    while (versions.isCurrent(this.#request) && await this.#revalidation?.resume()) {
-      const exit = await this.#callUntilFilled("missing");
+    while (await this.#revalidation?.resume()) {
+      const exit = await this.#fill("missing");
       if (exit !== null) return exit;
     }
     if (this.#isOneAnswer) return null;

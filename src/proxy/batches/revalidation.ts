@@ -47,8 +47,7 @@ export class Revalidation {
   /** As of the request's arrival. Vectors that grow old during its calls need no check. */
   readonly #freshSinceMs: number;
   #callsLeft = SAMPLED_CALLS_MAX;
-  /** The roles of the samples that have differed. */
-  readonly #mismatches: SampleRole[] = [];
+  #hasMismatch = false;
 
   constructor(
     readonly parts: ProxyParts,
@@ -88,11 +87,20 @@ export class Revalidation {
 
   /** Empties the slots that cannot hit after what the calls have shown. Returns false if none. */
   async resume(): Promise<boolean> {
+    const { slots, request: { version } } = this;
+    const markedAtMs = this.parts.versions.marks.timeOf(version);
     this.#samples.clear();
     this.#callsLeft--;
-    const choice = await this.#choose(false);
-    this.#take(choice);
-    return choice.size > 0;
+    if (markedAtMs !== version.markedAtMs) {
+      // Another request has found a mismatch, so the answers may be of the model before it.
+      const computed = slots.filter(({ isComputed }) => isComputed);
+      if (this.#callsLeft < 0 || computed.length === slots.length) return false;
+      computed.forEach(discard);
+      this.keptKeys.clear();
+      version.markedAtMs = markedAtMs;
+    }
+    this.#take(await this.#choose(false));
+    return !slots.every(hasOutput);
   }
 
   /** Takes a sample of each width before a mixed batch is computed again. */
@@ -120,7 +128,7 @@ export class Revalidation {
       this.#apply(samples, await judge.judge(samples, answers, version.markedAtMs));
     }
     // The answer differs from the old vectors, so it is of the model after the mark.
-    if (this.#mismatches.length > 0) version.markedAtMs = parts.versions.marks.timeOf(version);
+    if (this.#hasMismatch) version.markedAtMs = parts.versions.marks.timeOf(version);
   }
 
   async #audit(vectors: readonly CachedVector[]): Promise<void> {
@@ -139,8 +147,8 @@ export class Revalidation {
       for (const { index } of samples) discard(slots[index]);
       this.#apply(samples, findings);
     }
-    if (this.#mismatches.length > 0 || markedAtMs !== this.checks!.standing.markedAtMs) {
-      await this.resume();
+    if (this.#hasMismatch || markedAtMs !== this.checks!.standing.markedAtMs) {
+      this.#take(await this.#choose(false));
     }
   }
 
@@ -153,7 +161,7 @@ export class Revalidation {
       this.#samples.delete(slot);
       if (verdict === "different") {
         this.reason = "changed";
-        this.#mismatches.push(role);
+        this.#hasMismatch = true;
       } else if (verdict === "unknown" && (role === "check" || role === "doubted")) {
         this.#callsLeft = 0;
       }
@@ -185,8 +193,6 @@ export class Revalidation {
     });
     return await chooseSamples(checks, vectors, {
       allowsAudits,
-      // That may be a lone outlier.
-      expectsMatches: this.#mismatches.length === 1 && this.#mismatches[0] === "audit",
       takesNoSamples: this.#callsLeft <= 0,
     });
   }

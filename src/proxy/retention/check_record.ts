@@ -1,7 +1,7 @@
 // The format of the value that holds the checks of old vectors.
 // docs/internals/file-formats.md specifies it.
 //
-//   "MFC3" · header (8 × f64) · each bound (2 × f64) · each period (4 × f64), all little-endian
+//   "MFC3" · header (9 × f64) · each bound (2 × f64) · each period (4 × f64), all little-endian
 import { latin1, latin1Bytes } from "../../bytes/latin1.ts";
 import type { Bytes } from "../messages/body_source.ts";
 import type { Allocator } from "../store/entry_store.ts";
@@ -40,7 +40,7 @@ export const EMPTY_RECORD: CheckRecord = {
   streak: NO_STREAK,
 };
 const MAGIC = "MFC3";
-const HEADER_LENGTH = 8;
+const HEADER_LENGTH = 9;
 export const RECORD_BYTES_MAX = MAGIC.length +
   8 * (HEADER_LENGTH + 2 * BOUNDS_MAX + 4 * PERIODS_MAX);
 
@@ -48,7 +48,7 @@ export function encodeRecord(record: CheckRecord, memory: Allocator): Bytes {
   const { noise, streak, coverage: { roundAtMs, bounds, periods } } = record;
   const numbers = [
     ...[noise.distance, noise.measuredAtMs, record.markedAtMs, record.doubtedAtMs],
-    ...[streak.matchCount, streak.grossCount, roundAtMs, bounds.length],
+    ...[streak.matchCount, streak.grossCount, streak.mismatchCount, roundAtMs, bounds.length],
     ...bounds.flatMap((it) => [it.fromMs, it.sizeMax]),
     ...periods.flatMap((it) => [it.fromMs, it.roundAtMs, it.toMs, it.sizeMax]),
   ];
@@ -63,7 +63,10 @@ export function encodeRecord(record: CheckRecord, memory: Allocator): Bytes {
 export function decodeRecord(value: Uint8Array): CheckRecord {
   const numbers = numbersAfter(MAGIC, value);
   const [distance, measuredAtMs, markedAtMs, doubtedAtMs] = numbers;
-  const [matchCount, grossCount, roundAtMs, boundCount] = numbers.slice(4, HEADER_LENGTH);
+  const [matchCount, grossCount, mismatchCount, roundAtMs, boundCount] = numbers.slice(
+    4,
+    HEADER_LENGTH,
+  );
   const periodsAt = HEADER_LENGTH + 2 * boundCount;
   const periodCount = (numbers.length - periodsAt) / 4;
   if (!isCount(boundCount, BOUNDS_MAX) || !isCount(periodCount, PERIODS_MAX)) return EMPTY_RECORD;
@@ -85,7 +88,7 @@ export function decodeRecord(value: Uint8Array): CheckRecord {
     doubtedAtMs,
     noise: { distance, measuredAtMs },
     coverage: { roundAtMs, bounds, periods },
-    streak: { matchCount, grossCount },
+    streak: { matchCount, grossCount, mismatchCount },
   };
 }
 

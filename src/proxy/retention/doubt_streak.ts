@@ -9,22 +9,33 @@ import type { Comparison } from "./vector_match.ts";
 export interface Streak {
   readonly matchCount: number;
   readonly grossCount: number;
+  /** All mismatches since the doubt began. */
+  readonly mismatchCount: number;
 }
 
-export const NO_STREAK: Streak = { matchCount: 0, grossCount: 0 };
+export const NO_STREAK: Streak = { matchCount: 0, grossCount: 0, mismatchCount: 0 };
 export const MATCHES_TO_CLEAR = 100;
 const MISMATCHES_TO_RETIRE = 10;
 
 /** Adds the comparisons of one answer. Its matches count only if it has no mismatch. */
 export function withAnswer(streak: Streak, comparisons: readonly Comparison[]): Streak {
   const decided = comparisons.filter(({ verdict }) => verdict !== "unknown");
-  const isClean = decided.every(({ verdict }) => verdict === "same");
+  const mismatches = decided.filter(({ verdict }) => verdict === "different");
   let { grossCount } = streak;
   for (const { verdict, distance } of decided) {
     if (grossCount >= MISMATCHES_TO_RETIRE) break;
     grossCount = verdict === "different" && distance > NOISY_TOLERANCE_MAX ? grossCount + 1 : 0;
   }
-  return { matchCount: isClean ? streak.matchCount + decided.length : 0, grossCount };
+  return {
+    matchCount: mismatches.length === 0 ? streak.matchCount + decided.length : 0,
+    grossCount,
+    mismatchCount: streak.mismatchCount + mismatches.length,
+  };
+}
+
+/** Whether the mismatches so far may be mere outliers. */
+export function mayEndSoon({ mismatchCount }: Streak): boolean {
+  return mismatchCount < MISMATCHES_TO_RETIRE;
 }
 
 export function endingOf({ matchCount, grossCount }: Streak): "retired" | "cleared" | null {

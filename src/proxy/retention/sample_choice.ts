@@ -1,6 +1,6 @@
 // Chooses the cached vectors of a request that the model computes again.
 import { covers, SHORT_SIZE_MAX, type StoredVector, withMatch } from "./check_coverage.ts";
-import { MATCHES_TO_CLEAR } from "./doubt_streak.ts";
+import { MATCHES_TO_CLEAR, mayEndSoon } from "./doubt_streak.ts";
 import type { SampleRole } from "./sample.ts";
 import type { VectorChecks } from "./vector_checks.ts";
 
@@ -9,8 +9,6 @@ export type Choice<Vector> = Map<Vector, SampleRole | "replaced">;
 
 export interface ChoiceOptions {
   readonly allowsAudits?: boolean;
-  /** Whether to leave out the vectors in doubt that would hit if the samples ended it. */
-  readonly expectsMatches?: boolean;
   /** Whether to replace all that would depend on a sample. */
   readonly takesNoSamples?: boolean;
 }
@@ -18,15 +16,15 @@ export interface ChoiceOptions {
 /** The vectors that are examined in one step. */
 const VECTORS_PER_STEP = 128;
 
-/** Takes the vectors from before `freshSinceMs()`. */
+/** Takes the vectors from before `freshSinceMs()`. Repeat it after each call, until it chooses none. */
 export async function chooseSamples<Vector extends StoredVector>(
   checks: VectorChecks,
   vectors: readonly Vector[],
-  { allowsAudits, expectsMatches, takesNoSamples }: ChoiceOptions,
+  { allowsAudits, takesNoSamples }: ChoiceOptions,
 ): Promise<Choice<Vector>> {
   const { audits, retention, pacer, unixMs } = checks.parts;
   const { retiredUntilMs, distrustedUntilMs } = checks.standing;
-  const { coverage } = checks.record;
+  const { coverage, streak } = checks.record;
   const choice: Choice<Vector> = new Map();
   const doubted: Vector[] = [];
   const due: Vector[] = [];
@@ -46,7 +44,8 @@ export async function chooseSamples<Vector extends StoredVector>(
   if (takesNoSamples) assign([...doubted, ...due], "replaced");
   else if (due.length > 0) assign(await chooseChecks(checks, due), "check");
   assign(spreadOver(doubted, MATCHES_TO_CLEAR, audits.random), "doubted");
-  if (!expectsMatches) assign(doubted, "replaced");
+  // Otherwise the rest awaits the next choice, since these samples may end the doubt.
+  if (!mayEndSoon(streak)) assign(doubted, "replaced");
   if (allowsAudits) assign(audits.draw(old, checks.request.version.scope, unixMs()), "audit");
   return choice;
 }

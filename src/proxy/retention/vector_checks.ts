@@ -29,6 +29,7 @@ import type { Finding } from "./sample.ts";
 
 /** How often per `--proxy-revalidate` the mismatches of one change can set a mark. */
 const REPEATED_MARKS_MAX = 24;
+const OUTLIER_SHARE_MAX = 0.02;
 /** Of simultaneous writes only one succeeds. */
 const WRITE_ATTEMPTS_MAX = 4;
 
@@ -112,7 +113,10 @@ export class VectorChecks {
     // One outlier among many samples does not suggest that the model has lost its noise.
     const keepsNoise = mismatches.length > 0 && mismatches.every(({ role }) => role !== "check");
     const noise = measured ?? (keepsNoise ? this.record.noise : null);
-    if (mismatches.length > 0) await this.#mark(mismatches);
+    // Concurrent batches compare many more vectors than a doubt needs, and would keep reopening it.
+    const areOutliers = mismatches.every((it) => it.role === "doubted" && !it.hasOtherWidth) &&
+      mismatches.length <= OUTLIER_SHARE_MAX * findings.length;
+    if (!areOutliers) await this.#mark(mismatches);
     // The matches may be those of the model before another request's mismatch.
     else if (sentAfterMs !== formerMarkMs) return;
     const { standing } = this;

@@ -42,7 +42,7 @@ Deno.test("a record stays below 1 KB under any traffic, and covers all of its ro
       markedAtMs: 1,
       doubtedAtMs: 2,
       noise: { distance: 0.1, measuredAtMs: 3 },
-      streak: { matchCount: 4, grossCount: 5 },
+      streak: { matchCount: 4, grossCount: 5, mismatchCount: 6 },
       coverage,
     };
     const value = encodeRecord(record, HEAP);

@@ -80,7 +80,7 @@ Deno.test("calls that span the proof store nothing and serve nothing old", async
   s.delayMs = 0;
   await s.expect("old", "miss 2");
   await s.wait(2);
-  assert.deepEqual([await early, await mixed], ["miss 1", "partial 2 2"]);
+  assert.deepEqual([await early, await mixed], ["miss 1", "miss 2 2"]);
   await s.expect("early", "miss 2");
 });
 

@@ -84,6 +84,27 @@ Deno.test("a lone outlier costs a large batch about 100 inputs", async () => {
   await cache.expect(SECOND, "hit 1");
 });
 
+Deno.test("outliers cost concurrent large batches only their samples", async () => {
+  using cache = await AgedCache.start(BATCH, 3000, [SECOND, ...texts(2005, 2006)]);
+  await cache.embed([FIRST]);
+  cache.model.calls.length = 0;
+  cache.delayMs = 100;
+  const answers = [cache.start(cache.requestFor([...texts(2, 1000), "new"].join(" ")))];
+  await cache.clock.advance(10);
+  cache.delayMs = 0;
+  cache.auditNext();
+  await cache.expect(SECOND, "miss 1");
+  for (const start of [1000, 2000]) {
+    cache.delayMs = start;
+    answers.push(cache.start(cache.requestFor(texts(start, start + 1000).join(" "))));
+    await cache.clock.advance(10);
+  }
+  await cache.wait(10);
+  assert.doesNotMatch(`${await Promise.all(answers)}`, /9/);
+  assert.ok(cache.model.calls.flat().length < 320);
+  assert.deepEqual(cache.rulings, ["in doubt", "ended"]);
+});
+
 Deno.test("vectors in doubt fail with the model, and unusable ones do not end the doubt", async () => {
   using cache = await AgedCache.start(BATCH, 150, [FIRST]);
   await cache.embed([FIRST]);
