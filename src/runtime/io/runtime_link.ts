@@ -25,6 +25,8 @@ const CLOCK_MONOTONIC = 1, F_DUPFD_CLOEXEC = 1030;
 const STARTUP_FD_MAX = 16_384;
 /** Bounds the search for a new connection, to about the time that connecting takes. */
 const NEW_FD_DISTANCE_MAX = 256;
+/** The same for the search next to the last connection. */
+const NEXT_FD_DISTANCE_MAX = 8;
 
 export class RuntimeLink {
   onSignal: () => void = () => {};
@@ -104,10 +106,13 @@ export class RuntimeLink {
 
   /**
    * Returns the descriptor of a new outgoing connection, which the runtime does not reveal, or −1.
-   * It was the lowest unused one, so it is usually just below the one that is now.
+   * It was the lowest unused one, so it is usually just below the one that is now. In a burst it
+   * is far below, but next to the descriptor that was found last.
    */
   #findNew({ localAddr, remoteAddr }: Deno.Conn): number {
     if (localAddr.transport !== "tcp" || remoteAddr.transport !== "tcp") return -1;
+    const next = findConnection(remoteAddr, [localAddr.port], undefined, NEXT_FD_DISTANCE_MAX);
+    if (next >= 0) return next;
     const unused = this.#libc.fcntl(this.#timerFd, F_DUPFD_CLOEXEC, 0);
     if (unused < 0) return -1;
     this.#libc.close(unused);
