@@ -11,14 +11,14 @@ export type Attributes = Readonly<Record<string, string | number>>;
 export interface Span {
   updateName(name: string): void;
   setAttribute(name: string, value: string): Span;
-  setStatus(status: { code: number }): void;
+  setStatus(status: { code: number; message?: string }): void;
   end(atMs?: number): void;
 }
-interface Context {
+export interface Context {
   getValue(key: symbol): unknown;
   setValue(key: symbol, value: unknown): Context;
 }
-interface Tracer {
+export interface Tracer {
   startSpan(
     name: string,
     options?: { kind: number; attributes: Attributes },
@@ -33,7 +33,10 @@ interface Meter {
 /** What is used of OpenTelemetry's API. */
 export interface TelemetryApi {
   readonly context: { active(): Context; with(context: Context, run: () => void): void };
-  readonly propagation: { extract(context: Context, carrier: unknown, getter: object): Context };
+  readonly propagation: {
+    extract(context: Context, carrier: unknown, getter: object): Context;
+    inject(context: Context, carrier: unknown, setter: object): void;
+  };
   readonly trace: { getTracer(name: string, version: string): Tracer };
   readonly metrics: { getMeter(name: string, version: string): Meter };
 }

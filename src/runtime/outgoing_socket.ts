@@ -17,6 +17,17 @@ export interface OutgoingSocket {
   discard(): void;
 }
 
+/** A forward proxy, to which the connection goes instead. */
+export interface Gateway {
+  readonly url: URL;
+  /** Resolves once the socket leads to `server`. Called only before a TLS handshake. */
+  openTunnel(socket: Socket, server: URL): Promise<void>;
+}
+
+export function portOf(url: URL): number {
+  return Number(url.port || (url.protocol === "https:" ? 443 : 80));
+}
+
 /** Returns a URL's host name, without the brackets of an IPv6 address. */
 export function hostnameOf(url: URL): string {
   return url.hostname.replace(/^\[|\]$/g, "");
@@ -30,17 +41,21 @@ export async function openSocket(
   url: URL,
   signal: AbortSignal,
   loop: EventLoop | null = null,
+  gateway: Gateway | null = null,
 ): Promise<OutgoingSocket> {
   const hostname = hostnameOf(url), isTls = url.protocol === "https:";
-  const tcp = await connectTcp(hostname, Number(url.port || (isTls ? 443 : 80)), signal);
+  const firstHop = gateway?.url ?? url;
+  const tcp = await connectTcp(hostnameOf(firstHop), portOf(firstHop), signal);
   let tls: Deno.TlsConn | undefined;
   try {
     tcp.setNoDelay(true);
     keepAlive(tcp, KEEPALIVE_S);
     if (!isTls) return outgoing(loop?.takeOver(tcp) ?? socketOf(tcp), tcp, isTls);
+    signal.throwIfAborted();
+    signal.addEventListener("abort", () => closeQuietly(tls ?? tcp));
+    await gateway?.openTunnel(socketOf(tcp), url);
     tls = await Deno.startTls(tcp, { hostname, alpnProtocols: ["http/1.1"] });
     signal.throwIfAborted();
-    signal.addEventListener("abort", () => closeQuietly(tls));
     await tls.handshake();
     return outgoing(socketOf(tls), tcp, isTls);
   } catch (error) {

@@ -2,42 +2,28 @@
 import { ACTIVE_SPAN, type Attributes, type TelemetryApi } from "../../runtime/active_span.ts";
 import { redactSpans } from "../../runtime/span_redaction.ts";
 import { VERSION } from "../../version.ts";
-import { type Header, joinedValue } from "../messages/proxy_headers.ts";
+import { contextOf, endSpan, startSpan } from "../messages/request_span.ts";
 import type { Http1Exchange } from "./http1_exchange.ts";
 
 type Serve = (exchange: Http1Exchange) => void;
 
-const KIND_SERVER = 1;
-const STATUS_ERROR = 2;
 const SECONDS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
 const BYTES = [0, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
-const HEADER_GETTER = {
-  get: (lines: readonly Header[], name: string) => joinedValue(lines, name) ?? undefined,
-  keys: (lines: readonly Header[]) => lines.map(([name]) => name),
-};
 
 /** Returns a function that runs `serve` in the request's span. Call it outside of any span. */
 export function traced(api: TelemetryApi, serve: Serve): Serve {
   redactSpans();
   const root = api.context.active();
-  const tracer = api.trace.getTracer("mayfly", VERSION);
   const measure = requestMeter(api);
   return (exchange) => {
     const { method, url, lines } = exchange.head;
     const labels = { "http.request.method": method, "url.scheme": url.slice(0, url.indexOf(":")) };
-    const attributes = { ...labels, "url.path": URL.parse(url)?.pathname ?? "" };
-    const parent = api.propagation.extract(root, lines, HEADER_GETTER);
-    const span = tracer.startSpan(method, { kind: KIND_SERVER, attributes }, parent);
-    // Only this method redacts the URL. It also adds `url.query`.
-    span.setAttribute("url.full", url);
+    const parent = contextOf(api, root, lines);
+    const span = startSpan(api, "server", exchange.head, parent);
     const record = measure(exchange, labels);
     exchange.onEnded = () => {
       span.setAttribute("http.response.status_code", `${exchange.status}`);
-      if (exchange.status >= 500) {
-        span.setAttribute("error.type", `${exchange.status}`);
-        span.setStatus({ code: STATUS_ERROR });
-      }
-      span.end();
+      endSpan(span, exchange.status >= 500 ? `${exchange.status}` : null);
       record();
     };
     api.context.with(parent.setValue(ACTIVE_SPAN, span), () => serve(exchange));

@@ -1,4 +1,6 @@
-// A request through `fetch`, which supports forward proxies and tracing.
+// A request through `fetch`, for a forward proxy that needs SOCKS or TLS, or whose address is unknown.
+//
+// `fetch` reads about 0.6 MiB ahead of a paused reader, and has no option to limit that.
 import { openSocket } from "../../runtime/outgoing_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { streamedBlob } from "../../runtime/streamed_blob.ts";

@@ -22,6 +22,7 @@ import {
   UPSTREAM_IDLE_MS_MAX,
 } from "../resources/proxy_limits.ts";
 import type { Sweep, Swept } from "../resources/sweep.ts";
+import type { HttpProxy } from "./http_proxy.ts";
 import { PauseGate } from "./pause_gate.ts";
 import { requestHead } from "./request_head.ts";
 import { ResponseParser } from "./response_parser.ts";
@@ -43,6 +44,7 @@ const spareBlocks: Uint8Array[] = [], encoder = new TextEncoder();
 
 export interface ConnectionPool {
   readonly server: URL;
+  readonly httpProxy: HttpProxy | null;
   readonly sweep: Sweep;
   loop(): EventLoop | null;
   /** The most recently used connection is last. */
@@ -115,7 +117,8 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
 
   send(user: TransportUser): void {
     const { sender } = user.request;
-    const head = requestHead(user, this.#pool.server, this.#pool.reusesConnections);
+    const { server, reusesConnections, httpProxy } = this.#pool;
+    const head = requestHead(user, server, reusesConnections, httpProxy);
     this.#leavePool();
     this.#isSameSender = sender !== undefined && sender === this.sender;
     this.isDedicated &&= this.#isSameSender;
@@ -147,7 +150,8 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
   async #open(head: string, user: TransportUser): Promise<void> {
     this.#opening = new AbortController();
     try {
-      const opened = await openSocket(this.#pool.server, this.#opening.signal, this.#pool.loop());
+      const { server, httpProxy } = this.#pool;
+      const opened = await openSocket(server, this.#opening.signal, this.#pool.loop(), httpProxy);
       this.#socket = opened.socket;
       this.#discard = opened.discard;
     } catch (error) {

@@ -1,4 +1,5 @@
 // One request to a model server, on any transport: its deadlines, statistics and single ending.
+import { telemetry } from "../../runtime/active_span.ts";
 import { keepClassOf, KEPT_BYTES_MAX } from "../../runtime/kept_classes.ts";
 import { runtimeWork } from "../../runtime/runtime_work.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../messages/body_source.ts";
@@ -8,6 +9,7 @@ import type { ProxyStatistics, UpstreamFailure } from "../outcomes/proxy_statist
 import { UPSTREAM_SILENCE_MS_MAX } from "../resources/proxy_limits.ts";
 import type { Sweep, Swept } from "../resources/sweep.ts";
 import { BodyDecoder } from "./body_decoder.ts";
+import { CallSpan } from "./call_span.ts";
 import type { Encoding } from "./decompression.ts";
 import { failureReason } from "./failure_reason.ts";
 import { hasRequestBody } from "./request_head.ts";
@@ -36,6 +38,7 @@ export interface ExchangeHost {
 
 export class UpstreamExchange implements Exchange, TransportUser, Swept {
   sweepIndex = -1;
+  readonly request: UpstreamRequest;
   readonly via: string;
   readonly body: TransportUser["body"];
   readonly isRepeatable: boolean;
@@ -43,6 +46,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   readonly #origin: UpstreamOrigin;
   readonly #sink: AnswerSink;
   readonly #upload: BodySource | null;
+  readonly #span: CallSpan | null;
   readonly #startedAtMs: number;
   #heardAtMs: number;
   /** The position in the host's list, or −1 after the end. */
@@ -59,10 +63,13 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   constructor(
     host: ExchangeHost,
     origin: UpstreamOrigin,
-    readonly request: UpstreamRequest,
+    request: UpstreamRequest,
     body: Bytes | BodySource,
     sink: AnswerSink,
   ) {
+    // `fetch` creates its own span.
+    this.#span = telemetry === null || origin.usesFetch ? null : new CallSpan(telemetry, request);
+    this.request = this.#span?.request ?? request;
     this.via = host.via;
     this.isRepeatable = !request.isUnrepeatable && body instanceof Uint8Array;
     this.#host = host;
@@ -109,11 +116,13 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
 
   cancel(): void {
     this.#isCancelled = true;
+    this.#span?.end("cancelled");
     if (!this.#release() || this.#isPaused) return;
     if (this.#host.sweep.nowMs() - this.#heardAtMs >= HUNG_MS) this.#report("timeout", SILENT);
   }
 
   fail(error: ProxyError): void {
+    this.#span?.end(error.kind, error.message);
     if (this.#release()) queueMicrotask(() => this.#notify(this.#sink.onFailure, error));
   }
 
@@ -129,6 +138,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
 
   onHead(head: AnswerHead): void {
     const { status, headers } = head;
+    this.#span?.onStatus(status);
     this.#hear();
     this.#host.statistics.upstreamAnswered(
       status,

@@ -4,13 +4,13 @@
 // that can be resent take that risk, and share connections. Any other request takes only the risk
 // that its client would have taken without the proxy: it reuses the connection that the same client
 // connection used last, or else gets a new one.
-import { isTracing } from "../../runtime/active_span.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import type { Presence } from "../messages/presence.ts";
 import type { Sweep } from "../resources/sweep.ts";
 import { FetchRoute } from "./fetch_route.ts";
 import { FetchTransport } from "./fetch_transport.ts";
 import { forwardProxyOf } from "./forward_proxy.ts";
+import { HttpProxy } from "./http_proxy.ts";
 import { PortAllowance } from "./port_allowance.ts";
 import type { Transport, TransportUser } from "./transport.ts";
 import { type ConnectionPool, UpstreamConnection } from "./upstream_connection.ts";
@@ -19,6 +19,7 @@ export class UpstreamOrigin implements ConnectionPool {
   readonly idle: UpstreamConnection[] = [];
   readonly closing: UpstreamConnection[] = [];
   readonly name: string;
+  readonly httpProxy: HttpProxy | null;
   isClosed = false;
   readonly #ports: PortAllowance;
   readonly #fetchRoute: FetchRoute | null = null;
@@ -34,8 +35,13 @@ export class UpstreamOrigin implements ConnectionPool {
     this.name = server.origin;
     this.#ports = new PortAllowance(sweep);
     const proxy = forwardProxyOf(server);
-    if (proxy === "" && !isTracing) return;
+    this.httpProxy = HttpProxy.at(proxy);
+    if (proxy === "" || this.httpProxy !== null) return;
     this.#fetchRoute = new FetchRoute(this, proxy, this.#ports);
+  }
+
+  get usesFetch(): boolean {
+    return this.#fetchRoute !== null;
   }
 
   transport({ request: { sender }, isRepeatable }: TransportUser): Transport {

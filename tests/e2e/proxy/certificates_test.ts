@@ -40,7 +40,7 @@ Deno.test(
         socket.write("HTTP/1.1 200 OK\r\n\r\n");
         socket.pipe(connect(port, "127.0.0.1").on("error", () => {})).pipe(socket);
       }));
-    for (const env of [{}, { HTTPS_PROXY: tunnel.url }]) {
+    for (const env of [{}, { HTTPS_PROXY: tunnel.url, DENO_NO_UPDATE_CHECK: "1" }]) {
       await using server = await startServer({
         workers: 1,
         flags: proxyFlags(routes.join(",")),

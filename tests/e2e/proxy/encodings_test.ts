@@ -3,12 +3,13 @@
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { CHAT, chat, EMBEDDINGS, startProxy } from "../../support/proxy/proxy_client.ts";
+import { FETCH_ENV } from "../../support/proxy/raw_upstream.ts";
 
 /** A client's header, and the upstream's. */
 const OFFERS = [["identity", "identity"], ["deflate, gzip", "gzip"], ["*", "gzip,br"]] as const;
 const TRANSPORTS = {
   "the native client": {},
-  fetch: { OTEL_DENO: "true", OTEL_EXPORTER_OTLP_PROTOCOL: "console" },
+  fetch: FETCH_ENV,
 };
 
 for (const [name, env] of Object.entries(TRANSPORTS)) {

@@ -6,9 +6,19 @@ import { crc32 } from "node:zlib";
 import { CONTESTED_STALL_MS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
+import { MockModel } from "../../support/proxy/mock_model.ts";
 import { wholeAnswer } from "../../support/proxy/model_answers.ts";
-import { CHAT, chat, EMBEDDINGS, startProxy } from "../../support/proxy/proxy_client.ts";
+import {
+  CHAT,
+  chat,
+  EMBEDDINGS,
+  ProxyClient,
+  proxyFlags,
+  startProxy,
+} from "../../support/proxy/proxy_client.ts";
+import { FETCH_ENV } from "../../support/proxy/raw_upstream.ts";
 import { anonymousPeakMib } from "../../support/servers/process_memory.ts";
+import { freePort, startServer } from "../../support/servers/server.ts";
 import { ShellProcess } from "../../support/servers/shell_process.ts";
 
 /** Short segments give the server as small a socket buffer as on a real network. */
@@ -98,31 +108,51 @@ Deno.test(
   },
 );
 
-Deno.test(
-  "2,000 stalled readers of relayed answers fit 256 MiB",
-  needsAll(needsLinux("/proc"), needs("python3")),
-  async () => {
-    const flags = ["--memory-limit", "256mb", "--maxmemory", "0"];
-    await using setup = await startProxy({ workers: 1, flags });
-    const { model, proxy, server } = setup;
-    const audio = new Uint8Array(400_000);
-    model.behave = ({ response }) => response.end(audio);
-    await using readers = new ShellProcess('exec python3 -c "$READERS"', {
-      READERS,
-      AWAITS_HEAD: "yes",
-      PORT: `${proxy.port}`,
-      REQUEST: "GET /audio HTTP/1.1\r\nhost: localhost\r\n\r\n",
-    });
-    await until(() => `all requests: ${readers.output}`, () => readers.output.includes("sent"));
-    assert.ok(await proxy.metric("mayfly_proxy_waiting_output_bytes") > 0);
-    assert.ok(anonymousPeakMib(server) < 224, `${anonymousPeakMib(server)} MiB`);
-  },
-);
+/** The variables for each way to the model, which also plays the forward proxy. */
+const WAYS: Record<string, (model: MockModel) => Record<string, string>> = {
+  directly: () => ({}),
+  "with tracing": () => ({
+    OTEL_DENO: "true",
+    OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${freePort()}`,
+  }),
+  "through a forward proxy": ({ url }) => ({ HTTP_PROXY: url }),
+};
 
-for (const http1 of [true, false]) {
-  Deno.test(`paused listeners of HTTP/${http1 ? 1 : 2} lose nothing in a small container`, async () => {
+for (const [way, envFor] of Object.entries(WAYS)) {
+  Deno.test(
+    `2,000 stalled readers of answers that are relayed ${way} fit 256 MiB`,
+    needsAll(needsLinux("/proc"), needs("python3")),
+    async () => {
+      await using model = await MockModel.start();
+      const flags = [...proxyFlags(model.url), "--memory-limit", "256mb", "--maxmemory", "0"];
+      await using server = await startServer({ workers: 1, flags, env: envFor(model) });
+      const proxy = await ProxyClient.of(server);
+      const audio = new Uint8Array(400_000);
+      model.behave = ({ response }) => response.end(audio);
+      await using readers = new ShellProcess('exec python3 -c "$READERS"', {
+        READERS,
+        AWAITS_HEAD: "yes",
+        PORT: `${proxy.port}`,
+        REQUEST: "GET /audio HTTP/1.1\r\nhost: localhost\r\n\r\n",
+      });
+      await until(() => `all requests: ${readers.output}`, () => readers.output.includes("sent"));
+      assert.ok(await proxy.metric("mayfly_proxy_waiting_output_bytes") > 0);
+      console.log(`${anonymousPeakMib(server).toFixed(0)} MiB`);
+      assert.ok(anonymousPeakMib(server) < 224, `${anonymousPeakMib(server)} MiB`);
+    },
+  );
+}
+
+const LISTENERS = [["HTTP/1", true, {}], ["HTTP/2", false, {}], [
+  "fetch",
+  true,
+  FETCH_ENV,
+]] as const;
+
+for (const [name, http1, env] of LISTENERS) {
+  Deno.test(`paused listeners lose nothing in a small container, with ${name}`, async () => {
     const flags = ["--memory-limit", "256mb", "--maxmemory", "0"];
-    await using setup = await startProxy({ workers: 1, flags });
+    await using setup = await startProxy({ workers: 1, flags, env });
     const { model, proxy } = setup;
     const audio = new Uint8Array(8 * 2 ** 20);
     model.behave = ({ response }) => response.end(audio);

@@ -3,9 +3,11 @@
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";
-import { CHAT, chat, startProxy } from "../../support/proxy/proxy_client.ts";
+import { CHAT, chat, EMBEDDINGS, startProxy } from "../../support/proxy/proxy_client.ts";
 
 const KIND_SERVER = 2;
+const KIND_CLIENT = 3;
+const STATUS_ERROR = 2;
 const PARENT = "b".repeat(16);
 
 Deno.test("a request has the same span and metrics in both versions of HTTP", async () => {
@@ -111,5 +113,38 @@ Deno.test("credentials in a URL reach only the upstream", async () => {
   assert.doesNotMatch([exported, server.output().stderr, ...texts].join(), /s3cret/);
   for (const origin of [proxy.url, model.url]) {
     assert.ok(exported.includes(`"${origin}${CHAT}?alt=sse&key=REDACTED&code=REDACTED"`));
+  }
+});
+
+Deno.test("each model call has one span in its client's trace, which the model gets as its parent", async () => {
+  const spans: { kind: number; traceId: string; spanId: string; status: { code?: number } }[] = [];
+  const address = { hostname: "127.0.0.1", port: 0, onListen() {} };
+  await using collector = Deno.serve(address, async (request) => {
+    const { resourceSpans } = await request.json();
+    for (const each of resourceSpans?.[0].scopeSpans ?? []) spans.push(...each.spans);
+    return Response.json({});
+  });
+  await using setup = await startProxy({
+    env: {
+      OTEL_DENO: "true",
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${collector.addr.port}`,
+      OTEL_EXPORTER_OTLP_PROTOCOL: "http/json",
+      OTEL_BSP_SCHEDULE_DELAY: "50",
+    },
+  });
+  const { model, proxy } = setup;
+  for (let i = 10; i < 34; i++) {
+    const traceId = `${i}`.repeat(16);
+    const sent = { traceparent: `00-${traceId}-${PARENT}-01`, baggage: "a=b" };
+    model.reset();
+    if (i % 4 === 2) model.behave = (call) => sendJson(call, {}, 429);
+    if (i % 4 === 3) model.behave = ({ response }) => response.destroy();
+    await proxy.post([CHAT, EMBEDDINGS, "/a"][i % 3], chat(traceId, { input: traceId }), sent);
+    const find = () =>
+      spans.filter((span) => span.traceId === traceId && span.kind === KIND_CLIENT);
+    const found = await until("the span", find, ({ length }) => length > 0);
+    const { traceparent, baggage } = model.calls[0].headers;
+    assert.deepEqual([traceparent, baggage], [`00-${traceId}-${found[0].spanId}-01`, "a=b"]);
+    assert.deepEqual(found.map(({ status }) => status.code === STATUS_ERROR), [i % 4 >= 2]);
   }
 });

@@ -183,3 +183,41 @@ Deno.test(
     }
   },
 );
+
+Deno.test(
+  "a tunnel is reused, and only its proxy gets the proxy's password",
+  needs("openssl"),
+  async () => {
+    using folder = new DataDirectory();
+    using listener = await listenWithCertificates(folder.path);
+    using forward = await new RawServer().listen("http://user:s3cret@127.0.0.1");
+    // Deno would look for updates through the forward proxy too.
+    const env = {
+      HTTPS_PROXY: forward.url,
+      DENO_NO_UPDATE_CHECK: "1",
+      DENO_CERT: `${folder.path}/ca.pem`,
+    };
+    const flags = proxyFlags(`https://localhost:${listener.addr.port}`);
+    await using server = await startServer({ workers: 1, flags, env });
+    const proxy = await ProxyClient.of(server);
+    const answers = Array.fromAsync(
+      [1, 2],
+      () => fetch(`${proxy.url}/a`).then((answer) => answer.text(), String),
+    );
+    const { peer, input } = await forward.next();
+    assert.match(input, /^proxy-authorization: /im);
+    peer.socket.pipe(connect(listener.addr.port, "127.0.0.1").on("error", () => {})).pipe(
+      peer.socket,
+    );
+    for (const byte of `HTTP/1.0 200 Connection established\r\n${CHUNKED}`) await peer.write(byte);
+    using model = await listener.accept();
+    for (const text of ["ab", "cd"]) {
+      const head = Buffer.alloc(4096);
+      await model.read(head);
+      assert.match(`${head}`, /^GET \/a HTTP/);
+      assert.doesNotMatch(`${head}`, /authorization/i);
+      await model.write(Buffer.from(OK + sized(text)));
+    }
+    assert.deepEqual(await answers, ["ab", "cd"]);
+  },
+);

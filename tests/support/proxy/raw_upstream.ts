@@ -20,6 +20,8 @@ import { until } from "../polling.ts";
 
 export const OK = "HTTP/1.1 200 OK\r\n", CHUNKED = "transfer-encoding: chunked\r\n\r\n";
 export const CONNECT_MS = 1000;
+/** An invalid forward proxy is left to `fetch`, which then connects directly. */
+export const FETCH_ENV = { HTTP_PROXY: "http://" };
 export const sized = (body: string) => `content-length: ${body.length}\r\n\r\n${body}`;
 export const chunk = (text: string) => `${text.length.toString(16)}\r\n${text}\r\n`;
 

@@ -11,6 +11,7 @@ import {
 import { until } from "../../support/polling.ts";
 import {
   clientWithEnv,
+  FETCH_ENV,
   OK,
   type Peer,
   RawServer,
@@ -121,9 +122,9 @@ Deno.test("without reuse, each request asks the server to close its connection",
   assert.match((await server.next()).input, /^connection: close\r$/m);
 });
 
-Deno.test("through a forward proxy, a refused body's connection is not reused", async () => {
+Deno.test("through fetch, a refused body's connection is not reused", async () => {
   using server = await new RawServer().listen();
-  using client = clientWithEnv(server.url, { HTTP_PROXY: server.url });
+  using client = clientWithEnv(server.url, FETCH_ENV);
   const send = () => client.send({}, Uint8Array.of(36));
   const running = send();
   const { peer } = await server.next("$");
@@ -148,9 +149,9 @@ Deno.test("a server that announces a close may close first, and so takes the TIM
   await until("the client closes", () => peers[1].socket.readableEnded);
 });
 
-Deno.test("through a forward proxy, an unrepeatable request reuses connections, and is sent once", async () => {
+Deno.test("through fetch, an unrepeatable request reuses connections, and is sent once", async () => {
   using server = await new RawServer().listen();
-  using client = clientWithEnv(server.url, { HTTP_PROXY: server.url });
+  using client = clientWithEnv(server.url, FETCH_ENV);
   const used = new Set<Peer>();
   // The pool of `fetch` keeps real time, so a stalled test may need another round.
   await until("a connection is reused", async () => {
@@ -183,9 +184,9 @@ test("an announced timeout of 1 s shortens the idle time", async (server, client
   }
 });
 
-Deno.test("through a forward proxy, a client that pauses gets its own connection", async () => {
+Deno.test("through fetch, a client that pauses gets its own connection", async () => {
   using server = await new RawServer().listen();
-  using client = clientWithEnv(server.url, { HTTP_PROXY: server.url });
+  using client = clientWithEnv(server.url, FETCH_ENV);
   const afterPause = (start?: string): Promise<Peer> => {
     client.advance(1000);
     return answer(server, sendOnce(client), start);

@@ -8,6 +8,7 @@ import { Sweep } from "../../../src/proxy/resources/sweep.ts";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";
 import {
   clientWithEnv,
+  FETCH_ENV,
   OK,
   RawServer,
   sized,
@@ -38,10 +39,10 @@ Deno.test("requestBody() keeps the length of a body that is too large, or finds 
   }
 });
 
-Deno.test("a streamed body is sent with its length, also through a forward proxy", async () => {
+Deno.test("a streamed body is sent with its length, on every transport", async () => {
   using server = await new RawServer().listen();
   const long = "x".repeat(70_000);
-  for (const env of [{}, { HTTP_PROXY: server.url }]) {
+  for (const env of [{}, { HTTP_PROXY: server.url }, FETCH_ENV]) {
     using client = clientWithEnv(server.url, env);
     const call = client.send({}, { ...upload("a", "", long, "$"), lengthBytes: 70_002 });
     const { peer, input } = await server.next("$");
