@@ -7,15 +7,18 @@ import { EXIT_ENVIRONMENT } from "./process/supervisor.ts";
 import { oldDenoError } from "./startup/deno_version.ts";
 import { exitOnUncaughtError, refuse } from "./startup/process_exit.ts";
 import { serve, type ThreadEntry } from "./startup/serve.ts";
+import { prepareExit, terminateAtExit } from "./startup/traced_exit.ts";
 
 /** The extension of the thread entry points: `.ts` in the source, `.js` in the npm package. */
 const EXTENSION = import.meta.url.slice(import.meta.url.lastIndexOf("."));
 
 function spawnThread(entry: ThreadEntry, name: string): Worker {
-  return new Worker(new URL(`./threads/${entry}${EXTENSION}`, import.meta.url), {
+  const thread = new Worker(new URL(`./threads/${entry}${EXTENSION}`, import.meta.url), {
     type: "module",
     name,
   });
+  terminateAtExit(thread);
+  return thread;
 }
 
 addEventListener("unhandledrejection", (event) => {
@@ -46,4 +49,5 @@ async function runClientTool(): Promise<void> {
 const isTool = TOOLS.includes(Deno.args[0]);
 const tooOld = oldDenoError(Deno.version.deno, isTool ? `mayfly ${Deno.args[0]}` : "serve");
 if (tooOld !== null) refuse(tooOld, EXIT_ENVIRONMENT);
+prepareExit();
 (isTool ? runClientTool() : serve(spawnThread)).catch(exitOnUncaughtError);

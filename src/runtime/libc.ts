@@ -96,6 +96,17 @@ export function boundLibc(): Libc | null {
 /** Binds the functions for this thread. Returns why that is not possible, or null. */
 export function bindLibc(): string | null {
   if (libc !== null) return null;
+  const opened = openLibc(SYMBOLS);
+  if (typeof opened === "string") return opened;
+  libc = opened;
+  errnoAddress = libc.errnoAddress();
+  return null;
+}
+
+/** Returns symbols of the C library, or the reason why they are not available. */
+export function openLibc<Symbols extends Deno.ForeignLibraryInterface>(
+  symbols: Symbols,
+): Deno.StaticForeignLibraryInterface<Symbols> | string {
   if (!platform.hasLinuxSystemCalls) return `${platform.name} is not supported`;
   if (isPublicOnly) return "MAYFLY_PUBLIC_RUNTIME is set";
   // Check the permission first, because `dlopen()` would prompt on a terminal.
@@ -105,9 +116,7 @@ export function bindLibc(): string | null {
   if (paths.length === 0) return "the FFI permission is not granted";
   for (const path of paths) {
     try {
-      libc = Deno.dlopen(path, SYMBOLS).symbols;
-      errnoAddress = libc.errnoAddress();
-      return null;
+      return Deno.dlopen(path, symbols).symbols;
     } catch {
       // The path belongs to another distribution, so try the next.
     }

@@ -6,6 +6,7 @@ import { type LogRecord, singleLine } from "../process/logger.ts";
 import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT } from "../process/supervisor.ts";
 import { failureText } from "../process/thread_failure.ts";
 import { withSourceTrace } from "./source_trace.ts";
+import { endProcess } from "./traced_exit.ts";
 
 export const EXIT_USAGE = 2;
 
@@ -41,7 +42,7 @@ export function refuse(text: string, exitCode: number): never {
 
 /** Ends a running server once its last log lines are written. */
 export function exit(exitCode: number): void {
-  void logStream.flush().then(() => Deno.exit(exitCode));
+  void logStream.flush().then(() => endProcess(exitCode));
 }
 
 /**

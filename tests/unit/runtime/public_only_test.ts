@@ -113,6 +113,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "streamed_blob.ts",
     "tcp_connect.ts",
     "span_redaction.ts",
+    "exit_deadline.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);
