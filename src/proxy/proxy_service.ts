@@ -35,6 +35,8 @@ import type { UpstreamRequest } from "./upstream/upstream.ts";
 
 /** How long the requests that are cut at shutdown get to release their leases and report it. */
 const STOP_POLL_MS = 10, STOP_POLLS_MAX = 50;
+/** The client's socket and the upstream's. */
+const FILES_PER_CALL = 2;
 
 export class ProxyService {
   readonly #options: ProxyServiceOptions;
@@ -196,7 +198,9 @@ export class ProxyService {
   /** Returns whether a call can get a file descriptor. Closes idle connections if necessary. */
   #findFile(): boolean {
     const { callClient } = this.#parts;
-    while (!this.#options.hasFiles(this.openCount + callClient.socketCount + 1)) {
+    // A descriptor is freed a moment after its close, so `hasFiles()` may not see it yet.
+    for (let closedCount = 0; closedCount < FILES_PER_CALL; closedCount++) {
+      if (this.#options.hasFiles(this.openCount + callClient.socketCount + 1)) return true;
       if (!callClient.closeIdle()) return false;
     }
     return true;

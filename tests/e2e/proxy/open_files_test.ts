@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { needsLinux, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
+import { MockModel } from "../../support/proxy/mock_model.ts";
 import { CHAT, chat, type Received, startProxy } from "../../support/proxy/proxy_client.ts";
 
 const SHORTAGE = /too few file descriptors/;
@@ -59,5 +60,26 @@ Deno.test(
       assert.match((await proxy.post(CHAT, chat("a"))).text, SHORTAGE);
     }
     await until("a request fits", async () => (await proxy.post(CHAT, chat("a"))).status === 200);
+  },
+);
+
+Deno.test(
+  "idle connections to one upstream give way to calls to another",
+  needsUnix("ulimit"),
+  async () => {
+    await using other = await MockModel.start();
+    const flags = [`--proxy=/other=${other.url}`];
+    await using running = await startProxy({ openFilesMax: 256, workers: 1, flags });
+    /** Starts calls until one is refused, then ends them. Returns how many ran at once. */
+    const fill = async (model: MockModel, path: string): Promise<number> => {
+      const streams: Response[] = [];
+      model.behave = ({ response }) => response.write("a");
+      do streams.push(await fetch(running.proxy.url + path)); while (streams.at(-1)!.ok);
+      for (const { response } of model.calls) response.end();
+      assert.match((await Promise.all(streams.map((each) => each.text()))).at(-1)!, SHORTAGE);
+      return model.calls.length;
+    };
+    const count = await fill(running.model, "/a");
+    assert.equal(await fill(other, "/other/a"), count);
   },
 );
