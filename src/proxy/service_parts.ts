@@ -64,7 +64,7 @@ export interface ServiceParts extends ProxyParts {
 
 const READER_CUT =
   "a client that stopped reading was disconnected, because unread answers fill their memory: " +
-  "raise the memory limit, or lower maxmemory";
+  "raise the memory limit";
 
 /** `servesHttp2` returns whether a request of HTTP/2 has arrived lately. */
 export function createParts(

@@ -1,5 +1,6 @@
 // suite: long
-// The advice on paths, and where the proxy gives none. remedies_test.ts follows all other advice.
+// The advice on paths, and where the proxy gives none. remedies_test.ts and log_advice_test.ts follow
+// all other advice.
 import assert from "node:assert/strict";
 import { OTHER_INFERENCE, SEQUENCED_INFERENCE } from "../../../src/proxy/apis/endpoints.ts";
 import { patternTexts } from "../../../tools/manual/pattern_texts.ts";

@@ -26,6 +26,16 @@ Deno.test("a noisy model keeps its cache, is measured once a month, and loses it
   }
 });
 
+Deno.test("a fine-tune that noise hides is computed once it is declared, as the warning advises", async () => {
+  using job = await startNoisy(0.35);
+  await job.week();
+  assert.match(job.log.join(), /declare those with MODELVERSION/);
+  job.shiftOf = () => 0.04;
+  assert.equal((await job.week()).length, 1);
+  await job.declare("tuned");
+  assert.equal((await job.week()).length, TEXT_COUNT);
+});
+
 Deno.test("a fine-tune of an exact model is noticed, for four more inputs in all", async () => {
   using job = await startNoisy(0.009);
   job.shiftOf = () => 0.04;
