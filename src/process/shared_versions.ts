@@ -48,6 +48,8 @@ export interface VersionRecord {
   readonly ruledUntilMs?: number;
   /** Set if the model was loaded or unloaded through the proxy, as `version` says. */
   readonly isLoad?: true;
+  /** The `adapterState()` after that load, on llama.cpp. */
+  readonly adapters?: string | undefined;
 }
 
 /** The name under which nodes exchange the records. Rules for `proxy:*` do not cover it. */

@@ -24,6 +24,12 @@ export function changesModel(url: string): boolean {
   return CHANGE.test(url) || ADAPTER_CHANGE.test(url);
 }
 
+/** Whether this is llama.cpp's URL, at which a POST sets the adapters and a GET lists them. */
+export function listsAdapters(url: string): boolean {
+  const match = ADAPTER_CHANGE.exec(url);
+  return match !== null && match[3] === undefined;
+}
+
 /** Returns what a POST changes, or null. `body` is empty if it is unknown. */
 export function repositoryChangeOf(url: string, body: Uint8Array): RepositoryChange | null {
   const match = CHANGE.exec(url);

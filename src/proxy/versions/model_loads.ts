@@ -6,6 +6,7 @@ import { remembered } from "../../bytes/memoized.ts";
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import { ALL_MODELS, modelsIn, type RepositoryChange } from "../apis/model_repository.ts";
 import { isBelow } from "../upstream/upstream_url.ts";
+import type { AdapterStates } from "./adapter_state.ts";
 import { shortened } from "./named_version.ts";
 import { type NewRecord, timeAfter, type VersionRecords } from "./version_records.ts";
 
@@ -39,25 +40,36 @@ export class ModelLoads {
     return atMs;
   }
 
-  /** Retires a model's entries and calls. Resolves when that is saved, or saving has failed. */
-  async add(change: RepositoryChange): Promise<void> {
+  /**
+   * Retires a model's entries and calls, unless the adapters have remained as the last change left them.
+   * Resolves when that is saved, or saving has failed.
+   */
+  async add(change: RepositoryChange, adapters?: AdapterStates): Promise<void> {
     const records = this.#records;
     // The time must follow that of another node's load, even if its clock is ahead.
     await records.refresher.runAgain();
-    if (await records.publish(this.#recordsFor(change))) return;
+    if (adapters !== undefined && this.#isRepeated(change, adapters)) return;
+    if (await records.publish(this.#recordsFor(change, adapters?.after))) return;
     records.parts.log.warnOnce(
       "the proxy cannot yet save that a model was loaded or unloaded; " +
         "until it can, the model's old answers may hit on other nodes or after a restart",
     );
   }
 
-  #recordsFor({ root, model, action }: RepositoryChange): NewRecord[] {
+  #isRepeated({ root, model }: RepositoryChange, { before, after }: AdapterStates): boolean {
+    const last = this.#records.byId.get(idOf(root, model));
+    // A record that expires has been replaced, and misses later changes.
+    return after !== undefined && after === before && after === last?.adapters &&
+      last.expiresAtMs === undefined;
+  }
+
+  #recordsFor({ root, model, action }: RepositoryChange, adapters?: string): NewRecord[] {
     const origin = root.split("/", 3).join("/");
     const known = [...this.#records.byId.values()]
       .filter((it) => it.isLoad && it.expiresAtMs === undefined && isBelow(it.upstream, origin));
     const changedAtMs = timeAfter(known.reduce((atMs, it) => Math.max(atMs, it.changedAtMs), 0));
     const recordOf = (upstream: string, name: string): NewRecord => ({
-      id: `${upstream} load of ${name}`,
+      id: idOf(upstream, name),
       upstream,
       model: name,
       version: `${action}ed`,
@@ -68,12 +80,16 @@ export class ModelLoads {
     });
     const own = recordOf(root, shortened(model));
     const fits = known.length < LOADS_MAX || known.some(({ id }) => id === own.id);
-    if (fits && root.length <= ROOT_LENGTH_MAX) return [own];
+    if (fits && root.length <= ROOT_LENGTH_MAX) return [{ ...own, adapters }];
     const shared = recordOf(origin, ALL_MODELS);
     const expiresAtMs = Date.now() + REPLACED_MS;
     const replaced = known.filter(({ id }) => id !== shared.id);
     return [shared, ...replaced.map((record) => ({ ...record, expiresAtMs }))];
   }
+}
+
+function idOf(upstream: string, model: string): string {
+  return `${upstream} load of ${model}`;
 }
 
 function latestMs(loads: LoadsByModel, url: string, model: string): number {

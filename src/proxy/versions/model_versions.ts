@@ -10,12 +10,13 @@ import type { Engine } from "../../engine/engine.ts";
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
-import { repositoryChangeOf } from "../apis/model_repository.ts";
+import { listsAdapters, repositoryChangeOf } from "../apis/model_repository.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import { Presence } from "../messages/presence.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
+import { adapterState } from "./adapter_state.ts";
 import { DELETED, isOfCurrentDigest } from "./digest_history.ts";
 import { LearnedVersions } from "./learned_versions.ts";
 import { relayChange } from "./model_change.ts";
@@ -174,9 +175,16 @@ export class ModelVersions implements EntryVersions {
     const known = sent instanceof Uint8Array ? sent : NO_BYTES;
     const change = request.method === "POST" ? repositoryChangeOf(request.url, known) : null;
     if (change !== null) {
+      const readState = (): Promise<string | undefined> | undefined =>
+        listsAdapters(request.url)
+          ? adapterState(this.parts, request.url, this.#headersOf(request), known)
+          : undefined;
+      const before = await readState();
       // The server finishes a load even if the client gives up, so the proxy awaits the result.
       const answer = await send(new Presence());
-      if (answer.status >= 200 && answer.status < 300) await this.#loads.add(change);
+      if (answer.status >= 200 && answer.status < 300) {
+        await this.#loads.add(change, { before, after: await readState() });
+      }
       return answer;
     }
     const watch = this.#watches.get(base)!,

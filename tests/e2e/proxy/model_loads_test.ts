@@ -64,3 +64,41 @@ Deno.test("a load through one node applies at once on another", needs("nats-serv
     assert.notEqual(await predict(other), old);
   }
 });
+
+Deno.test("setting llama.cpp's adapters again keeps the entries, unless that may change them", async () => {
+  let scale = 0;
+  let listStatus = 200;
+  let isUndone = false;
+  const address = { hostname: "127.0.0.1", port: 0, onListen(): void {} };
+  await using llama = Deno.serve(address, async (request) => {
+    if (request.headers.get("authorization") !== "Bearer a") {
+      return Response.json({}, { status: 401 });
+    }
+    if (request.method === "GET") return Response.json([{ id: 0, scale }], { status: listStatus });
+    const body = await request.json();
+    if (request.url.endsWith("/lora-adapters") && !isUndone) scale = body[0].scale;
+    return Response.json({ scale });
+  });
+  const flags = [...proxyFlags(`http://127.0.0.1:${llama.addr.port}`), ...FLAGS];
+  await using server = await startServer({ workers: 2, flags });
+  const proxy = await ProxyClient.of(server);
+  const headers = { authorization: "Bearer a" };
+  const hitsAfter = (...scales: number[]): Promise<boolean[]> =>
+    Array.fromAsync(scales, async (each) => {
+      await proxy.post("/lora-adapters", [{ id: 0, scale: each }], headers);
+      const { cache, text } = await proxy.post("/v2/models/m/infer", {}, headers);
+      assert.deepEqual(JSON.parse(text), { scale });
+      return cache === "hit";
+    });
+  assert.deepEqual(await hitsAfter(1, 1, 1, 2, 2), [false, true, true, false, true]);
+  for (const posted of [2, 0]) {
+    scale = 0;
+    assert.deepEqual(await hitsAfter(posted, posted), [false, true], "after a restart");
+  }
+  isUndone = true;
+  assert.deepEqual(await hitsAfter(1), [false], "another client has undone the change");
+  isUndone = false;
+  assert.deepEqual(await hitsAfter(1, 1), [false, true]);
+  listStatus = 500;
+  assert.deepEqual(await hitsAfter(1, 1), [false, false], "without a list");
+});
