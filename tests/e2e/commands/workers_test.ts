@@ -2,6 +2,7 @@
 // worker can list the others' connections.
 
 import assert from "node:assert/strict";
+import { platform } from "../../../src/runtime/platform.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
 import { readInfo, readStats } from "../../support/servers/server_numbers.ts";
@@ -20,7 +21,8 @@ Deno.test("workers share the connections of one port and INFO shows how", async 
     () => clientsPerWorker(pool[0]!),
     (each) => each.reduce((total, one) => total + one, 0) === pool.length,
   );
-  assert.ok(counts.every((count) => count > 0), `per worker: ${counts}`);
+  // Without SO_REUSEPORT, the first worker to wake may accept a whole burst.
+  if (platform.hasReusePort) assert.ok(counts.every((count) => count > 0), `per worker: ${counts}`);
   assert.deepEqual((await readStats(pool[0]!)).connections_per_worker, counts);
   assert.equal((await readInfo(pool[0]!)).number("connected_clients"), pool.length);
 });

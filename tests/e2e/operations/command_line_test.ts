@@ -1,6 +1,7 @@
 // The command line of real processes: output, errors, exit codes, and what other users can see.
 
 import assert from "node:assert/strict";
+import { platform } from "../../../src/runtime/platform.ts";
 import { FLAG_NAMES, flagTerm } from "../../../src/config/flags.ts";
 import { needsLinux, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
@@ -140,8 +141,10 @@ Deno.test("of several servers that start together, one gets the port and the oth
   });
   const outputs = await Promise.all(servers), codes = outputs.map(({ code }) => code).sort();
   assert.deepEqual(codes, [0, 1, 1], JSON.stringify(outputs));
+  // Only Linux locks a port from the probe on. Elsewhere, a worker may get EADDRINUSE instead.
+  const fromWorker = platform.hasReusePort ? "" : `|port ${port}: .*os error (48|98|10048)`;
   for (const { stderr } of outputs.filter(({ code }) => code === 1)) {
-    assert.match(stderr, new RegExp(`:${port}: address in use`));
+    assert.match(stderr, new RegExp(`:${port}: address in use${fromWorker}`));
   }
 });
 

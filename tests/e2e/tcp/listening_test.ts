@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { needsUnix } from "../../support/needs.ts";
 import { plain, RespClient } from "../../support/clients/resp_client.ts";
-import { ROOT } from "../../support/servers/serve_task.ts";
 import { runMayfly, runPing, startServer } from "../../support/servers/server.ts";
 
 async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
-  const folder = await Deno.makeTempDir({ dir: ROOT, prefix: ".tmp-unix-" });
+  // macOS limits a socket's path to 104 bytes, which the checkout or TMPDIR may exceed.
+  const folder = await Deno.makeTempDir({ dir: "/tmp", prefix: "mayfly_" });
   try {
     await run(folder);
   } finally {
@@ -56,43 +56,47 @@ Deno.test(
   },
 );
 
-Deno.test("server takes over the unix socket of a killed server, and no other file", async () => {
-  await inFolder(async (folder) => {
-    const path = `${folder}/mayfly.sock`;
-    const killed = await startServer({ flags: ["--unix-socket", path] });
-    await killed.kill();
-    assert.ok((await Deno.stat(path)).isSocket);
-    {
-      await using _server = await startServer({ flags: ["--unix-socket", path] });
-      const client = await connectUnix(path);
-      assert.equal(plain(await client.command("PING")), "+PONG");
-      client.close();
-    }
-    await Deno.writeTextFile(path, "precious");
-    const refused = await runMayfly([
-      "serve",
-      "--persistence=off",
-      "--port",
-      "0",
-      "--unix-socket",
-      path,
-    ]);
-    assert.equal(refused.code, 1);
-    assert.match(refused.stderr, /not a socket/);
-    const nowhere = `${folder}/nosuch/mayfly.sock`;
-    const lost = await runMayfly([
-      "serve",
-      "--persistence=off",
-      "--port",
-      "0",
-      "--unix-socket",
-      nowhere,
-    ]);
-    assert.equal(lost.code, 1);
-    assert.ok(lost.stderr.includes(`cannot listen on --unix-socket "${nowhere}": `), lost.stderr);
-    assert.equal(await Deno.readTextFile(path), "precious");
-  });
-});
+Deno.test(
+  "server takes over the unix socket of a killed server, and no other file",
+  needsUnix("Unix sockets"),
+  async () => {
+    await inFolder(async (folder) => {
+      const path = `${folder}/mayfly.sock`;
+      const killed = await startServer({ flags: ["--unix-socket", path] });
+      await killed.kill();
+      assert.ok((await Deno.stat(path)).isSocket);
+      {
+        await using _server = await startServer({ flags: ["--unix-socket", path] });
+        const client = await connectUnix(path);
+        assert.equal(plain(await client.command("PING")), "+PONG");
+        client.close();
+      }
+      await Deno.writeTextFile(path, "precious");
+      const refused = await runMayfly([
+        "serve",
+        "--persistence=off",
+        "--port",
+        "0",
+        "--unix-socket",
+        path,
+      ]);
+      assert.equal(refused.code, 1);
+      assert.match(refused.stderr, /not a socket/);
+      const nowhere = `${folder}/nosuch/mayfly.sock`;
+      const lost = await runMayfly([
+        "serve",
+        "--persistence=off",
+        "--port",
+        "0",
+        "--unix-socket",
+        nowhere,
+      ]);
+      assert.equal(lost.code, 1);
+      assert.ok(lost.stderr.includes(`cannot listen on --unix-socket "${nowhere}": `), lost.stderr);
+      assert.equal(await Deno.readTextFile(path), "precious");
+    });
+  },
+);
 
 async function talk(port: number, lines: string): Promise<string> {
   using socket = await Deno.connect({ hostname: "127.0.0.1", port });

@@ -1,7 +1,9 @@
 // Generates TLS test certificates with openssl: a CA, and a localhost certificate signed by it.
 import assert from "node:assert/strict";
 
-const NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
+/** By default, LibreSSL writes the curve's parameters instead of its name, which Deno refuses. */
+const CURVE = ["-pkeyopt", "ec_paramgen_curve:prime256v1", "-pkeyopt", "ec_param_enc:named_curve"];
+const NEW_KEY = ["-newkey", "ec", ...CURVE, "-nodes"];
 const EXTENSIONS = "subjectAltName=DNS:localhost,IP:127.0.0.1\nbasicConstraints=CA:FALSE\n";
 
 /** Creates `ca.pem`, `cert.pem` and `key.pem` in the folder. */
