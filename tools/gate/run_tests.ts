@@ -9,14 +9,11 @@ import { ROOT } from "../build/runtime_flags.ts";
 import { serverEntry, TEST_ENTRY_VARIABLE } from "../build/server_entry.ts";
 import { findOtherBackends } from "./other_backends.ts";
 import { cpuSecondsOf, killRunningSteps, runStep } from "./step_process.ts";
-import { runScheduled } from "./step_schedule.ts";
+import { DEFAULT_JOBS, runScheduled } from "./step_schedule.ts";
 import { readStepTimes, writeStepTimes } from "./step_times.ts";
-import { HASH_SEED_VARIABLE } from "../../src/runtime/hash_seed.ts";
-import { LOCK_CHECKS_VARIABLE } from "../../src/store/store_plan.ts";
+import { stepEnvironment } from "./step_environment.ts";
 import { findTestFiles } from "./test_suites.ts";
 
-/** Tests that start servers often wait, so one job more than cores keeps the cores busy. */
-const DEFAULT_JOBS = Math.min(navigator.hardwareConcurrency + 1, 6);
 /** The time limit of the download, which is not part of any step's. */
 const INSTALL_TIMEOUT_MS = 3_600_000;
 const IS_TERMINAL = Deno.stdout.isTerminal();
@@ -56,7 +53,7 @@ async function runSteps(
   report: GateReport,
   folder: string,
 ): Promise<void> {
-  const seed = String(parseSeed(Deno.env.get(SEED_VARIABLE)));
+  const seed = parseSeed(Deno.env.get(SEED_VARIABLE));
   const jobs = options.jobs ?? DEFAULT_JOBS, running = new Set<string>();
   print(`${options.mode}: ${steps.length} steps, ${jobs} at a time, ${SEED_VARIABLE}=${seed}`);
   if (options.share !== undefined) {
@@ -78,11 +75,7 @@ async function runSteps(
     prepared = prepareServers(report).finally(() => running.delete(name));
   }
   await runScheduled(steps, jobs, async (step) => {
-    const env: Record<string, string> = {
-      [SEED_VARIABLE]: seed,
-      [HASH_SEED_VARIABLE]: seed,
-      [LOCK_CHECKS_VARIABLE]: "yes",
-    };
+    const env = stepEnvironment(seed);
     if (needsServers(step)) {
       const entry = await prepared;
       if (entry === null) return;

@@ -1,6 +1,8 @@
 // The concurrency of the test runner's steps.
 import type { StepTime } from "./step_times.ts";
 
+/** Tests that start servers often wait, so one job more than cores keeps the cores busy. */
+export const DEFAULT_JOBS: number = Math.min(navigator.hardwareConcurrency + 1, 6);
 /** A step that uses less than this fraction of a core mostly waits, and counts as half a job. */
 const WAITING_CPU_FRACTION = 1 / 4;
 

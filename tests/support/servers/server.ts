@@ -5,6 +5,7 @@ import { freePort } from "./free_port.ts";
 import { connect, plain } from "../clients/resp_client.ts";
 import { mayflyArguments, ROOT } from "./serve_task.ts";
 import { assertNoHandlerException } from "../../../tools/cluster/handler_exceptions.ts";
+import { MUTANT_VARIABLE, PROBE_LOG_VARIABLE } from "../../../tools/coverage/condition_probe.ts";
 import {
   BANK_BYTES_VARIABLE,
   LOCK_CHECKS_VARIABLE,
@@ -24,13 +25,15 @@ const PROBE_TIMEOUT_MS = 1_000;
 const PROBE_PAUSE_MS = 20;
 /** Another process may take the free port before the server binds it. */
 const PORT_TRIES_MAX = 3;
-/** These variables select the I/O path, the use of banks, and the checks of locks. */
+/** These variables select the platform, the I/O path, the use of banks, lock checks and probes. */
 const INHERITED = [
   "MAYFLY_PUBLIC_RUNTIME",
   "MAYFLY_IO",
   BANK_BYTES_VARIABLE,
   REMOTE_PARTS_VARIABLE,
   LOCK_CHECKS_VARIABLE,
+  PROBE_LOG_VARIABLE,
+  MUTANT_VARIABLE,
 ];
 /** The output kept per stream. Older text is dropped. */
 const OUTPUT_CHARS_MAX = 1 << 20;
