@@ -25,3 +25,13 @@ jobs:
       - run: .ci/run --thorough
         env:
           MAYFLY_TEST_SEED: random
+
+  macos-code-paths:
+    # Outside a container, so that the tests also run as a user other than root.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - run: npx --yes deno@2.9.6 task test
+        env:
+          MAYFLY_TEST_PLATFORM: darwin-aarch64

@@ -2,6 +2,7 @@
 // reason is printed in the form that tools/gate/gate_report.ts reads.
 
 import { delimiter, join } from "node:path";
+import { platform } from "../../src/runtime/platform.ts";
 
 /** Spread into a test's definition: `Deno.test({ name, ...needs("redis-cli"), fn })`. */
 export interface Need {
@@ -37,14 +38,19 @@ export function needsFound(isFound: boolean, name: string): Need {
   return isFound ? MET : unmet("program", name);
 }
 
-/** Requires Linux. `feature` is what the test uses of it, such as "/proc". */
+/**
+ * Requires Linux, and that MAYFLY_TEST_PLATFORM selects no other system. `feature` is what the test
+ * uses of it, such as "/proc".
+ */
 export function needsLinux(feature: string): Need {
-  return needsPlatform(Deno.build.os === "linux", `Linux, for ${feature}`);
+  const isLinux = Deno.build.os === "linux" && platform.name.startsWith("linux-");
+  return needsPlatform(isLinux, `Linux, for ${feature}`);
 }
 
 /** Requires any system but Windows. `feature` is what the test uses of it, such as "SIGSTOP". */
 export function needsUnix(feature: string): Need {
-  return needsPlatform(!IS_WINDOWS, `Linux or macOS, for ${feature}`);
+  const isUnix = !IS_WINDOWS && !platform.name.startsWith("windows-");
+  return needsPlatform(isUnix, `Linux or macOS, for ${feature}`);
 }
 
 /** Requires something that no package provides; `what` completes "needs ...". */

@@ -27,6 +27,7 @@ const PROBE_PAUSE_MS = 20;
 const PORT_TRIES_MAX = 3;
 /** These variables select the platform, the I/O path, the use of banks, lock checks and probes. */
 const INHERITED = [
+  "MAYFLY_TEST_PLATFORM",
   "MAYFLY_PUBLIC_RUNTIME",
   "MAYFLY_IO",
   BANK_BYTES_VARIABLE,
