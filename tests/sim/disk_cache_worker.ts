@@ -4,7 +4,7 @@ import { Demoter } from "../../src/disk_cache/demoter.ts";
 import { plain } from "../support/clients/reply_parser.ts";
 import { EngineClient } from "../support/engine/engine_client.ts";
 import { EnginePath } from "../support/engine/engine_path.ts";
-import type { EngineTask } from "../support/engine/engine_workers.ts";
+import { serveEngineTask } from "../support/engine/engine_workers.ts";
 import { randomFrom } from "../support/store/store_access.ts";
 
 export interface DiskTask {
@@ -21,16 +21,11 @@ const LENGTHS = [3000, 6000, 9000, 30_000, 30_000, 140_000, 470_000];
 /** A value is one unit repeated, so that a mixture of two is detected. */
 const UNIT_BYTES = 20;
 
-const scope = self as unknown as {
-  onmessage: (event: MessageEvent<EngineTask<DiskTask>>) => void;
-  postMessage(offences: string[]): void;
-};
-
-scope.onmessage = async ({ data: { shared, task } }) => {
+serveEngineTask<DiskTask, string[]>(async ({ shared, task }) => {
   const path = new EnginePath(null, task.flags, { shared, clock: "system" }),
     isMover = shared.workerIndex === task.writers;
-  scope.postMessage(isMover ? move(path, task) : await write(path, task, shared.workerIndex));
-};
+  return isMover ? move(path, task) : await write(path, task, shared.workerIndex);
+});
 
 function move({ engine, cacheFile }: EnginePath, { finished, writers }: DiskTask): string[] {
   const { store, services: { settings }, clock } = engine, offences: string[] = [];

@@ -1,7 +1,7 @@
 // A worker of the lease simulation. Its clients compute values, give up, disconnect, finish late
 // and delete keys.
 import { EnginePath } from "../support/engine/engine_path.ts";
-import type { EngineTask } from "../support/engine/engine_workers.ts";
+import { serveEngineTask } from "../support/engine/engine_workers.ts";
 import { ParkingClient } from "../support/engine/parking_client.ts";
 
 /** A worker that gets little CPU continues past the duration, until it has seen each state this often. */
@@ -34,12 +34,7 @@ export interface LeaseReport {
   readonly lateMsMax: number;
 }
 
-const scope = self as unknown as {
-  onmessage: (event: MessageEvent<EngineTask<LeaseTask>>) => void;
-  postMessage(message: LeaseReport): void;
-};
-
-scope.onmessage = async ({ data: { shared, task } }) => {
+serveEngineTask<LeaseTask, LeaseReport>(async ({ shared, task }) => {
   const path = new EnginePath(null, [], { shared, clock: "system" }),
     untilMs = performance.now() + task.durationMs;
   const notes: LeaseNote[] = [], states: Record<string, number> = {};
@@ -98,5 +93,5 @@ scope.onmessage = async ({ data: { shared, task } }) => {
   await Promise.all(Array.from({ length: task.clientCount }, serve));
   // Other workers' clients may still be waiting for this worker's leases.
   await rest(100);
-  scope.postMessage({ notes, states, lateMsMax });
-};
+  return { notes, states, lateMsMax };
+});

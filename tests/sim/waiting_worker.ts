@@ -1,6 +1,6 @@
 // A worker of the blocking simulation. Its clients block on keys, and its producer writes values.
 import { EnginePath } from "../support/engine/engine_path.ts";
-import type { EngineTask } from "../support/engine/engine_workers.ts";
+import { serveEngineTask } from "../support/engine/engine_workers.ts";
 import { ParkingClient } from "../support/engine/parking_client.ts";
 
 /** A producer that gets little CPU continues past the duration, until it has made this many values. */
@@ -19,12 +19,7 @@ export interface WaitingReport {
   readonly timeouts: number;
 }
 
-const scope = self as unknown as {
-  onmessage: (event: MessageEvent<EngineTask<WaitingTask>>) => void;
-  postMessage(message: WaitingReport): void;
-};
-
-scope.onmessage = async ({ data: { shared, task } }) => {
+serveEngineTask<WaitingTask, WaitingReport>(async ({ shared, task }) => {
   const { keys, clientCount, durationMs } = task, { workerIndex } = shared;
   const path = new EnginePath(null, [], { shared, clock: "system" }),
     untilMs = performance.now() + durationMs;
@@ -62,5 +57,5 @@ scope.onmessage = async ({ data: { shared, task } }) => {
   };
   const clients = Array.from({ length: clientCount }, (_, i) => serveClient(i + 1));
   await Promise.all([produce(), ...clients]);
-  scope.postMessage({ made, taken, timeouts });
-};
+  return { made, taken, timeouts };
+});
