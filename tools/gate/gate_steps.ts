@@ -68,7 +68,7 @@ export const CONFIG = "--config=tests/deno.json";
 const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
 
 const CHECKS = [
-  // Plain `deno test` runs no test if any of its files has a type error.
+  // `deno test tests/unit` runs no test if any of its files has a type error.
   plainStep("types", ["check", "--quiet", "src", `${UNIT_FOLDER}**/*_test.ts`]),
   plainStep("format", ["fmt", "--check"]),
   plainStep("lint", ["lint"]),

@@ -49,8 +49,11 @@ Deno.test("the server downloads only two small packages of the tests", () => {
   assert.deepEqual(others, [tests.imports["@msgpack/msgpack"], tests.imports["fast-check"]]);
 });
 
-Deno.test("plain deno test selects the unit tests, and asks once for permissions", () => {
-  assert.deepEqual(server.test, { include: ["tests/unit/"], permissions: { all: true } });
+Deno.test("plain deno test selects the short unit tests, and asks once for permissions", () => {
+  assert.deepEqual(server.test, {
+    include: ["tools/gate/short_unit_tests.ts"],
+    permissions: { all: true },
+  });
 });
 
 Deno.test("only seeded_fast_check.ts imports fast-check", () => {
