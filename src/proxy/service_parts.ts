@@ -74,6 +74,7 @@ export function createParts(
   const { engine, metrics, gate, turns, fail, logError, onFreed, replaced } = options;
   const { config, settings, runId, cluster } = engine.services;
   const sweep = replaced?.sweep ?? new Sweep();
+  const unixMs = (): number => Date.now();
   const pacer = new RequestPacer(turns);
   const allMetrics = engine.services.metrics;
   const shared = allMetrics.memory.proxy;
@@ -151,11 +152,12 @@ export function createParts(
     renewals: new Renewals(store, sweep),
     audits: new AuditSchedule(
       config.proxyAuditPercent / 100,
-      new SharedSet(shared.paused),
+      new SharedSet(shared.audits),
       replaced?.random ?? Math.random,
+      unixMs,
     ),
     widths: new RecentWidths(shared.widths),
-    unixMs: () => Date.now(),
+    unixMs,
     ignoresNoStore: config.proxyIgnoresNoStore,
     graceMs: config.proxyGraceMs,
     // The requests of other nodes cannot be seen.

@@ -98,7 +98,7 @@ export interface MetricsMemory {
   /** The tables that the proxy's workers share; see proxy/service_parts.ts. */
   readonly proxy: Readonly<
     Record<
-      "requests" | "misses" | "logged" | "awaited" | "stored" | "proven" | "paused" | "widths",
+      "requests" | "misses" | "logged" | "awaited" | "stored" | "proven" | "audits" | "widths",
       SharedArrayBuffer
     >
   >;
@@ -132,7 +132,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       awaited: new SharedArrayBuffer(PROXY_AWAITED_BYTES),
       stored: new SharedArrayBuffer(PROXY_SET_BYTES),
       proven: new SharedArrayBuffer(PROXY_SET_BYTES),
-      paused: new SharedArrayBuffer(PROXY_SET_BYTES),
+      audits: new SharedArrayBuffer(PROXY_SET_BYTES),
       widths: new SharedArrayBuffer(PROXY_SET_BYTES),
     },
     versions: {

@@ -1,13 +1,14 @@
 // Applies the checks, audits and doubts of retention/ to an embedding that is cached whole.
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { Bytes } from "../messages/body_source.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { auditHit } from "../retention/hit_audit.ts";
 import { inputSize } from "../retention/input_size.ts";
 import type { Finding, SampleRole } from "../retention/sample.ts";
-import { type SampleCalls, wholeInput } from "../retention/sample_calls.ts";
+import { type SampleCalls, type SampleInputs, wholeInput } from "../retention/sample_calls.ts";
 import { chooseSamples } from "../retention/sample_choice.ts";
 import { SampleJudge } from "../retention/sample_judge.ts";
+import { type AuditSample, runAudit } from "../retention/vector_audit.ts";
 import { subjectOf, VectorChecks } from "../retention/vector_checks.ts";
 import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
 
@@ -33,19 +34,23 @@ export async function reviewAnswer(
   const checks = await VectorChecks.read(parts, request, subject);
   const size = inputSize(request.body, { start: 0, end: request.body.length });
   const vector = { storedAtMs, size };
-  const choose = async (allowsAudits: boolean): Promise<DueVector["role"] | undefined> =>
-    (await chooseSamples(checks, [vector], { allowsAudits })).get(vector);
-  let role = await choose(!request.directives.onlyIfCached);
+  const choose = async (): Promise<DueVector["role"] | undefined> =>
+    (await chooseSamples(checks, [vector])).get(vector);
+  let role = await choose();
   let findings: Finding[] | null = null;
-  if (role === "audit") {
-    const sample = { ...vector, role, key, index: 0, old: new Uint8Array(body) };
-    findings = await auditHit(
-      checks,
-      [sample],
-      request.body,
-      (copy) => wholeInput(copy, vectorFormat(request)),
-    );
-    role = findings?.[0].verdict === "different" ? "replaced" : await choose(false);
+  const mayAudit = role === undefined && !request.directives.onlyIfCached &&
+    storedAtMs < checks.oldBeforeMs;
+  if (mayAudit && parts.audits.draw([vector], request.version.scope).length > 0) {
+    const sample: AuditSample = {
+      ...vector,
+      role: "audit",
+      key,
+      index: 0,
+      old: new Uint8Array(body),
+    };
+    const inputsIn = (copy: Bytes): SampleInputs => wholeInput(copy, vectorFormat(request));
+    findings = await runAudit(checks, [sample], request, inputsIn, parts.sweep.nowMs());
+    role = findings?.[0].verdict === "different" ? "replaced" : await choose();
   }
   if (role === undefined) {
     checks.renewer()(key, storedAtMs);

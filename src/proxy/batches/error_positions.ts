@@ -1,8 +1,12 @@
 // Corrects the positions in an error about some of a batch's inputs, so that they count all of them.
 import { Buffer } from "node:buffer";
+import { fieldsOf } from "../apis/request_kind.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
-import { totalBytes } from "../messages/body_source.ts";
+import { type Bytes, totalBytes } from "../messages/body_source.ts";
+import { elementsOf } from "../messages/json_spans.ts";
+import { INPUTS_MAX } from "../resources/proxy_limits.ts";
 import type { BatchAnswer } from "./batch_call.ts";
+import type { Slot } from "./batch_outputs.ts";
 
 /**
  * How pydantic, in JSON and in Python's notation, and OpenAI name an element of `input`, which is the
@@ -18,10 +22,36 @@ const POSITION = new RegExp(
 );
 const ERROR_BYTES_MAX = 2 ** 20;
 
-export function withClientPositions(error: BatchAnswer): ProxyAnswer {
+/** `ordered` has the slot of each of the client's inputs. */
+export function withClientPositions(error: BatchAnswer, ordered: readonly Slot[]): ProxyAnswer {
   const { status, headers, body, sent } = error;
   if ("next" in body || totalBytes(body) > ERROR_BYTES_MAX) return error;
   const text = Buffer.concat(body).toString("latin1")
     .replace(POSITION, (index) => `${sent[Number(index)]?.position ?? index}`);
-  return { status, headers, body: [new Uint8Array(Buffer.from(text, "latin1"))] };
+  const corrected = new Uint8Array(Buffer.from(text, "latin1"));
+  return { status, headers, body: withRepeats(corrected, ordered) };
+}
+
+/** FastAPI lists each invalid input, and a repeated one was sent only once. */
+function withRepeats(error: Bytes, ordered: readonly Slot[]): Bytes[] {
+  const list = fieldsOf(error)?.get("detail");
+  const spans = list && elementsOf(error, list, INPUTS_MAX);
+  if (!spans?.length) return [error];
+  const details = spans.map(({ start, end }) =>
+    Buffer.from(error.subarray(start, end)).toString("latin1")
+  );
+  const byPosition = Map.groupBy(details, (detail) => Number(detail.match(POSITION)?.[0]));
+  let added = "";
+  ordered.forEach(({ position }, at) => {
+    if (position === at || added.length > ERROR_BYTES_MAX) return;
+    for (const detail of byPosition.get(position) ?? []) {
+      added += `,${detail.replace(POSITION, `${at}`)}`;
+    }
+  });
+  const { end } = spans.at(-1)!;
+  return [
+    error.subarray(0, end),
+    new Uint8Array(Buffer.from(added, "latin1")),
+    error.subarray(end),
+  ];
 }

@@ -18,7 +18,7 @@ import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.
 import { ageS } from "../store/cache_entry.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import { type BatchAnswer, BatchCall, type BatchMode } from "./batch_call.ts";
-import { BatchOutputs } from "./batch_outputs.ts";
+import { BatchOutputs, type Slot } from "./batch_outputs.ts";
 import { BatchProbe } from "./batch_probe.ts";
 import { cachedEnvelope, type Envelope, withUsageOf } from "./envelope.ts";
 import { withClientPositions } from "./error_positions.ts";
@@ -165,8 +165,10 @@ export class InputBatch {
   /** Returns the outcome of a request that is not a hit. */
   #outcome(isAssembled: boolean): Forwarded {
     const { slots, ordered: { length: inputCount } } = this.#outputs;
+    const isFromModel = (slot: Slot): boolean =>
+      slot.isComputed || this.#revalidation!.audited.has(slot);
     const isCollapsed = isAssembled && this.#envelope === null;
-    if (this.#revalidation?.reason && slots.every(({ isComputed }) => isComputed)) {
+    if (this.#revalidation?.reason && slots.every(isFromModel)) {
       this.#cause = "miss";
     }
     return {
@@ -232,7 +234,9 @@ export class InputBatch {
   async #completeForeign(answer: BatchAnswer): Promise<Exit> {
     const outputs = this.#outputs;
     this.#foreign ??= new ForeignAnswer(this.#request, outputs, this.#parts.provenPaths);
-    if (!this.#foreign.add(answer)) return { kind: "answer", answer: withClientPositions(answer) };
+    if (!this.#foreign.add(answer)) {
+      return { kind: "answer", answer: withClientPositions(answer, outputs.ordered) };
+    }
     if (!this.#foreign.fitsCache) outputs.discard();
     const exit = await this.#call("replacing");
     this.#storing = answer.storing;
@@ -272,10 +276,11 @@ export class InputBatch {
     const { slots, ordered } = this.#outputs, found = ordered.map(({ output }) => output!);
     const cached = { count: 0, tokens: 0, modelMs: 0, storedAtMs: Infinity };
     const renew = this.#revalidation?.checks?.renewer();
-    for (const { output, isComputed, storedKey } of slots) {
-      if (isComputed) continue;
-      const { tokens, modelMs, storedAtMs } = output!.description;
-      renew?.(storedKey, storedAtMs);
+    for (const slot of slots) {
+      if (slot.isComputed) continue;
+      const { tokens, modelMs, storedAtMs } = slot.output!.description;
+      renew?.(slot.storedKey, storedAtMs);
+      if (this.#revalidation?.audited.has(slot)) continue;
       cached.count++;
       cached.tokens += tokens;
       cached.modelMs += modelMs;

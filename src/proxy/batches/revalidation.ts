@@ -1,17 +1,19 @@
 // Applies the checks, audits and doubts of retention/ to the slots of a batch.
 //
-// The vectors to compute again count as missing, so they share the batch's call with its new inputs.
+// Checks and vectors in doubt count as missing, so they share the batch's call with its new inputs.
+// Audits come last and have a call of their own, because further inputs could make that one fail.
 // A sample that matches keeps its entry, so that small changes of the model add up.
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { Bytes } from "../messages/body_source.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import type { StoredVector } from "../retention/check_coverage.ts";
-import { auditHit, type AuditSample } from "../retention/hit_audit.ts";
 import { inputSize } from "../retention/input_size.ts";
-import type { Finding, SampleRole } from "../retention/sample.ts";
+import type { Finding, Sample, SampleRole } from "../retention/sample.ts";
 import { SampleCalls } from "../retention/sample_calls.ts";
 import { type Choice, chooseSamples } from "../retention/sample_choice.ts";
 import { SampleJudge } from "../retention/sample_judge.ts";
+import { type AuditSample, runAudit } from "../retention/vector_audit.ts";
 import { freshSinceMs, subjectOf, VectorChecks } from "../retention/vector_checks.ts";
 import { usableVectors } from "../retention/vector_match.ts";
 import { answerWith, BatchInputs, type Bill } from "./batch_inputs.ts";
@@ -22,15 +24,10 @@ interface CachedVector extends StoredVector {
   readonly index: number;
 }
 
-interface BatchSample extends AuditSample {
-  /** A copy of an audited output, which the client gets unless it is wrong. */
-  readonly cached: Output | null;
-}
-
 /** The vectors that are examined before other clients get a turn. */
 const VECTORS_PER_STEP = 128;
-/** Enough for an audit, the doubt that it begins, and the checks after that. */
-const SAMPLED_CALLS_MAX = 4;
+/** Enough for checks, a doubt, and the checks after that. */
+const SAMPLED_CALLS_MAX = 5;
 const WIDTHS_MAX = 4;
 
 export class Revalidation {
@@ -38,16 +35,20 @@ export class Revalidation {
   reason: "audit" | "check" | "changed" | null = null;
   /** The keys of the samples whose entries must not be replaced. */
   readonly keptKeys = new Set<string>();
+  /** The slots whose cached vectors have saved nothing. */
+  readonly audited = new Set<Slot>();
   /** The cost of its own calls. */
   readonly bill: Bill = { sentCount: 0, envelope: null };
   /** Null until a vector needs them. */
   checks: VectorChecks | null = null;
-  readonly #samples = new Map<Slot, BatchSample>();
+  readonly #samples = new Map<Slot, Sample>();
   readonly #subject = (): string => subjectOf(this.parts, this.request);
   /** As of the request's arrival. Vectors that grow old during its calls need no check. */
   readonly #freshSinceMs: number;
   #callsLeft = SAMPLED_CALLS_MAX;
   #hasMismatch = false;
+  #isAuditDue: boolean;
+  readonly #startedAtMs: number;
 
   constructor(
     readonly parts: ProxyParts,
@@ -55,6 +56,8 @@ export class Revalidation {
     readonly slots: readonly Slot[],
   ) {
     this.#freshSinceMs = freshSinceMs(parts, request);
+    this.#isAuditDue = !request.directives.onlyIfCached;
+    this.#startedAtMs = parts.sweep.nowMs();
   }
 
   /** Call it first, so that the batch does not count as mixed because of retired vectors. */
@@ -69,20 +72,14 @@ export class Revalidation {
     }
   }
 
-  /** Empties the slots whose vectors cannot hit. If there are none, runs the audits. */
+  /** Empties the slots whose vectors cannot hit. */
   async begin(): Promise<void> {
-    const { slots, request: { directives, version } } = this;
-    const choice = await this.#choose(!directives.onlyIfCached);
+    const { directives, version } = this.request;
     const suspect = directives.onlyIfCached ? -1 : this.#findOtherWidth();
-    const isHit = suspect < 0 && choice.values().every((role) => role === "audit") &&
-      slots.every(hasOutput);
-    if (isHit && choice.size > 0) await this.#audit([...choice.keys()]);
-    else this.#take(choice);
-    if (suspect >= 0 && hasOutput(slots[suspect])) {
-      this.#take(new Map([[this.#vectorAt(suspect), "width"]]));
-    }
-    // The batch's calls are still to come, and `resume()` applies the mark to what is cached.
+    if (suspect >= 0) this.#take(new Map([[this.#vectorAt(suspect), "width"]]));
+    // The batch's calls are still to come, so they follow any mark since the request's arrival.
     version.markedAtMs = this.parts.versions.marks.timeOf(version);
+    await this.#review();
   }
 
   /** Empties the slots that cannot hit after what the calls have shown. Returns false if none. */
@@ -99,7 +96,7 @@ export class Revalidation {
       this.keptKeys.clear();
       version.markedAtMs = markedAtMs;
     }
-    this.#take(await this.#choose(false));
+    await this.#review();
     return !slots.every(hasOutput);
   }
 
@@ -125,37 +122,46 @@ export class Revalidation {
       const calls = new SampleCalls(parts, request, inputs, charge, () => !client.hasLeft);
       const answers = samples.map(({ index }) => answerWith(request, this.slots[index].output!));
       const judge = new SampleJudge(await this.#readChecks(), calls);
-      this.#apply(samples, await judge.judge(samples, answers, version.markedAtMs));
+      this.#apply(await judge.judge(samples, answers, version.markedAtMs));
     }
     // The answer differs from the old vectors, so it is of the model after the mark.
     if (this.#hasMismatch) version.markedAtMs = parts.versions.marks.timeOf(version);
   }
 
+  async #review(): Promise<void> {
+    const { slots, parts, request } = this;
+    this.#take(await this.#choose());
+    if (this.checks === null || !this.#isAuditDue || !slots.every(hasOutput)) return;
+    this.#isAuditDue = false;
+    const { oldBeforeMs } = this.checks;
+    const old = [...slots.keys()].filter((i) =>
+      !slots[i].isComputed && timeOf(slots[i]) < oldBeforeMs
+    );
+    const drawn = parts.audits.draw(old, request.version.scope);
+    if (drawn.length > 0) await this.#audit(drawn.map((index) => this.#vectorAt(index)));
+  }
+
   async #audit(vectors: readonly CachedVector[]): Promise<void> {
     const { parts, request, slots, bill } = this;
     const samples = vectors.map((vector) => this.#sampleOf(vector, "audit"));
-    const { markedAtMs } = this.checks!.standing;
+    const inputsIn = (body: Bytes): BatchInputs =>
+      new BatchInputs(parts, { ...request, body }, slots, bill);
     parts.budget.endTurn(request.charge);
-    const findings = await auditHit(
-      this.checks!,
-      samples,
-      request.body,
-      (body) => new BatchInputs(parts, { ...request, body }, slots, bill),
-    );
-    if (findings !== null) {
-      this.reason = "audit";
-      for (const { index } of samples) discard(slots[index]);
-      this.#apply(samples, findings);
-    }
-    if (this.#hasMismatch || markedAtMs !== this.checks!.standing.markedAtMs) {
-      this.#take(await this.#choose(false));
-    }
+    const findings = await runAudit(this.checks!, samples, request, inputsIn, this.#startedAtMs);
+    if (findings !== null && !slots.some(({ isSent }) => isSent)) this.reason ??= "audit";
+    for (const { index } of findings ?? []) this.audited.add(slots[index]);
+    const wrong = vectors.filter((_, i) => findings?.[i].verdict === "different");
+    const { markedAtMs } = this.checks!.standing;
+    if (wrong.length === 0 && markedAtMs === request.version.markedAtMs) return;
+    request.version.markedAtMs = markedAtMs;
+    this.#take(new Map(wrong.map((vector) => [vector, "doubted"])));
+    this.#take(await this.#choose());
   }
 
-  #apply(samples: readonly BatchSample[], findings: readonly Finding[]): void {
+  #apply(findings: readonly Finding[]): void {
     const checks = this.checks!;
     const renew = checks.renewer();
-    findings.forEach((finding, i) => {
+    for (const finding of findings) {
       const { index, role, verdict, storedAtMs } = finding;
       const slot = this.slots[index];
       this.#samples.delete(slot);
@@ -165,19 +171,17 @@ export class Revalidation {
       } else if (verdict === "unknown" && (role === "check" || role === "doubted")) {
         this.#callsLeft = 0;
       }
-      if (!checks.keeps(finding)) return;
+      if (!checks.keeps(finding)) continue;
       this.keptKeys.add(slot.key);
       renew(slot.storedKey, storedAtMs);
-      slot.output = samples[i].cached ?? slot.output;
-      slot.isComputed = true;
-    });
+    }
     const widths = findings.filter(({ role }) => role === "width");
     if (widths.length > 0 && !widths.some(({ hasOtherWidth }) => hasOtherWidth)) {
       this.parts.widths.noteVarying(this.request.version.scope);
     }
   }
 
-  async #choose(allowsAudits: boolean): Promise<Choice<CachedVector>> {
+  async #choose(): Promise<Choice<CachedVector>> {
     const markedAtMs = this.parts.versions.marks.timeOf(this.request.version);
     const sinceMs = Math.max(this.#freshSinceMs, markedAtMs + 1);
     const isOld = (slot: Slot): boolean => hasOutput(slot) && timeOf(slot) < sinceMs;
@@ -191,10 +195,7 @@ export class Revalidation {
         (this.#callsLeft < 0 || timeOf(slot) > distrustedUntilMs);
       if (isOld(slot) && !isSettled) vectors.push(this.#vectorAt(index));
     });
-    return await chooseSamples(checks, vectors, {
-      allowsAudits,
-      takesNoSamples: this.#callsLeft <= 0,
-    });
+    return await chooseSamples(checks, vectors, this.#callsLeft > 0);
   }
 
   /** Returns the index of a dense vector that is unlike the model's latest, or −1. */
@@ -212,20 +213,19 @@ export class Revalidation {
     for (const [vector, role] of choice) {
       const slot = this.slots[vector.index];
       if (role === "doubted" || role === "replaced" && this.#callsLeft > 0) this.reason = "changed";
-      else if (role !== "audit") this.reason ??= "check";
+      else this.reason ??= "check";
       if (role !== "replaced") this.#samples.set(slot, this.#sampleOf(vector, role));
       this.keptKeys.delete(slot.key);
       discard(slot);
     }
   }
 
-  #sampleOf(vector: CachedVector, role: SampleRole): BatchSample {
+  #sampleOf(vector: CachedVector, role: SampleRole): AuditSample {
     const { output, storedKey: key } = this.slots[vector.index];
     const old = answerWith(this.request, output!);
-    const cached = role === "audit" ? { ...output!, body: new Uint8Array(output!.body) } : null;
     // The new vector is copied too.
-    this.request.charge.add((cached ? 3 : 2) * old.length);
-    return { ...vector, role, key, old, cached };
+    this.request.charge.add(2 * old.length);
+    return { ...vector, role, key, old };
   }
 
   #vectorAt(index: number): CachedVector {

@@ -2,28 +2,46 @@
 import type { SharedSet } from "../resources/shared_set.ts";
 import type { Scope } from "../versions/recent_labels.ts";
 
-/** A pause lasts for one to two periods. */
-const PAUSE_PERIOD_MS = 60_000;
+/** Each state of a model and client holds on all workers, for one to two of its periods. */
+const PERIODS_MS = { paused: 60_000, impatient: 30 * 86_400_000 } as const;
+type State = keyof typeof PERIODS_MS;
 
 export class AuditSchedule {
-  /** This worker's audits that have a call of their own; see hit_audit.ts. */
+  /** This worker's audits that await their answer. */
   runningCount = 0;
 
   /** `share` is a fraction. `random` returns a number from 0 up to 1. */
-  constructor(readonly share: number, readonly pauses: SharedSet, readonly random: () => number) {}
+  constructor(
+    readonly share: number,
+    readonly states: SharedSet,
+    readonly random: () => number,
+    readonly unixMs: () => number,
+  ) {}
 
-  draw<Item>(items: readonly Item[], scope: Scope, nowMs: number): Item[] {
+  draw<Item>(items: readonly Item[], scope: Scope): Item[] {
     const drawn = items.filter(() => this.random() < this.share);
-    return drawn.length > 0 && this.pauses.has(pauseOf(scope, nowMs)) ? [] : drawn;
+    return drawn.length > 0 && this.states.has(this.#nameOf("paused", scope)) ? [] : drawn;
   }
 
-  /** Pauses the audits of one model and client on all workers. */
-  pause(scope: Scope, nowMs: number): void {
-    this.pauses.add(pauseOf(scope, nowMs));
-    this.pauses.add(pauseOf(scope, nowMs + PAUSE_PERIOD_MS));
+  pause(scope: Scope): void {
+    this.#enter("paused", scope);
   }
-}
 
-function pauseOf({ id }: Scope, atMs: number): string {
-  return `${Math.floor(atMs / PAUSE_PERIOD_MS)} ${id}`;
+  /** Notes that a client has left during an audit. Its timeout may be too short to wait for one. */
+  noteImpatient(scope: Scope): void {
+    this.#enter("impatient", scope);
+  }
+
+  isImpatient(scope: Scope): boolean {
+    return this.states.has(this.#nameOf("impatient", scope));
+  }
+
+  #enter(state: State, scope: Scope): void {
+    this.states.add(this.#nameOf(state, scope));
+    this.states.add(this.#nameOf(state, scope, 1));
+  }
+
+  #nameOf(state: State, { id }: Scope, periodsAhead: number = 0): string {
+    return `${state} ${Math.floor(this.unixMs() / PERIODS_MS[state]) + periodsAhead} ${id}`;
+  }
 }

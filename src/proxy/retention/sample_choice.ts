@@ -1,4 +1,4 @@
-// Chooses the cached vectors of a request that the model computes again.
+// Chooses the cached vectors that the model has to compute again before a request is answered.
 import { covers, SHORT_SIZE_MAX, type StoredVector, withMatch } from "./check_coverage.ts";
 import { MATCHES_TO_CLEAR, mayEndSoon } from "./doubt_streak.ts";
 import type { SampleRole } from "./sample.ts";
@@ -7,46 +7,38 @@ import type { VectorChecks } from "./vector_checks.ts";
 /** The vectors that cannot simply hit. Those that are `replaced` are not compared. */
 export type Choice<Vector> = Map<Vector, SampleRole | "replaced">;
 
-export interface ChoiceOptions {
-  readonly allowsAudits?: boolean;
-  /** Whether to replace all that would depend on a sample. */
-  readonly takesNoSamples?: boolean;
-}
-
 /** The vectors that are examined in one step. */
 const VECTORS_PER_STEP = 128;
 
-/** Takes the vectors from before `freshSinceMs()`. Repeat it after each call, until it chooses none. */
+/**
+ * Takes the vectors from before `freshSinceMs()`. Repeat it after each call, until it chooses none.
+ * Unless it `maySample`, it replaces all that would depend on a sample.
+ */
 export async function chooseSamples<Vector extends StoredVector>(
   checks: VectorChecks,
   vectors: readonly Vector[],
-  { allowsAudits, takesNoSamples }: ChoiceOptions,
+  maySample: boolean = true,
 ): Promise<Choice<Vector>> {
-  const { audits, retention, pacer, unixMs } = checks.parts;
+  const { audits, retention, pacer } = checks.parts;
   const { retiredUntilMs, distrustedUntilMs } = checks.standing;
   const { coverage, streak } = checks.record;
   const choice: Choice<Vector> = new Map();
   const doubted: Vector[] = [];
   const due: Vector[] = [];
-  const old: Vector[] = [];
   await pacer.forEach(vectors, VECTORS_PER_STEP, (vector) => {
     if (vector.storedAtMs <= retiredUntilMs) choice.set(vector, "replaced");
     else if (retention.revalidateMs === 0) return;
     else if (vector.storedAtMs <= distrustedUntilMs) doubted.push(vector);
-    else {
-      if (!covers(coverage, vector)) due.push(vector);
-      if (vector.storedAtMs < checks.oldBeforeMs) old.push(vector);
-    }
+    else if (!covers(coverage, vector)) due.push(vector);
   });
   const assign = (chosen: readonly Vector[], role: SampleRole | "replaced"): void => {
     for (const vector of chosen) choice.getOrInsert(vector, role);
   };
-  if (takesNoSamples) assign([...doubted, ...due], "replaced");
+  if (!maySample) assign([...doubted, ...due], "replaced");
   else if (due.length > 0) assign(await chooseChecks(checks, due), "check");
   assign(spreadOver(doubted, MATCHES_TO_CLEAR, audits.random), "doubted");
   // Otherwise the rest awaits the next choice, since these samples may end the doubt.
   if (!mayEndSoon(streak)) assign(doubted, "replaced");
-  if (allowsAudits) assign(audits.draw(old, checks.request.version.scope, unixMs()), "audit");
   return choice;
 }
 

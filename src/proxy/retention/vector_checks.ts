@@ -96,7 +96,6 @@ export class VectorChecks {
 
   /** Whether a sample's entry stays as it is. Ask after `report()`. */
   keeps({ role, verdict, storedAtMs }: Finding): boolean {
-    if (role === "audit" && verdict === "unknown") return true;
     return verdict === "same" && role !== "doubted" && storedAtMs > this.standing.distrustedUntilMs;
   }
 
@@ -120,13 +119,15 @@ export class VectorChecks {
     // The matches may be those of the model before another request's mismatch.
     else if (sentAfterMs !== formerMarkMs) return;
     const { standing } = this;
+    // An audit only begins a doubt, so that one answer of a faulty replica retires nothing.
     const doubted = findings.filter((it) =>
-      isDoubted(standing, it.storedAtMs) && (it.role === "doubted" || it.verdict === "different")
+      isDoubted(standing, it.storedAtMs) &&
+      (it.role === "doubted" || it.role === "check" && it.verdict === "different")
     );
     const checked = findings.filter(({ role }) => role === "check");
     const hasPassed = mismatches.length === 0 && checked.every(({ verdict }) => verdict === "same");
     const matched = hasPassed ? checked : [];
-    if (doubted.length + matched.length === 0 && measured === null) return;
+    if (doubted.length + matched.length === 0 && noise === null) return;
     const nowMs = this.parts.unixMs();
     await this.#update((record) => {
       const streak = withAnswer(record.streak, doubted);
@@ -149,7 +150,7 @@ export class VectorChecks {
     const { versions: { marks }, retention, statistics, unixMs } = this.parts;
     const { request, subject, standing } = this;
     const latestMs = mismatches.reduce((most, it) => Math.max(most, it.storedAtMs), 0);
-    if (mismatches.some(({ hasOtherWidth }) => hasOtherWidth)) {
+    if (mismatches.some(({ role, hasOtherWidth }) => hasOtherWidth && role !== "audit")) {
       statistics.add(request.model, "retirements");
       return await marks.add(request, latestMs, { subject, state: "retired" });
     }

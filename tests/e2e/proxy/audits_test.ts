@@ -41,7 +41,10 @@ function countsOf(proxy: ProxyClient): Promise<number[]> {
 
 Deno.test("an audit", async (t) => {
   using clock = new ServerClock();
-  await using setup = await startProxy({ clock, flags: ["--proxy-audit-share", "100%"] });
+  await using setup = await startProxy({
+    clock,
+    flags: ["--proxy-audit-share", "100%", "--proxy-log"],
+  });
   const { model, proxy } = setup;
   const storeAndCheck = async () => {
     clock.advance(DAY_MS);
@@ -80,7 +83,7 @@ Deno.test("an audit", async (t) => {
       }
     },
 
-    async "is compared after its client has left"() {
+    async "is compared after its client has left, who then waits for no other"() {
       await storeAndCheck();
       const release = model.hold();
       const client = new AbortController();
@@ -88,10 +91,20 @@ Deno.test("an audit", async (t) => {
       await until("the audit", () => model.calls.length, Boolean);
       client.abort();
       await assert.rejects(answer);
+      await until(
+        "the departure",
+        () => setup.server.output().stderr.includes("client-left"),
+        Boolean,
+      );
       model.vectorOf = () => [2, 0.5];
       release();
       await until("the doubt", () => embed(proxy, "c", CACHED_ONLY), (it) => it === "error");
       assert.equal(await embed(proxy, "bc"), "miss 2 2");
+      clock.advance(2 * DAY_MS);
+      await embed(proxy, "b");
+      assert.equal(await embed(proxy, "c"), "hit 2");
+      await until("the second audit", () => countsOf(proxy), ([audits]) => audits === 2);
+      clock.advance(60 * DAY_MS);
     },
   });
   await t.step("that hangs holds up neither the hit nor a shutdown", async () => {

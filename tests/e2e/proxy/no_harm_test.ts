@@ -200,6 +200,9 @@ Deno.test("the proxy does no harm", async (t) => {
         const { text } = await ask(`${"a".repeat(10)}bc`);
         assert.deepEqual([JSON.parse(text), sent()], [errorAt(11), ["bc"]]);
       }
+      const detailAt = (at: number) => ({ loc: ["body", "input", at], msg: "é" });
+      model.behave = (call) => sendJson(call, { detail: [detailAt(0)] }, 422);
+      assert.deepEqual(JSON.parse((await ask("acbc")).text).detail, [1, 3].map(detailAt));
     },
 
     async "answers that cannot be joined fail, and the retry is forwarded unchanged"() {

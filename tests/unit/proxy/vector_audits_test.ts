@@ -90,14 +90,35 @@ for (const path of [BATCH, SINGLE]) {
   });
 }
 
-Deno.test("audits share the call for new inputs, and their unusable vectors are not served", async () => {
+Deno.test("an audit neither fails the call for new inputs, nor delays a slow request", async () => {
   using cache = await startChecked(BATCH);
-  cache.model.vectorOf = (_, input) => input === RIGHT ? [0, 0] : [1, 0.5];
   cache.model.calls.length = 0;
-  await cache.expect(`${RIGHT} new`, "miss 1 1");
-  assert.deepEqual(cache.model.calls, [[RIGHT, "new"]]);
+  cache.onAnswer = () => {
+    cache.model.status = 429;
+  };
+  await cache.expect(`${RIGHT} new`, "partial 1 1");
+  assert.deepEqual(cache.model.calls, [["new"]]);
+  cache.onAnswer = () => {};
+  cache.model.status = 200;
+  await cache.wait(120);
+  const startMs = Date.now();
+  cache.delayMs = 1900;
+  await cache.expect(`${RIGHT} slow`, "partial 1 1");
+  assert.ok(Date.now() - startMs < 2200);
+  cache.delayMs = 0;
   await cache.expect(`${WRONG} other`, "miss 1 1");
   await cache.expect(`${WRONG} other`, "hit 1 1");
+});
+
+Deno.test("an audit retires vectors only if a second answer agrees", async () => {
+  for (const other of [[2, 0.5], [2, 0.5, 0]]) {
+    for (const [callCount, ending] of [[1, "ended"], [2, "retired"]] as const) {
+      using cache = await startChecked(BATCH);
+      cache.model.vectorOf = () => cache.model.calls.length < callCount ? other : [1, 0.5];
+      await cache.embed(texts(10, 120));
+      assert.deepEqual(cache.rulings, ["in doubt", ending]);
+    }
+  }
 });
 
 Deno.test("a hung model gets a bounded number of audits", async () => {

@@ -75,12 +75,12 @@ Deno.test("just after a doubt, a slightly different check covers nothing and beg
   assert.deepEqual(cache.rulings, ["in doubt", "ended", "in doubt"]);
 });
 
-Deno.test("a lone outlier costs a large batch about 100 inputs", async () => {
+Deno.test("a lone outlier costs a large batch about 200 inputs", async () => {
   using cache = await AgedCache.start(BATCH, 2000, [SECOND]);
   await cache.embed([FIRST]);
   cache.auditNext();
   await cache.embed(texts(1, 2000));
-  assert.deepEqual(cache.model.calls.map(({ length }) => length), [1, 101, 1]);
+  assert.deepEqual(cache.model.calls.map(({ length }) => length), [1, 101, 100, 1]);
   await cache.expect(SECOND, "hit 1");
 });
 

@@ -1,6 +1,6 @@
-// The audit of a request that would otherwise hit. It never fails the request, and may outlive it.
+// The audit of a request that has all its vectors. It never fails the request, and may outlive it.
 import type { Bytes } from "../messages/body_source.ts";
-import type { CheckParts } from "./check_parts.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import type { Finding, Sample } from "./sample.ts";
 import { SampleCalls, type SampleInputs } from "./sample_calls.ts";
 import { SampleJudge } from "./sample_judge.ts";
@@ -21,18 +21,20 @@ const INPUT_BYTES = 128;
 
 /**
  * Returns a finding for each sample, or null if the model fails or is late. The samples must own their
- * memory. `inputsIn` gets a copy of the request's body.
+ * memory. `inputsIn` gets a copy of the request's body. The wait counts from `startedAtMs` on the
+ * sweep's clock, so a request that was slow anyway gets no slower.
  */
-export async function auditHit(
+export async function runAudit(
   checks: VectorChecks,
   samples: readonly AuditSample[],
-  body: Bytes,
+  { body, client }: Pick<CacheableRequest, "body" | "client">,
   inputsIn: (body: Bytes) => SampleInputs,
+  startedAtMs: number,
 ): Promise<Finding[] | null> {
   const { parts, request } = checks;
   const { audits, budget, sweep } = parts;
   if (audits.runningCount >= (budget.isSpent ? 1 : RUNNING_AUDITS_MAX)) return null;
-  const pause = (): void => audits.pause(request.version.scope, parts.unixMs());
+  const { scope } = request.version;
   const inputs = inputsIn(new Uint8Array(body));
   const charge = budget.open();
   const endsAtMs = sweep.nowMs() + CALL_MS_MAX;
@@ -46,13 +48,20 @@ export async function auditHit(
   }).finally(() => {
     audits.runningCount--;
     charge.release();
-    if (calls.hasFailed) pause();
+    if (calls.hasFailed) audits.pause(scope);
   });
   const timely = sweep.limit(running, WAIT_MS_MAX).then((findings) => {
-    if (findings === null) pause();
-    return findings;
+    if (findings === null) audits.pause(scope);
+    return { findings };
   });
-  return await unlessMemoryIsShort(parts, timely);
+  if (client.hasLeft || audits.isImpatient(scope)) return null;
+  // While it waits, the request holds memory that other hits may need.
+  while (!budget.isSpent && sweep.nowMs() - startedAtMs < WAIT_MS_MAX) {
+    const ended = await sweep.limit(timely, 0);
+    if (client.hasLeft) audits.noteImpatient(scope);
+    if (ended !== null || client.hasLeft) return ended?.findings ?? null;
+  }
+  return null;
 }
 
 async function compare(
@@ -68,17 +77,4 @@ async function compare(
   const wrong = samples.filter((_, i) => findings[i].verdict === "different");
   if (wrong.length > 0) await checks.parts.store.delete(wrong.map(({ key }) => key));
   return findings;
-}
-
-/** Stops waiting when other hits need the memory in which the request holds its vectors. */
-async function unlessMemoryIsShort<Result>(
-  { budget, sweep }: CheckParts,
-  waiting: Promise<Result>,
-): Promise<Result | null> {
-  const settled = waiting.then((result) => ({ result }));
-  while (!budget.isSpent) {
-    const found = await sweep.limit(settled, 0);
-    if (found !== null) return found.result;
-  }
-  return null;
 }
