@@ -5,6 +5,7 @@ import type { Bytes } from "../messages/body_source.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { Swept } from "../resources/sweep.ts";
+import { isQuotaLow } from "./announced_limits.ts";
 import type { CheckParts, VectorRequest } from "./check_parts.ts";
 
 /** A request's distinct inputs. */
@@ -24,7 +25,8 @@ export function wholeInput(body: Bytes, format: string): SampleInputs {
 }
 
 export class SampleCalls {
-  hasFailed = false;
+  /** Whether a call has failed, or has come close to a rate limit. */
+  needsPause = false;
 
   /** A call is cancelled once `isWanted` returns false. */
   constructor(
@@ -49,7 +51,7 @@ export class SampleCalls {
     statistics.add(model, "callMs", Math.round(sweep.nowMs() - sentAtMs));
     const answers = answer && await this.inputs.split(answer, indexes);
     if (answers === null) statistics.notStored(model, answer === null ? "status" : "incomplete");
-    this.hasFailed ||= answers === null;
+    this.needsPause ||= answers === null;
     return answers;
   }
 
@@ -70,7 +72,8 @@ export class SampleCalls {
       },
     };
     const exchange = upstream.send(this.request.upstream, body, {
-      onHead({ status }) {
+      onHead: ({ status, headers }) => {
+        this.needsPause ||= isQuotaLow(headers);
         if (status !== 200) end(null);
       },
       onData: (piece) => {

@@ -1,6 +1,7 @@
 // The audit of a request that has all its vectors. It never fails the request, and may outlive it.
 import type { Bytes } from "../messages/body_source.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { clientTimeoutMs } from "./announced_limits.ts";
 import type { Finding, Sample } from "./sample.ts";
 import { SampleCalls, type SampleInputs } from "./sample_calls.ts";
 import { SampleJudge } from "./sample_judge.ts";
@@ -48,15 +49,16 @@ export async function runAudit(
   }).finally(() => {
     audits.runningCount--;
     charge.release();
-    if (calls.hasFailed) audits.pause(scope);
+    if (calls.needsPause) audits.pause(scope);
   });
   const timely = sweep.limit(running, WAIT_MS_MAX).then((findings) => {
     if (findings === null) audits.pause(scope);
     return { findings };
   });
   if (client.hasLeft || audits.isImpatient(scope)) return null;
+  const waitMs = Math.min(WAIT_MS_MAX, clientTimeoutMs(request.upstream.headers) / 2);
   // While it waits, the request holds memory that other hits may need.
-  while (!budget.isSpent && sweep.nowMs() - startedAtMs < WAIT_MS_MAX) {
+  while (!budget.isSpent && sweep.nowMs() - startedAtMs < waitMs) {
     const ended = await sweep.limit(timely, 0);
     if (client.hasLeft) audits.noteImpatient(scope);
     if (ended !== null || client.hasLeft) return ended?.findings ?? null;

@@ -83,6 +83,17 @@ Deno.test("an audit", async (t) => {
       }
     },
 
+    async "leaves half of a rate limit to other calls"() {
+      await storeAndCheck();
+      model.behave = (call) => {
+        call.response.setHeader("x-ratelimit-limit-requests", 4);
+        call.response.setHeader("x-ratelimit-remaining-requests", 4 - model.calls.length);
+        return model.answer(call);
+      };
+      for (const letter of LETTERS) await embed(proxy, letter);
+      assert.equal(model.calls.length, 3);
+    },
+
     async "is compared after its client has left, who then waits for no other"() {
       await storeAndCheck();
       const release = model.hold();

@@ -121,6 +121,15 @@ Deno.test("an audit retires vectors only if a second answer agrees", async () =>
   }
 });
 
+Deno.test("an audit takes at most half of the timeout that an SDK announces", async () => {
+  for (const name of ["x-stainless-timeout", "x-stainless-read-timeout"]) {
+    using cache = await startChecked(BATCH);
+    cache.delayMs = 700;
+    await cache.expect(RIGHT, "hit 1", { [name]: "1" });
+    for (const value of ["2", "None"]) await cache.expect(RIGHT, "miss 1", { [name]: value });
+  }
+});
+
 Deno.test("a hung model gets a bounded number of audits", async () => {
   using cache = await startChecked(BATCH);
   cache.delayMs = 1e9;
