@@ -39,6 +39,9 @@ for (const path of [BATCH, SINGLE]) {
     }
     cache.model.vectorOf = () => [0, 0];
     await cache.expect(RIGHT, "miss 1");
+    assert.equal(await cache.embed([RIGHT]), 1);
+    cache.restart("--proxy-vector-tolerance", "3");
+    await cache.expect(RIGHT, "miss 1");
     assert.deepEqual(cache.rulings, []);
   });
 

@@ -136,6 +136,40 @@ Deno.test("a retirement costs other parameters a check, and other clients nothin
   assert.deepEqual(cache.rulings, ["in doubt", "retired"]);
 });
 
+Deno.test("one change puts each set of parameters in doubt under the same mark", async () => {
+  using cache = await AgedCache.start(BATCH, 1);
+  const other = (input: string) => cache.post({ ...cache.requestFor(input), dimensions: 2 });
+  await other("a b c");
+  cache.model.weights = 2;
+  await cache.expect(FIRST, "miss 2");
+  assert.equal(await other("a"), "miss 2");
+  await cache.expect(FIRST, "hit 2");
+  cache.model.weights = 1;
+  assert.equal(await other("b c"), "miss 1 1");
+});
+
+Deno.test("a match from before a mismatch covers nothing after it", async () => {
+  using cache = await AgedCache.start(BATCH, 1);
+  const other = (input: string) => ({ ...cache.requestFor(input), dimensions: 2 });
+  await cache.post(other("a b"));
+  await cache.skip(48);
+  cache.delayMs = 500;
+  const early = cache.start(other("a"));
+  await cache.clock.advance(10);
+  cache.delayMs = 0;
+  cache.model.weights = 2;
+  await cache.expect(FIRST, "miss 2");
+  await cache.wait(1);
+  assert.deepEqual([await early, await cache.post(other("b"))], ["miss 1", "miss 2"]);
+});
+
+Deno.test("vectors in doubt hit once checks are turned off", async () => {
+  using cache = await AgedCache.start(BATCH, 2, [FIRST]);
+  await cache.embed([FIRST]);
+  cache.restart("--proxy-revalidate", "0");
+  await cache.expect(SECOND, "hit 1");
+});
+
 Deno.test("a doubt holds when no further ruling fits", async () => {
   using cache = await AgedCache.start(BATCH, 5, [FIRST]);
   const ruling = {
