@@ -1,5 +1,7 @@
 // Corrects the positions in an error about some of a batch's inputs, so that they count all of them.
 import { Buffer } from "node:buffer";
+import { latin1 } from "../../bytes/latin1.ts";
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import { type Bytes, totalBytes } from "../messages/body_source.ts";
@@ -26,7 +28,7 @@ const ERROR_BYTES_MAX = 2 ** 20;
 export function withClientPositions(error: BatchAnswer, ordered: readonly Slot[]): ProxyAnswer {
   const { status, headers, body, sent } = error;
   if ("next" in body || totalBytes(body) > ERROR_BYTES_MAX) return error;
-  const text = Buffer.concat(body).toString("latin1")
+  const text = latin1(joinBytes(body))
     .replace(POSITION, (index) => `${sent[Number(index)]?.position ?? index}`);
   const corrected = new Uint8Array(Buffer.from(text, "latin1"));
   return { status, headers, body: withRepeats(corrected, ordered) };
@@ -37,9 +39,7 @@ function withRepeats(error: Bytes, ordered: readonly Slot[]): Bytes[] {
   const list = fieldsOf(error)?.get("detail");
   const spans = list && elementsOf(error, list, INPUTS_MAX);
   if (!spans?.length) return [error];
-  const details = spans.map(({ start, end }) =>
-    Buffer.from(error.subarray(start, end)).toString("latin1")
-  );
+  const details = spans.map(({ start, end }) => latin1(error.subarray(start, end)));
   const byPosition = Map.groupBy(details, (detail) => Number(detail.match(POSITION)?.[0]));
   let added = "";
   ordered.forEach(({ position }, at) => {
