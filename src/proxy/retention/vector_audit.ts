@@ -38,8 +38,11 @@ export async function runAudit(
   const { scope } = request.version;
   const inputs = inputsIn(new Uint8Array(body));
   const charge = budget.open();
-  const endsAtMs = sweep.nowMs() + CALL_MS_MAX;
-  const calls = new SampleCalls(parts, request, inputs, charge, () => sweep.nowMs() < endsAtMs);
+  const sentAtMs = sweep.nowMs();
+  // The audits of a hung model must not keep the memory that hits need.
+  const isWanted = (): boolean =>
+    sweep.nowMs() - sentAtMs < (budget.isSpent ? WAIT_MS_MAX : CALL_MS_MAX);
+  const calls = new SampleCalls(parts, request, inputs, charge, isWanted);
   charge.add(CALL_BYTES + body.length + inputs.count * INPUT_BYTES);
   for (const { old } of samples) charge.add(old.length);
   audits.runningCount++;

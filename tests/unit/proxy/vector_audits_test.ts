@@ -1,5 +1,6 @@
 // The random audits of old vectors, on a simulated clock.
 import assert from "node:assert/strict";
+import { COUNTER } from "../../../src/telemetry/metrics.ts";
 import { AgedCache, BATCH, SINGLE, texts } from "../../support/proxy/simulation/aged_cache.ts";
 import { WeeklyJob } from "../../support/proxy/simulation/weekly_job.ts";
 import { SEED } from "../../support/seed.ts";
@@ -131,6 +132,18 @@ Deno.test("an audit takes at most half of the timeout that an SDK announces", as
     await cache.expect(RIGHT, "hit 1", { [name]: "1" });
     for (const value of ["2", "None"]) await cache.expect(RIGHT, "miss 1", { [name]: value });
   }
+});
+
+Deno.test("a late audit gives up its memory when the buffers are full", async () => {
+  using cache = await startChecked(BATCH);
+  const { counters } = cache.engine.metrics;
+  const idleBytes = counters[COUNTER.proxyBytesNow];
+  cache.delayMs = 1e9;
+  await cache.expect(RIGHT, "hit 1");
+  counters[COUNTER.proxyBytesNow] += 2 ** 40;
+  await cache.wait(1);
+  counters[COUNTER.proxyBytesNow] -= 2 ** 40;
+  assert.equal(counters[COUNTER.proxyBytesNow], idleBytes);
 });
 
 Deno.test("a hung model gets a bounded number of audits", async () => {
