@@ -40,7 +40,9 @@ export async function reviewAnswer(
   let findings: Finding[] | null = null;
   const mayAudit = role === undefined && !request.directives.onlyIfCached &&
     storedAtMs < checks.oldBeforeMs;
-  if (mayAudit && parts.audits.draw([vector], request.version.scope).length > 0) {
+  if (
+    mayAudit && parts.audits.draw([vector], request.version.scope, request.upstream.url).length > 0
+  ) {
     const sample: AuditSample = {
       ...vector,
       role: "audit",

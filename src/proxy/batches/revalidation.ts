@@ -137,7 +137,7 @@ export class Revalidation {
     const old = [...slots.keys()].filter((i) =>
       !slots[i].isComputed && timeOf(slots[i]) < oldBeforeMs
     );
-    const drawn = parts.audits.draw(old, request.version.scope);
+    const drawn = parts.audits.draw(old, request.version.scope, request.upstream.url);
     if (drawn.length > 0) await this.#audit(drawn.map((index) => this.#vectorAt(index)));
   }
 

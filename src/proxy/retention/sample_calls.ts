@@ -56,7 +56,7 @@ export class SampleCalls {
   }
 
   #send(body: Bytes): Promise<Bytes | null> {
-    const { upstream, sweep } = this.parts;
+    const { upstream, sweep, audits } = this.parts;
     const { promise, resolve } = Promise.withResolvers<Bytes | null>();
     const pieces: Bytes[] = [];
     let lengthBytes = 0;
@@ -74,6 +74,7 @@ export class SampleCalls {
     const exchange = upstream.send(this.request.upstream, body, {
       onHead: ({ status, headers }) => {
         this.needsPause ||= isQuotaLow(headers);
+        audits.noteStatus(this.request.upstream.url, status);
         if (status !== 200) end(null);
       },
       onData: (piece) => {

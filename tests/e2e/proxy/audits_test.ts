@@ -20,6 +20,7 @@ import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const DAY_MS = 86_400_000;
 const LETTERS = "abcdefghijklmnopqrstuvwxyz";
+const PATIENT = { "x-stainless-timeout": "600" };
 const CACHED_ONLY = { "cache-control": "only-if-cached" };
 
 function requestFor(letters: string): object {
@@ -27,7 +28,10 @@ function requestFor(letters: string): object {
 }
 
 async function embed(proxy: ProxyClient, letters: string, headers = {}): Promise<string> {
-  const { cache, text } = await proxy.post(EMBEDDINGS, requestFor(letters), headers);
+  const { cache, text } = await proxy.post(EMBEDDINGS, requestFor(letters), {
+    ...PATIENT,
+    ...headers,
+  });
   return outcomeOf(cache, text);
 }
 
@@ -59,7 +63,7 @@ Deno.test("an audit", async (t) => {
     async "is billed and counted, and saves nothing"() {
       await storeAndCheck();
       await embed(proxy, "1");
-      const { cache, text } = await proxy.post(EMBEDDINGS, requestFor("b1c"));
+      const { cache, text } = await proxy.post(EMBEDDINGS, requestFor("b1c"), PATIENT);
       assert.deepEqual([cache, JSON.parse(text).usage.total_tokens], ["fwd=partial", 2]);
       assert.deepEqual(await countsOf(proxy), [2, 0, 0]);
       const info = String(await proxy.command("INFO", "proxy"));
@@ -98,7 +102,7 @@ Deno.test("an audit", async (t) => {
       await storeAndCheck();
       const release = model.hold();
       const client = new AbortController();
-      const answer = proxy.open(EMBEDDINGS, requestFor("b"), {}, client.signal);
+      const answer = proxy.open(EMBEDDINGS, requestFor("b"), PATIENT, client.signal);
       await until("the audit", () => model.calls.length, Boolean);
       client.abort();
       await assert.rejects(answer);
@@ -184,4 +188,18 @@ Deno.test("a doubt and a retirement hold on other nodes", needs("nats-server"), 
   );
   assert.equal(await embed(replica, "opq"), "miss 2 2 2");
   assert.deepEqual(await countsOf(replica), [0, 1, 0]);
+});
+
+Deno.test("a replica's audit ends a wrong vector on all nodes", needs("nats-server"), async () => {
+  await using model = await MockModel.start();
+  await using group = await NodeGroup.start();
+  const flags = [...proxyFlags(model.url), "--proxy-audit-share=100", "--cluster-forward=yes"];
+  const primary = await ProxyClient.of(await group.primary([await group.add(...flags)]));
+  const replica = await ProxyClient.of(await group.add(...flags, "--proxy-revalidate", "1s"));
+  model.vectorOf = (input) => [input === "b" ? 9 : 1, 0.5];
+  await embed(primary, "abc");
+  model.vectorOf = () => [1, 0.5];
+  await until("the audit", () => embed(replica, "abc"), (it) => it.endsWith(" 1 1 1"));
+  assert.match(await embed(primary, "b"), / 1$/);
+  assert.ok((await countsOf(replica))[0] > 0);
 });

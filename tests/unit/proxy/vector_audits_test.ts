@@ -7,6 +7,7 @@ import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 
 const [FIRST, RIGHT, WRONG] = texts(0, 3);
+const PATIENT = { "x-stainless-timeout": "600" };
 
 /** Returns a cache whose check has passed, and which audits every old vector. */
 async function startChecked(path: string, ...flags: string[]): Promise<AgedCache> {
@@ -50,8 +51,8 @@ for (const path of [BATCH, SINGLE]) {
     using cache = await startChecked(path);
     const startMs = Date.now();
     cache.delayMs = 30_000;
-    await cache.expect(WRONG, "hit 9");
-    await cache.expect(RIGHT, "hit 1");
+    await cache.expect(WRONG, "hit 9", PATIENT);
+    await cache.expect(RIGHT, "hit 1", PATIENT);
     assert.equal(Math.floor((Date.now() - startMs) / 250), 8);
     cache.delayMs = 0;
     await cache.wait(30);
@@ -107,7 +108,7 @@ Deno.test("an audit neither fails the call for new inputs, nor delays a slow req
   await cache.wait(120);
   const startMs = Date.now();
   cache.delayMs = 1900;
-  await cache.expect(`${RIGHT} slow`, "partial 1 1");
+  await cache.expect(`${RIGHT} slow`, "partial 1 1", PATIENT);
   assert.ok(Date.now() - startMs < 2200);
   cache.delayMs = 0;
   await cache.expect(`${WRONG} other`, "miss 1 1");
@@ -134,12 +135,42 @@ Deno.test("an audit takes at most half of the timeout that an SDK announces", as
   }
 });
 
+Deno.test("a client that announces no timeout waits for an audit only briefly", async () => {
+  using cache = await startChecked(BATCH);
+  const startMs = Date.now();
+  cache.delayMs = 700;
+  await cache.expect(WRONG, "hit 9");
+  assert.ok(Date.now() - startMs <= 150);
+  await cache.wait(1);
+  await cache.expect(WRONG, "miss 1");
+});
+
+Deno.test("audits take few calls if the model is hosted, or has answered 429", async () => {
+  for (const cause of ["none", "https", "miss", "audit"]) {
+    using cache = new AgedCache(BATCH, `${cause === "https" ? "https" : "http"}://model.invalid`);
+    await cache.embed(texts(0, 50));
+    await cache.skip(48);
+    await cache.embed([FIRST]);
+    cache.model.status = 429;
+    cache.auditNext();
+    if (cause === "miss") await cache.expect("new", "429");
+    if (cause === "audit") await cache.expect(RIGHT, "hit 1");
+    cache.model.status = 200;
+    await cache.skip(1);
+    let drawCount = 0;
+    cache.random = () => drawCount++ % 50 / 50;
+    const sizes = [];
+    for (let i = 0; i < 100; i++) sizes.push(await cache.embed(texts(0, 50)));
+    assert.deepEqual(sizes.filter(Boolean), cause === "none" ? Array(100).fill(1) : [1, 50, 50]);
+  }
+});
+
 Deno.test("a late audit gives up its memory when the buffers are full", async () => {
   using cache = await startChecked(BATCH);
   const { counters } = cache.engine.metrics;
   const idleBytes = counters[COUNTER.proxyBytesNow];
   cache.delayMs = 1e9;
-  await cache.expect(RIGHT, "hit 1");
+  await cache.expect(RIGHT, "hit 1", PATIENT);
   counters[COUNTER.proxyBytesNow] += 2 ** 40;
   await cache.wait(1);
   counters[COUNTER.proxyBytesNow] -= 2 ** 40;
