@@ -19,6 +19,7 @@ export const CLASSIFICATION: AnswerShape = {
         : isListOf(result, isScoredLabel),
     (name) => CLASSIFICATION_FIELD.test(name),
   ),
+  makerId: /^(?:infinity|classify)-/,
   classCount: (result) => Object(isObject(result) ? result.probs : result).length ?? 0,
   mayOmitClasses: (result) => Array.isArray(result) && !isDistribution(result),
 };
@@ -29,6 +30,7 @@ export const MODERATION: AnswerShape = {
     "results",
     (result) => isObject(result) && isObject(result.categories) && isObject(result.category_scores),
   ),
+  makerId: /^(?:modr-|[\da-f]{32}$)/,
   classCount: (result) => Object.keys(Object(result).category_scores ?? {}).length,
 };
 
@@ -66,6 +68,7 @@ function resultsIn(
   return {
     isAnswer: (answer) => isEnvelope(answer) && isListOf(answer[field], isResult),
     isEnvelope,
+    hasOwnField: (answer) => !Object.keys(answer).every(isKnown),
     isResult,
   };
 }

@@ -52,6 +52,10 @@ export interface AnswerShape {
   isResult?(result: unknown): boolean;
   /** Checks the other fields of such an answer. */
   isEnvelope?(answer: JsonObject): boolean;
+  /** Whether those include one that the API lacks, and which a route may set for other inputs. */
+  hasOwnField?(answer: JsonObject): boolean;
+  /** Matches the `id` in answers of the makers' own servers, which have no side effects. */
+  readonly makerId?: RegExp;
   /** Returns the number of classes in such a result. */
   classCount?(result: unknown): number;
   /** Whether a result may list only the likeliest of its model's classes. */

@@ -131,7 +131,7 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
       splitAnswer(request.api, buffer.bytes, sent.length, vectorFormat(request)),
       pace,
     );
-    if (request.api.shape) this.noteShape(Boolean(split));
+    if (request.api.shape) this.noteShape(split?.envelope ?? null);
     if (!split) return obstacle ?? "incomplete";
     const isRowRule = request.api.list!.kind === "rows";
     const indexes = isRowRule ? split.items.map((item) => rowIndexOf(item.body, item)) : null;

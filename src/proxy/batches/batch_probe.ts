@@ -67,7 +67,7 @@ export class BatchProbe extends RequestCall<CacheResult> implements CallOwner {
     const copy = this.charge.allocate(buffer.lengthBytes);
     copy.set(buffer.bytes);
     const split = await pacer.run(splitAnswer(request.api, copy, outputs.ordered.length));
-    this.noteShape(split !== null);
+    this.noteShape(split?.envelope ?? null);
     if (split === null) return "shape";
     if (obstacle !== null) return obstacle;
     const entries = entriesOf(split, request.inputs!, request, modelMs);

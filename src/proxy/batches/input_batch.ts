@@ -118,7 +118,7 @@ export class InputBatch {
 
   /** Replaces the outputs that may be of another model than the latest answer. */
   async #keepToOneModel(): Promise<Exit | null> {
-    const { versions, provenPaths } = this.#parts;
+    const { versions } = this.#parts;
     const { api, version } = this.#request;
     const outputs = this.#outputs;
     while (await this.#revalidation?.resume()) {
@@ -136,10 +136,22 @@ export class InputBatch {
     if (exit !== null || this.#isOneAnswer || findMismatch(outputs.present(), api) === null) {
       return exit;
     }
-    // The model has answered in parts that differ, and none of the inputs may be sent again.
-    provenPaths.suspend(this.#request);
-    if (areOfTwoModels(outputs.present(), api)) throw unjoinable("are of two models");
-    return null;
+    return await this.#resolveUnequalParts();
+  }
+
+  /** Ends a batch whose inputs have all been sent, in calls whose results differ in shape or model. */
+  async #resolveUnequalParts(): Promise<Exit | null> {
+    const { api } = this.#request;
+    const outputs = this.#outputs;
+    const envelope = this.#envelope ?? {};
+    this.#parts.provenPaths.suspend(this.#request);
+    if (!areOfTwoModels(outputs.present(), api)) return null;
+    const isMakers = api.shape?.makerId?.test(`${envelope.id}`) &&
+      !api.shape.hasOwnField!(envelope);
+    if (!isMakers) throw unjoinable("are of two models");
+    for (const slot of outputs.slots) slot.isSent = false;
+    outputs.discard();
+    return await this.#call("unifying");
   }
 
   /** A further call is needed for inputs that other calls had. */

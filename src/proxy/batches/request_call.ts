@@ -16,6 +16,7 @@ import type { Charge } from "../resources/buffer_budget.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import type { Slot } from "./batch_outputs.ts";
 import { partialBody } from "./batch_request.ts";
+import type { Envelope } from "./envelope.ts";
 
 export abstract class RequestCall<Result> {
   readonly buffer: AnswerBuffer;
@@ -62,13 +63,14 @@ export abstract class RequestCall<Result> {
     return storingObstacle(this.head!, this.request.upstream.url, this.parts.ignoresNoStore);
   }
 
-  /** Records whether the whole answer has its API's shape. A mere error is no sign of another API. */
-  protected noteShape(hasShape: boolean): void {
+  /** Takes the envelope of an answer in its API's shape, or null. A mere error is no sign of another API. */
+  protected noteShape(envelope: Envelope | null): void {
     const { request, buffer: { bytes }, parts: { provenPaths } } = this;
-    const hasOwnResults = !hasShape &&
-      isFilled(bytes, fieldsOf(bytes)?.get(request.api.list!.outputs));
-    if (hasOwnResults) provenPaths.markAsOwn(request);
-    else provenPaths.note(request, hasShape);
+    const isOwn = envelope === null
+      ? isFilled(bytes, fieldsOf(bytes)?.get(request.api.list!.outputs))
+      : request.api.shape!.hasOwnField!(envelope);
+    if (isOwn) provenPaths.markAsOwn(request);
+    else provenPaths.note(request, envelope !== null);
   }
 
   /** Counts the inputs as sent, and returns a body with them: the client's own if `isOriginal`. */

@@ -137,7 +137,7 @@ Deno.test("the proxy does no harm", async (t) => {
     },
 
     async "a route that has once had a field of its own gets whole batches from then on"() {
-      for (const first of ["ab", "b"]) {
+      for (const first of ["ab", "b", "d"]) {
         await prove();
         serve((texts) => ({
           ...infinity(texts),
@@ -256,13 +256,24 @@ Deno.test("the proxy does no harm", async (t) => {
       assert.deepEqual(sent(), ["b", "ab"]);
     },
 
-    async "replicas with two models fail one batch, and then get whole batches"() {
+    async "an own route's replicas with two models fail one batch, and then get whole batches"() {
       for (const [ending, route] of CLASSIFIERS) {
         await prove(route, ending);
         serve((texts) => route(texts, model.calls.length % 2 === 1 ? 4 : 2));
         assert.match((await ask("ab")).text, /are of two models/);
         for (const texts of ["ab", "ac", "ad"]) assert.equal((await ask(texts)).status, 200);
         assert.deepEqual(sent(), ["b", "a", "ab", "ac", "ad"]);
+      }
+    },
+
+    async "replicas of a maker's server with two models fail no batch"() {
+      for (const [i, [ending, route]] of CLASSIFIERS.entries()) {
+        const id = ["infinity-1", "classify-1", "modr-1"][i];
+        await prove(route, ending);
+        serve((texts) => ({ id, ...route(texts, model.calls.length % 2 === 1 ? 4 : 2) }));
+        assert.deepEqual(JSON.parse((await ask("ab")).text), { id, ...route([..."ab"], 4) });
+        await ask("ac");
+        assert.deepEqual(sent(), ["b", "a", "ab", "ac"]);
       }
     },
 
