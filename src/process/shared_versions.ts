@@ -99,6 +99,16 @@ export class SharedVersions {
     return changed.sort((a, b) => b.changedAtMs - a.changedAtMs).slice(0, CHANGES_SHOWN);
   }
 
+  /** The time of each upstream's last new version, load, or retirement of vectors. */
+  get changeTimes(): Map<string, number> {
+    const times = new Map<string, number>();
+    for (const { upstream, version, changedAtMs, mismatches, ruledUntilMs } of this.byId.values()) {
+      const atMs = version === "retired" && ruledUntilMs || changedAtMs;
+      if (mismatches === undefined) times.set(upstream, Math.max(atMs, times.get(upstream) ?? 0));
+    }
+    return times;
+  }
+
   /**
    * Adds the records that are later than the known ones. Returns lines for the server log, or null if
    * the records do not fit.

@@ -4,9 +4,10 @@
 // recordings, `Recorder` answers all requests instead. The rule throughout: translate nothing, hash
 // everything, replay bytes.
 import { credentialsDoubt } from "../config/proxy_settings.ts";
+import { activeSpan } from "../runtime/active_span.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { servesProxy } from "../server/worker_ports.ts";
-import { ProxyRequests } from "../telemetry/proxy_requests.ts";
+import { COUNTER } from "../telemetry/metrics.ts";
 import {
   withClientError,
   withNotFoundCause,
@@ -22,7 +23,9 @@ import type { ProxyAnswer } from "./messages/answer_source.ts";
 import { totalBytes } from "./messages/body_source.ts";
 import { CrossedClose, ProxyError } from "./messages/proxy_error.ts";
 import { joinedValue } from "./messages/proxy_headers.ts";
+import { holdSpan } from "./messages/request_span.ts";
 import { withCacheStatus } from "./outcomes/cache_status.ts";
+import { ReportPublisher } from "./outcomes/report_publisher.ts";
 import { RequestReport } from "./outcomes/request_report.ts";
 import { missStatus } from "./recordings/miss_status.ts";
 import { Recorder } from "./recordings/recorder.ts";
@@ -43,7 +46,7 @@ export class ProxyService {
   readonly #parts: ServiceParts;
   readonly #guard: ProxyGuard;
   readonly #dispatcher: RequestDispatcher;
-  readonly #requests: ProxyRequests;
+  readonly #publisher: ReportPublisher;
   readonly #router: RequestRouter;
   readonly #recorder: Recorder | null;
   /** Requests that wait for their response's headers. */
@@ -59,7 +62,7 @@ export class ProxyService {
     this.#options = options;
     this.#parts = createParts(options, () => this.#servesHttp2);
     this.#guard = new ProxyGuard(config, settings, wrongPassword);
-    this.#requests = new ProxyRequests(services.metrics.memory.proxy.requests);
+    this.#publisher = new ReportPublisher(services, this.#parts.statistics, this.#parts.log);
     this.#dispatcher = new RequestDispatcher(this.#parts, services);
     this.#router = new RequestRouter(config);
     const hasRecorder = config.recordings !== null && servesProxy(config, workerIndex);
@@ -80,12 +83,17 @@ export class ProxyService {
   /** Resolves when the response has begun. */
   async serve(client: ClientExchange): Promise<void> {
     const { budget, statistics, log, pacer, sweep } = this.#parts;
-    const { method, url, lines } = client.head;
+    const { counters } = this.#options.metrics;
+    const { url, lines } = client.head;
+    const span = activeSpan?.();
+    // The runtime would end the span of an HTTP/2 request before its report is complete.
+    const releaseSpan = span && holdSpan(span);
     const charge = budget.open(), startedAtMs = sweep.nowMs();
     const report = new RequestReport(statistics, pathOf(url));
     let answer: ProxyAnswer, failure: unknown = null;
     let isCrossed = false;
     this.#pendingCount++;
+    counters[COUNTER.proxyRequestsNow]++;
     try {
       answer = await this.#answer(client, charge, report);
       answer = withCacheStatus(answer, report.outcome);
@@ -113,19 +121,21 @@ export class ProxyService {
       pacer.noteAnswer(bodyBytes);
       if (bodyBytes > PIECE_BYTES_MAX) charge.becomeOutput();
     }
-    const sentStatus = client.hasLeft ? null : answer.status;
-    if (sentStatus !== null) {
+    if (!client.hasLeft) {
       if (failure !== null) this.#options.logError(failure);
-      statistics.responded(answer.status);
+      answer = report.respond(answer);
     }
+    client.onEnded = (ending) => {
+      const summary = report.summary(isCrossed ? "broken" : ending, sweep.nowMs() - startedAtMs);
+      counters[COUNTER.proxyRequestsNow]--;
+      this.#publisher.publish(client.head, report, summary, span);
+      releaseSpan?.();
+    };
     if (isCrossed) client.disconnect?.();
     this.#sendingCount++;
     client.respond(this.#guard.withOrigin(client.head, answer), () => {
       this.#sendingCount--;
       charge.release();
-      const summary = report.summary(sentStatus, sweep.nowMs() - startedAtMs);
-      this.#requests.add(summary);
-      if (this.#options.engine.services.settings.logsProxyRequests) log.request(method, summary);
     }, charge);
   }
 
@@ -148,6 +158,7 @@ export class ProxyService {
     const doubt = names === config.proxyIgnoredHeaders.join(" ") ? null : credentialsDoubt(names);
     if (doubt !== null) this.#parts.log.warnOnce(`proxy-ignore-header ${doubt}`);
     this.#servesHttp2 = false;
+    this.#options.metrics.upstream.setOpenCalls(this.#parts.callClient.running);
     this.#parts.budget.trim();
     queueMicrotask(() => this.#parts.versions.sweep());
   }
@@ -187,6 +198,7 @@ export class ProxyService {
     const admitted = guard.authenticate(received) ??
       (recorder?.uploads.admits(received) ? received : await guard.refuse(received));
     const routed = this.#route(admitted, report);
+    report.routeIndex = routed.routeIndex;
     const reading = requestBody(client, routed.needsBody || recorder !== null, charge);
     const body = reading instanceof Promise ? await reading : reading;
     if (recorder !== null) {

@@ -9,6 +9,7 @@ import { isPublicOnly } from "./public_only.ts";
 export type Attributes = Readonly<Record<string, string | number>>;
 
 export interface Span {
+  spanContext(): { readonly traceId: string };
   updateName(name: string): void;
   setAttribute(name: string, value: string): Span;
   setStatus(status: { code: number; message?: string }): void;

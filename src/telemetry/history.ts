@@ -47,6 +47,13 @@ export const SAMPLE_FIELDS = [
   "upstream429PerS",
   "firstByteMsP50",
   "firstByteMsP99",
+  "brokenPerS",
+  "abandonedPerS",
+  // The times that the proxy's clients have waited in the last minute.
+  "hitMsP50",
+  "hitMsP99",
+  "missMsP50",
+  "missMsP99",
   // The WAL. These are 0 without persistence.
   "logFramesPerS",
   "logRecordsPerS",

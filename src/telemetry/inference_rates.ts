@@ -5,9 +5,9 @@ import type { MetricSource } from "./metric_source.ts";
 import { type NamespaceNumbers, namespaceNumbers } from "./namespace_numbers.ts";
 import { sumOf } from "./table/metric_group.ts";
 import { BYPASS_REASONS, type ModelCounter } from "./table/proxy_rows.ts";
-import { recentFirstByteTimes } from "./upstream_metrics.ts";
-import { bucketMiddleNs } from "./histogram.ts";
-import { percentileIndex, type RecentCounts } from "./recent_counts.ts";
+import { RecentTimes } from "./proxy_times.ts";
+
+const WAIT_WINDOW_S = 60;
 
 export type ModelNumbers = Record<ModelCounter, number> & { readonly name: string };
 
@@ -20,8 +20,8 @@ export function modelNumbers({ services }: MetricSource): ModelNumbers[] {
 
 export class InferenceRates {
   #namespaces = new Map<string, NamespaceNumbers>();
-  #firstByteTimes: RecentCounts | undefined;
-  #responses = 0;
+  #times: RecentTimes[] | undefined;
+  #timedCount = 0;
 
   /**
    * Returns the history fields for the `seconds` since the last call. `rate` converts a named total
@@ -63,19 +63,22 @@ export class InferenceRates {
       staleHitsPerS: ofNamespaces("staleHits"),
       leases: sumOf(all, ({ leases }) => leases),
       waiters: sumOf(all, ({ waiters }) => waiters),
-      ...this.#takeFirstByteTimes(source),
+      ...source.services.config.proxyPort !== null && this.#takeTimes(source),
     };
   }
 
-  #takeFirstByteTimes(source: MetricSource): Record<string, number> {
-    const responses = source.counter("upstreamResponses");
-    // An idle server does not read the histograms.
-    if (responses === this.#responses) return {};
-    this.#responses = responses;
-    this.#firstByteTimes ??= recentFirstByteTimes(source.services.metrics.memory.upstream);
-    const recent = this.#firstByteTimes.take();
-    const percentileMs = (part: number): number =>
-      bucketMiddleNs(percentileIndex(recent, part)) / 1000;
-    return { firstByteMsP50: percentileMs(0.5), firstByteMsP99: percentileMs(0.99) };
+  #takeTimes(source: MetricSource): Record<string, number> {
+    const { proxyTimes } = source.services.metrics.memory;
+    const timedCount = source.counter("upstreamResponses") + source.counter("proxyEnded");
+    const isIdle = timedCount === this.#timedCount;
+    this.#timedCount = timedCount;
+    this.#times ??= [
+      new RecentTimes(proxyTimes, ["firstByte"], 1),
+      new RecentTimes(proxyTimes, ["hit"], WAIT_WINDOW_S),
+      new RecentTimes(proxyTimes, ["miss", "partial", "collapsed"], WAIT_WINDOW_S),
+    ];
+    const [firstByteMsP50, firstByteMsP99, hitMsP50, hitMsP99, missMsP50, missMsP99] = this.#times
+      .flatMap((times) => times.advance(isIdle));
+    return { firstByteMsP50, firstByteMsP99, hitMsP50, hitMsP99, missMsP50, missMsP99 };
   }
 }

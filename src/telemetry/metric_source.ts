@@ -7,7 +7,7 @@ import type { LogNumber } from "../wal/wal_state.ts";
 import type { SampleField } from "./history.ts";
 import type { Counter } from "./metrics.ts";
 import type { MessageNumbers, SearchIndexNumbers, ServerFacts } from "./server_facts.ts";
-import { FirstByteTimes } from "./upstream_metrics.ts";
+import { ProxyTimes, type TimeKind } from "./proxy_times.ts";
 
 /** The age at which a history sample no longer counts as current. One is taken every second. */
 const SAMPLE_AGE_MS_MAX = 3000;
@@ -29,7 +29,6 @@ export class MetricSource {
   #rssBytes?: number;
   #databases?: readonly DatabaseNumbers[];
   #indexes?: readonly SearchIndexNumbers[];
-  #firstByteTimes?: FirstByteTimes;
 
   constructor(readonly services: ServerFacts, readonly store: Store, readonly nowMs: number) {}
 
@@ -77,10 +76,8 @@ export class MetricSource {
     return this.#indexes ??= this.services.searches.numbers();
   }
 
-  get firstByteTimes(): FirstByteTimes {
-    return this.#firstByteTimes ??= FirstByteTimes.ofAllWorkers(
-      this.services.metrics.memory.upstream,
-    );
+  proxyTimes(kind: TimeKind): ProxyTimes {
+    return new ProxyTimes(this.services.metrics.memory.proxyTimes, kind);
   }
 
   /** Returns a rate of the last full second. */

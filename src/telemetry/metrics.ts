@@ -15,6 +15,7 @@ import {
 import { createLabelledMemory, LabelledCounters } from "./labelled_counters.ts";
 import { VERSION_TEXT_BYTES } from "../process/shared_versions.ts";
 import { createRequestMemory } from "./proxy_requests.ts";
+import { createTimesMemory, WorkerTimes } from "./proxy_times.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
 import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
 import { createUpstreamMemory, WorkerUpstreamMetrics } from "./upstream_metrics.ts";
@@ -95,6 +96,7 @@ export interface MetricsMemory {
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
   readonly upstream: SharedArrayBuffer;
+  readonly proxyTimes: SharedArrayBuffer;
   /** The tables that the proxy's workers share; see proxy/service_parts.ts. */
   readonly proxy: Readonly<
     Record<
@@ -125,6 +127,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
     forecast: createForecastMemory(),
     ttls: createTtlMemory(),
     upstream: createUpstreamMemory(workerCount),
+    proxyTimes: createTimesMemory(workerCount),
     proxy: {
       requests: createRequestMemory(),
       misses: new SharedArrayBuffer(PROXY_MISSES_BYTES),
@@ -177,6 +180,7 @@ export class WorkerMetrics {
   readonly commands: WorkerCommandMetrics;
   readonly namespaces: WorkerNamespaceMetrics;
   readonly upstream: WorkerUpstreamMetrics;
+  readonly proxyTimes: WorkerTimes;
   readonly labelled: LabelledTables;
   readonly #histogram: Float64Array;
   readonly #process: Int32Array;
@@ -192,6 +196,7 @@ export class WorkerMetrics {
     this.commands = new WorkerCommandMetrics(memory.commands, workerIndex);
     this.namespaces = new WorkerNamespaceMetrics(memory.namespaces, workerIndex);
     this.upstream = new WorkerUpstreamMetrics(memory.upstream, workerIndex);
+    this.proxyTimes = new WorkerTimes(memory.proxyTimes, workerIndex);
     this.labelled = mapLabelled((rows, name) =>
       new LabelledCounters(memory.labelled[name][workerIndex], rows)
     ) as LabelledTables;
@@ -215,6 +220,7 @@ export class WorkerMetrics {
     this.commands.reset();
     this.namespaces.reset();
     this.upstream.reset();
+    this.proxyTimes.reset();
   }
 
   /**

@@ -1,4 +1,5 @@
 // The parts of the running server that telemetry reads, in addition to the store.
+import type { Config } from "../config/config.ts";
 import type { Settings } from "../config/settings.ts";
 import type { SharedClusterState } from "../process/shared_cluster_state.ts";
 import type { Ring } from "../wal/ring.ts";
@@ -29,7 +30,7 @@ export interface SearchIndexNumbers {
 }
 
 export interface ServerFacts {
-  readonly config: { readonly proxyPort: number | null; readonly workerCount: number };
+  readonly config: Pick<Config, "proxyPort" | "proxyRoutes" | "workerCount">;
   readonly settings: Settings;
   /** The WAL ring, or null without persistence. */
   readonly ring: Ring | null;

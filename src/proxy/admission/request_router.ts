@@ -14,13 +14,15 @@ import { changesModel } from "../apis/model_repository.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
 import { type CacheDirectives, cacheDirectives } from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import { routeOf, upstreamUrl } from "../upstream/upstream_url.ts";
+import { routeIndexOf, routeOf, upstreamUrl } from "../upstream/upstream_url.ts";
 
 export interface RoutedRequest {
   readonly received: UpstreamRequest;
   readonly target: UpstreamRequest;
   /** The upstream's URL, as in `--proxy`. */
   readonly base: string;
+  /** The route under which it is counted. */
+  readonly routeIndex: number;
   readonly endpoints: readonly Endpoint[];
   /** Whether `--proxy-bypass-path` keeps it out of the cache. */
   readonly isBypassed: boolean;
@@ -60,7 +62,18 @@ export class RequestRouter {
     const directives = cacheDirectives(headers);
     const isCached = endpoints.length > 0 && !isBypassed;
     const needsBody = isCached || changesModel(address);
-    this.#last = { received, target, base, endpoints, isBypassed, isCached, needsBody, directives };
+    const routeIndex = routeIndexOf(proxyRoutes, address);
+    this.#last = {
+      received,
+      target,
+      base,
+      routeIndex,
+      endpoints,
+      isBypassed,
+      isCached,
+      needsBody,
+      directives,
+    };
     return this.#last;
   }
 }

@@ -64,6 +64,8 @@ export class Call implements AnswerSink, Swept {
    */
   #heldMs = -Infinity;
   #sentAtMs = 0;
+  /** The part of the model's time that is in the statistics. */
+  #countedMs = 0;
   #heardAtMs: number;
   #wantedAtMs: number;
   #renewedAtMs: number;
@@ -227,7 +229,7 @@ export class Call implements AnswerSink, Swept {
   async #store(): Promise<void> {
     const { store, statistics, sweep } = this.#parts, { model } = this.#plan;
     const modelMs = sweep.nowMs() - this.#sentAtMs;
-    statistics.add(model, "callMs", Math.round(modelMs));
+    this.#countTime(sweep.recentMs);
     const entries = await this.#owner.check(modelMs);
     let obstacle = typeof entries === "string" ? entries : null;
     if (typeof entries === "object") {
@@ -258,8 +260,8 @@ export class Call implements AnswerSink, Swept {
   #end(ending: CallEnding): void {
     if (this.state === "ended") return;
     const { sweep, statistics } = this.#parts;
-    const isCut = ending !== "found" && (this.#isCalling || this.state === "relaying");
-    if (isCut) statistics.notStored(this.#plan.model, "status");
+    if (this.#isAtModel) this.#countTime(sweep.nowMs());
+    if (this.#isAtModel && ending !== "found") statistics.notStored(this.#plan.model, "status");
     this.#enter("ended");
     sweep.delete(this);
     this.#exchange?.cancel();
@@ -272,6 +274,7 @@ export class Call implements AnswerSink, Swept {
 
   onSweep(nowMs: number): void {
     const { lengthBytes } = this.#owner.buffer, overdueMs = (this.#heldMs += SWEEP_MS) - HOLD_MS;
+    if (this.#isAtModel) this.#countTime(nowMs);
     if (this.state === "checking") return;
     if (this.state === "storing") {
       const workMs = lengthBytes / STORED_BYTES_PER_MS + this.#keys.length / STORED_KEYS_PER_MS;
@@ -362,6 +365,13 @@ export class Call implements AnswerSink, Swept {
     this.#state = next;
   }
 
+  /** The time is counted as it passes, so that a call that hangs shows. */
+  #countTime(nowMs: number): void {
+    const modelMs = Math.round(nowMs - this.#sentAtMs);
+    this.#parts.statistics.add(this.#plan.model, "callMs", modelMs - this.#countedMs);
+    this.#countedMs = modelMs;
+  }
+
   #hear(): void {
     this.#heardAtMs = this.#parts.sweep.recentMs;
     this.#isInDoubt = false;
@@ -369,6 +379,10 @@ export class Call implements AnswerSink, Swept {
 
   get #isCalling(): boolean {
     return this.state === "sending" || this.state === "receiving";
+  }
+
+  get #isAtModel(): boolean {
+    return this.#isCalling || this.state === "relaying";
   }
 
   get #isStalled(): boolean {

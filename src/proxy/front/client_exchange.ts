@@ -1,5 +1,6 @@
 // A client's request and the way back for its response, in any version of HTTP.
 import type { RemoteClient } from "../../server/http/request_context.ts";
+import type { Ending } from "../../telemetry/proxy_requests.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import type { BodySource, Bytes } from "../messages/body_source.ts";
 import type { Presence } from "../messages/presence.ts";
@@ -24,6 +25,8 @@ export interface RequestHead {
 export interface ClientExchange extends Presence {
   readonly head: RequestHead;
   readonly remote: RemoteClient;
+  /** Called when the response's last byte has been sent, or cannot be sent. */
+  onEnded: ((ending: Ending) => void) | null;
   /** Receives a body of known length. Rejects with a `ProxyError`, as a stream's reads do. */
   readBody(): Bytes | Promise<Bytes>;
   streamBody(): BodySource;

@@ -245,9 +245,12 @@ export class Http1Connection implements FrontConnection, ExchangeConnection {
     const response = this.#response!;
     this.#exchange = null;
     this.#response = null;
+    const isBroken = response.ending === "cut";
+    const isSent = response.isComplete && !this.output.isWriting;
     response.finish("cut");
     if (exchange === null) return;
-    exchange.onEnded?.();
+    exchange.onEnded?.(isBroken ? "broken" : isSent ? "whole" : "abandoned");
+    exchange.endTracing?.();
     const isShort = exchange.receivedBytes + exchange.sentBytes <= KEPT_BYTES_MAX;
     if (!isShort || response.ending === "cut") return;
     keepClassOf(exchange);

@@ -1,6 +1,7 @@
 // A request on an HTTP/1 connection. It collects the body that the connection passes to it.
 import { sleep } from "../../runtime/sleep.ts";
 import type { RemoteClient } from "../../server/http/request_context.ts";
+import type { Ending } from "../../telemetry/proxy_requests.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import type { BodySource, Bytes } from "../messages/body_source.ts";
 import { Presence } from "../messages/presence.ts";
@@ -33,8 +34,9 @@ export class Http1Exchange extends Presence implements ClientExchange {
   /** The lengths of both bodies so far. */
   receivedBytes = 0;
   sentBytes = 0;
-  /** Called at the end of the response. Only tracing sets it. */
-  onEnded: (() => void) | null = null;
+  onEnded: ((ending: Ending) => void) | null = null;
+  /** Called after `onEnded`. */
+  endTracing: (() => void) | null = null;
   status = 0;
   memory: RequestMemory | undefined = undefined;
   #isStreamed = false;

@@ -48,6 +48,11 @@ export class Http1Response {
     this.#onEnd = onEnd;
   }
 
+  /** Whether the whole body has been added. Its source may not have reported its end yet. */
+  get isComplete(): boolean {
+    return this.ending === "end" || this.#leftBytes === 0;
+  }
+
   /** Adds the head to the output. The framing is always the proxy's own. */
   begin({ method, version }: Pick<Http1Head, "method" | "version">, asksToClose: boolean): void {
     const { status, headers } = this.#answer;

@@ -31,6 +31,7 @@ import { type Socket, socketOf } from "../../runtime/socket.ts";
 import type { Turns } from "../../server/loop_turns.ts";
 import { LingeringClose } from "../../server/tcp/lingering_close.ts";
 import type { TlsPem } from "../../server/tls/tls_files.ts";
+import { COUNTER } from "../../telemetry/metrics.ts";
 import { CLIENT_IDLE_MS_MAX } from "../resources/proxy_limits.ts";
 import type { WaitingOutput } from "../resources/waiting_output.ts";
 import type { ClientExchange } from "./client_exchange.ts";
@@ -209,6 +210,7 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
 
   remove({ id }: FrontConnection): void {
     this.#connections.delete(id);
+    this.counters[COUNTER.proxyClientsNow] = this.#connections.size;
   }
 
   logError(error: unknown): void {
@@ -223,6 +225,7 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
     this.#lastId++;
     connection.id = this.#lastId;
     this.#connections.set(connection.id, connection);
+    this.counters[COUNTER.proxyClientsNow] = this.#connections.size;
   }
 
   #openHttp2(

@@ -21,7 +21,7 @@ export function traced(api: TelemetryApi, serve: Serve): Serve {
     const parent = contextOf(api, root, lines);
     const span = startSpan(api, "server", exchange.head, parent);
     const record = measure(exchange, labels);
-    exchange.onEnded = () => {
+    exchange.endTracing = () => {
       span.setAttribute("http.response.status_code", `${exchange.status}`);
       endSpan(span, exchange.status >= 500 ? `${exchange.status}` : null);
       record();

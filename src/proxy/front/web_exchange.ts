@@ -7,6 +7,7 @@ import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import { contentLength } from "../../server/http/content_length.ts";
 import type { RemoteClient } from "../../server/http/request_context.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
+import type { Ending } from "../../telemetry/proxy_requests.ts";
 import {
   type AnswerSource,
   type Piece,
@@ -48,6 +49,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
   readonly head: RequestHead;
   /** Set by `respond()`. */
   response: Response | null = null;
+  onEnded: ((ending: Ending) => void) | null = null;
   readonly #signal: AbortSignal;
   #ageMs = 0;
   #memory: RequestMemory | undefined = undefined;
@@ -95,9 +97,10 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
   respond(answer: ProxyAnswer, onEnd: () => void, memory?: RequestMemory): void {
     noteRuntimeWork();
     this.#memory = memory;
-    this.response = this.#responseOf(answer, () => {
+    this.response = this.#responseOf(answer, (ending) => {
       this.budget.sweep.delete(this);
       onEnd();
+      this.onEnded?.(this.hasLeft ? "abandoned" : ending);
       this.remote.onResponseEnd?.();
     });
   }
@@ -115,10 +118,10 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     if (stall.waitedMs > waitMsMax || this.connection?.hasLeft) stall.end();
   }
 
-  #responseOf({ status, headers, body }: ProxyAnswer, onEnd: () => void): Response {
+  #responseOf({ status, headers, body }: ProxyAnswer, onEnd: (ending: Ending) => void): Response {
     if (STATUSES_WITHOUT_BODY.includes(status)) {
       if ("next" in body) body.close();
-      onEnd();
+      onEnd("whole");
       return new Response(null, { status, headers });
     }
     if ("next" in body) return new Response(this.#send(body, onEnd), { status, headers });
@@ -129,7 +132,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
     }
     const buffer = pooledBytes(lengthBytes);
     partsReader(body)(buffer);
-    onEnd();
+    onEnd("whole");
     this.counters[COUNTER.bytesOut] += lengthBytes;
     return status === 200
       ? ownedResponse(buffer, headers)
@@ -137,24 +140,25 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
   }
 
   /** Returns a body that takes each piece from `source` when the client is ready for it. */
-  #send(source: AnswerSource, onEnd: () => void): ReadableStream<Bytes> {
+  #send(source: AnswerSource, onEnd: (ending: Ending) => void): ReadableStream<Bytes> {
     let controller: ReadableStreamDefaultController<Bytes>;
     let isOpen = true;
     const handed: Bytes[] = [];
-    const close = (): boolean => {
+    const close = (ending: Ending): boolean => {
       noteRuntimeWork();
       if (!isOpen) return false;
       isOpen = false;
       reader.end();
       source.close();
-      onEnd();
+      onEnd(ending);
       return true;
     };
-    const cut = (): void => void (close() && controller.error(new AnswerCut()));
+    const cut = (ending: Ending = "abandoned"): void =>
+      void (close(ending) && controller.error(new AnswerCut()));
     const reader = new SlowReader(this.budget.output, cut);
     const deliver = (piece: Piece): void => {
-      if (piece === "cut") return cut();
-      if (piece === "end") return void (close() && controller.close());
+      if (piece === "cut") return cut("broken");
+      if (piece === "end") return void (close("whole") && controller.close());
       if (!isOpen) return;
       this.#download = { waitedMs: 0, end: cut };
       this.counters[COUNTER.bytesOut] += piece.length;
@@ -176,7 +180,7 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
         if (handed.length > 1) freePiece(handed.shift()!);
         source.next(deliver);
       },
-      cancel: () => void close(),
+      cancel: () => void close("abandoned"),
     }, { highWaterMark: 0 });
   }
 

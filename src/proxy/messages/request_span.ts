@@ -38,9 +38,22 @@ export function startSpan(
 
 /** Ends a span, as a failure unless `errorType` is null. */
 export function endSpan(span: Span, errorType: string | null, message: string = ""): void {
-  if (errorType !== null) {
-    span.setAttribute("error.type", errorType);
-    span.setStatus({ code: STATUS_ERROR, message });
-  }
+  if (errorType !== null) failSpan(span, errorType, message);
   span.end();
+}
+
+export function failSpan(span: Span, errorType: string, message: string): void {
+  span.setAttribute("error.type", errorType);
+  span.setStatus({ code: STATUS_ERROR, message });
+}
+
+/** Postpones the end of a span until the returned function has been called too. */
+export function holdSpan(span: Span): () => void {
+  const end = span.end.bind(span);
+  let holderCount = 2;
+  span.end = (): void => {
+    holderCount--;
+    if (holderCount === 0) end();
+  };
+  return span.end;
 }

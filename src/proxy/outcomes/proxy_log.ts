@@ -1,9 +1,8 @@
 // The proxy's lines in the server log: notices that appear once per process, and `--proxy-log`.
 import { crc32 } from "node:zlib";
 import { memoized } from "../../bytes/memoized.ts";
-import type { Logger } from "../../process/logger.ts";
+import type { LogFields, Logger } from "../../process/logger.ts";
 import { explanationOf } from "../../telemetry/proxy_reasons.ts";
-import { type ProxyRequest, REQUEST_TEXT_LENGTH_MAX } from "../../telemetry/proxy_requests.ts";
 
 /** Reasons that need no remedy. */
 const EXPECTED_REASONS: readonly string[] = [
@@ -51,16 +50,8 @@ export class ProxyLog {
     this.#logger.info(`the proxy missed because ${cause}; ${remedy}`);
   }
 
-  request(
-    method: string,
-    { path, model, status, outcome, reason, durationMs }: ProxyRequest,
-  ): void {
-    const short = (text: string) => text.slice(0, REQUEST_TEXT_LENGTH_MAX);
-    this.#logger.info("proxy request", {
-      ...{ method, path: short(path), model: short(model), status, outcome },
-      ...reason && { reason },
-      durationMs: Math.round(durationMs * 10) / 10,
-    });
+  request(fields: LogFields): void {
+    this.#logger.info("proxy request", fields);
   }
 }
 

@@ -2,7 +2,9 @@
 import { monotonicMs } from "../../clock.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import type { ProxyRequest } from "../../telemetry/proxy_requests.ts";
 import type { ModelCounter } from "../../telemetry/table/proxy_rows.ts";
+import { STATUS_FIELDS } from "../../telemetry/upstream_metrics.ts";
 import type { Cost } from "../store/cache_entry.ts";
 import type { Outcome } from "./outcome.ts";
 import type { ProxyLog } from "./proxy_log.ts";
@@ -11,14 +13,17 @@ type Log = Pick<ProxyLog, "warn" | "explainOnce">;
 
 /** No connection, a connection that broke, or too long a silence. */
 export type UpstreamFailure = "connect" | "cut" | "timeout";
+type FailureKind = UpstreamFailure | "5xx" | "429";
 
 /** The shortest time between two warnings of the whole process. */
 const WARNING_INTERVAL_MS = 60_000;
 
-const FAILURE_CELLS: Readonly<Record<UpstreamFailure, number>> = {
+const FAILURE_CELLS: Readonly<Record<FailureKind, number>> = {
   connect: COUNTER.upstreamConnect,
   cut: COUNTER.upstreamCut,
   timeout: COUNTER.upstreamTimeout,
+  "5xx": COUNTER.upstream5xx,
+  "429": COUNTER.upstream429,
 };
 const STATUS_CELLS = [COUNTER.proxy2xx, COUNTER.proxy3xx, COUNTER.proxy4xx, COUNTER.proxy5xx];
 
@@ -26,6 +31,7 @@ export class ProxyStatistics {
   readonly #labelled: WorkerMetrics["labelled"];
   readonly #counters: Float64Array;
   readonly #upstream: WorkerMetrics["upstream"];
+  readonly #times: WorkerMetrics["proxyTimes"];
   readonly #log: Log;
   readonly #warningIntervalMs: number;
   #lastFailure = "";
@@ -39,6 +45,7 @@ export class ProxyStatistics {
     this.#labelled = metrics.labelled;
     this.#counters = metrics.counters;
     this.#upstream = metrics.upstream;
+    this.#times = metrics.proxyTimes;
     this.#log = log;
     this.#warningIntervalMs = warningIntervalMs;
   }
@@ -48,19 +55,41 @@ export class ProxyStatistics {
     this.#counters[STATUS_CELLS[Math.floor(status / 100) - 2]]++;
   }
 
+  /** Counts a request that has ended. `routeIndex` is −1 if it had no route. */
+  ended(
+    { outcome, durationMs, ending }: ProxyRequest,
+    sentStatus: number | null,
+    routeIndex: number,
+  ): void {
+    this.#times.observe(outcome, durationMs);
+    this.#counters[COUNTER.proxyEnded]++;
+    if (ending === "broken") this.#counters[COUNTER.proxyBroken]++;
+    if (ending === "abandoned") this.#counters[COUNTER.proxyAbandoned]++;
+    if (routeIndex < 0) return;
+    if (ending === "broken") this.#upstream.countFailure(routeIndex, ending);
+    if (ending === "abandoned") this.#upstream.count(routeIndex, ending);
+    if (sentStatus !== null) {
+      this.#upstream.count(routeIndex, STATUS_FIELDS[Math.floor(sentStatus / 100) - 2]);
+    }
+  }
+
   /** Records the time from sending a request to the upstream's response headers. */
-  upstreamAnswered(status: number, firstByteMs: number, origin: string): void {
+  upstreamAnswered(status: number, firstByteMs: number, origin: string, routeIndex: number): void {
     this.#counters[COUNTER.upstreamResponses]++;
-    this.#counters[COUNTER.upstreamFirstByteMs] += firstByteMs;
-    this.#upstream.observe(firstByteMs);
+    this.#upstream.count(routeIndex, "answers");
+    this.#times.observe("firstByte", firstByteMs);
     if (status < 500 && status !== 429) return;
-    const cell = status === 429 ? COUNTER.upstream429 : COUNTER.upstream5xx;
-    this.#countFailure(cell, `the upstream ${origin} answered with status ${status}`);
+    const kind = status === 429 ? "429" : "5xx";
+    this.upstreamFailed(kind, `the upstream ${origin} answered with status ${status}`, routeIndex);
   }
 
   /** Counts a request that the upstream did not answer in full. `text` names it and the cause. */
-  upstreamFailed(failure: UpstreamFailure, text: string): void {
-    this.#countFailure(FAILURE_CELLS[failure], text);
+  upstreamFailed(kind: FailureKind, text: string, routeIndex: number): void {
+    this.#counters[FAILURE_CELLS[kind]]++;
+    this.#upstream.countFailure(routeIndex, kind);
+    this.#upstream.addUnreportedFailure();
+    this.#lastFailure = text;
+    if (!this.#isWarningScheduled) this.#warnWhenDue();
   }
 
   add(model: string, counter: ModelCounter, amount = 1): void {
@@ -103,13 +132,6 @@ export class ProxyStatistics {
   #countReason(reason: string): void {
     this.#labelled.reasons.add(reason, "count");
     this.#log.explainOnce(reason);
-  }
-
-  #countFailure(cell: number, text: string): void {
-    this.#counters[cell]++;
-    this.#upstream.addUnreportedFailure();
-    this.#lastFailure = text;
-    if (!this.#isWarningScheduled) this.#warnWhenDue();
   }
 
   /** Warns now, or when the interval has passed, so that the end of an outage is reported too. */

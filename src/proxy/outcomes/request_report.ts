@@ -1,14 +1,25 @@
 // The report of one request, which holds its outcome from the decision until the response has ended.
-import type { ProxyRequest } from "../../telemetry/proxy_requests.ts";
+import type { Ending, ProxyRequest } from "../../telemetry/proxy_requests.ts";
+import type { ProxyAnswer } from "../messages/answer_source.ts";
 import { errorName } from "../messages/proxy_error.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
+import { isStreamType } from "../messages/stream_types.ts";
 import type { Forwarded, Outcome } from "./outcome.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
+import { StreamTail } from "./stream_tail.ts";
 
 /** The status of a request whose client left first, as in nginx's log. */
 const STATUS_DEPARTED = 499;
+const NO_HEADERS: readonly Header[] = [];
 
 export class RequestReport {
   model: string = "";
+  /** −1 unless the request has a route. */
+  routeIndex: number = -1;
+  /** Null if the client has left before the response. */
+  status: number | null = null;
+  headers: readonly Header[] = NO_HEADERS;
+  #tail: StreamTail | null = null;
   readonly #atMs: number = Date.now();
   readonly #statistics: ProxyStatistics;
   #outcome: Outcome | null = null;
@@ -33,9 +44,23 @@ export class RequestReport {
     this.#outcome ??= outcome;
   }
 
-  /** Returns the request's line for the log and the dashboard. `status` is null if its client left. */
-  summary(status: number | null, durationMs: number): ProxyRequest {
+  /** Notes and counts the response of a client that still waits. Returns the answer to send. */
+  respond(answer: ProxyAnswer): ProxyAnswer {
+    const { status, headers, body } = answer;
+    this.status = status;
+    this.headers = headers;
+    this.#statistics.responded(status);
+    if (this.outcome.kind === "hit" || status !== 200) return answer;
+    if (!isStreamType(headerValue(headers, "content-type") ?? "")) return answer;
+    this.#tail = new StreamTail();
+    return { status, headers, body: this.#tail.watch(body) };
+  }
+
+  /** Returns what is published of the request. `ending` is the one that the transport has seen. */
+  summary(ending: Ending, durationMs: number): ProxyRequest {
+    const { status } = this;
     return {
+      ending: this.#tail?.endingAfter(ending) ?? ending,
       atMs: this.#atMs,
       durationMs,
       status: status ?? STATUS_DEPARTED,

@@ -1,6 +1,5 @@
 // A worker's HTTP client for model servers.
 import { remembered } from "../../bytes/memoized.ts";
-import type { ProxyRoute } from "../../config/proxy_settings.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import type { BodySource, Bytes } from "../messages/body_source.ts";
 import type { Presence } from "../messages/presence.ts";
@@ -12,7 +11,6 @@ import { UpstreamOrigin } from "./upstream_origin.ts";
 export interface UpstreamOptions extends Omit<ExchangeHost, "via" | "running"> {
   /** The ID, the routes and the memory for `isAwaited()` are the same in all workers. */
   readonly id: string;
-  readonly routes: readonly ProxyRoute[];
   readonly awaited: SharedArrayBuffer;
   readonly reusesConnections: boolean;
   /** Returns the native event loop, if it is to serve a new connection without TLS. */
@@ -31,7 +29,7 @@ export class UpstreamClient implements Upstream {
     { id, routes, awaited, reusesConnections, loop = () => null, ...shared }: UpstreamOptions,
   ) {
     this.via = `1.1 mayfly-${id}`;
-    this.#host = { via: this.via, running: [], ...shared };
+    this.#host = { via: this.via, routes, running: [], ...shared };
     for (const name of new Set(routes.map(({ url }) => originOf(url)))) {
       const counter = new Int32Array(awaited, 4 * this.#origins.size % awaited.byteLength, 1);
       const origin = new UpstreamOrigin(
@@ -43,6 +41,10 @@ export class UpstreamClient implements Upstream {
       );
       this.#origins.set(name, origin);
     }
+  }
+
+  get running(): readonly UpstreamExchange[] {
+    return this.#host.running;
   }
 
   get runningCount(): number {

@@ -1,4 +1,5 @@
 // One request to a model server, on any transport: its deadlines, statistics and single ending.
+import type { ProxyRoute } from "../../config/proxy_settings.ts";
 import { telemetry } from "../../runtime/active_span.ts";
 import { keepClassOf, KEPT_BYTES_MAX } from "../../runtime/kept_classes.ts";
 import { runtimeWork } from "../../runtime/runtime_work.ts";
@@ -16,6 +17,7 @@ import { hasRequestBody } from "./request_head.ts";
 import type { Breakage, Transport, TransportUser } from "./transport.ts";
 import type { AnswerHead, AnswerSink, Exchange, UpstreamRequest } from "./upstream.ts";
 import type { UpstreamOrigin } from "./upstream_origin.ts";
+import { routeIndexOf } from "./upstream_url.ts";
 
 /** A call that is cancelled after this silence counts as a timeout, or a hung model would not show. */
 const HUNG_MS = 10_000;
@@ -27,6 +29,7 @@ const UNACCEPTED = "accepted no connection within --proxy-connect-timeout";
 /** What the exchanges of one worker share. */
 export interface ExchangeHost {
   readonly via: string;
+  readonly routes: readonly ProxyRoute[];
   readonly running: UpstreamExchange[];
   readonly sweep: Sweep;
   readonly statistics: Pick<ProxyStatistics, "upstreamAnswered" | "upstreamFailed">;
@@ -42,6 +45,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   readonly via: string;
   readonly body: TransportUser["body"];
   readonly isRepeatable: boolean;
+  readonly routeIndex: number;
   readonly #host: ExchangeHost;
   readonly #origin: UpstreamOrigin;
   readonly #sink: AnswerSink;
@@ -72,6 +76,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     this.request = this.#span?.request ?? request;
     this.via = host.via;
     this.isRepeatable = !request.isUnrepeatable && body instanceof Uint8Array;
+    this.routeIndex = routeIndexOf(host.routes, request.url);
     this.#host = host;
     this.#origin = origin;
     this.#sink = sink;
@@ -84,6 +89,11 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
     this.#runningIndex = host.running.push(this) - 1;
     host.sweep.add(this);
     Atomics.add(origin.awaited, 0, 1);
+  }
+
+  /** How long it has waited for the upstream. */
+  get silenceMs(): number {
+    return this.#isPaused ? 0 : this.#host.sweep.nowMs() - this.#heardAtMs;
   }
 
   get needsShortPieces(): boolean {
@@ -117,8 +127,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   cancel(): void {
     this.#isCancelled = true;
     this.#span?.end("cancelled");
-    if (!this.#release() || this.#isPaused) return;
-    if (this.#host.sweep.nowMs() - this.#heardAtMs >= HUNG_MS) this.#report("timeout", SILENT);
+    if (this.#release() && this.silenceMs >= HUNG_MS) this.#report("timeout", SILENT);
   }
 
   fail(error: ProxyError): void {
@@ -144,6 +153,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
       status,
       this.#heardAtMs - this.#startedAtMs,
       this.#origin.name,
+      this.routeIndex,
     );
     if (status < 200 || status > 599) {
       return this.fail(new ProxyError("upstreamFailed", `the upstream sent the status ${status}`));
@@ -251,7 +261,7 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
   /** Counts a failure, and returns its description. */
   #report(failure: UpstreamFailure, problem: string): string {
     const text = `the upstream ${this.#origin.name} ${problem}`;
-    this.#host.statistics.upstreamFailed(failure, text);
+    this.#host.statistics.upstreamFailed(failure, text, this.routeIndex);
     return text;
   }
 

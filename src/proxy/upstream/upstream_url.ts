@@ -1,4 +1,5 @@
 // Maps the path of a request to the URL of its model server.
+import { remembered } from "../../bytes/memoized.ts";
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
 
@@ -27,3 +28,10 @@ export function routeOf(routes: readonly ProxyRoute[], path: string): ProxyRoute
 export function isBelow(path: string, prefix: string): boolean {
   return path.startsWith(prefix) && (path.length === prefix.length || path[prefix.length] === "/");
 }
+
+/** Returns the index of the route that leads to a URL. Of several, the first with the longest URL. */
+export const routeIndexOf = remembered((routes: readonly ProxyRoute[], url: string): number => {
+  const [address] = url.split("?", 1);
+  const lengths = routes.map((route) => isBelow(address, route.url) ? route.url.length : 0);
+  return lengths.indexOf(Math.max(...lengths));
+});

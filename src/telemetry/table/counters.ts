@@ -109,7 +109,8 @@ export const COUNTER_ROWS = {
   // `upstream_rows.ts` publishes these while the model proxy is on.
   proxy2xx: {}, proxy3xx: {}, proxy4xx: {}, proxy5xx: {},
   upstreamConnect: {}, upstreamCut: {}, upstreamTimeout: {}, upstream5xx: {}, upstream429: {},
-  upstreamResponses: {}, upstreamFirstByteMs: {},
+  upstreamResponses: {}, proxyEnded: {}, proxyBroken: {}, proxyAbandoned: {},
+  proxyRequestsNow: {}, proxyClientsNow: {},
 } as const satisfies Record<string, MetricNames>;
 
 /** Counters that are kept separately for each value of a label that is only known at run time. */

@@ -70,6 +70,7 @@ export const PERSISTENCE_GROUPS: readonly MetricGroup[] = [
   group({ section: "Persistence", items: (s) => s.services.ring === null ? [] : [s], rows: [
     { read: (s) => s.wal("sizeBytes") + s.wal("segmentBytes"), info: "aof_current_size" },
     { read: () => 0, info: "aof_pending_rewrite" },
+    { help: "1 while the WAL cannot be written.", read: (s) => Number(s.services.ring!.isFailed === true), prometheus: "mayfly_log_failed" },
     { help: "Bytes of the WAL that have not been synced.", read: wal("unsyncedBytes"),
       info: "aof_buffer_length", prometheus: "mayfly_log_unsynced_bytes", dashboard: "log.unsyncedBytes" },
     { read: (s) => s.wal("unsyncedSinceMs") === 0 ? 0 : 1, info: "aof_pending_bio_fsync" },

@@ -4,7 +4,12 @@ import { TextBuffer } from "../../../src/bytes/text_buffer.ts";
 import { ProxyStatistics } from "../../../src/proxy/outcomes/proxy_statistics.ts";
 import { writeInfoSection } from "../../../src/telemetry/info_lines.ts";
 import { MetricSource } from "../../../src/telemetry/metric_source.ts";
-import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
+import {
+  COUNTER,
+  createMetricsMemory,
+  Metrics,
+  WorkerMetrics,
+} from "../../../src/telemetry/metrics.ts";
 import { metricsText } from "../../../src/telemetry/prometheus_text.ts";
 import { Sampler } from "../../../src/telemetry/sampler.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
@@ -17,7 +22,7 @@ function setUp({ proxyPort = 7272 as number | null, intervalMs = 60_000 } = {}) 
   const { services, store } = new EnginePath().engine, memory = createMetricsMemory(2);
   const facts = {
     ...services,
-    config: { proxyPort, workerCount: 2 },
+    config: { proxyPort, workerCount: 2, proxyRoutes: [{ prefix: "", url: ORIGIN }] },
     metrics: new Metrics(memory),
   };
   const workers = [0, 1].map((index) => new WorkerMetrics(memory, index)), warnings: string[] = [];
@@ -43,10 +48,10 @@ function setUp({ proxyPort = 7272 as number | null, intervalMs = 60_000 } = {}) 
 Deno.test("ProxyStatistics counts responses by status class and failures by kind", () => {
   const { a, b, info, samples, sampler } = setUp();
   for (const status of [200, 299, 307, 400, 429, 499, 500, 502, 504, 599]) a.responded(status);
-  for (const status of [200, 404, 429, 500, 529]) b.upstreamAnswered(status, 0, ORIGIN);
-  for (const worker of [a, b, b]) worker.upstreamFailed("connect", "");
-  for (const worker of [a, a, b, b]) worker.upstreamFailed("cut", "");
-  for (const worker of [a, a, a, b, b]) worker.upstreamFailed("timeout", "");
+  for (const status of [200, 404, 429, 500, 529]) b.upstreamAnswered(status, 0, ORIGIN, 0);
+  for (const worker of [a, b, b]) worker.upstreamFailed("connect", "", 0);
+  for (const worker of [a, a, b, b]) worker.upstreamFailed("cut", "", 0);
+  for (const worker of [a, a, a, b, b]) worker.upstreamFailed("timeout", "", 0);
   const responses = Object.entries({ "2xx": 2, "3xx": 1, "4xx": 3, "5xx": 4 });
   const failures = [["connect", 3], ["cut", 4], ["timeout", 5], ["5xx", 2], ["429", 1]];
   assert.deepEqual(info().slice(0, 10), [
@@ -73,9 +78,9 @@ Deno.test("ProxyStatistics measures times to first byte from milliseconds to min
   const assertNear = (ms: unknown, expectedMs: number) =>
     assert.ok(Math.abs(Number(ms) / expectedMs - 1) < 0.02, `${ms} is not ${expectedMs}`);
   const field = (name: string) => info().find((line) => line.startsWith(name))!.split(":")[1];
-  for (let i = 0; i < 9; i++) a.upstreamAnswered(200, 20, ORIGIN);
+  for (let i = 0; i < 9; i++) a.upstreamAnswered(200, 20, ORIGIN, 0);
   assertNear(sampler.take(1000).firstByteMsP99, 20);
-  b.upstreamAnswered(200, 840_000, ORIGIN);
+  b.upstreamAnswered(200, 840_000, ORIGIN, 0);
   assertNear(sampler.take(2000).firstByteMsP50, 840_000);
   assert.equal(sampler.take(3000).firstByteMsP50, 0);
   assertNear(field("proxy_first_byte_p50_ms"), 20);
@@ -99,15 +104,15 @@ Deno.test("a server without the proxy reports none of its figures", () => {
 Deno.test("ProxyStatistics warns once per interval for all workers, with the count since", async () => {
   const { a, b, warnings } = setUp({ intervalMs: 500 });
   const since = "; upstream failures since the last warning:";
-  a.upstreamAnswered(404, 1, ORIGIN);
-  a.upstreamFailed("connect", "refused");
-  for (let i = 0; i < 50; i++) for (const each of [a, b]) each.upstreamAnswered(503, 1, ORIGIN);
+  a.upstreamAnswered(404, 1, ORIGIN, 0);
+  a.upstreamFailed("connect", "refused", 0);
+  for (let i = 0; i < 50; i++) for (const each of [a, b]) each.upstreamAnswered(503, 1, ORIGIN, 0);
   assert.deepEqual(warnings, [`refused${since} 1`]);
   await until("the rest is reported", () => warnings.length > 1);
   assert.deepEqual(warnings.slice(1), [
     `the upstream ${ORIGIN} answered with status 503${since} 100`,
   ]);
-  b.upstreamFailed("cut", "reset");
+  b.upstreamFailed("cut", "reset", 0);
   await until("the next failure is reported", () => warnings.length > 2);
   assert.deepEqual(warnings.slice(2), [`reset${since} 1`]);
 });
@@ -120,4 +125,31 @@ Deno.test("a worker whose failures have been reported leaves the next warning to
   assert.deepEqual([a, b].map((each) => each.claimWarning(2000, 500)), [{ count: 0 }, {
     count: 1,
   }]);
+});
+
+Deno.test("the history has the times of hits and misses for a minute", () => {
+  const { workers: [a, b], sampler } = setUp();
+  for (let i = 0; i < 9; i++) a.proxyTimes.observe("hit", 1);
+  b.proxyTimes.observe("hit", 8);
+  b.proxyTimes.observe("partial", 20);
+  b.counters[COUNTER.proxyEnded]++;
+  for (let second = 1; second <= 61; second++) {
+    const { hitMsP50, hitMsP99, missMsP50 } = sampler.take(1000 * second);
+    assert.deepEqual(
+      [hitMsP50, hitMsP99, missMsP50].map(Math.round),
+      second <= 60 ? [1, 8, 20] : [0, 0, 0],
+    );
+  }
+});
+
+Deno.test("a route has all workers' open calls, and their longest silence", () => {
+  const { workers: [a, b], samples } = setUp();
+  const figures = () =>
+    ["open_calls", "silence"].map((name) => samples(`mayfly_proxy_route_${name}`)[0].split(" ")[1]);
+  a.upstream.setOpenCalls([9000, 1000].map((silenceMs) => ({ routeIndex: 0, silenceMs })));
+  b.upstream.setOpenCalls([{ routeIndex: 0, silenceMs: 2000 }]);
+  a.reset();
+  assert.deepEqual(figures(), ["3", "9"]);
+  a.upstream.setOpenCalls([]);
+  assert.deepEqual(figures(), ["1", "2"]);
 });

@@ -50,7 +50,8 @@ Deno.test("RequestReport derives the header, the log and the counters from one o
     report.anticipate(MISS);
     report.settle(outcome);
     const { headers } = withCacheStatus({ status: 200, headers: [], body: [] }, report.outcome);
-    const summary = report.summary(200, 1);
+    report.status = 200;
+    const summary = report.summary("whole", 1);
     assert.deepEqual(
       [headers, `${summary.outcome} ${summary.reason}`, counted],
       [[["cache-status", `mayfly; ${header}`]], logged, expected],
