@@ -188,6 +188,8 @@ export interface Session {
   readonly isOneRequest?: boolean;
   /** True for an HTTP read of one key, whose PTTL needs only the permission for GET. */
   readonly readsTtlWithValue?: boolean;
+  /** Set for the dashboard's key browser, whose lookups count neither as hits nor as misses. */
+  readonly isBrowsing?: boolean;
   /** The lease holder IDs of a forwarded command's client, as the other node has computed them. */
   holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */

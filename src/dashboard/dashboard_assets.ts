@@ -35,6 +35,7 @@ import queryRates from "./page/query_rates.js" with { type: "text" };
 import sampleColumns from "./page/sample_columns.js" with { type: "text" };
 import serverTables from "./page/server_tables.js" with { type: "text" };
 import tiles from "./page/tiles.js" with { type: "text" };
+import upstreamNotice from "./page/upstream_notice.js" with { type: "text" };
 import timeMarks from "./page/time_marks.js" with { type: "text" };
 import valueTexts from "./page/value_texts.js" with { type: "text" };
 import vectors from "./page/vectors.js" with { type: "text" };
@@ -81,6 +82,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/sample_columns.js": [SCRIPT, sampleColumns],
   "/dashboard/server_tables.js": [SCRIPT, serverTables],
   "/dashboard/tiles.js": [SCRIPT, tiles],
+  "/dashboard/upstream_notice.js": [SCRIPT, upstreamNotice],
   "/dashboard/time_marks.js": [SCRIPT, timeMarks],
   "/dashboard/value_texts.js": [SCRIPT, valueTexts],
   "/dashboard/vectors.js": [SCRIPT, vectors],

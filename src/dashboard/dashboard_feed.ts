@@ -114,6 +114,7 @@ export class DashboardFeed {
       log: null,
       models: modelNumbers(source),
       reasons: [],
+      routes: [],
       requests: new ProxyRequests(metrics.memory.proxy.requests).latest(),
       ...dashboardValues(source),
     });

@@ -340,7 +340,7 @@ export class Engine implements Runners {
       session.kill();
     }
     reply.continueArray?.(0);
-    this.countLookups(c.hits, c.misses);
+    if (!session.isBrowsing) this.countLookups(c.hits, c.misses);
     if (out.errors.length > 0) this.countErrors(reply);
     return wait;
   }
@@ -420,7 +420,7 @@ export class Engine implements Runners {
     if (resp.out.errors.length > 0) accounts.countErrors(resp, batch, this.#numberOf);
     resp.out.errors.running = null;
     this.silent.out.errors.running = null;
-    if (session.proxyVerb !== "read") this.countLookups(c.hits, c.misses);
+    if (session.proxyVerb !== "read" && !session.isBrowsing) this.countLookups(c.hits, c.misses);
     if (this.services.settings.hasSleepingTicker) this.ticks?.checkBatch(session);
   }
 

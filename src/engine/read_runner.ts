@@ -361,7 +361,8 @@ export class ReadRunner {
    * browser, are left out, because each hit would be reported as a saved model call.
    */
   #notesLookups(): boolean {
-    return this.#accounts.notesLookups && !this.#context.session.isNoTouch;
+    const { session } = this.#context;
+    return this.#accounts.notesLookups && !session.isNoTouch && !session.isBrowsing;
   }
 
   #runKeys(command: Command, from: number, to: number): void {

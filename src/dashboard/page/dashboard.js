@@ -13,7 +13,8 @@ import { durationText } from "./number_texts.js";
 import { PasswordDialog } from "./password_dialog.js";
 import { SampleColumns } from "./sample_columns.js";
 import { ServerTables } from "./server_tables.js";
-import { DISK_TILES, OVERVIEW_TILES, Tiles } from "./tiles.js";
+import { DISK_TILES, OVERVIEW_TILES, PROXY_TILES, Tiles } from "./tiles.js";
+import { upstreamNotice } from "./upstream_notice.js";
 
 const WINDOWS_S = [60, 300, 900];
 const SOCKET_URL = `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/ws`;
@@ -35,6 +36,7 @@ const state = {
 const tiles = new Tiles(byId("tiles"), OVERVIEW_TILES);
 /** The disk cache's tiles, or null if the server has no disk cache. */
 let diskTiles = null;
+let proxyTiles = null;
 const tables = new ServerTables({
   nodes: byId("nodes"),
   workers: byId("workers"),
@@ -89,6 +91,7 @@ function onMessage({ facts, samples, now, slow, parameters }) {
   if (now.disk !== undefined) {
     (diskTiles ??= new Tiles(byId("disk-tiles"), DISK_TILES)).show(now.disk);
   }
+  if (now.proxy !== undefined) showProxy(overview.samples, now);
   tables.show({ now, slow, parameters });
   inference.show(now);
   drawCharts();
@@ -98,6 +101,18 @@ function onMessage({ facts, samples, now, slow, parameters }) {
   byId("facts").textContent = `${version} · ${workers} · up ${uptime}`;
   state.notReadyReason = now.notReadyReason;
   showBanner();
+}
+
+function showProxy(samples, now) {
+  const { lines, isFailing } = upstreamNotice(samples, now.routes);
+  byId("proxy-tiles").hidden = false;
+  proxyTiles ??= new Tiles(byId("proxy-tiles"), PROXY_TILES);
+  proxyTiles.show({ now, recent: (...fields) => samples.recentCount(...fields) });
+  for (const notice of document.querySelectorAll(".upstream-notice")) {
+    notice.hidden = lines.length === 0;
+    notice.classList.toggle("failing", isFailing);
+    setText(notice, lines.join("\n"));
+  }
 }
 
 /**

@@ -3,17 +3,35 @@
 import { COUNT_INCREMENTS } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
 import { DataTable } from "./data_table.js";
-import { setText } from "./dom.js";
-import { INDEXES, MODELS, PREFIXES, REASONS, REQUESTS, UPSTREAMS } from "./inference_tables.js";
-import { countText, durationText, estimated, timeText } from "./number_texts.js";
+import {
+  INDEXES,
+  MODELS,
+  PREFIXES,
+  REASONS,
+  REQUESTS,
+  ROUTES,
+  UPSTREAMS,
+} from "./inference_tables.js";
+import { countText, durationText, estimated, partText, timeText } from "./number_texts.js";
 import { QueryRates } from "./query_rates.js";
 import { Tiles } from "./tiles.js";
+import { FAILURES } from "./upstream_notice.js";
 
 /**
  * The page's tiles. Their functions receive `models(field)` and `prefixes(field)`, which sum a
  * field, and `rate(field)`, which describes a history field over the chosen period.
  */
 const TILES = [
+  {
+    id: "saved-share",
+    label: "Share saved",
+    needsProxy: true,
+    figure: ({ models }) =>
+      models("inputs") === 0 ? "–" : partText(models("savedInputs") / models("inputs")),
+    detail: ({ models }) => `of ${countText(models("inputs"))} cacheable inputs`,
+  },
+  waitTile("hit", "Hits, p99"),
+  waitTile("miss", "Misses, p99"),
   {
     id: "saved-inputs",
     label: "Inputs saved",
@@ -70,15 +88,6 @@ const RESPONSES = [
   ["4xx", "c3", "proxy4xxPerS"],
   ["5xx", "bad", "proxy5xxPerS"],
 ];
-const FAILURES = [
-  ["no connection", "bad", "upstreamConnectPerS"],
-  ["cut", "c7", "upstreamCutPerS"],
-  ["timeout", "c1", "upstreamTimeoutPerS"],
-  ["5xx", "c4", "upstream5xxPerS"],
-  ["429", "c3", "upstream429PerS"],
-];
-/** How long the notice of an upstream failure stays. */
-const FAILURE_NOTICE_S = 60;
 
 const FIRST_BYTE_CHART = {
   id: "first-byte",
@@ -92,6 +101,17 @@ const FIRST_BYTE_CHART = {
       samples.column(field).map((ms) => ms || null)
     ),
 };
+
+function waitTile(outcome, label) {
+  const text = (ms) => ms === 0 ? "–" : timeText(1000 * ms);
+  return {
+    id: `${outcome}-time`,
+    label,
+    needsProxy: true,
+    figure: ({ last }) => text(last(`${outcome}MsP99`)),
+    detail: ({ last }) => `p50 ${text(last(`${outcome}MsP50`))}, last minute`,
+  };
+}
 
 /** A series is `[label, colour, field]`. */
 function countChart(id, title, series) {
@@ -148,7 +168,6 @@ export class InferencePage {
   #prefixes;
   #indexes;
   #hint;
-  #failures;
   #now = null;
 
   constructor(root, samples, { hasProxy, upstreams }) {
@@ -157,7 +176,7 @@ export class InferencePage {
     this.charts = chartList(hasProxy).map((spec) => new TimeChart(find(".charts"), spec));
     const tiles = TILES.filter(({ needsProxy = hasProxy }) => needsProxy === hasProxy);
     this.#tiles = new Tiles(find(".tiles"), tiles);
-    this.#proxyTables = [MODELS, REASONS, REQUESTS].map((spec) => {
+    this.#proxyTables = [ROUTES, MODELS, REASONS, REQUESTS].map((spec) => {
       find(`#${spec.id}`).hidden = !hasProxy;
       return [spec.id, new DataTable(find(`#${spec.id}`), spec)];
     });
@@ -166,7 +185,6 @@ export class InferencePage {
     this.#prefixes = new DataTable(find("#prefixes"), PREFIXES);
     this.#indexes = new DataTable(find("#indexes"), INDEXES);
     this.#hint = hasProxy ? null : find("#inference-hint");
-    this.#failures = find("#upstream-failures");
   }
 
   show(now) {
@@ -193,21 +211,10 @@ export class InferencePage {
     this.#tiles.show({
       now,
       rate,
+      last: (field) => this.samples.last(field),
       models: (field) => total(now.models, field),
       prefixes: (field) => total(this.#namespaces(), field),
     });
-    this.#showFailures();
-  }
-
-  #showFailures() {
-    const { times } = this.samples;
-    const first = times.findIndex((time) => time > times.at(-1) - FAILURE_NOTICE_S);
-    const counts = FAILURES.flatMap(([label, , field]) => {
-      const count = this.samples.column(field).slice(first).reduce((sum, each) => sum + each, 0);
-      return count > 0 ? [`${countText(Math.round(count) || 1)}\u00a0×\u00a0${label}`] : [];
-    });
-    this.#failures.hidden = counts.length === 0;
-    setText(this.#failures, `Upstream failures in the last minute: ${counts.join(", ")}`);
   }
 
   /** Returns the key prefixes. Omits the proxy's prefix, because its keys are counted by model. */

@@ -7,6 +7,7 @@ import {
   partText,
   timeText,
 } from "./number_texts.js";
+import { nameOf } from "./upstream_notice.js";
 
 function countColumn(label, field) {
   return { label, number: true, text: (row) => countText(row[field]) };
@@ -43,6 +44,24 @@ export const UPSTREAMS = {
       copy: true,
       text: (row) => baseUrl(row) + row.apiVersion,
     },
+  ],
+};
+
+export const ROUTES = {
+  id: "routes",
+  title: "Upstream health",
+  empty: "",
+  columns: [
+    { label: "Upstream", mono: true, whole: true, text: nameOf },
+    countColumn("Responses", "answers"),
+    countColumn("No connection", "connect"),
+    countColumn("Cut", "cut"),
+    countColumn("Timeout", "timeout"),
+    countColumn("5xx", "5xx"),
+    countColumn("429", "429"),
+    countColumn("Broken", "broken"),
+    countColumn("Abandoned", "abandoned"),
+    countColumn("Open calls", "openCalls"),
   ],
 };
 
@@ -108,7 +127,11 @@ export const REQUESTS = {
     { label: "Outcome", whole: true, text: ({ outcome }) => outcome },
     { label: "Reason", mono: true, whole: true, text: ({ reason }) => reason || "–" },
     { label: "Duration", number: true, text: ({ durationMs }) => timeText(durationMs * 1000) },
-    { label: "Status", number: true, text: ({ status }) => String(status) },
+    {
+      label: "Status",
+      number: true,
+      text: ({ status, ending }) => ending === "whole" ? `${status}` : `${status}, ${ending}`,
+    },
     { label: "Model", mono: true, whole: true, text: ({ model }) => model || "–" },
     { label: "Path", mono: true, whole: true, text: ({ path }) => path },
   ],

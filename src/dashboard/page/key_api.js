@@ -173,7 +173,7 @@ export class KeyApi {
     return this.#fetch("/v1/command", {
       method: "POST",
       body: JSON.stringify(commands),
-      headers: { "content-type": "application/json" },
+      headers: { "content-type": "application/json", "mayfly-key-browser": "1" },
     });
   }
 

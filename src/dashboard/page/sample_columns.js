@@ -2,6 +2,7 @@
 
 /** A longer interval between two samples is a gap. */
 const HOLE_S = 3.5;
+export const RECENT_S = 60;
 
 export class SampleColumns {
   /** Unix time in seconds, ascending. */
@@ -48,6 +49,14 @@ export class SampleColumns {
   /** The last value of a field, 0 before the first. */
   last(field) {
     return this.fields.get(field)?.at(-1) ?? 0;
+  }
+
+  /** The events of the last minute, from the fields that hold their rates. */
+  recentCount(...fields) {
+    const first = this.times.findIndex((time) => time > this.times.at(-1) - RECENT_S);
+    const rates = fields.flatMap((field) => this.column(field).slice(first));
+    const count = rates.reduce((sum, rate) => sum + rate, 0);
+    return count > 0 ? Math.max(1, Math.round(count)) : 0;
   }
 
   column(field) {

@@ -7,8 +7,10 @@ export const OVERVIEW_TILES = [
     id: "requests",
     label: "Commands per second",
     figure: ({ last }) => countText(last("commandsPerS")),
-    detail: ({ last }) =>
-      last("errorsPerS") > 0 ? `${countText(last("errorsPerS"))} errors per second` : "no errors",
+    detail: ({ last, now }) => {
+      if (last("errorsPerS") > 0) return `${countText(last("errorsPerS"))} errors per second`;
+      return now.proxy === undefined ? "no errors" : "no failed commands";
+    },
   },
   {
     id: "hits",
@@ -45,6 +47,32 @@ export const OVERVIEW_TILES = [
     figure: ({ last }) => countText(last("clients")),
     detail: ({ now }) => `of ${countText(now.clientsMax)}`,
     part: ({ last, now }) => last("clients") / now.clientsMax,
+  },
+];
+
+const RESPONSE_FIELDS = ["proxy2xxPerS", "proxy3xxPerS", "proxy4xxPerS", "proxy5xxPerS"];
+
+/** Their functions also receive `recent(...fields)`, which counts the events of the last minute. */
+export const PROXY_TILES = [
+  {
+    id: "proxy-responses",
+    label: "Proxy responses, last minute",
+    figure: ({ recent }) => countText(recent(...RESPONSE_FIELDS)),
+    detail: ({ recent }) => `${countText(recent("abandonedPerS"))} abandoned by their clients`,
+  },
+  {
+    id: "proxy-errors",
+    label: "Proxy errors, last minute",
+    figure: ({ recent }) => countText(recent("proxy4xxPerS", "proxy5xxPerS", "brokenPerS")),
+    detail: ({ recent }) =>
+      [["4xx", "proxy4xxPerS"], ["5xx", "proxy5xxPerS"], ["broken", "brokenPerS"]]
+        .map(([label, field]) => `${label}: ${countText(recent(field))}`).join(", "),
+  },
+  {
+    id: "proxy-clients",
+    label: "Proxy clients",
+    figure: ({ now }) => countText(now.proxy.clients),
+    detail: ({ now }) => `open requests: ${countText(now.proxy.openRequests)}`,
   },
 ];
 

@@ -61,6 +61,7 @@ export async function command(c: RequestContext, text: string): Promise<Response
   if (refusal !== null) return refusal;
   const body = await commandsOf(text, () => c.tools.services.yieldToClients());
   if (typeof body === "string") return problem("bad-request", body);
+  c.session.isBrowsing = c.request.headers.has("mayfly-key-browser");
   return sizeRefusal(c, body.commands) ?? reply(c, body.commands, RESULT_FRAME, body.isList);
 }
 

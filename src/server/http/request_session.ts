@@ -8,6 +8,7 @@ import { HttpSession } from "./http_session.ts";
 export class RequestSession extends HttpSession {
   readonly isOneRequest = true;
   readsTtlWithValue = false;
+  isBrowsing = false;
   /** The request that this session serves. Its waits end when the client disconnects. */
   request: Request | null = null;
   /** Whether the server ended the request while it was blocked. */

@@ -16,6 +16,10 @@ Deno.test("an operator sees an outage of the upstream", needs("chromium"), async
   for (let i = 0; i < 2; i++) await proxy.post(CHAT, chat("cached"));
   await untilText(page.locator("#tile-model-calls .figure"), /^1$/);
   assert.ok(await notice.isHidden());
+  await untilText(page.locator("#tile-saved-share .figure"), /^50.0 %$/);
+  for (const outcome of ["hit", "miss"]) {
+    await untilText(page.locator(`#tile-${outcome}-time`), /\d .?s\s*p50 \d/);
+  }
 
   for (const status of [503, 500, 429]) {
     model.behave = (call) => sendJson(call, {}, status);
@@ -26,9 +30,25 @@ Deno.test("an operator sees an outage of the upstream", needs("chromium"), async
   await model[Symbol.asyncDispose]();
   assert.ok((await received(stream)).isCut);
   await proxy.post(CHAT, chat("a"));
-  await untilText(notice, /: \d\s×\sno connection, \d\s×\scut, \d\s×\s5xx, \d\s×\s429$/);
+  await untilText(
+    notice,
+    /: \d\s×\sbroken response, \d\s×\sno connection, \d\s×\scut, \d\s×\s5xx, \d\s×\s429$/,
+  );
   assert.ok(await notice.isVisible());
   assert.equal(await page.locator("#page-inference canvas").count(), 6);
+  await untilText(page.locator("#routes"), new RegExp(origin));
+  await untilText(page.locator("#requests"), /200, broken/);
+  await page.getByRole("link", { name: "Overview" }).click();
+  await untilText(page.locator("#page-overview .notice"), new RegExp(`^Failures of ${origin} `));
+  await untilText(page.locator("#tile-proxy-errors"), /4xx: [1-9], 5xx: [1-9], broken: [1-9]/);
+  await untilText(page.locator("#tile-proxy-clients .figure"), /^[1-9]$/);
+  await proxy.command("MODELVERSION", "2");
+  await untilText(page.locator("#page-overview .notice"), /A model at .* changed/);
+
+  const lookups = await proxy.metric("mayfly_keyspace_");
+  await page.getByRole("link", { name: "Keys" }).click();
+  await untilText(page.locator("#key-table"), /proxy:.*string/s);
+  assert.equal(await proxy.metric("mayfly_keyspace_"), lookups);
   assert.deepEqual(errors, []);
 
   const info = String(await proxy.command("INFO", "proxy"));
