@@ -1,0 +1,89 @@
+# Alert rules for Prometheus. Test changes with: promtool test rules alerts_test.yaml
+#
+# An upstream's failures are compared with its own responses, because hits would hide them.
+groups:
+  - name: mayfly
+    rules:
+      - alert: MayflyDown
+        expr: up == 0 and on (job, instance) last_over_time(mayfly_uptime_seconds[1d])
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "mayfly at {{ $labels.instance }} cannot be scraped."
+      - alert: MayflyUpstreamDown
+        expr: |
+          sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="connect"}[2m]))
+          > 0.05 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.upstream }} cannot be connected to. The log has the cause."
+      # Raise the 120 s if a model takes longer for an answer that is not streamed.
+      - alert: MayflyUpstreamHung
+        expr: |
+          sum by (job, upstream, route) (avg_over_time(mayfly_proxy_route_open_calls[2m])) > 0
+          and sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m])) == 0
+          and sum by (job, upstream, route) (increase(mayfly_proxy_route_abandoned_requests_total[2m])) > 0
+          or sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="timeout"}[2m]))
+          > 0.05 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+          or max by (job, upstream, route) (mayfly_proxy_route_silence_seconds) > 120
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.upstream }} accepts requests, but does not answer in time."
+      - alert: MayflyUpstreamRateLimited
+        expr: |
+          sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="429"}[2m]))
+          > 0.05 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.upstream }} answers 429. Raise the quota, or lower the load."
+      - alert: MayflyUpstreamErrors
+        expr: |
+          sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="5xx"}[2m]))
+          > 0.05 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.upstream }} answers with 5xx."
+      - alert: MayflyUpstreamBreaksResponses
+        expr: |
+          sum by (job, upstream, route) (increase(mayfly_proxy_route_broken_responses_total[2m]))
+          > 0.05 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+          or sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="cut"}[2m]))
+          > 0.05 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.upstream }} breaks off its streams or connections."
+      - alert: MayflyProxyErrors
+        expr: |
+          sum by (job, instance) (increase(mayfly_proxy_responses_total{status="5xx"}[2m]))
+          > 0.05 * sum by (job, instance) (increase(mayfly_proxy_responses_total[2m]))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 5 % of the responses of {{ $labels.instance }} are 5xx. Its Inference page has the reasons."
+      - alert: MayflyDiskFailing
+        expr: mayfly_log_failed == 1 or mayfly_disk_cache_failed == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its disk, which may be full. The log has the cause."
+      - alert: MayflyClusterProblem
+        expr: mayfly_cluster_problem == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a problem with its cluster. INFO names it in cluster_problem."
+      - alert: MayflyModelChanged
+        expr: time() - max by (job, upstream, route) (mayfly_proxy_route_model_change_time_seconds > 0) < 900
+        labels: { severity: info }
+        annotations:
+          summary: "A model at {{ $labels.upstream }} has changed, so its entries miss. The log names it."
+      - alert: MayflyVectorsDiffer
+        expr: sum by (job, model) (increase(mayfly_proxy_vector_mismatches_total[15m])) > 10
+        labels: { severity: warning }
+        annotations:
+          summary: "Cached vectors of {{ $labels.model }} differ from new ones. The model has changed, or its replicas are unequal."

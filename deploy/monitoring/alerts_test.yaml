@@ -1,0 +1,179 @@
+# Each series is healthy for ten minutes, with occasional failures, and then has its incident.
+rule_files: [alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - series: up{job="mayfly",instance="a:7171"}
+        values: 1x10 0x19
+      - series: mayfly_uptime_seconds{job="mayfly",instance="a:7171"}
+        values: 0+60x10
+      - series: up{job="other"}
+        values: 0x30
+    alert_rule_test:
+      - { alertname: MayflyDown, eval_time: 10m }
+      - alertname: MayflyDown
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", instance: "a:7171" }
+            exp_annotations:
+              summary: "mayfly at a:7171 cannot be scraped."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+100x30
+      - series: mayfly_proxy_route_failures_total{job="mayfly",instance="a:7171",route="/",upstream="http://model",kind="connect"}
+        values: 0+1x10 60+50x19
+    alert_rule_test:
+      - { alertname: MayflyUpstreamDown, eval_time: 10m }
+      - alertname: MayflyUpstreamDown
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model cannot be connected to. The log has the cause."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+100x10 1000x19
+      - series: mayfly_proxy_route_open_calls{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 3x30
+      - series: mayfly_proxy_route_abandoned_requests_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+1x10 60+50x19
+    alert_rule_test:
+      - { alertname: MayflyUpstreamHung, eval_time: 10m }
+      - alertname: MayflyUpstreamHung
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model accepts requests, but does not answer in time."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_silence_seconds{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 30x10 60+60x19
+    alert_rule_test:
+      - { alertname: MayflyUpstreamHung, eval_time: 10m }
+      - alertname: MayflyUpstreamHung
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model accepts requests, but does not answer in time."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+100x30
+      - series: mayfly_proxy_route_failures_total{job="mayfly",instance="a:7171",route="/",upstream="http://model",kind="timeout"}
+        values: 0+1x10 60+50x19
+    alert_rule_test:
+      - { alertname: MayflyUpstreamHung, eval_time: 10m }
+      - alertname: MayflyUpstreamHung
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model accepts requests, but does not answer in time."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+100x30
+      - series: mayfly_proxy_route_failures_total{job="mayfly",instance="a:7171",route="/",upstream="http://model",kind="429"}
+        values: 0+1x10 60+50x19
+    alert_rule_test:
+      - { alertname: MayflyUpstreamRateLimited, eval_time: 10m }
+      - alertname: MayflyUpstreamRateLimited
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model answers 429. Raise the quota, or lower the load."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+100x30
+      - series: mayfly_proxy_route_failures_total{job="mayfly",instance="a:7171",route="/",upstream="http://model",kind="5xx"}
+        values: 0+1x10 60+50x19
+    alert_rule_test:
+      - { alertname: MayflyUpstreamErrors, eval_time: 10m }
+      - alertname: MayflyUpstreamErrors
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model answers with 5xx."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+100x30
+      - series: mayfly_proxy_route_broken_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+1x10 60+50x19
+    alert_rule_test:
+      - { alertname: MayflyUpstreamBreaksResponses, eval_time: 10m }
+      - alertname: MayflyUpstreamBreaksResponses
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model breaks off its streams or connections."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_responses_total{job="mayfly",instance="a:7171",status="2xx"}
+        values: 0+100x30
+      - series: mayfly_proxy_responses_total{job="mayfly",instance="a:7171",status="5xx"}
+        values: 0+1x10 60+50x19
+    alert_rule_test:
+      - { alertname: MayflyProxyErrors, eval_time: 10m }
+      - alertname: MayflyProxyErrors
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171" }
+            exp_annotations:
+              summary: "Over 5 % of the responses of a:7171 are 5xx. Its Inference page has the reasons."
+  - interval: 1m
+    input_series:
+      - series: mayfly_log_failed{job="mayfly",instance="a:7171"}
+        values: 0x10 1x19
+    alert_rule_test:
+      - { alertname: MayflyDiskFailing, eval_time: 10m }
+      - alertname: MayflyDiskFailing
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171" }
+            exp_annotations:
+              summary: "a:7171 cannot write to its disk, which may be full. The log has the cause."
+  - interval: 1m
+    input_series:
+      - series: mayfly_cluster_problem{job="mayfly",instance="a:7171"}
+        values: 0x10 1x19
+    alert_rule_test:
+      - { alertname: MayflyClusterProblem, eval_time: 10m }
+      - alertname: MayflyClusterProblem
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171" }
+            exp_annotations:
+              summary: "a:7171 has a problem with its cluster. INFO names it in cluster_problem."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_model_change_time_seconds{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0x10 660x19
+    alert_rule_test:
+      - { alertname: MayflyModelChanged, eval_time: 10m }
+      - alertname: MayflyModelChanged
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: info, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "A model at http://model has changed, so its entries miss. The log names it."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_vector_mismatches_total{job="mayfly",instance="a:7171",model="e"}
+        values: 0x5 1x4 60x19
+    alert_rule_test:
+      - { alertname: MayflyVectorsDiffer, eval_time: 10m }
+      - alertname: MayflyVectorsDiffer
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", model: "e" }
+            exp_annotations:
+              summary: "Cached vectors of e differ from new ones. The model has changed, or its replicas are unequal."
