@@ -95,6 +95,8 @@ export const WITHOUT_FLAG = {
   hasWarnedOfEviction: { names: [], live: liveNumber(0, 1), start: 0 },
   /** Not a setting: 1 once a query that depends on the default dialect has been reported. */
   hasWarnedOfDialect: { names: [], live: liveNumber(0, 1), start: 0 },
+  /** Not a setting: 1 once all workers listen, which may be long before the data is loaded. */
+  isListening: { names: [], live: liveNumber(0, 1), start: 0 },
   /** Not a setting: 1 once the server waits for the proxy's answers in order to stop. */
   isDraining: { names: [], live: liveNumber(0, 1), start: 0 },
   // The soft limit of `client-output-buffer-limit` for normal clients. 0 disables it.

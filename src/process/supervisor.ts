@@ -157,16 +157,16 @@ export class Supervisor {
 
   /**
    * Waits for the proxy's running answers, lets the workers finish other requests for up to 5 s,
-   * then exits. Exits immediately if they are not ready yet. Later calls do nothing.
+   * then exits. A server that is loading waits only for the proxy. Later calls do nothing.
    */
   stop(reason: string): void {
     const { settings, logger, start: { config } } = this.#options;
     if (this.#ended || this.#drain !== null || settings.state === ProcessState.STOPPING) return;
     logger.info(`stopping: ${reason}`);
-    if (config.proxyPort === null || settings.state !== ProcessState.READY) {
+    if (config.proxyPort === null || settings.isListening === 0) {
       return this.#stopWorkers();
     }
-    // The state remains READY, so that the store and the cluster role keep working.
+    // The state is unchanged, so that the store and the cluster role keep working.
     settings.isDraining = 1;
     this.#drain = new ProxyDrain(
       this.#workerCount,
@@ -212,6 +212,7 @@ export class Supervisor {
       case "listening":
         this.#listening.add(workerIndex);
         if (this.#listening.size === this.#workerCount) {
+          settings.isListening = 1;
           this.#options.onListening?.();
           this.#started.resolve();
         }

@@ -5,7 +5,7 @@ import { documentPage, PAGE_HEADERS } from "./document_page.ts";
 import * as docs from "./openapi_parts.ts";
 
 const DESCRIPTION =
-  "An in-memory key-value cache over HTTP. If a password is set, every route except /healthz and /readyz requires it as a " +
+  "An in-memory key-value cache over HTTP. If a password is set, every route except /healthz, /readyz and /readyz/proxy requires it as a " +
   "Bearer token or through Basic authentication. Errors are problem details (RFC 9457), except on /put and /get, " +
   "which have their own format.";
 

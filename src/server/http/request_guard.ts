@@ -23,6 +23,11 @@ import { headerOf } from "../../runtime/request_parts.ts";
 const SAFE_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 /** The WebSocket route. No preflight precedes an upgrade, so its origin is always checked. */
 export const SOCKET_PATH = "/ws";
+/**
+ * The proxy's readiness. The proxy has its own password and limits, so neither protected mode nor
+ * the requests that wait for the store may fail its probe.
+ */
+export const PROXY_READY_PATH = "/readyz/proxy";
 const PREFLIGHT_SECONDS = "600";
 const ALLOWED_HEADERS = "authorization, content-type, if-match, if-none-match, mayfly-consistency";
 const EXPOSED_HEADERS = "etag, mayfly-ttl, mayfly-pttl, mayfly-state, mayfly-lease";

@@ -39,7 +39,7 @@ import {
   type RemoteClient,
   RequestContext,
 } from "./request_context.ts";
-import { RequestGuard } from "./request_guard.ts";
+import { PROXY_READY_PATH, RequestGuard } from "./request_guard.ts";
 import { RequestSession } from "./request_session.ts";
 import { dispatch, isOpenRoute, isRoute, routePath } from "./router.ts";
 import type { SocketClients } from "./sockets/socket_clients.ts";
@@ -166,6 +166,9 @@ export class RequestService implements HttpHandler {
         "bad-request",
         `the query has more than ${HTTP_QUERY_PARAMETERS_MAX} parameters`,
       );
+    }
+    if (path === PROXY_READY_PATH && (request.method === "GET" || request.method === "HEAD")) {
+      return new RequestContext(this.#tools, request, url, pathStart, client, null, null);
     }
     const refusal = guard.refusal(request, url, pathStart, path, client);
     if (refusal !== null) return refusal;

@@ -17,7 +17,7 @@ import {
   WRITE_OPTIONS,
 } from "./query_options.ts";
 import { andThen, type Answer, type RequestContext } from "./request_context.ts";
-import { SOCKET_PATH } from "./request_guard.ts";
+import { PROXY_READY_PATH, SOCKET_PATH } from "./request_guard.ts";
 import * as server from "./server_routes.ts";
 import * as simple from "./simple_routes.ts";
 import { lateImport } from "../../runtime/late_import.ts";
@@ -232,6 +232,20 @@ export const ROUTES: readonly Route[] = [
       summary: "Readiness probe; needs no password",
       responses: {
         200: d.json(d.schemas.Health, "the server is ready"),
+        503: d.json(d.schemas.Health, "not ready, with the reason"),
+      },
+    }),
+  },
+  {
+    method: "GET",
+    path: PROXY_READY_PATH,
+    isOpen: true,
+    handle: server.proxyReady,
+    describe: (d) => ({
+      tags: ["server"],
+      summary: "Readiness probe of the model proxy, which ignores the store; needs no password",
+      responses: {
+        200: d.json(d.schemas.Health, "the proxy accepts requests"),
         503: d.json(d.schemas.Health, "not ready, with the reason"),
       },
     }),

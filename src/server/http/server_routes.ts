@@ -1,4 +1,5 @@
 // The routes that report on the server, and the WebSocket upgrade.
+import { ProcessState } from "../../config/settings.ts";
 import { ErrorValue } from "../../protocol/value_writer.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
 import { MetricSource } from "../../telemetry/metric_source.ts";
@@ -25,7 +26,20 @@ export function health(): Response {
 
 /** GET /readyz */
 export function ready(c: RequestContext): Response {
-  const reason = c.tools.notReadyReason();
+  return readiness(c.tools.notReadyReason());
+}
+
+/** GET /readyz/proxy. Without its store the proxy still forwards, so only its port counts. */
+export function proxyReady(c: RequestContext): Response {
+  const { config, settings } = c.tools.services;
+  if (config.proxyPort === null) return readiness("the server was started without --proxy");
+  if (settings.isDraining !== 0 || settings.state === ProcessState.STOPPING) {
+    return readiness("stopping");
+  }
+  return readiness(settings.isListening === 0 ? "starting" : null);
+}
+
+function readiness(reason: string | null): Response {
   return reason === null
     ? new Response('{"status":"ready"}', { headers })
     : new Response(JSON.stringify({ status: "not ready", reason }), { status: 503, headers });

@@ -61,6 +61,8 @@ export interface ServerOptions {
   readonly openFilesMax?: number;
   /** The limit of writable mappings that the server gets (`ulimit -d`). */
   readonly dataBytesMax?: number;
+  /** A signal that the server ignores, by its name in `trap`. */
+  readonly ignoredSignal?: string;
   /** How much of each output stream is kept, instead of the last 1 MiB. */
   readonly outputCharsMax?: number;
   /** The test makes a command handler throw. Otherwise such an exception fails the test. */
@@ -240,8 +242,9 @@ export class MayflyProcess {
   ) {
     const inherited = Object.entries(Deno.env.toObject())
       .filter(([name]) => !name.startsWith("MAYFLY_") || INHERITED.includes(name));
-    const { openFilesMax, dataBytesMax } = options;
+    const { openFilesMax, dataBytesMax, ignoredSignal } = options;
     const limits = [
+      ...ignoredSignal === undefined ? [] : [`trap '' ${ignoredSignal}`],
       ...openFilesMax === undefined ? [] : [`ulimit -n ${openFilesMax}`],
       ...dataBytesMax === undefined ? [] : [`ulimit -d ${Math.floor(dataBytesMax / 1024)}`],
     ];

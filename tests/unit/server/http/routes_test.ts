@@ -643,6 +643,7 @@ Deno.test("/openapi.json lists every route with its schemas, and /docs loads no 
     "get /healthz",
     "get /metrics",
     "get /readyz",
+    "get /readyz/proxy",
     "get /stats",
     "get /v1/keys",
     "get /v1/keys/{key}",
