@@ -95,6 +95,19 @@ export function readEnvironment(): Record<string, string | undefined> {
 }
 
 /**
+ * Lists the variables that may be read, which needs `--ignore-env` or access to all of them. The list
+ * omits values that are not UTF-8, so settings must be read by name.
+ */
+export function listEnvironment(): Record<string, string> {
+  if (Deno.permissions.querySync({ name: "env" }).state === "prompt") return {};
+  try {
+    return Deno.env.toObject();
+  } catch {
+    return {};
+  }
+}
+
+/**
  * Reads an environment variable. Returns U+FFFD if it is not valid Unicode, because Deno's error
  * message would reveal the value.
  */

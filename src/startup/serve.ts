@@ -9,7 +9,7 @@ import { createUsersMemory, SharedUsers } from "../acl/shared_users.ts";
 import { usersText, withAllChannels } from "../acl/initial_rules.ts";
 import { type Config } from "../config/config.ts";
 import { TlsFiles } from "../server/tls/tls_files.ts";
-import { absolutePath, createBusyTest, isTerminal } from "../process/host.ts";
+import { absolutePath, createBusyTest, isTerminal, listEnvironment } from "../process/host.ts";
 import { FSYNC_NAMES, REQUEST_STOP, ROLE_FIRST_WORKER } from "../wal/wal_state.ts";
 import { Ring } from "../wal/ring.ts";
 import { createClusterMemory, SharedClusterState } from "../process/shared_cluster_state.ts";
@@ -37,6 +37,7 @@ import { applyConfigFile, readConfig, readUsers, rewriteConfig } from "./configu
 import { claimPorts, limitClients, openRing, reserveMemory } from "./resources.ts";
 import { planImport, runImport } from "./dump_import.ts";
 import { checkRecordings } from "./recordings_startup.ts";
+import { unknownVariableWarnings } from "../config/unknown_variables.ts";
 
 /** The name of a file in `threads/`. */
 export type ThreadEntry = `${"worker" | "wal" | "snapshot" | "cluster" | "disk"}_thread`;
@@ -88,6 +89,7 @@ export async function serve(
   const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0, diskCache.options);
   for (const notice of config.notices) logger.info(notice);
   for (const warning of config.warnings) logger.warning(warning);
+  for (const warning of unknownVariableWarnings(listEnvironment())) logger.warning(warning);
   for (const warning of likelyMistakes(config)) logger.warning(warning);
   for (const host of skipped) {
     logger.info(`not listening on ${host}: the machine lacks this address family`);

@@ -48,6 +48,12 @@ export const V8_FLAGS: readonly string[] = [
 ];
 export const V8_ARGUMENT: string = `--v8-flags=${V8_FLAGS.join(",")}`;
 
+/**
+ * Lets the server list its allowed variables, to find misspelled ones. In deno.json, this would keep
+ * an old Deno from running any task, and thus from reporting its version.
+ */
+export const IGNORE_ENV_ARGUMENT = "--ignore-env";
+
 /** For each permission, the granted values, or true for all. */
 export type PermissionSet = Readonly<Record<string, true | readonly string[]>>;
 
@@ -65,7 +71,8 @@ export function runtimeFlags(): string[] {
     .map(([name, values]) => `--allow-${name}${values === true ? "" : `=${values.join(",")}`}`);
   // Without `--unstable-no-legacy-abort`, a request's signal also aborts after a successful
   // response, with a warning.
-  return [V8_ARGUMENT, "--unstable-net", "--unstable-no-legacy-abort", ...permissions];
+  const unstable = ["--unstable-net", "--unstable-no-legacy-abort"];
+  return [V8_ARGUMENT, ...unstable, ...permissions, IGNORE_ENV_ARGUMENT];
 }
 
 /** Returns Deno's arguments before the entry module, for a bundle outside a checkout. */

@@ -1,11 +1,11 @@
 // Chooses the server's entry module: the current bundle, or the source if no bundle can be built.
-// As a program, it prints the V8 flags and that module for the tasks `serve` and `mayfly`. If this
+// As a program, it prints Deno's flags and that module for the tasks `serve` and `mayfly`. If this
 // program fails, those tasks substitute the source entry. Without an entry module, their command
 // would become `deno run serve`, which starts the same task again, endlessly.
 
 import { existsSync } from "node:fs";
 import { oldDenoError } from "../../src/startup/deno_version.ts";
-import { ROOT, V8_ARGUMENT } from "./runtime_flags.ts";
+import { IGNORE_ENV_ARGUMENT, ROOT, V8_ARGUMENT } from "./runtime_flags.ts";
 import { currentBundle } from "./server_bundle.ts";
 
 export const SOURCE_ENTRY = "src/main.ts";
@@ -55,5 +55,8 @@ if (import.meta.main) {
   const isOff = Deno.env.get("MAYFLY_BUNDLE") === "no";
   // An old Deno may not know the flags. The source then reports its version.
   if (oldDenoError(Deno.version.deno) !== null) console.log(SOURCE_ENTRY);
-  else console.log(V8_ARGUMENT, isOff ? SOURCE_ENTRY : await serverEntry(ROOT, warn, onBuild));
+  else {
+    const entry = isOff ? SOURCE_ENTRY : await serverEntry(ROOT, warn, onBuild);
+    console.log(V8_ARGUMENT, IGNORE_ENV_ARGUMENT, entry);
+  }
 }

@@ -34,6 +34,7 @@ Deno.test("writeCompiledExecutable() embeds the bundle and its flags, and nothin
   for (const [name, values] of Object.entries(serverPermissions())) {
     assert.deepEqual(metadata.permissions[`allow_${name}`], values === true ? [] : values, name);
   }
+  assert.deepEqual(metadata.permissions.ignore_env, []);
   assert.equal(metadata.code_cache_key, null);
   assert.equal(metadata.permissions.allow_run, null);
   assert.deepEqual(metadata.unstable_config.features, ["net", "no-legacy-abort"]);

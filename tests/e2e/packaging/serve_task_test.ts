@@ -64,7 +64,11 @@ Deno.test("server_entry.ts announces a build, and removes only abandoned tempora
       const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd: root })
         .output();
       const log = new TextDecoder().decode(stderr);
-      assert.match(new TextDecoder().decode(stdout), /^\S+ dist\/serve\/\w+\/main\.js\n$/, log);
+      assert.match(
+        new TextDecoder().decode(stdout),
+        /^\S+ --ignore-env dist\/serve\/\w+\/main\.js\n$/,
+        log,
+      );
       return log;
     };
     const plant = (name: string, ageMinutes: number) => {

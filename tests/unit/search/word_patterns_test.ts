@@ -1,7 +1,8 @@
 // Fuzzy and wildcard matching, compared with the full table of distances and with regular expressions.
 import assert from "node:assert/strict";
 import fc from "../../support/seeded_fast_check.ts";
-import { isNear, wildcardOf } from "../../../src/search/text/word_patterns.ts";
+import { isNear } from "../../../src/config/edit_distance.ts";
+import { wildcardOf } from "../../../src/search/text/word_patterns.ts";
 
 function distanceOf(a: string, b: string): number {
   let above = Array.from({ length: b.length + 1 }, (_, i) => i);
