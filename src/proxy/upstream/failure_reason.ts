@@ -21,9 +21,12 @@ const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
+const NOT_TLS = "its answer is not TLS. If it serves plain HTTP, write http:// instead of https://";
+
 /** Returns a text that holds no secret, or null. */
 export function failureReason(error: unknown): string | null {
   const message = String(error).replace(/: https:\/\/docs\.rs\/.*/, "");
+  if (message.includes("corrupt message of type InvalidContentType")) return NOT_TLS;
   const fault = /invalid peer certificate: (.*)/.exec(message)?.[1] ?? "";
   const explanation = CERTIFICATE_FAULTS.find(([pattern]) => pattern.test(fault))?.[1];
   // A message may include the URL, whose query may hold a key. Its last clause does not.

@@ -19,7 +19,7 @@ const CASES: Record<string, [extensions: string[], answer: RegExp]> = {
 };
 
 Deno.test(
-  "a self-signed certificate works, or its error says why not",
+  "an https:// upstream works, or its error says why not",
   needs("openssl"),
   async () => {
     using folder = new DataDirectory();
@@ -33,6 +33,9 @@ Deno.test(
       routes.push(`/${name}=https://127.0.0.1:${model.addr.port}`);
       if (name !== "untrusted") await Deno.writeTextFile(trusted, cert, { append: true });
     }
+    const address = { hostname: "127.0.0.1", port: 0, onListen(): void {} };
+    const plain = models.use(Deno.serve(address, () => new Response("ab")));
+    routes.push(`/plain=https://127.0.0.1:${plain.addr.port}`);
     using tunnel = await new RawServer().listen();
     tunnel.listener.on("connection", (socket) =>
       socket.once("data", (head) => {
@@ -47,6 +50,7 @@ Deno.test(
         env: { ...env, DENO_CERT: trusted },
       });
       const proxy = await ProxyClient.of(server);
+      assert.match((await proxy.post("/plain/predict", {})).text, /not TLS.*write http:\/\//);
       for (const [name, [, answer]] of Object.entries(CASES)) {
         assert.match((await proxy.post(`/${name}/predict`, {})).text, answer);
       }
