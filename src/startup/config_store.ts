@@ -1,6 +1,6 @@
 // Reads the --config file, and rewrites it for CONFIG REWRITE.
 import { decodeText, encodeLike } from "../config/typed_text.ts";
-import { isDenied, reasonOf } from "../runtime/file_errors.ts";
+import { isDenied, reasonAt, reasonOf } from "../runtime/file_errors.ts";
 import { replaceFile, writeSynced } from "../runtime/file_replacement.ts";
 
 const FILE_BYTES_MAX = 1_048_576;
@@ -21,7 +21,7 @@ export function readConfigText(
     const text = decodeText(bytes);
     return "error" in text ? { error: `${cannot}: ${text.error}` } : text;
   } catch (error) {
-    const text = `${cannot}: ${reasonOf(error)}`;
+    const text = `${cannot}: ${reasonAt(path, error)}`;
     return isDenied(error) ? { error: text, isHostError: true } : { error: text };
   }
 }

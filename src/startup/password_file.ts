@@ -2,7 +2,7 @@
 
 import { isPassword } from "../config/flags.ts";
 import { decodeText, invisibleTextError } from "../config/typed_text.ts";
-import { reasonOf } from "../runtime/file_errors.ts";
+import { reasonAt } from "../runtime/file_errors.ts";
 
 /** The most bytes that are read, enough for 512 characters of UTF-8 and a line ending. */
 const FILE_BYTES_MAX = 4096;
@@ -21,7 +21,7 @@ export function readPasswordFile(
   try {
     bytes = readBounded(path);
   } catch (error) {
-    return { error: `cannot read ${name}: ${reasonOf(error)}` };
+    return { error: `cannot read ${name}: ${reasonAt(path, error)}` };
   }
   const text = decodeText(bytes);
   if ("error" in text) return { error: `${name}: ${text.error}` };

@@ -1,7 +1,7 @@
 // Reads and writes the --aclfile.
 import { decodeText, invisibleTextError } from "../config/typed_text.ts";
 import { writeConfigText } from "./config_store.ts";
-import { reasonOf } from "../runtime/file_errors.ts";
+import { reasonAt } from "../runtime/file_errors.ts";
 
 const FILE_BYTES_MAX = 67_108_864;
 
@@ -18,7 +18,7 @@ export function readUserFile(path: string): { readonly ok: string } | { readonly
     const problem = invisibleCharacterError(text.ok);
     return problem === null ? text : { error: `${cannot}: ${problem}` };
   } catch (error) {
-    return { error: `${cannot}: ${reasonOf(error)}` };
+    return { error: `${cannot}: ${reasonAt(path, error)}` };
   }
 }
 

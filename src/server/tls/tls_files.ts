@@ -1,6 +1,7 @@
 // Reads the TLS certificate, key and CA files, and detects changes to them.
 import type { Config } from "../../config/config.ts";
 import { decodeText } from "../../config/typed_text.ts";
+import { reasonAt } from "../../runtime/file_errors.ts";
 
 type TlsConfig = Pick<
   Config,
@@ -74,7 +75,7 @@ export class TlsFiles {
         }
         texts.push(text);
       } catch (error) {
-        return { error: `cannot read ${name}: ${(error as Error).message.split("\n")[0]}` };
+        return { error: `cannot read ${name}: ${reasonAt(path, error)}` };
       }
     }
     const [cert, key, ca] = texts;
