@@ -1,17 +1,67 @@
 // `deno task cluster`: three NATS servers and three groups of two nodes on this machine, to try a
-// cluster out. Ctrl-C stops them all and removes their files.
+// cluster out. Ctrl-C, or closing the terminal, stops them all and removes their files.
+import { readCommandLine } from "../../src/config/command_line.ts";
+import { environmentName, type FlagName } from "../../src/config/flags.ts";
+import type { LineTexts } from "../../src/config/plain_line.ts";
+import { readEnvironment, writeStdout } from "../../src/process/host.ts";
 import { ClusterProcesses, findNats, HOW_TO_GET_NATS, LOGS } from "./cluster_processes.ts";
 
 const GROUPS = 3;
 const NODES_PER_GROUP = 2;
 const PORT_BASE = 7001;
+/** The offset of the first node's proxy port from its Redis port. */
+const PROXY_OFFSET = 50;
+const STOP_SIGNALS: readonly Deno.Signal[] = Deno.build.os === "windows"
+  ? ["SIGINT", "SIGTERM", "SIGHUP"]
+  : ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"];
+const HELP = `Usage: deno task cluster [--port-base <port>] [flags of the nodes]
+
+Starts ${LOGS} NATS servers, and ${GROUPS} shard groups of ${NODES_PER_GROUP} nodes. Ctrl-C stops them.
+
+  --port-base <port>   the first node's port (default: ${PORT_BASE}); HTTP is 100 higher
+  --proxy <url>        run the model proxy on every node, with one shared cache
+  --proxy-port <port>  the first node's proxy port (default: ${PROXY_OFFSET} above its port)
+
+Every node gets the other flags, which deno task serve --help lists.`;
+
+/** Returns the flags that give a node its own proxy port, and access to the whole cache. */
+function proxyFlags(texts: LineTexts, base: number, nodeIndex: number): string[] {
+  const environment = readEnvironment();
+  const textOf = (name: FlagName): string | undefined =>
+    texts.get(name) ?? (environment[environmentName(name)] || undefined);
+  if (textOf("proxy") === undefined) return [];
+  const firstPort = Number(textOf("proxy-port") ?? base + PROXY_OFFSET);
+  return [
+    ...firstPort > 0 ? ["--proxy-port", `${firstPort + nodeIndex}`] : [],
+    ...textOf("cluster-forward") === undefined ? ["--cluster-forward", "yes"] : [],
+  ];
+}
+
+/** Prints a line, unless the terminal has been closed. */
+function print(line: string): void {
+  writeStdout(`${line}\n`);
+}
 
 async function run(): Promise<number> {
-  const flags = [...Deno.args], at = flags.indexOf("--port-base");
+  const flags = Deno.args.flatMap((flag) => flag.split(/(?<=^--port-base)=/));
+  if (flags.includes("--help") || flags.includes("-h")) {
+    print(HELP);
+    return 0;
+  }
+  const at = flags.indexOf("--port-base");
   const base = at < 0 ? PORT_BASE : Number(flags.splice(at, 2)[1]);
   if (!Number.isInteger(base) || base < 1 || base > 65_000) {
     console.error("--port-base must be a port up to 65000");
     return 2;
+  }
+  const line = readCommandLine(flags, null);
+  if ("error" in line) {
+    console.error(line.error);
+    return 2;
+  }
+  if ("print" in line) {
+    writeStdout(line.print);
+    return 0;
   }
   const program = findNats();
   if (program === null) {
@@ -21,7 +71,7 @@ async function run(): Promise<number> {
   const processes = new ClusterProcesses(program, base);
   let isReady = false, isStopping = false;
   const stopped = new Promise<number>((resolve) => {
-    for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    for (const signal of STOP_SIGNALS) {
       Deno.addSignalListener(signal, () => resolve(0));
     }
   });
@@ -31,15 +81,19 @@ async function run(): Promise<number> {
     await Promise.all(logs.map((i) => processes.logIsReady(i)));
     const ports = Array.from({ length: GROUPS * NODES_PER_GROUP }, (_, i) => base + i);
     for (const [i, port] of ports.entries()) {
-      processes.startNode(port, 1 + Math.floor(i / NODES_PER_GROUP), flags);
+      const group = 1 + Math.floor(i / NODES_PER_GROUP);
+      processes.startNode(port, group, [...flags, ...proxyFlags(line.texts, base, i)]);
     }
     const started = Promise.all(ports.map((port) => processes.nodeIsReady(port)))
       .then(() => processes.addGroups(Array.from({ length: GROUPS - 1 }, (_, i) => i + 2)))
       .then((output) => {
-        console.log(output);
+        print(output);
         isReady = true;
-        console.log(`cluster ready: ${ports.map((port) => `127.0.0.1:${port}`).join(" ")}`);
-        console.log(
+        print(`cluster ready: ${ports.map((port) => `127.0.0.1:${port}`).join(" ")}`);
+        const proxies = [...processes.all.values()]
+          .flatMap(({ log }) => /proxy on port (\d+)/.exec(Deno.readTextFileSync(log))?.[1] ?? []);
+        if (proxies.length > 0) print(`proxy ports: ${proxies.join(" ")}`);
+        print(
           `logs are in ${processes.directory}; Ctrl-C stops the cluster and removes them`,
         );
         return stopped;
@@ -49,7 +103,7 @@ async function run(): Promise<number> {
         const text = `${name} has exited with code ${code}`;
         if (!isReady) throw new Error(text);
         // The user may have killed it to watch a failover.
-        if (!isStopping) console.log(`${text}; the others keep running`);
+        if (!isStopping) print(`${text}; the others keep running`);
         return new Promise(() => {});
       })
     );
