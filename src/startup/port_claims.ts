@@ -5,7 +5,7 @@
 // The lock is an abstract Unix socket, which the kernel releases when the process exits. Only Linux
 // has abstract sockets, and only there can two servers share a port.
 import { platform } from "../runtime/platform.ts";
-import { type Listen, type ProbedPorts, probePorts } from "./port_probe.ts";
+import { type Listen, type ProbedPorts, probePorts, refusesConnections } from "./port_probe.ts";
 import { sleep } from "../runtime/sleep.ts";
 
 /** How long to wait for another server to release the lock. */
@@ -41,8 +41,13 @@ export class PortClaims {
       }
       const lock = this.#tryLock(`\0mayfly-starts-on-port-${wanted}`);
       if (lock !== null) {
+        // A probe listens for a moment, and resets the clients that connect just then. A balancer
+        // in front of the proxy can pass on a refused POST, but not one that it has sent.
+        const isFree = flag === "--proxy-port" && await refusesConnections(hosts, port);
         // Probe only under the lock: two simultaneous probes would each find the port in use.
-        const probed = probePorts(hosts, wanted, this.#listen, flag);
+        const probed = isFree
+          ? { ok: { hosts, port, skipped: [] } }
+          : probePorts(hosts, wanted, this.#listen, flag);
         if ("ok" in probed) {
           this.#locks.push(lock);
           return probed;

@@ -1,6 +1,7 @@
 // Checks that a port is free on each host before the workers listen on it. With SO_REUSEPORT alone,
 // a second server would silently share the port. The probe uses a plain bind, which fails even
 // against a listener that allows sharing.
+import { isLoopback } from "../config/loopback.ts";
 
 /** The usable hosts and port. `skipped` lists hosts whose address family the machine lacks. */
 export interface ProbedPorts {
@@ -16,6 +17,9 @@ export type Listen = (options: { hostname: string; port: number }) => {
 
 /** Attempts for port 0: the port assigned on the first host may be in use on another. */
 const FREE_PORT_TRIES_MAX = 16;
+const UNPRIVILEGED_PORT_MIN = 1024;
+/** A listener with a full queue does not answer, and Windows takes seconds to report a refusal. */
+const REFUSAL_MS_MAX = 250;
 
 /**
  * Binds and closes `port` on each host. Port 0 picks one port that is free on all hosts. An error
@@ -31,6 +35,23 @@ export function probePorts(
     const found = probeOnce(hosts, port, listen, flag);
     if (port !== 0 || !("taken" in found) || attempt === FREE_PORT_TRIES_MAX) return found;
   }
+}
+
+/**
+ * Returns true if an unprivileged port refuses connections on each of these loopback hosts, and is
+ * therefore free. False means that only `probePorts()` can tell.
+ */
+export async function refusesConnections(hosts: readonly string[], port: number): Promise<boolean> {
+  if (port < UNPRIVILEGED_PORT_MIN || !hosts.every(isLoopback)) return false;
+  for (const hostname of hosts) {
+    try {
+      (await Deno.connect({ hostname, port, signal: AbortSignal.timeout(REFUSAL_MS_MAX) })).close();
+      return false;
+    } catch (error) {
+      if (!(error instanceof Deno.errors.ConnectionRefused)) return false;
+    }
+  }
+  return true;
 }
 
 function probeOnce(

@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { PortClaims } from "../../../src/startup/port_claims.ts";
 import type { Listen } from "../../../src/startup/port_probe.ts";
+import { needsUnix } from "../../support/needs.ts";
+import { freePort } from "../../support/servers/free_port.ts";
 
 /** A machine whose names and ports several servers share. */
 function machine(freePorts: readonly number[]) {
@@ -58,3 +60,23 @@ Deno.test("PortClaims never picks the same free port twice for port 0", async ()
   }
   assert.deepEqual(found, [4000, 4001, 4002]);
 });
+
+Deno.test(
+  "PortClaims checks the proxy's port on loopback without accepting a client",
+  needsUnix("an immediate refusal"),
+  async () => {
+    const port = freePort();
+    let listenCount = 0;
+    const listen: Listen = (options) => {
+      listenCount++;
+      return Deno.listen(options);
+    };
+    const claims = new PortClaims(listen, () => ({ close(): void {} }));
+    assert.deepEqual(await claims.claim(HOSTS, port, "--proxy-port"), {
+      ok: { hosts: HOSTS, port, skipped: [] },
+    });
+    assert.equal(listenCount, 0);
+    using _other = Deno.listen({ hostname: HOSTS[0], port });
+    assert.match(JSON.stringify(await claims.claim(HOSTS, port, "--proxy-port")), /address in use/);
+  },
+);
