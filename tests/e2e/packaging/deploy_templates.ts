@@ -64,13 +64,15 @@ export function systemd(environmentFile: Variables, ...names: string[]): Launch 
   };
 }
 
-/** Resolves a pod's variables as the kubelet does. The proxy's secret comes with `proxy.yaml`. */
+/** Resolves a pod's variables as the kubelet does. The proxy's secret comes with `proxy*.yaml`. */
 export function kubernetes(...names: string[]): Launch {
   const manifests = manifestsOf(...names), [container] = podOf(manifests).containers;
   const env = { ...IMAGE.env };
   const secrets: Variables = { mayfly: SECRETS.password, "mayfly-nats": "unused" };
-  if (names.includes("proxy")) secrets["mayfly-proxy"] = SECRETS["proxy-password"];
-  for (const { configMapRef: { name, optional } } of container.envFrom) {
+  if (names.some((name) => name.startsWith("proxy"))) {
+    secrets["mayfly-proxy"] = SECRETS["proxy-password"];
+  }
+  for (const { configMapRef: { name, optional } } of container.envFrom ?? []) {
     const map = manifests.find((each) => each.kind === "ConfigMap" && each.metadata.name === name);
     assert.ok(map !== undefined || optional, name);
     Object.assign(env, map?.data);

@@ -12,6 +12,7 @@ import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
 import { findProgram, needs, needsAll, needsPlatform, needsUnix } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
+import { kubernetes, manifestsOf, podOf } from "./deploy_templates.ts";
 import { outputOf } from "./program_run.ts";
 
 const read = (path: string) => Deno.readTextFileSync(`${ROOT}${path}`);
@@ -88,6 +89,28 @@ Deno.test("the Kubernetes manifests of a cluster are valid, and the nodes find N
       `$(POD_NAME).${spec.serviceName}.$(POD_NAMESPACE).svc:6379`,
     );
   }
+});
+
+Deno.test("the proxy's replicas roll without a gap, and no other Service selects them", () => {
+  const manifests = manifestsOf("proxy-replicas");
+  for (const manifest of manifests) new MODELS[manifest.kind](manifest).validate();
+  const [deployment, service, budget, policy] = manifests.map(({ spec }) => spec);
+  const { labels } = deployment.template.metadata;
+  for (const { matchLabels } of [deployment.selector, budget.selector, policy.podSelector]) {
+    assert.deepEqual(matchLabels, labels);
+  }
+  for (const { kind, spec } of manifestsOf("common", "cluster")) {
+    if (kind === "Service") assert.notDeepEqual({ ...labels, ...spec.selector }, labels);
+  }
+  assert.deepEqual(service.selector, labels);
+  assert.deepEqual(service.ports, [{ name: "proxy", port: 7272, targetPort: "proxy" }]);
+  assert.ok(deployment.replicas > budget.maxUnavailable);
+  assert.equal(deployment.strategy.rollingUpdate.maxUnavailable, 0);
+  const { terminationGracePeriodSeconds, containers: [container] } = podOf(manifests);
+  assert.deepEqual(container.readinessProbe.httpGet, { path: "/readyz/proxy", port: "http" });
+  const drainS = parseInt(kubernetes("proxy-replicas").env.MAYFLY_PROXY_DRAIN_TIME);
+  const hookS = Number(container.lifecycle.preStop.exec.command[1]);
+  assert.ok(terminationGracePeriodSeconds > hookS + drainS);
 });
 
 Deno.test("compose.yaml names variables, secrets and volumes that exist", () => {

@@ -51,6 +51,9 @@ Deno.test(
   () => assertServes(startLocally, kubernetes("cluster", "proxy", "disk-cache"), "proxy"),
 );
 
+Deno.test("the settings of proxy-replicas.yaml provide the proxy", () =>
+  assertServes(startLocally, kubernetes("proxy-replicas"), "proxy"));
+
 Deno.test("the deployments need neither a model server nor the proxy's password", async () => {
   await assertServes(startLocally, compose({}, "compose.yaml"));
   await assertServes(startLocally, systemd({}, "mayfly.service"));

@@ -42,7 +42,7 @@ export async function assertServes(
   if (nats !== null) env.MAYFLY_CLUSTER = nats.urls.join();
   await using server = await start(launch.args, env, folder.path);
   const log = server.output;
-  assert.doesNotMatch(log, /has no effect|no password|for-redis|for\/the/);
+  assert.doesNotMatch(log, /has no effect|not a setting|no password|for-redis|for\/the/);
   assert.equal(log.includes("proxy on port"), features.includes("proxy"));
 
   using client = await connect(port);

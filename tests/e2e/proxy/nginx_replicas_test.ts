@@ -3,30 +3,16 @@
 import assert from "node:assert/strict";
 import { readPage } from "../../support/manual.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
-import { until } from "../../support/polling.ts";
 import { EVENT_HEADERS, MockModel } from "../../support/proxy/mock_model.ts";
 import { CHAT, chat, ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { freePort, startServer } from "../../support/servers/server.ts";
-import { ShellProcess } from "../../support/servers/shell_process.ts";
+import { startNginx } from "../../support/servers/nginx.ts";
 
-/** Starts nginx with the guide's configuration, in which `ports` replace 8000, 8001 and 8002. */
-async function startNginx(folder: string, ports: readonly unknown[]): Promise<ShellProcess> {
-  const recipe = /^```nginx\n([^]*?)^```$/m.exec(readPage("docs/proxy.md"))![1]
+/** Returns the guide's configuration, in which `ports` replace 8000, 8001 and 8002. */
+function recipeWith(ports: readonly unknown[]): string {
+  return /^```nginx\n([^]*?)^```$/m.exec(readPage("docs/proxy.md"))![1]
     .replace(/:800(\d)/g, (_, number) => `:${ports[number]}`);
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-    .map((name) => `${name}_temp_path ${folder};`);
-  const main = "daemon off; master_process off; pid nginx.pid; events {}";
-  const http = `http { access_log off; ${paths.join(" ")} ${recipe} }`;
-  Deno.writeTextFileSync(`${folder}/nginx.conf`, `${main} ${http}`);
-  const nginx = new ShellProcess('exec nginx -e stderr -p "$FOLDER" -c nginx.conf', {
-    FOLDER: folder,
-  });
-  await until(
-    () => `nginx listens: ${nginx.output}`,
-    () => Deno.readDirSync(folder).some(({ name }) => name === "nginx.pid"),
-  );
-  return nginx;
 }
 
 Deno.test(
@@ -38,7 +24,7 @@ Deno.test(
     using folder = new DataDirectory();
     const port = freePort();
     const replicaPorts = [first, second].map(({ url }) => new URL(url).port);
-    await using _nginx = await startNginx(folder.path, [port, ...replicaPorts]);
+    await using _nginx = await startNginx(folder.path, recipeWith([port, ...replicaPorts]));
     await using server = await startServer({ flags: proxyFlags(`http://127.0.0.1:${port}`) });
     const proxy = await ProxyClient.of(server);
 
