@@ -118,6 +118,7 @@ export class Revalidation {
     parts.widths.note(version.scope, widthOf(computed[0].output!), this.#subject);
     const samples = [...this.#samples.values()].filter(({ index }) => this.slots[index].isComputed);
     if (samples.length > 0) {
+      if (client.hasLeft) parts.audits.noteImpatient(version.scope);
       const inputs = new BatchInputs(parts, request, this.slots, this.bill);
       const calls = new SampleCalls(parts, request, inputs, charge, () => !client.hasLeft);
       const answers = samples.map(({ index }) => answerWith(request, this.slots[index].output!));
@@ -137,7 +138,7 @@ export class Revalidation {
     const old = [...slots.keys()].filter((i) =>
       !slots[i].isComputed && timeOf(slots[i]) < oldBeforeMs
     );
-    const drawn = parts.audits.draw(old, request.version.scope, request.upstream.url);
+    const drawn = parts.audits.draw(old, request.version.scope, request.upstream);
     if (drawn.length > 0) await this.#audit(drawn.map((index) => this.#vectorAt(index)));
   }
 

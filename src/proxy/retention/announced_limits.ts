@@ -1,14 +1,12 @@
 // The limits that clients and model servers announce in headers, and that audits stay well below.
-import { type Header, headerValue } from "../messages/proxy_headers.ts";
+import { type Header, headerValue, KEY_HEADERS } from "../messages/proxy_headers.ts";
+import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 
-/** A client that announces no timeout may have one that is meant for hits. */
-const ASSUMED_TIMEOUT_MS = 200;
-
-/** Returns the timeout that OpenAI's SDKs send, which is Infinity if they have none. */
-export function clientTimeoutMs(headers: readonly Header[]): number {
+/** Returns the timeout that OpenAI's SDKs send, which is Infinity if they have none, or null. */
+export function clientTimeoutMs(headers: readonly Header[]): number | null {
   const seconds = headerValue(headers, "x-stainless-read-timeout") ??
     headerValue(headers, "x-stainless-timeout");
-  if (seconds === undefined) return ASSUMED_TIMEOUT_MS;
+  if (seconds === undefined) return null;
   return Number(seconds) >= 0 ? 1000 * Number(seconds) : Infinity;
 }
 
@@ -19,4 +17,13 @@ export function isQuotaLow(headers: readonly Header[]): boolean {
     const limit = valueOf(`limit-${unit}`);
     return limit > 0 && valueOf(`remaining-${unit}`) < limit / 2;
   });
+}
+
+/** Hosted models and gateways have a quota for each key, and many announce none. */
+export function mayHaveQuota({ url, headers }: UpstreamRequest): boolean {
+  return url.startsWith("https:") || headers.some(([name]) => KEY_HEADERS.includes(name));
+}
+
+export function showsQuota({ status, headers }: AnswerHead): boolean {
+  return status === 429 || headers.some(([name]) => name.includes("ratelimit"));
 }

@@ -1,25 +1,30 @@
 // Draws the vectors to audit, and pauses audits while a model fails or is slow.
 //
-// A few vectors of many requests find a fault soonest, but take many calls. Where calls may be
-// rationed, the audits therefore take many vectors of few requests.
+// A few vectors of many requests find a fault soonest, but take many calls. Where calls are slow
+// or may count against a quota, the same share is therefore drawn from fewer requests.
 import type { SharedSet } from "../resources/shared_set.ts";
+import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import type { Scope } from "../versions/recent_labels.ts";
+import { mayHaveQuota, showsQuota } from "./announced_limits.ts";
 
 /** Each state holds on all workers, for one to two of its periods. */
 const PERIODS_MS = {
   paused: 60_000,
-  audited: 600_000,
+  slow: 86_400_000,
   impatient: 30 * 86_400_000,
   rationed: 30 * 86_400_000,
 } as const;
 type State = keyof typeof PERIODS_MS;
 
-/** About so many vectors of a larger request are drawn at once, so that a quota of tokens lasts. */
-const BULK_VECTORS = 100;
+/** Costly audits take one request in so many, or more if they still get so many vectors each. */
+const GROUPING = 16;
+const SLOW_CALL_MS = 250;
 
 export class AuditSchedule {
   /** This worker's audits that await their answer. */
   runningCount = 0;
+  /** The scopes with an audit that no request waits for. Further ones would queue up at the model. */
+  readonly unattended = new Set<string>();
 
   /** `share` is a fraction. `random` returns a number from 0 up to 1. */
   constructor(
@@ -29,28 +34,32 @@ export class AuditSchedule {
     readonly unixMs: () => number,
   ) {}
 
-  draw<Item>(items: readonly Item[], { id }: Scope, url: string): Item[] {
-    // Hosted models have quotas, and many announce none.
-    const isRationed = url.startsWith("https:") || this.#is("rationed", url);
-    const isBulk = isRationed && this.#is("audited", id);
-    if (isBulk && this.random() >= this.share) return [];
-    const share = isBulk ? Math.max(this.share, BULK_VECTORS / items.length) : this.share;
-    const drawn = items.filter(() => this.random() < share);
-    if (drawn.length === 0 || this.#is("paused", id)) return [];
-    if (!isBulk) this.#enter("audited", id);
-    return drawn;
+  draw<Item>(items: readonly Item[], { id }: Scope, request: UpstreamRequest): Item[] {
+    const { url } = request;
+    const isCostly = mayHaveQuota(request) || this.#is("rationed", url) || this.isSlow(url);
+    const grouping = isCostly
+      ? Math.max(1, Math.min(GROUPING, 1 / this.share, GROUPING / (this.share * items.length)))
+      : 1;
+    if (grouping > 1 && this.random() >= 1 / grouping) return [];
+    const drawn = items.filter(() => this.random() < this.share * grouping);
+    return drawn.length > 0 && (this.unattended.has(id) || this.#is("paused", id)) ? [] : drawn;
   }
 
-  /** Notes the status of any model call. */
-  noteStatus(url: string, status: number): void {
-    if (status === 429) this.#enter("rationed", url);
+  /** Notes the head of any model call. Audits follow a check, so they know of at least one. */
+  noteAnswer(url: string, head: AnswerHead, waitedMs: number): void {
+    if (showsQuota(head)) this.#enter("rationed", url);
+    if (waitedMs > SLOW_CALL_MS) this.#enter("slow", url);
+  }
+
+  isSlow(url: string): boolean {
+    return this.#is("slow", url);
   }
 
   pause(scope: Scope): void {
     this.#enter("paused", scope.id);
   }
 
-  /** Notes that a client has left during an audit. Its timeout may be too short to wait for one. */
+  /** Notes that a client has left during a check or an audit. Its timeout may be too short to wait for one. */
   noteImpatient(scope: Scope): void {
     this.#enter("impatient", scope.id);
   }

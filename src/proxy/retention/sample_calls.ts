@@ -47,7 +47,7 @@ export class SampleCalls {
     this.charge.add(body.length);
     budget.endTurn(this.charge);
     statistics.add(model, "calls");
-    const answer = await this.#send(body);
+    const answer = await this.#send(body, sentAtMs);
     statistics.add(model, "callMs", Math.round(sweep.nowMs() - sentAtMs));
     const answers = answer && await this.inputs.split(answer, indexes);
     if (answers === null) statistics.notStored(model, answer === null ? "status" : "incomplete");
@@ -55,7 +55,7 @@ export class SampleCalls {
     return answers;
   }
 
-  #send(body: Bytes): Promise<Bytes | null> {
+  #send(body: Bytes, sentAtMs: number): Promise<Bytes | null> {
     const { upstream, sweep, audits } = this.parts;
     const { promise, resolve } = Promise.withResolvers<Bytes | null>();
     const pieces: Bytes[] = [];
@@ -72,10 +72,10 @@ export class SampleCalls {
       },
     };
     const exchange = upstream.send(this.request.upstream, body, {
-      onHead: ({ status, headers }) => {
-        this.needsPause ||= isQuotaLow(headers);
-        audits.noteStatus(this.request.upstream.url, status);
-        if (status !== 200) end(null);
+      onHead: (head) => {
+        this.needsPause ||= isQuotaLow(head.headers);
+        audits.noteAnswer(this.request.upstream.url, head, sweep.nowMs() - sentAtMs);
+        if (head.status !== 200) end(null);
       },
       onData: (piece) => {
         lengthBytes += piece.length;

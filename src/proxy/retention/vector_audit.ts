@@ -12,6 +12,8 @@ export interface AuditSample extends Sample {
 }
 
 const WAIT_MS_MAX = 2000;
+/** A client that announces no timeout may have a short one, unless it sends batches to a slow model. */
+const ASSUMED_TIMEOUT_MS = 200;
 /** Each holds a connection, for minutes if the model hangs. */
 const RUNNING_AUDITS_MAX = 32;
 /** Enough for a model that has to be loaded first. */
@@ -58,14 +60,19 @@ export async function runAudit(
     if (findings === null) audits.pause(scope);
     return { findings };
   });
-  if (client.hasLeft || audits.isImpatient(scope)) return null;
-  const waitMs = Math.min(WAIT_MS_MAX, clientTimeoutMs(request.upstream.headers) / 2);
+  const { url, headers } = request.upstream;
+  const assumedMs = inputs.count > 1 && audits.isSlow(url) ? Infinity : ASSUMED_TIMEOUT_MS;
+  const waitMs = audits.isImpatient(scope)
+    ? 0
+    : Math.min(WAIT_MS_MAX, (clientTimeoutMs(headers) ?? assumedMs) / 2);
   // While it waits, the request holds memory that other hits may need.
-  while (!budget.isSpent && sweep.nowMs() - startedAtMs < waitMs) {
+  while (!client.hasLeft && !budget.isSpent && sweep.nowMs() - startedAtMs < waitMs) {
     const ended = await sweep.limit(timely, 0);
     if (client.hasLeft) audits.noteImpatient(scope);
-    if (ended !== null || client.hasLeft) return ended?.findings ?? null;
+    if (ended !== null) return ended.findings;
   }
+  audits.unattended.add(scope.id);
+  void timely.then(() => audits.unattended.delete(scope.id));
   return null;
 }
 

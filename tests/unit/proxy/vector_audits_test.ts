@@ -111,6 +111,7 @@ Deno.test("an audit neither fails the call for new inputs, nor delays a slow req
   await cache.expect(`${RIGHT} slow`, "partial 1 1", PATIENT);
   assert.ok(Date.now() - startMs < 2200);
   cache.delayMs = 0;
+  await cache.wait(2);
   await cache.expect(`${WRONG} other`, "miss 1 1");
   await cache.expect(`${WRONG} other`, "hit 1 1");
 });
@@ -131,6 +132,7 @@ Deno.test("an audit takes at most half of the timeout that an SDK announces", as
     using cache = await startChecked(BATCH);
     cache.delayMs = 700;
     await cache.expect(RIGHT, "hit 1", { [name]: "1" });
+    await cache.wait(1);
     for (const value of ["2", "None"]) await cache.expect(RIGHT, "miss 1", { [name]: value });
   }
 });
@@ -145,23 +147,38 @@ Deno.test("a client that announces no timeout waits for an audit only briefly", 
   await cache.expect(WRONG, "miss 1");
 });
 
-Deno.test("audits take few calls if the model is hosted, or has answered 429", async () => {
-  for (const cause of ["none", "https", "miss", "audit"]) {
+Deno.test("audits do not queue up at a slow model", async () => {
+  using cache = await startChecked(BATCH);
+  cache.delayMs = 1500;
+  assert.equal(await cache.embed(texts(10, 12)), 2);
+  assert.equal(await cache.embed(texts(12, 14)), 0);
+  await cache.wait(2);
+  await cache.expect(`${FIRST} ${RIGHT}`, "miss 1 1");
+});
+
+Deno.test("audits take few calls if the model is slow, or may have a quota", async () => {
+  for (const cause of ["none", "https", "key", "slow", "miss", "audit"]) {
     using cache = new AgedCache(BATCH, `${cause === "https" ? "https" : "http"}://model.invalid`);
-    await cache.embed(texts(0, 50));
+    const headers = cause === "key" ? { authorization: "Bearer a" } : {};
+    const ask = (count: number) => cache.post(cache.requestFor(texts(0, count).join(" ")), headers);
+    await ask(800);
     await cache.skip(48);
-    await cache.embed([FIRST]);
+    cache.delayMs = cause === "slow" ? 400 : 0;
+    await ask(1);
     cache.model.status = 429;
     cache.auditNext();
     if (cause === "miss") await cache.expect("new", "429");
     if (cause === "audit") await cache.expect(RIGHT, "hit 1");
     cache.model.status = 200;
     await cache.skip(1);
-    let drawCount = 0;
-    cache.random = () => drawCount++ % 50 / 50;
-    const sizes = [];
-    for (let i = 0; i < 100; i++) sizes.push(await cache.embed(texts(0, 50)));
-    assert.deepEqual(sizes.filter(Boolean), cause === "none" ? Array(100).fill(1) : [1, 50, 50]);
+    cache.model.calls.length = 0;
+    for (const [i, count] of [...Array(16).fill(50), 800].entries()) {
+      let drawCount = 3 * i;
+      cache.random = () => (drawCount++ % 50 + 0.5) / 50;
+      await ask(count);
+    }
+    const sizes = cache.model.calls.map(({ length }) => length);
+    assert.deepEqual(sizes, cause === "none" ? [...Array(16).fill(1), 16] : [16, 16], cause);
   }
 });
 
