@@ -34,7 +34,8 @@ interface Meter {
 /** What is used of OpenTelemetry's API. */
 export interface TelemetryApi {
   readonly context: { active(): Context; with(context: Context, run: () => void): void };
-  readonly propagation: {
+  /** Absent with `OTEL_PROPAGATORS=none`. */
+  readonly propagation?: {
     extract(context: Context, carrier: unknown, getter: object): Context;
     inject(context: Context, carrier: unknown, setter: object): void;
   };

@@ -15,7 +15,7 @@ const tracerOf = remembered((api: TelemetryApi): Tracer => api.trace.getTracer("
 
 /** Returns `context` with the trace that the headers name, if any. */
 export function contextOf(api: TelemetryApi, context: Context, lines: readonly Header[]): Context {
-  return api.propagation.extract(context, lines, HEADER_GETTER);
+  return api.propagation?.extract(context, lines, HEADER_GETTER) ?? context;
 }
 
 /** Starts a span with the attributes that the runtime gives its own requests. */

@@ -19,7 +19,7 @@ export class CallSpan {
       : active;
     this.#span = startSpan(api, "client", request, parent);
     let headers: readonly Header[] = request.headers;
-    api.propagation.inject(parent.setValue(ACTIVE_SPAN, this.#span), null, {
+    api.propagation?.inject(parent.setValue(ACTIVE_SPAN, this.#span), null, {
       set(_: unknown, name: string, value: string): void {
         // The client's `baggage` and `tracestate` pass as they are.
         if (name === PARENT_HEADER) headers = [...without(headers, name), [name, value]];

@@ -148,3 +148,18 @@ Deno.test("each model call has one span in its client's trace, which the model g
     assert.deepEqual(found.map(({ status }) => status.code === STATUS_ERROR), [i % 4 >= 2]);
   }
 });
+
+Deno.test("the proxy answers while it traces without propagators", async () => {
+  const address = { hostname: "127.0.0.1", port: 0, onListen() {} };
+  await using collector = Deno.serve(address, () => new Response());
+  await using setup = await startProxy({
+    workers: 1,
+    env: {
+      OTEL_DENO: "true",
+      OTEL_PROPAGATORS: "none",
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${collector.addr.port}`,
+    },
+  });
+  assert.equal((await setup.proxy.post(CHAT, chat("a"))).status, 200);
+  assert.equal(setup.model.calls[0].headers.traceparent, undefined);
+});
