@@ -1,8 +1,9 @@
 // The answer of a route that has left its API's shape after it got only some of a batch's inputs.
 //
 // The route may have acted on those, so the batch sends only the others, and the answers are joined.
-// A list with one element per input in every part is put into the client's order. Other lists are
-// concatenated, and any other field comes from the first part that sets it.
+// A list with one element per input in every part is put into the client's order. So is a list of
+// flags that only some parts have. Other lists are concatenated, and any other field comes from the
+// first part that sets it.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import type { Api, JsonObject } from "../apis/api.ts";
@@ -29,6 +30,8 @@ interface Part {
 
 /** The field that stands for an answer that is only a list. */
 const BARE = "";
+/** The names of fields whose numbers refer to inputs. Others may be counts or IDs. */
+const POSITION_FIELD = /(?:index|indexes|indices|positions?)$/i;
 const TOO_LARGE = "are too large to be joined";
 /** The approximate memory of parsed JSON and its new text, per byte. */
 const PARSED_SIZE_FACTOR = 4;
@@ -89,7 +92,10 @@ export class ForeignAnswer {
     const { api } = this.request;
     const parts = [...this.#parts];
     if (this.outputs.present().length > 0) parts.push(this.#shapedPart(envelope ?? {}));
-    const joined = parts.map(({ fields }) => fields).reduce((a, b) => joinFields(api, a, b));
+    fillFlags(parts);
+    const joined = parts.map((part) => this.#withClientPositions(part)).reduce((a, b) =>
+      joinFields(api, a, b)
+    );
     const names = Object.keys(joined)
       .filter((name) => parts.every(({ fields, sent }) => isListFor(fields[name], sent)));
     const lacksResults = hasList(joined[api.list!.outputs]) && !names.includes(api.list!.outputs);
@@ -97,6 +103,19 @@ export class ForeignAnswer {
     const lists = new Map(names.map((name) => [name, this.#joinLists(parts, name)]));
     const body = lists.get(BARE) ?? objectParts(joined, lists);
     return { status: 200, headers: this.#headers!, body };
+  }
+
+  #withClientPositions({ fields, sent }: Part): JsonObject {
+    const corrected = Object.entries(fields).map(([name, value]) => {
+      if (!POSITION_FIELD.test(name)) return [name, value];
+      const slots = new Set(
+        [value].flat().map((at) => typeof at === "number" ? sent[at] : undefined),
+      );
+      if (slots.has(undefined)) return [name, value];
+      const positions = this.outputs.ordered.flatMap((slot, at) => slots.has(slot) ? [at] : []);
+      return [name, Array.isArray(value) ? positions : positions[0]];
+    });
+    return Object.fromEntries(corrected);
   }
 
   #shapedPart(envelope: Envelope): Part {
@@ -141,6 +160,18 @@ export class ForeignAnswer {
 
 function isListFor(value: unknown, sent: readonly Slot[]): value is unknown[] {
   return Array.isArray(value) && value.length === sent.length;
+}
+
+/** A route may omit its flags for the inputs if none is set. */
+function fillFlags(parts: readonly Part[]): void {
+  for (const { fields, sent } of parts) {
+    for (const [name, value] of Object.entries(fields)) {
+      const isMask = isListFor(value, sent) && value.includes(true) &&
+        value.every((each) => typeof each === "boolean");
+      if (!isMask || name === BARE) continue;
+      for (const other of parts) other.fields[name] ??= other.sent.map(() => false);
+    }
+  }
 }
 
 function joinFields(api: Api, first: JsonObject, next: JsonObject): JsonObject {

@@ -149,6 +149,23 @@ Deno.test("the proxy does no harm", async (t) => {
       }
     },
 
+    async "flags and named positions count the client's inputs"() {
+      const route: Route = (texts) => ({
+        ...infinity(texts),
+        ...texts.includes("b") && {
+          flags: texts.map((text) => text === "b"),
+          positions: texts.flatMap((text, i) => text === "b" ? [i] : []),
+          first_index: texts.indexOf("b"),
+          search_index: "a",
+          ticket: 0,
+        },
+      });
+      for (const texts of ["ab", "acbb"]) {
+        await prove(route);
+        assert.deepEqual(JSON.parse((await ask(texts)).text), route([...texts]));
+      }
+    },
+
     async "joined answers keep the tickets of all parts, and have one model's classes"() {
       await prove();
       serve((texts) => ({ ...infinity(texts, 4), tickets: texts.filter((text) => text !== "c") }));
