@@ -41,7 +41,8 @@ export async function reviewAnswer(
   const mayAudit = role === undefined && !request.directives.onlyIfCached &&
     storedAtMs < checks.oldBeforeMs;
   if (
-    mayAudit && parts.audits.draw([vector], request.version.scope, request.upstream).length > 0
+    mayAudit &&
+    parts.audits.draw([vector], storedAtMs, request.version.scope, request.upstream).length > 0
   ) {
     const sample: AuditSample = {
       ...vector,

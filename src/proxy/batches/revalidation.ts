@@ -138,7 +138,8 @@ export class Revalidation {
     const old = [...slots.keys()].filter((i) =>
       !slots[i].isComputed && timeOf(slots[i]) < oldBeforeMs
     );
-    const drawn = parts.audits.draw(old, request.version.scope, request.upstream);
+    const oldestMs = old.reduce((least, i) => Math.min(least, timeOf(slots[i])), Infinity);
+    const drawn = parts.audits.draw(old, oldestMs, request.version.scope, request.upstream);
     if (drawn.length > 0) await this.#audit(drawn.map((index) => this.#vectorAt(index)));
   }
 

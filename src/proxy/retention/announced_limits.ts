@@ -10,12 +10,12 @@ export function clientTimeoutMs(headers: readonly Header[]): number | null {
   return Number(seconds) >= 0 ? 1000 * Number(seconds) : Infinity;
 }
 
-/** Whether an answer says that more than half of a rate limit is used. */
+/** Whether an answer says that more than a tenth of a rate limit is used. */
 export function isQuotaLow(headers: readonly Header[]): boolean {
   const valueOf = (name: string): number => Number(headerValue(headers, `x-ratelimit-${name}`));
   return ["requests", "tokens"].some((unit) => {
     const limit = valueOf(`limit-${unit}`);
-    return limit > 0 && valueOf(`remaining-${unit}`) < limit / 2;
+    return limit > 0 && valueOf(`remaining-${unit}`) < 0.9 * limit;
   });
 }
 

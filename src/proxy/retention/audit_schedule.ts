@@ -1,7 +1,8 @@
 // Draws the vectors to audit, and pauses audits while a model fails or is slow.
 //
 // A few vectors of many requests find a fault soonest, but take many calls. Where calls are slow
-// or may count against a quota, the same share is therefore drawn from fewer requests.
+// or may count against a quota, and once a fault is unlikely, the same share is therefore drawn from
+// fewer requests.
 import type { SharedSet } from "../resources/shared_set.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import type { Scope } from "../versions/recent_labels.ts";
@@ -16,9 +17,11 @@ const PERIODS_MS = {
 } as const;
 type State = keyof typeof PERIODS_MS;
 
-/** Costly audits take one request in so many, or more if they still get so many vectors each. */
+/** Grouped audits take one request in so many, or more if they still get so many vectors each. */
 const GROUPING = 16;
 const SLOW_CALL_MS = 250;
+/** Most faults are as old as their vectors, and a weekly job has shown them by this age. */
+const RECENT_MS = 10 * 86_400_000;
 
 export class AuditSchedule {
   /** This worker's audits that await their answer. */
@@ -34,10 +37,17 @@ export class AuditSchedule {
     readonly unixMs: () => number,
   ) {}
 
-  draw<Item>(items: readonly Item[], { id }: Scope, request: UpstreamRequest): Item[] {
+  /** `storedAtMs` is that of the oldest item. */
+  draw<Item>(
+    items: readonly Item[],
+    storedAtMs: number,
+    { id }: Scope,
+    request: UpstreamRequest,
+  ): Item[] {
     const { url } = request;
-    const isCostly = mayHaveQuota(request) || this.#is("rationed", url) || this.isSlow(url);
-    const grouping = isCostly
+    const isGrouped = this.unixMs() - storedAtMs > RECENT_MS || mayHaveQuota(request) ||
+      this.#is("rationed", url) || this.isSlow(url);
+    const grouping = isGrouped
       ? Math.max(1, Math.min(GROUPING, 1 / this.share, GROUPING / (this.share * items.length)))
       : 1;
     if (grouping > 1 && this.random() >= 1 / grouping) return [];

@@ -87,11 +87,11 @@ Deno.test("an audit", async (t) => {
       }
     },
 
-    async "leaves half of a rate limit to other calls"() {
+    async "leaves most of a rate limit to other calls"() {
       await storeAndCheck();
       model.behave = (call) => {
-        call.response.setHeader("x-ratelimit-limit-requests", 4);
-        call.response.setHeader("x-ratelimit-remaining-requests", 4 - model.calls.length);
+        call.response.setHeader("x-ratelimit-limit-requests", 20);
+        call.response.setHeader("x-ratelimit-remaining-requests", 20 - model.calls.length);
         return model.answer(call);
       };
       for (const letter of LETTERS) await embed(proxy, letter);

@@ -156,13 +156,13 @@ Deno.test("audits do not queue up at a slow model", async () => {
   await cache.expect(`${FIRST} ${RIGHT}`, "miss 1 1");
 });
 
-Deno.test("audits take few calls if the model is slow, or may have a quota", async () => {
-  for (const cause of ["none", "https", "key", "slow", "miss", "audit"]) {
+Deno.test("audits take few calls for older vectors, or if the model is slow or may have a quota", async () => {
+  for (const cause of ["none", "age", "https", "key", "slow", "miss", "audit"]) {
     using cache = new AgedCache(BATCH, `${cause === "https" ? "https" : "http"}://model.invalid`);
     const headers = cause === "key" ? { authorization: "Bearer a" } : {};
     const ask = (count: number) => cache.post(cache.requestFor(texts(0, count).join(" ")), headers);
     await ask(800);
-    await cache.skip(48);
+    await cache.skip(cause === "age" ? 240 : 48);
     cache.delayMs = cause === "slow" ? 400 : 0;
     await ask(1);
     cache.model.status = 429;
