@@ -37,6 +37,7 @@ import type { WorkerMetrics } from "../telemetry/metrics.ts";
 const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
 const FLUSHALL = COMMANDS.get("flushall"), FLUSHDB = COMMANDS.get("flushdb");
 const GET = COMMANDS.get("get");
+const LEASE = COMMANDS.get("lease");
 const PTTL = COMMANDS.get("pttl");
 
 /**
@@ -195,7 +196,12 @@ export class Admission {
     }
     if (path === UNBLOCKING) return waitForLogSpace(effects!);
     // Reject only writes. A script may still run, because it might only read.
-    return command.isWrite ? errors.walFailed(failure) : null;
+    return this.#needsLog(command) ? errors.walFailed(failure) : null;
+  }
+
+  /** The proxy must be able to release its leases, or equal requests would wait for their expiry. */
+  #needsLog(command: Command): boolean {
+    return command.isWrite && (command !== LEASE || this.#context.session.proxyVerb === undefined);
   }
 
   /**
@@ -319,7 +325,7 @@ export class Admission {
       command !== EXEC && (command.runsWhileLoading || command.definition.group === "connection");
     const error = `CLUSTERDOWN ${problem}`;
     if (state === LOG_FULL) return isAllowed ? null : error;
-    if (isAllowed && !command.isWrite) return null;
+    if (isAllowed && !this.#needsLog(command)) return null;
     return this.#router?.turnAway(this.#context, command, error) ?? error;
   }
 

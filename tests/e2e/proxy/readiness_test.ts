@@ -83,6 +83,14 @@ Deno.test(
     execFileSync("prlimit", [`--pid=${server.pid}`, "--fsize=1"]);
     assert.equal((await proxy.post(CHAT, chat("fills the disk"))).status, 200);
     await assertOnlyProxyIsReady(proxy);
+    await assertOnlyProxyIsReady(proxy);
+    const info = String(await proxy.command("INFO", "commandstats"));
+    assert.match(
+      info,
+      /^cmdstat_lease:.*rejected_calls=0,failed_calls=0/m,
+      "no lease is left behind",
+    );
+    assert.equal(await proxy.metric("mayfly_log_failed"), 1);
     await model[Symbol.asyncDispose]();
     assert.equal((await proxy.post(CHAT, chat("new"))).status, 502);
     assert.equal((await proxy.post(CHAT, chat("stored"))).cache, "hit");
