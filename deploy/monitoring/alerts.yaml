@@ -14,19 +14,22 @@ groups:
         expr: |
           sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="connect"}[2m]))
           > 0.05 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+          or sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="connect"}[15m])) > 1.5
+          and sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[15m])) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.upstream }} cannot be connected to. The log has the cause."
-      # Raise the 120 s if a model takes longer for an answer that is not streamed.
+      # An impatient client of a slow model causes a timeout too, so a few prove nothing.
       - alert: MayflyUpstreamHung
         expr: |
           sum by (job, upstream, route) (avg_over_time(mayfly_proxy_route_open_calls[2m])) > 0
           and sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m])) == 0
           and sum by (job, upstream, route) (increase(mayfly_proxy_route_abandoned_requests_total[2m])) > 0
           or sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="timeout"}[2m]))
-          > 0.05 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+          > 0.5 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
           or max by (job, upstream, route) (mayfly_proxy_route_silence_seconds) > 120
+          and sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m])) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -39,6 +42,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.upstream }} answers 429. Raise the quota, or lower the load."
+      - alert: MayflyUpstreamRefuses
+        expr: |
+          sum by (job, upstream, route) (increase(mayfly_proxy_route_responses_total{status="4xx"}[2m]))
+          - sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="429"}[2m]))
+          > 0.5 * sum by (job, upstream, route) (increase(mayfly_proxy_route_upstream_responses_total[2m]))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.upstream }} answers most calls with 4xx. Check the API key and the model's name."
       - alert: MayflyUpstreamErrors
         expr: |
           sum by (job, upstream, route) (increase(mayfly_proxy_route_failures_total{kind="5xx"}[2m]))
@@ -81,7 +93,7 @@ groups:
         expr: time() - max by (job, upstream, route) (mayfly_proxy_route_model_change_time_seconds > 0) < 900
         labels: { severity: info }
         annotations:
-          summary: "A model at {{ $labels.upstream }} has changed, so its entries miss. The log names it."
+          summary: "A model at {{ $labels.upstream }} has changed. The log names it. If others there have changed too, run MODELVERSION."
       - alert: MayflyVectorsDiffer
         expr: sum by (job, model) (increase(mayfly_proxy_vector_mismatches_total[15m])) > 10
         labels: { severity: warning }

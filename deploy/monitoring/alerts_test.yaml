@@ -34,6 +34,20 @@ tests:
   - interval: 1m
     input_series:
       - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0x30
+      - series: mayfly_proxy_route_failures_total{job="mayfly",instance="a:7171",route="/",upstream="http://model",kind="connect"}
+        values: 0x10 1x3 2x15
+    alert_rule_test:
+      - { alertname: MayflyUpstreamDown, eval_time: 10m }
+      - alertname: MayflyUpstreamDown
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model cannot be connected to. The log has the cause."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
         values: 0+100x10 1000x19
       - series: mayfly_proxy_route_open_calls{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
         values: 3x30
@@ -50,7 +64,9 @@ tests:
   - interval: 1m
     input_series:
       - series: mayfly_proxy_route_silence_seconds{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
-        values: 30x10 60+60x19
+        values: 150x10 210+60x19
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+10x10 100x19
     alert_rule_test:
       - { alertname: MayflyUpstreamHung, eval_time: 10m }
       - alertname: MayflyUpstreamHung
@@ -64,7 +80,7 @@ tests:
       - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
         values: 0+100x30
       - series: mayfly_proxy_route_failures_total{job="mayfly",instance="a:7171",route="/",upstream="http://model",kind="timeout"}
-        values: 0+1x10 60+50x19
+        values: 0+10x10 200+100x19
     alert_rule_test:
       - { alertname: MayflyUpstreamHung, eval_time: 10m }
       - alertname: MayflyUpstreamHung
@@ -87,6 +103,22 @@ tests:
           - exp_labels: { severity: warning, job: "mayfly", route: "/", upstream: "http://model" }
             exp_annotations:
               summary: "http://model answers 429. Raise the quota, or lower the load."
+  - interval: 1m
+    input_series:
+      - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
+        values: 0+100x30
+      - series: mayfly_proxy_route_failures_total{job="mayfly",instance="a:7171",route="/",upstream="http://model",kind="429"}
+        values: 0x30
+      - series: mayfly_proxy_route_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model",status="4xx"}
+        values: 0+10x10 200+100x19
+    alert_rule_test:
+      - { alertname: MayflyUpstreamRefuses, eval_time: 10m }
+      - alertname: MayflyUpstreamRefuses
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", route: "/", upstream: "http://model" }
+            exp_annotations:
+              summary: "http://model answers most calls with 4xx. Check the API key and the model's name."
   - interval: 1m
     input_series:
       - series: mayfly_proxy_route_upstream_responses_total{job="mayfly",instance="a:7171",route="/",upstream="http://model"}
@@ -164,7 +196,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: info, job: "mayfly", route: "/", upstream: "http://model" }
             exp_annotations:
-              summary: "A model at http://model has changed, so its entries miss. The log names it."
+              summary: "A model at http://model has changed. The log names it. If others there have changed too, run MODELVERSION."
   - interval: 1m
     input_series:
       - series: mayfly_proxy_vector_mismatches_total{job="mayfly",instance="a:7171",model="e"}

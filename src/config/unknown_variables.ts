@@ -23,6 +23,7 @@ const SYNONYMS: readonly (readonly [string, FlagName])[] = [
   ["pass", "requirepass"],
   ["auth", "requirepass"],
   ["passwordfile", "requirepass-file"],
+  ["proxypass", "proxy-password"],
   ["configfile", "config"],
   ["memory", "maxmemory"],
   ["threads", "workers"],

@@ -126,7 +126,9 @@ export class ProxyService {
       answer = report.respond(answer);
     }
     client.onEnded = (ending) => {
-      const summary = report.summary(isCrossed ? "broken" : ending, sweep.nowMs() - startedAtMs);
+      // A batch outlasts its client, so that the answer is stored for a retry.
+      const waitedMs = sweep.nowMs() - startedAtMs - client.absenceMs;
+      const summary = report.summary(isCrossed ? "broken" : ending, waitedMs);
       counters[COUNTER.proxyRequestsNow]--;
       this.#publisher.publish(client.head, report, summary, span);
       releaseSpan?.();

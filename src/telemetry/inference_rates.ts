@@ -75,7 +75,7 @@ export class InferenceRates {
     this.#times ??= [
       new RecentTimes(proxyTimes, ["firstByte"], 1),
       new RecentTimes(proxyTimes, ["hit"], WAIT_WINDOW_S),
-      new RecentTimes(proxyTimes, ["miss", "partial", "collapsed"], WAIT_WINDOW_S),
+      new RecentTimes(proxyTimes, ["miss", "partial", "collapsed", "abandoned"], WAIT_WINDOW_S),
     ];
     const [firstByteMsP50, firstByteMsP99, hitMsP50, hitMsP99, missMsP50, missMsP99] = this.#times
       .flatMap((times) => times.advance(isIdle));

@@ -9,7 +9,8 @@ type Texts = readonly [cause: string, remedy: string];
 
 const DIFFERED = "differed in # otherwise equal requests";
 const LIMITS = "send smaller requests; see the limits in docs/reference/proxy.md";
-const CHECK_STORE = "check maxmemory and the server log; a cluster needs --cluster-forward yes";
+const CHECK_STORE =
+  "check maxmemory and disk space and the server log; a cluster needs --cluster-forward yes";
 
 // deno-fmt-ignore
 const BYPASSES: Readonly<Record<BypassReason, Texts>> = {

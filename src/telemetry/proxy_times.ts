@@ -6,7 +6,9 @@ import { bucketOf, BUCKETS, DURATION_EDGES_S, Latency } from "./histogram.ts";
 import { OUTCOMES } from "./proxy_requests.ts";
 import { RecentCounts } from "./recent_counts.ts";
 
-const KINDS = [...OUTCOMES, "firstByte"] as const;
+/** A request whose client has left before the headers has no other outcome. */
+export const TIMED_OUTCOMES = [...OUTCOMES, "abandoned"] as const;
+const KINDS = [...TIMED_OUTCOMES, "firstByte"] as const;
 export type TimeKind = typeof KINDS[number];
 const CELLS = BUCKETS + 1;
 const WORKER_CELLS = KINDS.length * CELLS;

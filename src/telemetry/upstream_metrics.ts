@@ -1,31 +1,29 @@
 // The model proxy's figures for each route, and the state of its failure warning.
 //
-// The memory holds the warning's two words, followed by each worker's cells for each route.
+// The memory holds the two words of each route's warning, followed by each worker's cells for each route.
 import type { ProxyRoute } from "../config/proxy_settings.ts";
+import { FailureWarning } from "./failure_warning.ts";
 
 export const STATUS_FIELDS = ["status2xx", "status3xx", "status4xx", "status5xx"] as const;
 export const FAILURE_KINDS = ["connect", "cut", "timeout", "5xx", "429"] as const;
+const PROBLEMS = [...FAILURE_KINDS, "broken"] as const;
 const FIELDS = [
   ...STATUS_FIELDS,
-  ...FAILURE_KINDS,
+  ...PROBLEMS,
   "answers",
-  "broken",
   "abandoned",
   // These survive a reset. Of the times, the workers' maximum counts.
   "openCalls",
   "silenceMs",
-  "failedAtMs",
+  ...PROBLEMS.map((problem) => `${problem}AtMs` as const),
 ] as const;
 export type RouteField = typeof FIELDS[number];
 const OPEN_CALLS = FIELDS.indexOf("openCalls");
 const SILENCE_MS = FIELDS.indexOf("silenceMs");
 
-const WARNED_AT_MS = 0;
-const UNREPORTED = 1;
-/** A whole cache line, so that the words share none with a worker's cells. */
-const HEADER_BYTES = 64;
 /** Further routes share one slot, which is labelled `OTHER`. */
 const ROUTES_MAX = 1024;
+const HEADER_BYTES = (ROUTES_MAX + 1) * 16;
 const WORKER_CELLS = (ROUTES_MAX + 1) * FIELDS.length;
 
 export interface RouteNumbers extends Record<RouteField, number> {
@@ -68,14 +66,10 @@ function slotOf(routeIndex: number): number {
 
 /** The part that one worker writes. */
 export class WorkerUpstreamMetrics {
-  readonly #words: BigInt64Array;
   readonly #cells: Float64Array;
   #busySlots: number[] = [];
-  /** The time of the last warning before this worker's latest failure. */
-  #priorWarningAtMs = 0n;
 
-  constructor(memory: SharedArrayBuffer, workerIndex: number) {
-    this.#words = new BigInt64Array(memory, 0, 2);
+  constructor(readonly memory: SharedArrayBuffer, workerIndex: number) {
     this.#cells = new Float64Array(
       memory,
       HEADER_BYTES + workerIndex * WORKER_CELLS * 8,
@@ -87,9 +81,9 @@ export class WorkerUpstreamMetrics {
     this.#cells[slotOf(routeIndex) + FIELDS.indexOf(field)]++;
   }
 
-  countFailure(routeIndex: number, field: RouteField): void {
+  countFailure(routeIndex: number, field: typeof PROBLEMS[number]): void {
     this.count(routeIndex, field);
-    this.#cells[slotOf(routeIndex) + FIELDS.indexOf("failedAtMs")] = Date.now();
+    this.#cells[slotOf(routeIndex) + FIELDS.indexOf(`${field}AtMs`)] = Date.now();
   }
 
   /** Replaces the figures of the calls that are open. */
@@ -111,24 +105,9 @@ export class WorkerUpstreamMetrics {
     }
   }
 
-  addUnreportedFailure(): void {
-    Atomics.add(this.#words, UNREPORTED, 1n);
-    this.#priorWarningAtMs = Atomics.load(this.#words, WARNED_AT_MS);
-  }
-
-  /**
-   * Claims the next warning for this worker. Returns the failures of all workers since the last
-   * one, or the time left if that was less than `intervalMs` ago.
-   */
-  claimWarning(nowMs: number, intervalMs: number): { count: number } | { waitMs: number } {
-    const words = this.#words, lastMs = Atomics.load(words, WARNED_AT_MS);
-    if (Atomics.load(words, UNREPORTED) === 0n) return { count: 0 };
-    // A later warning has covered this worker's failures, so it would name an outdated cause.
-    if (lastMs !== this.#priorWarningAtMs) return { count: 0 };
-    const waitMs = Number(lastMs) + intervalMs - nowMs;
-    if (waitMs > 0) return { waitMs };
-    const seenMs = Atomics.compareExchange(words, WARNED_AT_MS, lastMs, BigInt(Math.floor(nowMs)));
-    if (seenMs !== lastMs) return { waitMs: intervalMs };
-    return { count: Number(Atomics.exchange(words, UNREPORTED, 0n)) };
+  warningOf(routeIndex: number): FailureWarning {
+    return new FailureWarning(
+      new BigInt64Array(this.memory, Math.min(routeIndex, ROUTES_MAX) * 16, 2),
+    );
   }
 }

@@ -15,7 +15,6 @@ import {
 import { countText, durationText, estimated, partText, timeText } from "./number_texts.js";
 import { QueryRates } from "./query_rates.js";
 import { Tiles } from "./tiles.js";
-import { FAILURES } from "./upstream_notice.js";
 
 /**
  * The page's tiles. Their functions receive `models(field)` and `prefixes(field)`, which sum a
@@ -87,6 +86,13 @@ const RESPONSES = [
   ["3xx", "c7", "proxy3xxPerS"],
   ["4xx", "c3", "proxy4xxPerS"],
   ["5xx", "bad", "proxy5xxPerS"],
+];
+const FAILURES = [
+  ["no connection", "bad", "upstreamConnectPerS"],
+  ["cut", "c7", "upstreamCutPerS"],
+  ["timeout", "c1", "upstreamTimeoutPerS"],
+  ["5xx", "c4", "upstream5xxPerS"],
+  ["429", "c3", "upstream429PerS"],
 ];
 
 const FIRST_BYTE_CHART = {

@@ -59,6 +59,7 @@ export const ROUTES = {
     countColumn("Timeout", "timeout"),
     countColumn("5xx", "5xx"),
     countColumn("429", "429"),
+    countColumn("All 4xx", "status4xx"),
     countColumn("Broken", "broken"),
     countColumn("Abandoned", "abandoned"),
     countColumn("Open calls", "openCalls"),

@@ -1,5 +1,6 @@
 // Counts what the proxy did, and warns when its upstreams fail.
 import { monotonicMs } from "../../clock.ts";
+import type { FailureWarning } from "../../telemetry/failure_warning.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import type { ProxyRequest } from "../../telemetry/proxy_requests.ts";
@@ -15,7 +16,7 @@ type Log = Pick<ProxyLog, "warn" | "explainOnce">;
 export type UpstreamFailure = "connect" | "cut" | "timeout";
 type FailureKind = UpstreamFailure | "5xx" | "429";
 
-/** The shortest time between two warnings of the whole process. */
+/** The shortest time between two warnings about one upstream. */
 const WARNING_INTERVAL_MS = 60_000;
 
 const FAILURE_CELLS: Readonly<Record<FailureKind, number>> = {
@@ -34,8 +35,7 @@ export class ProxyStatistics {
   readonly #times: WorkerMetrics["proxyTimes"];
   readonly #log: Log;
   readonly #warningIntervalMs: number;
-  #lastFailure = "";
-  #isWarningScheduled = false;
+  readonly #warnings = new Map<number, FailureWarning>();
 
   constructor(
     metrics: WorkerMetrics,
@@ -61,7 +61,7 @@ export class ProxyStatistics {
     sentStatus: number | null,
     routeIndex: number,
   ): void {
-    this.#times.observe(outcome, durationMs);
+    this.#times.observe(sentStatus === null ? "abandoned" : outcome, durationMs);
     this.#counters[COUNTER.proxyEnded]++;
     if (ending === "broken") this.#counters[COUNTER.proxyBroken]++;
     if (ending === "abandoned") this.#counters[COUNTER.proxyAbandoned]++;
@@ -87,9 +87,13 @@ export class ProxyStatistics {
   upstreamFailed(kind: FailureKind, text: string, routeIndex: number): void {
     this.#counters[FAILURE_CELLS[kind]]++;
     this.#upstream.countFailure(routeIndex, kind);
-    this.#upstream.addUnreportedFailure();
-    this.#lastFailure = text;
-    if (!this.#isWarningScheduled) this.#warnWhenDue();
+    const warning = this.#warnings.getOrInsertComputed(
+      routeIndex,
+      () => this.#upstream.warningOf(routeIndex),
+    );
+    warning.addUnreportedFailure();
+    warning.text = text;
+    if (!warning.isScheduled) this.#warnWhenDue(warning);
   }
 
   add(model: string, counter: ModelCounter, amount = 1): void {
@@ -135,13 +139,14 @@ export class ProxyStatistics {
   }
 
   /** Warns now, or when the interval has passed, so that the end of an outage is reported too. */
-  #warnWhenDue(): void {
-    const claim = this.#upstream.claimWarning(monotonicMs(), this.#warningIntervalMs);
-    this.#isWarningScheduled = "waitMs" in claim;
-    if ("waitMs" in claim) Deno.unrefTimer(setTimeout(() => this.#warnWhenDue(), claim.waitMs));
-    else if (claim.count > 0) {
+  #warnWhenDue(warning: FailureWarning): void {
+    const claim = warning.claimWarning(monotonicMs(), this.#warningIntervalMs);
+    warning.isScheduled = "waitMs" in claim;
+    if ("waitMs" in claim) {
+      Deno.unrefTimer(setTimeout(() => this.#warnWhenDue(warning), claim.waitMs));
+    } else if (claim.count > 0) {
       this.#log.warn(
-        `${this.#lastFailure}; upstream failures since the last warning: ${claim.count}`,
+        `${warning.text}; upstream failures since the last warning: ${claim.count}`,
       );
     }
   }

@@ -7,6 +7,7 @@ import {
   REQUEST_TEXT_LENGTH_MAX,
 } from "../../telemetry/proxy_requests.ts";
 import { routeLabels } from "../../telemetry/upstream_metrics.ts";
+import { errorName } from "../messages/proxy_error.ts";
 import { type Header, joinedValue } from "../messages/proxy_headers.ts";
 import { failSpan } from "../messages/request_span.ts";
 import type { ProxyLog } from "./proxy_log.ts";
@@ -55,6 +56,7 @@ export class ReportPublisher {
     span: Span | undefined,
   ): void {
     const { path, model, status, outcome, reason, durationMs, ending } = summary;
+    const error = report.status !== null && "error" in report.outcome && report.outcome.error;
     const requestId = idIn(lines);
     // A hit repeats the ID of an earlier call.
     const upstreamRequestId = outcome !== "hit" && idIn(report.headers);
@@ -65,6 +67,7 @@ export class ReportPublisher {
       ...reason && { reason },
       durationMs: Math.round(durationMs * 10) / 10,
       ending,
+      ...error && { error: errorName(error) },
       ...report.routeIndex >= 0 && { upstream: this.#labels[report.routeIndex].upstream },
       ...requestId && { requestId },
       ...upstreamRequestId && { upstreamRequestId },

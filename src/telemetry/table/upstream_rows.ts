@@ -4,7 +4,7 @@ import type { MetricSource } from "../metric_source.ts";
 import type { Counter } from "../metrics.ts";
 import { SharedVersions } from "../../process/shared_versions.ts";
 import { explanationOf } from "../proxy_reasons.ts";
-import { OUTCOMES } from "../proxy_requests.ts";
+import { TIMED_OUTCOMES } from "../proxy_times.ts";
 import {
   FAILURE_KINDS,
   type RouteField,
@@ -102,8 +102,8 @@ export const UPSTREAM_GROUPS: readonly MetricGroup[] = [
     { read: (s) => s.counter("proxyBroken"), history: "brokenPerS" },
     { read: (s) => s.counter("proxyAbandoned"), history: "abandonedPerS" },
   ] }),
-  group<typeof OUTCOMES[number]>({ section: "Proxy", items: whileOn(() => OUTCOMES), labels: { outcome: (outcome) => outcome }, rows: [
-    { help: "Time from a request's arrival until its last byte is sent or its client leaves.", read: (outcome, s) => s.proxyTimes(outcome),
+  group<typeof TIMED_OUTCOMES[number]>({ section: "Proxy", items: whileOn(() => TIMED_OUTCOMES), labels: { outcome: (outcome) => outcome }, rows: [
+    { help: "Time from a request's arrival until its last byte is sent or its client leaves. The outcome is `abandoned` if that was before the headers.", read: (outcome, s) => s.proxyTimes(outcome),
       prometheus: "mayfly_proxy_request_duration_seconds", type: "histogram" },
   ] }),
   group<Route>({ section: "Proxy", items: whileOn(routes), labels: { route: (it) => it.route, upstream: (it) => it.upstream }, dashboard: "routes", rows: [

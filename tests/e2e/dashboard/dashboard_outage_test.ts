@@ -32,7 +32,7 @@ Deno.test("an operator sees an outage of the upstream", needs("chromium"), async
   await proxy.post(CHAT, chat("a"));
   await untilText(
     notice,
-    /: \d\s×\sbroken response, \d\s×\sno connection, \d\s×\scut, \d\s×\s5xx, \d\s×\s429$/,
+    /: no connection, cut connections, broken responses, status 5xx, status 429$/,
   );
   assert.ok(await notice.isVisible());
   assert.equal(await page.locator("#page-inference canvas").count(), 6);

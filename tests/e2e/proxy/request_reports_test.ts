@@ -96,7 +96,8 @@ for (const [http1, traces] of [[true, false], [true, true], [false, true]]) {
           );
         }
         await received(await open(chat("secret"), `/dead${CHAT}`));
-        assert.equal((await expectReport(502, "whole")).upstream, dead);
+        const { upstream, error } = await expectReport(502, "whole");
+        assert.deepEqual([upstream, error], [dead, "upstream-failed"]);
         const labels = `{route="/dead",upstream="${dead}",`;
         assert.equal(await proxy.metric(`${ROUTE}failures_total${labels}kind="connect"}`), 1);
         assert.equal(await proxy.metric(`${ROUTE}responses_total${labels}status="5xx"}`), 1);
@@ -147,6 +148,10 @@ for (const [http1, traces] of [[true, false], [true, true], [false, true]]) {
         departure.abort();
         await assert.rejects(answer);
         await expectReport(499, "abandoned");
+        assert.equal(
+          await proxy.metric("mayfly_proxy_request_duration_seconds_count", "abandoned"),
+          1,
+        );
         assert.equal(await proxy.metric(`${ROUTE}responses_total`), 0);
         release();
       },

@@ -115,10 +115,12 @@ Deno.test("ProxyStatistics warns once per interval for all workers, with the cou
   b.upstreamFailed("cut", "reset", 0);
   await until("the next failure is reported", () => warnings.length > 2);
   assert.deepEqual(warnings.slice(2), [`reset${since} 1`]);
+  b.upstreamFailed("cut", "another upstream", 1);
+  assert.deepEqual(warnings.slice(3), [`another upstream${since} 1`]);
 });
 
 Deno.test("a worker whose failures have been reported leaves the next warning to others", () => {
-  const [a, b] = setUp().workers.map(({ upstream }) => upstream);
+  const [a, b] = setUp().workers.map(({ upstream }) => upstream.warningOf(0));
   for (const each of [a, b]) each.addUnreportedFailure();
   assert.deepEqual(b.claimWarning(1000, 500), { count: 2 });
   b.addUnreportedFailure();
