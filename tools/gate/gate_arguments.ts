@@ -17,6 +17,8 @@ const HELP = `usage: deno task ${MODES.join("|")} [PATH...] [OPTIONS]
   --filter TEXT       run only the tests whose title contains TEXT, or matches /REGEX/
   --jobs N            run N steps at a time, except those that run alone
   --share N|commit    run only the core of test:long, and share 1 to ${SHARE_COUNT} of the rest
+  --commits N         with --share: add long tests of what the last N commits have changed
+  --seconds N         with --share: after the core, run only what ends within N seconds in all
   --thorough          lengthen the random loops and the time limits
   --record            save the time of each step, for later runs to plan with; needs sh
   --list              print the selected steps without running them
@@ -27,6 +29,10 @@ MAYFLY_TEST_SEED=random draws a fresh seed for the randomized tests; a number re
 
 export interface GateArguments extends Selection {
   readonly jobs: number | undefined;
+  /** Limits the long suite to its core and this share of the rest. */
+  readonly share: number | undefined;
+  readonly commits: number | undefined;
+  readonly seconds: number | undefined;
   readonly record: boolean;
   readonly list: boolean;
   readonly verbose: boolean;
@@ -53,6 +59,8 @@ function parse(args: readonly string[]): GateArguments {
       filter: { type: "string" },
       jobs: { type: "string" },
       share: { type: "string" },
+      commits: { type: "string" },
+      seconds: { type: "string" },
       thorough: { type: "boolean", default: false },
       record: { type: "boolean", default: false },
       list: { type: "boolean", default: false },
@@ -62,8 +70,8 @@ function parse(args: readonly string[]): GateArguments {
   });
   const mode = MODES.find((each) => each === task);
   if (mode === undefined) throw new Error(`unknown task: received ${task ?? "nothing"}`);
-  if (values.jobs !== undefined && !/^[1-9]\d*$/.test(values.jobs)) {
-    throw new Error(`--jobs takes a positive integer: received ${values.jobs}`);
+  if (values.share === undefined && (values.commits ?? values.seconds) !== undefined) {
+    throw new Error("--commits and --seconds need --share");
   }
   if (values.share !== undefined && (mode !== "test:long" || paths.length > 0)) {
     throw new Error("--share applies only to test:long, without paths");
@@ -75,7 +83,9 @@ function parse(args: readonly string[]): GateArguments {
     mode,
     paths: paths.map((path) => path.replaceAll("\\", "/").replace(/^\.\//, "")),
     title: values.filter,
-    jobs: values.jobs === undefined ? undefined : Number(values.jobs),
+    jobs: parseCount("--jobs", values.jobs),
+    commits: parseCount("--commits", values.commits),
+    seconds: parseCount("--seconds", values.seconds),
     share: values.share === undefined ? undefined : parseShare(values.share),
     isThorough: values.thorough,
     record: values.record,
@@ -83,6 +93,12 @@ function parse(args: readonly string[]): GateArguments {
     verbose: values.verbose,
     requirePrograms: values["require-programs"],
   };
+}
+
+function parseCount(flag: string, text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw new Error(`${flag} takes a positive integer: received ${text}`);
 }
 
 function parseShare(text: string): number {

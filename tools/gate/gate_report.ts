@@ -30,6 +30,7 @@ export class GateReport {
   readonly #options: ReportOptions;
   readonly #failures: { name: string; details: string }[] = [];
   readonly #skipsByReason = new Map<string, number>();
+  readonly #leftOutByReason = new Map<string, string[]>();
   readonly #missingPrograms = new Set<string>();
   readonly #durations: { name: string; seconds: number }[] = [];
 
@@ -52,6 +53,14 @@ export class GateReport {
     this.#failures.push({ name, details });
   }
 
+  /** Names a step without a result in the closing report. Its tests are in no total. */
+  leaveOut({ name }: Step, reason: string): void {
+    this.#leftOutByReason.set(reason, [
+      ...this.#leftOutByReason.get(reason) ?? [],
+      shortName(name),
+    ]);
+  }
+
   get totals(): string {
     return `${this.passed} passed, ${this.failed} failed, ${this.skipped} skipped`;
   }
@@ -64,6 +73,9 @@ export class GateReport {
       ...this.#failures.map(({ name, details }) => `\n=== ${name}\n${details.trimEnd()}\n`),
       ...slowest.length === 0 ? [] : [`slowest: ${slowest.join(", ")}`],
       ...[...this.#skipsByReason].map(([reason, count]) => `skipped ${count}: ${reason}`),
+      ...[...this.#leftOutByReason].map(([reason, names]) =>
+        `left out ${names.length} (${reason}): ${names.join(", ")}`
+      ),
       ...installAdvice([...this.#missingPrograms], this.#options.os),
       ...this.#failures.flatMap((
         { name, details },
@@ -104,6 +116,10 @@ export class GateReport {
     this.skipped += count;
     this.#skipsByReason.set(reasons, (this.#skipsByReason.get(reasons) ?? 0) + count);
   }
+}
+
+export function shortName(stepName: string): string {
+  return stepName.replace(/^tests\/|_test\.ts/g, "");
 }
 
 function captures(text: string, pattern: RegExp): string[] {

@@ -1,6 +1,5 @@
 // The steps of each test task: static checks, tests and benchmarks.
 
-import { selectShare } from "./long_shares.ts";
 import { type StepTime, type StepTimes, UNKNOWN_TIME } from "./step_times.ts";
 import type { Suite, TestFile } from "./test_suites.ts";
 import { testVariants, THOROUGH_LOOPS } from "./test_variants.ts";
@@ -16,8 +15,6 @@ export interface Selection {
   readonly title: string | undefined;
   /** The I/O back ends that work on this machine, other than the default. */
   readonly otherBackends?: readonly string[];
-  /** Limits the long suite to its core and this share of the rest. */
-  readonly share?: number | undefined;
   readonly isThorough?: boolean;
 }
 
@@ -95,7 +92,7 @@ export function gateSteps(
   files: readonly TestFile[],
   times: StepTimes = new Map(),
 ): Step[] {
-  const { mode, share, isThorough } = selection;
+  const { mode, isThorough } = selection;
   const steps = selectSteps(selection, files).map((step): Step => {
     const time = times.get(step.name) ?? UNKNOWN_TIME;
     if (isThorough) {
@@ -107,7 +104,7 @@ export function gateSteps(
   }).sort((a, b) => b.time.seconds - a.time.seconds);
   // In a fresh clone, unit tests can run while the other tests' packages are downloaded.
   if (mode === "test") steps.sort((a, b) => Number(needsServers(a)) - Number(needsServers(b)));
-  return share === undefined ? steps : selectShare(steps, share);
+  return steps;
 }
 
 export function needsServers({ args }: Step): boolean {

@@ -1,9 +1,15 @@
-// The part of the long suite that CI runs for a commit: a fixed core, and one share of the rest.
+// The part of the long suite that CI runs for a commit: a fixed core, tests of what has recently
+// changed, and one share of the rest.
 import { execFileSync } from "node:child_process";
+import { changedSteps } from "./changed_steps.ts";
 import type { Step } from "./gate_steps.ts";
 
-/** Raise this when `.ci/run` takes more than 20 minutes on two cores. */
+/** Raise this when `.ci/run` often lacks the time for a whole share on two cores. */
 export const SHARE_COUNT = 16;
+/** What the tests of changed files may add to a run on two cores. */
+const CHANGED_SECONDS_MAX = 80;
+/** A longer step would displace many others, and several need large installations. */
+const CHANGED_STEP_SECONDS_MAX = 35;
 
 export const CORE: readonly string[] = [
   "crash/kill",
@@ -33,16 +39,51 @@ function currentCommit(): string {
   }
 }
 
-/** Returns the core and one share, in their original order. All shares take about equally long. */
-export function selectShare(steps: readonly Step[], share: number): Step[] {
-  const totals: number[] = Array(SHARE_COUNT).fill(0), selected = new Set(CORE);
+/** Steps that run together, before those of the next part. */
+export interface Part {
+  readonly steps: readonly Step[];
+  /** The fraction of the remaining time budget that they may use, or null if they always run. */
+  readonly timeFraction: number | null;
+}
+
+export interface Plan {
+  readonly parts: readonly Part[];
+  /** Steps that test the changed files, but are in no part. */
+  readonly omitted: readonly Step[];
+}
+
+/** Selects the core, tests of the changed files, and one share. Each keeps the order of `steps`. */
+export function planShare(steps: readonly Step[], share: number, changed: readonly string[]): Plan {
   const rest = steps.filter(({ name }) => !CORE.includes(name));
-  for (const step of rest.sort((a, b) => costOf(b) - costOf(a))) {
+  const rotating = selectShare(rest, share);
+  const related = new Set<Step>();
+  const omitted: Step[] = [];
+  let secondsLeft = CHANGED_SECONDS_MAX;
+  for (const step of changedSteps(rest, changed, share)) {
+    if (step.time.seconds <= CHANGED_STEP_SECONDS_MAX && costOf(step) <= secondsLeft) {
+      secondsLeft -= costOf(step);
+      related.add(step);
+      rotating.delete(step);
+    } else if (!rotating.has(step)) omitted.push(step);
+  }
+  const parts: Part[] = [
+    { steps: steps.filter(({ name }) => CORE.includes(name)), timeFraction: null },
+    { steps: rest.filter((step) => related.has(step)), timeFraction: 1 / 2 },
+    { steps: rest.filter((step) => rotating.has(step)), timeFraction: 1 },
+  ];
+  return { parts, omitted };
+}
+
+/** All shares take about equally long. */
+function selectShare(steps: readonly Step[], share: number): Set<Step> {
+  const totals: number[] = Array(SHARE_COUNT).fill(0);
+  const selected = new Set<Step>();
+  for (const step of steps.toSorted((a, b) => costOf(b) - costOf(a))) {
     const shortest = totals.indexOf(Math.min(...totals));
     totals[shortest] += costOf(step);
-    if (shortest + 1 === share) selected.add(step.name);
+    if (shortest + 1 === share) selected.add(step);
   }
-  return steps.filter(({ name }) => selected.has(name));
+  return selected;
 }
 
 /** Returns the seconds that a step adds to a run on two cores. */

@@ -3,7 +3,7 @@
 
 import { parseSeed, SEED_VARIABLE } from "./seed_variable.ts";
 import { type GateArguments, readGateArguments } from "./gate_arguments.ts";
-import { GateReport } from "./gate_report.ts";
+import { GateReport, shortName } from "./gate_report.ts";
 import { CONFIG, gateSteps, needsServers, type Step } from "./gate_steps.ts";
 import { ROOT } from "../build/runtime_flags.ts";
 import { serverEntry, TEST_ENTRY_VARIABLE } from "../build/server_entry.ts";
@@ -13,12 +13,16 @@ import { DEFAULT_JOBS, runScheduled } from "./step_schedule.ts";
 import { readStepTimes, writeStepTimes } from "./step_times.ts";
 import { stepEnvironment } from "./step_environment.ts";
 import { findTestFiles } from "./test_suites.ts";
+import { changedFiles } from "./changed_steps.ts";
+import { type Part, type Plan, planShare } from "./long_shares.ts";
+import { TimeBudget } from "./time_budget.ts";
 
 /** The time limit of the download, which is not part of any step's. */
 const INSTALL_TIMEOUT_MS = 3_600_000;
 const IS_TERMINAL = Deno.stdout.isTerminal();
 const PROGRESS_INTERVAL_MS = IS_TERMINAL ? 500 : 10_000;
 const ERASE_LINE = IS_TERMINAL ? "\r\x1b[K" : "";
+const FAILED_TEST = /\.\.\. FAILED \(/;
 
 const times = readStepTimes();
 
@@ -47,23 +51,38 @@ async function prepareServers(report: GateReport): Promise<string | null> {
   return null;
 }
 
+function planSteps(steps: readonly Step[], { share, commits, list }: GateArguments): Plan {
+  if (share === undefined) return { parts: [{ steps, timeFraction: null }], omitted: [] };
+  if (commits === undefined) return planShare(steps, share, []);
+  const changed = changedFiles(ROOT, commits);
+  if (changed.length === 0 && !list) {
+    print("left out the tests of changed files: git has no history");
+  }
+  return planShare(steps, share, changed);
+}
+
 async function runSteps(
-  steps: readonly Step[],
+  parts: readonly Part[],
   options: GateArguments,
   report: GateReport,
   folder: string,
 ): Promise<void> {
+  const steps = parts.flatMap((part) => part.steps);
+  const budget = new TimeBudget(options.seconds ?? Infinity, () => performance.now());
   const seed = parseSeed(Deno.env.get(SEED_VARIABLE));
   const jobs = options.jobs ?? DEFAULT_JOBS, running = new Set<string>();
   print(`${options.mode}: ${steps.length} steps, ${jobs} at a time, ${SEED_VARIABLE}=${seed}`);
   if (options.share !== undefined) {
-    print(`repeat with: ${SEED_VARIABLE}=${seed} deno task test:long --share ${options.share}`);
+    const commits = options.commits === undefined ? "" : ` --commits ${options.commits}`;
+    print(
+      `repeat with: ${SEED_VARIABLE}=${seed} deno task test:long --share ${options.share}${commits}`,
+    );
   }
   const startedAtMs = performance.now();
   const secondsSince = (atMs: number) => (performance.now() - atMs) / 1000;
   let done = 0;
   const timer = setInterval(() => {
-    const names = [...running].map((name) => name.replace(/^tests\/|_test\.ts/g, "")).join(", ");
+    const names = [...running].map(shortName).join(", ");
     const elapsed = secondsSince(startedAtMs).toFixed(0);
     printProgress(`[${done}/${steps.length}] ${elapsed} s, ${report.failed} failed: ${names}`);
   }, PROGRESS_INTERVAL_MS);
@@ -74,7 +93,12 @@ async function runSteps(
     running.add(name);
     prepared = prepareServers(report).finally(() => running.delete(name));
   }
-  await runScheduled(steps, jobs, async (step) => {
+  const run = async (step: Step): Promise<void> => {
+    const allowedMs = budget.allowedMs(step);
+    if (allowedMs === 0) {
+      done++;
+      return report.leaveOut(step, "no time to start");
+    }
     const env = stepEnvironment(seed);
     if (needsServers(step)) {
       const entry = await prepared;
@@ -84,18 +108,26 @@ async function runSteps(
     const junitPath = `${folder}/${steps.indexOf(step)}.xml`, stepStartedAtMs = performance.now();
     const args = step.tests ? step.args.toSpliced(1, 0, `--junit-path=${junitPath}`) : step.args;
     running.add(step.name);
-    const outcome = await runStep(args, { ...step.env, ...env }, step.timeoutMs, options.record);
+    const outcome = await runStep(args, { ...step.env, ...env }, allowedMs, options.record);
     running.delete(step.name);
     done++;
+    if (outcome.timedOut && allowedMs < step.timeoutMs && !FAILED_TEST.test(outcome.output)) {
+      return report.leaveOut(step, "stopped at the time limit");
+    }
     const junit = await Deno.readTextFile(junitPath).catch(() => null);
     const seconds = secondsSince(stepStartedAtMs);
     const passed = report.add(step, { ...outcome, junit, seconds });
+    if (passed) budget.noteTime(step, seconds);
     if (passed && options.record) {
       times.set(step.name, { seconds, cpuSeconds: cpuSecondsOf(outcome) });
     }
     if (passed && !options.verbose) return;
     print(`${passed ? "ok    " : "FAILED"} ${step.name} (${seconds.toFixed(1)} s)`);
-  });
+  };
+  for (const part of parts) {
+    budget.beginPart(part.timeFraction);
+    await runScheduled(part.steps, jobs, run);
+  }
   clearInterval(timer);
   print(`${options.mode} took ${secondsSince(startedAtMs).toFixed(0)} s`);
 }
@@ -116,13 +148,17 @@ async function main(): Promise<never> {
     console.log(`cannot run the tests: ${(error as Error).message}`);
     Deno.exit(2);
   }
+  const { parts, omitted } = planSteps(steps, options);
   if (options.list) {
-    for (const { name, isAlone } of steps) console.log(isAlone ? `${name} (alone)` : name);
+    for (const { name, isAlone } of parts.flatMap((part) => part.steps)) {
+      console.log(isAlone ? `${name} (alone)` : name);
+    }
     Deno.exit(0);
   }
 
   const { requirePrograms, title } = options;
   const report = new GateReport({ requirePrograms, mayBeEmpty: !!title, os: Deno.build.os });
+  for (const step of omitted) report.leaveOut(step, "further tests of changed files");
   const folder = await Deno.makeTempDir({ prefix: "mayfly_gate_" });
   const finish = (): never => {
     killRunningSteps();
@@ -140,7 +176,7 @@ async function main(): Promise<never> {
     });
   }
   try {
-    await runSteps(steps, options, report, folder);
+    await runSteps(parts, options, report, folder);
     if (options.record) {
       const all = { mode: "ok", paths: [], title: undefined, otherBackends } as const;
       writeStepTimes(times, gateSteps(all, findTestFiles(ROOT)).map(({ name }) => name));

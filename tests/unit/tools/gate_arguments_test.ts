@@ -9,6 +9,8 @@ const DEFAULTS = {
   title: undefined,
   jobs: undefined,
   share: undefined,
+  commits: undefined,
+  seconds: undefined,
   isThorough: false,
   record: false,
   list: false,

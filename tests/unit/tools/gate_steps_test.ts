@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import { gateSteps, type Mode } from "../../../tools/gate/gate_steps.ts";
 import { ROOT } from "../../../tools/build/runtime_flags.ts";
-import { CORE, SHARE_COUNT, shareOfCommit } from "../../../tools/gate/long_shares.ts";
-import { readStepTimes, UNKNOWN_TIME } from "../../../tools/gate/step_times.ts";
+import { UNKNOWN_TIME } from "../../../tools/gate/step_times.ts";
 import { runScheduled } from "../../../tools/gate/step_schedule.ts";
 import { testVariants, THOROUGH_LOOPS } from "../../../tools/gate/test_variants.ts";
 import { findTestFiles, type TestFile, testFile } from "../../../tools/gate/test_suites.ts";
@@ -142,19 +141,6 @@ Deno.test("gateSteps() type-checks the source and the unit tests, and lints ever
 });
 
 const LONG = { mode: "test:long", paths: [], title: undefined } as const;
-
-Deno.test("every share has the core, and the shares have each other long step once", () => {
-  const files = findTestFiles(ROOT), times = readStepTimes(), seen = [...CORE];
-  for (let hash = 0; hash < SHARE_COUNT; hash++) {
-    const steps = gateSteps({ ...LONG, share: shareOfCommit(hash.toString(16)) }, files, times);
-    const rest = steps.map(({ name }) => name).filter((name) => !CORE.includes(name));
-    assert.equal(steps.length - rest.length, CORE.length);
-    const seconds = steps.map(({ time }) => time.seconds);
-    assert.deepEqual(seconds, seconds.toSorted((a, b) => b - a), "longest first");
-    seen.push(...rest);
-  }
-  assert.deepEqual(seen.sort(), gateSteps(LONG, files).map(({ name }) => name).sort());
-});
 
 Deno.test("a thorough run sets variables that its files read", () => {
   const steps = gateSteps({ ...LONG, isThorough: true }, findTestFiles(ROOT));
