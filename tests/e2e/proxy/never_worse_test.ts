@@ -4,9 +4,8 @@
 // The same programs run directly and through the proxy, and meet the same faults. A step that
 // succeeds directly must succeed through the proxy, with an equal result and no more model calls.
 // MAYFLY_SIM_SECONDS adds rounds of new programs until that time has passed.
-// It runs alone, because a starved process would add timeouts that are not in the plan. If the
-// direct connection or this process is starved anyway, failures and call counts prove nothing, and
-// the programs run again. A wrong answer counts in every attempt.
+// The clients and models use paced timers, so that a busy machine adds no timeouts to the plan. The
+// proxy keeps real time, so the test runs alone.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { seededRandom } from "../../support/data/synthetic_vectors.ts";
@@ -19,25 +18,14 @@ import {
   restartPrograms,
   type Step,
 } from "../../support/proxy/fault_programs.ts";
-import { FaultyModel, LAST_WORD, TIMEOUT_MS } from "../../support/proxy/faulty_model.ts";
+import { FaultyModel, LAST_WORD } from "../../support/proxy/faulty_model.ts";
+import { paceTimers } from "../../support/proxy/paced_timers.ts";
 import { ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
 import { SEED } from "../../support/seed.ts";
 import { makeCertificates } from "../../support/servers/certificates.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 const RUN_MS_MIN = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 0) * 1000;
-const ATTEMPTS_MAX = 3;
-/** After a longer pause of this process, the clients' timers can fire before the models' timers. */
-const LAG_MS_MAX = TIMEOUT_MS / 2;
-const LAG_TICK_MS = 50;
-
-interface Comparison {
-  /** These do not depend on timing. */
-  readonly wrongAnswers: string[];
-  readonly violations: string[];
-  /** True if a direct call without a fault has timed out. */
-  readonly hasControlTimedOut: boolean;
-}
 
 /** Returns how a step's answer through the proxy is wrong, or null. */
 function wrongAnswer(program: Program, direct: Outcome, proxied: Outcome): string | null {
@@ -48,10 +36,6 @@ function wrongAnswer(program: Program, direct: Outcome, proxied: Outcome): strin
   if (direct.errors.length > 0 || proxied.errors.length > 0) return null;
   if (isDeepStrictEqual(proxied.results, direct.results)) return null;
   return `returned ${JSON.stringify(proxied.results)}, not ${JSON.stringify(direct.results)}`;
-}
-
-function isUnplannedTimeout({ faults }: Step, { errors }: Outcome): boolean {
-  return faults.length === 0 && errors.some((error) => /timeout|timed out/i.test(error));
 }
 
 /** Returns how a step failed or cost more through the proxy, or null. */
@@ -87,8 +71,8 @@ function totals(outcomes: readonly Outcome[][]) {
   };
 }
 
-/** Runs the rounds over one scheme. */
-async function compare(scheme: "http" | "https", certificates: string): Promise<Comparison> {
+/** Runs the rounds over one scheme, and returns the violations. */
+async function compare(scheme: "http" | "https", certificates: string): Promise<string[]> {
   const read = (name: string) => Deno.readTextFileSync(`${certificates}/${name}.pem`);
   const tls = scheme === "https" ? { cert: read("cert"), key: read("key") } : null;
   await using directModel = await FaultyModel.start(tls);
@@ -121,27 +105,22 @@ async function compare(scheme: "http" | "https", certificates: string): Promise<
 
   const sums = { direct: totals(direct), proxied: totals(proxied) };
   console.log(`seed ${SEED}, ${scheme}: ${JSON.stringify(sums)}`);
-  const wrongAnswers: string[] = [];
   const violations = programs.flatMap((program, p) =>
     program.steps.flatMap((step, s) => {
       const followsFailure = s > 0 && proxied[p][s - 1].errors.length > 0;
-      const text = violation(program, step, direct[p][s], proxied[p][s], followsFailure);
+      const text = wrongAnswer(program, direct[p][s], proxied[p][s]) ??
+        violation(program, step, direct[p][s], proxied[p][s], followsFailure);
       const { call, width, retries, steps } = program;
       const plan = steps.slice(0, s + 1).map(({ name, faults }) => `${name} [${faults}]`).join(" ");
       const how = `${width} at once${retries ? "" : ", no retries"}`;
       const label = `${scheme}, ${call}, ${how}, ${plan}`;
-      const wrong = wrongAnswer(program, direct[p][s], proxied[p][s]);
-      if (wrong !== null) wrongAnswers.push(`${label}: ${wrong}`);
       return text === null ? [] : [`${label}: ${text}`];
     })
   );
   // The comparison would also hold if everything failed directly, or if nothing were cached.
   if (sums.direct.successes < sums.direct.steps / 2) violations.push(`${scheme}: few successes`);
   if (sums.proxied.calls > sums.direct.calls * 0.9) violations.push(`${scheme}: few calls saved`);
-  const hasControlTimedOut = programs.some(({ steps }, p) =>
-    steps.some((step, s) => isUnplannedTimeout(step, direct[p][s]))
-  );
-  return { wrongAnswers, violations, hasControlTimedOut };
+  return violations;
 }
 
 Deno.test(
@@ -149,29 +128,12 @@ Deno.test(
   needs("openssl"),
   async () => {
     const folder = await Deno.makeTempDir();
-    // Deno's `monitorEventLoopDelay()` can miss a suspension of the whole process.
-    let lagMs = 0;
-    let tickedAtMs = performance.now();
-    const lagTimer = setInterval(() => {
-      lagMs = Math.max(lagMs, Math.round(performance.now() - tickedAtMs - LAG_TICK_MS));
-      tickedAtMs = performance.now();
-    }, LAG_TICK_MS);
     try {
       await makeCertificates(folder);
-      for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
-        lagMs = 0;
-        const both = await Promise.all([compare("http", folder), compare("https", folder)]);
-        console.log(`longest event loop lag of the clients and models: ${lagMs} ms`);
-        assert.deepEqual(both.flatMap((each) => each.wrongAnswers), []);
-        const violations = both.flatMap((each) => each.violations).sort().join("\n");
-        if (violations === "") return;
-        const wasStarved = lagMs > LAG_MS_MAX || both.some((each) => each.hasControlTimedOut);
-        assert.ok(wasStarved, violations);
-        console.log(`attempt ${attempt} is void, because the control was starved:\n${violations}`);
-      }
-      assert.fail(`the control was starved in all ${ATTEMPTS_MAX} attempts`);
+      using _timers = paceTimers();
+      const both = await Promise.all([compare("http", folder), compare("https", folder)]);
+      assert.deepEqual(both.flat().sort(), []);
     } finally {
-      clearInterval(lagTimer);
       await Deno.remove(folder, { recursive: true });
     }
   },

@@ -1,7 +1,7 @@
 // Generated programs that call a faulty model, and the runner that records what they see.
-import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../polling.ts";
 import { type Fault, FAULTS, type FaultyModel, type Usage } from "./faulty_model.ts";
+import { sleep } from "./paced_timers.ts";
 import { createSdks, SDK_CALLS, type SdkCall } from "./sdk_calls.ts";
 
 const CALLS = Object.keys(SDK_CALLS) as SdkCall[];

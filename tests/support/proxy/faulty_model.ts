@@ -6,7 +6,6 @@ import { Buffer } from "node:buffer";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createSecureServer } from "node:http2";
 import type { AddressInfo, Server, Socket } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
 import { EVENT_HEADERS } from "./mock_model.ts";
 import {
   answerEvents,
@@ -15,6 +14,7 @@ import {
   inputsOf,
   wholeAnswer,
 } from "./model_answers.ts";
+import { sleep } from "./paced_timers.ts";
 
 export const FAULTS = [
   "slow",
@@ -143,12 +143,12 @@ export class FaultyModel implements AsyncDisposable {
     const body = Buffer.from(this.#answer(path, program, json));
     response.writeHead(200, json.stream ? EVENT_HEADERS : JSON_HEADERS);
     if (fault === "dripping") {
-      const pieceBytes = Math.ceil(body.length / DRIP_PIECES), startedAtMs = performance.now();
+      const pieceBytes = Math.ceil(body.length / DRIP_PIECES), startedAtMs = Date.now();
       for (let at = 0; at < body.length; at += pieceBytes) {
         response.write(body.subarray(at, at + pieceBytes));
         // A fixed schedule keeps late timers from adding up.
         const dueAtMs = startedAtMs + LATE_MS * Math.min(1, (at + pieceBytes) / body.length);
-        await sleep(Math.max(0, dueAtMs - performance.now()));
+        await sleep(Math.max(0, dueAtMs - Date.now()));
       }
       response.end();
     } else if (fault === "hung in the body" || fault === "cut in the body") {
