@@ -85,7 +85,9 @@ export { slotValue, type StringValue, stringValue } from "./string/string_value.
 export * from "./string/string_copy.ts";
 export { accessStamp, countAt, NOT_NOTED, setCounting, stampWithCount } from "./eviction/access.ts";
 export { AccessHistory, collectEntries, HAND_WORDS } from "./eviction/access_history.ts";
-export { Evictor, NONE_SPARED, type VictimSink } from "./eviction/evictor.ts";
+export type { VictimSink } from "./eviction/evictable_store.ts";
+export { Evictor } from "./eviction/evictor.ts";
+export { NONE_SPARED } from "./eviction/shard_evictor.ts";
 export {
   RUNNING_FUNCTION,
   RUNNING_SCRIPT,
