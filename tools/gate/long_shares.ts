@@ -23,6 +23,17 @@ export const CORE: readonly string[] = [
   "e2e/proxy/real_ollama",
   "unit/proxy/version_simulation",
   "sim/large_keys",
+  // These take the most further conditions per second, as measured by `deno task coverage`.
+  "crash/wal_tools",
+  "e2e/persistence/module_files",
+  "fuzz/command_fuzz",
+  "sim/group",
+  "sim/json_patches",
+  "sim/slot_moves",
+  "unit/cluster/routing/group_queries",
+  "unit/persistence/access_file",
+  "unit/persistence/large_records",
+  "unit/search/search_run",
 ].map((name) => `tests/${name}_test.ts`);
 
 /** Returns the share of a commit, from 1 to SHARE_COUNT. */

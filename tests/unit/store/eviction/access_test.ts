@@ -1,4 +1,3 @@
-// suite: long
 // A key's 16 access bits: their meaning after the clock wraps, and how LFU counts grow and decay.
 import assert from "node:assert/strict";
 import {

@@ -1,4 +1,3 @@
-// suite: long
 // Threads that load a snapshot together take different collections.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
