@@ -77,7 +77,12 @@ Deno.test("an effect with a part of the wrong type or range stops the load", () 
     [K.SET_FIELDS, 0, "k", ["f", 0, 1]],
     [K.SET_SCORES, 0, "k", ["m", TIME]],
     [K.SET_ELEMENTS, 0, "k", [TIME, "e"]],
-    ...["s", "i", "i1", "g1", "p1", "x"].map((row): Item => [K.MERGE_ROWS, 0, row, 0, [row, "?"]]),
+    [K.SET_ELEMENTS, 0, "k", [1, "e"]],
+    [K.REMOVE_ELEMENTS, 0, "k", [0.5, 1]],
+    ...["stream", "idmp", "idmp 1", "group 1", "pending 1 1-1", "x"].map((
+      row,
+    ): Item => [K.MERGE_ROWS, 0, row, 0, [row, "?"]]),
+    [K.MERGE_ROWS, 0, "long", 0, ["idmp 1", `1-1 1 p${"m".repeat(70_000)}`]],
   ];
   for (const effect of malformed) {
     assert.match(load([effect], access).error, /is malformed/, `${effect}`);

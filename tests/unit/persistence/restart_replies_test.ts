@@ -79,6 +79,12 @@ const SCENARIOS: Record<string, Scenario> = {
       FT.CREATE kept SCHEMA f TAG; FT.CREATE gone SCHEMA f TAG; FT.DROPINDEX gone`,
     reads: "FUNCTION LIST WITHCODE; FT._LIST",
   },
+  "an index whose name is that of a key in a compacted transaction": {
+    writes: `SET from <400000>; MULTI; FT.CREATE k SCHEMA f TAG; ${
+      times(14, () => "COPY from k REPLACE;")
+    } EXEC`,
+    reads: "FT._LIST",
+  },
   "a transaction that exceeds the ring": {
     writes: `MULTI; ${times(300, (i) => `SET k${i} <7000>;`)} EXEC; MSET ${
       times(60, (i) => `m${i} <7000>`)

@@ -100,6 +100,11 @@ export class VersionSimulation implements Disposable {
     });
   }
 
+  /** Shuts the proxy down in order. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#service.stop(), this.clock.advance(1000)]);
+  }
+
   /** Lets hours pass, in which the proxy has nothing left to do after the first seconds. */
   async skip(hours: number): Promise<void> {
     await this.wait(5);

@@ -267,3 +267,39 @@ Deno.test("protected keys stay when the disk cache is behind", () => {
   assert.equal(cache.evictor.reclaim(NEEDED_BYTES, true), false);
   assert.deepEqual(cache.missing(keys), []);
 });
+
+Deno.test("values on their way to the disk cause no eviction", () => {
+  const cache = withDiskCache(0);
+  const { account, disk } = cache.store;
+  const keys = cache.fill("key", 300, 7000);
+  account.limitBytes += 2 * NEEDED_BYTES;
+  disk.countTransit(2 ** 28, 1);
+  account.addForClients(disk.transitUnits);
+  assert.equal(cache.evictor.hasRoomForValue(0), false);
+  assert.ok(cache.evictor.reclaim(NEEDED_BYTES, true));
+  assert.ok(cache.access.put("new", new Uint8Array(1000)));
+  assert.deepEqual(cache.missing(keys), []);
+});
+
+Deno.test("a small write does not evict the newest of a few keys because they share its shard", () => {
+  const cache = new FullStore("volatile-ttl");
+  const { access } = cache;
+  const old = cache.fill("old", 20, 7000);
+  for (const key of old) if (access.shardOf(access.key(key)).number === 0) access.remove(key);
+  const newest = cache.fill("newest", 20, 7000, LATER_MS + 1e6);
+  cache.makeRoom(0);
+  assert.deepEqual(cache.missing(newest), []);
+});
+
+Deno.test("the only keys with a TTL are found in a large index", () => {
+  const cache = new FullStore("volatile-ttl");
+  cache.fill("lasting", 60_000, 1, 0);
+  const keys = Array.from(
+    { length: 24 },
+    (_, i) => cache.fill(`${i}`, 1, 60_000, LATER_MS + i * 1e6)[0],
+  );
+  cache.evictor.reclaim(3 * NEEDED_BYTES);
+  const evicted = cache.missing(keys);
+  assert.ok(evicted.length >= 9);
+  assert.deepEqual(evicted, keys.slice(0, evicted.length));
+});

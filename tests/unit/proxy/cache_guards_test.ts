@@ -1,0 +1,58 @@
+// Rare cases in which the proxy must not reuse an answer.
+import assert from "node:assert/strict";
+import type { Api } from "../../../src/proxy/apis/api.ts";
+import { APIS, LISTED, rowsApi } from "../../../src/proxy/apis/api_table.ts";
+import { parseBody } from "../../../src/proxy/content/body_reader.ts";
+import { AnswerCheck } from "../../../src/proxy/policy/answer_check.ts";
+import { RequestPacer } from "../../../src/proxy/resources/request_pacer.ts";
+import { VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
+import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
+
+const CHAT = "/v1/chat/completions";
+const encoder = new TextEncoder();
+
+Deno.test("a JSON scalar is no complete answer of an API with outputs", () => {
+  for (const api of APIS.filter(({ outputs }) => outputs !== undefined)) {
+    for (const body of ["null", '"overloaded"', "503"]) {
+      const check = new AnswerCheck(api, "application/json");
+      assert.equal(check.isBodyComplete(encoder.encode(body)), false, `${api.name}: ${body}`);
+    }
+  }
+});
+
+Deno.test("an answer with an unknown finish reason is not stored, and the log says so once", async () => {
+  using s = new VersionSimulation(CHAT);
+  s.onAnswer = (answer) =>
+    Object.assign((answer as { choices: object[] }).choices[0], { finish_reason: "tired" });
+  await s.expect("a", "miss 1");
+  await s.expect("a", "miss 1");
+  assert.equal(s.log.filter((line) => line.includes('the reason "tired"')).length, 1);
+});
+
+Deno.test("a shutdown saves a declared version that the disk had refused", async () => {
+  using s = new VersionSimulation(CHAT);
+  await s.expect("a", "miss 1");
+  s.isDiskFull = true;
+  s.model.weights = 2;
+  assert.match((await s.declare("2"))!, /^TRYAGAIN/);
+  s.isDiskFull = false;
+  await s.stop();
+  s.store.values.delete(VERSIONS_KEY);
+  s.restart();
+  await s.expect("a", "miss 2");
+});
+
+Deno.test("the ID of a tensor request stays in the key of its rows", async () => {
+  const path = "/v2/models/m/infer";
+  const body = encoder.encode('{"id":"7","inputs":[{"name":"x","shape":[1]}]}');
+  const omittedId = async (api: Api): Promise<unknown> => {
+    const route = {
+      target: { url: `http://model.invalid${path}`, headers: [] },
+      endpoints: [{ api }],
+    };
+    const pacer = new RequestPacer({ wait: () => Promise.resolve() });
+    return (await parseBody(route as never, body, [], pacer)).content?.requestId;
+  };
+  assert.equal(await omittedId(LISTED), "7");
+  assert.equal(await omittedId(rowsApi({ path, inputs: "inputs", outputs: "outputs" })), undefined);
+});
