@@ -1,5 +1,7 @@
 // An invalid ACL rule is refused with its reason, and grants nothing.
 import assert from "node:assert/strict";
+import { Users } from "../../../src/acl/users.ts";
+import { COMMANDS } from "../../../src/commands/table.ts";
 import { ACL_SELECTORS_MAX } from "../../../src/limits.ts";
 import { createUsers } from "../../support/engine/engine_path.ts";
 
@@ -25,4 +27,14 @@ Deno.test("an ACL file is refused with the line that is invalid", () => {
   for (const line of ["usr b on nopass", "user", "user a on", "user b (+get", "user b +nothing"]) {
     assert.throws(() => createUsers(`user a off\n# comment\n${line}`), /line 3: /, line);
   }
+});
+
+Deno.test("rules that do not fit are refused, so that all workers keep the same users", () => {
+  const memory = new SharedArrayBuffer(1024);
+  const workers = [0, 1].map(() => new Users(memory, () => COMMANDS));
+  assert.equal(workers[0].set("app", ["on"]), null);
+  assert.match(workers[0].set("app", ["off", `~${"k".repeat(1024)}`]) ?? "", /^OOM/);
+  workers[1].refresh();
+  assert.deepEqual(workers.map((users) => users.find("app")!.isOn), [true, true]);
+  assert.throws(() => createUsers("#".repeat(2 ** 26)), /Cannot store users/);
 });

@@ -5,7 +5,8 @@ import { APIS, LISTED, rowsApi } from "../../../src/proxy/apis/api_table.ts";
 import { parseBody } from "../../../src/proxy/content/body_reader.ts";
 import { AnswerCheck } from "../../../src/proxy/policy/answer_check.ts";
 import { RequestPacer } from "../../../src/proxy/resources/request_pacer.ts";
-import { VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
+import { withDigest } from "../../../src/proxy/versions/digest_history.ts";
+import { SharedVersions, VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 
 const CHAT = "/v1/chat/completions";
@@ -55,4 +56,21 @@ Deno.test("the ID of a tensor request stays in the key of its rows", async () =>
   };
   assert.equal(await omittedId(LISTED), "7");
   assert.equal(await omittedId(rowsApi({ path, inputs: "inputs", outputs: "outputs" })), undefined);
+});
+
+Deno.test("a slow list of digests does not undo a swap that another worker has seen", async () => {
+  using s = new VersionSimulation("/api/embed");
+  await s.expect("a", "miss 1");
+  await s.wait(9);
+  s.listDelayMs = 1000;
+  const polling = s.start(s.requestFor("b"));
+  await s.clock.advance(100);
+  s.listDelayMs = 0;
+  s.model.weights = 2;
+  const shared = new SharedVersions(s.engine.services.metrics.memory.versions.text);
+  const old = shared.byId.values().find(({ version }) => version === "1")!;
+  shared.merge([{ ...withDigest(old, "2", Date.now() - 100), savedAtMs: Date.now() }]);
+  await s.clock.advance(1500);
+  assert.equal(await polling, "miss 2");
+  await s.expect("a", "miss 2");
 });
