@@ -27,6 +27,7 @@ Deno.test("an ACL file is refused with the line that is invalid", () => {
   for (const line of ["usr b on nopass", "user", "user a on", "user b (+get", "user b +nothing"]) {
     assert.throws(() => createUsers(`user a off\n# comment\n${line}`), /line 3: /, line);
   }
+  assert.throws(() => createUsers("user b (+get"), /Unmatched parenthesis/);
 });
 
 Deno.test("rules that do not fit are refused, so that all workers keep the same users", () => {

@@ -251,3 +251,14 @@ Deno.test("a user restricted to a prefix may use only the keys and prefixes belo
   assert.equal(isDenied(...read, "STREAMS", "app:1", ">"), false);
   assert.equal(isDenied(...read, "STREAMS", "other", ">"), true);
 });
+
+Deno.test("rules that modify a wildcard keep the rest of it", () => {
+  const users = createUsers();
+  assert.equal(users.set("a", ["on", "nopass", "%R~*", "%W~*", "+@all", "-ping"]), null);
+  assert.deepEqual(["time", "ping"].map((name) => users.permissionsOf("a")!.mayRun(name)), [
+    true,
+    false,
+  ]);
+  assert.match(users.find("a")!.line, / on nopass /);
+  assert.match(users.set("a", ["~more"]) ?? "", /after the \* pattern/);
+});

@@ -1,7 +1,7 @@
 // Rare cases in which the proxy must not reuse an answer.
 import assert from "node:assert/strict";
 import type { Api } from "../../../src/proxy/apis/api.ts";
-import { APIS, LISTED, rowsApi } from "../../../src/proxy/apis/api_table.ts";
+import { APIS, LISTED, LLAMA_COMPLETION, rowsApi } from "../../../src/proxy/apis/api_table.ts";
 import { parseBody } from "../../../src/proxy/content/body_reader.ts";
 import { AnswerCheck } from "../../../src/proxy/policy/answer_check.ts";
 import { RequestPacer } from "../../../src/proxy/resources/request_pacer.ts";
@@ -73,4 +73,14 @@ Deno.test("a slow list of digests does not undo a swap that another worker has s
   await s.clock.advance(1500);
   assert.equal(await polling, "miss 2");
   await s.expect("a", "miss 2");
+});
+
+Deno.test("a stream of llama.cpp does not end with the first of several prompts", () => {
+  const check = new AnswerCheck(LLAMA_COMPLETION, "text/event-stream");
+  for (const index of [0, 1]) {
+    assert.equal(check.hasLastEvent, false);
+    const event = { index, content: "a", stop: true, stop_type: "eos" };
+    check.feed(encoder.encode(`data: ${JSON.stringify(event)}\n\n`));
+  }
+  assert.ok(check.isStreamComplete());
 });

@@ -1,6 +1,8 @@
 // Files whose checksums match but whose contents are invalid. Startup must refuse them, and
 // `wal verify` must name the same problem.
 import assert from "node:assert/strict";
+import { encode } from "@msgpack/msgpack";
+import { RENAME } from "../../../../src/wal/effect_kinds.ts";
 import { DirectoryWriter } from "../../../../src/wal/files/directory_writer.ts";
 import { type FileScan, scanFile } from "../../../../src/wal/files/file_scan.ts";
 import {
@@ -149,4 +151,16 @@ Deno.test("DirectoryWriter writes any number of records so that all are recovere
     assert.ok("ok" in result && result.ok.isClosed);
     assert.equal(model.entries.size, count);
   }
+});
+
+Deno.test("DirectoryWriter marks a segment with a rename, so that older releases refuse it", () => {
+  const rename = encode([RENAME, 0, Uint8Array.of(1), 0, Uint8Array.of(2)]);
+  const versions = [recordOf("k"), rename].map((record) => {
+    const disk = new ByteDisk();
+    const writer = new DirectoryWriter({ disk, serverId: SERVER_ID });
+    writer.beginLog(1);
+    writer.record(record);
+    return disk.bytesOf(writer.finish().files[0])[8];
+  });
+  assert.deepEqual(versions, [1, 2]);
 });
