@@ -15,13 +15,7 @@ import type { RemoteClient } from "../../server/http/request_context.ts";
 import type { RequestHead } from "../front/client_exchange.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
-import {
-  type Header,
-  headerValue,
-  joinedValue,
-  KEY_HEADERS,
-  without,
-} from "../messages/proxy_headers.ts";
+import { type Header, headerValue, joinedValue, without } from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 
 const PREFLIGHT_SECONDS = "600";
@@ -29,6 +23,8 @@ const ALLOW_ORIGIN = "access-control-allow-origin";
 const EXPOSE_HEADERS = "access-control-expose-headers";
 const REMEDY = "set --proxy-password to allow it, or start mayfly with --protected-mode no";
 const PASSWORD_HEADER = "x-mayfly-password";
+/** Where the SDKs put an API key. Gemini's API also takes it as the query parameter `key`. */
+const KEY_HEADERS: readonly string[] = ["authorization", "x-api-key", "api-key", "x-goog-api-key"];
 const hasLocalName = remembered((url: string, ownNames: readonly string[]): boolean =>
   isLocalName(hostOf(url), ownNames)
 );

@@ -40,10 +40,7 @@ export async function reviewAnswer(
   let findings: Finding[] | null = null;
   const mayAudit = role === undefined && !request.directives.onlyIfCached &&
     storedAtMs < checks.oldBeforeMs;
-  if (
-    mayAudit &&
-    parts.audits.draw([vector], storedAtMs, request.version.scope, request.upstream).length > 0
-  ) {
+  if (mayAudit && parts.audits.draw([vector], request.version.scope).length > 0) {
     const sample: AuditSample = {
       ...vector,
       role: "audit",

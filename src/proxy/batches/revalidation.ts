@@ -138,8 +138,7 @@ export class Revalidation {
     const old = [...slots.keys()].filter((i) =>
       !slots[i].isComputed && timeOf(slots[i]) < oldBeforeMs
     );
-    const oldestMs = old.reduce((least, i) => Math.min(least, timeOf(slots[i])), Infinity);
-    const drawn = parts.audits.draw(old, oldestMs, request.version.scope, request.upstream);
+    const drawn = parts.audits.draw(old, request.version.scope);
     if (drawn.length > 0) await this.#audit(drawn.map((index) => this.#vectorAt(index)));
   }
 

@@ -4,14 +4,6 @@ import { memoized } from "../../bytes/memoized.ts";
 /** An HTTP header, with its name in lower case. */
 export type Header = [name: string, value: string];
 
-/** The headers in which SDKs send their API key. */
-export const KEY_HEADERS: readonly string[] = [
-  "authorization",
-  "x-api-key",
-  "api-key",
-  "x-goog-api-key",
-];
-
 const HOP_BY_HOP: readonly string[] = [
   "connection",
   "keep-alive",

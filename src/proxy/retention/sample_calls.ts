@@ -74,7 +74,7 @@ export class SampleCalls {
     const exchange = upstream.send(this.request.upstream, body, {
       onHead: (head) => {
         this.needsPause ||= isQuotaLow(head.headers);
-        audits.noteAnswer(this.request.upstream.url, head, sweep.nowMs() - sentAtMs);
+        audits.noteAnswer(this.request.upstream.url, sweep.nowMs() - sentAtMs);
         if (head.status !== 200) end(null);
       },
       onData: (piece) => {

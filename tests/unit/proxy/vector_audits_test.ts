@@ -156,30 +156,16 @@ Deno.test("audits do not queue up at a slow model", async () => {
   await cache.expect(`${FIRST} ${RIGHT}`, "miss 1 1");
 });
 
-Deno.test("audits take few calls for older vectors, or if the model is slow or may have a quota", async () => {
-  for (const cause of ["none", "age", "https", "key", "slow", "miss", "audit"]) {
-    using cache = new AgedCache(BATCH, `${cause === "https" ? "https" : "http"}://model.invalid`);
-    const headers = cause === "key" ? { authorization: "Bearer a" } : {};
-    const ask = (count: number) => cache.post(cache.requestFor(texts(0, count).join(" ")), headers);
-    await ask(800);
-    await cache.skip(cause === "age" ? 240 : 48);
-    cache.delayMs = cause === "slow" ? 400 : 0;
-    await ask(1);
-    cache.model.status = 429;
-    cache.auditNext();
-    if (cause === "miss") await cache.expect("new", "429");
-    if (cause === "audit") await cache.expect(RIGHT, "hit 1");
-    cache.model.status = 200;
-    await cache.skip(1);
-    cache.model.calls.length = 0;
-    for (const [i, count] of [...Array(16).fill(50), 800].entries()) {
-      let drawCount = 3 * i;
-      cache.random = () => (drawCount++ % 50 + 0.5) / 50;
-      await ask(count);
-    }
-    const sizes = cache.model.calls.map(({ length }) => length);
-    assert.deepEqual(sizes, cause === "none" ? [...Array(16).fill(1), 16] : [16, 16], cause);
+Deno.test("audits take one small request in 16, and each large one", async () => {
+  using cache = await AgedCache.start(BATCH, 800);
+  await cache.embed([FIRST]);
+  const sizes: number[] = [];
+  for (const [i, count] of [...Array(16).fill(50), 800].entries()) {
+    let drawCount = 3 * i;
+    cache.random = () => (drawCount++ % 50 + 0.5) / 50;
+    sizes.push(await cache.embed(texts(0, count)));
   }
+  assert.deepEqual(sizes, [16, ...Array(15).fill(0), 16]);
 });
 
 Deno.test("a late audit gives up its memory when the buffers are full", async () => {
@@ -218,7 +204,7 @@ Deno.test("audits cost 2 %, and rid a weekly job of a faulty replica's vectors",
   }
   assert.doesNotMatch(await cache.post(cache.requestFor(texts(0, 1000).join(" "))), /9/);
   let drawCount = 0;
-  cache.random = () => drawCount++ / 1000;
+  cache.random = () => drawCount++ % 1000 / 1000;
   assert.equal(await cache.embed(texts(0, 1000)), 20);
 });
 

@@ -35,9 +35,9 @@ export class AgedCache extends VersionSimulation {
     return this.model.calls.flat().length;
   }
 
-  /** Draws the next old vectors for an audit. */
+  /** Draws the next request for an audit, and so many of its old vectors. */
   auditNext(count: number = 1): void {
-    this.random = () => count-- > 0 ? 0 : 0.5;
+    this.random = () => count-- >= 0 ? 0 : 0.5;
   }
 
   /** The beginnings and endings of doubts in the log. */
