@@ -31,7 +31,7 @@ interface Part {
 /** The field that stands for an answer that is only a list. */
 const BARE = "";
 /** The names of fields whose numbers refer to inputs. Others may be counts or IDs. */
-const POSITION_FIELD = /(?:index|indexes|indices|positions?)$/i;
+const POSITION_FIELD = /^(?:input_?|flagged_?|first_?)?(?:index|indexes|indices|positions?)$/i;
 const TOO_LARGE = "are too large to be joined";
 /** The approximate memory of parsed JSON and its new text, per byte. */
 const PARSED_SIZE_FACTOR = 4;

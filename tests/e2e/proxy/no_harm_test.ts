@@ -157,6 +157,9 @@ Deno.test("the proxy does no harm", async (t) => {
           positions: texts.flatMap((text, i) => text === "b" ? [i] : []),
           first_index: texts.indexOf("b"),
           search_index: "a",
+          index: "a",
+          class_index: 0,
+          queue_position: 0,
           ticket: 0,
         },
       });
