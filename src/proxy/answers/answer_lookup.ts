@@ -6,7 +6,7 @@ import { ProxyError } from "../messages/proxy_error.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
 import { PIECE_BYTES_MAX, SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { freshSinceMs } from "../retention/vector_checks.ts";
+import { freshSinceMs, unauditedSinceMs } from "../retention/vector_checks.ts";
 import { type AnswerDescription, decodeAnswer, type Entry } from "../store/cache_entry.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
 import { type DueVector, reviewAnswer } from "./answer_review.ts";
@@ -66,7 +66,9 @@ export async function lookUpAnswer(
   if (found.kind === "large") found = await readInTurn(parts, request, found, options, sent);
   if (found.kind !== "hit") return found;
   const { storedAtMs } = found.entry.description;
-  if (storedAtMs >= freshSinceMs(parts, request)) return found;
+  if (storedAtMs >= Math.max(freshSinceMs(parts, request), unauditedSinceMs(parts, request))) {
+    return found;
+  }
   const review = await reviewAnswer(parts, request, found.key, found.entry);
   if (typeof review === "object") return { kind: "due", vector: review };
   return { ...found, isAudited: review === "audited" };

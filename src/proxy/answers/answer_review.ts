@@ -9,7 +9,12 @@ import { type SampleCalls, type SampleInputs, wholeInput } from "../retention/sa
 import { chooseSamples } from "../retention/sample_choice.ts";
 import { SampleJudge } from "../retention/sample_judge.ts";
 import { type AuditSample, runAudit } from "../retention/vector_audit.ts";
-import { subjectOf, VectorChecks } from "../retention/vector_checks.ts";
+import {
+  freshSinceMs,
+  subjectOf,
+  unauditedSinceMs,
+  VectorChecks,
+} from "../retention/vector_checks.ts";
 import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
 
 /** The entry that a call computes again. It is plain data, because it is sent between workers. */
@@ -23,7 +28,7 @@ export interface DueVector {
   readonly size: number;
 }
 
-/** Decides whether an entry from before `freshSinceMs()` is served, and may audit it first. */
+/** Decides whether an entry that may need a check or an audit is served, and may audit it first. */
 export async function reviewAnswer(
   parts: ProxyParts,
   request: CacheableRequest,
@@ -35,11 +40,13 @@ export async function reviewAnswer(
   const size = inputSize(request.body, { start: 0, end: request.body.length });
   const vector = { storedAtMs, size };
   const choose = async (): Promise<DueVector["role"] | undefined> =>
-    (await chooseSamples(checks, [vector])).get(vector);
+    storedAtMs < freshSinceMs(parts, request)
+      ? (await chooseSamples(checks, [vector])).get(vector)
+      : undefined;
   let role = await choose();
   let findings: Finding[] | null = null;
   const mayAudit = role === undefined && !request.directives.onlyIfCached &&
-    storedAtMs < checks.oldBeforeMs;
+    storedAtMs < unauditedSinceMs(parts, request);
   if (mayAudit && parts.audits.draw([vector], request.version.scope).length > 0) {
     const sample: AuditSample = {
       ...vector,

@@ -14,7 +14,12 @@ import { SampleCalls } from "../retention/sample_calls.ts";
 import { type Choice, chooseSamples } from "../retention/sample_choice.ts";
 import { SampleJudge } from "../retention/sample_judge.ts";
 import { type AuditSample, runAudit } from "../retention/vector_audit.ts";
-import { freshSinceMs, subjectOf, VectorChecks } from "../retention/vector_checks.ts";
+import {
+  freshSinceMs,
+  subjectOf,
+  unauditedSinceMs,
+  VectorChecks,
+} from "../retention/vector_checks.ts";
 import { usableVectors } from "../retention/vector_match.ts";
 import { answerWith, BatchInputs, type Bill } from "./batch_inputs.ts";
 import type { Slot } from "./batch_outputs.ts";
@@ -45,6 +50,7 @@ export class Revalidation {
   readonly #subject = (): string => subjectOf(this.parts, this.request);
   /** As of the request's arrival. Vectors that grow old during its calls need no check. */
   readonly #freshSinceMs: number;
+  readonly #unauditedSinceMs: number;
   #callsLeft = SAMPLED_CALLS_MAX;
   #hasMismatch = false;
   #isAuditDue: boolean;
@@ -56,6 +62,7 @@ export class Revalidation {
     readonly slots: readonly Slot[],
   ) {
     this.#freshSinceMs = freshSinceMs(parts, request);
+    this.#unauditedSinceMs = unauditedSinceMs(parts, request);
     this.#isAuditDue = !request.directives.onlyIfCached;
     this.#startedAtMs = parts.sweep.nowMs();
   }
@@ -73,13 +80,13 @@ export class Revalidation {
   }
 
   /** Empties the slots whose vectors cannot hit. */
-  async begin(): Promise<void> {
+  begin(): Promise<void> | void {
     const { directives, version } = this.request;
     const suspect = directives.onlyIfCached ? -1 : this.#findOtherWidth();
     if (suspect >= 0) this.#take(new Map([[this.#vectorAt(suspect), "width"]]));
     // The batch's calls are still to come, so they follow any mark since the request's arrival.
     version.markedAtMs = this.parts.versions.marks.timeOf(version);
-    await this.#review();
+    return this.#review();
   }
 
   /** Empties the slots that cannot hit after what the calls have shown. Returns false if none. */
@@ -129,14 +136,19 @@ export class Revalidation {
     if (this.#hasMismatch) version.markedAtMs = parts.versions.marks.timeOf(version);
   }
 
-  async #review(): Promise<void> {
+  /** Returns nothing to wait for if all vectors are young. */
+  #review(): Promise<void> | void {
+    const sinceMs = Math.max(this.#uncheckedSinceMs, this.#unauditedSinceMs);
+    if (this.slots.some((slot) => isBefore(slot, sinceMs))) return this.#reviewOld();
+  }
+
+  async #reviewOld(): Promise<void> {
     const { slots, parts, request } = this;
     this.#take(await this.#choose());
-    if (this.checks === null || !this.#isAuditDue || !slots.every(hasOutput)) return;
+    if (!this.#isAuditDue || !slots.every(hasOutput)) return;
     this.#isAuditDue = false;
-    const { oldBeforeMs } = this.checks;
     const old = [...slots.keys()].filter((i) =>
-      !slots[i].isComputed && timeOf(slots[i]) < oldBeforeMs
+      !slots[i].isComputed && isBefore(slots[i], this.#unauditedSinceMs)
     );
     const drawn = parts.audits.draw(old, request.version.scope);
     if (drawn.length > 0) await this.#audit(drawn.map((index) => this.#vectorAt(index)));
@@ -148,11 +160,12 @@ export class Revalidation {
     const inputsIn = (body: Bytes): BatchInputs =>
       new BatchInputs(parts, { ...request, body }, slots, bill);
     parts.budget.endTurn(request.charge);
-    const findings = await runAudit(this.checks!, samples, request, inputsIn, this.#startedAtMs);
+    const checks = await this.#readChecks();
+    const findings = await runAudit(checks, samples, request, inputsIn, this.#startedAtMs);
     if (findings !== null && !slots.some(({ isSent }) => isSent)) this.reason ??= "audit";
     for (const { index } of findings ?? []) this.audited.add(slots[index]);
     const wrong = vectors.filter((_, i) => findings?.[i].verdict === "different");
-    const { markedAtMs } = this.checks!.standing;
+    const { markedAtMs } = checks.standing;
     if (wrong.length === 0 && markedAtMs === request.version.markedAtMs) return;
     request.version.markedAtMs = markedAtMs;
     this.#take(new Map(wrong.map((vector) => [vector, "doubted"])));
@@ -183,9 +196,8 @@ export class Revalidation {
   }
 
   async #choose(): Promise<Choice<CachedVector>> {
-    const markedAtMs = this.parts.versions.marks.timeOf(this.request.version);
-    const sinceMs = Math.max(this.#freshSinceMs, markedAtMs + 1);
-    const isOld = (slot: Slot): boolean => hasOutput(slot) && timeOf(slot) < sinceMs;
+    const sinceMs = this.#uncheckedSinceMs;
+    const isOld = (slot: Slot): boolean => isBefore(slot, sinceMs);
     if (!this.slots.some(isOld)) return new Map();
     const checks = await this.#readChecks();
     const { distrustedUntilMs } = checks.standing;
@@ -197,6 +209,10 @@ export class Revalidation {
       if (isOld(slot) && !isSettled) vectors.push(this.#vectorAt(index));
     });
     return await chooseSamples(checks, vectors, this.#callsLeft > 0);
+  }
+
+  get #uncheckedSinceMs(): number {
+    return Math.max(this.#freshSinceMs, this.parts.versions.marks.timeOf(this.request.version) + 1);
   }
 
   /** Returns the index of a dense vector that is unlike the model's latest, or −1. */
@@ -243,6 +259,10 @@ export class Revalidation {
 
 function hasOutput({ output }: Slot): boolean {
   return output !== null;
+}
+
+function isBefore(slot: Slot, unixMs: number): boolean {
+  return hasOutput(slot) && timeOf(slot) < unixMs;
 }
 
 function timeOf({ output }: Slot): number {

@@ -32,11 +32,21 @@ const REPEATED_MARKS_MAX = 24;
 const OUTLIER_SHARE_MAX = 0.02;
 /** Of simultaneous writes only one succeeds. */
 const WRITE_ATTEMPTS_MAX = 4;
+/** The age from which vectors are audited while a rollback is expected. */
+const WATCHED_AGE_MS = 60_000;
 
-/** Returns the Unix time from which the request's entries hit without further questions. */
+/** Returns the Unix time from which the request's entries need no check, and are not in doubt. */
 export function freshSinceMs(parts: CheckParts, { api, version }: VectorRequest): number {
   if (!embeds(api)) return 0;
   return Math.max(oldBeforeMs(parts), parts.versions.marks.timeOf(version) + 1);
+}
+
+/** Returns the Unix time from which the request's entries are not audited. */
+export function unauditedSinceMs(parts: CheckParts, { api, version }: VectorRequest): number {
+  const sinceMs = embeds(api) ? oldBeforeMs(parts) : 0;
+  const isWatched = sinceMs > 0 && version.markedAtMs > sinceMs &&
+    parts.audits.expectsRollback(version.scope);
+  return isWatched ? Math.max(sinceMs, parts.unixMs() - WATCHED_AGE_MS) : sinceMs;
 }
 
 /** Returns a name for all of a request but its inputs, in the form of a key. */
@@ -147,7 +157,7 @@ export class VectorChecks {
 
   /** Begins a doubt, unless the vectors are in doubt already. Retires them if their width has changed. */
   async #mark(mismatches: readonly Finding[]): Promise<void> {
-    const { versions: { marks }, retention, statistics, unixMs } = this.parts;
+    const { versions: { marks }, audits, retention, statistics, unixMs } = this.parts;
     const { request, subject, standing } = this;
     const latestMs = mismatches.reduce((most, it) => Math.max(most, it.storedAtMs), 0);
     if (mismatches.some(({ role, hasOtherWidth }) => hasOtherWidth && role !== "audit")) {
@@ -161,6 +171,7 @@ export class VectorChecks {
     const doubt = latestMs > standing.distrustedUntilMs
       ? { subject, state: "doubted" } as const
       : null;
+    if (doubt !== null && mismatches[0].role === "audit") audits.noteDoubt(request.version.scope);
     if (!isExplained) await marks.add(request, latestMs, doubt);
     else if (doubt !== null) await marks.rule(request, doubt, standing.markedAtMs);
   }

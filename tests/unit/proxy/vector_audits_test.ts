@@ -71,6 +71,41 @@ for (const path of [BATCH, SINGLE]) {
     await cache.expect(WRONG, "hit 9");
   });
 
+  Deno.test(`audits notice the rollback of a deployment that they have met, at ${path}`, async () => {
+    using cache = await startChecked(path);
+    const deploy = async (value: number): Promise<void> => {
+      cache.model.vectorOf = () => [value, 0.5];
+      await cache.wait(61);
+    };
+    await deploy(5);
+    await cache.expect(RIGHT, "miss 5");
+    await cache.expect(RIGHT, "hit 5");
+    await deploy(1);
+    await cache.expect(RIGHT, "hit 5", { "cache-control": "only-if-cached" });
+    await cache.expect(RIGHT, "miss 1");
+    // Replicas that keep disagreeing do not empty the cache every minute.
+    for (const [value, expected] of [[5, "miss 5"], [1, "miss 1"], [5, "hit 1"]] as const) {
+      await deploy(value);
+      await cache.expect(RIGHT, expected);
+    }
+  });
+
+  Deno.test(`young vectors hit while the model is down after an audit's mismatch, at ${path}`, async () => {
+    using cache = await startChecked(path);
+    await cache.expect(WRONG, "miss 1");
+    await cache.wait(61);
+    cache.model.status = 500;
+    await cache.expect(WRONG, "hit 1");
+  });
+
+  Deno.test(`young vectors get no audit after a change that a check has found, at ${path}`, async () => {
+    using cache = await AgedCache.start(path, 120, [WRONG]);
+    await cache.expect(WRONG, "miss 1");
+    cache.auditNext(Infinity);
+    await cache.wait(61);
+    await cache.expect(WRONG, "hit 1");
+  });
+
   Deno.test(`an audit allows for 9 %, or for the user's tolerance, at ${path}`, async () => {
     for (const [percent, tolerance, doubts] of [[8, 0, 0], [10, 0, 1], [4, 3, 1], [19, 20, 0]]) {
       using cache = await startChecked(
