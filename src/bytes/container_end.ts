@@ -1,5 +1,5 @@
-// Finds the end of a long JSON array or object with `container_end.wat`, ten times faster than a
-// loop over bytes.
+// Finds the end of a long JSON array, object or string with `container_end.wat`, ten times faster
+// than a loop over bytes.
 import { CONTAINER_END_CODE } from "./container_end_code.ts";
 
 const BLOCK_BYTES = 64;
@@ -13,6 +13,7 @@ interface Scanner {
   readonly window: Uint8Array;
   start(depth: number): void;
   scan(length: number): number;
+  findQuote(length: number): number;
 }
 
 let scanner: Scanner | null | undefined;
@@ -39,15 +40,36 @@ function createScanner(): Scanner {
  * strings, and `hasScanner()` must have returned true.
  */
 export function containerEnd(text: Uint8Array, at: number, depth: number): number {
-  const { window, start, scan } = scanner!;
+  const { start, scan } = scanner!;
   start(depth);
   for (let size = WINDOW_BYTES_MIN; at < text.length; size = Math.min(WINDOW_BYTES_MAX, size * 2)) {
-    const length = Math.min(size, text.length - at);
-    window.set(text.subarray(at, at + length));
-    if (length < size) window.fill(0, length, length + BLOCK_BYTES);
+    const length = loadWindow(text, at, size);
     const end = scan(length);
     if (end >= 0) return at + end;
     at += length;
   }
   return text.length;
+}
+
+/**
+ * The offset after the quote that closes an open string. The byte at `at` must not be escaped, and
+ * `hasScanner()` must have returned true.
+ */
+export function stringEnd(text: Uint8Array, at: number): number {
+  for (let size = WINDOW_BYTES_MIN; at < text.length; size = Math.min(WINDOW_BYTES_MAX, size * 2)) {
+    const length = loadWindow(text, at, size);
+    const quoteAt = scanner!.findQuote(length);
+    at += quoteAt;
+    if (quoteAt < length) break;
+  }
+  return at + 1;
+}
+
+/** Copies up to `size` bytes to the scanner, followed by a block of zeros. Returns their number. */
+function loadWindow(text: Uint8Array, at: number, size: number): number {
+  const { window } = scanner!;
+  const length = Math.min(size, text.length - at);
+  window.set(text.subarray(at, at + length));
+  window.fill(0, length, length + BLOCK_BYTES);
+  return length;
 }

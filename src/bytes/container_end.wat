@@ -13,6 +13,26 @@
     (global.set $inString (i64.const 0))
     (global.set $escapesNext (i64.const 0)))
 
+  ;; Returns the offset of the first quote that is not escaped. Without one, it returns the length, plus 1 if
+  ;; the next window's first byte is escaped. A block of zeros must follow the window.
+  (func (export "findQuote") (param $length i32) (result i32)
+    (local $at i32) (local $bytes v128) (local $found i32)
+    (loop $groups
+      (local.set $bytes (v128.load (local.get $at)))
+      (local.set $found (i8x16.bitmask (v128.or
+        (i8x16.eq (local.get $bytes) (i8x16.splat (i32.const 34)))
+        (i8x16.eq (local.get $bytes) (i8x16.splat (i32.const 92))))))
+      (if (i32.eqz (local.get $found))
+        (then
+          (local.set $at (i32.add (local.get $at) (i32.const 16)))
+          (br_if $groups (i32.lt_u (local.get $at) (local.get $length)))
+          (return (local.get $length))))
+      (local.set $at (i32.add (local.get $at) (i32.ctz (local.get $found))))
+      (if (i32.eq (i32.load8_u (local.get $at)) (i32.const 34)) (then (return (local.get $at))))
+      (local.set $at (i32.add (local.get $at) (i32.const 2)))
+      (br_if $groups (i32.lt_u (local.get $at) (local.get $length))))
+    (local.get $at))
+
   ;; Returns the offset after the bracket at which the depth reaches 0, or −1. It reads whole blocks.
   (func (export "scan") (param $length i32) (result i32)
     (local $at i32) (local $bytes v128) (local $shift i64) (local $bit i64)

@@ -1,13 +1,13 @@
 // Skips over the parts of UTF-8 JSON text without checking their syntax. In a truncated text, the
 // returned offset is at or past the end.
-import { containerEnd, hasScanner } from "./container_end.ts";
+import { containerEnd, hasScanner, stringEnd } from "./container_end.ts";
 
 const QUOTE = 34, COMMA = 44, BACKSLASH = 92, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 /**
- * The longest array or object that is skipped byte by byte. The SIMD code for longer ones needs a
+ * The longest value that is skipped byte by byte. The SIMD code for longer ones needs a
  * copy and a call.
  */
-const SHORT_CONTAINER_BYTES = 512;
+const SHORT_VALUE_BYTES = 512;
 /** The SIMD code is also slower if no more than this is left of the text. */
 const SHORT_REST_BYTES = 128;
 
@@ -32,7 +32,7 @@ export function skipString(text: Uint8Array, at: number, end: number = text.leng
 
 export function skipValue(text: Uint8Array, at: number): number {
   const first = text[at], end = text.length;
-  if (first === QUOTE) return skipString(text, at);
+  if (first === QUOTE) return skipStringValue(text, at);
   // Brackets and braces differ only in bit 5.
   if ((first | 32) !== OPEN_OBJECT) {
     while (at < end && text[at] > 32 && text[at] !== COMMA && (text[at] | 32) !== CLOSE_OBJECT) {
@@ -40,9 +40,9 @@ export function skipValue(text: Uint8Array, at: number): number {
     }
     return at;
   }
-  const mayScan = end - at > SHORT_CONTAINER_BYTES + SHORT_REST_BYTES && hasScanner();
+  const mayScan = isWorthScanning(end - at);
   let depth = 0;
-  for (const shortEnd = mayScan ? at + SHORT_CONTAINER_BYTES : end; at < shortEnd;) {
+  for (const shortEnd = mayScan ? at + SHORT_VALUE_BYTES : end; at < shortEnd;) {
     const byte = text[at], next = byte === QUOTE ? skipString(text, at, shortEnd) : at + 1;
     // The SIMD code also takes a long string, from its opening quote.
     if (next > shortEnd) break;
@@ -51,4 +51,15 @@ export function skipValue(text: Uint8Array, at: number): number {
     else if ((byte | 32) === CLOSE_OBJECT && --depth === 0) return at;
   }
   return mayScan ? containerEnd(text, at, depth) : end;
+}
+
+function skipStringValue(text: Uint8Array, at: number): number {
+  if (!isWorthScanning(text.length - at)) return skipString(text, at);
+  const shortEnd = at + SHORT_VALUE_BYTES;
+  const next = skipString(text, at, shortEnd);
+  return next <= shortEnd ? next : stringEnd(text, next - 1);
+}
+
+function isWorthScanning(leftBytes: number): boolean {
+  return leftBytes > SHORT_VALUE_BYTES + SHORT_REST_BYTES && hasScanner();
 }
