@@ -18,12 +18,19 @@ const ENCODINGS: readonly Encoding[] = [
   [/(?:)/, 4, (bytes) => new Float32Array(bytes.buffer, bytes.byteOffset, bytes.length / 4)],
 ];
 
-/** `format` is the request's `vectorFormat()`. The default is float32 in little-endian order. */
+/** Holds 8,192 floats. A buffer for each vector would cost three times as much as its decoding. */
+const scratch = Buffer.alloc(32_768);
+
+/**
+ * `format` is the request's `vectorFormat()`. The default is float32 in little-endian order. The
+ * result is valid until the next call.
+ */
 export function unpackVector(base64: string, format: string): Numbers {
   const [, widthBytes, decode] = ENCODINGS.find(([name]) => name.test(format))!;
-  // A decoded buffer starts at a multiple of 8, so the views are aligned.
-  const all = Buffer.from(base64, "base64");
-  const bytes = all.subarray(0, all.length - all.length % widthBytes);
+  const bytesMax = Math.ceil(base64.length * 3 / 4);
+  const buffer = bytesMax <= scratch.length ? scratch : Buffer.alloc(bytesMax);
+  const count = buffer.write(base64, "base64");
+  const bytes = buffer.subarray(0, count - count % widthBytes);
   if (widthBytes === 1 || !format.includes("big")) return decode(bytes);
   return decode(widthBytes === 2 ? bytes.swap16() : bytes.swap32());
 }

@@ -42,13 +42,23 @@ export function isFaultyVector(vector: unknown, format: string): boolean {
   // A sparse vector is a list of objects.
   if (!Array.isArray(vector) || isObject(vector[0])) return false;
   const numbers = Array.isArray(vector[0]) ? vector.flat() : vector;
-  // llama.cpp writes NaN as null, and Google as a string.
-  return !numbers.every(Number.isFinite) || numbers.every((number) => number === 0);
+  let hasValue = false;
+  for (let i = 0; i < numbers.length; i++) {
+    // llama.cpp writes NaN as null, and Google as a string.
+    if (!Number.isFinite(numbers[i])) return true;
+    hasValue ||= numbers[i] !== 0;
+  }
+  return !hasValue;
 }
 
+/** A loop of its own sees only typed arrays, so V8 can specialize it. */
 function isFaultyPacked(base64: string, format: string): boolean {
   const numbers = unpackVector(base64, format);
-  let sum = 0;
-  for (let i = 0; i < numbers.length; i++) sum += Math.abs(numbers[i]);
-  return sum === 0 || !Number.isFinite(sum) && FLOATS.test(format);
+  const { length } = numbers;
+  let hasValue = false;
+  for (let i = 0; i < length; i++) {
+    if (!Number.isFinite(numbers[i])) return FLOATS.test(format);
+    hasValue ||= numbers[i] !== 0;
+  }
+  return !hasValue;
 }

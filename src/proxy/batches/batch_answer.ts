@@ -1,5 +1,6 @@
 // Takes the answer to a batch apart by input, and puts outputs together again. Outputs keep their
 // bytes, except for the value of an `index`.
+import { memoized } from "../../bytes/memoized.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { type Api, embeds, type InputList } from "../apis/api.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
@@ -35,6 +36,8 @@ const encoder = new TextEncoder(), decoder = new TextDecoder("utf-8", { ignoreBO
 const [COMMA, EMPTY_LIST, OPEN_INDEX] = [",", "[]", '{"index":'].map((text) =>
   encoder.encode(text)
 );
+/** The text around the outputs is the same in most answers. */
+const bytesOf = memoized((text: string): Bytes => encoder.encode(text));
 /** The digits of each index that has been used, up to the most inputs that OpenAI accepts. */
 const indexDigits = new Array<Bytes>(2048);
 /** Outputs of about this many bytes are parsed in one call, and in one step. */
@@ -200,9 +203,9 @@ export function objectParts(object: Envelope, replaced: ReadonlyMap<string, Byte
     const value = replaced.get(name);
     text += `${separator}${JSON.stringify(name)}:${value ? "" : JSON.stringify(object[name])}`;
     separator = ",";
-    if (value) [parts, text] = [parts.concat([encoder.encode(text)], value), ""];
+    if (value) [parts, text] = [parts.concat([bytesOf(text)], value), ""];
   }
-  parts.push(encoder.encode(`${text}}`));
+  parts.push(bytesOf(`${text}}`));
   return parts;
 }
 

@@ -1,4 +1,5 @@
 // The envelope of a batch's answer: its fields other than the outputs, which a hit has to supply.
+import { memoized } from "../../bytes/memoized.ts";
 import { type Api, type JsonObject, usageFields } from "../apis/api.ts";
 import { isObject } from "../messages/json_spans.ts";
 
@@ -8,6 +9,7 @@ export type Envelope = JsonObject;
 /** Each entry repeats the envelope. A longer field describes the inputs of one batch. */
 const KEPT_FIELD_LENGTH_MAX = 512;
 const { rawJSON, isRawJSON } = JSON as unknown as Record<string, (value: unknown) => unknown>;
+const parseKept = memoized(parseEnvelope);
 
 /** Returns null unless the text is an object. Numbers such as `1.0` and long IDs keep their text. */
 export function parseEnvelope(json: string): Envelope | null {
@@ -54,10 +56,13 @@ export function keptEnvelope(api: Api, envelope: Envelope): string {
   return `{${fields.join(",")}}`;
 }
 
-/** Returns the envelope for a request whose inputs were all cached, from one entry's description. */
+/**
+ * Returns the envelope for a request whose inputs were all cached, from one entry's description.
+ * Requests share the object, which must not be changed.
+ */
 export function cachedEnvelope(model: string, kept: unknown): Envelope {
   const usage = { prompt_tokens: 0, completion_tokens: 0, total_tokens: 0 };
-  const envelope = typeof kept === "string" ? parseEnvelope(kept) : null;
+  const envelope = typeof kept === "string" ? parseKept(kept) : null;
   // The first entries have none. Mistral's SDKs require `id`.
   return envelope ?? { id: "cached", object: "list", data: [], model, usage };
 }

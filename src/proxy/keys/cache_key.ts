@@ -40,6 +40,7 @@ interface KeyFlags {
 
 const NO_FLAGS: KeyFlags = { proxyIgnoredFields: [], proxyKeptNames: [] };
 const headOf = remembered(headBytes);
+const hashBytes = memoized((hex: string): Uint8Array => Uint8Array.fromHex(hex));
 const encoder = new TextEncoder();
 const LABEL_MARK = Uint8Array.of(0);
 
@@ -164,7 +165,7 @@ export function inputKeys(
   restHash: string,
   ignoresLabels: boolean = false,
 ): (input: Input) => string {
-  const prefix = prefixOf(model), rest = Uint8Array.fromHex(restHash);
+  const prefix = prefixOf(model), rest = hashBytes(restHash);
   return ({ start, end, label }) => {
     beginHash(rest);
     addToHash(body, start, end);

@@ -60,3 +60,10 @@ Deno.test("differenceOf() finds another width only in dense vectors", () => {
   assert.equal(differs("[[1,2]]", "[[1,2],[3,4]]"), false);
   assert.equal(differs('{"indices":[7],"values":[1]}', '{"indices":[7,9],"values":[1,1]}'), false);
 });
+
+Deno.test("unpackVector() reads long vectors whole, and nothing of the one before", () => {
+  for (const length of [8191, 8192, 8193, 20_000, 3, 0]) {
+    const floats = Float32Array.from({ length }, (_, i) => length + i);
+    assert.deepEqual(unpackVector(new Uint8Array(floats.buffer).toBase64(), "base64"), floats);
+  }
+});
