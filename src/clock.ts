@@ -122,7 +122,10 @@ export class Clock {
  */
 const ORIGIN_MS = Math.max(...[1, 2, 3].map(() => Date.now() - performance.now()));
 
-/** Returns a monotonic time for short timeouts. Threads agree on it to within a millisecond. */
+/**
+ * Returns a monotonic time for short timeouts. Threads agree on it to within a millisecond, unless
+ * the system clock was set between their starts.
+ */
 export function monotonicMs(): number {
   return ORIGIN_MS + performance.now();
 }

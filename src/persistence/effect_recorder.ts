@@ -5,7 +5,8 @@
 // the locks are released. Blocks are not copied. They are pinned, and the WAL writer reads them in
 // place. Credit, which is reserved space in the ring, is taken beforehand for many commands at a
 // time.
-import { RECORDER_CREDIT_BYTES, UNSYNCED_MS_MAX, WAL_RECORD_BYTES_MAX } from "../limits.ts";
+import { monotonicMs } from "../clock.ts";
+import { RECORDER_CREDIT_BYTES, WAL_RECORD_BYTES_MAX } from "../limits.ts";
 import { SET_ELEMENTS, VALUE_ON_DISK } from "../wal/effect_kinds.ts";
 import type { EffectDeadlines, EffectKey, EffectLog } from "../wal/effects.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
@@ -14,7 +15,7 @@ import {
   stringEffectBytes,
   writeStringEffect,
 } from "../wal/encoding/string_effect.ts";
-import { FSYNC_INTERVAL, JOINED_WRITES } from "../wal/wal_state.ts";
+import { JOINED_WRITES } from "../wal/wal_state.ts";
 import { type Ring, unitsOf } from "../wal/ring.ts";
 import {
   diskReferences,
@@ -28,6 +29,7 @@ import {
 import { GroupCarrier } from "./group_carrier.ts";
 import { ListEffects } from "./list_effects.ts";
 import { writeShared } from "./shared_bytes.ts";
+import { SyncDeadline } from "./sync_deadline.ts";
 import { RecordBuffer } from "./record_buffer.ts";
 import { type KeyLogger, RecordCompaction } from "./record_compaction.ts";
 import {
@@ -106,14 +108,16 @@ export class EffectRecorder implements EffectLog {
   /** The bytes that the running command has requested for its effects. */
   #requestedBytes = 0;
   readonly #ringRecordBytesMax: number;
+  readonly #syncDeadline: SyncDeadline;
 
-  constructor(store: Store, ring: Ring) {
+  constructor(store: Store, ring: Ring, readMonotonicMs: () => number = monotonicMs) {
     this.#store = store;
     this.#ring = ring;
     this.#encoders = createEncoders(store);
     this.#lists = new ListEffects(store.createList());
     this.#carrier = new GroupCarrier(store);
     this.#ringRecordBytesMax = ring.capacityBytes / 4;
+    this.#syncDeadline = new SyncDeadline(ring, readMonotonicMs);
   }
 
   /**
@@ -164,7 +168,7 @@ export class EffectRecorder implements EffectLog {
   }
 
   #admit(boundBytes: number, nowMs: number): boolean {
-    if (this.#isSyncOverdue(nowMs)) return false;
+    if (this.#syncDeadline.isOverdue(nowMs)) return false;
     const wanted = Math.min(boundBytes, this.#ringRecordBytesMax);
     // Do not make an oversized command wait. The caller checks `isTooLong()` and rejects it.
     if (this.isTooLong(boundBytes) && !this.#reserveCarrier(boundBytes)) return true;
@@ -193,7 +197,7 @@ export class EffectRecorder implements EffectLog {
   }
 
   admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean {
-    if (this.#isSyncOverdue(nowMs)) return false;
+    if (this.#syncDeadline.isOverdue(nowMs)) return false;
     const totalBytes = this.#writer.length + boundBytes;
     // Fail if the record has outgrown the ring and spilled into a block. That block has memory
     // reserved only for the record's own effects.
@@ -292,14 +296,20 @@ export class EffectRecorder implements EffectLog {
 
   waitForSpace(): Promise<void> {
     const { account } = this.#store;
-    if (!account.isLogBehind) return awaitInRuntime(this.#ring.creditChanged(CREDIT_POLL_MS));
+    if (!account.isLogBehind) {
+      return awaitInRuntime(
+        this.#ring.creditChanged(CREDIT_POLL_MS, this.#syncDeadline.hasCaughtUp),
+      );
+    }
     // The writer may not have been woken yet for this batch's records.
     this.#ring.wake();
     return awaitInRuntime(account.logCaughtUp(CREDIT_POLL_MS));
   }
 
   admitBlocking(boundBytes: number, nowMs: number): void {
-    while (!this.#admit(boundBytes, nowMs)) this.#ring.waitForCredit(CREDIT_POLL_MS);
+    while (!this.#admit(boundBytes, nowMs)) {
+      this.#ring.waitForCredit(CREDIT_POLL_MS, this.#syncDeadline.hasCaughtUp);
+    }
   }
 
   /** Returns why writes are rejected, or null. Every write calls it, so its load is not atomic. */
@@ -608,17 +618,6 @@ export class EffectRecorder implements EffectLog {
   /** Returns all credit when the worker exits. */
   close(): void {
     this.#trimCreditTo(0);
-  }
-
-  /**
-   * Whether syncing is so far behind under the fsync policy `interval` that writes must wait.
-   * Otherwise a crash would lose more data than the policy promises.
-   */
-  #isSyncOverdue(nowMs: number): boolean {
-    const ring = this.#ring;
-    if (ring.fsync !== FSYNC_INTERVAL) return false;
-    const sinceMs = ring.number("unsyncedSinceMs");
-    return sinceMs !== 0 && nowMs - sinceMs > UNSYNCED_MS_MAX + ring.intervalMs;
   }
 
   #append(bytes: Uint8Array, view: DataView, length: number, isWithParts: boolean): void {

@@ -4,7 +4,7 @@
 // Once running, it blocks between batches and returns to its event loop only during a sync, so other
 // threads signal it only through words in the ring. It reports to the main thread by messages. Any
 // error other than a disk error ends the process.
-import { Clock } from "../clock.ts";
+import { Clock, monotonicMs } from "../clock.ts";
 import { Settings } from "../config/settings.ts";
 import { sweepShard } from "../disk_cache/reference_eviction.ts";
 import { EvictionLog } from "../engine/eviction_log.ts";
@@ -101,10 +101,9 @@ async function run(start: LogThreadStart): Promise<void> {
   // Collect now, because loading reads each record whole, and this thread may never allocate enough
   // to collect those buffers.
   if (threadHeap.usedBytes() > GARBAGE_BYTES_MAX) threadHeap.collect();
-  const nowMs = () => performance.now();
-  const loop = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log });
+  const loop = new WriterLoop({ ring, writer, waiting: ring, nowMs: monotonicMs, log });
   const isShort = () => isNew && !loop.hasEnded && !needsCompactor(ring, clock);
-  await loop.run(() => isShort() && nowMs() < STARTUP_COMPACTION_MS);
+  await loop.run(() => isShort() && performance.now() < STARTUP_COMPACTION_MS);
   if (isShort() && ring.tail === 0) threadHeap.compact();
   await loop.run(isShort);
   if (!loop.hasEnded) scope.postMessage({ type: "needsSnapshots" });

@@ -200,22 +200,24 @@ export class Ring extends WalState {
     if (hasRisen && Atomics.load(this.words, CREDIT_WAITERS) !== 0) this.#wakeCreditWaiters();
   }
 
-  /** Resolves when credit may be available, or on timeout. The caller must then try again. */
-  async creditChanged(timeoutMs: number): Promise<void> {
+  /**
+   * Resolves when credit may be available, when a sync ends, or on timeout. The caller must then try
+   * again. `isOver` is asked once no wake-up can be missed, and skips the wait if it returns true.
+   */
+  async creditChanged(timeoutMs: number, isOver?: () => boolean): Promise<void> {
     Atomics.add(this.words, CREDIT_WAITERS, 1);
     const epoch = Atomics.load(this.words, CREDIT_EPOCH);
     this.forceWake();
-    const { value } = Atomics.waitAsync(this.words, CREDIT_EPOCH, epoch, timeoutMs);
-    await value;
+    if (!isOver?.()) await Atomics.waitAsync(this.words, CREDIT_EPOCH, epoch, timeoutMs).value;
     Atomics.sub(this.words, CREDIT_WAITERS, 1);
   }
 
   /** Like `creditChanged()`, but blocks the thread. */
-  waitForCredit(timeoutMs: number): void {
+  waitForCredit(timeoutMs: number, isOver?: () => boolean): void {
     Atomics.add(this.words, CREDIT_WAITERS, 1);
     const epoch = Atomics.load(this.words, CREDIT_EPOCH);
     this.forceWake();
-    Atomics.wait(this.words, CREDIT_EPOCH, epoch, timeoutMs);
+    if (!isOver?.()) Atomics.wait(this.words, CREDIT_EPOCH, epoch, timeoutMs);
     Atomics.sub(this.words, CREDIT_WAITERS, 1);
   }
 
@@ -439,6 +441,7 @@ export class Ring extends WalState {
   setSynced(cursor: number): void {
     Atomics.store(this.words, SYNCED, cursor);
     Atomics.notify(this.words, SYNCED);
+    if (Atomics.load(this.words, CREDIT_WAITERS) !== 0) this.#wakeCreditWaiters();
   }
 
   /** Marks the WAL as failed, and wakes the threads that wait for a sync. */

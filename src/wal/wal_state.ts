@@ -85,7 +85,7 @@ const LOG_NUMBER = {
   syncs: 5,
   syncMsTotal: 6,
   syncMsLast: 7,
-  /** The time of the oldest unsynced write, or 0 if everything is synced. */
+  /** The `monotonicMs()` of the oldest unsynced write, or 0 if everything is synced. */
   unsyncedSinceMs: 8,
   sizeBytes: 9,
   snapshotSequence: 10,

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { until } from "../support/polling.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
 import { runMayfly, startServer } from "../support/servers/server.ts";
 import { infoNumber } from "../support/servers/server_numbers.ts";
 import { ServerClock } from "../support/servers/server_clock.ts";
@@ -67,4 +68,20 @@ Deno.test("TTLs, reported times and syncs stay correct when the clock is set bac
   } finally {
     Deno.removeSync(folder, { recursive: true });
   }
+});
+
+Deno.test("a jump of the clock does not age unsynced data", async () => {
+  using clock = new ServerClock();
+  using folder = new DataDirectory();
+  await using server = await startServer({
+    clock,
+    flags: ["--persistence", "on", "--data-dir", folder.path, "--fsync", "never"],
+  });
+  using client = await connect(server.port);
+  const ageMs = await until("a write is unsynced", async () => {
+    await client.command("SET", "key", "1");
+    clock.advance(STEP_MS);
+    return await infoNumber(client, "log_unsynced_age_ms");
+  }, (ms) => ms > 0);
+  assert.ok(ageMs < STEP_MS, `${ageMs} ms`);
 });

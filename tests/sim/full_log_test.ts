@@ -75,7 +75,7 @@ class CrampedServer {
     const nowMs = () => this.#nowMs, clock = new Clock(memory.clock, nowMs);
     const log = (_level: string, text: string) => void this.lines.push(text);
     const waiting = { gather: () => {}, rest: () => {}, sleep: () => {} };
-    this.#loop = new WriterLoop({ ring, writer, waiting, clock, nowMs, log });
+    this.#loop = new WriterLoop({ ring, writer, waiting, nowMs, log });
     // Between a snapshot's rename and the deletion of the files it covers, workers may write all
     // that they are allowed to.
     const syncDirectory = () => {

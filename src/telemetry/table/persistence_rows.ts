@@ -1,6 +1,6 @@
 // The metrics of the WAL and of snapshots. In Redis's field names, the AOF is the WAL and the RDB
 // file is a snapshot.
-import { toWallMs } from "../../clock.ts";
+import { monotonicMs, toWallMs } from "../../clock.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { FSYNC_NAMES, type LogNumber } from "../../wal/wal_state.ts";
 import { DURATION_EDGES_S } from "../histogram.ts";
@@ -25,9 +25,9 @@ const hasSnapshot = (s: MetricSource) => s.wal("snapshots") > 0;
  * Returns the time since the WAL timestamp `name`, or null if that is 0 because nothing is under
  * way.
  */
-function msSince(s: MetricSource, name: LogNumber): number | null {
+function msSince(s: MetricSource, name: LogNumber, nowMs: number = s.nowMs): number | null {
   const sinceMs = s.wal(name);
-  return sinceMs === 0 ? null : Math.max(0, s.nowMs - sinceMs);
+  return sinceMs === 0 ? null : Math.max(0, nowMs - sinceMs);
 }
 
 /**
@@ -89,7 +89,7 @@ export const PERSISTENCE_GROUPS: readonly MetricGroup[] = [
     { read: (s) => ratio(s.wal("syncMsTotal"), s.wal("syncs")), info: { log_sync_usec_avg: usec } },
     { read: wal("syncMsLast"), info: { log_sync_usec_last: usec } },
     { help: "Duration of fsync on the WAL.", read: syncDurations, prometheus: "mayfly_log_fsync_duration_seconds", type: "histogram" },
-    { help: "Age of the oldest change that has not been synced.", read: (s) => msSince(s, "unsyncedSinceMs") ?? 0,
+    { help: "Age of the oldest change that has not been synced.", read: (s) => msSince(s, "unsyncedSinceMs", monotonicMs()) ?? 0,
       info: { log_unsynced_age_ms: Math.round }, prometheus: "mayfly_log_unsynced_age_seconds", unit: "ms" },
     { help: "WAL write failures.", read: wal("failures"), info: "log_failures", prometheus: "mayfly_log_failures_total" },
     { read: (s) => s.services.ring!.isFailed ? s.services.ring!.reason : null, info: "log_error" },

@@ -3,7 +3,6 @@
 // and waiting are injected for tests.
 //
 // Except under `always`, syncs run in the background, because replies wait for this thread's writes.
-import type { Clock } from "../../clock.ts";
 import { isProgramError } from "../disk/disk_errors.ts";
 import {
   FSYNC_ALWAYS,
@@ -54,9 +53,7 @@ interface WriterLoopOptions {
   readonly writer: LogWriter;
   /** The wait functions. In production they are the ring's own, which block the thread. */
   readonly waiting: Pick<Ring, "gather" | "rest" | "sleep">;
-  /** The server's clock. Workers compare its times to see how far the WAL has fallen behind. */
-  readonly clock: Clock;
-  /** A monotonic clock, for intervals. */
+  /** A monotonic clock. Workers compare its times with `monotonicMs()` to find overdue syncs. */
   readonly nowMs: () => number;
   readonly log: (level: "info" | "error", text: string) => void;
 }
@@ -176,9 +173,9 @@ export class WriterLoop {
   }
 
   #noteUnsynced(): void {
-    const { ring, writer, clock } = this.#options;
+    const { ring, writer, nowMs } = this.#options;
     if (writer.hasUnsynced && ring.number("unsyncedSinceMs") === 0) {
-      ring.setNumber("unsyncedSinceMs", clock.nowMs());
+      ring.setNumber("unsyncedSinceMs", nowMs());
     }
   }
 

@@ -1,7 +1,6 @@
 // Seeded cache traffic, and a model of the keys that it leaves.
 import { seededRandom } from "./synthetic_vectors.ts";
 
-/** Advancing the clock by seconds at a time would make every write wait for an overdue sync. */
 export const SHORT_TTL_MS = 200;
 const LONG_TTL_MS = 86_400_000;
 const PADDING = "v".repeat(600_000);

@@ -45,8 +45,9 @@ export class LoggedPath<WalDisk extends Disk = ByteDisk> {
     ring.waitForRole(ROLE_WAL_THREAD);
     writer.open();
     ring.releaseRole();
-    const { clock } = this.path.engine, nowMs = () => 0, log = () => {};
-    this.#loop = new WriterLoop({ ring, writer, waiting: NO_WAITING, clock, nowMs, log });
+    const nowMs = (): number => 0;
+    const log = (): void => {};
+    this.#loop = new WriterLoop({ ring, writer, waiting: NO_WAITING, nowMs, log });
   }
 
   /** Returns a recorder for another thread. */

@@ -86,7 +86,7 @@ export class SimulatedLog {
     firstSequence: number,
   ) {
     const { store, memory } = access, { ring } = this, parts = new StoreParts(store);
-    this.#recorder = new EffectRecorder(store, ring);
+    this.#recorder = new EffectRecorder(store, ring, () => 0);
     this.#hashes = new StoreHashes(access);
     ring.intervalMs = INTERVAL_MS;
     const writer = this.#writer = new LogWriter({
@@ -104,7 +104,7 @@ export class SimulatedLog {
       };
     const clock = new Clock(memory.clock, nowMs), log = () => {};
     const waiting = { gather: () => {}, rest: pass, sleep: pass };
-    this.#loop = new WriterLoop({ ring, writer, waiting, clock, nowMs, log });
+    this.#loop = new WriterLoop({ ring, writer, waiting, nowMs, log });
     this.#inPlace = new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER, parts, SEGMENT_BYTES_MAX);
     disk.onSyncStart = (end) => void this.#syncEnds.push(end);
     this.#compactor = new WalCompactor({

@@ -43,7 +43,7 @@ class KeptLog {
     const nowMs = () => this.nowMs, clock = new Clock(memory.clock, nowMs);
     const log = (_level: string, text: string) => void this.lines.push(text);
     const waiting = { gather: () => {}, rest: () => {}, sleep: () => {} };
-    this.#loop = new WriterLoop({ ring, writer, waiting, clock, nowMs, log });
+    this.#loop = new WriterLoop({ ring, writer, waiting, nowMs, log });
     this.compactor = new WalCompactor({
       disk,
       space: () => ({ freeBytes: Infinity, totalBytes: Infinity }),

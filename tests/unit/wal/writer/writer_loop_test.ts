@@ -1,6 +1,5 @@
 // When the WAL thread makes records durable, judged by what a power cut leaves of them.
 import assert from "node:assert/strict";
-import { Clock, createClockMemory } from "../../../../src/clock.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import {
   FSYNC_ALWAYS,
@@ -38,7 +37,6 @@ function open(fsync: number, segmentBytesMax = 2 ** 24) {
       rest: () => Object.assign(wait, { ms: "poll" }),
       sleep: (ms, isNeeded) => Object.assign(wait, { ms, isNeeded }),
     },
-    clock: new Clock(createClockMemory(), nowMs),
     nowMs,
     log: (_, text) => assert.fail(text),
   });
