@@ -120,7 +120,7 @@ function bench(
 let hits = 0;
 {
   const table = filledStore(COUNTS[0]);
-  Deno.bench({ name: `hash 16 bytes (x${BATCH})`, group: "hash" }, () => {
+  Deno.bench({ name: `hash 16 bytes (x${BATCH})`, group: "key hashing" }, () => {
     for (let i = 0; i < BATCH; i++) {
       hits ^= table.store.hash(table.view, i * PADDED_BYTES, i * PADDED_BYTES + KEY_BYTES, 0);
     }
@@ -248,7 +248,7 @@ class FilledHashes {
   }, () => {
     for (let i = 0; i < BATCH; i++) large.set(0, large.next());
   });
-  Deno.bench({ name: `HMGET of 20 fields (x${BATCH / 4})`, group: "hash" }, () => {
+  Deno.bench({ name: `HMGET of 20 fields (x${BATCH / 4})`, group: "hash fields" }, () => {
     for (let i = 0; i < BATCH / 4; i++) found(small.findAll(small.next()));
   });
 }
