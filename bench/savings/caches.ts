@@ -1,5 +1,6 @@
-// The ways to reach the model that are compared. Each cache keeps its entries on the trace's clock.
+// The ways to reach the model that are compared.
 import { setTimeout as sleep } from "node:timers/promises";
+import { REVALIDATE_MS, VECTOR_TTL_MS } from "../../src/config/proxy_settings.ts";
 import { ProxyClient, proxyFlags } from "../../tests/support/proxy/proxy_client.ts";
 import { freePort, startServer } from "../../tests/support/servers/server.ts";
 import type { ServerClock } from "../../tests/support/servers/server_clock.ts";
@@ -10,7 +11,8 @@ import type { CountingRelay } from "./counting_relay.ts";
 export interface CacheSetup {
   readonly relay: CountingRelay;
   readonly model: string;
-  readonly clock: ServerClock;
+  /** Undefined for the real clock. */
+  readonly clock: ServerClock | undefined;
   /** An empty folder. */
   readonly folder: string;
   /** Takes what has to be stopped after the run. */
@@ -25,6 +27,13 @@ export interface Cache {
   ): Promise<{ readonly url: string; readonly pid?: number; readonly port?: number }>;
 }
 
+const LITELLM_TTL_DAYS = 30;
+/** Below this age, no cache expires or checks an entry. */
+export const FRESH_MS: number = Math.min(
+  REVALIDATE_MS,
+  VECTOR_TTL_MS,
+  LITELLM_TTL_DAYS * 86_400_000,
+);
 const LITELLM_START_MS_MAX = 300_000;
 /** The lists that LiteLLM would otherwise download. */
 const LITELLM_LISTS = [
@@ -57,7 +66,10 @@ export const mayfly = (auditShare: string | undefined): Cache => ({
 });
 
 export const LITELLM: readonly Cache[] = [
-  { name: "LiteLLM, 30 days", start: (setup) => startLiteLlm(setup, 30) },
+  {
+    name: `LiteLLM, ${LITELLM_TTL_DAYS} days`,
+    start: (setup) => startLiteLlm(setup, LITELLM_TTL_DAYS),
+  },
   { name: "LiteLLM, no expiry", start: (setup) => startLiteLlm(setup, 36_500) },
 ];
 
@@ -89,7 +101,7 @@ async function startLiteLlm(
       },
     }),
   );
-  Deno.writeTextFileSync(`${folder}/sitecustomize.py`, PYTHON_CLOCK);
+  if (clock !== undefined) Deno.writeTextFileSync(`${folder}/sitecustomize.py`, PYTHON_CLOCK);
   const child = stack.use(new Deno.Command("litellm", {
     args: ["--config", config, "--host", "127.0.0.1", "--port", `${port}`],
     // Variables such as REDIS_URL would lead it to the user's own servers.
@@ -97,8 +109,7 @@ async function startLiteLlm(
     env: {
       PATH: Deno.env.get("PATH") ?? "",
       HOME: Deno.env.get("HOME") ?? "",
-      PYTHONPATH: folder,
-      TRACE_CLOCK: clock.path,
+      ...clock && { PYTHONPATH: folder, TRACE_CLOCK: clock.path },
       LITELLM_MODE: "PRODUCTION",
       ...Object.fromEntries(LITELLM_LISTS.map((name) => [`LITELLM_LOCAL_${name}`, "True"])),
     },

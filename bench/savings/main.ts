@@ -8,8 +8,10 @@ import { upTo } from "../demo/integer_option.ts";
 import { startTrainedModel } from "../demo/trained_process.ts";
 import { DIRECT, LITELLM, mayfly } from "./caches.ts";
 import { CountingRelay } from "./counting_relay.ts";
-import { type Costs, embed, replay } from "./replay.ts";
-import { queryTrace, revisionTrace, type TracedRequest } from "./trace.ts";
+import { mentionsTime } from "./log_time.ts";
+import { queryTrace } from "./query_trace.ts";
+import { type Costs, embed, needsSimulatedClock, replay } from "./replay.ts";
+import { revisionTrace, type TracedRequest } from "./trace.ts";
 
 interface Options {
   readonly repo?: string;
@@ -17,6 +19,7 @@ interface Options {
   readonly from?: number;
   readonly weeks: number;
   readonly queries?: string;
+  readonly column?: string;
   readonly url?: URL;
   readonly model: string;
   readonly pid?: number;
@@ -27,6 +30,7 @@ interface Options {
 }
 
 const LOCAL_HOST = /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/;
+const SHOWN_CHARS_MAX = 200;
 const COLUMNS = [
   "",
   "inputs computed",
@@ -42,8 +46,11 @@ const options = new Command("deno task bench:savings")
   .option("--weeks <n>", "the number of weeks", upTo(5200), 52)
   .option("--from <date>", "the first week's day (default: so that the last has HEAD)", parseDate)
   .addOption(
-    new Option("--queries <file>", "embed each line; it may start with an ISO time and a tab")
+    new Option("--queries <file>", "embed each query of a log: plain lines, CSV or JSON Lines")
       .argParser(parsePath).conflicts(["repo", "files", "weeks", "from"]),
+  )
+  .addOption(
+    new Option("--column <name>", "the name or number of the queries' column").conflicts("repo"),
   )
   .option(
     "--url <base>",
@@ -87,6 +94,10 @@ async function compare(): Promise<void> {
       count(new Set(inputs).size)
     } of them distinct.`,
   );
+  if (options.queries !== undefined) describeQueries(trace[0].atMs, inputs);
+  console.log(
+    `The caches run on ${needsSimulatedClock(trace) ? "a simulated" : "the real"} clock.`,
+  );
   if (url !== undefined && !LOCAL_HOST.test(url.hostname)) {
     console.log(
       `${url.host} is not local. It would get all of them, and then each cache's misses: up to about ${
@@ -118,9 +129,23 @@ async function compare(): Promise<void> {
 
 function readTrace(): TracedRequest[] {
   const { repo, files, from, weeks, queries } = options;
-  if (queries !== undefined) return queryTrace(Deno.readFileSync(queries));
+  if (queries !== undefined) return queryTrace(Deno.readFileSync(queries), options.column);
   if (repo !== undefined) return revisionTrace(repo, files, from, weeks);
   throw new Error("Name a trace with --repo or --queries. --help lists all flags.");
+}
+
+/** Lets the user see whether the log was understood. */
+function describeQueries(firstAtMs: number, queries: readonly string[]): void {
+  const time = firstAtMs === 0 ? "without a time" : `at ${new Date(firstAtMs).toISOString()}`;
+  const cut = queries[0].length > SHOWN_CHARS_MAX ? "…" : "";
+  console.log(
+    `The first query is ${JSON.stringify(queries[0].slice(0, SHOWN_CHARS_MAX) + cut)}, ${time}.`,
+  );
+  if (queries.filter(mentionsTime).length > queries.length / 2) {
+    console.error(
+      "Warning: most queries contain a time, which hides repeats. Save the log as CSV, with ISO 8601 times in their own column.",
+    );
+  }
 }
 
 function cellsOf(

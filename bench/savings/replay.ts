@@ -2,8 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServerClock } from "../../tests/support/servers/server_clock.ts";
 import { processCpuUs } from "../peers/servers/process_cpu.ts";
-import type { Cache } from "./caches.ts";
+import { type Cache, FRESH_MS } from "./caches.ts";
 import type { CountingRelay } from "./counting_relay.ts";
+import { Progress } from "./progress.ts";
 import type { TracedRequest } from "./trace.ts";
 import { untilCompacted } from "../peers/servers/compaction.ts";
 
@@ -29,22 +30,28 @@ export interface Costs {
 const SETTLE_MS = 150;
 const HOUR_MS = 3_600_000;
 
+/** Returns whether the trace is so long that the age of entries matters. */
+export function needsSimulatedClock(trace: readonly TracedRequest[]): boolean {
+  return trace.at(-1)!.atMs - trace[0].atMs >= FRESH_MS;
+}
+
 export async function replay(cache: Cache, workload: Workload): Promise<Costs> {
   const { trace, relay, model, modelPid, references } = workload;
+  using progress = new Progress(cache.name, trace.length);
   await using stack = new AsyncDisposableStack();
   const folder = stack.adopt(
     Deno.makeTempDirSync(),
     (path) => Deno.remove(path, { recursive: true }),
   );
-  const clock = stack.use(new ServerClock());
+  const clock = needsSimulatedClock(trace) ? stack.use(new ServerClock()) : undefined;
   const { url, pid, port } = await cache.start({ relay, model, clock, folder, stack });
-  const offsetMs = clock.nowMs - trace[0].atMs;
+  const offsetMs = (clock?.nowMs ?? 0) - trace[0].atMs;
   const before = { inputCount: relay.inputCount, model: cpuS(modelPid), cache: cpuS(pid) };
   let distanceMax = 0;
-  for (const { atMs, inputs } of trace) {
-    const skippedMs = Math.max(0, atMs + offsetMs - clock.nowMs);
+  for (const [index, { atMs, inputs }] of trace.entries()) {
+    const skippedMs = clock === undefined ? 0 : Math.max(0, atMs + offsetMs - clock.nowMs);
     if (skippedMs >= HOUR_MS) await sleep(SETTLE_MS);
-    clock.advance(skippedMs);
+    clock?.advance(skippedMs);
     const sentAtMs = performance.now();
     for (const [i, vector] of (await embed(url, workload, inputs)).entries()) {
       distanceMax = Math.max(
@@ -52,7 +59,8 @@ export async function replay(cache: Cache, workload: Workload): Promise<Costs> {
         distance(references.getOrInsert(inputs[i], vector), vector),
       );
     }
-    clock.advance(Math.ceil(performance.now() - sentAtMs));
+    clock?.advance(Math.ceil(performance.now() - sentAtMs));
+    progress.update(index + 1);
   }
   await sleep(SETTLE_MS);
   if (port !== undefined) await untilCompacted({ port });

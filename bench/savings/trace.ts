@@ -1,6 +1,6 @@
-// The requests of a workload: a repository's weekly revisions, or a file of queries.
-import { isUtf8 } from "node:buffer";
+// The requests of a workload, and those of a repository's weekly revisions.
 import { execFileSync } from "node:child_process";
+import { textOf } from "./file_text.ts";
 
 export interface TracedRequest {
   /** Unix time. */
@@ -11,7 +11,6 @@ export interface TracedRequest {
 const WEEK_MS = 7 * 86_400_000;
 /** OpenAI's limit. */
 const INPUTS_MAX = 2048;
-const TIMED_LINE = /^(\d{4}-\d\d-\d\d(?:[T ][\d:.]+(?:Z|[+-][\d:]+)?)?)[\t,](.*)$/s;
 
 /** Returns one request per text file and week, with the file's paragraphs. `files` are pathspecs. */
 export function revisionTrace(
@@ -52,40 +51,9 @@ export function revisionTrace(
   return trace;
 }
 
-/** Returns one request per line. A line may start with an ISO 8601 time, and a tab or comma. */
-export function queryTrace(file: Uint8Array): TracedRequest[] {
-  const text = textOf(file);
-  if (text === null) throw new Error("Cannot read the queries: the file is not text");
-  const trace: TracedRequest[] = [];
-  const lines = text.split("\n");
-  // A line without a time has that of the line before it, or else the first.
-  let time = lines.find((line) => TIMED_LINE.test(line))?.split(/[\t,]/)[0] ?? "1970-01-01";
-  for (const line of lines) {
-    const match = TIMED_LINE.exec(line);
-    const query = match?.[2] ?? line;
-    time = match?.[1] ?? time;
-    const atMs = Date.parse(time);
-    if (Number.isNaN(atMs)) throw new Error(`Cannot read the queries: ${time} is not a time`);
-    if (query.trim() !== "") trace.push({ atMs, inputs: [query] });
-  }
-  return trace.sort((a, b) => a.atMs - b.atMs);
-}
-
 function batchesOf(file: Uint8Array): string[][] {
   const paragraphs = (textOf(file) ?? "").split(/\n\s*\n/).map((it) => it.trim()).filter(Boolean);
   const batches: string[][] = [];
   while (paragraphs.length > 0) batches.push(paragraphs.splice(0, INPUTS_MAX));
   return batches;
-}
-
-/** Returns null for a binary file. */
-function textOf(file: Uint8Array): string | null {
-  const text = new TextDecoder(encodingOf(file)).decode(file);
-  return text.includes("\0") ? null : text.replace(/\r\n?/g, "\n");
-}
-
-function encodingOf(file: Uint8Array): string {
-  if (file[0] === 0xff && file[1] === 0xfe) return "utf-16le";
-  if (file[0] === 0xfe && file[1] === 0xff) return "utf-16be";
-  return isUtf8(file) ? "utf-8" : "windows-1252";
 }

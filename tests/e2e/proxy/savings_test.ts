@@ -1,13 +1,14 @@
 // suite: long
 // `deno task bench:savings`, on small traces and a simulated model.
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { execFileSync } from "node:child_process";
-import { queryTrace } from "../../../bench/savings/trace.ts";
+import { Progress } from "../../../bench/savings/progress.ts";
+import { SkippingClock } from "../../support/faults/skipping_clock.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { MockModel, sendJson } from "../../support/proxy/mock_model.ts";
 import { vectorOf } from "../../support/proxy/model_answers.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 import { ShellProcess } from "../../support/servers/shell_process.ts";
 
 Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t) => {
@@ -38,7 +39,7 @@ Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t
     assert.match(output, /4 requests with 12 inputs, 4 of them distinct/);
     assert.match(
       output,
-      /direct \| 12 \|.*\n\| mayfly \| 8 \| [\d.]+ s \| [\d.]+ s \|.* 0\.0 % \|/,
+      /direct \| 12 \|[^]*\n\| mayfly \| 8 \| [\d.]+ s \| [\d.]+ s \|.* 0\.0 % \|/,
     );
     assert.match(await run(`--repo "${folder.path}" --from 2999-01-01`, 1), /in the future/);
     assert.equal(model.calls[0].headers.authorization, "Bearer fake");
@@ -48,6 +49,16 @@ Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t
     model.reset();
     model.vectorOf = (input) => vectorOf(input).map((it) => model.calls.length > 6 ? 1.5 * it : it);
     assert.match(await run(`--queries "${queries}"`), /mayfly \| 4 \| unknown .* 50\.0 % \|/);
+  });
+
+  await t.step("shows the first query, and replays less than a day on the real clock", async () => {
+    model.reset();
+    const path = `${folder.path}/day.csv`;
+    Deno.writeTextFileSync(path, "2022-01-01T00:00Z;1;9:00:00 a\n2022-01-01T23:59Z;2;9:00:00 a\n");
+    const output = await run(`--queries "${path}" --column 3`);
+    assert.match(output, /The first query is "9:00:00 a", at 2022-01-01T00:00:00.000Z/);
+    assert.match(output, /most queries contain a time/);
+    assert.match(output, /the real clock.*mayfly \| 1 \|/s);
   });
 
   await t.step("sends nothing to another host without consent", async () => {
@@ -67,15 +78,36 @@ Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t
   });
 });
 
-Deno.test("queryTrace() reads the usual encodings and line ends, and names a wrong time", () => {
-  for (
-    const file of [
-      Buffer.from("\ufeffé\r\n\r\nb"),
-      Buffer.from("\ufeffé\nb\n", "utf16le"),
-      Buffer.from("é\rb", "latin1"),
-    ]
-  ) {
-    assert.deepEqual(queryTrace(file).flatMap(({ inputs }) => inputs), ["é", "b"]);
-  }
-  assert.throws(() => queryTrace(Buffer.from("2022-13-45\ta")), /2022-13-45 is not a time/);
+Deno.test("reading a ServerClock takes no system call", needsLinux("/proc"), () => {
+  using clock = new ServerClock();
+  const urlOf = (source: string): string => `data:text/javascript,${encodeURIComponent(source)}`;
+  const thread = urlOf(`setTimeout(() => {
+    for (let i = 0; i < 100_000; i++) Date.now();
+    console.log(Date.now() + " " + Deno.readTextFileSync("/proc/thread-self/io"));
+    close();
+  });`);
+  const main = urlOf(`new Worker("${thread}", { type: "module" });`);
+  const output = execFileSync(Deno.execPath(), ["run", "-A", clock.denoArgument, main]).toString();
+  assert.equal(parseInt(output), clock.nowMs);
+  assert.ok(Number(/syscr: (\d+)/.exec(output)![1]) < 10_000, output);
+});
+
+Deno.test("Progress rewrites a terminal's line, and seldom writes to a file", () => {
+  using clock = new SkippingClock();
+  const outputs = [true, false].map((isTerminal) => {
+    const texts: string[] = [];
+    using progress = new Progress("direct", 2, {
+      isTerminal: () => isTerminal,
+      writeSync: (bytes) => texts.push(new TextDecoder().decode(bytes).replace("\r\x1b[K", "<")),
+    });
+    for (const doneCount of [1, 2]) {
+      clock.skip(20_000);
+      progress.update(doneCount);
+    }
+    return texts;
+  });
+  assert.deepEqual(outputs, [
+    ["direct: starting", "<direct: 1 of 2 requests", "<direct: 2 of 2 requests", "<"],
+    ["direct: 2 of 2 requests\n"],
+  ]);
 });

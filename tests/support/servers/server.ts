@@ -50,7 +50,7 @@ export interface ServerOptions {
   /** `--workers`. */
   readonly workers?: number;
   /** Replaces the system clock. */
-  readonly clock?: ServerClock;
+  readonly clock?: ServerClock | undefined;
   /** A port instead of a free one. */
   readonly port?: number;
   /** The address to connect to. The default is 127.0.0.1. */
