@@ -136,7 +136,7 @@ function readTrace(): TracedRequest[] {
 
 /** Lets the user see whether the log was understood. */
 function describeQueries(firstAtMs: number, queries: readonly string[]): void {
-  const time = firstAtMs === 0 ? "without a time" : `at ${new Date(firstAtMs).toISOString()}`;
+  const time = firstAtMs === 0 ? "without a time" : `at ${new Date(firstAtMs).toUTCString()}`;
   const cut = queries[0].length > SHOWN_CHARS_MAX ? "…" : "";
   console.log(
     `The first query is ${JSON.stringify(queries[0].slice(0, SHOWN_CHARS_MAX) + cut)}, ${time}.`,
