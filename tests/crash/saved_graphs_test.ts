@@ -1,6 +1,7 @@
 // suite: long
 // Graph files of real servers: kills, shutdowns, corruption, and the commands that drop an index.
 import assert from "node:assert/strict";
+import { gunzipSync } from "node:zlib";
 import { type Argument, connect, plain } from "../support/clients/resp_client.ts";
 import { bytesOf, syntheticVectors } from "../support/data/synthetic_vectors.ts";
 import { until } from "../support/polling.ts";
@@ -151,5 +152,19 @@ Deno.test("nothing is saved without persistence, or for keys with persist=no", a
   const nodeCounts = site.files.map((path) => new Int32Array(Deno.readFileSync(path).buffer)[5]);
   assert.deepEqual(nodeCounts, [300]);
   await site.start();
+  await site.check();
+});
+
+// Release 0.6.0 wrote the fixture after `write("k", 0, 600)`, FT.CREATE with FIELD, and SAVE.
+Deno.test("a graph file of b65f0be restores all its links", async () => {
+  await using site = new Site();
+  const fixture = new URL("../fixtures/graph-b65f0be/", import.meta.url);
+  for (const { name } of Deno.readDirSync(fixture)) {
+    const bytes = gunzipSync(Deno.readFileSync(new URL(name, fixture)));
+    Deno.writeFileSync(`${site.directory.path}/${name.replace(/\.gz$/, "")}`, bytes);
+  }
+  await site.start();
+  await site.server.untilLogged(/links of \d+ vectors|is ignored/);
+  assert.match(site.server.output().stderr, /links of 600 vectors/);
   await site.check();
 });
