@@ -86,6 +86,7 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
 
+  # npm trusts this workflow by its file name. CONTRIBUTING.md describes the setup.
   npm:
     needs: [tests, executables]
     runs-on: ubuntu-24.04
@@ -97,14 +98,11 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          # Trusted publishing needs npm 11.5.1, and Node 22 comes with npm 10.
+          node-version: 24
       - run: |
-          registry=$(npm config get registry)
-          npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
           # Provenance requires package.json to name the repository that publishes it.
           npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
           # `npm install mayfly` takes the tag `latest`, which a prerelease must not get.
           if [[ "$GITHUB_REF_NAME" == *-* ]]; then tag=next; else tag=latest; fi
           npm publish --provenance --access public --tag "$tag"
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}

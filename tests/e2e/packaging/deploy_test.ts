@@ -272,6 +272,13 @@ Deno.test(
   },
 );
 
+Deno.test("a release publishes to npm as a trusted publisher, without a token", () => {
+  const { npm } = parse(read(".github/workflows/release.yaml")).jobs;
+  assert.equal(npm.permissions["id-token"], "write");
+  assert.ok(npm.steps[1].with["node-version"] >= 24, "earlier versions lack npm 11.5.1");
+  assert.doesNotMatch(JSON.stringify(npm), /secrets\.|_authToken/);
+});
+
 const actionlint = needsPlatform(findProgram("actionlint") !== null, "actionlint (not in Debian)");
 
 Deno.test("actionlint finds nothing in the workflows", actionlint, async () => {
