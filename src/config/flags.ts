@@ -855,8 +855,8 @@ export const FLAGS = {
     field: "clusterReplicaReply",
     group: "Cluster",
     fallback: "auto",
-    help: "how a replica of the only shard group rejects a write: moved, readonly or auto, " +
-      "which is moved unless the group was created by a release that always replied readonly",
+    help: "how a replica of the only shard group rejects a write: moved, readonly or auto; " +
+      "auto is moved, or readonly for a group from early 0.1.0",
   },
   "cluster-credentials": {
     ...path("the path of a file"),
