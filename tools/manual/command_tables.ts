@@ -3,7 +3,7 @@ import type { Command } from "../../src/commands/command.ts";
 import { type CommandArgument, parseSyntax } from "../../src/commands/command_syntax.ts";
 import { listedSubcommands } from "../../src/commands/define_command.ts";
 import { COMMANDS } from "../../src/commands/table.ts";
-import { code, escaped } from "./markdown.ts";
+import { code } from "./markdown.ts";
 
 const GROUPS = [
   "string",
@@ -64,8 +64,8 @@ function groupText(group: string): string {
     const subcommands = listedSubcommands(command);
     return subcommands.length === 0 ? [command] : subcommands;
   });
-  if (group === "search") return describedTable(commands.filter((each) => !isInternal(each)));
-  return group === "json" ? syntaxTable(commands) : nameList(commands);
+  if (group === "search") return syntaxTable(commands.filter((each) => !isInternal(each)));
+  return nameList(commands);
 }
 
 /** Lists Redis's commands by name, because its manual has their syntax, and the others in full. */
@@ -73,13 +73,6 @@ function nameList(commands: readonly Command[]): string {
   const names = commands.filter((command) => !isOwn(command)).map(nameCell).join(", ");
   const own = commands.filter(isOwn);
   return own.length === 0 ? names : `${names}\n\n${syntaxTable(own, "not in Redis")}`;
-}
-
-function describedTable(commands: readonly Command[]): string {
-  const rows = commands.map((command) =>
-    `| ${nameCell(command)} | ${syntaxCell(command)} | ${escaped(command.definition.summary)} |`
-  );
-  return ["| command | arguments | description |", "|---|---|---|", ...rows].join("\n");
 }
 
 /** Returns a table in which commands with the same arguments share a row. */

@@ -90,7 +90,7 @@ Deno.test("the profiling example on the development page runs", async () => {
 });
 
 Deno.test("every link and image in the manual points to an existing file and heading", () => {
-  for (const page of PAGES) {
+  for (const page of [...PAGES, ".github/CONTRIBUTING.md"]) {
     for (const target of localTargets(readPage(page))) {
       const [file, anchor] = target.split("#");
       const path = file === "" ? page : normalize(`${dirname(page)}/${file}`);
