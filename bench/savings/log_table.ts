@@ -1,4 +1,4 @@
-// A log of queries as a table: CSV with any usual separator, or JSON Lines.
+// A log of queries as a table: CSV with any usual separator, JSON Lines, or a JSON array.
 import { CsvError, parse } from "csv-parse/sync";
 import { isTime, startsWithTime, withDecimalPoints } from "./log_time.ts";
 
@@ -19,7 +19,8 @@ const HEAD_LINES_MAX = 10;
 /** Returns null if the log is no table. `column` is the value of `--column`. */
 export function tableOf(log: string, column: string | undefined): LogTable | null {
   const lines = withDecimalPoints(log).split("\n");
-  if (/^\s*\{\s*"/.test(log)) return jsonTable(lines);
+  if (/^\s*\{\s*"/.test(log)) return jsonTable(jsonLines(lines));
+  if (/^\s*\[\s*(?:\{\s*)?"/.test(log)) return jsonTable(jsonArray(log));
   const isName = (field: string): boolean =>
     QUERY_NAME.test(field) || TIME_NAME.test(field) || field === column && !/^\d+$/.test(field);
   for (const [index, line] of lines.slice(0, HEAD_LINES_MAX).entries()) {
@@ -91,14 +92,23 @@ function rowsOf(text: string, delimiter: string, hasQuotes: boolean = true): str
   }
 }
 
-function jsonTable(lines: readonly string[]): LogTable {
-  const records = lines.flatMap((line, index): Record<string, unknown>[] => {
+function jsonArray(log: string): Record<string, unknown>[] {
+  return JSON.parse(log).map((item: unknown) =>
+    typeof item === "object" ? { ...item } : { query: item }
+  );
+}
+
+function jsonLines(lines: readonly string[]): Record<string, unknown>[] {
+  return lines.flatMap((line, index): Record<string, unknown>[] => {
     try {
       return line.trim() === "" ? [] : [{ ...JSON.parse(line) }];
     } catch (cause) {
       throw new Error(`line ${index + 1} is not JSON`, { cause });
     }
   });
+}
+
+function jsonTable(records: readonly Record<string, unknown>[]): LogTable {
   const names = [...new Set(records.flatMap(Object.keys))];
   const fieldOf = (value: unknown): string =>
     typeof value === "string" ? value : JSON.stringify(value);

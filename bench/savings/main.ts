@@ -46,7 +46,7 @@ const options = new Command("deno task bench:savings")
   .option("--weeks <n>", "the number of weeks", upTo(5200), 52)
   .option("--from <date>", "the first week's day (default: so that the last has HEAD)", parseDate)
   .addOption(
-    new Option("--queries <file>", "embed each query of a log: plain lines, CSV or JSON Lines")
+    new Option("--queries <file>", "embed each query of a log: plain lines, CSV or JSON")
       .argParser(parsePath).conflicts(["repo", "files", "weeks", "from"]),
   )
   .addOption(

@@ -72,3 +72,10 @@ Deno.test("queryTrace() reads the usual encodings and line ends, and names a wro
   }
   assert.throws(() => queryTrace(Buffer.from("2022-13-45\ta")), /2022-13-45 is not a time/);
 });
+
+Deno.test("queryTrace() reads a JSON array of objects or of strings", () => {
+  for (const items of [["owl", "a, b"], [{ id: 1, query: "owl" }, { id: 2, query: "a, b" }]]) {
+    assert.deepEqual(queriesOf(JSON.stringify(items, null, 2)), ["owl", "a, b"]);
+  }
+  assert.throws(() => queriesOf('["owl", "a'), /Cannot read the queries: .*JSON/);
+});
