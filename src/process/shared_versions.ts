@@ -44,6 +44,8 @@ export interface VersionRecord {
   readonly mismatches?: readonly number[];
   /** With `mismatches`, the time until which vectors of any parameters are in doubt. */
   readonly doubtedUntilMs?: number;
+  /** With `mismatches`, the time since which audits have watched for a rollback, or 0. */
+  readonly watchedSinceMs?: number;
   /** Set if `version` is a `VectorState`, which applies to the vectors stored until this time. */
   readonly ruledUntilMs?: number;
   /** Set if the model was loaded or unloaded through the proxy, as `version` says. */
@@ -144,14 +146,14 @@ export function parseRecords(text: string): VersionRecord[] {
 export function isRecord(record: unknown): boolean {
   const { id, upstream, model, version, source, savedAtMs, changedAtMs } = Object(record);
   const { expiresAtMs = 0, listedAtMs = 0, periods = [], mismatches = [], labels } = Object(record);
-  const { doubtedUntilMs = 0, ruledUntilMs = 0 } = Object(record);
+  const { doubtedUntilMs = 0, ruledUntilMs = 0, watchedSinceMs = 0 } = Object(record);
   const labelLists = labels === undefined
     ? []
     : [labels?.current, labels?.suspended, labels?.former];
   return [id, upstream, model, version, source].every((each) => typeof each === "string") &&
     Object.hasOwn(CAUSES, source) &&
     typeof expiresAtMs === "number" && areIntegers([savedAtMs, changedAtMs, listedAtMs]) &&
-    areIntegers(mismatches) && areIntegers([doubtedUntilMs, ruledUntilMs]) &&
+    areIntegers(mismatches) && areIntegers([doubtedUntilMs, ruledUntilMs, watchedSinceMs]) &&
     (ruledUntilMs === 0 || Object.hasOwn(RULINGS, version)) &&
     Array.isArray(periods) &&
     periods.every((each) => Array.isArray(each) && areIntegers(each.slice(1))) &&

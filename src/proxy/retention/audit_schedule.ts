@@ -9,7 +9,6 @@ import type { Scope } from "../versions/recent_labels.ts";
 const PERIODS_MS = {
   paused: 60_000,
   slow: 86_400_000,
-  doubted: 86_400_000,
   impatient: 30 * 86_400_000,
 } as const;
 type State = keyof typeof PERIODS_MS;
@@ -17,8 +16,6 @@ type State = keyof typeof PERIODS_MS;
 /** Audits take one request in so many, or more if they still get so many vectors each. */
 const GROUPING = 16;
 const SLOW_CALL_MS = 250;
-/** More doubts in a day suggest unequal replicas, whose vectors would be replaced again and again. */
-const WATCHED_DOUBTS_MAX = 3;
 
 export class AuditSchedule {
   /** This worker's audits that await their answer. */
@@ -64,18 +61,6 @@ export class AuditSchedule {
 
   isImpatient(scope: Scope): boolean {
     return this.#is("impatient", scope.id);
-  }
-
-  /** Notes that an audit has begun a doubt. */
-  noteDoubt({ id }: Scope): void {
-    let count = 0;
-    while (count < WATCHED_DOUBTS_MAX && this.#is("doubted", `${count} ${id}`)) count++;
-    this.#enter("doubted", `${count} ${id}`);
-  }
-
-  /** Whether an audit may have met a faulty deployment, whose vectors have replaced right ones. */
-  expectsRollback({ id }: Scope): boolean {
-    return this.#is("doubted", `0 ${id}`) && !this.#is("doubted", `${WATCHED_DOUBTS_MAX} ${id}`);
   }
 
   #is(state: State, id: string): boolean {

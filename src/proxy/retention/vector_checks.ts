@@ -25,6 +25,7 @@ import {
 } from "./check_record.ts";
 import { endingOf, NO_STREAK, withAnswer } from "./doubt_streak.ts";
 import { convertRecord, FORMER_RECORD_BYTES_MAX } from "./former_checks.ts";
+import { watchedAgeMs, watchStartAfter } from "./rollback_watch.ts";
 import type { Finding } from "./sample.ts";
 
 /** How often per `--proxy-revalidate` the mismatches of one change can set a mark. */
@@ -32,8 +33,6 @@ const REPEATED_MARKS_MAX = 24;
 const OUTLIER_SHARE_MAX = 0.02;
 /** Of simultaneous writes only one succeeds. */
 const WRITE_ATTEMPTS_MAX = 4;
-/** The age from which vectors are audited while a rollback is expected. */
-const WATCHED_AGE_MS = 60_000;
 
 /** Returns the Unix time from which the request's entries need no check, and are not in doubt. */
 export function freshSinceMs(parts: CheckParts, { api, version }: VectorRequest): number {
@@ -44,9 +43,8 @@ export function freshSinceMs(parts: CheckParts, { api, version }: VectorRequest)
 /** Returns the Unix time from which the request's entries are not audited. */
 export function unauditedSinceMs(parts: CheckParts, { api, version }: VectorRequest): number {
   const sinceMs = embeds(api) ? oldBeforeMs(parts) : 0;
-  const isWatched = sinceMs > 0 && version.markedAtMs > sinceMs &&
-    parts.audits.expectsRollback(version.scope);
-  return isWatched ? Math.max(sinceMs, parts.unixMs() - WATCHED_AGE_MS) : sinceMs;
+  if (sinceMs === 0 || version.markedAtMs <= sinceMs) return sinceMs;
+  return Math.max(sinceMs, parts.unixMs() - watchedAgeMs(parts.versions.marks, version));
 }
 
 /** Returns a name for all of a request but its inputs, in the form of a key. */
@@ -157,12 +155,13 @@ export class VectorChecks {
 
   /** Begins a doubt, unless the vectors are in doubt already. Retires them if their width has changed. */
   async #mark(mismatches: readonly Finding[]): Promise<void> {
-    const { versions: { marks }, audits, retention, statistics, unixMs } = this.parts;
+    const { versions: { marks }, retention, statistics, unixMs } = this.parts;
     const { request, subject, standing } = this;
     const latestMs = mismatches.reduce((most, it) => Math.max(most, it.storedAtMs), 0);
+    const watchedSinceMs = watchStartAfter(mismatches, this.parts, request.version);
     if (mismatches.some(({ role, hasOtherWidth }) => hasOtherWidth && role !== "audit")) {
       statistics.add(request.model, "retirements");
-      return await marks.add(request, latestMs, { subject, state: "retired" });
+      return await marks.add(request, latestMs, { subject, state: "retired" }, watchedSinceMs);
     }
     // After a swap every old vector fails, and a mark for each would keep all new vectors due.
     const isExplained = latestMs <= standing.markedAtMs &&
@@ -171,8 +170,7 @@ export class VectorChecks {
     const doubt = latestMs > standing.distrustedUntilMs
       ? { subject, state: "doubted" } as const
       : null;
-    if (doubt !== null && mismatches[0].role === "audit") audits.noteDoubt(request.version.scope);
-    if (!isExplained) await marks.add(request, latestMs, doubt);
+    if (!isExplained) await marks.add(request, latestMs, doubt, watchedSinceMs);
     else if (doubt !== null) await marks.rule(request, doubt, standing.markedAtMs);
   }
 

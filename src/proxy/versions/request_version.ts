@@ -73,9 +73,16 @@ export interface Ruling {
 export interface VectorMarks {
   /** Returns 0 without a mark. */
   timeOf(scope: MarkedScope): number;
+  /** Returns the `watchedSinceMs` of the last mark, or 0; see rollback_watch.ts. */
+  watchStartOf(scope: MarkedScope): number;
   standingOf(scope: MarkedScope, subject: string): Standing;
   /** Sets a mark for a vector of this time, with a ruling up to it. Resolves when all nodes know. */
-  add(request: VersionedRequest, storedAtMs: number, ruling: Ruling | null): Promise<void>;
+  add(
+    request: VersionedRequest,
+    storedAtMs: number,
+    ruling: Ruling | null,
+    watchedSinceMs?: number,
+  ): Promise<void>;
   /** Applies a ruling to the vectors up to the time of an existing mark. */
   rule(request: VersionedRequest, ruling: Ruling, untilMs: number): Promise<void>;
 }

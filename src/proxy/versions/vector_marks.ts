@@ -31,6 +31,10 @@ export class RecordedMarks implements VectorMarks {
     return this.#find(scope)?.changedAtMs ?? 0;
   }
 
+  watchStartOf(scope: MarkedScope): number {
+    return this.#find(scope)?.watchedSinceMs ?? 0;
+  }
+
   standingOf(scope: MarkedScope, subject: string): Standing {
     const { byId } = this.records;
     const timeOf = (state: VectorState): number =>
@@ -47,7 +51,12 @@ export class RecordedMarks implements VectorMarks {
     };
   }
 
-  async add(request: VersionedRequest, storedAtMs: number, ruling: Ruling | null): Promise<void> {
+  async add(
+    request: VersionedRequest,
+    storedAtMs: number,
+    ruling: Ruling | null,
+    watchedSinceMs: number = this.watchStartOf(request.version),
+  ): Promise<void> {
     const { records } = this;
     const { version, model } = request;
     const own = idOf(version.scope.id);
@@ -63,6 +72,7 @@ export class RecordedMarks implements VectorMarks {
       changedAtMs,
       mismatches: [storedAtMs],
       doubtedUntilMs: ruling && !ruled ? changedAtMs : this.#scopeDoubtOf(version),
+      watchedSinceMs,
       expiresAtMs: changedAtMs + this.retentionMs,
     };
     await records.parts.sweep.limit(records.save(ruled ? [mark, ruled] : [mark]), HOLD_MS);

@@ -80,14 +80,31 @@ for (const path of [BATCH, SINGLE]) {
     await deploy(5);
     await cache.expect(RIGHT, "miss 5");
     await cache.expect(RIGHT, "hit 5");
+    cache.restart();
     await deploy(1);
     await cache.expect(RIGHT, "hit 5", { "cache-control": "only-if-cached" });
     await cache.expect(RIGHT, "miss 1");
-    // Replicas that keep disagreeing do not empty the cache every minute.
-    for (const [value, expected] of [[5, "miss 5"], [1, "miss 1"], [5, "hit 1"]] as const) {
-      await deploy(value);
-      await cache.expect(RIGHT, expected);
+    await cache.skip(25);
+    await cache.expect("new", "miss 1");
+    await cache.wait(61);
+    await cache.expect("new", "hit 1");
+  });
+
+  Deno.test(`replicas that keep disagreeing cause a doubt about once an hour, at ${path}`, async () => {
+    using cache = await startChecked(path);
+    let value = 5;
+    cache.model.vectorOf = () => [value, 0.5];
+    const doubtedAt: number[] = [];
+    for (let minute = 0; minute < 600; minute += 7.5) {
+      if (await cache.embed([RIGHT]) > 0) {
+        doubtedAt.push(minute);
+        value = 6 - value;
+      }
+      await cache.skip(7.5 / 60);
     }
+    const gaps = doubtedAt.slice(1).map((minute, i) => minute - doubtedAt[i]);
+    assert.equal(gaps[0], 7.5);
+    assert.ok(gaps.slice(-4).every((gap) => gap >= 60 && gap < 70), `${gaps}`);
   });
 
   Deno.test(`young vectors hit while the model is down after an audit's mismatch, at ${path}`, async () => {
