@@ -119,7 +119,7 @@ for (const path of [BATCH, SINGLE]) {
     using cache = await AgedCache.start(path, 120, [WRONG]);
     await cache.expect(WRONG, "miss 1");
     cache.auditNext(Infinity);
-    await cache.wait(61);
+    await cache.skip(2);
     await cache.expect(WRONG, "hit 1");
   });
 
@@ -270,4 +270,24 @@ Deno.test("audits of a noisy model match, and an outlier does not cancel its mea
   job.shiftOf = (_, input) => Number(input === "b1");
   await job.expect("b1", "miss");
   assert.deepEqual(await job.week([["c0", "c1", "c2"]]), ["c0", "c1", "c2"]);
+});
+
+Deno.test("a failed measurement of noise begins no doubt", async () => {
+  using cache = await startChecked(BATCH);
+  cache.model.vectorOf = () => [1, 0.7];
+  cache.onAnswer = () => {
+    cache.model.status = 500;
+  };
+  await cache.expect(RIGHT, "miss 1");
+  assert.deepEqual(cache.rulings, []);
+});
+
+Deno.test("a noisy model that repeats a lone input exactly begins no doubt", async () => {
+  using job = new WeeklyJob();
+  job.noise = 0.2;
+  await job.week();
+  await job.week();
+  job.noise = 0;
+  for (let week = 0; week < 6; week++) await job.week([["b0"]]);
+  assert.equal(job.changeCount, 0);
 });

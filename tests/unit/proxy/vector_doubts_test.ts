@@ -215,3 +215,9 @@ Deno.test("widths that depend on the input or on the parameters retire nothing",
   for (const input of ["bb", "a"]) await cache.expect(input, "hit 1");
   assert.deepEqual(cache.rulings, []);
 });
+
+Deno.test("ten gross mismatches retire vectors, even if later inputs of the batch match", async () => {
+  using cache = await AgedCache.start(BATCH, 30, texts(0, 20));
+  await cache.embed(texts(0, 30));
+  assert.deepEqual(cache.rulings, ["in doubt", "retired"]);
+});
