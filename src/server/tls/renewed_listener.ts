@@ -42,8 +42,10 @@ export class RenewedListener implements Acceptor {
     this.#current = listener;
     void this.#acceptLoop(listener);
     // `#acceptLoop()` closes the old listener after its next connection. This timer closes it if
-    // none arrives.
-    if (old !== null) setTimeout(() => this.#closeReplaced(old), TLS_LISTENERS_OVERLAP_MS);
+    // none arrives. After a stall, timers run before queued clients are accepted, so it has two halves.
+    if (old === null) return;
+    const halfMs = TLS_LISTENERS_OVERLAP_MS / 2;
+    setTimeout(() => setTimeout(() => this.#closeReplaced(old), halfMs), halfMs);
   }
 
   /** Frees the port until `renew()`, for platforms on which two listeners cannot share it. */

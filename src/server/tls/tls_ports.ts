@@ -1,6 +1,7 @@
 // One worker's TLS ports: opens them, and reloads certificates without a restart.
 import type { Config } from "../../config/config.ts";
 import { TLS_POLL_MS } from "../../limits.ts";
+import { preferReplacementListeners } from "../../runtime/io/socket_options.ts";
 import { platform } from "../../runtime/platform.ts";
 import { type Acceptor, RenewedListener } from "./renewed_listener.ts";
 import type { TlsFiles, TlsPem } from "./tls_files.ts";
@@ -58,7 +59,8 @@ export class TlsPorts {
     const texts = files.read();
     try {
       if ("error" in texts) throw new Error(texts.error);
-      if (!platform.hasReusePort) await this.#vacate(texts);
+      if (platform.hasReusePort) this.#preferReplacements();
+      else await this.#vacate(texts);
       await this.#listen(texts);
       this.#isVacant = false;
       log("info", "reloaded the TLS certificate");
@@ -68,6 +70,14 @@ export class TlsPorts {
         ? "cannot reopen the TLS ports, will retry"
         : "cannot load the new certificate, keeping the old one";
       log("warning", `${state}: ${reason}`);
+    }
+  }
+
+  /** Keeps new clients away from the listeners that are about to be replaced. */
+  #preferReplacements(): void {
+    const { tlsPort, httpsPort, proxyPort, isProxyTls, workerCount } = this.#options.config;
+    for (const port of [tlsPort, httpsPort, isProxyTls ? proxyPort : null]) {
+      if (port !== null) preferReplacementListeners(port, workerCount);
     }
   }
 
