@@ -21,6 +21,7 @@ import type { Staging } from "./staging.ts";
 import { COMPUTED, DELETED, EXPIRES, HashChanges, SET } from "./hash_changes.ts";
 import { HashReader, LOG_BYTES_PER_FIELD } from "./hash_reader.ts";
 import { PaddedBytes } from "./padded_bytes.ts";
+import { findRepeats, mayEvictMuch, REPEATED } from "./repeated_names.ts";
 
 export { KEEP_EXPIRY };
 
@@ -48,6 +49,10 @@ export class HashAccess extends HashReader {
   readonly #names = new OutsideReservation();
   /** The size of the entries for which a new hash was created. */
   #createdWords = 0;
+  /** The result of `findRepeats()`, if `admitPairs()` has reserved only for each field's last value. */
+  #repeats: Int32Array | null = null;
+  /** The size of the pairs that `admitPairs()` has counted. */
+  #pairBytes = 0;
 
   constructor(c: KeyAccess, readonly staging: Staging) {
     super(c);
@@ -64,6 +69,7 @@ export class HashAccess extends HashReader {
     this.exists = false;
     this.isNew = false;
     this.#hasBacklog = false;
+    this.#repeats = null;
     this.#reapParts = this.#nextReapParts;
     this.#nextReapParts = 0;
     this.#changes.clear();
@@ -117,7 +123,10 @@ export class HashAccess extends HashReader {
    * because the alternative is to reject the write or to evict keys, perhaps this one.
    */
   #requestMemory(bytes: number): false {
-    if (!this.#hasBacklog) return this.c.requestMemory(bytes);
+    if (!this.#hasBacklog) {
+      if (this.#repeats === null) return this.c.requestMemory(bytes);
+      return this.c.retry.forTotalMemory(Math.max(bytes, this.#pairBytes));
+    }
     const parts = this.#reapParts === 0 ? RETRY_REAP_PARTS : Infinity;
     return this.c.retry.after(() => {
       this.#nextReapParts = parts;
@@ -150,17 +159,28 @@ export class HashAccess extends HashReader {
     const c = this.c, { argStart, argEnd, view } = c.batch, hash = this.hash;
     const first = c.first + from, end = first + count * 2;
     let words = 0, wordsEach = 0, hasLong = false;
-    for (let at = first; at < end; at += 2) {
+    let longBytes = 0;
+    for (let pair = first; pair < end; pair += 2) {
+      const at = this.#pairToStore(pair);
+      if (at === REPEATED) continue;
       const nameBytes = argEnd[at] - argStart[at], valueBytes = argEnd[at + 1] - argStart[at + 1];
       if (!isStaged(c, this.staging, at + 1 - c.first, PAIR_STEP)) return false;
       const each = hash.wordsFor(nameBytes, valueBytes, expires);
       words += each;
       if (each > wordsEach) wordsEach = each;
-      if (hash.isLong(nameBytes, valueBytes)) hasLong = true;
+      if (hash.isLong(nameBytes, valueBytes)) {
+        hasLong = true;
+        longBytes += valueBytes;
+      }
       if (isOutsideName(nameBytes) && !this.findField(at - c.first)) {
         this.#names.addName(nameBytes);
         hasLong = true;
       }
+    }
+    this.#pairBytes = words * 4 + longBytes;
+    if (this.#repeats === null && this.#hasCostlyRepeats(from, count)) {
+      this.#names.clear();
+      return this.#admitPairs(keyIndex, from, count, expires);
     }
     if (!this.exists) {
       if (!this.#create(keyIndex, words)) return false;
@@ -172,7 +192,9 @@ export class HashAccess extends HashReader {
     if (!hasLong && hash.reserveAmply(words, count)) return this.#hasReservation = true;
     words = 0;
     let fields = 0;
-    for (let at = first; at < end; at += 2) {
+    for (let pair = first; pair < end; pair += 2) {
+      const at = this.#pairToStore(pair);
+      if (at === REPEATED) continue;
       const valueBytes = argEnd[at + 1] - argStart[at + 1];
       if (!this.#preallocate(at, valueBytes)) return false;
       const each = hash.wordsToSet(view, argStart[at], argEnd[at], valueBytes, expires);
@@ -180,6 +202,20 @@ export class HashAccess extends HashReader {
       if (each > 0) fields++;
     }
     return this.#admit(words, wordsEach, fields);
+  }
+
+  /** Sets `#repeats` if the pairs may cause evictions. Staged values have their memory. */
+  #hasCostlyRepeats(from: number, count: number): boolean {
+    if (!mayEvictMuch(this.c, this.#pairBytes) || !this.staging.isEmpty) return false;
+    this.#repeats = findRepeats(this.c, from, from + count * PAIR_STEP, PAIR_STEP);
+    return this.#repeats !== null;
+  }
+
+  /** Returns the batch index of the pair to store instead of the one at `at`, or REPEATED for none. */
+  #pairToStore(at: number): number {
+    if (this.#repeats === null) return at;
+    const index = this.#repeats[at - this.c.first];
+    return index === REPEATED ? REPEATED : this.c.first + index;
   }
 
   /** Like `admitPairs()`, but reserves memory for the expiry times of `count` fields. */
@@ -214,7 +250,7 @@ export class HashAccess extends HashReader {
   #create(keyIndex: number, words: number): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs)) {
-      return this.c.requestMemory(segmentBytesMin(words * 4));
+      return this.#requestMemory(segmentBytesMin(words * 4));
     }
     this.#createdWords = words;
     this.isNew = true;
@@ -303,6 +339,12 @@ export class HashAccess extends HashReader {
     );
   }
 
+  /** Like `set()`, for one of the pairs of `admitPairs()`. */
+  setPair(keyIndex: number, fieldIndex: number, expiresAtMs: number): number {
+    const index = this.#repeats === null ? fieldIndex : this.#repeats[fieldIndex];
+    return index === REPEATED ? 0 : this.set(keyIndex, index, index + 1, expiresAtMs);
+  }
+
   /** Like `set()` with KEEP_EXPIRY, for the first `lengthBytes` of `computed`. */
   setComputed(keyIndex: number, fieldIndex: number, lengthBytes: number): number {
     const { bytes, view } = this.computed;
@@ -355,7 +397,7 @@ export class HashAccess extends HashReader {
         ? valueBytes
         : unstagedBytes(c, this.staging, valueIndex);
       this.#requestMemory(missingBytes + Math.max(end - start, this.#names.bytes));
-      if (this.isNew) c.retry.forMemory(c.retry.bytes + segmentBytesMin(this.#createdWords * 4));
+      if (this.isNew) c.retry.bytes += segmentBytesMin(this.#createdWords * 4);
       this.#discard();
     } else this.#changes.add(SET, fieldIndex, valueIndex, hash.location.expiresAtMs);
     return result;
@@ -468,6 +510,7 @@ export class HashAccess extends HashReader {
    */
   commit(event: ChangeEvent, keyIndex: number): boolean {
     const c = this.c, hash = this.hash;
+    this.#repeats = null;
     if (this.#preallocated.length > 0) this.#freePreallocated();
     if (!this.#changes.isEmpty && this.#wantsFields(hash.shard)) this.#changes.reportFields();
     this.#endReservation();

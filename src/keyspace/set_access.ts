@@ -19,6 +19,7 @@ import { ADD_MEMBERS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
 import { replyName } from "./long_names.ts";
 import { NameList } from "./name_list.ts";
+import { findRepeats, mayEvictMuch, REPEATED } from "./repeated_names.ts";
 import { BAD_FORMAT } from "../protocol/error_replies.ts";
 import { KEPT_CURSORS, SourceCursors } from "./source_cursors.ts";
 
@@ -224,12 +225,13 @@ export class SetAccess {
     this.#discard();
   }
 
-  /** Reserves memory for arguments `[from, end)`. */
-  #admit(keyIndex: number, from: number, end: number): boolean {
+  /** Reserves memory for arguments `[from, end)`, except those that `repeats` marks. */
+  #admit(keyIndex: number, from: number, end: number, repeats: Int32Array | null = null): boolean {
     const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
     let members = 0, words = 0, wordsEach = 0, areIntegers = true;
     for (let i = from; i < end; i++) {
       const start = argStart[first + i], nameEnd = argEnd[first + i];
+      if (repeats !== null && repeats[i] === REPEATED) continue;
       if (this.exists && set.has(bytes, view, start, nameEnd)) continue;
       const each = set.wordsFor(nameEnd - start);
       this.#names.addName(nameEnd - start);
@@ -237,6 +239,13 @@ export class SetAccess {
       words += each;
       if (each > wordsEach) wordsEach = each;
       areIntegers &&= isInteger(bytes, start, nameEnd);
+    }
+    if (repeats === null && mayEvictMuch(c, words * 4 + this.#names.bytes)) {
+      const found = findRepeats(c, from, end, 1);
+      if (found !== null) {
+        this.#names.clear();
+        return this.#admit(keyIndex, from, end, found);
+      }
     }
     this.#admittedWords = words;
     if (this.exists) {

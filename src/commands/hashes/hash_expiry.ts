@@ -182,7 +182,7 @@ function hsetex(c: CommandContext): void {
   if (!hash.admitPairs(1, from, (end - from) >> 1, expiresAtMs > 0)) return;
   let isSet = true;
   for (let i = from; i < end && isSet; i += 2) {
-    isSet = hash.set(1, i, i + 1, expiresAtMs) >= 0;
+    isSet = hash.setPair(1, i, expiresAtMs) >= 0;
   }
   if (hash.commit("hset", 1) && expiresAtMs > 0) hash.notifyFields("hexpire", 1, from, end, 2);
   if (isSet) reply.integer(1);

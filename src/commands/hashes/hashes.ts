@@ -31,7 +31,7 @@ function setPairs(c: CommandContext, name: string): number {
   if (pairs > 1 && !hash.admitPairs(1, 2, pairs)) return -1;
   let created = 0;
   for (let i = 2; i < c.argCount; i += 2) {
-    const added = hash.set(1, i, i + 1, 0);
+    const added = hash.setPair(1, i, 0);
     if (added < 0) {
       created = -1;
       break;
