@@ -96,6 +96,8 @@ Deno.test({
     });
     const errors: Error[] = [], large = "x".repeat(1_500_000);
     client.on("error", (error) => errors.push(error));
+    // Its first CLUSTER SLOTS has 1 s, and must not queue behind the loading of a node's HTTP code.
+    await client.ping();
     const untilMoved = (slots: string) =>
       until(
         () => `group 2 has ${slots}\n${group.output}`,

@@ -18,7 +18,10 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
     needsUnix("signals"),
     async () => {
       await using server = await startServer({ workers: 2, flags: ["--maxmemory", "1gb"] });
-      const value = payload(16 * MIB, 1), small = payload(500, 2), count = 30_000;
+      // Each exceeds the kernel's buffers, but takes little of the 5 s that a shutdown allows.
+      const value = payload(8 * MIB, 1);
+      const small = payload(5000, 2);
+      const count = 2000;
       using witness = await connect(server.port);
       using reader = await connect(server.port, { timeoutMs: 20_000 });
       using pipeliner = await connect(server.port, { timeoutMs: 20_000 });
@@ -46,7 +49,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
           return error instanceof Deno.errors.ConnectionRefused;
         }
       }, (isRefused) => isRefused);
-      const reply = new Uint8Array([...new TextEncoder().encode("$500\r\n"), ...small, 13, 10]);
+      const reply = new Uint8Array([...new TextEncoder().encode("$5000\r\n"), ...small, 13, 10]);
       // Looked at afterwards: the server waits for seconds only.
       const [large, replies] = await Promise.all([
         reader.readRaw(value.length),
