@@ -14,6 +14,10 @@ Deno.test("Users.set() leaves a user unchanged if any rule is invalid", () => {
     [["resetdbs"], /some databases is not supported/],
     [["(~a*", "+set"], /Unmatched parenthesis/],
     [["(~a*\t+set)"], /Syntax error/],
+    [["(~a) +get)"], /Syntax error/],
+    [["%X~a"], /Syntax error/],
+    [["+select|"], /Syntax error/],
+    [["~*", "~a"], /after the \* pattern/],
     [["(+nothing)"], /Unknown command/],
     [Array(ACL_SELECTORS_MAX + 1).fill("(+get)"), /at most \d+ selectors/],
   ];
@@ -38,4 +42,25 @@ Deno.test("rules that do not fit are refused, so that all workers keep the same 
   workers[1].refresh();
   assert.deepEqual(workers.map((users) => users.find("app")!.isOn), [true, true]);
   assert.throws(() => createUsers("#".repeat(2 ** 26)), /Cannot store users/);
+});
+
+Deno.test("a name that an ACL file could not hold is refused", () => {
+  const users = createUsers();
+  for (const name of ["", "a b", "a\nuser"]) assert.match(users.set(name, [])!, /Usernames can't/);
+});
+
+Deno.test("a user's line keeps the order in which its rules take effect", () => {
+  const users = createUsers();
+  const cases: [string[], string][] = [
+    [["+config|get", "-config", ""], "resetchannels -@all -config"],
+    [["%R~*", "%W~*"], "~* resetchannels -@all"],
+    [["~a", "%WR~*"], "~* resetchannels -@all"],
+    [["(~a", "~b", "+get)"], "resetchannels -@all (~a ~b resetchannels -@all +get)"],
+  ];
+  for (const [rules, expected] of cases) {
+    assert.equal(users.set("app", ["reset", ...rules]), null);
+    assert.equal(users.find("app")!.line, `user app off sanitize-payload ${expected}`);
+  }
+  assert.equal(users.set("app", ["reset"], true), null);
+  assert.match(users.find("app")!.line, / &\* /);
 });

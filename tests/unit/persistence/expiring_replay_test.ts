@@ -5,14 +5,20 @@ import { StoreAccess } from "../../support/store/store_access.ts";
 import { stateOf } from "../../support/store/store_state.ts";
 import { advance, FLAGS, restart, RING_BYTES, run } from "./restarts.ts";
 
-/** A write with a short TTL, and a later command that keeps its key alive. */
-const RESCUES: readonly (readonly [write: string, rescue: string])[] = [
+/** A value whose RENAME is logged without it. */
+const LARGE: string = "$".repeat(80);
+/** A write with a short TTL, and later commands that keep its key alive. */
+const RESCUES: readonly (readonly [write: string, ...rescue: string[]])[] = [
   ["SET a v EX 1", "PERSIST a"],
   ["SET b v EX 1", "EXPIRE b 1000"],
   ["SET c v EX 1", "GETEX c PERSIST"],
   ["HSETEX d EX 1 FIELDS 2 f v g v", "HPERSIST d FIELDS 1 g"],
   ["HSETEX e EX 1 FIELDS 2 f v g v", "HEXPIRE e 1000 FIELDS 1 g"],
   ["HSETEX f EX 1 FIELDS 1 f v", "HSET f g v"],
+  [`SET g ${LARGE} EX 1`, "RENAME g g2", "PERSIST g2"],
+  [`HSETEX h EX 1 FIELDS 2 f ${LARGE} g v`, "RENAME h h2", "HPERSIST h2 FIELDS 1 g"],
+  ["SET i v EX 1", "SET x v EX 1", "PERSIST i"],
+  ["SET j v EX 1", "SET jx v EX 1", "PERSIST j"],
 ];
 
 Deno.test("load() keeps the expired keys and fields that a later record rescues", () => {
@@ -20,7 +26,7 @@ Deno.test("load() keeps the expired keys and fields that a later record rescues"
   run(before, RESCUES.map(([write]) => write));
   // The fillers make replay delete expired keys before it reaches the rescues.
   for (let i = 0; i < 3; i++) run(before, [`SET filler${i} ${"$".repeat(600)} EX 1`]);
-  run(before, RESCUES.map(([, rescue]) => rescue));
+  run(before, RESCUES.flatMap(([, ...rescue]) => rescue));
   advance(before, 2000);
   const after = restart(before);
   assert.equal(after.replies("DBSIZE\r\n"), `:${RESCUES.length}\r\n`);

@@ -85,6 +85,12 @@ const SCENARIOS: Record<string, Scenario> = {
     } EXEC`,
     reads: "FT._LIST",
   },
+  "an effect with many fields in a compacted transaction": {
+    writes: `RPUSH from <400000>; HSET h f v; MULTI;
+      HSET h ${times(20, (i) => `f${i} v`)};
+      ${times(14, () => "COPY from k REPLACE;")} EXEC`,
+    reads: "HLEN h",
+  },
   "a transaction that exceeds the ring": {
     writes: `MULTI; ${times(300, (i) => `SET k${i} <7000>;`)} EXEC; MSET ${
       times(60, (i) => `m${i} <7000>`)

@@ -87,3 +87,11 @@ Deno.test("snapshot() replaces no file if the WAL stalls or fails", () => {
     assert.ok(disk.list().includes(segmentName(1)));
   }
 });
+
+Deno.test("snapshot() publishes nothing if the WAL stalls during the scan", () => {
+  const { disk, log, manager } = open();
+  const results = [true, false];
+  log.sync = () => results.shift()!;
+  assert.equal(manager.snapshot(0), "the WAL is stalled");
+  assert.deepEqual(filesOf(disk.list(), "snapshot"), []);
+});

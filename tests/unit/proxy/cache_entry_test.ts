@@ -44,3 +44,13 @@ Deno.test("ageS() rounds down to seconds, and is never negative", () => {
   const ages = [-5000, 999, 1000, 60_999].map((ageMs) => atAge(ageMs, () => ageS(STORED)));
   assert.deepEqual(ages, [0, 0, 1, 60]);
 });
+
+Deno.test("an answer with malformed headers or an impossible length is no entry", () => {
+  const faults = [{ headers: ["ab"] }, { headers: [null] }, { plainBytes: -9 }, {
+    plainBytes: 1e15,
+  }];
+  for (const fault of faults) {
+    const description = { ...STORED, headers: [], ...fault as object };
+    assert.equal(decodeAnswer(encodeEntry({ description, body: Uint8Array.of(1) })), null);
+  }
+});

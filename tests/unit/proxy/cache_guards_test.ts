@@ -5,6 +5,7 @@ import { APIS, LISTED, LLAMA_COMPLETION, rowsApi } from "../../../src/proxy/apis
 import { parseBody } from "../../../src/proxy/content/body_reader.ts";
 import { AnswerCheck } from "../../../src/proxy/policy/answer_check.ts";
 import { RequestPacer } from "../../../src/proxy/resources/request_pacer.ts";
+import { decodeAnswer, encodeEntry } from "../../../src/proxy/store/cache_entry.ts";
 import { withDigest } from "../../../src/proxy/versions/digest_history.ts";
 import { SharedVersions, VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
@@ -83,4 +84,51 @@ Deno.test("a stream of llama.cpp does not end with the first of several prompts"
     check.feed(encoder.encode(`data: ${JSON.stringify(event)}\n\n`));
   }
   assert.ok(check.isStreamComplete());
+});
+
+Deno.test("hits on an earlier release's entries suffice to notice a swap in Ollama", async () => {
+  using s = new VersionSimulation(CHAT);
+  s.model.fingerprint = () => "fp_ollama";
+  await s.expect("a", "miss 1");
+  await s.wait(5);
+  s.file = "";
+  s.store.values.delete(VERSIONS_KEY);
+  for (const [key, value] of s.store.values) {
+    const entry = decodeAnswer(value.slice())!;
+    delete entry.description.digest;
+    delete entry.description.named;
+    s.store.values.set(key, encodeEntry(entry));
+  }
+  s.restart();
+  await s.expect("a", "hit 1");
+  await s.wait(5);
+  s.model.weights = 2;
+  await s.wait(5);
+  await s.expect("a", "miss 2");
+});
+
+Deno.test("a version is not declared while the stored ones cannot be read", async () => {
+  using s = new VersionSimulation(CHAT);
+  await s.expect("a", "miss 1");
+  s.store.isDown = (key) => key === VERSIONS_KEY;
+  s.restart();
+  assert.match((await s.declare("2"))!, /^TRYAGAIN the stored model versions cannot be read/);
+});
+
+Deno.test("a deletion that Ollama refuses retires no answer", async () => {
+  using s = new VersionSimulation("/api/embed");
+  await s.expect("a", "miss 1");
+  s.model.password = "secret";
+  await s.post({ model: "m" }, {}, "/api/delete");
+  await s.expect("a", "hit 1");
+});
+
+Deno.test("a value that another client has overwritten is computed again", async () => {
+  for (const path of [CHAT, "/v1/embeddings"]) {
+    using s = new VersionSimulation(path);
+    await s.expect("a", "miss 1");
+    for (const value of s.store.values.values()) value[0] = 0;
+    s.model.weights = 2;
+    assert.match(await s.post(s.requestFor("a")), /^(?:miss|bypass) 2$/);
+  }
 });

@@ -121,3 +121,23 @@ Deno.test("long bodies are hashed in steps that do not disturb each other", asyn
   assert.ok((await keysOf(uploads[0])).current instanceof Promise);
   assert.equal(await countKeys(uploads), 2);
 });
+
+Deno.test("a request without a list of tensors keeps its ID in the key", async () => {
+  for (const rest of [{}, { inputs: "text" }]) {
+    const messages = ["1", "2"].map((
+      id,
+    ): Message => [Buffer.from(JSON.stringify({ id, ...rest })), {}]);
+    assert.equal(await countKeys(messages), 2);
+  }
+});
+
+Deno.test("a tensor in shared memory makes a request stateful", async () => {
+  const shared = { ...TENSOR, parameters: { shared_memory_region: "r" } };
+  const { request } = await keysOf([Buffer.from(JSON.stringify({ inputs: [shared] })), {}]);
+  assert.equal(request.isStateful, true);
+});
+
+Deno.test("the fields of a form with an ambiguous name are not trusted", async () => {
+  const { request } = await keysOf(form([['temperature"; name="other', "0"]]));
+  assert.equal(request.content!.form, undefined);
+});

@@ -21,6 +21,7 @@ import {
 } from "../../../../src/wal/files/segment.ts";
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
+import { PARALLEL_LOAD_WORDS, ParallelLoad } from "../../../../src/wal/recovery/parallel_load.ts";
 import { put, SERVER_ID, StateModel, writeEffect } from "../../../support/engine/log_maker.ts";
 import { ByteDisk } from "../../../support/faults/byte_disk.ts";
 
@@ -163,4 +164,26 @@ Deno.test("DirectoryWriter marks a segment with a rename, so that older releases
     return disk.bytesOf(writer.finish().files[0])[8];
   });
   assert.deepEqual(versions, [1, 2]);
+});
+
+Deno.test("a parallel load refuses a corrupt or truncated snapshot", () => {
+  const disk = new ByteDisk();
+  const writer = new DirectoryWriter({ disk, serverId: SERVER_ID });
+  for (const key of "abcd") writer.snapshotRecord(recordOf(key, "v".repeat(1.1e6)));
+  writer.beginLog(5);
+  writer.finish();
+  const changes: Change[] = [
+    (bytes) => bytes.fill(0, 1000, 1001),
+    (bytes) => bytes.fill(0, -FRAME_HEADER_BYTES),
+    (bytes) => bytes.subarray(0, -8),
+    frame("last", { segmentId: 1n }),
+    frame("last", { firstSequence: 9 }),
+  ];
+  for (const change of changes) {
+    const changed = disk.with(SNAPSHOT, change(disk.bytesOf(SNAPSHOT).slice()));
+    const words = new Int32Array(new SharedArrayBuffer(4 * PARALLEL_LOAD_WORDS));
+    const helpers = { parallel: new ParallelLoad(words), begin(): void {} };
+    const result = recover(changed, { take: () => null }, undefined, helpers);
+    assert.match("error" in result ? result.error : "loaded", /is corrupt/);
+  }
 });

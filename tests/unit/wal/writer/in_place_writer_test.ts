@@ -197,3 +197,22 @@ Deno.test("InPlaceWriter stops appending for a while after a write has stalled",
   nowMs += 100 * STALL_MS;
   assert.ok(isAppended());
 });
+
+Deno.test("InPlaceWriter wakes the WAL thread for each record that it leaves to it", () => {
+  for (const obstacle of ["slow disk", "taken role", "no descriptors", "no segment"]) {
+    const { disk, maker, ring, inPlace: [inPlace] } = start();
+    if (obstacle === "no segment") ring.endSegment();
+    if (obstacle === "taken role") ring.takeRole(ROLE_WAL_THREAD);
+    ring.setNumber("syncMsMean", obstacle === "slow disk" ? IN_PLACE_SYNC_MS_MAX : 0);
+    disk.open = () => {
+      throw Object.assign(new Error("Too many open files (os error 24)"), { code: "EMFILE" });
+    };
+    maker.group(put("a", "1"));
+    ring.wake = () => {
+      ring.releaseRole();
+      asLog(maker, () => maker.sync());
+    };
+    assert.equal(inPlace.write(), false, obstacle);
+    assert.deepEqual([ring.state, ring.isSynced(ring.tail)], [LOG_WORKING, true], obstacle);
+  }
+});

@@ -1,7 +1,7 @@
 // Edge cases of the WAL writer, on a directory in memory: unpublished records, and the prefilled
 // segment.
 import assert from "node:assert/strict";
-import { ROLE_WAL_THREAD } from "../../../../src/wal/wal_state.ts";
+import { REQUEST_SYNC, ROLE_WAL_THREAD } from "../../../../src/wal/wal_state.ts";
 import { LogWriter, makeSpare } from "../../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring, unitsOf } from "../../../../src/wal/ring.ts";
 import {
@@ -12,8 +12,9 @@ import {
 import { RECORD_HEADER_BYTES } from "../../../../src/wal/record.ts";
 import { assertSameBytes, payload } from "../../../support/data/payload.ts";
 import { FILE_HEADER_BYTES, segmentName } from "../../../../src/wal/files/segment.ts";
+import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { ByteDisk } from "../../../support/faults/byte_disk.ts";
-import { LogMaker, SERVER_ID } from "../../../support/engine/log_maker.ts";
+import { LogMaker, put, SERVER_ID, StateModel } from "../../../support/engine/log_maker.ts";
 import { SimulatedDisk } from "../../../support/faults/simulated_disk.ts";
 
 const GROUP = Uint8Array.of(0x92, 4, 0, 0xc0, 0xc0, 0xc0, 0xc0, 0xc0);
@@ -134,4 +135,37 @@ Deno.test("drain() reports a record that no frame can hold like a disk error, an
   assert.equal(disk.bytesOf(segmentName(1)).length, FILE_HEADER_BYTES);
   writer.abandon();
   assert.ok(ring.isEmpty);
+});
+
+Deno.test("a server starts after a crash between a WAL failure and the snapshot that repairs it", () => {
+  for (const step of ["close", "rotate", "rotateToNeededVersion", "adoptSpare"] as const) {
+    const disk = new ByteDisk();
+    const maker = new LogMaker(disk);
+    maker.group(put("kept", "1"));
+    maker.sync();
+    maker.group(put("lost", "1"));
+    maker.ring.setFailed("Input/output error");
+    maker.writer.abandon();
+    if (step !== "close") maker.writer.reopen();
+    maker.writer[step]();
+    const found = new StateModel();
+    const result = recover(disk, found);
+    if ("error" in result) assert.fail(`${step}: ${result.error}`);
+    assert.equal(found.toString(), maker.states[1]);
+  }
+});
+
+Deno.test("discard() leaves a record alone until it is published", () => {
+  const { ring, writer, reserve } = open();
+  const publish = reserve();
+  writer.discard();
+  assert.equal(ring.isEmpty, false);
+  publish();
+  writer.discard();
+  assert.deepEqual([ring.isEmpty, writer.sequence], [true, 2]);
+});
+
+Deno.test("a request to a stalled writer times out", () => {
+  const { ring } = open();
+  assert.equal(ring.waitDone(REQUEST_SYNC, ring.request(REQUEST_SYNC), 1), false);
 });
