@@ -29,6 +29,9 @@ Deno.test("users of --aclfile log in over TCP and HTTP, follow their rules, and 
     assert.equal(await status("/get?key=other", "app:pass"), 403);
     assert.equal(await status("/metrics", "app:pass"), 403);
     assert.equal(await status("/get?key=other", "default:all"), 200);
+    assert.notDeepEqual(plain(await admin.command("ACL", "LOG")), []);
+    assert.equal(plain(await admin.command("ACL", "LOG", "RESET")), "+OK");
+    assert.deepEqual(plain(await admin.command("ACL", "LOG")), []);
 
     assert.deepEqual(
       await overSocket(server.httpPort, [

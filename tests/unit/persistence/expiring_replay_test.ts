@@ -1,5 +1,6 @@
 // Replay deletes expired keys as it goes, except those whose TTL a later record removes or extends.
 import assert from "node:assert/strict";
+import { type Effect, LogMaker } from "../../support/engine/log_maker.ts";
 import { LoggedPath } from "../../support/engine/logged_path.ts";
 import { StoreAccess } from "../../support/store/store_access.ts";
 import { stateOf } from "../../support/store/store_state.ts";
@@ -31,4 +32,15 @@ Deno.test("load() keeps the expired keys and fields that a later record rescues"
   const after = restart(before);
   assert.equal(after.replies("DBSIZE\r\n"), `:${RESCUES.length}\r\n`);
   assert.equal(stateOf(new StoreAccess(after.memory), null), before.state);
+});
+
+Deno.test("load() leaves no empty collection if the WAL lacks the write that had refilled it", () => {
+  const before = new LoggedPath(FLAGS, RING_BYTES);
+  run(before, ["ZADD k 1 a"]);
+  // As after `wal repair` has dropped a ZADD, a ZREM names the last member.
+  const removal: Effect = { kind: "removeFields", database: 0, key: "k", names: ["a"] };
+  const next = new LogMaker(before.disk, 2);
+  next.group(removal);
+  next.sync();
+  assert.equal(restart(before).replies("DBSIZE\r\nTYPE k\r\n"), ":0\r\n+none\r\n");
 });

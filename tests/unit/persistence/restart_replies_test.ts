@@ -28,7 +28,7 @@ const SCENARIOS: Record<string, Scenario> = {
   "edited strings": {
     writes: `SET gone v; FLUSHALL; SET a <20000> EX 99; SETRANGE a 7 x; APPEND a <9>;
       SET b <400000> EX 99; APPEND b <100000>; SETRANGE b 600000 x; SET c <2000000>; SET d <9000>`,
-    reads: "STRLEN a; PTTL b; DBSIZE",
+    reads: "STRLEN a; PTTL b; DBSIZE; MEMORY USAGE d",
   },
   "compressed strings": {
     writes:

@@ -42,7 +42,7 @@ function open(onDurable = () => {}) {
     pause: changeAll,
     onDurable,
   });
-  return { disk, log, manager };
+  return { disk, log, manager, store: access.store };
 }
 
 Deno.test("a crash at any step of snapshot() leaves each concurrent write whole or absent", () => {
@@ -94,4 +94,23 @@ Deno.test("snapshot() publishes nothing if the WAL stalls during the scan", () =
   log.sync = () => results.shift()!;
   assert.equal(manager.snapshot(0), "the WAL is stalled");
   assert.deepEqual(filesOf(disk.list(), "snapshot"), []);
+});
+
+Deno.test("snapshot() scans again if a RENAME cancels it after its last pause", () => {
+  const { disk, manager, store } = open();
+  const attempts: number[] = [];
+  disk.fault = (operation, name) => {
+    if (operation === "sync" && name.startsWith("snapshot-")) store.renameGate.forceOpen();
+    return null;
+  };
+  assert.equal(manager.snapshot(0, (restarts) => attempts.push(restarts) === 1), null);
+  assert.deepEqual(attempts, [0, 1]);
+});
+
+Deno.test("snapshot() reports a disk error during a scan that RENAME could cancel", () => {
+  const { disk, manager } = open();
+  const faults = [{ error: new Error("Input/output error") }];
+  disk.fault = (operation, name) =>
+    operation === "write" && name.startsWith("snapshot-") ? faults.pop() ?? null : null;
+  assert.throws(() => manager.snapshot(0, () => true), /Input\/output error/);
 });

@@ -1,7 +1,7 @@
 // Which requests and answers the proxy admits, and the ID that each client finds in a shared answer.
 import assert from "node:assert/strict";
 import type { AnswerShape } from "../../../src/proxy/apis/api.ts";
-import { endpointFinder, isAllowed } from "../../../src/proxy/apis/endpoints.ts";
+import { endpointFinder, isAllowed, pathReason } from "../../../src/proxy/apis/endpoints.ts";
 import { classify, fieldsOf } from "../../../src/proxy/apis/request_kind.ts";
 import { findId, replaceId } from "../../../src/proxy/content/answer_id.ts";
 import { readShaped } from "../../../src/proxy/policy/shape_check.ts";
@@ -68,4 +68,11 @@ Deno.test("a client gets its own ID in the body and the headers of a stored answ
   for (const text of ['{"id","a"}', '{x":1,"id":"a"}', '{"x":{"id":"a"}}']) {
     assert.equal(findId(encoder.encode(text)), "absent", text);
   }
+});
+
+Deno.test("the proxy does not advise caching a path that changes a conversation", () => {
+  const reasons = ["/v1/chat", "/conversations/1/chat"].map((path) =>
+    pathReason({ method: "POST", url: `http://model.invalid${path}`, headers: [] })
+  );
+  assert.deepEqual(reasons, ["path /chat", "path"]);
 });

@@ -8,6 +8,8 @@ import { RequestPacer } from "../../../src/proxy/resources/request_pacer.ts";
 import { decodeAnswer, encodeEntry } from "../../../src/proxy/store/cache_entry.ts";
 import { withDigest } from "../../../src/proxy/versions/digest_history.ts";
 import { SharedVersions, VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
+import { plain } from "../../support/clients/resp_client.ts";
+import { EngineClient } from "../../support/engine/engine_client.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 
 const CHAT = "/v1/chat/completions";
@@ -131,4 +133,11 @@ Deno.test("a value that another client has overwritten is computed again", async
     s.model.weights = 2;
     assert.match(await s.post(s.requestFor("a")), /^(?:miss|bypass) 2$/);
   }
+});
+
+Deno.test("another body on a listed path counts as a new request", async () => {
+  using s = new VersionSimulation("/own", undefined, "--proxy-cache-path", "/own");
+  for (const row of [1, 2]) await s.post({ row });
+  const info = await new EngineClient(s.engine).pipeline([["INFO", "proxy"]]);
+  assert.match(String(plain(info[0])), /reason="new",count=2/);
 });

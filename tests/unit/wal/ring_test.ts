@@ -1,6 +1,7 @@
 // The WAL ring: every length at every offset, wrapping cursors, credit, and the consumer's view and
 // waits.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { createRingMemory, Ring, unitsOf } from "../../../src/wal/ring.ts";
 
 const RING_BYTES = 4096;
@@ -115,4 +116,12 @@ Deno.test("Ring.gather() times out, and does not wait if its target is already r
   ring.gather(0, FOR_EVER_MS);
   ring.gather(unitsOf(8), FOR_EVER_MS);
   assert.equal(ring.inFlightUnits, unitsOf(8));
+});
+
+Deno.test("sleepAsync() lasts until the ring is woken", async () => {
+  const ring = new Ring(createRingMemory(4096));
+  const sleeping = ring.sleepAsync(60_000, () => false);
+  assert.equal(await Promise.race([sleeping, setImmediate("asleep")]), "asleep");
+  ring.wake();
+  await Promise.all([sleeping, setImmediate()]);
 });

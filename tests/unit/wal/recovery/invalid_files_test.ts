@@ -187,3 +187,14 @@ Deno.test("a parallel load refuses a corrupt or truncated snapshot", () => {
     assert.match("error" in result ? result.error : "loaded", /is corrupt/);
   }
 });
+
+Deno.test("new records are numbered after a snapshot that is ahead of the only segment", () => {
+  const disk = new ByteDisk();
+  const writer = new DirectoryWriter({ disk, serverId: SERVER_ID });
+  writer.beginLog(1);
+  writer.record(recordOf("a"));
+  writer.finish();
+  const snapshot = directoryWith(SNAPSHOT, (bytes) => bytes).bytesOf(SNAPSHOT);
+  const result = recover(disk.with(SNAPSHOT, snapshot), new StateModel());
+  assert.equal("ok" in result && result.ok.nextSequence, 5);
+});

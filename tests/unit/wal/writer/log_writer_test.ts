@@ -16,6 +16,8 @@ import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { ByteDisk } from "../../../support/faults/byte_disk.ts";
 import { LogMaker, put, SERVER_ID, StateModel } from "../../../support/engine/log_maker.ts";
 import { SimulatedDisk } from "../../../support/faults/simulated_disk.ts";
+import { SEED } from "../../../support/seed.ts";
+import { randomFrom } from "../../../support/store/store_access.ts";
 
 const GROUP = Uint8Array.of(0x92, 4, 0, 0xc0, 0xc0, 0xc0, 0xc0, 0xc0);
 const GROUP_BYTES = 3;
@@ -168,4 +170,19 @@ Deno.test("discard() leaves a record alone until it is published", () => {
 Deno.test("a request to a stalled writer times out", () => {
   const { ring } = open();
   assert.equal(ring.waitDone(REQUEST_SYNC, ring.request(REQUEST_SYNC), 1), false);
+});
+
+Deno.test("the records before a switch to the prefilled segment survive a power cut", () => {
+  const disk = new SimulatedDisk();
+  const maker = new LogMaker(disk);
+  maker.group(put("a", "1"));
+  maker.write();
+  makeSpare(disk, SPARE_BYTES);
+  maker.writer.spareIsReady();
+  maker.writer.adoptSpare();
+  maker.group(put("b", "1"));
+  maker.sync();
+  const found = new StateModel();
+  assert.ok("ok" in recover(disk.afterPowerCut(randomFrom(SEED), 0), found));
+  assert.equal(found.toString(), maker.states.at(-1));
 });
