@@ -11,6 +11,7 @@ import { sleep } from "../../runtime/sleep.ts";
 /** The runtime releases a closed listener's port a few turns of the event loop later. */
 const REBIND_PAUSE_MS = 2;
 const REBIND_TRIES_MAX = 500;
+const IP_ADDRESS = /^[\d.]+$|:/;
 
 interface TlsPortsOptions {
   readonly config: Config;
@@ -75,7 +76,10 @@ export class TlsPorts {
 
   /** Keeps new clients away from the listeners that are about to be replaced. */
   #preferReplacements(): void {
-    const { tlsPort, httpsPort, proxyPort, isProxyTls, workerCount } = this.#options.config;
+    const { hosts, tlsPort, httpsPort, proxyPort, isProxyTls, workerCount } = this.#options.config;
+    // With two names for one address, one of the additional listeners would get all clients for good.
+    const addresses = new Set(hosts.filter((host) => IP_ADDRESS.test(host)));
+    if (hosts.length > Math.max(1, addresses.size)) return;
     for (const port of [tlsPort, httpsPort, isProxyTls ? proxyPort : null]) {
       if (port !== null) preferReplacementListeners(port, workerCount);
     }
