@@ -51,7 +51,8 @@ export class StreamTail {
   }
 
   #keep(piece: Uint8Array): void {
-    const kept = piece.length > TAIL_BYTES ? piece.subarray(-TAIL_BYTES) : piece;
+    // A long piece must get no second view; see `freePiece()`.
+    const kept = piece.length > TAIL_BYTES ? piece.slice(-TAIL_BYTES) : piece;
     const roomBytes = TAIL_BYTES - this.#at;
     if (kept.length <= roomBytes) this.#bytes.set(kept, this.#at);
     else {
