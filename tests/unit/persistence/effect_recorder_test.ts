@@ -4,7 +4,10 @@ import { WAL_RECORD_BYTES_MAX } from "../../../src/limits.ts";
 import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
+import { LoggedPath } from "../../support/engine/logged_path.ts";
+import { command } from "../../support/engine/replayed_path.ts";
 import { openStore, randomFrom, type StoreAccess } from "../../support/store/store_access.ts";
+import { FLAGS } from "./restarts.ts";
 
 const RING_BYTES = 2 ** 20;
 /** Longer than a group that lies in the ring. */
@@ -160,4 +163,72 @@ Deno.test("admit() and fitsRecord() count the blocks that the unpublished record
     recorder.fieldInBlock(name, 0, 1, 0, 0, 0, blockBytes);
   }
   assert.equal(recorder.admit(1000, 0), false);
+});
+
+Deno.test("admit() shares a nearly full disk between workers", () => {
+  const { access, ring, recorder } = open();
+  const other = new EffectRecorder(access.store, ring);
+  ring.setSpace(100_000);
+  assert.ok(!recorder.admit(1000, 0, 200_000), "a block counts");
+  assert.ok(recorder.admit(1000, 0, 60_000), "credit for later commands does not");
+  assert.ok(!other.admit(1000, 0, 60_000));
+  recorder.settle();
+  assert.ok(other.admit(1000, 0, 60_000));
+});
+
+Deno.test("a write that can never be logged is rejected without waiting for the ring", () => {
+  const { ring, recorder } = open();
+  assert.ok(ring.takeCredit(ring.capacityUnits));
+  for (const [bytes, blockBytes] of [[2 ** 30, 0], [1000, WAL_RECORD_BYTES_MAX + 1]]) {
+    assert.ok(recorder.admit(bytes, 0, blockBytes));
+    assert.ok(recorder.isTooLong(bytes));
+  }
+});
+
+Deno.test("a transaction cannot add to a record of the largest size", () => {
+  const { recorder } = open();
+  const name = viewOf(new Uint8Array(1));
+  for (let i = 0; i < 6; i++) recorder.fieldInBlock(name, 0, 1, 0, 0, 0, WAL_RECORD_BYTES_MAX / 6);
+  assert.equal(recorder.admitHeld(1000), false);
+});
+
+Deno.test("an eviction is not added to a record that has outgrown the ring", () => {
+  const { access, recorder } = open();
+  assert.ok(recorder.admit(LONG_BYTES, 0));
+  tell(recorder, access, LONG_BYTES - 2000);
+  assert.equal(recorder.admitEviction(0, 5000, 0), false);
+});
+
+Deno.test("only a transaction that exceeds the ring takes memory for its record", () => {
+  const { access: { store }, recorder } = open();
+  store.changeAtomically(() => {
+    assert.ok(recorder.hasSpaceFor(1000));
+    assert.equal(store.account.logBytes, 0);
+    assert.ok(recorder.hasSpaceFor(LONG_BYTES));
+  });
+});
+
+Deno.test("publish() logs nothing for a command without effects", () => {
+  const { ring, recorder } = open();
+  assert.ok(recorder.admit(1000, 0));
+  recorder.publish();
+  assert.ok(ring.isEmpty);
+});
+
+Deno.test("a write that was not admitted, or has no key, throws and leaves the ring intact", () => {
+  const { access, ring, recorder } = open();
+  assert.throws(() => recorder.put(0, access.key("missing")), /does not hold/);
+  assert.ok(ring.takeCredit(ring.capacityUnits));
+  recorder.flush(0);
+  assert.throws(() => recorder.publish(), /with credit for 0/);
+  assert.ok(ring.isEmpty);
+});
+
+Deno.test("a failed WAL frees the large values whose records it discards", () => {
+  const server = new LoggedPath(FLAGS, RING_BYTES);
+  const { account } = server.path.engine.store;
+  server.path.replies(command("SET", "k", "v".repeat(600_000)) + command("DEL", "k"));
+  assert.ok(account.usedBytes + account.logBytes > 600_000);
+  server.fail("Input/output error");
+  assert.ok(account.usedBytes + account.logBytes < 600_000);
 });

@@ -5,6 +5,7 @@ import { encode } from "@msgpack/msgpack";
 import { KEY_BYTES_BOUND } from "../../../src/config/flags.ts";
 import { EntryLoader } from "../../../src/persistence/entry_loader.ts";
 import * as K from "../../../src/wal/effect_kinds.ts";
+import { writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
 import { DirectoryWriter } from "../../../src/wal/files/directory_writer.ts";
 import { recover } from "../../../src/wal/recovery/recovery.ts";
 import { SERVER_ID } from "../../support/engine/log_maker.ts";
@@ -37,13 +38,14 @@ function put(key: string, value = "v", type: number = K.VALUE_STRING): Item {
 function load(
   effects: readonly Item[],
   access: StoreAccess = openStore({ shardCount: 1 }),
+  mergeBytesMax: number = 0,
 ): Loaded {
   const disk = new ByteDisk();
   const writer = new DirectoryWriter({ disk, serverId: SERVER_ID });
   writer.beginLog(1);
   for (const effect of effects) writer.record(encode(withBytes(effect), { useBigInt64: true }));
   writer.finish();
-  const loader = new EntryLoader(access.store, 1024);
+  const loader = new EntryLoader(access.store, 1024, undefined, 0, mergeBytesMax);
   const warnings: string[] = [];
   loader.longNames.onWarning = (text) => warnings.push(text);
   const result = recover(disk, loader);
@@ -157,4 +159,64 @@ Deno.test("a key that the store cannot hold gets a short name, which later effec
   const { access, warnings } = load([put(key), [K.EXPIRE, 0, key, TIME]]);
   const [, short] = /renamed to "(.*\{1\})"/.exec(warnings[0])!;
   assert.equal(stateOf(access, null), stateAfter(put(short), [K.EXPIRE, 0, short, TIME]));
+});
+
+Deno.test("a library or an index definition that does not fit stops the load", () => {
+  const access = openStore({ shardCount: 1 });
+  access.store.functions.put = () => false;
+  access.store.searches.put = () => false;
+  assert.match(load([[K.LIBRARY, "l", "code"]], access).error, /no memory for the library l/);
+  assert.match(
+    load([[K.SEARCH_INDEX, 0, "i", "{}"]], access).error,
+    /no memory for the search index i/,
+  );
+});
+
+Deno.test("the parts of a stream load in any order, and more than once", () => {
+  const merge = (...rows: string[]): Item => [K.MERGE_ROWS, 0, "k", 0, rows];
+  const older = merge("stream", "1-1 0-0 1 1", "1-1", "entry");
+  const newer = merge("stream", "2-2 0-0 2 1", "2-2", "entry");
+  assert.equal(stateAfter(newer, older, older), stateAfter(older, newer));
+});
+
+Deno.test("a large sorted set is in order, whatever the order of its logged members", () => {
+  const members = Array.from({ length: 1100 }, (_, i): Item[] => [`${10_000 + i}`, 0.5]);
+  const merge = (all: Item[][]): Item => [K.MERGE_SCORES, 0, "k", 0, all.flat()];
+  const expected = stateAfter(merge(members));
+  for (const logged of [members.toReversed(), [["10007", -0.5], ...members]]) {
+    assert.ok(stateOf(load([merge(logged)], undefined, 2 ** 20).access, null) === expected);
+  }
+});
+
+Deno.test("a bulk load keeps the parts of two keys apart whose names have one length", () => {
+  const effects = ["a", "b"].map((key): Item => [K.MERGE_MEMBERS, 0, key, 0, [key]]);
+  assert.equal(stateOf(load(effects, undefined, 2 ** 20).access, null), stateAfter(...effects));
+});
+
+Deno.test("a replica's snapshot can be loaded although it met collections that were just emptied", () => {
+  const { access, error } = load([
+    [K.MERGE_MEMBERS, 0, "set", 0, ["m"]],
+    [K.REMOVE_FIELDS, 0, "set", ["m"]],
+    [K.MERGE_SCORES, 0, "zset", 0, ["m", 0.5]],
+    [K.REMOVE_FIELDS, 0, "zset", ["m"]],
+    [K.MERGE_ELEMENTS, 0, "list", 0, [0.5, "e"]],
+    [K.REMOVE_ELEMENTS, 0, "list", [0.5, 0.5]],
+    [K.MERGE_FIELDS, 0, "hash", 0, ["f", 0, "v"]],
+    [K.REMOVE_FIELDS, 0, "hash", ["f"]],
+    put("kept"),
+  ]);
+  assert.equal(error, "");
+  const disk = new ByteDisk();
+  const { temporaryName, name, entries } = writeSnapshot({
+    disk,
+    store: access.store,
+    serverId: SERVER_ID,
+    sequence: 1,
+    table: Uint8Array.from({ length: 16 }, (_, i) => i),
+    pause(): void {},
+  });
+  disk.rename(temporaryName, name);
+  const after = openStore({ shardCount: 1 });
+  assert.ok("ok" in recover(disk, new EntryLoader(after.store, 1024)));
+  assert.deepEqual([entries, stateOf(after, null)], [1, stateAfter(put("kept"))]);
 });

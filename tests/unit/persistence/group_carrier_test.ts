@@ -23,3 +23,18 @@ Deno.test("a transaction's write is refused if its WAL record finds no memory", 
   );
   assert.deepEqual(admitted, [true, false]);
 });
+
+Deno.test("a reservation grows under any shard's lock, and all its memory is freed afterwards", () => {
+  const { store } = openStore({ shardCount: 2 });
+  const carrier = new GroupCarrier(store);
+  for (const shard of store.shards) {
+    const bytes = (shard.number + 1) * 2 ** 20;
+    store.lockWrite(shard);
+    assert.ok(carrier.reserve(bytes) && carrier.reserve(bytes / 2));
+    carrier.discard();
+    assert.ok(carrier.holds(bytes));
+    store.unlockWrite(shard);
+  }
+  carrier.discard();
+  assert.equal(store.account.logBytes, 0);
+});

@@ -1,7 +1,18 @@
-// A large snapshot is synced piece by piece, so that no single sync holds up the WAL.
+// What a snapshot contains, and the pieces in which it is written and synced.
 import assert from "node:assert/strict";
-import { SNAPSHOT_SYNC_BYTES, writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
-import { SERVER_ID } from "../../support/engine/log_maker.ts";
+import { SNAPSHOT_FRAME_BYTES } from "../../../src/limits.ts";
+import {
+  SNAPSHOT_SYNC_BYTES,
+  type SnapshotPart,
+  writeSnapshot,
+} from "../../../src/persistence/snapshot_writer.ts";
+import { scanFile } from "../../../src/wal/files/file_scan.ts";
+import { recover } from "../../../src/wal/recovery/recovery.ts";
+import { elements } from "../../support/engine/bulk_writes.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { SERVER_ID, StateModel } from "../../support/engine/log_maker.ts";
+import { command } from "../../support/engine/replayed_path.ts";
+import { ByteDisk } from "../../support/faults/byte_disk.ts";
 import { SimulatedDisk } from "../../support/faults/simulated_disk.ts";
 import { openStore } from "../../support/store/store_access.ts";
 
@@ -29,4 +40,72 @@ Deno.test("writeSnapshot() syncs after each SNAPSHOT_SYNC_BYTES, unless the file
     return syncs;
   };
   assert.deepEqual([countSyncs(false), countSyncs(true)], [2, 0]);
+});
+
+/** Returns a directory with only a snapshot of the server. */
+function snapshotOf({ engine }: EnginePath, options: { part?: SnapshotPart } = {}): ByteDisk {
+  const disk = new ByteDisk();
+  const { temporaryName, name } = writeSnapshot({
+    ...options,
+    disk,
+    store: engine.store,
+    serverId: SERVER_ID,
+    sequence: 1,
+    table: engine.services.settings.databaseTable(),
+    pause(): void {},
+  });
+  disk.rename(temporaryName, name);
+  return disk;
+}
+
+const TEXT: string = "v".repeat(20_000);
+/** Each of these is repeated until it has added 2 MB. */
+const WRITES: Record<string, (path: EnginePath, i: number) => unknown> = {
+  "short strings": (path, i) => path.replies(command("MSET", ...elements("HSET", i * 40, 40, 500))),
+  "long strings": (path, i) => path.replies(command("SET", i, TEXT)),
+  "compressed strings": (path, i) => path.replies(command("SET", i, TEXT)),
+  "one list": (path) => path.replies(command("RPUSH", "list", TEXT)),
+  "libraries": ({ engine }, i) => engine.store.functions.put(`${i}`, new Uint8Array(TEXT.length)),
+  "index definitions": ({ engine }, i) =>
+    engine.store.searches.put(0, `${i}`, new Uint8Array(TEXT.length)),
+};
+
+for (const [name, write] of Object.entries(WRITES)) {
+  Deno.test(`a snapshot of ${name} is written and read without a buffer of its size`, () => {
+    const flags = name.startsWith("compressed") ? ["--compress-min-bytes", "1024"] : [];
+    const path = new EnginePath(null, ["--maxmemory", "16mb", ...flags]);
+    for (let i = 0; i < 100; i++) write(path, i);
+    const disk = snapshotOf(path);
+    const frameBytes: number[] = [];
+    scanFile(disk.openToRead(disk.list()[0]), () => {}, (bytes) => frameBytes.push(bytes));
+    assert.ok(
+      frameBytes.length > 3 && Math.max(...frameBytes) < 2 * SNAPSHOT_FRAME_BYTES,
+      `${frameBytes}`,
+    );
+  });
+}
+
+Deno.test("the snapshot of a migration has only its keys, and no libraries or database map", () => {
+  const path = new EnginePath();
+  const { store } = path.engine;
+  path.replies("SET stays v\r\nSELECT 1\r\nSET moves v\r\n");
+  store.functions.put("library", Uint8Array.of(1));
+  const part: SnapshotPart = { has: (shard, ref) => store.copyKey(shard, ref).database === 1 };
+  const found = new StateModel();
+  assert.ok("ok" in recover(snapshotOf(path, { part }), found));
+  assert.deepEqual([[...found.entries.keys()], found.libraries.size, found.table], [
+    ["1:moves"],
+    0,
+    null,
+  ]);
+});
+
+Deno.test("a snapshot succeeds if a library is deleted after it was listed", () => {
+  const path = new EnginePath();
+  const { functions } = path.engine.store;
+  functions.put("kept", Uint8Array.of(1));
+  Object.defineProperty(functions, "names", { value: ["deleted", "kept"] });
+  const found = new StateModel();
+  assert.ok("ok" in recover(snapshotOf(path), found));
+  assert.deepEqual([...found.libraries.keys()], ["kept"]);
 });

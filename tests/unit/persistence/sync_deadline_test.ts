@@ -1,9 +1,10 @@
 // When writes wait for an overdue sync, and when they continue.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { UNSYNCED_MS_MAX } from "../../../src/limits.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
-import { FSYNC_INTERVAL } from "../../../src/wal/wal_state.ts";
+import { FSYNC_INTERVAL, FSYNC_NEVER } from "../../../src/wal/wal_state.ts";
 import { StoppedClock } from "../../support/stopped_clock.ts";
 import { openStore } from "../../support/store/store_access.ts";
 
@@ -72,3 +73,20 @@ for (const moment of ["before", "during"]) {
     assert.ok(wal.admitsAfter(0));
   });
 }
+
+Deno.test("evictions wait for an overdue sync too, but nothing waits under fsync never", () => {
+  const wal = new UnsyncedWal();
+  assert.ok(!wal.admitsAfter(AGE_MS_MAX + 1));
+  assert.ok(!wal.recorder.admitEviction(0, 100, wal.clock.nowMs));
+  wal.ring.fsync = FSYNC_NEVER;
+  assert.ok(wal.admitsAfter(HOUR_MS));
+});
+
+Deno.test("waitForSpace() does not spin while the ring is full and no sync is overdue", async () => {
+  const wal = new UnsyncedWal();
+  assert.ok(wal.ring.takeCredit(wal.ring.capacityUnits));
+  assert.ok(!wal.admitsAfter(0));
+  const woken = wal.recorder.waitForSpace();
+  assert.equal(await Promise.race([woken, setImmediate("waiting")]), "waiting");
+  wal.endSync();
+});

@@ -1,11 +1,17 @@
 // The snapshot thread's decisions, with the WAL loop on a simulated disk that fails on demand.
 import assert from "node:assert/strict";
 import { Clock } from "../../../src/clock.ts";
+import { SEGMENT_BYTES_MAX } from "../../../src/limits.ts";
 import type { Store } from "../../../src/store/store.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
 import { WalCompactor } from "../../../src/persistence/wal_compactor.ts";
 import { StoreParts } from "../../../src/persistence/ring_parts.ts";
-import { FSYNC_NEVER, ROLE_WAL_THREAD } from "../../../src/wal/wal_state.ts";
+import {
+  FSYNC_ALWAYS,
+  FSYNC_NEVER,
+  REQUEST_STOP,
+  ROLE_WAL_THREAD,
+} from "../../../src/wal/wal_state.ts";
 import { LogWriter } from "../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, LOG_WORKING, Ring } from "../../../src/wal/ring.ts";
 import { sequenceOfName } from "../../../src/wal/files/segment.ts";
@@ -31,6 +37,7 @@ class KeptLog {
   readonly releases: boolean[] = [];
   isAnswering = true;
   nowMs = 0;
+  freeBytes = Infinity;
   onPause: (store: Store) => void = () => {};
 
   constructor(readonly disk: SimulatedDisk, firstSequence = 1) {
@@ -46,7 +53,7 @@ class KeptLog {
     this.#loop = new WriterLoop({ ring, writer, waiting, nowMs, log });
     this.compactor = new WalCompactor({
       disk,
-      space: () => ({ freeBytes: Infinity, totalBytes: Infinity }),
+      space: () => ({ freeBytes: this.freeBytes, totalBytes: Infinity }),
       ring,
       store,
       serverId: SERVER_ID,
@@ -179,4 +186,69 @@ Deno.test("optional files may give up their space before a snapshot, and must if
   log.onPause = () => assert.fail(error);
   assert.equal(log.compactor.snapshot(), "Quota exceeded");
   assert.deepEqual(log.releases, [false, true]);
+});
+
+Deno.test("a failed snapshot leaves no file, and is repeated only after a pause", () => {
+  for (const hasWalFailed of [false, true]) {
+    const log = new KeptLog(new SimulatedDisk());
+    const { ring, compactor, disk } = log;
+    const failuresAfter = (ms: number): number => {
+      log.nowMs += ms;
+      log.turn();
+      compactor.check();
+      return ring.number("snapshotFailures");
+    };
+    ring.compactBytesMin = 1;
+    ring.compactPercent = 100;
+    log.set("a");
+    if (hasWalFailed) ring.failInPlace("Input/output error");
+    log.turn();
+    log.onPause = () => assert.fail("Input/output error");
+    assert.deepEqual([0, 999, 1].map(failuresAfter), [1, 1, 2]);
+    assert.deepEqual(disk.list().filter((name) => name.startsWith("snapshot-")), []);
+  }
+});
+
+Deno.test("a snapshot does not start if the sync before it fails", () => {
+  const log = new KeptLog(new SimulatedDisk());
+  const faults = [{ error: new Error("Input/output error") }];
+  log.set("a");
+  log.disk.fault = (operation) => operation === "sync" ? faults.pop() ?? null : null;
+  assert.equal(log.compactor.snapshot(), "the WAL has failed: Input/output error");
+  assert.deepEqual(log.files("snapshot"), []);
+});
+
+Deno.test("no snapshot is attempted after the WAL has stopped", () => {
+  const log = new KeptLog(new SimulatedDisk());
+  log.ring.compactBytesMin = 1;
+  log.ring.compactPercent = 100;
+  log.ring.request(REQUEST_STOP);
+  log.turn();
+  log.isAnswering = false;
+  log.compactor.check();
+  assert.deepEqual(log.lines, []);
+});
+
+Deno.test("a segment is prefilled only with ample space, and never again once a quota is hit", () => {
+  const log = new KeptLog(new SimulatedDisk());
+  const error = Object.assign(new Error("Quota exceeded"), { code: "EDQUOT" });
+  const filesCreatedAfter = (ms: number): string[] => {
+    const names: string[] = [];
+    log.disk.fault = (operation, name) => {
+      if (operation === "create") names.push(name);
+      return { error };
+    };
+    log.nowMs += ms;
+    log.compactor.check();
+    return names;
+  };
+  log.ring.fsync = FSYNC_ALWAYS;
+  log.freeBytes = 2 * SEGMENT_BYTES_MAX;
+  assert.deepEqual(filesCreatedAfter(0), []);
+  log.freeBytes = Infinity;
+  log.ring.setNumber("hasSpare", 1);
+  assert.deepEqual(filesCreatedAfter(60_000), [], "the last one is still unused");
+  log.ring.setNumber("hasSpare", 0);
+  assert.match(filesCreatedAfter(0).join(), /reserve.*,spare\.tmp$/);
+  assert.deepEqual(filesCreatedAfter(60_000), []);
 });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import { createRingMemory, Ring, unitsOf } from "../../../src/wal/ring.ts";
+import { until } from "../../support/polling.ts";
 
 const RING_BYTES = 4096;
 
@@ -124,4 +125,30 @@ Deno.test("sleepAsync() lasts until the ring is woken", async () => {
   assert.equal(await Promise.race([sleeping, setImmediate("asleep")]), "asleep");
   ring.wake();
   await Promise.all([sleeping, setImmediate()]);
+});
+
+Deno.test("a command that waits for the WAL continues once the ring or the disk has space", async () => {
+  const ring = new Ring(createRingMemory(RING_BYTES));
+  assert.ok(ring.takeCredit(ring.capacityUnits));
+  ring.setSpace(1);
+  for (const free of [() => ring.returnCredit(1), () => ring.setSpace(2 ** 20)]) {
+    const woken = ring.creditChanged(Infinity).then(() => "woken");
+    assert.equal(await Promise.race([woken, setImmediate("waiting")]), "waiting");
+    free();
+    await until(
+      "the wake-up",
+      async () => await Promise.race([woken, setImmediate("waiting")]) === "woken",
+    );
+  }
+});
+
+Deno.test("after mark(), an earlier sync does not count as a sync of the whole ring", () => {
+  const ring = new Ring(createRingMemory(RING_BYTES));
+  assert.ok(ring.isSynced(ring.tail));
+  ring.mark();
+  assert.ok(!ring.isSynced(ring.tail));
+});
+
+Deno.test("createRingMemory() refuses a size at which positions would not wrap correctly", () => {
+  assert.throws(() => createRingMemory(3 * RING_BYTES), /not a power of/);
 });

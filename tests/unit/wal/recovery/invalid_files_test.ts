@@ -2,6 +2,7 @@
 // `wal verify` must name the same problem.
 import assert from "node:assert/strict";
 import { encode } from "@msgpack/msgpack";
+import { reportEnd } from "../../../../src/persistence/loading.ts";
 import { RENAME } from "../../../../src/wal/effect_kinds.ts";
 import { DirectoryWriter } from "../../../../src/wal/files/directory_writer.ts";
 import { type FileScan, scanFile } from "../../../../src/wal/files/file_scan.ts";
@@ -22,7 +23,14 @@ import {
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { PARALLEL_LOAD_WORDS, ParallelLoad } from "../../../../src/wal/recovery/parallel_load.ts";
-import { put, SERVER_ID, StateModel, writeEffect } from "../../../support/engine/log_maker.ts";
+import { SnapshotShare } from "../../../../src/wal/recovery/snapshot_share.ts";
+import {
+  LogMaker,
+  put,
+  SERVER_ID,
+  StateModel,
+  writeEffect,
+} from "../../../support/engine/log_maker.ts";
 import { ByteDisk } from "../../../support/faults/byte_disk.ts";
 
 const SNAPSHOT: string = snapshotName(5);
@@ -197,4 +205,88 @@ Deno.test("new records are numbered after a snapshot that is ahead of the only s
   const snapshot = directoryWith(SNAPSHOT, (bytes) => bytes).bytesOf(SNAPSHOT);
   const result = recover(disk.with(SNAPSHOT, snapshot), new StateModel());
   assert.equal("ok" in result && result.ok.nextSequence, 5);
+});
+
+Deno.test("readFrameHeader() refuses impossible lengths and sequence numbers", () => {
+  const changes: [at: number, byte: number][] = [[0, 0], [4, 7], [13, 1], [23, 1], [31, 1]];
+  for (const [at, byte] of changes) {
+    const bytes = directoryWith(SEGMENT, (bytes) => bytes).bytesOf(SEGMENT);
+    bytes[FILE_HEADER_BYTES + at] = byte;
+    assert.equal(readFrameHeader(new DataView(bytes.buffer), FILE_HEADER_BYTES), null, `${at}`);
+  }
+});
+
+/** Returns a WAL whose first frame is corrupt, and is followed by what `proceed` writes. */
+function withCorruptFrame(proceed: (log: LogMaker) => void): ByteDisk {
+  const disk = new ByteDisk();
+  const log = new LogMaker(disk);
+  log.group(put("a", "1"));
+  log.sync();
+  proceed(log);
+  disk.bytesOf(segmentName(1))[FILE_HEADER_BYTES + FRAME_HEADER_BYTES] ^= 1;
+  return disk;
+}
+
+Deno.test("a corrupt frame is not truncated if it is known to have been synced", () => {
+  assert.match(
+    refusalOf(withCorruptFrame(({ writer }) => writer.rotate())).error,
+    /later segments follow/,
+  );
+  assert.match(
+    refusalOf(withCorruptFrame(({ writer }) => writer.close())).error,
+    /show that 1 was synced/,
+  );
+});
+
+Deno.test("the log reports a torn write and a missing end marker", () => {
+  const reportOf = (disk: ByteDisk): string => {
+    const result = recover(disk, new StateModel());
+    const lines: string[] = [];
+    assert.ok("ok" in result);
+    reportEnd(result.ok, (level, text) => lines.push(`${level}: ${text}`));
+    return lines.join();
+  };
+  assert.match(reportOf(withCorruptFrame(() => {})), /^warning: .* was torn at offset/);
+  assert.match(
+    reportOf(directoryWith(SEGMENT, (bytes) => bytes.subarray(0, -FRAME_HEADER_BYTES))),
+    /^info: .* not graceful/,
+  );
+  assert.equal(reportOf(directoryWith(SEGMENT, (bytes) => bytes)), "");
+});
+
+Deno.test("a thread that skips another's frames notices a truncated or foreign one", () => {
+  const cases: [Change, records: number][] = [
+    [(bytes) => bytes, 2],
+    [(bytes) => bytes.subarray(0, -8), -1],
+    [frame("first", { segmentId: 1n }), -1],
+  ];
+  for (const [change, records] of cases) {
+    const disk = directoryWith(SNAPSHOT, change);
+    const { segmentId } = scan(disk, SNAPSHOT).header!;
+    const parallel = new ParallelLoad(
+      new Int32Array(new SharedArrayBuffer(4 * PARALLEL_LOAD_WORDS)),
+    );
+    const share = new SnapshotShare(
+      disk.openToRead(SNAPSHOT),
+      segmentId,
+      new StateModel(),
+      parallel,
+    );
+    parallel.claimTurn();
+    assert.deepEqual([share.step(), parallel.hasError, share.declaredRecords()], [
+      false,
+      records < 0,
+      records,
+    ]);
+  }
+});
+
+Deno.test("a WAL that DirectoryWriter starts at a later sequence can be loaded", () => {
+  const disk = new ByteDisk();
+  const writer = new DirectoryWriter({ disk, serverId: SERVER_ID });
+  writer.beginLog(5);
+  writer.record(recordOf("a"));
+  writer.finish();
+  const result = recover(disk, new StateModel());
+  assert.equal("ok" in result && result.ok.nextSequence, 6);
 });

@@ -216,3 +216,42 @@ Deno.test("InPlaceWriter wakes the WAL thread for each record that it leaves to 
     assert.deepEqual([ring.state, ring.isSynced(ring.tail)], [LOG_WORKING, true], obstacle);
   }
 });
+
+Deno.test("InPlaceWriter throws a bug, instead of reporting a failed disk", () => {
+  const { disk, maker, ring, inPlace } = start();
+  maker.group(put("key", "value"));
+  disk.fault = () => ({ error: new TypeError("a bug") });
+  assert.throws(() => inPlace[0].append(), TypeError);
+  assert.equal(ring.state, LOG_WORKING);
+});
+
+Deno.test("InPlaceWriter leaves a segment alone after its end marker", () => {
+  const { disk, maker, inPlace } = start();
+  maker.group(put("key", "value"));
+  inPlace[0].append();
+  asLog(maker, () => maker.writer.close());
+  const { operations } = disk;
+  maker.group(put("key", "late"));
+  inPlace[0].append();
+  assert.equal(disk.operations, operations);
+});
+
+Deno.test("an idle worker closes a replaced segment, so that its deletion frees disk space", () => {
+  const { disk, maker, inPlace } = start();
+  const open = disk.open.bind(disk);
+  const closed: string[] = [];
+  disk.open = (name) => Object.assign(open(name), { close: () => closed.push(name) });
+  maker.group(put("key", "value"));
+  inPlace[0].append();
+  const old = disk.list();
+  asLog(maker, () => maker.writer.rotate());
+  inPlace[0].closeOldSegment();
+  assert.deepEqual(closed, old);
+});
+
+Deno.test("a thread without the writer role cannot write", () => {
+  const { maker, ring } = start();
+  maker.group(put("key", "value"));
+  assert.throws(() => maker.write(), /does not hold the writer role/);
+  assert.equal(ring.isEmpty, false);
+});

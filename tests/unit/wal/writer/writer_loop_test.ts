@@ -1,19 +1,23 @@
 // When the WAL thread makes records durable, judged by what a power cut leaves of them.
 import assert from "node:assert/strict";
+import { segmentName } from "../../../../src/wal/files/segment.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import {
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
   FSYNC_NEVER,
   REQUEST_ROTATE,
+  REQUEST_SPARE,
   REQUEST_STOP,
   REQUEST_SYNC,
   ROLE_FREE,
   ROLE_WAL_THREAD,
 } from "../../../../src/wal/wal_state.ts";
+import { makeSpare } from "../../../../src/wal/writer/log_writer.ts";
 import { WriterLoop } from "../../../../src/wal/writer/writer_loop.ts";
 import { LogMaker, put, StateModel } from "../../../support/engine/log_maker.ts";
 import { SimulatedDisk } from "../../../support/faults/simulated_disk.ts";
+import { until } from "../../../support/polling.ts";
 import { SEED } from "../../../support/seed.ts";
 import { randomFrom } from "../../../support/store/store_access.ts";
 
@@ -47,7 +51,7 @@ function open(fsync: number, segmentBytesMax = 2 ** 24) {
     const result = recover(disk.afterPowerCut(randomFrom(SEED), 0), new StateModel());
     return "ok" in result ? result.ok.records : assert.fail(result.error);
   };
-  return { disk, ring, time, publish, step, wait, writer };
+  return { disk, ring, time, publish, step, wait, writer, loop };
 }
 
 /** Starts a requested sync of one record. Each background sync lasts until `endSync()`. */
@@ -228,4 +232,74 @@ Deno.test("the WAL thread does not fall asleep after a write or a new setting th
     event();
     assert.ok(wait.isNeeded());
   }
+});
+
+Deno.test("the WAL thread reports the age of its oldest unsynced record, which limits writes", () => {
+  const { ring, time, publish, step } = open(FSYNC_INTERVAL);
+  const reported = [1, 100, 200, 1 + INTERVAL_MS].map((nowMs) => {
+    time.nowMs = nowMs;
+    publish();
+    step();
+    return ring.number("unsyncedSinceMs");
+  });
+  assert.deepEqual(reported, [0, 100, 100, 0]);
+});
+
+Deno.test("under fsync always no reply waits for a poll, even during a stream of writes", () => {
+  const { publish, step, wait } = open(FSYNC_ALWAYS);
+  for (let i = 0; i < 8; i++) {
+    publish();
+    step();
+    assert.notEqual(wait.ms, "poll");
+  }
+});
+
+Deno.test("requests, and a shutdown, do not wait for a disk that keeps failing", () => {
+  const { disk, ring, step } = open(FSYNC_INTERVAL);
+  disk.fault = () => ({ error: new Error("I/O error") });
+  ring.failInPlace("a worker's I/O error");
+  assert.throws(step, /cannot write the WAL.*a worker's I\/O error/);
+  for (const request of [REQUEST_SYNC, REQUEST_ROTATE, REQUEST_STOP]) {
+    const ticket = ring.request(request);
+    assert.ok(ring.hasRequests);
+    step();
+    assert.ok(ring.waitDone(request, ticket, 1));
+  }
+});
+
+Deno.test("a bug ends the WAL thread, instead of being retried as a disk error", () => {
+  for (const hasFailed of [false, true]) {
+    const { disk, ring, publish, step } = open(FSYNC_INTERVAL);
+    publish();
+    if (hasFailed) {
+      ring.failInPlace("I/O error");
+      assert.throws(step, /cannot write the WAL/);
+    }
+    disk.fault = () => ({ error: new TypeError("a bug") });
+    assert.throws(step, TypeError);
+  }
+});
+
+Deno.test("the first prefilled file is used at once, and a shutdown removes an unused one", () => {
+  const { disk, ring, publish, step } = open(FSYNC_ALWAYS);
+  const names = [1, 2].map(() => {
+    makeSpare(disk, 4096);
+    ring.request(REQUEST_SPARE);
+    step();
+    return disk.list();
+  });
+  assert.deepEqual(names, [[segmentName(1)], [segmentName(1), "spare.tmp"]]);
+  publish();
+  ring.request(REQUEST_STOP);
+  assert.deepEqual([step(), disk.list()], [1, [segmentName(1)]]);
+});
+
+Deno.test("the WAL thread lets the event loop end a background sync", async () => {
+  const { disk, ring, publish, loop } = open(FSYNC_NEVER);
+  disk.onSyncStart = (end) => setTimeout(end);
+  publish();
+  const ticket = ring.request(REQUEST_SYNC);
+  const running = loop.run(() => !ring.isDone(REQUEST_SYNC, ticket));
+  await until("the sync", () => ring.isSynced(ring.tail));
+  await running;
 });
