@@ -84,3 +84,11 @@ Deno.test("raise() advances the clock for all threads without changing reported 
   assert.equal(clock.steppedBackMs, HOUR_MS);
   assert.equal(clock.raise(10 * HOUR_MS + 705), 0);
 });
+
+Deno.test("keys that another node has expired stay expired if the system clock then steps back", () => {
+  let wall = 10 * HOUR_MS;
+  const clock = new Clock(createClockMemory(), () => wall);
+  clock.raise(wall + 500);
+  wall -= HOUR_MS;
+  assert.equal(clock.nowMs(), 10 * HOUR_MS + 500);
+});

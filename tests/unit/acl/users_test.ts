@@ -262,3 +262,14 @@ Deno.test("rules that modify a wildcard keep the rest of it", () => {
   assert.match(users.find("a")!.line, / on nopass /);
   assert.match(users.set("a", ["~more"]) ?? "", /after the \* pattern/);
 });
+
+Deno.test("ACL commands list each name once, count deleted users, and explain a denial", () => {
+  const path = new EnginePath();
+  const run = (line: string): string => path.replies(`${line}\r\n`);
+  path.engine.services.users.set("a", ["on", "+publish", "&news"]);
+  assert.equal(run("ACL CAT admin").match(/config\|set/g)?.length, 1);
+  assert.match(run("ACL DRYRUN a GET k"), /no permissions to run the 'get' command/);
+  assert.match(run("ACL DRYRUN a PUBLISH other m"), /no permissions to access the 'other' channel/);
+  assert.equal(run("ACL DRYRUN a PUBLISH news m"), "+OK\r\n");
+  assert.equal(createUsers(usersText("", "user a")).delete(["a", "missing"]), 1);
+});

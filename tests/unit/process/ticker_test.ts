@@ -106,3 +106,21 @@ Deno.test("evictionTask() checks rarely on a quiet server, and promptly on a bus
   hasMore = true;
   for (let i = 0; i < 3; i++) assert.ok(task() < EVICTION_POLL_MS);
 });
+
+Deno.test("evictionTask() visits all of its worker's shards in every pass, and no others", () => {
+  const visited: number[] = [];
+  const task = evictionTask({
+    shards: openStore({ shardCount: 4 }).store.shards,
+    workerIndex: 1,
+    workerCount: 2,
+    evict: ({ number }) => {
+      visited.push(number);
+      return false;
+    },
+    activity: () => visited.length,
+    isAsleep: () => false,
+    onTurn: () => {},
+  });
+  while (visited.length < 4) task();
+  assert.deepEqual(visited, [1, 3, 1, 3]);
+});

@@ -10,6 +10,11 @@ import {
   LFU_LOG_FACTOR_START,
 } from "../../../../src/config/eviction_policies.ts";
 import { rejuvenated, staleness } from "../../../../src/store/eviction/access.ts";
+import {
+  AccessClock,
+  ADDED_PER_REPORT,
+  createAccessClockMemory,
+} from "../../../../src/store/eviction/access_clock.ts";
 import { accessStamp, countAt, Evictor, setCounting } from "../../../../src/store/store.ts";
 import { openStore } from "../../../support/store/store_access.ts";
 import { checkInvariants } from "../../../support/store/store_invariants.ts";
@@ -187,4 +192,19 @@ Deno.test("LFU counts decay by one per lfu-decay-time, and survive a change of i
   });
   turn();
   assert.equal(counted(), before);
+});
+
+Deno.test("a restored key keeps its idle time, even one from before the server's start", () => {
+  const clock = new AccessClock(createAccessClockMemory());
+  const nowMs = 1_700_000_000_000;
+  clock.at(nowMs);
+  for (const idleS of [0, 1, 1000]) {
+    assert.equal(clock.idleS(clock.tickBefore(idleS, nowMs), nowMs), idleS);
+  }
+});
+
+Deno.test("the access clock does not wrap while a million keys are replaced", () => {
+  const clock = new AccessClock(createAccessClockMemory());
+  for (let added = 0; added < 2 ** 20; added += ADDED_PER_REPORT) clock.noteAdded(2 ** 20);
+  assert.equal(clock.tick, 4096);
 });

@@ -212,12 +212,8 @@ Deno.test("unused large values that have gathered in one shard are evicted befor
   for (const setting of ["allkeys-lru", "volatile-lru", "volatile-ttl", "allkeys-sieve"]) {
     for (const free of Object.values(WAYS)) {
       const cache = new FullStore(setting);
-      const { store, access } = cache;
-      store.changeAtomically(() => {
-        for (let i = 0; i < 40; i++) {
-          store.shards[1].placements.place(access.key(`large:${i}`).hash, 1);
-        }
-      });
+      const { access } = cache;
+      cache.place("large", 40);
       const large = cache.fill("large", 40, 60_000);
       const used = cache.fill("used", 200, 7000, LATER_MS + 1e6);
       cache.fill("lasting", setting.startsWith("volatile") ? 20 : 0, 10, 0);

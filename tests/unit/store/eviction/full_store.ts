@@ -89,6 +89,16 @@ export class FullStore {
     for (const key of keys) this.access.getKey(this.access.key(key), NOW_MS, stamp);
   }
 
+  /** Makes the keys of a later `fill()` gather in the second shard, as RENAME does. */
+  place(prefix: string, count: number): void {
+    const { store, access } = this;
+    store.changeAtomically(() => {
+      for (let i = 0; i < count; i++) {
+        store.shards[1].placements.place(access.key(`${prefix}:${i}`).hash, 1);
+      }
+    });
+  }
+
   protect(prefix: string): void {
     this.evictor.useRules(parseCacheRules(`${prefix}:* evict=no`) as CacheRules);
   }
@@ -116,14 +126,24 @@ export class FullStore {
     return this.store.account.limitBytes - this.store.account.usedBytes;
   }
 
-  /** Frees memory as a write does after it has failed `tries` times in the first shard. */
-  makeRoom(tries: number): boolean {
+  /** Runs `change` under the first shard's lock. */
+  inFirstShard<Result>(change: (shard: Shard) => Result): Result {
     const [shard] = this.store.shards;
     this.store.lockWrite(shard);
-    const isFreed = this.evictor.makeRoom(shard, tries);
+    const result = change(shard);
     this.log.publish();
     this.store.unlockWrite(shard);
-    return isFreed;
+    return result;
+  }
+
+  /** Frees memory as a write does after it has failed `tries` times in the first shard. */
+  makeRoom(tries: number, bytes = 0): boolean {
+    return this.inFirstShard((shard) => this.evictor.makeRoom(shard, tries, bytes));
+  }
+
+  /** Evicts up to `count` keys from the first shard, and returns their number. */
+  evict(count: number): number {
+    return this.inFirstShard((shard) => this.evictor.evict(shard, count));
   }
 
   /** Frees memory in a transaction on the first shard. */
