@@ -1,7 +1,13 @@
 // Which requests and answers the proxy admits, and the ID that each client finds in a shared answer.
 import assert from "node:assert/strict";
+import { hasOutput } from "../../../src/proxy/apis/answer_content.ts";
 import type { AnswerShape } from "../../../src/proxy/apis/api.ts";
-import { endpointFinder, isAllowed, pathReason } from "../../../src/proxy/apis/endpoints.ts";
+import {
+  endpointFinder,
+  isAllowed,
+  isInference,
+  pathReason,
+} from "../../../src/proxy/apis/endpoints.ts";
 import { classify, fieldsOf } from "../../../src/proxy/apis/request_kind.ts";
 import { findId, replaceId } from "../../../src/proxy/content/answer_id.ts";
 import { readShaped } from "../../../src/proxy/policy/shape_check.ts";
@@ -75,4 +81,20 @@ Deno.test("the proxy does not advise caching a path that changes a conversation"
     pathReason({ method: "POST", url: `http://model.invalid${path}`, headers: [] })
   );
   assert.deepEqual(reasons, ["path /chat", "path"]);
+});
+
+Deno.test("--proxy-other-paths no admits inference, but no path that only ends like it", () => {
+  const root = "http://model.invalid";
+  const cases = [["POST", "/predict", true], ["POST", "/api/delete", false], [
+    "GET",
+    "/admin;/models",
+    false,
+  ]] as const;
+  for (const [method, path, isAdmitted] of cases) {
+    assert.equal(isInference(method, root + path, root, false), isAdmitted, path);
+  }
+});
+
+Deno.test("a deeply nested answer does not overflow the stack", () => {
+  assert.equal(hasOutput(JSON.parse("[".repeat(50_000) + "]".repeat(50_000))), false);
 });

@@ -5,11 +5,10 @@ import { APIS, LISTED, LLAMA_COMPLETION, rowsApi } from "../../../src/proxy/apis
 import { parseBody } from "../../../src/proxy/content/body_reader.ts";
 import { AnswerCheck } from "../../../src/proxy/policy/answer_check.ts";
 import { RequestPacer } from "../../../src/proxy/resources/request_pacer.ts";
-import { decodeAnswer, encodeEntry } from "../../../src/proxy/store/cache_entry.ts";
+import { decodeAnswer, decodeOutput, encodeEntry } from "../../../src/proxy/store/cache_entry.ts";
 import { withDigest } from "../../../src/proxy/versions/digest_history.ts";
 import { SharedVersions, VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
-import { plain } from "../../support/clients/resp_client.ts";
-import { EngineClient } from "../../support/engine/engine_client.ts";
+import { AgedCache, BATCH, texts } from "../../support/proxy/simulation/aged_cache.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 
 const CHAT = "/v1/chat/completions";
@@ -138,6 +137,68 @@ Deno.test("a value that another client has overwritten is computed again", async
 Deno.test("another body on a listed path counts as a new request", async () => {
   using s = new VersionSimulation("/own", undefined, "--proxy-cache-path", "/own");
   for (const row of [1, 2]) await s.post({ row });
-  const info = await new EngineClient(s.engine).pipeline([["INFO", "proxy"]]);
-  assert.match(String(plain(info[0])), /reason="new",count=2/);
+  assert.match(await s.info(), /reason="new",count=2/);
+});
+
+Deno.test("a row whose index an earlier release did not check is computed again", async () => {
+  using s = new VersionSimulation("/rows", undefined, "--proxy-cache-rows", "/rows x=y");
+  s.answerWith(() => ({ y: [{ index: 7 }] }));
+  await s.post({ x: [1] });
+  for (const [key, value] of s.store.values) {
+    const entry = structuredClone(decodeOutput(value.slice())!);
+    delete entry.description.isIndexChecked;
+    s.store.values.set(key, encodeEntry(entry));
+  }
+  assert.deepEqual([await s.post({ x: [1] }), await s.post({ x: [1] })], ["miss", "hit"]);
+});
+
+Deno.test("a classifier's first answer is not stored if the version has changed meanwhile", async () => {
+  using s = new VersionSimulation("/classify");
+  s.answerWith(() => ({ model: "m", data: [[{ label: "a", score: 1 }]] }));
+  s.delayMs = 3000;
+  const pending = s.start({ input: ["a"] });
+  await s.wait(1);
+  await Promise.all([s.declare("2"), pending, s.wait(3)]);
+  assert.deepEqual([...s.store.values.keys()].filter((key) => key !== VERSIONS_KEY), []);
+});
+
+Deno.test("the model's error reaches a batch whose check has put its other vectors in doubt", async () => {
+  using s = await AgedCache.start(BATCH, 5);
+  s.model.weights = 9;
+  s.onAnswer = () => Object.assign(s.model, { status: 429 });
+  await s.expect(texts(0, 5).join(" "), "429");
+});
+
+Deno.test("saved model versions are not written again by requests that change none", async () => {
+  using s = new VersionSimulation("/api/embed");
+  await s.expect("a", "miss 1");
+  await s.post({}, {}, "/v2/repository/models/other/load");
+  await s.expect("a", "hit 1");
+  await s.wait(10);
+  s.file = "untouched";
+  s.store.onWrite = () => assert.fail("a key was written");
+  for (let i = 0; i < 3; i++) {
+    await s.expect("a", "hit 1");
+    await s.wait(5);
+  }
+  assert.equal(s.file, "untouched");
+  assert.doesNotMatch(s.log.join(), /cannot/);
+});
+
+Deno.test("a server that only imitates Ollama is not polled for every answer", async () => {
+  using s = new VersionSimulation("/api/embed");
+  const requests = s.answerWith(() => ({ embeddings: [[1, 0.5]] }));
+  for (let i = 0; i < 10; i++) {
+    await s.expect(`${i}`, "miss 1");
+    await s.wait(2);
+  }
+  assert.equal(requests.filter(({ input }) => input === undefined).length, 1);
+});
+
+Deno.test("a miss does not wait for Ollama's list if its model is known", async () => {
+  using s = new VersionSimulation("/api/embed");
+  await s.expect("first", "miss 1");
+  const { pollCount } = s.model;
+  await s.run(1, 5);
+  assert.equal(s.model.pollCount, pollCount);
 });

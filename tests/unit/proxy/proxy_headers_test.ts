@@ -1,6 +1,10 @@
 // The headers that the proxy derives from those of its clients and upstreams.
 import assert from "node:assert/strict";
-import { type Header, offeredEncodings } from "../../../src/proxy/messages/proxy_headers.ts";
+import {
+  forwardedHeaders,
+  type Header,
+  offeredEncodings,
+} from "../../../src/proxy/messages/proxy_headers.ts";
 
 Deno.test("offeredEncodings() returns those of gzip and br that the client accepts", () => {
   const cases: Record<string, string[][]> = {
@@ -15,4 +19,9 @@ Deno.test("offeredEncodings() returns those of gzip and br that the client accep
       assert.equal(offeredEncodings(lines), expected, values.join("|"));
     }
   }
+});
+
+Deno.test("forwardedHeaders() joins repeated lines, and drops those that Connection names", () => {
+  const lines: Header[] = [["b", "1"], ["connection", "X-Hop"], ["x-hop", "1"], ["b", "2"]];
+  assert.deepEqual(forwardedHeaders(lines), [["b", "1, 2"]]);
 });

@@ -1,7 +1,7 @@
 // A proxy on a simulated clock and store, in front of a `VersionedModel`. It can be restarted.
 import assert from "node:assert/strict";
 import { ProxyError } from "../../../../src/proxy/messages/proxy_error.ts";
-import { headerValue } from "../../../../src/proxy/messages/proxy_headers.ts";
+import { type Header, headerValue } from "../../../../src/proxy/messages/proxy_headers.ts";
 import { ProxyService } from "../../../../src/proxy/proxy_service.ts";
 import { Sweep } from "../../../../src/proxy/resources/sweep.ts";
 import type {
@@ -10,6 +10,8 @@ import type {
   UpstreamRequest,
 } from "../../../../src/proxy/upstream/upstream.ts";
 import { createMetricsMemory } from "../../../../src/telemetry/metrics.ts";
+import { plain } from "../../clients/resp_client.ts";
+import { EngineClient } from "../../engine/engine_client.ts";
 import { EnginePath } from "../../engine/engine_path.ts";
 import { outcomeOf, VersionedModel, versionedRequest } from "../versioned_model.ts";
 import { SimulatedClock } from "./simulated_clock.ts";
@@ -32,6 +34,10 @@ export class VersionSimulation implements Disposable {
   isDiskFull = false;
   /** Reports an answer that the proxy has received in full. */
   onAnswer: (answer: object) => void = () => {};
+  /** The headers of the model's answers. */
+  headers: Header[] = [["content-type", "application/json"]];
+  /** The last response that a client has received. */
+  last = { status: 0, text: "" };
   /** By default no vector is drawn for an audit. */
   random = (): number => 0.5;
   engine!: EnginePath["engine"];
@@ -129,8 +135,14 @@ export class VersionSimulation implements Disposable {
     const remoteAddr = { transport: "tcp", hostname: "127.0.0.1", port: 1 } as const;
     const request = new Request(`http://localhost${path}`, init);
     const response = await this.#service.handle(request, { remoteAddr });
-    const outcome = outcomeOf(response.headers.get("cache-status")!, await response.text());
-    return response.status === 429 ? "429" : outcome;
+    const { status } = response;
+    const cacheStatus = response.headers.get("cache-status")!;
+    const decoder = new TextDecoder();
+    let text = "";
+    // The proxy frees each piece once the runtime would have sent it.
+    for await (const piece of response.body ?? []) text += decoder.decode(piece, { stream: true });
+    this.last = { status, text };
+    return status === 429 ? "429" : outcomeOf(cacheStatus, text);
   }
 
   async post(json: object, headers = {}, path = this.path): Promise<string> {
@@ -156,6 +168,26 @@ export class VersionSimulation implements Disposable {
     while (count-- > 0) await this.expect(`${Math.random()}`, `miss ${weights}`, headers);
   }
 
+  /** Replaces the model's answers. A text is sent as it is. Returns the list of its later requests. */
+  answerWith<Body = { input: string[] }>(
+    answerOf: (request: Body) => object | string,
+    status = 200,
+  ): Body[] {
+    const requests: Body[] = [];
+    this.model.respond = (_, body) => {
+      requests.push(JSON.parse(body || "{}"));
+      const answer = answerOf(requests.at(-1)!);
+      return [status, typeof answer === "string" ? new TextEncoder().encode(answer) : answer];
+    };
+    return requests;
+  }
+
+  /** Returns the text of INFO proxy. */
+  async info(): Promise<string> {
+    const [reply] = await new EngineClient(this.engine).pipeline([["INFO", "proxy"]]);
+    return String(plain(reply));
+  }
+
   declare(version: string): Promise<string | null> {
     return this.engine.services.declareVersion!(this.url, version);
   }
@@ -179,14 +211,16 @@ export class VersionSimulation implements Disposable {
       if (early?.[0] === 0) return sink.onFailure(new ProxyError("upstreamFailed", "simulated"));
       sink.onHead({
         status: early?.[0] ?? 200,
-        headers: [["content-type", "application/json"]],
+        headers: this.headers,
         lengthBytes: Infinity,
         isCloseDelimited: false,
       });
       if (early === null) await this.clock.sleep(100);
       const [, answer] = early ?? respond();
       this.onAnswer(answer);
-      sink.onData(new TextEncoder().encode(JSON.stringify(answer)));
+      sink.onData(
+        answer instanceof Uint8Array ? answer : new TextEncoder().encode(JSON.stringify(answer)),
+      );
       sink.onEnd();
     });
     return { pause() {}, resume() {}, cancel: () => void (isCancelled = true) };
