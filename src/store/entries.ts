@@ -451,7 +451,6 @@ export function removeFound(shard: Shard, ref: number): void {
  */
 export function setExpiry(shard: Shard, ref: number, expiresAtMs: number): number {
   assertWriteLocked(shard);
-  assertWriteLocked(shard);
   if (!hasExpiry(shard, ref)) {
     if (expiresAtMs === 0) return ref;
     ref = addExpiryField(shard, ref);
