@@ -202,3 +202,15 @@ Deno.test("a miss does not wait for Ollama's list if its model is known", async 
   await s.run(1, 5);
   assert.equal(s.model.pollCount, pollCount);
 });
+
+Deno.test("a swap is noticed although the record of the checks cannot be stored", async () => {
+  using s = await AgedCache.start(BATCH, 2);
+  s.store.isDown = (key) => key.endsWith(":checks");
+  const write = s.store.write.bind(s.store);
+  s.store.write = (leases, entries) => {
+    assert.ok(leases.every(({ token }) => token > 0), "a write needs a lease");
+    return write(leases, entries);
+  };
+  s.model.weights = 9;
+  await s.expect(texts(0, 2).join(" "), "miss 9 9");
+});

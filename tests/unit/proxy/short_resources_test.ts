@@ -58,15 +58,16 @@ simulate("a large answer still hits while the buffers are full", async (s) => {
   assert.deepEqual([client.cache, client.text], ["hit", s.model.calls[0].text]);
 });
 
-simulate("the answer to a batch is relayed whole if it exceeds the buffers", async (s) => {
+simulate("the answer to a batch is relayed as it arrives if it exceeds the buffers", async (s) => {
   const client = await s.ask({ input: ["1"], max_tokens: 4 * PIECE_BYTES_MAX });
   const [call] = s.model.calls;
   s.fillBuffers(true);
   for (let i = 0; i < 40; i++) {
-    call.answer();
-    await s.clock.advance(10);
+    if (call.sent !== call.text) call.step();
+    await s.clock.advance(1);
   }
   assert.ok(client.text === call.text);
+  await s.finish();
   assert.equal(s.store.values.size, 0);
 });
 
