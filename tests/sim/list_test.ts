@@ -1,3 +1,4 @@
+// suite: long
 // Lists compared with a model, while segments split and merge, forms change and compaction moves
 // parts. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Stream commands through the engine, the recorder and the WAL writer. Replaying the WAL must
 // restore the same state, also onto snapshots taken while the streams changed.
 import assert from "node:assert/strict";

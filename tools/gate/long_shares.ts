@@ -23,6 +23,17 @@ export const CORE: readonly string[] = [
   "e2e/proxy/real_ollama",
   "unit/proxy/version_simulation",
   "sim/large_keys",
+  // These guard critical code, but would make `deno task test` too long.
+  "e2e/proxy/no_harm",
+  "sim/list",
+  "sim/log_of_streams",
+  "unit/engine/bulk_writes",
+  "unit/engine/repeated_names",
+  "unit/persistence/load_paths",
+  "unit/persistence/restart_replies",
+  "unit/proxy/model_versions",
+  "unit/proxy/vector_audits",
+  "unit/store/eviction/eviction_guarantees",
   // These take the most further conditions per second, as measured by `deno task coverage`.
   "crash/wal_tools",
   "e2e/persistence/module_files",

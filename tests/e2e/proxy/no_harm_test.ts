@@ -1,3 +1,4 @@
+// suite: long
 // The proxy stores no failure, repeats no side effect, and mixes no two models' results.
 import assert from "node:assert/strict";
 import { deflateSync, gzipSync } from "node:zlib";

@@ -1,3 +1,4 @@
+// suite: long
 // Writes of many elements evict nothing if they fit, and change nothing if they are refused.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";

@@ -1,3 +1,4 @@
+// suite: long
 // A long write that repeats its fields or members evicts only for the distinct ones.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";

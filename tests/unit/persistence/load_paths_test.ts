@@ -1,3 +1,4 @@
+// suite: long
 // Plain, bulk and parallel loading of a random snapshot all restore the data that was saved.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../../src/persistence/entry_loader.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // After a restart from the WAL or from a snapshot, a server gives the replies that it gave before.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../../src/persistence/entry_loader.ts";

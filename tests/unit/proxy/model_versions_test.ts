@@ -1,3 +1,4 @@
+// suite: long
 // A changed model retires its answers, on a simulated clock.
 import assert from "node:assert/strict";
 import { decodeAnswer, encodeEntry } from "../../../src/proxy/store/cache_entry.ts";

@@ -1,3 +1,4 @@
+// suite: long
 // The random audits of old vectors, on a simulated clock.
 import assert from "node:assert/strict";
 import { COUNTER } from "../../../src/telemetry/metrics.ts";

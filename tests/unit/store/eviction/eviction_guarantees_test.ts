@@ -1,3 +1,4 @@
+// suite: long
 // What eviction guarantees under every policy, through each entry point, with few keys and with many.
 import assert from "node:assert/strict";
 import { EVICTION_POLICIES } from "../../../../src/config/eviction_policies.ts";
