@@ -10,7 +10,7 @@ Deno.test("the fields of a large hash expire in waves, in HLEN at once and in me
   hash.run("HPERSIST h FIELDS 1 f200");
   for (const left of [11_900, 11_800, 1]) {
     clock.advance(1000);
-    // A read without the write lock has to count the expired fields.
+    // The second read uses the cached count of expired fields.
     assert.deepEqual([hash.run("HLEN h"), hash.run("HLEN h")], [`:${left}`, `:${left}`]);
     hash.sweep();
     assert.match(hash.run("INFO stats"), new RegExp(`expired_subkeys:${12_000 - left} `));
