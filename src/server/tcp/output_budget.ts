@@ -26,8 +26,14 @@ export interface BudgetClient {
 }
 
 const CHECK_INTERVAL_MS = 10;
-/** Above the limit, a client is disconnected if it has read nothing for this long. */
-const STALL_MS_MAX = 250;
+/**
+ * Above the limit, a client is disconnected if it has read nothing for this long. That allows for its
+ * garbage collection, or for a TCP retransmission.
+ */
+const STALL_MS_MAX = 1000;
+/** The same soon after an eviction, because each wave of stalled clients delays all commands. */
+const REPEATED_STALL_MS_MAX = 250;
+const RECENT_EVICTION_MS = 60_000;
 /** If commands have waited this long, the clients with the largest backlogs are disconnected. */
 const WAIT_MS_MAX = 3000;
 
@@ -49,6 +55,7 @@ export class OutputBudget {
   readonly #progress = new WeakMap<BudgetClient, { sentBytes: number; sinceMs: number }>();
   #largest: BudgetClient | null = null;
   #shortage: Shortage | null = null;
+  #evictedAtMs = -Infinity;
 
   constructor(clients: Iterable<BudgetClient>, limits: UnreadLimits, counters: Float64Array) {
     this.#clients = clients;
@@ -128,12 +135,15 @@ export class OutputBudget {
 
   #check(): void {
     const nowMs = performance.now(), isOverdue = nowMs - this.#shortage!.startMs >= WAIT_MS_MAX;
+    const isRepeated = nowMs - this.#evictedAtMs < RECENT_EVICTION_MS;
+    const stallMsMax = isRepeated ? REPEATED_STALL_MS_MAX : STALL_MS_MAX;
     for (const backlog of this.#measure()) {
-      const isStalled = this.#stalledMs(backlog.client, backlog, nowMs) >= STALL_MS_MAX;
+      const isStalled = this.#stalledMs(backlog.client, backlog, nowMs) >= stallMsMax;
       // Disconnect clients until the total is down to half of the limit, so that the next commands
       // do not wait again at once.
       if (!backlog.isWriting || !(isStalled || isOverdue) || !this.#exceeds(1 / 2)) continue;
       this.#counters[COUNTER.clientsEvicted]++;
+      this.#evictedAtMs = nowMs;
       backlog.client.dropAsSlow(
         `replies of all clients exceeded ${this.#limits.budgetBytes} bytes, ` +
           `${backlog.bytes} from this client`,
