@@ -109,8 +109,16 @@ function jsonLines(lines: readonly string[]): Record<string, unknown>[] {
 }
 
 function jsonTable(records: readonly Record<string, unknown>[]): LogTable {
-  const names = [...new Set(records.flatMap(Object.keys))];
-  const fieldOf = (value: unknown): string =>
-    typeof value === "string" ? value : JSON.stringify(value);
-  return { names, rows: records.map((record) => names.map((name) => fieldOf(record[name] ?? ""))) };
+  const flat = records.map((record) => new Map(fieldsOf(record)));
+  const names = [...new Set(flat.flatMap((fields) => [...fields.keys()]))];
+  return { names, rows: flat.map((fields) => names.map((name) => fields.get(name) ?? "")) };
+}
+
+/** Nested fields get names such as `params.q`. */
+function fieldsOf(record: object, prefix: string = ""): [name: string, text: string][] {
+  return Object.entries(record).flatMap(([key, value]): [string, string][] => {
+    const name = prefix + key;
+    if (typeof value !== "object" || value === null) return [[name, `${value ?? ""}`]];
+    return Array.isArray(value) ? [[name, JSON.stringify(value)]] : fieldsOf(value, `${name}.`);
+  });
 }

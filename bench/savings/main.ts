@@ -31,6 +31,8 @@ interface Options {
 
 const LOCAL_HOST = /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/;
 const SHOWN_CHARS_MAX = 200;
+/** The direct run comes first, and so pays for the model's warm-up. */
+const RELIABLE_CPU_S_MIN = 10;
 const COLUMNS = [
   "",
   "inputs computed",
@@ -124,6 +126,11 @@ async function compare(): Promise<void> {
     const costs = await replay(cache, workload);
     direct ??= costs;
     console.log(`| ${[cache.name, ...cellsOf(costs, direct)].join(" | ")} |`);
+  }
+  if (direct!.modelCpuS < RELIABLE_CPU_S_MIN) {
+    console.error(
+      `Warning: warm-up distorts the CPU times of so short a trace. Use one that takes the model at least ${RELIABLE_CPU_S_MIN} s.`,
+    );
   }
 }
 

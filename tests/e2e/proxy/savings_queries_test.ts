@@ -17,6 +17,7 @@ const FORMS: readonly (readonly [string, string, string?])[] = [
   ["", "177235920#\t@"],
   ["", "user#\t2026-03-01T10:00:0#Z\t@", "3"],
   ["", '{"id":#,"ts":177235920#000,"query":"@"}'],
+  ["", '{"ts":177235920#,"user":null,"tags":[#],"params":{"page":#,"q":"@"}}', "params.q"],
   ["Searches\n\nUser;Search term;Time\n", "user#;@;2026-03-01 10:00:0#,5"],
   ["Zeit;Suche\n", "2026-03-01 10:00:0#;@"],
   ["time,user,words\n", "2026-03-01 10:00:0#,user#,@", "words"],

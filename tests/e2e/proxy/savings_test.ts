@@ -37,6 +37,7 @@ Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t
       `--repo "${folder.path}" --from 2022-01-03 --weeks 4 --pid ${Deno.pid}`,
     );
     assert.match(output, /4 requests with 12 inputs, 4 of them distinct/);
+    assert.match(output, /warm-up distorts the CPU times/);
     assert.match(
       output,
       /direct \| 12 \|[^]*\n\| mayfly \| 8 \| [\d.]+ s \| [\d.]+ s \|.* 0\.0 % \|/,
