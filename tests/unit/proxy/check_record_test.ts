@@ -52,6 +52,23 @@ Deno.test("a record stays below 1 KB under any traffic, and covers all of its ro
   }
 });
 
+Deno.test("MFC3 has the documented layout", () => {
+  const value = valueOf("MFC3", [0.1, 2, 3, 4, 5, 6, 7, 8, 1, 10, 11, 12, 13, 14, 15]);
+  const record = {
+    noise: { distance: 0.1, measuredAtMs: 2 },
+    markedAtMs: 3,
+    doubtedAtMs: 4,
+    streak: { matchCount: 5, grossCount: 6, mismatchCount: 7 },
+    coverage: {
+      roundAtMs: 8,
+      bounds: [{ fromMs: 10, sizeMax: 11 }],
+      periods: [{ fromMs: 12, roundAtMs: 13, toMs: 14, sizeMax: 15 }],
+    },
+  };
+  assert.deepEqual(decodeRecord(value), record);
+  assert.deepEqual(encodeRecord(record, HEAP), value);
+});
+
 Deno.test("a match counts after any value has been read", () => {
   const { below } = randomFrom(SEED);
   const odd = [NaN, -1, Infinity, 0.5, 1e300];
