@@ -192,8 +192,13 @@ export class HashReader {
   get pieces(): number {
     const { c, hash } = this;
     if (!this.isOpen || !c.isLocked || hash.isOrdered || hash.isDue) return 0;
-    const isLong = hash.fieldCount > LONG_READ_ELEMENTS || hash.bytesBound(0) > LONG_READ_BYTES;
-    return isLong ? hash.segmentCount : 0;
+    return this.isLong ? hash.segmentCount : 0;
+  }
+
+  /** Whether the whole hash makes a long reply. Needs the lock. */
+  get isLong(): boolean {
+    const { hash } = this;
+    return hash.fieldCount > LONG_READ_ELEMENTS || hash.bytesBound(0) > LONG_READ_BYTES;
   }
 
   /**

@@ -95,9 +95,22 @@ function readCommand(parts: number) {
         read: (from, end) => replyPieces(c, parts, from, end),
       });
     }
-    replyHeader(c, parts, found === 0 ? 0 : hash.count());
-    if (found !== 0) hash.replyAll(parts);
+    if (found === 0) return replyHeader(c, parts, 0);
+    if (c.session.outputWait) replyInShortage(c, parts);
+    else replyWhole(c, parts);
   };
+}
+
+/** Makes a long reply wait for unread replies, although its hash cannot be read in pieces. */
+function replyInShortage(c: CommandContext, parts: number): void {
+  if (!c.isLocked) c.needsLock = true;
+  else if (!c.hash.isLong) replyWhole(c, parts);
+  else c.runners.longReads.run(c, { pieces: 1, read: () => replyWhole(c, parts) });
+}
+
+function replyWhole(c: CommandContext, parts: number): void {
+  replyHeader(c, parts, c.hash.count());
+  c.hash.replyAll(parts);
 }
 
 /**

@@ -245,7 +245,8 @@ export class Connection extends ClientSession
         waitFor = this.#untilRead();
         break;
       }
-      if ((waitFor = this.outputWait) !== null) break;
+      waitFor = this.#host.budget.commandWait;
+      if (waitFor !== null) break;
       batch.reset(input.bytes, input.view);
       batch.stagedAt = this.#upload?.stagedAt ?? -1;
       batch.stagedValue = this.#upload?.block ?? null;
@@ -460,7 +461,7 @@ export class Connection extends ClientSession
   // ---- writing ----------------------------------------------------------------------------------
 
   get outputWait(): Promise<void> | null {
-    return this.#host.budget.wait;
+    return this.#host.budget.longReadWait;
   }
 
   measureBacklog(): Backlog {

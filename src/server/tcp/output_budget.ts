@@ -4,6 +4,9 @@
 // for one long reply. Above this limit no client's commands run, until replies have been read or
 // the clients that hold them have been disconnected. The largest backlog does not count, so that
 // one client can always read the longest reply at its own pace.
+//
+// A client that seems stalled may only be collecting garbage or waiting for a TCP retransmission, so
+// a grace period precedes the first eviction. During it, only long reads wait.
 import { EqualReplies } from "../../engine/blocking/equal_replies.ts";
 import type { ReplyBuffer, ValueSource } from "../../protocol/reply_buffer.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
@@ -26,13 +29,12 @@ export interface BudgetClient {
 }
 
 const CHECK_INTERVAL_MS = 10;
-/**
- * Above the limit, a client is disconnected if it has read nothing for this long. That allows for its
- * garbage collection, or for a TCP retransmission.
- */
-const STALL_MS_MAX = 1000;
-/** The same soon after an eviction, because each wave of stalled clients delays all commands. */
-const REPEATED_STALL_MS_MAX = 250;
+/** Above the limit, a client counts as stalled if it has read nothing for this long. */
+const STALL_MS_MAX = 250;
+const GRACE_MS = 750;
+/** The grace period ends early once new replies take this fraction of the limit. */
+const GRACE_GROWTH_MAX = 1 / 8;
+/** No grace period applies this soon after an eviction, because each one delays long reads. */
 const RECENT_EVICTION_MS = 60_000;
 /** If commands have waited this long, the clients with the largest backlogs are disconnected. */
 const WAIT_MS_MAX = 3000;
@@ -41,6 +43,10 @@ const WAIT_MS_MAX = 3000;
 interface Shortage {
   readonly end: PromiseWithResolvers<void>;
   readonly startMs: number;
+  /** Resolves when the grace period begins or the shortage ends. */
+  resumption: PromiseWithResolvers<void>;
+  /** Null until the grace period has begun. */
+  grace: { readonly endsAtMs: number; readonly bytesMax: number } | null;
 }
 
 export class OutputBudget {
@@ -64,9 +70,20 @@ export class OutputBudget {
   }
 
   /** The promise that commands must wait for, or null if they may run. */
-  get wait(): Promise<void> | null {
+  get commandWait(): Promise<void> | null {
+    if (this.longReadWait === null || this.#isInGrace(performance.now())) return null;
+    return this.#shortage!.resumption.promise;
+  }
+
+  /** The same for commands that are about to build a long reply. */
+  get longReadWait(): Promise<void> | null {
     if (this.#shortage === null && this.#exceeds(1)) {
-      this.#shortage = { end: Promise.withResolvers(), startMs: performance.now() };
+      this.#shortage = {
+        end: Promise.withResolvers(),
+        startMs: performance.now(),
+        resumption: Promise.withResolvers(),
+        grace: null,
+      };
       // Only measure here. No client may be disconnected yet, because the caller is serving one.
       this.#measure();
       this.#continue();
@@ -103,7 +120,7 @@ export class OutputBudget {
    * commands does not stop them.
    */
   get isOverrun(): boolean {
-    return this.wait !== null && this.#exceeds(2);
+    return this.longReadWait !== null && this.#exceeds(2);
   }
 
   /** Whether the backlogs other than the largest exceed this multiple of the limit. */
@@ -130,18 +147,19 @@ export class OutputBudget {
   #continue(): void {
     if (this.#exceeds(1)) return void setTimeout(() => this.#check(), CHECK_INTERVAL_MS);
     this.#shortage!.end.resolve();
+    this.#shortage!.resumption.resolve();
     this.#shortage = null;
   }
 
   #check(): void {
     const nowMs = performance.now(), isOverdue = nowMs - this.#shortage!.startMs >= WAIT_MS_MAX;
-    const isRepeated = nowMs - this.#evictedAtMs < RECENT_EVICTION_MS;
-    const stallMsMax = isRepeated ? REPEATED_STALL_MS_MAX : STALL_MS_MAX;
     for (const backlog of this.#measure()) {
-      const isStalled = this.#stalledMs(backlog.client, backlog, nowMs) >= stallMsMax;
+      const isStalled = this.#stalledMs(backlog.client, backlog, nowMs) >= STALL_MS_MAX;
       // Disconnect clients until the total is down to half of the limit, so that the next commands
       // do not wait again at once.
       if (!backlog.isWriting || !(isStalled || isOverdue) || !this.#exceeds(1 / 2)) continue;
+      if (this.#shortage!.grace === null) this.#beginGrace(nowMs);
+      if (!isOverdue && this.#isInGrace(nowMs)) continue;
       this.#counters[COUNTER.clientsEvicted]++;
       this.#evictedAtMs = nowMs;
       backlog.client.dropAsSlow(
@@ -150,6 +168,20 @@ export class OutputBudget {
       );
     }
     this.#continue();
+  }
+
+  #beginGrace(nowMs: number): void {
+    const shortage = this.#shortage!;
+    const bytesMax = this.#totalBytes + this.#limits.budgetBytes * GRACE_GROWTH_MAX;
+    shortage.grace = { endsAtMs: nowMs + GRACE_MS, bytesMax };
+    shortage.resumption.resolve();
+    shortage.resumption = Promise.withResolvers();
+  }
+
+  #isInGrace(nowMs: number): boolean {
+    const { grace } = this.#shortage!;
+    if (grace === null || nowMs - this.#evictedAtMs < RECENT_EVICTION_MS) return false;
+    return nowMs < grace.endsAtMs && this.#totalBytes <= grace.bytesMax;
   }
 
   #stalledMs(client: BudgetClient, { sentBytes, isWriting }: Backlog, nowMs: number): number {

@@ -85,6 +85,29 @@ Deno.test("clients that stall on long replies are evicted, and the others are se
   for (const client of stalled) client.close();
 });
 
+for (const fieldCount of [100, 1000]) {
+  Deno.test(`short commands run while readers of ${fieldCount} long fields pause`, async () => {
+    await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
+    using other = await connect(server.port, { timeoutMs: 60_000 });
+    const value = new Uint8Array(12_000_000 / fieldCount);
+    const fields = Array.from({ length: fieldCount }, (_, i) => [`f${i}`, value]);
+    await other.command("HSET", "hash", ...fields.flat());
+    await other.command("HSET", "short", "f", "v");
+    const readers = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
+    for (const reader of readers) await reader.send(encodeCommand(["HGETALL", "hash"]));
+    await until(
+      "INFO runs above the limit, which leaves out the largest backlog",
+      () => infoNumber(other, "clients_output_buffer_bytes"),
+      (bytes) => bytes > 32 * MIB + 12_000_000,
+    );
+    assert.deepEqual(plain(await other.command("HGETALL", "short")), ["f", "v"]);
+    await Promise.all(readers.map(async (reader) => {
+      using client = reader;
+      assert.equal((await client.reply() as Reply[]).length, 2 * fieldCount);
+    }));
+  });
+}
+
 Deno.test("long replies to many reading clients take turns, and none is truncated", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
   using other = await connect(server.port);

@@ -7,45 +7,94 @@ import { SkippingClock } from "../../../support/faults/skipping_clock.ts";
 import { until } from "../../../support/polling.ts";
 
 const BACKLOG_BYTES = 100;
+const BUDGET_BYTES = 80;
 
-Deno.test("OutputBudget lets clients pause for a second, and less after an eviction", async () => {
-  using clock = new SkippingClock();
-  const clients = new Set<BudgetClient>();
-  const counters = new Float64Array(Math.max(...Object.values(COUNTER)) + 1);
-  const limits = { budgetBytes: BACKLOG_BYTES - 1 } as UnreadLimits;
-  const budget = new OutputBudget(clients, limits, counters);
-  let measurements = 0;
+/** A budget whose clients read nothing. It begins with the one whose backlog is exempt. */
+class StalledClients implements Disposable {
+  readonly clock = new SkippingClock();
+  readonly #clients = new Set<BudgetClient>();
+  readonly #counters = new Float64Array(Math.max(...Object.values(COUNTER)) + 1);
+  readonly budget = new OutputBudget(
+    this.#clients,
+    { budgetBytes: BUDGET_BYTES } as UnreadLimits,
+    this.#counters,
+  );
+  #measurementCount = 0;
 
-  function addClient(): void {
-    counters[COUNTER.outputBytesNow] += BACKLOG_BYTES;
-    clients.add({
-      measureBacklog() {
-        measurements++;
+  constructor() {
+    this.#add();
+  }
+
+  addBytes(bytes: number): void {
+    this.#counters[COUNTER.outputBytesNow] += bytes;
+  }
+
+  /** Adds a client that exceeds the limit, and returns once paused commands continue. */
+  async stall(): Promise<void> {
+    this.#add();
+    const wait = this.budget.commandWait;
+    assert.notEqual(wait, null);
+    assert.equal(await this.countAfter(0), 2);
+    assert.equal(await this.countAfter(249), 2);
+    assert.equal(this.budget.commandWait, wait);
+    await this.countAfter(1);
+    assert.equal(await isPending(wait), false);
+    assert.equal(this.budget.commandWait, null);
+  }
+
+  async countAfter(ms: number): Promise<number> {
+    const before = this.#measurementCount;
+    this.clock.skip(ms);
+    await until("the next check", () => this.#measurementCount > before);
+    return this.#clients.size;
+  }
+
+  #add(): void {
+    const client: BudgetClient = {
+      measureBacklog: () => {
+        this.#measurementCount++;
         return { bytes: BACKLOG_BYTES, sentBytes: 0, isWriting: true };
       },
-      dropAsSlow() {
-        counters[COUNTER.outputBytesNow] -= BACKLOG_BYTES;
-        clients.delete(this);
+      dropAsSlow: () => {
+        this.addBytes(-BACKLOG_BYTES);
+        this.#clients.delete(client);
       },
-    });
+    };
+    this.addBytes(BACKLOG_BYTES);
+    this.#clients.add(client);
   }
 
-  async function countClientsAfter(ms: number): Promise<number> {
-    const before = measurements;
-    clock.skip(ms);
-    await until("the next check", () => measurements > before);
-    return clients.size;
+  [Symbol.dispose](): void {
+    this.clock[Symbol.dispose]();
   }
+}
 
-  // The largest backlog is exempt.
-  addClient();
-  for (const [quietMs, pauseMsMax] of [[0, 1000], [59_000, 250], [60_000, 1000]]) {
-    clock.skip(quietMs);
-    addClient();
-    assert.notEqual(budget.wait, null);
-    assert.equal(await countClientsAfter(0), 2);
-    assert.equal(await countClientsAfter(pauseMsMax - 1), 2);
-    assert.equal(await countClientsAfter(1), 1);
-    assert.equal(budget.wait, null);
+async function isPending(wait: Promise<void> | null): Promise<boolean> {
+  return await Promise.race([wait, true]) === true;
+}
+
+Deno.test("OutputBudget delays only long reads during a grace period, which an eviction suspends", async () => {
+  using clients = new StalledClients();
+  for (const [quietMs, hasGrace] of [[0, true], [59_000, false], [60_000, true]] as const) {
+    clients.clock.skip(quietMs);
+    await clients.stall();
+    const wait = clients.budget.longReadWait;
+    assert.equal(await isPending(wait), hasGrace);
+    if (!hasGrace) continue;
+    assert.equal(await clients.countAfter(749), 2);
+    assert.equal(await clients.countAfter(1), 1);
+    assert.equal(await isPending(wait), false);
   }
+});
+
+Deno.test("OutputBudget ends a grace period once replies have grown by an eighth of the limit", async () => {
+  using clients = new StalledClients();
+  await clients.stall();
+  clients.addBytes(BUDGET_BYTES / 8);
+  assert.equal(await clients.countAfter(0), 2);
+  clients.addBytes(1);
+  const wait = clients.budget.commandWait;
+  assert.equal(await isPending(wait), true);
+  assert.equal(await clients.countAfter(0), 1);
+  assert.equal(await isPending(wait), false);
 });
