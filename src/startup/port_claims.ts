@@ -5,7 +5,13 @@
 // The lock is an abstract Unix socket, which the kernel releases when the process exits. Only Linux
 // has abstract sockets, and only there can two servers share a port.
 import { platform } from "../runtime/platform.ts";
-import { type Listen, type ProbedPorts, probePorts, refusesConnections } from "./port_probe.ts";
+import {
+  bindOrListen,
+  type Listen,
+  type ProbedPorts,
+  probePorts,
+  refusesConnections,
+} from "./port_probe.ts";
 import { sleep } from "../runtime/sleep.ts";
 
 /** How long to wait for another server to release the lock. */
@@ -20,7 +26,7 @@ export class PortClaims {
   readonly #tryLock: TryLock;
   readonly #locks: { close(): void }[] = [];
 
-  constructor(listen: Listen = Deno.listen, tryLock: TryLock = bindAbstractSocket) {
+  constructor(listen: Listen = bindOrListen, tryLock: TryLock = bindAbstractSocket) {
     this.#listen = listen;
     this.#tryLock = tryLock;
   }
@@ -41,7 +47,7 @@ export class PortClaims {
       }
       const lock = this.#tryLock(`\0mayfly-starts-on-port-${wanted}`);
       if (lock !== null) {
-        // A probe listens for a moment, and resets the clients that connect just then. A balancer
+        // Without glibc, a probe listens for a moment, and may reset a client. A balancer
         // in front of the proxy can pass on a refused POST, but not one that it has sent.
         const isFree = flag === "--proxy-port" && await refusesConnections(hosts, port);
         // Probe only under the lock: two simultaneous probes would each find the port in use.

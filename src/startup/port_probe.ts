@@ -2,6 +2,7 @@
 // a second server would silently share the port. The probe uses a plain bind, which fails even
 // against a listener that allows sharing.
 import { isLoopback } from "../config/loopback.ts";
+import { canBind } from "../runtime/port_binding.ts";
 
 /** The usable hosts and port. `skipped` lists hosts whose address family the machine lacks. */
 export interface ProbedPorts {
@@ -21,6 +22,12 @@ const UNPRIVILEGED_PORT_MIN = 1024;
 /** A listener with a full queue does not answer, and Windows takes seconds to report a refusal. */
 const REFUSAL_MS_MAX = 250;
 
+/** Listens only if a bind cannot tell, because closing a listener resets clients that have connected. */
+export const bindOrListen: Listen = (address) => {
+  if (address.port === 0 || !canBind(address.hostname, address.port)) return Deno.listen(address);
+  return { addr: { transport: "tcp", ...address }, close(): void {} };
+};
+
 /**
  * Binds and closes `port` on each host. Port 0 picks one port that is free on all hosts. An error
  * is one line that names the address and the remedy. `flag` is the option that set the port.
@@ -28,7 +35,7 @@ const REFUSAL_MS_MAX = 250;
 export function probePorts(
   hosts: readonly string[],
   port: number,
-  listen: Listen = Deno.listen,
+  listen: Listen = bindOrListen,
   flag = "--port",
 ): { readonly ok: ProbedPorts } | { readonly error: string } {
   for (let attempt = 1;; attempt++) {

@@ -114,6 +114,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "tcp_connect.ts",
     "span_redaction.ts",
     "exit_deadline.ts",
+    "port_binding.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { PortClaims } from "../../../src/startup/port_claims.ts";
-import type { Listen } from "../../../src/startup/port_probe.ts";
-import { needsUnix } from "../../support/needs.ts";
+import { type Listen, probePorts } from "../../../src/startup/port_probe.ts";
+import { needsLinux, needsUnix } from "../../support/needs.ts";
 import { freePort } from "../../support/servers/free_port.ts";
 
 /** A machine whose names and ports several servers share. */
@@ -78,5 +78,36 @@ Deno.test(
     assert.equal(listenCount, 0);
     using _other = Deno.listen({ hostname: HOSTS[0], port });
     assert.match(JSON.stringify(await claims.claim(HOSTS, port, "--proxy-port")), /address in use/);
+  },
+);
+
+Deno.test(
+  "PortClaims does not listen on a free port, and refuses a shared one",
+  needsLinux("glibc"),
+  async () => {
+    const { listen } = Deno;
+    const claim = (hosts: string[], port: number) =>
+      new PortClaims(undefined, () => ({ close(): void {} })).claim(hosts, port);
+    const probed = probePorts(["127.0.0.1", "0.0.0.0", "::1", "::"], 0);
+    assert.ok("ok" in probed);
+    for (const hostname of probed.ok.hosts) {
+      const port = freePort();
+      const hosts = [hostname];
+      const other = listen({ hostname, port, reusePort: true });
+      assert.match(JSON.stringify(await claim(hosts, port)), /address in use/);
+      using _client = await Deno.connect({
+        hostname: hostname.includes(":") ? "::1" : HOSTS[0],
+        port,
+      });
+      // The closed connection keeps the port, as after a restart.
+      (await other.accept()).close();
+      other.close();
+      Deno.listen = () => assert.fail("it listens");
+      try {
+        assert.deepEqual(await claim(hosts, port), { ok: { hosts, port, skipped: [] } });
+      } finally {
+        Deno.listen = listen;
+      }
+    }
   },
 );
