@@ -60,7 +60,11 @@ function tableWithoutKnownNames(
   const rows = rowsFrom(lines.slice(index), delimiter, delimiter !== "\t");
   const above = rowsOf(lines.slice(0, index).join("\n"), delimiter);
   if (rows === null || above === null || above.length > 1) return null;
-  if (above.length === 0) return { names: [], rows };
+  if (above.length === 0) {
+    const hasHeader = rows.length > 1 && !rows[0].some(isTime) &&
+      rows.slice(1).every((row) => row.some(isTime));
+    return hasHeader ? { names: rows[0], rows: rows.slice(1) } : { names: [], rows };
+  }
   return above[0].length === rows[0]?.length ? { names: above[0], rows } : null;
 }
 

@@ -1,14 +1,17 @@
 // The times in a log of queries.
 
-const DATE = String.raw`\d{4}[-/]\d\d?[-/]\d\d?`;
+const DATE = String.raw`(?:\d{4}[-/]\d\d?[-/]\d\d?|\d\d?\.\d\d?\.\d{4})`;
+const TIME_OF_DAY = String.raw`\d\d?:\d\d:\d\d(?:\.\d+)?`;
 const ZONE = String.raw`(?: ?(?:Z|UTC|GMT|[+-]\d\d(?::?\d\d)?))?`;
-/** The pattern of a date with the year first, which the time of day may follow. */
-export const TIME: string = String.raw`${DATE}(?:[T ]\d\d?:[\d:.]+(?: [AP]M)?${ZONE})?`;
+/** The pattern of a date such as 2026-03-01 or 1.3.2026, a time of day, or both. */
+export const TIME: string = String
+  .raw`(?:${DATE}(?:[T ]\d\d?:[\d:.]+(?: [AP]M)?${ZONE})?|${TIME_OF_DAY})`;
 const WHOLE_TIME = new RegExp(`^${TIME}$`);
+const WHOLE_TIME_OF_DAY = new RegExp(`^${TIME_OF_DAY}$`);
 const UNIX_SECONDS = /^[12]\d{9}(?:\.\d+)?$/;
 const UNIX_MS = /^[12]\d{12}$/;
 const DATE_OR_TIME = /\d?\d:\d\d:\d\d|\b\d{1,4}([-/.])\d\d?\1\d{2,4}\b/;
-const LEADING_SECONDS = String.raw`^\[?${DATE}[T ]\d\d:\d\d:\d\d`;
+const LEADING_SECONDS = String.raw`^\[?(?:${DATE}[T ])?\d\d:\d\d:\d\d`;
 
 /** Returns whether the text contains a date or a time of day, even one that cannot be parsed. */
 export function mentionsTime(text: string): boolean {
@@ -22,6 +25,11 @@ export function startsWithTime(text: string): boolean {
 
 export function isTime(field: string): boolean {
   return [WHOLE_TIME, UNIX_SECONDS, UNIX_MS].some((form) => form.test(normalized(field)));
+}
+
+/** Such a time cannot order the queries of a log, which may span several days. */
+export function lacksDate(time: string): boolean {
+  return time === "" || WHOLE_TIME_OF_DAY.test(normalized(time));
 }
 
 /** Returns Unix time in ms. Throws for forms such as 01/02/2026, which are ambiguous. */
@@ -49,5 +57,8 @@ export function withDecimalPoints(log: string): string {
 }
 
 function normalized(field: string): string {
-  return field.trim().replace(/(?<=:\d\d),/, ".");
+  return field.trim().replace(/(?<=:\d\d|^\d{10}),/, ".").replace(
+    /^(\d\d?)\.(\d\d?)\.(\d{4})/,
+    "$3/$2/$1",
+  );
 }

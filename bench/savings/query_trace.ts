@@ -1,7 +1,14 @@
 // The requests of a log of queries, which is a table or has one query per line.
 import { textOf } from "./file_text.ts";
 import { type LogTable, QUERY_NAME, tableOf, TIME_NAME } from "./log_table.ts";
-import { isTime, parseTime, startsWithTime, TIME, withDecimalPoints } from "./log_time.ts";
+import {
+  isTime,
+  lacksDate,
+  parseTime,
+  startsWithTime,
+  TIME,
+  withDecimalPoints,
+} from "./log_time.ts";
 import type { TracedRequest } from "./trace.ts";
 
 interface LoggedQuery {
@@ -33,10 +40,10 @@ function queriesOf(file: Uint8Array, column: string | undefined): LoggedQuery[] 
 
 function traceOf(queries: readonly LoggedQuery[]): TracedRequest[] {
   const trace: TracedRequest[] = [];
-  // A query without a time has that of the query before it, or else the first.
-  let atMs = parseTime(queries.find(({ time }) => time !== "")?.time ?? "1970-01-01");
+  // A query without a date has the time of the query before it, or else the first.
+  let atMs = parseTime(queries.find(({ time }) => !lacksDate(time))?.time ?? "1970-01-01");
   for (const { time, query } of queries) {
-    if (time !== "") atMs = parseTime(time);
+    if (!lacksDate(time)) atMs = parseTime(time);
     if (query.trim() !== "") trace.push({ atMs, inputs: [query] });
   }
   return trace.sort((a, b) => a.atMs - b.atMs);
@@ -60,10 +67,13 @@ function tableQueries(table: LogTable, column: string | undefined): LoggedQuery[
   const columns = [...rows[0].keys()].filter((i) =>
     QUERY_NAME.test(names[i] ?? "") || rows.some((row) => row[i].trim() !== "")
   );
-  const timeIndex = columns.find((i) => isTime(rows[0][i]) && startsWithTime(rows[0][i])) ??
-    columns.find((i) => TIME_NAME.test(names[i] ?? "")) ??
-    columns.find((i) => names.length === 0 && isTime(rows[0][i])) ??
-    columns.find((i) => rows.every((row) => startsWithTime(row[i])));
+  const timeIndex =
+    columns.find((i) =>
+      isTime(rows[0][i]) && startsWithTime(rows[0][i]) && !lacksDate(rows[0][i])
+    ) ??
+      columns.find((i) => TIME_NAME.test(names[i] ?? "")) ??
+      columns.find((i) => names.length === 0 && isTime(rows[0][i])) ??
+      columns.find((i) => rows.every((row) => startsWithTime(row[i])));
   const index = queryIndex(table, columns.filter((i) => i !== timeIndex), column);
   return rows.map((row) => ({
     time: timeIndex === undefined ? "" : row[timeIndex].trim(),

@@ -20,6 +20,10 @@ const FORMS: readonly (readonly [string, string, string?])[] = [
   ["", '{"ts":177235920#,"user":null,"tags":[#],"params":{"page":#,"q":"@"}}', "params.q"],
   ["Searches\n\nUser;Search term;Time\n", "user#;@;2026-03-01 10:00:0#,5"],
   ["Zeit;Suche\n", "2026-03-01 10:00:0#;@"],
+  ["Zeit;Suche\n", "13.03.2026 10:00:0#,5;@", "2"],
+  ["", "1.3.2026 10:00:0#,123 @"],
+  ["", "177235920#,5;@"],
+  ["time;query\n", "177235920#,5;@"],
   ["time,user,words\n", "2026-03-01 10:00:0#,user#,@", "words"],
   ["time,status,query\n", "2026-03-01 10:00:0#,200,@"],
 ];
@@ -39,6 +43,18 @@ Deno.test("queryTrace() separates times from queries", () => {
       line,
     );
   }
+});
+
+Deno.test("queryTrace() keeps the order of a log whose times have no date", () => {
+  for (const suffix of [",", ",5;", ",123 ", ",123,", ".5\t"]) {
+    assert.deepEqual(
+      queriesOf(`23:59:59${suffix}owl\n00:00:01${suffix}fox`),
+      ["owl", "fox"],
+      suffix,
+    );
+  }
+  const dated = "time,date,query\n09:00:00,2026-03-02,owl\n10:00:00,2026-03-01,fox";
+  assert.deepEqual(queriesOf(dated), ["fox", "owl"]);
 });
 
 Deno.test("queryTrace() keeps the punctuation and digits of queries", () => {
