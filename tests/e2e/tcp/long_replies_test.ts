@@ -85,6 +85,23 @@ Deno.test("clients that stall on long replies are evicted, and the others are se
   for (const client of stalled) client.close();
 });
 
+Deno.test("the replies of stalled transactions stay bounded", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
+  using other = await connect(server.port, { timeoutMs: 60_000 });
+  const fields = Array.from({ length: 120 }, (_, i) => [`f${i}`, new Uint8Array(100_000)]);
+  await other.command("HSET", "hash", ...fields.flat());
+  const stalled = await Promise.all(Array.from({ length: 12 }, () => connect(server.port)));
+  for (const client of stalled) await client.pipeline([["MULTI"], ["HGETALL", "hash"]]);
+  for (const client of stalled) await client.send(encodeCommand(["EXEC"]));
+  await until("some are evicted", async () => {
+    const info = await readInfo(other);
+    // The limit, its growth in a grace period, the largest reply and the one that crossed the limit.
+    assert.ok(info.number("clients_output_buffer_bytes") <= (32 + 4 + 12 + 12) * MIB);
+    return info.number("evicted_clients") > 0;
+  });
+  for (const client of stalled) client.close();
+});
+
 for (const fieldCount of [100, 1000]) {
   Deno.test(`short commands run while readers of ${fieldCount} long fields pause`, async () => {
     await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
