@@ -594,6 +594,8 @@ export const NODE_MESSAGES_WAITING_BYTES_MAX = 67_108_864;
 export const FORWARD_MS_MAX = 10_000;
 /** The timeout of one forwarding attempt. */
 export const FORWARD_ANSWER_MS = 5000;
+/** The same for a write. It cannot be repeated, so it must outlast a script's default time limit. */
+export const FORWARD_WRITE_MS = 10_000;
 /** The pause between forwarding attempts. */
 export const FORWARD_RETRY_MS = 20;
 /**

@@ -30,7 +30,7 @@ class NodeSession extends HttpSession {
   holders?: LeaseHolders;
   #signal: AbortSignal | null = null;
 
-  /** Cancels a waiting command once the other node has stopped waiting for its reply. */
+  /** Cancels a waiting command before it could outlast the other node's wait for its reply. */
   override abortSignal({ kind }: Wait): AbortSignal | null {
     if (kind.atInputEnd === "unwatched") return null;
     return this.#signal ??= AbortSignal.timeout(FORWARD_ANSWER_MS);

@@ -13,7 +13,12 @@ import { SLOT_NOT_SERVED, SLOTS_MOVING, wrongArity } from "../../protocol/error_
 import { Wait, WORK } from "../../commands/context/wait.ts";
 import type { Config } from "../../config/config.ts";
 import { copyReply } from "../../engine/blocking/copied_reply.ts";
-import { FORWARD_ANSWER_MS, FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
+import {
+  FORWARD_ANSWER_MS,
+  FORWARD_MS_MAX,
+  FORWARD_RETRY_MS,
+  FORWARD_WRITE_MS,
+} from "../../limits.ts";
 import {
   isLeading,
   type MemberFacts,
@@ -254,7 +259,7 @@ export class Forwarder implements ShardGroups {
     if (primary === undefined) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
     const reply = await this.#requests.ask(
       { group, level, database, holders, isGlide, args },
-      FORWARD_ANSWER_MS,
+      isRead ? FORWARD_ANSWER_MS : FORWARD_WRITE_MS,
       () => this.#membersOf(group).some((each) => isLeading(each) && each.epoch > primary.epoch),
     );
     const error = reply?.[0] === MINUS ? decoder.decode(reply) : "";
