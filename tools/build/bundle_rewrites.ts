@@ -5,10 +5,17 @@ import { applyEdits, type Edit } from "./code_edits.ts";
 import { functionScope } from "./function_scope.ts";
 import { lineMarksOf, lineTableOf, type SourceMap } from "./line_table.ts";
 import { plainMembers } from "./plain_members.ts";
+import { youngClosures } from "./young_closures.ts";
 
 type Rewrite = (code: string, folder: string) => Edit[];
 
-const REWRITES: readonly Rewrite[] = [lazyImports, lazyRequire, plainMembers, functionScope];
+const REWRITES: readonly Rewrite[] = [
+  lazyImports,
+  lazyRequire,
+  plainMembers,
+  youngClosures,
+  functionScope,
+];
 
 /**
  * Rewrites the modules in place. Throws if a rewrite matches in none of them, because the bundle

@@ -72,7 +72,7 @@ export class TermMatcher implements Matcher {
     else if (this.#terms.length > LOOKUPS_MAX) this.#termSet = new Set(this.#terms);
     if (fields[filter.fields[0]]?.type !== "TEXT") return this;
     const idf = scorer.idf(Math.min(this.estimate, corpus.documentCount), corpus);
-    const score = (document: Candidate) => {
+    this.score = (document: Candidate) => {
       let frequency = 0;
       for (const entry of this.#entries(document)) {
         const field = fields[dictionary.fieldOf(words[entry])];
@@ -80,12 +80,8 @@ export class TermMatcher implements Matcher {
       }
       return frequency === 0 ? 0 : scorer.term(frequency, idf, document, corpus);
     };
-    const positions = (document: Candidate) =>
+    this.positions = (document: Candidate) =>
       document.positionsOf(this.#entries(document).map((entry) => words[entry]));
-    // The closures above are assigned to constants first, because V8 allocates a function literal
-    // in the old generation if it is assigned directly to a property.
-    this.score = score;
-    this.positions = positions;
     return this;
   }
 
