@@ -91,7 +91,7 @@ export class LearnedVersions {
   }
 
   #shareOf({ scope }: RequestVersion, entry: AnyEntry): number {
-    return this.#recent.shareOf(scope, () => labelOf(entry));
+    return this.#recent.shareOf(scope, entry, labelOf);
   }
 
   /** Returns the record that describes the window so far, or null if the window is enough. */

@@ -39,11 +39,11 @@ export class RecentLabels {
     this.#words = new Uint32Array(memory);
   }
 
-  /** Returns the label's share of the scope's window, or 1 until that is full. */
-  shareOf(scope: Scope, label: () => number): number {
+  /** Returns the share of an entry's label in the scope's window, or 1 until that is full. */
+  shareOf<Entry>(scope: Scope, entry: Entry, labelOf: (entry: Entry) => number): number {
     const slot = this.#find(scope);
     if (slot < 0 || this.#words[slot + COUNT] < WINDOW) return 1;
-    const sought = label();
+    const sought = labelOf(entry);
     let count = 0;
     for (let i = 0; i < WINDOW; i++) if (this.#words[slot + LABELS + i] === sought) count++;
     return sought === 0 ? 1 : count / WINDOW;

@@ -63,8 +63,11 @@ export class EntryWriter extends ValueWriter {
     const space = this.space!;
     space.leftBytes -= lengthBytes;
     if (space.leftBytes < 0 || lengthBytes < 0) return lengthBytes;
-    const index = this.#spares.findIndex(({ length }) => length === lengthBytes);
-    return index < 0 ? space.memory.allocate(lengthBytes) : this.#spares.splice(index, 1)[0];
+    const spares = this.#spares;
+    for (let i = 0; i < spares.length; i++) {
+      if (spares[i].length === lengthBytes) return spares.splice(i, 1)[0];
+    }
+    return space.memory.allocate(lengthBytes);
   }
 }
 
