@@ -8,6 +8,7 @@ import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
 import { EngineClient } from "../../support/engine/engine_client.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../support/engine/parking_client.ts";
+import { replaceHandlers } from "../../support/faults/replaced_handlers.ts";
 
 const FIELDS = 20_000;
 
@@ -176,4 +177,24 @@ Deno.test("repeated long reads reuse their reply buffers", async () => {
   };
   for (let i = 0; i < 20; i++) await client.command("HKEYS", "h");
   assert.ok(chunks.size < 10, `${chunks.size} chunks`);
+});
+
+Deno.test("a read of a hash that waits for unread replies is queued once, under the lock", async () => {
+  const { engine } = new EnginePath();
+  const client = new ParkingClient(engine, 1);
+  await client.send(["HSET", "h", "field", "x".repeat(3_000_000)]);
+  const expected = await client.send(["HGETALL", "h"]);
+  const command = COMMANDS.get("hgetall");
+  const { run } = command;
+  const lockStates: boolean[] = [];
+  using _ = replaceHandlers(command, {
+    run(c: CommandContext) {
+      Object.assign(c.session, { outputWait: Promise.resolve() });
+      run(c);
+      Object.assign(c.session, { outputWait: null });
+      if (c.wait !== null) lockStates.push(c.isLocked);
+    },
+  });
+  assert.deepEqual(await client.send(["HGETALL", "h"]), expected);
+  assert.deepEqual(lockStates, [true]);
 });
