@@ -1,8 +1,7 @@
 // Rewrites a bundled module so that V8 allocates its closures in the young generation.
 //
-// V8 takes a function literal that is assigned to a property for a method, and allocates it in the old
-// generation. All that a request's callback refers to would then stay until a full collection. The
-// source cannot avoid this form, because the bundler produces it from class fields and constants.
+// src/runtime/short_lived.ts has the reason. This also covers libraries, and the assignments that the
+// bundler produces from constants.
 //
 //   a.b = () => c;    →    a.b = (0, () => c);
 import { parse } from "acorn";

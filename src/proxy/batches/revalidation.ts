@@ -3,6 +3,7 @@
 // Checks and vectors in doubt count as missing, so they share the batch's call with its new inputs.
 // Audits come last and have a call of their own, because further inputs could make that one fail.
 // A sample that matches keeps its entry, so that small changes of the model add up.
+import { shortLived } from "../../runtime/short_lived.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { Bytes } from "../messages/body_source.ts";
@@ -47,7 +48,7 @@ export class Revalidation {
   /** Null until a vector needs them. */
   checks: VectorChecks | null = null;
   readonly #samples = new Map<Slot, Sample>();
-  readonly #subject = (): string => subjectOf(this.parts, this.request);
+  readonly #subject = shortLived((): string => subjectOf(this.parts, this.request));
   /** As of the request's arrival. Vectors that grow old during its calls need no check. */
   readonly #freshSinceMs: number;
   readonly #unauditedSinceMs: number;

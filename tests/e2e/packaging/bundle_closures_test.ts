@@ -1,5 +1,5 @@
 // suite: long
-// The bundle that users run has had its closures rewritten.
+// Closures stay out of V8's old generation, where they would keep the objects of ended requests.
 import assert from "node:assert/strict";
 import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
 import { youngClosures } from "../../../tools/build/young_closures.ts";
@@ -11,4 +11,14 @@ Deno.test("no module of the bundle assigns a function literal to a property", as
   for (const path of paths) {
     assert.equal(youngClosures(Deno.readTextFileSync(ROOT + path)).length, 0, path);
   }
+});
+
+Deno.test("the proxy's source, which also runs unbundled, assigns closures with shortLived()", () => {
+  const paths = filesIn(ROOT, "src/proxy");
+  const assignment = /(^ {2}(readonly )?|\.)#?\w+ (\?\?)?= (async )?\(.*=>/m;
+  assert.ok(paths.length > 0);
+  assert.deepEqual(
+    paths.filter((path) => assignment.test(Deno.readTextFileSync(ROOT + path))),
+    [],
+  );
 });
