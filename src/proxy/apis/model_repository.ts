@@ -1,7 +1,7 @@
 // The requests that load and unload a model (Triton, KServe, MLServer) or an adapter (vLLM,
 // llama.cpp), and the paths by which other requests name a model.
 import { unescape } from "node:querystring";
-import { memoized } from "../../bytes/memoized.ts";
+import { memoized, remembered } from "../../bytes/memoized.ts";
 import { membersOf, shortValue, wholeSpan } from "../messages/json_spans.ts";
 import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 
@@ -20,9 +20,9 @@ const MODEL_SEGMENT = /(?<=\/models\/)[^/]+/g;
 const VERB = /:\w+$/;
 
 /** Whether a POST to this URL loads or unloads a model or an adapter. */
-export function changesModel(url: string): boolean {
-  return CHANGE.test(url) || ADAPTER_CHANGE.test(url);
-}
+export const changesModel: (url: string) => boolean = remembered((url) =>
+  CHANGE.test(url) || ADAPTER_CHANGE.test(url)
+);
 
 /** Whether this is llama.cpp's URL, at which a POST sets the adapters and a GET lists them. */
 export function listsAdapters(url: string): boolean {
@@ -32,16 +32,15 @@ export function listsAdapters(url: string): boolean {
 
 /** Returns what a POST changes, or null. `body` is empty if it is unknown. */
 export function repositoryChangeOf(url: string, body: Uint8Array): RepositoryChange | null {
+  if (!changesModel(url)) return null;
   const match = CHANGE.exec(url);
   if (match === null) return adapterChangeOf(url, body);
   const [, root, name, action] = match;
   return { root, model: unescape(name), action: action as RepositoryChange["action"] };
 }
 
-function adapterChangeOf(url: string, body: Uint8Array): RepositoryChange | null {
-  const match = ADAPTER_CHANGE.exec(url);
-  if (match === null) return null;
-  const [, root, version, action] = match;
+function adapterChangeOf(url: string, body: Uint8Array): RepositoryChange {
+  const [, root, version, action] = ADAPTER_CHANGE.exec(url)!;
   // Only on vLLM, whose routes are below /v1, does each request name its adapter as its model.
   const members = version && action ? membersOf(body, wholeSpan(body), FIELDS_MAX) : null;
   const name = shortValue(body, members?.findLast((member) => member.name === "lora_name"));
