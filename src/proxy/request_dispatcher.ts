@@ -113,7 +113,7 @@ export class RequestDispatcher {
     return await this.#passThrough(routed, body, cause, state);
   }
 
-  async #passThrough(
+  #passThrough(
     routed: RoutedRequest,
     body: Bytes | BodySource,
     reason: BypassReason,
@@ -124,12 +124,12 @@ export class RequestDispatcher {
     const explained = reason === "path" && !routed.isBypassed ? pathReason(target) : reason;
     if (directives.onlyIfCached) {
       if (!(body instanceof Uint8Array)) body.close();
-      return notCached(report, explained, `it is not cacheable (${reason})`);
+      return Promise.resolve(notCached(report, explained, `it is not cacheable (${reason})`));
     }
     report.settle({ kind: "bypass", cause: reason, reason: explained });
     const isUnrepeatable = body !== NO_BYTES &&
       mayHaveSideEffects(routed.endpoints.at(0)?.api, reason);
-    return await versions.relay(base, target, body, (presence = client) =>
+    return versions.relay(base, target, body, (presence = client) =>
       passThrough(
         upstream,
         sentBy(client, target, isUnrepeatable),

@@ -265,8 +265,13 @@ export class UpstreamConnection extends PauseGate implements Transport, Swept {
 
   #leavePool(): void {
     if (this.sweepIndex < 0) return;
-    const index = this.#list.lastIndexOf(this);
-    if (index >= 0) this.#list.splice(index, 1);
+    const list = this.#list;
+    const index = list.lastIndexOf(this);
+    if (index >= 0) {
+      // `splice()` may change the array's hidden class, and V8 then compiles the request path again.
+      for (let at = index + 1; at < list.length; at++) list[at - 1] = list[at];
+      list.pop();
+    }
     this.#pool.sweep.delete(this);
   }
 }
