@@ -7,7 +7,7 @@ import { assertSmokeCheck } from "./smoke_run.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
 /** Code for each rewrite of the bundle to match. */
-const REWRITTEN = 'import("./lazy.cjs"); console.log(class { #a() {} });';
+const REWRITTEN = 'import("./lazy.cjs"); console.log(class { #a() {} }); self.b = () => {};';
 
 /** A project with the real configuration in a folder whose name has a space and non-ASCII letters. */
 async function withProject(paths: string[], use: (root: string) => Promise<void>): Promise<void> {
@@ -47,7 +47,7 @@ Deno.test("serverEntry() rebuilds after a change, and falls back to the source w
     assert.equal(await entryOf("console.log(1234);", ""), "src/main.ts");
     assert.match(
       warnings.pop()!,
-      /lazyImports\(\), lazyRequire\(\), plainMembers\(\) matched nothing/,
+      /lazyImports\(\), lazyRequire\(\), plainMembers\(\), youngClosures\(\) matched nothing/,
     );
     assert.equal(await entryOf('import "./missing.ts";'), "src/main.ts");
     assert.equal([...Deno.readDirSync(`${root}dist/serve`)].length, 2);
