@@ -272,6 +272,21 @@ test("silent and idle connections end by the sweep's clock", async (server, clie
   await peer.closed();
 });
 
+test("closeIdle() closes one connection at a time, the oldest first", async (server, client) => {
+  const exchanges = [];
+  for (let i = 0; i < 3; i++) exchanges.push({ call: client.send(), ...await server.next() });
+  for (const { call, peer } of exchanges) {
+    await peer.write(OK + sized("ab"));
+    await call.result;
+    await nextTurn();
+  }
+  for (const { peer } of exchanges) {
+    assert.ok(client.upstream.closeIdle());
+    await peer.closed();
+  }
+  assert.ok(!client.upstream.closeIdle());
+});
+
 test("the connect timeout covers a lookup that never ends", async (_, client) => {
   const { connect } = Deno;
   Object.assign(Deno, { connect: () => new Promise(() => {}) });
