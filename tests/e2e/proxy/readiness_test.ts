@@ -58,6 +58,8 @@ Deno.test(
     await untilProbe(server, "/readyz/proxy", /^200/);
     await assertOnlyProxyIsReady(proxy);
     assert.match(await probe(server, "/readyz"), /loading/);
+    const advice = /could not use the store; expected while the server loads/;
+    await until("the log names the cause", () => advice.test(process.output().stderr));
 
     model.reset();
     const release = model.hold();
