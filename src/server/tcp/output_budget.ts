@@ -91,6 +91,12 @@ export class OutputBudget {
     return this.#shortage?.end.promise ?? null;
   }
 
+  /** Counts an eviction, by this limit or by the sweep, and suspends the grace period. */
+  recordEviction(): void {
+    this.#counters[COUNTER.clientsEvicted]++;
+    this.#evictedAtMs = performance.now();
+  }
+
   /** Wraps a message that is sent to many clients, so that its memory is counted once. */
   share(message: Uint8Array): ValueSource {
     this.#changeReferenceCount(message, 1);
@@ -160,8 +166,7 @@ export class OutputBudget {
       if (!backlog.isWriting || !(isStalled || isOverdue) || !this.#exceeds(1 / 2)) continue;
       if (this.#shortage!.grace === null) this.#beginGrace(nowMs);
       if (!isOverdue && this.#isInGrace(nowMs)) continue;
-      this.#counters[COUNTER.clientsEvicted]++;
-      this.#evictedAtMs = nowMs;
+      this.recordEviction();
       backlog.client.dropAsSlow(
         `replies of all clients exceeded ${this.#limits.budgetBytes} bytes, ` +
           `${backlog.bytes} from this client`,

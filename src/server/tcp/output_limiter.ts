@@ -123,7 +123,7 @@ export class OutputLimiter {
       return `no reply was read for ${writeTimeoutMs / 1000} s`;
     }
     const why = this.#checkShare();
-    if (why !== null) this.#host.counters[COUNTER.clientsEvicted]++;
+    if (why !== null) this.#host.budget.recordEviction();
     return why;
   }
 

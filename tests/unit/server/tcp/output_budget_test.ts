@@ -1,8 +1,11 @@
 // Which clients the limit on all unsent replies disconnects, and when.
 import assert from "node:assert/strict";
 import { type BudgetClient, OutputBudget } from "../../../../src/server/tcp/output_budget.ts";
+import { OutputLimiter } from "../../../../src/server/tcp/output_limiter.ts";
+import type { OutputQueue } from "../../../../src/server/tcp/output_queue.ts";
 import type { UnreadLimits } from "../../../../src/server/tcp/unread_limits.ts";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";
+import { createConnectionHost } from "../../../support/engine/connection_host.ts";
 import { SkippingClock } from "../../../support/faults/skipping_clock.ts";
 import { until } from "../../../support/polling.ts";
 
@@ -23,6 +26,19 @@ class StalledClients implements Disposable {
 
   constructor() {
     this.#add();
+  }
+
+  get evictedCount(): number {
+    return this.#counters[COUNTER.clientsEvicted];
+  }
+
+  /** Sweeps one more client, which has read nothing for a second. Returns why it is evicted. */
+  sweep(bytes: number): string | null {
+    const host = { ...createConnectionHost(), budget: this.budget, counters: this.#counters };
+    host.unread.allBytesMax = BUDGET_BYTES / 2;
+    this.#counters[COUNTER.connectionsNow] = this.#clients.size + 1;
+    const output = { bytes, stalledSinceMs: 0 } as OutputQueue;
+    return new OutputLimiter(host, output).checkStall(1000, Infinity);
   }
 
   addBytes(bytes: number): void {
@@ -85,6 +101,16 @@ Deno.test("OutputBudget delays only long reads during a grace period, which an e
     assert.equal(await clients.countAfter(1), 1);
     assert.equal(await isPending(wait), false);
   }
+});
+
+Deno.test("OutputBudget grants no grace period after an eviction by the sweep", async () => {
+  using clients = new StalledClients();
+  assert.equal(clients.sweep(1), null);
+  assert.equal(clients.evictedCount, 0);
+  assert.match(clients.sweep(BACKLOG_BYTES)!, /^replies of all clients reached 40 bytes/);
+  await clients.stall();
+  assert.equal(clients.budget.longReadWait, null);
+  assert.equal(clients.evictedCount, 2);
 });
 
 Deno.test("OutputBudget ends a grace period once replies have grown by an eighth of the limit", async () => {
