@@ -44,6 +44,7 @@ Deno.test("use under a check renews a vector", async (t) => {
     const isDone = (info: unknown) => `${info}`.includes(`pexpireat:calls=${inputs.length},`);
     await until("the renewals", () => proxy.command("INFO", "commandstats"), isDone);
   };
+  // Each step must wait for its renewals, or the next one would count them.
   await proxySteps(t, setup, {
     async "for 30 days, until it is a year old, and changes neither it nor its age"() {
       const [sample, vouched, unused] = await store("abc");
@@ -104,28 +105,6 @@ Deno.test("use under a check renews a vector", async (t) => {
       }
       assert.deepEqual(model.calls.map(({ json }) => json.prompt), [..."abaa"]);
     },
-
-    async "of a noisy model, whose measurement is billed, and ends when its client leaves"() {
-      const client = new AbortController();
-      const noisy = (batch: unknown) => (input: unknown) => [20, ...vectorOf([input, batch], 32)];
-      model.behave = (call) => {
-        if (model.calls.length !== 3) {
-          return sendJson(call, embeddingAnswer(call.json, noisy(call.json.input)));
-        }
-        client.abort();
-        call.response.destroy();
-      };
-      await post([..."abc"]);
-      clock.advance(2 * DAY_MS);
-      await assert.rejects(
-        proxy.open(EMBEDDINGS, { model: "e", input: [..."abc"] }, {}, client.signal),
-      );
-      await proxy.untilIdle();
-      await post([..."xyz"]);
-      clock.advance(2 * DAY_MS);
-      await proxy.command("DEL", "", ...await proxy.command("KEYS", "*:checks") as string[]);
-      assert.equal(JSON.parse((await post([..."xyz"])).text).usage.total_tokens, 5);
-    },
   });
   await t.step("durably", async () => {
     model.reset();
@@ -137,6 +116,33 @@ Deno.test("use under a check renews a vector", async (t) => {
     await using server = await startServer({ clock, flags: data.flags("always") });
     assert.equal(await ask(server, "PTTL", key), 10 * DAY_MS);
   });
+});
+
+Deno.test("the measurement of a noisy model is billed, and ends when its client leaves", async () => {
+  using clock = new ServerClock();
+  await using setup = await startProxy({ clock, workers: 1, flags: NO_AUDITS });
+  const { model, proxy } = setup;
+  const post = (input: string[]) => proxy.post(EMBEDDINGS, { model: "e", input });
+  const client = new AbortController();
+  const noisy = (batch: unknown) => (input: unknown) => [20, ...vectorOf([input, batch], 32)];
+  model.behave = (call) => {
+    if (model.calls.length !== 3) {
+      return sendJson(call, embeddingAnswer(call.json, noisy(call.json.input)));
+    }
+    client.abort();
+    call.response.destroy();
+  };
+  await post([..."abc"]);
+  clock.advance(2 * DAY_MS);
+  await assert.rejects(
+    proxy.open(EMBEDDINGS, { model: "e", input: [..."abc"] }, {}, client.signal),
+  );
+  await proxy.untilIdle();
+  await post([..."xyz"]);
+  clock.advance(2 * DAY_MS);
+  await proxy.command("DEL", "", ...await proxy.command("KEYS", "*:checks") as string[]);
+  assert.equal(JSON.parse((await post([..."xyz"])).text).usage.total_tokens, 5);
+  await proxy.untilIdle();
 });
 
 for (
