@@ -12,6 +12,11 @@
 export const UNBUDGETED_BYTES_MAX = 65_536;
 /** How long the clients that exceed the budget may keep the others waiting. */
 const OVERDRAFT_MS = 1000;
+/**
+ * While this many such clients are extending their transactions, no others follow. The server may
+ * be short of CPU, and more of them would slow each other down until the hard limit rejects some.
+ */
+const GROWING_COUNT_MAX = 4;
 
 type InputClient = object & {
   /** Whether the client's request waits for the server, so that more input would only pile up. */
@@ -27,6 +32,8 @@ export class InputBudget {
   readonly #waiters = new Map<InputClient, Waiter>();
   /** The clients that may exceed the budget, and the latest of them, for which the others wait. */
   readonly #overdrawing = new Set<InputClient>();
+  /** Those among them whose share has grown since the timer last fired. */
+  readonly #growing = new Set<InputClient>();
   #awaited: InputClient | null = null;
   #timer: ReturnType<typeof setInterval> | undefined;
   #totalBytes = 0;
@@ -43,7 +50,10 @@ export class InputBudget {
    */
   hold(client: InputClient, bytes: number): Promise<void> | null {
     if (bytes <= (this.#heldBytes.get(client) ?? 0)) return null;
-    if (this.#overdrawing.has(client) || this.#fits(client, bytes)) this.#grant(client, bytes);
+    if (this.#overdrawing.has(client)) {
+      this.#growing.add(client);
+      this.#grant(client, bytes);
+    } else if (this.#fits(client, bytes)) this.#grant(client, bytes);
     else if (this.#awaited === null) this.#overdraw(client, bytes, 1);
     else {
       const waiter = { ...Promise.withResolvers<void>(), bytes };
@@ -64,6 +74,7 @@ export class InputBudget {
     this.#grant(client, 0);
     this.#heldBytes.delete(client);
     this.#overdrawing.delete(client);
+    this.#growing.delete(client);
     for (const [waiting, { bytes }] of this.#waiters) {
       if (!this.#fits(waiting, bytes)) break;
       this.#grant(waiting, bytes);
@@ -97,6 +108,14 @@ export class InputBudget {
     this.#grant(client, bytes);
     this.#overdrawing.add(this.#awaited = client);
     clearInterval(this.#timer);
-    this.#timer = setInterval(() => client.isThrottled || this.#admit(nextCount), OVERDRAFT_MS);
+    this.#timer = setInterval(() => client.isThrottled || this.#overtake(nextCount), OVERDRAFT_MS);
+  }
+
+  /** Admits up to `count` clients, although the awaited one has not finished. */
+  #overtake(count: number): void {
+    const { size } = this.#growing;
+    this.#growing.clear();
+    if (size === 0) this.#admit(count);
+    else if (size < GROWING_COUNT_MAX) this.#admit(Math.min(count, GROWING_COUNT_MAX - size));
   }
 }

@@ -52,3 +52,30 @@ Deno.test("InputBudget gets past silent clients, but not past one that waits for
     assert.equal(waiting(), expected);
   }
 });
+
+Deno.test("InputBudget lets only a few growing transactions exceed it at a time", () => {
+  using state = open();
+  const { budget, clients, waiting, tick } = state;
+  let bytes = 40;
+  for (const expected of ["4567", "67", "67", "67"]) {
+    bytes++;
+    for (const client of clients.slice(2)) {
+      if (!budget.isWaiting(client)) budget.hold(client, bytes);
+    }
+    tick();
+    assert.equal(waiting(), expected);
+  }
+  tick();
+  assert.equal(waiting(), "", "they have become silent");
+});
+
+Deno.test("InputBudget replaces a growing transaction that has ended", () => {
+  using state = open();
+  const { budget, clients, waiting, tick } = state;
+  tick();
+  tick();
+  for (const client of clients.slice(2, 6)) budget.hold(client, 41);
+  budget.release(clients[2]);
+  tick();
+  assert.equal(waiting(), "7");
+});
