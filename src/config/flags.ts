@@ -528,6 +528,13 @@ export const FLAGS = {
     byDefault: "only for Cohere and Groq",
     help: "store answers although the model server sends Cache-Control: no-store",
   },
+  "proxy-hit-usage": {
+    ...either(["original", "zero"], "zero"),
+    field: "proxyZeroesHitUsage",
+    group: "Model proxy",
+    fallback: "original",
+    help: "the tokens and cost that a cached answer reports",
+  },
   "proxy-record": {
     ...path("the path of a folder"),
     isEmptyRefused: true,

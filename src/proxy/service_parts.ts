@@ -157,6 +157,7 @@ export function createParts(
     ),
     widths: new RecentWidths(shared.widths),
     ignoresNoStore: config.proxyIgnoresNoStore,
+    zeroesHitUsage: config.proxyZeroesHitUsage,
     graceMs: config.proxyGraceMs,
     // The requests of other nodes cannot be seen.
     hasOtherWork: (url) => cluster !== null || upstream.isAwaited(url),

@@ -1,5 +1,6 @@
 // Serves the requests whose whole answer is cached. A request looks up its entry, joins a model call
 // if there is none, and gets its response from one of the two.
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 import { pathReason } from "../apis/endpoints.ts";
 import { valueAt } from "../apis/request_kind.ts";
@@ -7,8 +8,10 @@ import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
 import { AnswerKeys } from "../keys/answer_keys.ts";
 import type { Piece, ProxyAnswer } from "../messages/answer_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
 import type { Presence } from "../messages/presence.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
+import { type Header, withTokensSaved } from "../messages/proxy_headers.ts";
 import type { Forwarded } from "../outcomes/outcome.ts";
 import type { StreamEnd } from "../policy/answer_check.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
@@ -21,6 +24,7 @@ import type { Following, Joined } from "./running_calls.ts";
 import { SentBodies } from "./sent_bodies.ts";
 import type { CallHead, CallRequest } from "./shared_answer.ts";
 import { costOf } from "./stored_usage.ts";
+import { withZeroUsage } from "./zero_usage.ts";
 
 type JoinedCall = Extract<Joined, { kind: "head" }>;
 
@@ -53,7 +57,8 @@ export class AnswerCache {
       if (found.kind === "bypass") return found;
       if (found.kind === "hit") {
         this.#sent.offer(found.key, found.entry, request.charge);
-        return { kind: "answer", answer: this.#respondWithHit(request, found) };
+        const answer = this.#respondWithHit(request, found);
+        return { kind: "answer", answer: answer instanceof Promise ? await answer : answer };
       }
       request.wasStored = this.#parts.storedKeys.has(key);
       const replaced = found.kind === "outdated" ? await keys.allFormer() : [];
@@ -99,16 +104,19 @@ export class AnswerCache {
   }
 
   #respondWithHit(
-    { api, report, model, content }: CacheableRequest,
+    { api, report, model, content, charge }: CacheableRequest,
     { key, entry, isAudited }: FoundEntry,
-  ): ProxyAnswer {
-    const { description, body } = entry;
-    const { headers } = description;
+  ): ProxyAnswer | Promise<ProxyAnswer> {
+    const { statistics, pacer, zeroesHitUsage } = this.#parts;
+    const { description } = entry;
+    const id = content?.requestId;
     const savedCount = isAudited ? 0 : 1;
     report.settle({ kind: "hit", key, ageS: ageS(description), inputCount: 1, savedCount });
-    if (!isAudited) this.#parts.statistics.saved(model, costOf(api, key, entry));
-    if (content?.requestId) return { status: 200, ...replaceId(headers, body, content.requestId) };
-    return { status: 200, headers, body: [body] };
+    if (!isAudited) statistics.saved(model, costOf(api, key, entry));
+    if (!zeroesHitUsage) return hitAnswer(description.headers, [entry.body], id);
+    return pacer.run(withZeroUsage(api, entry, charge)).then(({ headers, body }) =>
+      hitAnswer(withTokensSaved(headers, savedCount * description.tokens), body, id)
+    );
   }
 
   #outcomeOf(request: CacheableRequest, key: string, miss: Miss, joined: JoinedCall): Forwarded {
@@ -134,6 +142,12 @@ export class AnswerCache {
     if (kind === "absent") return this.#parts.explain(request);
     return kind === "due" ? "check" : "request";
   }
+}
+
+/** `id` is that of a tensor request. */
+function hitAnswer(headers: Header[], body: Bytes[], id: string | undefined): ProxyAnswer {
+  if (!id) return { status: 200, headers, body };
+  return { status: 200, ...replaceId(headers, body.length === 1 ? body[0] : joinBytes(body), id) };
 }
 
 function callOf(

@@ -39,6 +39,8 @@ export interface Api {
   readonly usage?: Usage;
   /** Likewise for the input's share of those tokens. If none is reported, all are input. */
   readonly inputUsage?: Usage;
+  /** The other fields of an answer or event whose numbers are all usage or cost. `*` is any name. */
+  readonly otherUsage?: readonly FieldPath[];
   /** Set if the answer describes the server. It is stored, but replayed only on request. */
   readonly isLive?: true;
   /** Set if entries may exist under the first version of the keys. */

@@ -22,6 +22,17 @@ const GEMINI_INPUT_USAGE = [[
   "usageMetadata.toolUsePromptTokenCount",
 ]];
 const COHERE_USAGE = [["meta.billed_units.input_tokens"]];
+const LLAMA_OTHER_USAGE = ["tokens_evaluated", "tokens_predicted", "tokens_cached"];
+
+/** Matches the response headers that report usage or cost, in any API. */
+export const USAGE_HEADER: RegExp = new RegExp(`^(?:${
+  [
+    "x-amzn-bedrock-.+-token-count",
+    "num_(?:tokens|chars)", // Cohere
+    "x-(?:prompt|generated|compute)-tokens|x-compute-characters", // Hugging Face's servers
+    "x-litellm-response-cost(?:-.+)?",
+  ].join("|")
+})$`);
 
 /** The reasons for reaching a token limit, which are good in every API. */
 export const LIMIT_REASONS: readonly string[] = [
@@ -80,6 +91,7 @@ export const LLAMA_COMPLETION: Api = {
   },
   usage: [["tokens_evaluated", "tokens_predicted"]],
   inputUsage: [["tokens_evaluated"]],
+  otherUsage: LLAMA_OTHER_USAGE,
 };
 const INDEXED = { kind: "texts", outputs: "data", vector: "embedding", isIndexed: true } as const;
 const BEDROCK = { paths: ["/model/*/invoke"], encodesModel: true } as const;
@@ -148,6 +160,11 @@ export const APIS: readonly Api[] = [{
   },
   usage: USAGE,
   inputUsage: INPUT_USAGE,
+  otherUsage: [
+    ...["usage_breakdown", "x_groq.usage", "x_groq.usage_breakdown"], // Groq
+    "choices.usage", // Moonshot
+    ...LLAMA_OTHER_USAGE,
+  ],
   hasFirstKeys: true,
 }, {
   name: "OpenAI responses",
@@ -163,6 +180,7 @@ export const APIS: readonly Api[] = [{
   },
   usage: USAGE,
   inputUsage: INPUT_USAGE,
+  otherUsage: ["tool_usage", "total_tokens", "response.usage", "response.tool_usage"],
   hasFirstKeys: true,
 }, {
   name: "Anthropic messages",
@@ -171,6 +189,7 @@ export const APIS: readonly Api[] = [{
   generation: ANTHROPIC,
   usage: USAGE,
   inputUsage: INPUT_USAGE,
+  otherUsage: ["message.usage", "amazon-bedrock-invocationMetrics"],
   hasFirstKeys: true,
 }, {
   name: "Ollama chat",
@@ -213,6 +232,7 @@ export const APIS: readonly Api[] = [{
   },
   usage: [["usage.billed_units.input_tokens", "usage.billed_units.output_tokens"]],
   inputUsage: [["usage.billed_units.input_tokens"]],
+  otherUsage: ["delta.usage"],
 }, {
   name: "Cohere chat, version 1",
   paths: ["/v1/chat"],
@@ -225,6 +245,7 @@ export const APIS: readonly Api[] = [{
   },
   usage: [["meta.billed_units.input_tokens", "meta.billed_units.output_tokens"]],
   inputUsage: COHERE_USAGE,
+  otherUsage: ["response.meta"],
 }, LLAMA_COMPLETION, {
   ...BEDROCK,
   name: "Bedrock, Anthropic messages",
@@ -247,6 +268,7 @@ export const APIS: readonly Api[] = [{
   },
   usage: [["usage.totalTokens"]],
   inputUsage: [["usage.inputTokens", "usage.cacheReadInputTokens", "usage.cacheWriteInputTokens"]],
+  otherUsage: ["trace.guardrail.*.*.invocationMetrics.usage"],
 }, {
   ...BEDROCK,
   name: "Bedrock, Cohere embed",
@@ -289,6 +311,7 @@ export const APIS: readonly Api[] = [{
   paths: ["/rerank"],
   outputs: ["results", "data", "rankings", "output", ""],
   usage: USAGE,
+  otherUsage: ["meta.billed_units", "meta.tokens"],
   hasFirstKeys: true,
 }, {
   name: "token counting",

@@ -1,7 +1,7 @@
 // What a batch has sent to the model and got back, and the answer and the counts that follow from it.
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
-import type { Header } from "../messages/proxy_headers.ts";
+import { type Header, withTokensSaved } from "../messages/proxy_headers.ts";
 import type { Forwarded, Storing } from "../outcomes/outcome.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { ageS } from "../store/cache_entry.ts";
@@ -60,7 +60,7 @@ export class BatchOutcome {
 
   /** Joins the outputs, and reports the request. `onCached` gets each entry that is served. */
   assemble(onCached?: (key: string, storedAtMs: number) => void): ProxyAnswer {
-    const { statistics } = this.parts;
+    const { statistics, zeroesHitUsage } = this.parts;
     const { api, body, inputs, model, report } = this.request;
     const { distinct, ordered } = this.slots;
     const cached = { count: 0, tokens: 0, modelMs: 0, storedAtMs: Infinity };
@@ -86,9 +86,10 @@ export class BatchOutcome {
     const billed = isHit ? null : this.bill.envelope;
     const envelope = billed ?? cachedEnvelope(description.model, description.envelope);
     const texts = () => inputs!.map(({ start, end }) => body.subarray(start, end));
+    const namesSavings = zeroesHitUsage && (isHit || cached.count > 0);
     return {
       status: 200,
-      headers: this.headers,
+      headers: namesSavings ? withTokensSaved(this.headers, cached.tokens) : this.headers,
       body: joinAnswer(api.list!, envelope, found, texts),
     };
   }

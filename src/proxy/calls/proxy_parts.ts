@@ -11,6 +11,8 @@ export interface ProxyParts extends CheckParts, StoringParts {
   readonly unsplitEndpoints: Set<number>;
   /** The first key of each recent call whose answer was stored. */
   readonly storedKeys: SharedSet;
+  /** Whether hits report no usage, and name the saved tokens in a header instead. */
+  readonly zeroesHitUsage: boolean;
   /** How long a call continues while nobody waits for it, so that a retry can use its answer. */
   readonly graceMs: number;
   /** Whether a request may be waiting for the model server of this URL to start its answer. */

@@ -10,7 +10,7 @@ import {
 } from "../messages/answer_source.ts";
 import { type Bytes, NO_BYTES, totalBytes } from "../messages/body_source.ts";
 import { shortValue, type Span } from "../messages/json_spans.ts";
-import type { Header } from "../messages/proxy_headers.ts";
+import { DIGEST_HEADER, type Header } from "../messages/proxy_headers.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import { CACHED_BYTES_MAX, FIELDS_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { JSON_LENGTH_HEADER } from "./tensor_content.ts";
@@ -19,7 +19,6 @@ const [OPEN_OBJECT, QUOTE, COLON, COMMA] = new TextEncoder().encode('{":,');
 /** MLServer repeats the ID in these headers. */
 const ID_HEADERS: readonly string[] = ["ce-id", "ce-requestid"];
 const LENGTH_HEADERS: readonly string[] = ["content-length", JSON_LENGTH_HEADER];
-const DIGEST_HEADER = /^(?:etag|content-md5|(?:content-|repr-)?digest)$/;
 const encoder = new TextEncoder();
 
 /** Returns the string in the top-level field `id`. `bytes` may be only the start of an answer. */

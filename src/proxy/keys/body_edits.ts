@@ -13,7 +13,7 @@ import {
 } from "../messages/json_spans.ts";
 import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 
-/** Field names by level. A path ends in null, and passes through arrays. */
+/** Field names by level, or `*` for any. A path ends in null, and passes through arrays. */
 export type PathTree = Map<string, PathTree | null>;
 type Visitor = (member: Member, index: number, siblings: readonly Member[]) => void;
 
@@ -66,7 +66,7 @@ export function visitFields(
   visitor: Visitor,
 ): void {
   members.forEach((member, i) => {
-    const rest = paths.get(member.name);
+    const rest = paths.get(paths.has(member.name) ? member.name : "*");
     if (rest === null) visitor(member, i, members);
     if (!rest) return;
     for (const span of elementsOf(body, member, FIELDS_MAX) ?? [member]) {

@@ -27,6 +27,9 @@ const NOT_FORWARDED: ReadonlySet<string> = new Set([
 ]);
 const NOT_RETURNED: ReadonlySet<string> = new Set(HOP_BY_HOP);
 const NOT_STORED = /^(?:date|age|set-cookie|retry-after(?:-ms)?)$|rate-?limit/;
+/** Matches the headers that an edit of the body makes wrong. */
+export const DIGEST_HEADER = /^(?:etag|content-md5|(?:content-|repr-)?digest)$/;
+const TOKENS_SAVED = "mayfly-tokens-saved";
 
 /** Returns the headers that are not dropped, sorted and joined as `Headers` does, but faster. */
 function endToEnd(lines: readonly Header[], dropped: ReadonlySet<string>): Header[] {
@@ -69,6 +72,11 @@ export function sharedHeaders(headers: readonly Header[]): Header[] {
 
 export function storedHeaders(shared: readonly Header[]): Header[] {
   return shared.filter(([name]) => !NOT_STORED.test(name));
+}
+
+/** Returns the headers of an answer whose usage leaves out this many cached tokens. */
+export function withTokensSaved(headers: readonly Header[], tokens: number): Header[] {
+  return [...without(headers, TOKENS_SAVED), [TOKENS_SAVED, `${Math.round(tokens)}`]];
 }
 
 export function without(headers: readonly Header[], ...names: string[]): Header[] {

@@ -77,3 +77,20 @@ Deno.test("the JavaScript SDKs make one model call for equal requests", async (t
     },
   });
 });
+
+Deno.test("the JavaScript SDKs read a hit's usage as zero with --proxy-hit-usage zero", async () => {
+  await using setup = await startProxy({ flags: ["--proxy-hit-usage", "zero"] });
+  const openai = new OpenAI({ baseURL: `${setup.proxy.url}/v1`, apiKey: "fake" });
+  const anthropic = new Anthropic({ baseURL: setup.proxy.url, apiKey: "fake", authToken: null });
+  const message = { ...CHAT, max_tokens: 9 };
+  const response = { model: "m", temperature: 0, input: "a" };
+  const readOutputTokens = async () => [
+    (await openai.chat.completions.create(CHAT)).usage?.completion_tokens,
+    (await openai.chat.completions.stream(CHAT).totalUsage()).completion_tokens,
+    (await openai.responses.create(response)).usage?.output_tokens,
+    (await anthropic.messages.create(message)).usage.output_tokens,
+    (await anthropic.messages.stream(message).finalMessage()).usage.output_tokens,
+  ];
+  assert.deepEqual(await readOutputTokens(), [3, 3, 3, 3, 3]);
+  assert.deepEqual(await readOutputTokens(), [0, 0, 0, 0, 0]);
+});

@@ -97,6 +97,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyAuditPercent: 2,
     proxyOllamaPrefixes: [],
     proxyIgnoresNoStore: null,
+    proxyZeroesHitUsage: false,
     proxyGraceMs: 10_000,
     proxyDrainMs: 25_000,
     proxyConnectTimeoutMs: 10_000,
