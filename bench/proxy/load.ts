@@ -5,7 +5,7 @@ import { runChild } from "../peers/servers/children.ts";
 export const HEADERS = {
   "content-type": "application/json",
   accept: "application/json",
-  authorization: "Bearer fake",
+  authorization: "Bearer sk-test",
   "user-agent": "OpenAI/Python",
   "x-stainless-retry-count": "0",
 };

@@ -1,4 +1,4 @@
-// `deno task bench:proxy`: model calls, CPU compared with nginx, and added delays.
+// `deno task bench:proxy`: model calls, CPU compared with nginx and NeMo Relay, and added delays.
 //
 // The model, the clients and the servers share the machine, so compare figures only within a run.
 import { Command } from "commander";
@@ -8,8 +8,9 @@ import { startProxy } from "../../tests/support/proxy/proxy_client.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { killChildren } from "../peers/servers/children.ts";
 import { countCalls, measureDelays, measureGets } from "./call_costs.ts";
-import { measureCpu, startNginx } from "./cpu_costs.ts";
+import { measureCpu } from "./cpu_costs.ts";
 import { measureFloods } from "./floods.ts";
+import { startNginx, startRelay } from "./peer_proxies.ts";
 import { measureRecordings } from "./recordings.ts";
 import { measureUploads } from "./uploads.ts";
 
@@ -36,8 +37,11 @@ try {
   if (only.includes("calls")) await countCalls(model, proxy);
   if (only.includes("cpu")) {
     await using nginx = await startNginx(folder, model.url);
-    if (nginx === null) console.log("nginx is not on PATH, so the CPU has no peer");
-    await measureCpu(model, proxy, nginx === null ? [] : [nginx], { folder, rounds, seconds });
+    await using relay = await startRelay(folder, model.url);
+    if (nginx === null) console.log("nginx is not on PATH, and is left out");
+    if (relay === null) console.log("nemo-relay is not on PATH, and is left out");
+    const peers = [nginx, relay].filter((peer) => peer !== null);
+    await measureCpu(model, proxy, peers, { folder, rounds, seconds });
   }
   if (only.includes("delays")) await measureDelays(model, proxy);
   if (only.includes("gets")) await measureGets(model, proxy, rounds);

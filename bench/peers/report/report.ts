@@ -45,6 +45,7 @@ const COLUMNS: readonly { title: string; metric: Metric; ratio: boolean; digits:
   { title: "idle CPU %", metric: "idleCpuPercent", ratio: false, digits: 2 },
   { title: "% of a core", metric: "cpuPercent", ratio: false, digits: 2 },
   { title: "wake-ups/s", metric: "wakeUpsPerS", ratio: false, digits: 0 },
+  { title: "RSS bytes", metric: "rssBytes", ratio: false, digits: 0 },
   { title: "refilled to fresh", metric: "refillGrowthRatio", ratio: false, digits: 2 },
   { title: "bytes/connection", metric: "bytesPerConnection", ratio: false, digits: 0 },
   { title: "p99 to alone", metric: "p99RatioToAlone", ratio: false, digits: 2 },

@@ -2,8 +2,9 @@
 import { missingPrograms } from "../../../tests/support/needs.ts";
 import { MockModel } from "../../../tests/support/proxy/mock_model.ts";
 import { CHAT, chat } from "../../../tests/support/proxy/proxy_client.ts";
-import { startNginx, WORDS } from "../../proxy/cpu_costs.ts";
+import { WORDS } from "../../proxy/cpu_costs.ts";
 import { HEADERS, runLoad, UNIQUE } from "../../proxy/load.ts";
+import { startNginx } from "../../proxy/peer_proxies.ts";
 import { freePort, type Peer, type StartOptions } from "../servers/peers.ts";
 import { runScenarios } from "./headline_workload.ts";
 import { fillFor, type Scenario, SCENARIOS } from "./scenarios.ts";

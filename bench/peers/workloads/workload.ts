@@ -12,6 +12,7 @@ export type Metric =
   | "idleCpuPercent"
   | "cpuPercent"
   | "wakeUpsPerS"
+  | "rssBytes"
   | "writtenRssBytes"
   | "cpuUsPerOp"
   | "missPercent"
