@@ -1,6 +1,7 @@
 // suite: long
 // `deploy/nginx.proxy.conf` in a real nginx, while the proxy restarts or dies and the model fails.
 import assert from "node:assert/strict";
+import { refusesConnections } from "../../../src/startup/port_probe.ts";
 import { readPage } from "../../support/manual.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
@@ -29,6 +30,8 @@ interface Deployment extends AsyncDisposable {
   /** A client of nginx, with the first server. */
   readonly front: ProxyClient;
   startProxy(): Promise<RunningServer>;
+  /** Kills the first server, and resolves once its port is closed. */
+  killProxy(): Promise<void>;
 }
 
 async function deploy(file: string = readPage("deploy/nginx.proxy.conf")): Promise<Deployment> {
@@ -47,7 +50,12 @@ async function deploy(file: string = readPage("deploy/nginx.proxy.conf")): Promi
   const startProxy = async (): Promise<RunningServer> =>
     servers.adopt(await startServer({ workers: 2, flags }), (server) => server.kill());
   const front = new ProxyClient(await startProxy(), ports[7270]);
-  return Object.assign(stack.move(), { model, front, startProxy });
+  const killProxy = async (): Promise<void> => {
+    await front.server.kill();
+    // The kernel cancels io_uring's poll, which holds the listener, some ms after the process ends.
+    await until("the port is closed", () => refusesConnections(["127.0.0.1"], ports[7272]));
+  };
+  return Object.assign(stack.move(), { model, front, startProxy, killProxy });
 }
 
 /** Clients that send numbered requests without a pause. Every second request is a stream. */
@@ -132,7 +140,7 @@ Deno.test(
     const finish = await holdTwo(deployment);
     await using traffic = new Traffic(deployment.front);
     await traffic.untilAnsweredBy("proxy");
-    await deployment.front.server.kill();
+    await deployment.killProxy();
     const lastInFlight = traffic.sentCount;
     await traffic.untilAnsweredBy("model");
     const [whole, stream] = await finish();
@@ -188,7 +196,7 @@ Deno.test("nginx reuses no upstream connection, even if that stays open", NGINX,
   await using deployment = await deploy(file);
   const { model, front } = deployment;
   const sockets = new Set<unknown>();
-  await front.server.kill();
+  await deployment.killProxy();
   model.behave = (call) => {
     sockets.add(call.response.socket);
     sendJson(call, {}, 200, { connection: "keep-alive" });
