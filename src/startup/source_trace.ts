@@ -13,7 +13,7 @@ export interface LineTable {
 }
 
 /** Clients can write to the log, so the module's name must not lead out of the bundle. */
-const FRAME = /(?<=^ {4}at ).*?\/((?:threads\/)?[\w-]+\.js):(\d+):(\d+)\)?$/gm;
+const FRAME = /(?<=^ {4}at ).*?\/((?:threads\/|node\/)?[\w-]+\.js):(\d+):(\d+)\)?$/gm;
 const tables = new Map<string, LineTable>();
 
 /** Replaces each frame of the bundle in `text` with its source file and line. Never throws. */

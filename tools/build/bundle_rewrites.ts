@@ -9,25 +9,27 @@ import { youngClosures } from "./young_closures.ts";
 
 type Rewrite = (code: string, folder: string) => Edit[];
 
-const REWRITES: readonly Rewrite[] = [
+export const SERVER_REWRITES: readonly Rewrite[] = [
   lazyImports,
   lazyRequire,
   plainMembers,
   youngClosures,
   functionScope,
 ];
+/** The adapter for Node.js is not minified, which the other rewrites need. */
+export const ADAPTER_REWRITES: readonly Rewrite[] = [youngClosures];
 
 /**
  * Rewrites the modules in place. Throws if a rewrite matches in none of them, because the bundle
  * would then silently take more memory or CPU.
  */
-export function rewriteBundle(paths: readonly string[]): void {
-  const unmatched = new Set(REWRITES);
+export function rewriteBundle(paths: readonly string[], rewrites: readonly Rewrite[]): void {
+  const unmatched = new Set(rewrites);
   for (const path of paths) {
     let code = Deno.readTextFileSync(path);
     const map: SourceMap = JSON.parse(Deno.readTextFileSync(`${path}.map`));
     const marks = lineMarksOf(code, map);
-    for (const rewrite of REWRITES) {
+    for (const rewrite of rewrites) {
       const edits = rewrite(code, dirname(path));
       if (edits.length > 0) unmatched.delete(rewrite);
       code = applyEdits(code, edits, marks);

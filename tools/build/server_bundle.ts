@@ -24,6 +24,7 @@ const BUNDLE_MS_MAX = 600_000;
  */
 const ABANDONED_AFTER_MS = BUNDLE_MS_MAX;
 const TEMPORARY_SUFFIX = ".tmp";
+const OUTPUT_FLAGS: readonly string[] = ["--code-splitting", "--sourcemap=external"];
 
 /**
  * Returns the folder of the current bundle, relative to `root`, which ends with a separator. Its
@@ -71,7 +72,7 @@ async function bundle(root: string, output: string, msMax: number): Promise<void
   const signal = AbortSignal.timeout(msMax);
   const run = async (...args: string[]): Promise<void> => {
     const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["bundle", "--quiet", "--frozen", "--platform=deno", "--code-splitting", ...args],
+      args: ["bundle", "--quiet", "--frozen", "--platform=deno", ...OUTPUT_FLAGS, ...args],
       cwd: root,
       env: { NO_COLOR: "1" },
       stdin: "null",
@@ -85,17 +86,21 @@ async function bundle(root: string, output: string, msMax: number): Promise<void
   await run(
     // Inlines the constants of other modules: 5 to 12 % less CPU for most commands.
     "--minify",
-    "--sourcemap=external",
     `--outdir=${output}`,
     "src/main.ts",
     // The bundler does not follow `new Worker()`.
     ...filesIn(root, "src/threads").filter((path) => path.endsWith(".ts")),
   );
-  // Imported here, so that a start with an existing bundle does not load the parser.
-  const { rewriteBundle } = await import("./bundle_rewrites.ts");
-  rewriteBundle(modulesIn(root, output).map((path) => root + path));
   // A run of its own keeps the adapter out of the chunks that Deno loads.
-  await run(`--outdir=${output}/${ADAPTER_FOLDER}`, "src/runtime/node/preload.ts");
+  const adapter = `${output}/${ADAPTER_FOLDER}`;
+  await run(`--outdir=${adapter}`, "src/runtime/node/preload.ts");
+  // Imported here, so that a start with an existing bundle does not load the parser.
+  const { rewriteBundle, ADAPTER_REWRITES, SERVER_REWRITES } = await import("./bundle_rewrites.ts");
+  rewriteBundle(
+    modulesAmong(denoFilesIn(root, output)).map((path) => root + path),
+    SERVER_REWRITES,
+  );
+  rewriteBundle(modulesAmong(filesIn(root, adapter)).map((path) => root + path), ADAPTER_REWRITES);
 }
 
 /** Returns the files of a bundle, except those of the adapter for Node.js. */
@@ -103,8 +108,8 @@ export function denoFilesIn(root: string, folder: string): string[] {
   return filesIn(root, folder).filter((path) => !path.startsWith(`${folder}/${ADAPTER_FOLDER}/`));
 }
 
-function modulesIn(root: string, folder: string): string[] {
-  return denoFilesIn(root, folder).filter((path) => path.endsWith(".js"));
+function modulesAmong(paths: readonly string[]): string[] {
+  return paths.filter((path) => path.endsWith(".js"));
 }
 
 /** Returns a hash of everything that the bundle depends on. */
@@ -120,7 +125,7 @@ function fingerprintOf(root: string): string {
  * the parser's memory.
  */
 async function warmModuleCache(root: string, folder: string): Promise<void> {
-  const args = ["cache", ...modulesIn(root, folder)];
+  const args = ["cache", ...modulesAmong(denoFilesIn(root, folder))];
   await new Deno.Command(Deno.execPath(), { args, cwd: root }).output();
 }
 
