@@ -14,7 +14,11 @@ export function listenDatagram(
   const type = hostname.includes(":") ? "udp6" : "udp4";
   const socket = process.getBuiltinModule("node:dgram").createSocket(type) as BindingSocket;
   let pending: PromiseWithResolvers<[Uint8Array, Deno.Addr]> | undefined;
-  socket.on("message", (bytes, sender) => pending?.resolve([bytes, udpAddress(sender)]));
+  socket.on("message", (bytes, sender) => {
+    // libuv reads up to 32 datagrams in a row, so a receiver that sends the next one at once would
+    // keep it from polling the other sockets.
+    if (pending !== undefined) setImmediate(pending.resolve, [bytes, udpAddress(sender)]);
+  });
   socket.on("error", (error) => pending?.reject(denoError(error)));
   socket.on("close", () => pending?.reject(closedError()));
   try {

@@ -195,3 +195,26 @@ Deno.test("the adapter's files and sockets behave as Deno's do", NODE, () => {
   assert.equal(expected["abstract socket"].kind, "AddrInUse");
   assert.deepEqual(resultsOn(node, ...flags), expected);
 });
+
+Deno.test(
+  "a chain of datagrams, as between time slices, lets other sockets be served",
+  NODE,
+  () => {
+    const script = `
+    const open = () => Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
+    const roundTrip = (socket) =>
+      Promise.all([socket.receive(), socket.send(new Uint8Array(1), socket.addr)]);
+    const [busy, other] = [open(), open()];
+    await roundTrip(busy);
+    let isServed = false;
+    let count = 0;
+    roundTrip(other).then(() => isServed = true);
+    for (; !isServed; count++) await roundTrip(busy);
+    console.log(count);
+    process.exit();`;
+    const [node, ...flags] = mayflyCommand(undefined, { runtime: "node" }).slice(0, -1);
+    const count = Number(execFileSync(node, [...flags, "--input-type=module", "--eval", script]));
+    // One poll reports both sockets, in either order.
+    assert.ok(count <= 2, `${count} round trips came first`);
+  },
+);
