@@ -27,8 +27,9 @@ const MEMORY_REDUCER_FLAGS: readonly string[] = [
 
 /** The V8 options of every runtime. */
 const COMMON_V8_FLAGS: readonly string[] = [
-  // A 1 MiB young generation saves memory in every thread.
-  "--max-semi-space-size=1",
+  // A small young generation saves memory in every busy thread. With 1 MiB, a miss of the proxy
+  // takes a third more CPU. With 4 MiB, a full server of 128 MB barely fits into 256 MiB.
+  "--max-semi-space-size=2",
   // Waking helper threads costs more than they save on so small a generation.
   "--no-parallel-scavenge",
   // After a hundred lasting connections, V8 would allocate all later ones in the old generation.
