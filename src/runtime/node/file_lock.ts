@@ -28,8 +28,10 @@ function flock(fd: number, operation: number): boolean {
   }
   const errnoName = process.platform === "linux" ? "__errno_location" : "__error";
   const errnoAddress = processFunction(errnoName, [], "pointer")();
-  if (processFunction("flock", ["i32", "i32"])(fd, operation) === 0) return true;
+  const result = processFunction("flock", ["i32", "i32"])(fd, operation);
+  // Any other call into libuv may overwrite it.
   const errno = int32At(errnoAddress);
+  if (result === 0) return true;
   if (errno === constants.errno.EWOULDBLOCK) return false;
   throw uvError("flock", -errno);
 }

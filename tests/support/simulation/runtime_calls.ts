@@ -63,6 +63,28 @@ const CALLS: Record<string, () => unknown> = {
     listener.close();
     return Deno.connect({ ...HOST, port: listener.addr.port });
   },
+  async "client that precedes the accept"() {
+    const listener = Deno.listen(HOST);
+    const client = await Deno.connect({ ...HOST, port: listener.addr.port });
+    await pair();
+    return (await listener.accept()).remoteAddr.port === client.localAddr.port;
+  },
+  async "closed listener"() {
+    const listener = Deno.listen(HOST);
+    listener.close();
+    listener[Symbol.dispose]();
+    return await listener.accept().catch(({ name }) => name);
+  },
+  async "response whose bytes are reused"() {
+    const bytes = encoder.encode("abc");
+    const { body } = new Response(bytes);
+    bytes.fill(0);
+    return [...(await body!.getReader().read()).value!];
+  },
+  "number for a C function's 64-bit parameter"() {
+    const { symbols } = Deno.dlopen("libc.so.6", { labs: { parameters: ["i64"], result: "i64" } });
+    return `${symbols.labs(-(2 ** 60) as unknown as bigint)}`;
+  },
   async "half-closed connection"() {
     const [client, server] = await pair();
     const bytes = new Uint8Array(2);
