@@ -12,6 +12,7 @@ import {
   plain,
   type RespClient,
 } from "../../tests/support/clients/resp_client.ts";
+import { useBundle } from "../../tests/support/servers/serve_task.ts";
 import { startServer } from "../../tests/support/servers/server.ts";
 import { infoNumber } from "../../tests/support/servers/server_numbers.ts";
 import { describeMachine } from "../peers/report/machine.ts";
@@ -136,4 +137,5 @@ const program = new Command("bench:compression")
   .parse(["deno", "bench:compression", ...Deno.args]);
 const { rounds, kind } = program.opts<{ rounds: number; kind?: string }>();
 if (kind !== undefined && !(kind in RESULTS)) program.error(`there is no kind ${kind}`);
+useBundle();
 await compare(rounds, kind === undefined ? Object.keys(RESULTS) : [kind]);

@@ -6,6 +6,7 @@
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { integerParser } from "../../src/cli/client/client_options.ts";
+import { useBundle } from "../../tests/support/servers/serve_task.ts";
 import { freePort, startServer } from "../../tests/support/servers/server.ts";
 import { findProgram } from "../../tests/support/needs.ts";
 import { V8_ARGUMENT } from "../../tools/build/runtime_flags.ts";
@@ -177,6 +178,7 @@ async function post(url: string, body: string): Promise<void> {
   }
 }
 
+useBundle();
 await new Command("bench:http")
   .description("Measures HTTP beside a bare handler of the same answers.")
   .option("--rounds <count>", "runs of each, alternating", integerParser(1, ROUNDS_MAX), 5)

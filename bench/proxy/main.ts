@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { integerParser } from "../../src/cli/client/client_options.ts";
 import { missingPrograms } from "../../tests/support/needs.ts";
 import { startProxy } from "../../tests/support/proxy/proxy_client.ts";
+import { useBundle } from "../../tests/support/servers/serve_task.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { killChildren } from "../peers/servers/children.ts";
 import { countCalls, measureDelays, measureGets } from "./call_costs.ts";
@@ -24,6 +25,7 @@ const { rounds, seconds, workers, only } = new Command("bench:proxy")
 
 const missing = missingPrograms(["wrk", "redis-benchmark", "curl"]);
 if (missing.length > 0) throw new Error(`Not on PATH: ${missing.join(", ")}`);
+useBundle();
 const machine = describeMachine();
 console.log(`${machine.cpu}, ${machine.cores} cores, Deno ${machine.deno}, medians of ${rounds}`);
 

@@ -4,6 +4,7 @@
 // a vector set of the `redis-server` on PATH, which must be version 8 or later.
 import { Command, Option } from "commander";
 import { integerParser } from "../../src/cli/client/client_options.ts";
+import { useBundle } from "../../tests/support/servers/serve_task.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { measureJson, measureText } from "./document_costs.ts";
 import { measureVectors, type VectorOptions } from "./vector_costs.ts";
@@ -25,6 +26,7 @@ const options = new Command("bench:search")
   .parse(["", "", ...Deno.args])
   .opts<VectorOptions & { only?: string }>();
 
+useBundle();
 console.log(describeMachine());
 const runs = (part: string) => (options.only ?? part) === part;
 if (runs("vectors")) await measureVectors(options);

@@ -84,23 +84,38 @@ export async function settledCpuUs(pid: number): Promise<number> {
   }
   const fields = statFields(Deno.readTextFileSync(`/proc/${pid}/stat`));
   const childTicks = Number(fields[13]) + Number(fields[14]);
-  return threadCpuUs(pid) + childTicks * TICK_US;
+  return cpuClockUs(pid) + childTicks * TICK_US;
+}
+
+/** Reads a process's CPU clock. Unlike the files of its threads, it includes those that have ended. */
+function cpuClockUs(pid: number): number {
+  const libc = Deno.dlopen("libc.so.6", {
+    clock_getcpuclockid: { parameters: ["i32", "buffer"], result: "i32" },
+    clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },
+  });
+  const clock = new Int32Array(1);
+  const time = new BigInt64Array(2);
+  const isRead = libc.symbols.clock_getcpuclockid(pid, clock) === 0 &&
+    libc.symbols.clock_gettime(clock[0], time) === 0;
+  libc.close();
+  if (!isRead) throw new Error(`Cannot read the CPU clock of process ${pid}`);
+  return Number(time[0]) * 1e6 + Number(time[1]) / 1000;
 }
 
 /** Returns the CPU time of V8's background threads, which compile code and help to collect garbage. */
 export function compilerCpuUs(pid: number): number {
-  return threadCpuUs(pid, /^V8/);
+  return threadFiles(pid, "schedstat", /^V8/).reduce((sum, text) => sum + parseInt(text), 0) / 1000;
 }
 
-/** Returns how often the threads of a process, or the named ones, have gone to sleep. */
-export function wakeUpCount(pid: number, threadName?: RegExp): number {
-  return threadFiles(pid, "status", threadName)
-    .reduce((sum, text) => sum + Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(text)![1]), 0);
-}
-
-function threadCpuUs(pid: number, threadName?: RegExp): number {
-  return threadFiles(pid, "schedstat", threadName).reduce((sum, text) => sum + parseInt(text), 0) /
-    1000;
+/** Returns a function that counts how often a process's living threads have gone to sleep since. */
+export function wakeUpCounter(pid: number): () => number {
+  const read = (): [threadId: string, count: number][] =>
+    threadFiles(pid, "status").map((text) => [
+      /^Pid:\s+(\d+)/m.exec(text)![1],
+      Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(text)![1]),
+    ]);
+  const before = new Map(read());
+  return () => read().reduce((sum, [id, count]) => sum + count - (before.get(id) ?? 0), 0);
 }
 
 /** Returns a process's resident memory in bytes. Throws if it has exited. */

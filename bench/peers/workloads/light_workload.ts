@@ -8,7 +8,7 @@ import { WORDS } from "../../proxy/cpu_costs.ts";
 import { HEADERS } from "../../proxy/load.ts";
 import { mayflyTarget, startNginx, startRelay, type Target } from "../../proxy/peer_proxies.ts";
 import { freePort, type Peer } from "../servers/peers.ts";
-import { processRssBytes, settledCpuUs, wakeUpCount } from "../servers/process_cpu.ts";
+import { processRssBytes, settledCpuUs, wakeUpCounter } from "../servers/process_cpu.ts";
 import { type Bench, withServer, type WorkloadGroup } from "./workload.ts";
 
 const GROUP = "light";
@@ -30,7 +30,7 @@ type Row = (workload: string, request: (index: number) => unknown) => Promise<vo
 function rowsOf(bench: Bench, run: number, server: string, pid: number): Row {
   return async (workload, request) => {
     const cpuUs = await settledCpuUs(pid);
-    const wakeUps = wakeUpCount(pid);
+    const countWakeUps = wakeUpCounter(pid);
     const startedAtMs = performance.now();
     for (let i = 0; i < bench.sizes.settleMs * ROW_FACTOR / REQUEST_GAP_MS; i++) {
       await request(i);
@@ -39,7 +39,7 @@ function rowsOf(bench: Bench, run: number, server: string, pid: number): Row {
     const seconds = (performance.now() - startedAtMs) / 1000;
     const figures = {
       cpuPercent: (await settledCpuUs(pid) - cpuUs) / seconds / 1e4,
-      wakeUpsPerS: (wakeUpCount(pid) - wakeUps) / seconds,
+      wakeUpsPerS: countWakeUps() / seconds,
       rssBytes: processRssBytes(pid),
     };
     bench.record({ run, group: GROUP, workload, server, driver: "generator", figures });

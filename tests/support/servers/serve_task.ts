@@ -13,6 +13,12 @@ export { ROOT };
 
 let bundleEntry: string | undefined = Deno.env.get(TEST_ENTRY_VARIABLE);
 
+/** Makes later servers run the bundle, as users' servers do. The source takes more CPU and memory. */
+export function useBundle(): void {
+  bundleEntry ??= checkoutEntry(ROOT);
+  Deno.env.set(TEST_ENTRY_VARIABLE, bundleEntry);
+}
+
 /** Returns the program and its arguments, up to mayfly's own. */
 export function mayflyCommand(mainPath?: string, options: CommandOptions = {}): string[] {
   if (mainPath !== undefined) return serverCommand(mainPath, options);
