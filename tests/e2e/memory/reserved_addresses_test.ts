@@ -2,7 +2,7 @@
 // With the server's V8 flags, addresses that hold nothing cause no garbage collections.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { V8_ARGUMENT } from "../../../tools/build/runtime_flags.ts";
+import { V8_ARGUMENT, V8_FLAGS } from "../../../tools/build/runtime_flags.ts";
 import { needsLinux } from "../../support/needs.ts";
 
 /** Reserves memory as the store does, and then keeps objects for as long as a request would. */
@@ -32,7 +32,9 @@ Deno.test(
   "reserved addresses start no collection, and the heap keeps its limit",
   needsLinux("overcommit"),
   () => {
-    const plain = run("--v8-flags=--max-semi-space-size=1,--expose-gc");
+    // The heap's limit includes the young generation.
+    const young = V8_FLAGS.find((flag) => flag.startsWith("--max-semi-space-size="));
+    const plain = run(`--v8-flags=${young},--expose-gc`);
     const server = run(V8_ARGUMENT);
     assert.ok(server.slackMib > 100, `${server.slackMib} MiB`);
     assert.ok(server.heapBytesMax <= plain.heapBytesMax);

@@ -15,7 +15,7 @@ const NODE_VERSION = "src/runtime/node/node_version.ts";
 function addOtherModules(root: string): void {
   Deno.mkdirSync(`${root}src/threads`);
   Deno.writeTextFileSync(`${root}src/lazy.cjs`, 'exports.os = require("node:os");');
-  Deno.writeTextFileSync(`${root}src/runtime/node/preload.ts`, "console.log();");
+  Deno.writeTextFileSync(`${root}src/runtime/node/preload.ts`, "self.b = () => {};");
 }
 
 /** A project with the real configuration in a folder whose name has a space and non-ASCII letters. */
