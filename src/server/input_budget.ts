@@ -17,6 +17,8 @@ const OVERDRAFT_MS = 1000;
  * be short of CPU, and more of them would slow each other down until the hard limit rejects some.
  */
 const GROWING_COUNT_MAX = 4;
+/** A share grows when it passes a multiple of this, so that a trickle holds up nobody. */
+const GROWTH_STEP_BYTES = 65_536;
 
 type InputClient = object & {
   /** Whether the client's request waits for the server, so that more input would only pile up. */
@@ -49,9 +51,10 @@ export class InputBudget {
    * promise that resolves when it may, or when it is released.
    */
   hold(client: InputClient, bytes: number): Promise<void> | null {
-    if (bytes <= (this.#heldBytes.get(client) ?? 0)) return null;
+    const heldBytes = this.#heldBytes.get(client) ?? 0;
+    if (bytes <= heldBytes) return null;
     if (this.#overdrawing.has(client)) {
-      this.#growing.add(client);
+      if (bytes - bytes % GROWTH_STEP_BYTES > heldBytes) this.#growing.add(client);
       this.#grant(client, bytes);
     } else if (this.#fits(client, bytes)) this.#grant(client, bytes);
     else if (this.#awaited === null) this.#overdraw(client, bytes, 1);

@@ -58,7 +58,7 @@ Deno.test("InputBudget lets only a few growing transactions exceed it at a time"
   const { budget, clients, waiting, tick } = state;
   let bytes = 40;
   for (const expected of ["4567", "67", "67", "67"]) {
-    bytes++;
+    bytes += 65_536;
     for (const client of clients.slice(2)) {
       if (!budget.isWaiting(client)) budget.hold(client, bytes);
     }
@@ -74,8 +74,18 @@ Deno.test("InputBudget replaces a growing transaction that has ended", () => {
   const { budget, clients, waiting, tick } = state;
   tick();
   tick();
-  for (const client of clients.slice(2, 6)) budget.hold(client, 41);
+  for (const client of clients.slice(2, 6)) budget.hold(client, 65_536);
   budget.release(clients[2]);
   tick();
   assert.equal(waiting(), "7");
+});
+
+Deno.test("InputBudget gets past transactions that only trickle", () => {
+  using state = open();
+  const { budget, clients, waiting, tick } = state;
+  tick();
+  tick();
+  for (const client of clients.slice(2, 6)) budget.hold(client, 41);
+  tick();
+  assert.equal(waiting(), "");
 });
