@@ -217,8 +217,10 @@ export function parseConfig(
     };
   }
   warnings.push(...idleFlagWarnings(values as FlagValues, explicit));
-  if (recordings !== null && !explicit.has("proxy-grace-time")) {
-    settings.proxyGraceMs = RECORDING_GRACE_MS;
+  if (!explicit.has("proxy-grace-time")) {
+    if (recordings !== null) settings.proxyGraceMs = RECORDING_GRACE_MS;
+    // An answer that is completed without a client would be a free hit, which nobody has paid for.
+    else if (settings.proxyZeroesHitUsage) settings.proxyGraceMs = 0;
   }
   const listensBeyondLoopback = !settings.hosts.every(isLoopback);
   const prefixesByFlag = {

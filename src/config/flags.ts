@@ -360,7 +360,7 @@ export const FLAGS = {
     group: "Model proxy",
     fallback: "10s",
     help:
-      "how long a call continues after its last client has left, so that a retry can use it; 5m while recording",
+      "how long a call continues after its last client has left, so that a retry can use it; 5m while recording, and 0 if hits report no usage",
   },
   "proxy-connect-timeout": {
     ...connectTimeout,

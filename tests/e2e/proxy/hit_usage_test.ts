@@ -1,6 +1,7 @@
 // suite: long
 // `--proxy-hit-usage zero`: hits count as free, and all other answers keep their usage.
 import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
 import { MockModel, sendJson } from "../../support/proxy/mock_model.ts";
 import {
   CHAT,
@@ -59,6 +60,24 @@ Deno.test("with --proxy-hit-usage zero", async (t) => {
         assert.equal(tokensSaved(answer), null);
       }
       assert.equal(model.calls.length, 1);
+    },
+
+    async "a call ends when its client leaves, so the retry reports its usage"() {
+      for (
+        const [path, request] of [[CHAT, chat("a")], [EMBEDDINGS, { input: ["a", "b"] }]] as const
+      ) {
+        const release = model.hold();
+        const leaving = new AbortController();
+        const index = model.calls.length;
+        const first = assert.rejects(proxy.open(path, request, {}, leaving.signal));
+        const call = await until("the model is called", () => model.calls[index]);
+        leaving.abort();
+        await Promise.all([first, call.closed]);
+        release();
+        const retry = await proxy.post(path, request);
+        assert.ok(JSON.parse(retry.text).usage.total_tokens > 0);
+        assert.equal(model.calls.length, index + 2);
+      }
     },
 
     async "a batch names the tokens of its cached inputs"() {

@@ -209,3 +209,11 @@ Deno.test("a row rule may name a bare list, and an allowed path needs its method
   }
   assert.match(JSON.stringify(parsed({ argv: ["--proxy-allow-path", "GET /a"] })), /has no effect/);
 });
+
+Deno.test("free hits turn the grace time off, unless it is set or a recording needs it", () => {
+  const graceMs = (...flags: string[]): number =>
+    accepted({ argv: ["--proxy-hit-usage", "zero", ...flags] }).proxyGraceMs;
+  assert.equal(graceMs(), 0);
+  assert.equal(graceMs("--proxy-grace-time", "3s"), 3000);
+  assert.equal(graceMs("--proxy-record", "recordings"), 300_000);
+});
