@@ -1,6 +1,7 @@
 // The edit of `--proxy-hit-usage zero`: a hit reports no tokens and no cost, so that a gateway does
 // not bill it again. Only those numbers change, and the entry itself stays as it is.
 import { skipString, skipValue } from "../../bytes/json_skipping.ts";
+import { utf8Text } from "../../runtime/byte_text.ts";
 import { type Api, usageFields } from "../apis/api.ts";
 import { LISTED, USAGE_HEADER } from "../apis/api_table.ts";
 import { type PathTree, pathTree, visitFields } from "../keys/body_edits.ts";
@@ -17,7 +18,15 @@ const [QUOTE, MINUS, ZERO, NINE] = new TextEncoder().encode('"-09');
 const EDIT_BYTES = 384;
 /** The events between two looks at the clock. */
 const STEP_EVENT_COUNT = 64;
-const pathsByApi = new WeakMap<Api, PathTree>();
+/** A longer event is parsed without a search, which would copy it. */
+const SEARCHED_BYTES_MAX = 2048;
+const searchesByApi = new WeakMap<Api, UsageSearch>();
+
+interface UsageSearch {
+  readonly paths: PathTree;
+  /** Matches each event that has a number at one of the paths. Most have none, and are not parsed. */
+  readonly sign: RegExp;
+}
 
 /** Returns the headers and the parts of the body that answer a hit. It may be run in time slices. */
 export function* withZeroUsage(
@@ -41,7 +50,7 @@ function* editBody(
   type: string,
   charge: Pick<Charge, "add">,
 ): Generator<void, Bytes[]> {
-  const paths = pathsByApi.getOrInsertComputed(api, usagePaths);
+  const { paths, sign } = searchesByApi.getOrInsertComputed(api, usageSearch);
   const parts: Bytes[] = [];
   let keptFrom = 0;
   let eventCount = 0;
@@ -54,10 +63,11 @@ function* editBody(
       keptFrom = offset + field.end;
     };
     const whole = { start: 0, end: bytes.length };
+    const isParsed = whole.end > SEARCHED_BYTES_MAX || sign.test(utf8Text(bytes, 0, whole.end));
     // Gemini can send its events as an array, and llama.cpp its answers to several prompts.
-    const events = api.generation && elementsOf(bytes, whole, Infinity);
+    const events = isParsed && api.generation ? elementsOf(bytes, whole, Infinity) : null;
     for (const event of events ?? [whole]) {
-      visitFields(bytes, membersOf(bytes, event, FIELDS_MAX) ?? [], paths, edit);
+      if (isParsed) visitFields(bytes, membersOf(bytes, event, FIELDS_MAX) ?? [], paths, edit);
       eventCount++;
       if (eventCount % STEP_EVENT_COUNT === 0) yield;
     }
@@ -66,8 +76,11 @@ function* editBody(
   return parts;
 }
 
-function usagePaths(api: Api): PathTree {
-  return pathTree([...usageFields(api), ...api.otherUsage ?? []]);
+function usageSearch(api: Api): UsageSearch {
+  const paths = [...usageFields(api), ...api.otherUsage ?? []];
+  const names = paths.map((path) => RegExp.escape(path.split(".").at(-1)!)).join("|");
+  // A name may also be written with an escape.
+  return { paths: pathTree(paths), sign: new RegExp(`"(?:${names})"(?!: ?null)|\\\\u00[2-7]`) };
 }
 
 /** Returns a JSON value with 0 for each of its numbers, or null if it has none. */
