@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { InputBudget } from "../../../src/server/input_budget.ts";
 
-/** Lets eight clients ask for 40 of 100 bytes each. `tick()` fires the budget's timer. */
-function open() {
+/** Lets the clients ask for 40 of 100 bytes each. `tick()` fires the budget's timer. */
+function open(clientCount = 8) {
   const { setInterval } = globalThis, budget = new InputBudget(() => 100);
   let onTimer = () => {};
   Object.assign(globalThis, { setInterval: (callback: () => void) => void (onTimer = callback) });
-  const clients = Array.from({ length: 8 }, () => ({ isThrottled: false }));
+  const clients = Array.from({ length: clientCount }, () => ({ isThrottled: false }));
   return {
     budget,
     clients,
@@ -88,4 +88,21 @@ Deno.test("InputBudget gets past transactions that only trickle", () => {
   for (const client of clients.slice(2, 6)) budget.hold(client, 41);
   tick();
   assert.equal(waiting(), "");
+});
+
+Deno.test("InputBudget keeps doubling while no admitted client grows", () => {
+  using state = open(33);
+  const { budget, clients, tick } = state;
+  for (const expected of [29, 27, 23, 15, 0]) {
+    tick();
+    assert.equal(clients.filter((client) => budget.isWaiting(client)).length, expected);
+  }
+});
+
+Deno.test("InputBudget keeps a client's share if it asks for less", () => {
+  using state = open();
+  const { budget, clients, waiting } = state;
+  assert.equal(budget.hold(clients[0], 10), null);
+  assert.equal(budget.hold(clients[1], 40), null);
+  assert.equal(waiting(), "34567");
 });
