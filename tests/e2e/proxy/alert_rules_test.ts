@@ -107,8 +107,11 @@ Deno.test("the alert rules", needs("promtool"), async (t) => {
   }
 
   async function expectAlertsWhileHung(method: string, alerts: readonly string[]): Promise<void> {
+    const silence = () => proxy.metric("mayfly_proxy_route_silence_seconds");
+    // The gauge is sampled, so it can still show a call that has ended.
+    await until("no earlier silence", silence, (seconds) => seconds === 0);
     const leave = await hang(method);
-    await until("the silence", () => proxy.metric("mayfly_proxy_route_silence_seconds"), Boolean);
+    await until("the silence", silence, Boolean);
     await expectAlerts(alerts, async () => {
       await (await hang(method))();
       model.behave = (call) => model.answer(call);
