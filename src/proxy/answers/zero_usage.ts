@@ -25,7 +25,7 @@ const searchesByApi = new WeakMap<Api, UsageSearch>();
 interface UsageSearch {
   readonly paths: PathTree;
   /** Matches each event that has a number at one of the paths. Most have none, and are not parsed. */
-  readonly sign: RegExp;
+  readonly candidate: RegExp;
 }
 
 /** Returns the headers and the parts of the body that answer a hit. It may be run in time slices. */
@@ -50,7 +50,7 @@ function* editBody(
   type: string,
   charge: Pick<Charge, "add">,
 ): Generator<void, Bytes[]> {
-  const { paths, sign } = searchesByApi.getOrInsertComputed(api, usageSearch);
+  const { paths, candidate } = searchesByApi.getOrInsertComputed(api, usageSearch);
   const parts: Bytes[] = [];
   let keptFrom = 0;
   let eventCount = 0;
@@ -63,7 +63,8 @@ function* editBody(
       keptFrom = offset + field.end;
     };
     const whole = { start: 0, end: bytes.length };
-    const isParsed = whole.end > SEARCHED_BYTES_MAX || sign.test(utf8Text(bytes, 0, whole.end));
+    const isParsed = whole.end > SEARCHED_BYTES_MAX ||
+      candidate.test(utf8Text(bytes, 0, whole.end));
     // Gemini can send its events as an array, and llama.cpp its answers to several prompts.
     const events = isParsed && api.generation ? elementsOf(bytes, whole, Infinity) : null;
     for (const event of events ?? [whole]) {
@@ -80,7 +81,8 @@ function usageSearch(api: Api): UsageSearch {
   const paths = [...usageFields(api), ...api.otherUsage ?? []];
   const names = paths.map((path) => RegExp.escape(path.split(".").at(-1)!)).join("|");
   // A name may also be written with an escape.
-  return { paths: pathTree(paths), sign: new RegExp(`"(?:${names})"(?!: ?null)|\\\\u00[2-7]`) };
+  const candidate = new RegExp(`"(?:${names})"(?!: ?null)|\\\\u00[2-7]`);
+  return { paths: pathTree(paths), candidate };
 }
 
 /** Returns a JSON value with 0 for each of its numbers, or null if it has none. */
