@@ -17,6 +17,8 @@ const OVERDRAFT_MS = 1000;
  * be short of CPU, and more of them would slow each other down until the hard limit rejects some.
  */
 const GROWING_COUNT_MAX = 4;
+/** That limit lapses if none of them ends within this time, because the clients are then slow. */
+const GROWING_MS_MAX = 5000;
 /** A share grows when it passes a multiple of this, so that a trickle holds up nobody. */
 const GROWTH_STEP_BYTES = 65_536;
 
@@ -39,6 +41,8 @@ export class InputBudget {
   #awaited: InputClient | null = null;
   #timer: ReturnType<typeof setInterval> | undefined;
   #totalBytes = 0;
+  /** How long clients have waited since one that exceeded the budget has ended. */
+  #stalledMs = 0;
 
   /** `onReleased` receives the size of each request that has ended. */
   constructor(
@@ -76,7 +80,7 @@ export class InputBudget {
     this.onReleased(this.#heldBytes.get(client) ?? 0);
     this.#grant(client, 0);
     this.#heldBytes.delete(client);
-    this.#overdrawing.delete(client);
+    if (this.#overdrawing.delete(client)) this.#stalledMs = 0;
     this.#growing.delete(client);
     for (const [waiting, { bytes }] of this.#waiters) {
       if (!this.#fits(waiting, bytes)) break;
@@ -118,7 +122,8 @@ export class InputBudget {
   #overtake(count: number): void {
     const { size } = this.#growing;
     this.#growing.clear();
-    if (size === 0) this.#admit(count);
+    if (this.#waiters.size > 0) this.#stalledMs += OVERDRAFT_MS;
+    if (size === 0 || this.#stalledMs >= GROWING_MS_MAX) this.#admit(count);
     else if (size < GROWING_COUNT_MAX) this.#admit(Math.min(count, GROWING_COUNT_MAX - size));
   }
 }

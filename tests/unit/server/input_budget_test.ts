@@ -106,3 +106,20 @@ Deno.test("InputBudget keeps a client's share if it asks for less", () => {
   assert.equal(budget.hold(clients[1], 40), null);
   assert.equal(waiting(), "34567");
 });
+
+Deno.test("InputBudget gets past growing transactions if none ends for five seconds", () => {
+  using state = open(33);
+  const { budget, clients, tick } = state;
+  let bytes = 40;
+  function waitingCountAfterGrowth(): number {
+    bytes += 65_536;
+    for (const client of clients.slice(3)) {
+      if (!budget.isWaiting(client)) budget.hold(client, bytes);
+    }
+    tick();
+    return clients.filter((client) => budget.isWaiting(client)).length;
+  }
+  assert.deepEqual(Array.from({ length: 4 }, waitingCountAfterGrowth), [29, 27, 26, 26]);
+  budget.release(clients[2]);
+  assert.deepEqual(Array.from({ length: 6 }, waitingCountAfterGrowth), [26, 26, 26, 26, 24, 20]);
+});
