@@ -11,6 +11,7 @@ export const TEXTS: Readonly<Record<string, string>> = {
   "bytes/shared_copy": "SHARED_COPY_CODE",
   "commands/hyperloglog/register_kernel": "REGISTER_KERNEL_CODE",
   "bytes/container_end": "CONTAINER_END_CODE",
+  "proxy/store/decimal_printer": "DECIMAL_PRINTER_CODE",
   "scripts/integer_arguments": "INTEGER_ARGUMENTS_CODE",
   "scripts/script_call": "SCRIPT_CALL_CODE",
   "scripts/text_search": "TEXT_SEARCH_CODE",

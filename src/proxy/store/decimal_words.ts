@@ -16,18 +16,23 @@
 import { utf8Text } from "../../runtime/byte_text.ts";
 import type { Bytes } from "../messages/body_source.ts";
 import { PACKED_TEXT_BYTES_MAX } from "../resources/proxy_limits.ts";
+import {
+  PACKED_BYTES_MAX,
+  printed,
+  PRINTED_BYTES_MAX,
+  printNumber,
+  printText,
+} from "./decimal_printer.ts";
 import type { Allocator } from "./entry_store.ts";
 
 const HEADER_BYTES = 6;
 const LITERAL = 255;
-/** Words cover the magnitudes from 2^−19 to 2^13, whose digits `print()` computes exactly. */
+/** Words cover the magnitudes from 2^−19 to 2^13, which fit the printer's fixed point. */
 const EXPONENT_MIN = -19;
 /** The mask of a form's exponent, and of its decimals. */
 const FIELD_MAX = 31;
 const MANTISSA_MASK = 2 ** 23 - 1;
 const SEPARATOR_BYTES_MAX = 24;
-/** The most bytes that printing a word writes, which may be past the end of its text. */
-const PRINTED_BYTES_MAX = 64;
 /** So much of the middle of a text is searched for a separator. A shorter text is not packed. */
 const SAMPLE_BYTES = 256;
 const SEPARATOR = /\.\d+(,[ \t\r\n]*)-?\d+\./;
@@ -38,12 +43,6 @@ const DOT = 46;
 const ZERO = 48;
 
 const POWERS_OF_TEN = Float64Array.from({ length: FIELD_MAX + 1 }, (_, i) => 10 ** i);
-/** The value of a mantissa's lowest bit in ten-thousandths, by a form's exponent. */
-const UNITS = POWERS_OF_TEN.map((_, i) => 1e4 * (1 << i >>> 0) / (1 << 23) / (1 << -EXPONENT_MIN));
-/** The four characters of each integer below 10,000. */
-const DIGITS = new Int32Array(10_000).map((_, i) =>
-  0x30303030 | i / 1000 | i / 100 % 10 << 8 | i / 10 % 10 << 16 | i % 10 << 24
-);
 
 const float = new Float32Array(1);
 const floatBits = new Int32Array(float.buffer);
@@ -51,10 +50,7 @@ const forms = new Int16Array(LITERAL);
 /** An index is valid only if `forms` confirms it, so this table is never cleared. */
 const formIndexes = new Uint8Array(2 ** 16);
 const separator = new Uint8Array(SEPARATOR_BYTES_MAX);
-/** Copies eight characters at a time. ASCII never has the bits of a NaN. */
-const separatorWords = new Float64Array(separator.buffer);
-const printed = viewOf(new Uint8Array(PRINTED_BYTES_MAX));
-const scratch = new Uint8Array(PACKED_TEXT_BYTES_MAX / 2);
+const scratch = new Uint8Array(PACKED_BYTES_MAX);
 const scratchView = viewOf(scratch);
 const encoder = new TextEncoder();
 
@@ -155,7 +151,7 @@ function formOf(
   if (exponent < 0 || exponent > FIELD_MAX || decimals === 0) return 0;
   const form = decimals << 5 | exponent;
   const last = end - start - 1;
-  if (last < 4 || print(word, form, printed, 0) !== end - start) return 0;
+  if (last < 4 || printNumber(word, form) !== end - start) return 0;
   let difference = printed.getInt32(last - 4, true) ^ text.getInt32(end - 5, true);
   for (let i = 0; i < last - 4; i += 4) {
     difference |= printed.getInt32(i, true) ^ text.getInt32(start + i, true);
@@ -169,34 +165,6 @@ function hasSeparator(text: Bytes, at: number, lengthBytes: number): boolean {
   return true;
 }
 
-/** Prints a word's number, and returns its end. Signs and digits are random, so they cause no branch. */
-function print(word: number, form: number, into: DataView, at: number): number {
-  into.setUint8(at, MINUS);
-  at += word >> 23 & 1;
-  let rest = (word & MANTISSA_MASK | 1 << 23) * UNITS[form & FIELD_MAX];
-  let digits = rest | 0;
-  const integer = (digits >>> 0) / 10_000 >>> 0;
-  if (integer < 10) into.setUint16(at, DOT << 8 | ZERO + integer, true);
-  else {
-    const zeroCount = Number(integer < 100) + Number(integer < 1000);
-    into.setInt32(at, DIGITS[integer] >> 8 * zeroCount, true);
-    at += 3 - zeroCount;
-    into.setUint8(at + 1, DOT);
-  }
-  into.setInt32(at + 2, DIGITS[digits - Math.imul(integer, 10_000) | 0], true);
-  const end = at + 2 + (form >> 5 & FIELD_MAX) | 0;
-  for (at += 6; at <= end; at += 8) {
-    rest = (rest - digits) * 1e8;
-    digits = rest | 0;
-    const high = (digits >>> 0) / 10_000 >>> 0;
-    into.setInt32(at, DIGITS[high], true);
-    into.setInt32(at + 4, DIGITS[digits - Math.imul(high, 10_000) | 0], true);
-  }
-  const rounding = ZERO + 4 - into.getUint8(end) >>> 31;
-  into.setUint8(end - 1, into.getUint8(end - 1) + rounding + (form >> 10));
-  return end;
-}
-
 /** Returns the length of the text, or 0 if `packed` claims an impossible one. */
 export function unpackedLength(packed: Bytes): number {
   const length = (packed[0] | packed[1] << 8 | packed[2] << 16 | packed[3] << 24) >>> 0;
@@ -208,40 +176,11 @@ export function unpackedLength(packed: Bytes): number {
 export function unpackDecimals(packed: Bytes, memory: Allocator): Bytes | null {
   const length = unpackedLength(packed);
   if (length === 0 || packed[4] > SEPARATOR_BYTES_MAX) return null;
-  const text = memory.allocate(length + PRINTED_BYTES_MAX);
-  return printWords(packed, text, length) ? text.subarray(0, length) : null;
-}
-
-/** Returns whether the words are valid, and print exactly `length` bytes. */
-function printWords(packed: Bytes, text: Bytes, length: number): boolean {
-  const from = viewOf(packed);
-  const into = viewOf(text);
-  const separatorBytes = packed[4];
-  const formCount = packed[5];
-  const formsAt = packed.length - 2 * formCount;
-  let at = HEADER_BYTES + separatorBytes;
-  let to = 0;
-  separator.fill(0).set(packed.subarray(HEADER_BYTES, at));
-  const separatorStart = separatorWords[0];
-  while (at + 4 <= formsAt && to <= length) {
-    const word = from.getInt32(at, true);
-    const index = word >>> 24;
-    at += 4;
-    if (index < formCount) {
-      to = print(word, from.getInt16(formsAt + 2 * index, true), into, to);
-      into.setFloat64(to, separatorStart, true);
-      if (separatorBytes > 8) {
-        into.setFloat64(to + 8, separatorWords[1], true);
-        into.setFloat64(to + 16, separatorWords[2], true);
-      }
-      to += separatorBytes;
-    } else {
-      const end = at + (word & 0xffffff);
-      if (index !== LITERAL || end > formsAt || to + end - at > length) return false;
-      while (at < end) text[to++] = packed[at++];
-    }
-  }
-  return at === formsAt && to === length;
+  const text = printText(packed, length);
+  if (text === null) return null;
+  const copy = memory.allocate(length);
+  copy.set(text);
+  return copy;
 }
 
 function viewOf(bytes: Bytes): DataView {

@@ -112,14 +112,17 @@ Deno.test("unpackDecimals() neither throws nor reveals old memory, whatever it g
   const changed = changes.map((pairs) =>
     pairs.reduce((bytes, [at, byte]) => bytes.with(at, byte), valid)
   );
+  const earlierTexts = [1, 2].map((seed) =>
+    packDecimals(bytesOf(decimalVector(seed, { count: 200 })))!.slice()
+  );
   const cut = fc.nat(valid.length).map((end) => valid.slice(0, end));
   fc.assert(
     fc.property(fc.oneof(changed, cut, fc.uint8Array()), (bytes) => {
-      const packed = bytes.slice();
-      assert.deepEqual(
-        unpackDecimals(packed, filledWith(0)),
-        unpackDecimals(packed, filledWith(57)),
-      );
+      const [first, second] = earlierTexts.map((earlier, i) => {
+        unpackDecimals(earlier, HEAP);
+        return unpackDecimals(bytes.slice(), filledWith(57 * i));
+      });
+      assert.deepEqual(first, second);
     }),
     { numRuns: 10 * RUNS.numRuns },
   );
@@ -130,6 +133,15 @@ Deno.test("unpackDecimals() allocates nothing for an impossible length", () => {
     const packed = new Uint8Array(new Int32Array(wordCount).fill(length, 0, 1).buffer);
     assert.equal(unpackDecimals(packed, { allocate: () => assert.fail() }), null);
   }
+});
+
+Deno.test("unpackDecimals() restores the longest text, and rejects longer words", () => {
+  const text = bytesOf(
+    "-0.020507812,".repeat(PACKED_TEXT_BYTES_MAX).slice(0, PACKED_TEXT_BYTES_MAX),
+  );
+  assert.deepEqual(unpackDecimals(packDecimals(text)!, HEAP), text);
+  const packed = new Uint8Array(new Int32Array(PACKED_TEXT_BYTES_MAX).fill(1000, 0, 1).buffer);
+  assert.equal(unpackDecimals(packed, HEAP), null);
 });
 
 Deno.test("MFP2 has the documented layout", () => {
