@@ -163,7 +163,7 @@ Deno.test("runScheduled() overlaps more steps if they mostly wait", async () => 
 
 Deno.test("the contributor's guide has long tests for every folder of the source", () => {
   const guide = Deno.readTextFileSync(`${ROOT}.github/CONTRIBUTING.md`);
-  const rows = [...guide.matchAll(/^\| (`.+`) \| `(.+)` \|/gm)];
+  const rows = [...guide.split("## Long tests")[1].matchAll(/^\| (`.+`) \| `(.+)` \|/gm)];
   const folders = [...Deno.readDirSync(`${ROOT}src`)].filter(({ isDirectory }) => isDirectory);
   assert.deepEqual(
     rows.flatMap((row) => row[1].match(/\w+/g)).sort(),

@@ -33,12 +33,12 @@ Deno.test("the guides show their features in code blocks", () => {
   }
 });
 
-Deno.test("the page on development lists every package, and the replacements for @std", () => {
+Deno.test("the contributor's guide lists every package, and the replacements for @std", () => {
   assertInTables(
-    "docs/internals/development.md",
+    ".github/CONTRIBUTING.md",
     readPage("deno.json").match(/(?<="npm:)@?[^@]+/g)!,
   );
-  assertInTables("docs/internals/development.md", [
+  assertInTables(".github/CONTRIBUTING.md", [
     "@std/cli",
     "@std/log",
     "@std/msgpack",
