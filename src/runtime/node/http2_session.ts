@@ -9,6 +9,7 @@ import type {
 import type { Socket } from "node:net";
 import process from "node:process";
 import type { ConnectionServer, RequestHandlers } from "../http_handlers.ts";
+import { pieceBytesFor } from "../tls_writes.ts";
 import { headerLines, ServedRequest } from "./served_request.ts";
 import { LINGER_MS_MAX, responseTo, sendResponse } from "./served_response.ts";
 
@@ -95,7 +96,7 @@ export class Http2Session implements ConnectionServer {
       const head = [":status", sent.status, ...sent.rawHeaders(method, CONNECTION_HEADERS)];
       const endStream = !sent.hasBodyFor(method);
       stream.respond(head as unknown as OutgoingHttpHeaders, { endStream });
-    });
+    }, (bytes) => "encrypted" in this.socket ? pieceBytesFor(this.socket, bytes) : Infinity);
     if (input === null) return;
     if (stream.writableFinished) discardInput(request, stream);
     else stream.on("finish", () => discardInput(request, stream));

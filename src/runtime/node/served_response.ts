@@ -19,6 +19,8 @@ export const STATUSES_WITHOUT_BODY: readonly number[] = [204, 304];
 /** The bytes behind the streams of `body`, so that a copy of a response keeps its length. */
 const streamedBytes = new WeakMap<ReadableStream<Bytes>, Bytes>();
 
+type PieceLimit = (lengthBytes: number) => number;
+
 export class ServedResponse implements Pick<Response, "status" | "headers" | "body"> {
   readonly status: number;
   /** Null if there is no body. */
@@ -100,7 +102,7 @@ export async function responseTo(
 
 /**
  * Sends a response, unless `output` is closed. `sendHead` throws if a header is invalid, and the
- * response to that error is sent instead.
+ * response to that error is sent instead. `pieceBytes` limits the writes of a body of a given length.
  */
 export function sendResponse(
   response: ServedResponse,
@@ -108,6 +110,7 @@ export function sendResponse(
   output: Writable,
   handlers: RequestHandlers,
   sendHead: (response: ServedResponse) => void,
+  pieceBytes: PieceLimit = () => Infinity,
 ): void {
   if (output.destroyed) return response.discard();
   let sent = response;
@@ -118,11 +121,30 @@ export function sendResponse(
     sent = handlers.onError(error) as unknown as ServedResponse;
     sendHead(sent);
   }
+  const { content } = sent;
   if (!sent.hasBodyFor(method)) {
     sent.discard();
     output.end();
-  } else if (sent.content instanceof Uint8Array) output.end(sent.content);
-  else sendStream(sent.content!, output, handlers).catch((error) => output.destroy(error));
+  } else if (!(content instanceof Uint8Array)) {
+    sendStream(content!, output, handlers, pieceBytes).catch((error) => output.destroy(error));
+  } else if (content.length <= pieceBytes(content.length)) output.end(content);
+  else void writePieces(content, output, pieceBytes).then((isSent) => isSent && output.end());
+}
+
+/** Writes each piece after the last has been written. Returns false if `output` has failed. */
+async function writePieces(
+  bytes: Uint8Array,
+  output: Writable,
+  limit: PieceLimit,
+): Promise<boolean> {
+  const pieceBytes = limit(bytes.length);
+  for (let at = 0; at < bytes.length && !output.destroyed; at += pieceBytes) {
+    const piece = bytes.subarray(at, at + pieceBytes);
+    if (output.writableEnded || await new Promise<unknown>((done) => output.write(piece, done))) {
+      output.destroy();
+    }
+  }
+  return !output.destroyed;
 }
 
 /**
@@ -133,6 +155,7 @@ async function sendStream(
   stream: ReadableStream<Bytes>,
   output: Writable,
   handlers: RequestHandlers,
+  pieceBytes: PieceLimit,
 ): Promise<void> {
   const reader = stream.getReader();
   output.once("close", () => reader.cancel().catch(() => {}));
@@ -145,8 +168,6 @@ async function sendStream(
     const next = await reader.read().catch(() => null);
     if (next === null || output.destroyed || output.writableEnded) return;
     if (next.done) return void output.end();
-    if (await new Promise((resolve) => output.write(next.value, resolve))) {
-      return void output.destroy();
-    }
+    if (!await writePieces(next.value, output, pieceBytes)) return;
   }
 }

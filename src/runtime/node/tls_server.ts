@@ -3,6 +3,7 @@ import net from "node:net";
 import process from "node:process";
 import type { Server, TLSSocket } from "node:tls";
 import { TLS_HANDSHAKE_MS_MAX } from "../../limits.ts";
+import { splitWrites } from "../tls_writes.ts";
 import { tcpConn } from "./conn.ts";
 import { watchDescriptors } from "./descriptor_watch.ts";
 import { ERROR_CLASSES } from "./errors.ts";
@@ -52,6 +53,7 @@ export class TlsAcceptor {
     const fail = (): void => reject(new ERROR_CLASSES.InvalidData("the TLS handshake has failed"));
     this.#pending.set(addresses, (socket) => {
       socket.allowHalfOpen = true;
+      splitWrites(socket);
       resolve(socket);
     });
     // The TLS socket inherits this, and so closes if the client leaves during the handshake.

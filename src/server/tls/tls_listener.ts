@@ -9,6 +9,7 @@ import { SECONDS_MAX } from "../../runtime/keepalive.ts";
 import { platform } from "../../runtime/platform.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { shutDownConnection } from "../../runtime/received_bytes.ts";
+import { splitWritesIfNeeded } from "../../runtime/tls_writes.ts";
 import type { Acceptor } from "./renewed_listener.ts";
 import { SocketConn } from "./socket_conn.ts";
 import type { TlsPem } from "./tls_files.ts";
@@ -99,6 +100,7 @@ function listenMutualTls(
   const server = createServer(
     { cert, key, ca: ca!, requestCert: true, rejectUnauthorized, handshakeTimeout },
     (socket: TLSSocket) => {
+      splitWritesIfNeeded(socket);
       const conn = new SocketConn(socket), first = waiting.shift(), seconds = keepaliveS();
       if (seconds > 0) socket.setKeepAlive(true, Math.min(seconds, SECONDS_MAX) * 1000);
       if (first !== undefined) first.resolve(conn);

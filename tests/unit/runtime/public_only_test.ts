@@ -122,6 +122,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "file_locks.ts",
     "runtime_name.ts",
     "trial_allocation.ts",
+    "tls_writes.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);
