@@ -429,12 +429,9 @@ export const MONITOR_ARGUMENT_BYTES_MAX = 16_384;
 
 // ---- what clients and commands may allocate -----------------------------------------------------
 
-/**
- * The bytes that a client may queue in MULTI however small `maxmemory` is. A worker's allowance for
- * all its clients is this much, or its share of a quarter of `maxmemory` if that is more.
- */
+/** The bytes that a client may queue in MULTI however small `maxmemory` is. */
 export const TRANSACTION_BYTES_MIN = 67_108_864;
-/** Transactions of up to this size may exceed that allowance, together by the reserve. */
+/** Transactions of up to this size may exceed their worker's allowance, together by the reserve. */
 export const SMALL_TRANSACTION_BYTES_MAX = 65_536;
 export const SMALL_TRANSACTIONS_RESERVE_BYTES = 4_194_304;
 /** The most commands of a transaction that query other threads. Their answers are heap objects. */
@@ -543,6 +540,11 @@ export const SCRIPTS_COMPILED_MAX = 1_000;
  * minutes.
  */
 export const LEASE_KEPT_MS = 600_000;
+/**
+ * The limit on the requests and answers that the proxy buffers in all workers together. Above it,
+ * requests pass through uncached.
+ */
+export const PROXY_BUFFERED_BYTES_MAX = 268_435_456;
 /** The duration of the model proxy's leases. */
 export const PROXY_LEASE_MS = 10_000;
 /** How often a slow answer's progress is passed to the requests that wait for its leases. */

@@ -20,7 +20,6 @@ import type { FileParameter } from "./redis_file.ts";
 import { withoutServiceLinks } from "./service_links.ts";
 import { formatMemorySize } from "./memory_size.ts";
 import {
-  bufferShareBytes,
   CACHE_BYTES_MIN,
   defaultMaxmemory,
   defaultWorkers,
@@ -69,8 +68,6 @@ export interface Config extends Omit<ResolvedFlags, "workerCount"> {
   readonly recordings: Recordings | null;
   /** The memory of the machine or container, or `--memory-limit` if that is less. */
   readonly grantedBytes: number;
-  /** The memory that the machine or container leaves for each kind of a worker's buffers. */
-  readonly bufferBytes: number;
   /** Whether each worker loads Lua as soon as the server is ready. */
   readonly preloadsLua: boolean;
   /** The value that a maxmemory of 0 stands for. */
@@ -362,7 +359,6 @@ type Sizes = Pick<
   | "maxmemoryDefaultBytes"
   | "isMaxmemoryDefault"
   | "grantedBytes"
-  | "bufferBytes"
   | "preloadsLua"
 >;
 
@@ -402,7 +398,6 @@ function sizesFor(
     maxmemoryDefaultBytes,
     isMaxmemoryDefault: isDefault,
     grantedBytes: granted,
-    bufferBytes: bufferShareBytes(granted, maxmemoryBytes, workerCount),
     preloadsLua: explicit.luaPreload === "auto"
       ? needed + workerCount * LUA_BYTES <= granted
       : explicit.luaPreload === "yes",

@@ -8,7 +8,6 @@
 //   maxmemory    16   16   16   57   64   64  128  230  256  512
 //   workers       1    2    8    1    1    4    1    1    2    1
 //   overhead    130  161  329 196* 192* 266*  219  242  284  295
-import { WAL_RECORD_BYTES_MAX } from "../limits.ts";
 
 const MIB = 1024 ** 2;
 /** The memory of the runtime, the main thread, the WAL and snapshot threads, and the WAL ring. */
@@ -24,12 +23,6 @@ export const LUA_BYTES = 16 * MIB;
 const TRAFFIC_RATIO_SMALL = 1.15;
 const TRAFFIC_BYTES = 92 * MIB;
 const TRAFFIC_RATIO = 0.19;
-/**
- * A worker's memory for traffic has one share for incomplete requests, one for each pool of free
- * buffers (reads, replies and transactions), two for garbage, and two for unsent replies.
- */
-const BUFFER_SHARES = 8;
-const BUFFER_BYTES_MIN = 4 * MIB;
 /** The fraction left to the kernel, which charges socket buffers to the container too. */
 const KERNEL_FRACTION = 1 / 16;
 /** The smallest default maxmemory. */
@@ -43,12 +36,17 @@ const WORKERS_FRACTION = 1 / 4;
  */
 const DEFAULT_WORKERS_MAX = 8;
 
-/** Returns the estimated peak memory of the process. */
-export function processBytes(maxmemoryBytes: number, workerCount: number): number {
-  const traffic = Math.min(
+/** Returns the estimate for a busy server's values in transit and allocator slack. */
+export function trafficBytes(maxmemoryBytes: number): number {
+  return Math.min(
     maxmemoryBytes * TRAFFIC_RATIO_SMALL,
     TRAFFIC_BYTES + maxmemoryBytes * TRAFFIC_RATIO,
   );
+}
+
+/** Returns the estimated peak memory of the process. */
+export function processBytes(maxmemoryBytes: number, workerCount: number): number {
+  const traffic = trafficBytes(maxmemoryBytes);
   const own = maxmemoryBytes + traffic + PROCESS_BYTES + workerCount * WORKER_BYTES;
   return Math.floor(own / (1 - KERNEL_FRACTION));
 }
@@ -67,32 +65,8 @@ export function defaultMaxmemory(grantedBytes: number, workerCount: number): num
 }
 
 /** Returns the memory that is left for keys and values in transit. */
-function usableBytes(grantedBytes: number, workerCount: number): number {
+export function usableBytes(grantedBytes: number, workerCount: number): number {
   return grantedBytes * (1 - KERNEL_FRACTION) - PROCESS_BYTES - workerCount * WORKER_BYTES;
-}
-
-/** Returns one of a worker's BUFFER_SHARES of the memory that the keys leave. */
-export function bufferShareBytes(
-  grantedBytes: number,
-  maxmemoryBytes: number,
-  workerCount: number,
-): number {
-  const left = usableBytes(grantedBytes, workerCount) - maxmemoryBytes;
-  return Math.max(BUFFER_BYTES_MIN, Math.floor(left / workerCount / BUFFER_SHARES));
-}
-
-/**
- * Returns the limit on the large transactions of all workers together: a quarter of maxmemory. They
- * get at most half of the memory that the keys leave, because what they store may overdraw
- * maxmemory by as much again.
- */
-export function sharedQueueBytesMax(
-  grantedBytes: number,
-  maxmemoryBytes: number,
-  workerCount: number,
-): number {
-  const left = usableBytes(grantedBytes, workerCount) - maxmemoryBytes;
-  return Math.floor(Math.min(maxmemoryBytes / 4, left / 2, WAL_RECORD_BYTES_MAX));
 }
 
 /** Returns the number of cores minus one, limited by memory, from 1 to `DEFAULT_WORKERS_MAX`. */

@@ -5,7 +5,6 @@ import { type Config } from "./config.ts";
 import {
   CLIENT_STATE_BYTES_MIN,
   DATABASE_COUNT,
-  GATHERED_VALUE_BYTES_MIN,
   SCRIPT_MEMORY_BYTES_MAX,
   SCRIPT_MEMORY_BYTES_MIN,
 } from "../limits.ts";
@@ -13,6 +12,7 @@ import { loadAcquire, loadFloat, storeFloat } from "../runtime/seqlock.ts";
 import { usesAdmission } from "./eviction_policies.ts";
 import { LOG_LEVELS, type LogLevel } from "./flags.ts";
 import { LIVE_SETTINGS, type LiveCells } from "./live_settings.ts";
+import { type MemoryPlan, memoryPlan, type PlanConfig } from "./memory_plan.ts";
 import { IGNORED_HEADERS_BYTES_MAX } from "./proxy_settings.ts";
 import { REMEMBERED_START } from "./redis_parameters.ts";
 import { SharedText } from "../runtime/shared_text.ts";
@@ -79,8 +79,6 @@ function roundUpToLines(bytes: number): number {
   return Math.ceil(bytes / LINE_BYTES) * LINE_BYTES;
 }
 
-/** The minimum limit for the unread replies of all clients, however small maxmemory is. */
-const ALL_OUTPUT_BYTES_MIN = 4 * 1024 ** 2;
 /** The default of `client-output-bytes-max`. */
 const CLIENT_OUTPUT_BYTES_DEFAULT = 256 * 1024 ** 2;
 
@@ -140,6 +138,8 @@ export class Settings {
   readonly #table: Uint8Array;
   readonly #remembered: BigInt64Array;
   readonly #rulesText: SharedText;
+  #plan: MemoryPlan | null = null;
+  #planValueBytesMax = 0;
   #rules: CacheRules = CacheRules.NONE;
   #rulesVersion = 0;
   readonly #headersText: SharedText;
@@ -198,12 +198,16 @@ export class Settings {
     return usesAdmission(this.evictionPolicy, this.admission);
   }
 
-  /**
-   * The limit for the unread replies of all clients together. It is a quarter of maxmemory, but at
-   * least ALL_OUTPUT_BYTES_MIN.
-   */
-  get allClientsOutputBytesMax(): number {
-    return Math.max(ALL_OUTPUT_BYTES_MIN, Math.floor(this.maxmemoryBytes / 4));
+  /** Returns the current limits of the pools. `config` must be the same in each call. */
+  memoryPlan(config: PlanConfig): MemoryPlan {
+    const { maxmemoryBytes, valueBytesMax } = this;
+    if (
+      this.#plan?.bytesByUser.store !== maxmemoryBytes || this.#planValueBytesMax !== valueBytesMax
+    ) {
+      this.#plan = memoryPlan(config, { maxmemoryBytes, valueBytesMax });
+      this.#planValueBytesMax = valueBytesMax;
+    }
+    return this.#plan;
   }
 
   /**
@@ -232,20 +236,6 @@ export class Settings {
    */
   clientStateBytesMax(workerCount: number): number {
     return Math.max(CLIENT_STATE_BYTES_MIN, Math.floor(this.maxmemoryBytes / workerCount / 4));
-  }
-
-  /** Returns the longest value that a worker buffers outside the store. */
-  gatheredValueBytesMax(workerCount: number): number {
-    const part = Math.floor(this.maxmemoryBytes / workerCount / 2);
-    return Math.min(this.valueBytesMax, Math.max(GATHERED_VALUE_BYTES_MIN, part));
-  }
-
-  /**
-   * Returns the size of a worker's incomplete requests from which clients wait. It is half of the
-   * size at which they are rejected.
-   */
-  inputBudgetBytes(workerCount: number): number {
-    return Math.max(GATHERED_VALUE_BYTES_MIN, this.allClientsOutputBytesMax / workerCount) / 2;
   }
 
   /** Returns the memory limit of a worker's scripts. */

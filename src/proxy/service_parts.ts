@@ -17,7 +17,6 @@ import { MissExplainer } from "./policy/miss_explainer.ts";
 import { ProvenPaths } from "./policy/proven_paths.ts";
 import type { TextMask } from "./recordings/request_matcher.ts";
 import { BufferBudget } from "./resources/buffer_budget.ts";
-import { BUFFER_SHARES, BUFFERED_BYTES_MAX, OUTPUT_SHARES } from "./resources/proxy_limits.ts";
 import { RequestPacer } from "./resources/request_pacer.ts";
 import { SharedSet } from "./resources/shared_set.ts";
 import { Sweep } from "./resources/sweep.ts";
@@ -83,17 +82,14 @@ export function createParts(
   const statistics = new ProxyStatistics(metrics, log);
   const keys = new CacheKeys(() => settings.proxyIgnoredHeaders, config);
   const explainer = new MissExplainer(shared.misses, config.proxyKeptNames);
-  const bufferBytes = Math.min(
-    BUFFERED_BYTES_MAX,
-    BUFFER_SHARES * config.bufferBytes * config.workerCount,
-  );
+  const plan = settings.memoryPlan(config);
   const budget = new BufferBudget(
     metrics.counters,
-    bufferBytes,
+    plan.proxyBuffersBytesMax,
     onFreed,
     allMetrics,
     sweep,
-    OUTPUT_SHARES * config.bufferBytes,
+    plan.proxyOutputBytesMax,
   );
   budget.output.onCut = shortLived(() => log.warnOnce(READER_CUT));
   budget.output.process = engine.services;

@@ -264,7 +264,7 @@ function openParts(message: StartMessage, io: Backend) {
   );
   return {
     io,
-    heap: new HeapRelease(threadHeap, 2 * message.config.bufferBytes),
+    heap: new HeapRelease(threadHeap, settings.memoryPlan(message.config).garbageBytesMax),
     settings,
     store,
     reportAlive,
@@ -486,9 +486,9 @@ async function createServers(
 ): Promise<WorkerServers & { proxy: ProxyServer | null }> {
   const { config, clientCapacity, workerIndex } = message;
   const { settings, metrics, turns, logger, sessions, users, io, bus, heap } = parts;
-  transactionBuffers.bytesMax = config.bufferBytes;
+  transactionBuffers.bytesMax = settings.memoryPlan(config).freeBuffersBytesMax;
   const inputs = new InputBudget(
-    () => Math.min(config.bufferBytes, settings.inputBudgetBytes(config.workerCount)),
+    () => settings.memoryPlan(config),
     (bytes) => noteRequest(heap, bytes),
   );
   // Only idle HTTP connections can exhaust the descriptors, because other sockets are limited.

@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { apiTable } from "../../tools/manual/api_table.ts";
 import { commandTables } from "../../tools/manual/command_tables.ts";
 import { flagTables } from "../../tools/manual/flag_table.ts";
+import { memoryTable } from "../../tools/manual/memory_table.ts";
 import { metricTable } from "../../tools/manual/metric_table.ts";
 import { nativeTable } from "../../tools/manual/native_table.ts";
 import { PROXY_LISTS, RECORDING_LISTS } from "../../tools/manual/proxy_lists.ts";
@@ -18,6 +19,7 @@ const TABLES: Readonly<Record<string, Readonly<Record<string, () => string>>>> =
   "docs/reference/configuration.md": { flags: flagTables },
   "docs/reference/metrics.md": { metrics: metricTable },
   "docs/reference/proxy.md": { apis: apiTable, ...PROXY_LISTS },
+  "docs/memory.md": { plan: memoryTable },
   "docs/recordings.md": RECORDING_LISTS,
   "docs/security.md": { native: nativeTable },
 };

@@ -63,7 +63,7 @@ function restore(c: CommandContext): void {
   if (ttlMs !== ttlMs) return c.reply.error(NOT_AN_INTEGER);
   if (ttlMs < 0) return c.reply.error("ERR Invalid TTL value, must be >= 0");
   const { settings, config } = c.services;
-  const valueBytesMax = settings.gatheredValueBytesMax(config.workerCount);
+  const valueBytesMax = settings.memoryPlan(config).gatheredValueBytesMax;
   const value = readPayloadAt(c.bytes, c.batch.view, c.argStart(3), c.argEnd(3), valueBytesMax);
   if (value === WRONG_PAYLOAD) return c.reply.error(BAD_PAYLOAD);
   if (value === WRONG_FORMAT) return c.reply.error(BAD_FORMAT);

@@ -58,7 +58,7 @@ function replyLcs(c: CommandContext): void {
   if (options === null) return;
   const cells = (values[0].lengthBytes + 1) * (values[1].lengthBytes + 1);
   const { settings, config } = c.services;
-  if (cells * 4 > settings.gatheredValueBytesMax(config.workerCount)) {
+  if (cells * 4 > settings.memoryPlan(config).gatheredValueBytesMax) {
     return c.reply.error(LCS_TOO_LARGE);
   }
   const a = bytesOf(values[0]), b = bytesOf(values[1]), matches = backtrack(a, b, buildTable(a, b));

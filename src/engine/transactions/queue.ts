@@ -26,7 +26,7 @@ export class TransactionQueue {
   #watchedBytes = 0;
 
   constructor({ store, services }: CommandContext, counters: Float64Array) {
-    this.budget = new QueueBudget(services);
+    this.budget = new QueueBudget(services, store.account);
     this.#counters = counters;
     this.#store = store;
   }

@@ -3,8 +3,10 @@
 // A transaction starts in its worker's allowance, which needs no shared counter. If it outgrows
 // that, all of it moves to a budget that the workers share. A large transaction thus leaves the
 // allowance to the other clients of its worker.
+//
+// A transaction that does not fit is rejected whole. Two that waited for each other would deadlock.
 import type { Services } from "../../commands/services.ts";
-import { sharedQueueBytesMax } from "../../config/memory_budget.ts";
+import type { MemoryPlan } from "../../config/memory_plan.ts";
 import {
   SMALL_TRANSACTION_BYTES_MAX,
   SMALL_TRANSACTIONS_RESERVE_BYTES,
@@ -13,14 +15,20 @@ import {
 import * as errors from "../../protocol/error_replies.ts";
 import type { Transaction } from "./transaction.ts";
 
+interface StoreAccount {
+  readonly usedBytes: number;
+}
+
 /** One worker's view of the budget. */
 export class QueueBudget {
   readonly #services: Services;
+  readonly #account: StoreAccount;
   /** The used part of this worker's allowance. */
   #workerBytes = 0;
 
-  constructor(services: Services) {
+  constructor(services: Services, account: StoreAccount) {
     this.#services = services;
+    this.#account = account;
   }
 
   /** Adds `addedBytes` to `queuedBytes`. If they do not fit, releases all and returns the error. */
@@ -32,11 +40,12 @@ export class QueueBudget {
       return null;
     }
     if (!transaction.isShared) this.release(transaction);
-    const bytesMax = this.#sharedBytesMax;
+    const sizeError = this.sizeError(bytes);
+    const bytesMax = sizeError === null ? this.#sharedBytesMax : 0;
     const fits = this.#services.settings.growSharedQueue(transaction.queuedBytes, bytes, bytesMax);
     transaction.isShared = fits;
     transaction.queuedBytes = fits ? bytes : 0;
-    return fits ? null : this.sizeError(bytes) ?? errors.TRANSACTIONS_FULL;
+    return fits ? null : sizeError ?? errors.TRANSACTIONS_FULL;
   }
 
   release(transaction: Transaction): void {
@@ -48,22 +57,24 @@ export class QueueBudget {
 
   /** Returns the error if a queue of `bytes` is too large even without other clients, or null. */
   sizeError(bytes: number): string | null {
-    if (bytes <= TRANSACTION_BYTES_MIN) return null;
-    const bytesMax = Math.max(TRANSACTION_BYTES_MIN, this.#sharedBytesMax);
+    const bytesMax = this.#plan.transactionBytesMax;
     return bytes > bytesMax ? errors.transactionTooLarge(bytesMax) : null;
   }
 
   #fitsWorker(bytes: number, workerBytes: number): boolean {
-    if (workerBytes <= TRANSACTION_BYTES_MIN) return true;
-    if (bytes > TRANSACTION_BYTES_MIN) return false;
-    const { settings, config } = this.#services;
-    const shareBytes = settings.allClientsOutputBytesMax / config.workerCount;
     const reserveBytes = bytes > SMALL_TRANSACTION_BYTES_MAX ? 0 : SMALL_TRANSACTIONS_RESERVE_BYTES;
-    return workerBytes <= Math.max(TRANSACTION_BYTES_MIN, shareBytes) + reserveBytes;
+    return bytes <= TRANSACTION_BYTES_MIN &&
+      workerBytes <= this.#plan.workerQueueBytesMax + reserveBytes;
   }
 
+  /** The queue borrows half of the store's free memory. The other half is for what it will store. */
   get #sharedBytesMax(): number {
-    const { settings, config } = this.#services;
-    return sharedQueueBytesMax(config.grantedBytes, settings.maxmemoryBytes, config.workerCount);
+    const plan = this.#plan;
+    const freeBytes = Math.max(0, plan.fullStoreBytes - this.#account.usedBytes);
+    return plan.sharedQueueBytesMax + Math.min(plan.borrowedQueueBytesMax, freeBytes / 2);
+  }
+
+  get #plan(): MemoryPlan {
+    return this.#services.settings.memoryPlan(this.#services.config);
   }
 }

@@ -11,18 +11,9 @@ export const SHAPED_BYTES_MAX = 4 * 2 ** 20;
 export const INFLATED_BYTES_MAX = 4 * 2 ** 20;
 /** A longer output or answer keeps its vectors as text, because it would be packed in one step. */
 export const PACKED_TEXT_BYTES_MAX = 2 ** 20;
-/**
- * The limit on the requests and answers that all workers buffer together. Above it, requests pass
- * through uncached.
- */
-export const BUFFERED_BYTES_MAX = 256 * 2 ** 20;
-/** In a small container a worker gets at most this many buffer shares; see memory_budget.ts. */
-export const BUFFER_SHARES = 2.5;
 /** How long large requests wait for buffers while none are freed. */
 export const BUFFER_WAIT_MS_MAX = 1000;
-/** The buffer shares that a worker's responses may hold while they wait for their clients. */
-export const OUTPUT_SHARES = 2;
-/** Beyond that, only a hit of up to this size does not wait. A socket's buffer takes it at once. */
+/** A hit of up to this size never waits for memory, because a socket's buffer takes it at once. */
 export const SHORT_HIT_BYTES_MAX = 16_384;
 /** How long a reader may stall while hits wait for its memory. TCP reports a slow one's reads late. */
 export const CONTESTED_STALL_MS_MAX = 3000;

@@ -17,6 +17,7 @@ import type { ReplyWriters } from "./reply_writers.ts";
 import { RequestSession } from "./request_session.ts";
 import type { BodyFailure, Uploads } from "./uploads.ts";
 import { type InputBudget, UNBUDGETED_BYTES_MAX } from "../input_budget.ts";
+import type { Turns } from "../loop_turns.ts";
 
 /** What all requests and WebSocket clients of one worker share. */
 export interface HttpTools {
@@ -30,6 +31,7 @@ export interface HttpTools {
   readonly inputs: InputBudget;
   readonly lookupSession: RequestSession;
   readonly counters: Float64Array;
+  readonly turns: Turns;
   /** Why the server should get no requests now, or null. */
   notReadyReason(): string | null;
   /** Accepts a WebSocket client. If the request has no user, the client must send AUTH. */

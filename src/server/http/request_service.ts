@@ -11,7 +11,6 @@ import type { Services } from "../../commands/services.ts";
 import type { Engine } from "../../engine/engine.ts";
 import {
   CONNECTION_SWEEP_MS,
-  HTTP_BODY_BUDGET_BYTES_MIN,
   HTTP_QUERY_PARAMETERS_MAX,
   HTTP_REQUESTS_MAX,
   HTTP_STALL_MS_FULL,
@@ -44,7 +43,9 @@ import { RequestSession } from "./request_session.ts";
 import { dispatch, isOpenRoute, isRoute, routePath } from "./router.ts";
 import type { SocketClients } from "./sockets/socket_clients.ts";
 import { Uploads } from "./uploads.ts";
-import type { InputBudget } from "../input_budget.ts";
+import { type InputBudget, SHORT_REQUEST_BYTES_MAX } from "../input_budget.ts";
+import type { MemoryPlan } from "../../config/memory_plan.ts";
+import { contentLength } from "./content_length.ts";
 import { ReplyBudget } from "./reply_budget.ts";
 import { lateImport, LoadFailure } from "../../runtime/late_import.ts";
 
@@ -88,8 +89,7 @@ export class RequestService implements HttpHandler {
   constructor(options: RequestServiceOptions) {
     const { services, engine, counters, turns, gate, fail } = options,
       { settings, config } = services;
-    const bufferBytesMax = () => settings.allClientsOutputBytesMax / config.workerCount;
-    const valueBytesMax = () => settings.gatheredValueBytesMax(config.workerCount);
+    const plan = (): MemoryPlan => settings.memoryPlan(config);
     const replyBytesMax = () => settings.clientOutputBytesMax;
     this.#options = options;
     this.#guard = new RequestGuard(config, services);
@@ -99,18 +99,16 @@ export class RequestService implements HttpHandler {
       services,
       engine,
       counters,
+      turns,
       runner: new CommandRunner({ engine, replyBytesMax, gate, fail }),
       writers: new ReplyWriters(inProcessChunks),
-      uploads: new Uploads({ counters, turns, bufferBytesMax, valueBytesMax }),
+      uploads: new Uploads({ counters, turns, bytesMax: () => plan().requestsBytesMax }),
       downloads: new Downloads(
         counters,
         turns,
-        new ReplyBudget(options.inputs.bytesMax(), options.inputs.onReleased),
+        new ReplyBudget(plan().requestBudgetBytes, options.inputs.onReleased),
       ),
-      bodies: new BodyBudget(
-        counters,
-        () => Math.max(bufferBytesMax(), HTTP_BODY_BUDGET_BYTES_MIN),
-      ),
+      bodies: new BodyBudget(counters, () => plan().bodiesBytesMax),
       inputs: options.inputs,
       lookupSession: new RequestSession(engine),
       notReadyReason: options.notReadyReason,
@@ -141,11 +139,11 @@ export class RequestService implements HttpHandler {
     return this.#finish(request, context, answer);
   }
 
-  /** Dispatches a request once the worker has `bytes` for its body. */
+  /** Dispatches a request once the worker has `bytes` for its body. An unknown length is short. */
   async #dispatchLarge(context: RequestContext, path: string, bytes: number): Promise<Response> {
     const { inputs } = this.#options;
     try {
-      await inputs.hold(context, bytes);
+      await inputs.hold(context, bytes, contentLength(context.request) <= SHORT_REQUEST_BYTES_MAX);
       return await dispatch(context, path);
     } finally {
       inputs.release(context);
@@ -236,7 +234,7 @@ export class RequestService implements HttpHandler {
   sweep(): void {
     const { uploads, downloads, counters, engine, services: { settings, config } } = this.#tools;
     uploads.sweep(HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS);
-    const unreadBytesMax = settings.allClientsOutputBytesMax / config.workerCount;
+    const unreadBytesMax = settings.memoryPlan(config).repliesBytesMax;
     const { disk, account } = engine.store;
     // Also check the clients' memory with the disk cache on. Values from disk that one client has
     // not received yet take memory that other clients' disk reads need.

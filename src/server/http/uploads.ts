@@ -1,10 +1,6 @@
 // Receives request bodies within memory limits, and ends uploads that stall.
 import { grown } from "../../bytes/grown_array.ts";
-import {
-  HTTP_BODY_BYTES_START,
-  OUT_OF_LINE_BYTES_MIN,
-  REQUEST_OVERHEAD_BYTES_MAX,
-} from "../../limits.ts";
+import { HTTP_BODY_BYTES_START, OUT_OF_LINE_BYTES_MIN } from "../../limits.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { Turns } from "../loop_turns.ts";
 import type { ProblemName } from "./problem.ts";
@@ -24,9 +20,7 @@ interface UploadsOptions {
   readonly counters: Float64Array;
   readonly turns: Turns;
   /** The limit for this worker's incomplete bodies. One body of the largest size always fits. */
-  bufferBytesMax(): number;
-  /** The longest value that is buffered instead of received into the store. */
-  valueBytesMax(): number;
+  bytesMax(): number;
 }
 
 interface Upload {
@@ -186,9 +180,8 @@ export class Uploads {
   }
 
   #reserveInput(bytes: number): boolean {
-    const { counters, bufferBytesMax, valueBytesMax } = this.#options;
-    const bytesMax = Math.max(bufferBytesMax(), valueBytesMax() + REQUEST_OVERHEAD_BYTES_MAX);
-    if (counters[COUNTER.inputBytesNow] + bytes > bytesMax) return false;
+    const { counters, bytesMax } = this.#options;
+    if (counters[COUNTER.inputBytesNow] + bytes > bytesMax()) return false;
     counters[COUNTER.inputBytesNow] += bytes;
     return true;
   }

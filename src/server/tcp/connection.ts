@@ -33,7 +33,7 @@ import { ReadAhead } from "./read_ahead.ts";
 import { ReadBuffer } from "./read_buffer.ts";
 import { Upload, uploadBytesMin } from "./upload.ts";
 import { READ_MAY_WAIT, type SessionTraffic } from "../../session.ts";
-import { UNBUDGETED_BYTES_MAX } from "../input_budget.ts";
+import { SHORT_REQUEST_BYTES_MAX, UNBUDGETED_BYTES_MAX } from "../input_budget.ts";
 
 /**
  * The size of the first read-ahead buffer of a blocked client, which rarely sends anything.
@@ -398,7 +398,8 @@ export class Connection extends ClientSession
     const bytes = this.#neededBytes + this.#queueBytes;
     if (bytes <= UNBUDGETED_BYTES_MAX || !this.isAuthenticated || this.isClosing) return null;
     this.#budgetedQueueBytes = this.#queueBytes;
-    return this.#host.inputs.hold(this, bytes);
+    const isShort = bytes <= SHORT_REQUEST_BYTES_MAX && !this.transaction?.isOpen;
+    return this.#host.inputs.hold(this, bytes, isShort);
   }
 
   /** After commands have run, returns the client's share unless they only extended its transaction. */
@@ -455,7 +456,7 @@ export class Connection extends ClientSession
   }
 
   #requestBytesMax(): number {
-    return this.#host.gatheredValueBytesMax() + REQUEST_OVERHEAD_BYTES_MAX;
+    return this.#host.memoryPlan().gatheredValueBytesMax + REQUEST_OVERHEAD_BYTES_MAX;
   }
 
   // ---- writing ----------------------------------------------------------------------------------
@@ -517,19 +518,12 @@ export class Connection extends ClientSession
    */
   #mayReadDuringPop(): boolean {
     if (this.#isClosed) return false;
-    const { counters } = this.#host, bytesMax = this.#allRequestsBytesMax();
+    const { counters } = this.#host;
+    const bytesMax = this.#host.memoryPlan().requestsBytesMax;
     if (counters[COUNTER.inputBytesNow] <= bytesMax) return true;
     counters[COUNTER.connectionsDroppedLarge]++;
     this.#drop(`requests behind blocking commands reached ${bytesMax} bytes`);
     return false;
-  }
-
-  /**
-   * Returns the limit on the worker's buffered requests. One request of the largest size always
-   * fits, even if `maxmemory` is small.
-   */
-  #allRequestsBytesMax(): number {
-    return Math.max(this.#host.unread.allBytesMax, this.#requestBytesMax());
   }
 
   onRoom(): void {
@@ -601,7 +595,7 @@ export class Connection extends ClientSession
     counters[COUNTER.inputBytesNow] += input - this.#countedInput;
     this.#countedInput = input;
     this.#limiter.count();
-    const requestsMax = this.#allRequestsBytesMax();
+    const requestsMax = this.#host.memoryPlan().requestsBytesMax;
     if (counters[COUNTER.inputBytesNow] > requestsMax && input > requestsMax / 64) {
       this.#drop(`unfinished requests of all clients reached ${requestsMax} bytes`);
     }

@@ -13,6 +13,7 @@ import type { ReplyGate } from "../reply_gate.ts";
 import type { SendRound } from "./send_round.ts";
 import type { UnreadLimits } from "./unread_limits.ts";
 import type { KeyPrefetch } from "./key_prefetch.ts";
+import type { MemoryPlan } from "../../config/memory_plan.ts";
 import type { InputBudget } from "../input_budget.ts";
 
 /** Work that can run in steps between batches. */
@@ -51,8 +52,7 @@ export interface ConnectionHost {
   readonly inputs: InputBudget;
   readonly budget: OutputBudget;
   valueBytesMax(): number;
-  /** Returns the size limit for a value in a connection's read buffer. */
-  gatheredValueBytesMax(): number;
+  memoryPlan(): MemoryPlan;
   onClosed(client: ClientSession): void;
   log(text: string, client: ClientSession): void;
 }

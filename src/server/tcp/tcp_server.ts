@@ -106,9 +106,10 @@ export class TcpServer {
   constructor(options: TcpServerOptions) {
     this.#options = options;
     const { settings, config } = options;
-    const pool = new ReplyChunkPool(true, config.bufferBytes);
+    const { freeBuffersBytesMax } = settings.memoryPlan(config);
+    const pool = new ReplyChunkPool(true, freeBuffersBytesMax);
     const out = new ReplyBuffer(pool),
-      unread = new UnreadLimits(settings, config.workerCount, config.diskCacheBytes > 0);
+      unread = new UnreadLimits(settings, config);
     const shared: Omit<ConnectionHost, "round"> = {
       engine: options.engine,
       batch: new RequestBatch(),
@@ -116,7 +117,7 @@ export class TcpServer {
       resp: new RespWriter(out),
       text: new TextWriter(out, TEXT_DIALECTS[config.textDialect]),
       pool,
-      readBuffers: new ReadBufferPool(config.bufferBytes),
+      readBuffers: new ReadBufferPool(freeBuffersBytesMax),
       prefetch: new KeyPrefetch(options.engine.store),
       counters: options.counters,
       gate: options.gate,
@@ -135,7 +136,7 @@ export class TcpServer {
       inputs: options.inputs,
       budget: new OutputBudget(this.#connections, unread, options.counters),
       valueBytesMax: () => settings.valueBytesMax,
-      gatheredValueBytesMax: () => settings.gatheredValueBytesMax(config.workerCount),
+      memoryPlan: () => settings.memoryPlan(config),
       onClosed: (client) => this.#closed(client),
       log: (text, client) => this.#log("info", text, client.address),
     };

@@ -1,4 +1,5 @@
 // Limits on a client's unread replies, above which its next commands wait.
+import type { Config } from "../../config/config.ts";
 import type { Settings } from "../../config/settings.ts";
 import { REPLY_CHUNK_BYTES, UNREAD_BYTES_MAX, UNREAD_VALUES_BYTES_MAX } from "../../limits.ts";
 
@@ -13,13 +14,11 @@ const CLIENT_LIMIT_FRACTION = 1 / 4;
 const TOTAL_LIMIT_FRACTION = 1 / 64;
 /** Within MULTI they wait only at this fraction of it. */
 const QUEUEING_LIMIT_FRACTION = 3 / 4;
-/** The minimum of `budgetBytes`, which keeps a small cache from holding back its clients. */
-const BUDGET_BYTES_MIN = 32 * 2 ** 20;
 
 export class UnreadLimits {
   /** The limit on one client's queued replies and requests together. */
   clientBytesMax = 0;
-  /** The limit on the replies of all the worker's clients, and separately on their requests. */
+  /** The limit on the replies of all the worker's clients. */
   allBytesMax = 0;
   /**
    * A client's commands wait while its unread replies exceed this size. They wait earlier if all
@@ -38,11 +37,11 @@ export class UnreadLimits {
   readonly grantedBytes = GRANTED_BYTES;
 
   readonly #settings: Settings;
-  readonly #workerCount: number;
+  readonly #config: Config;
 
-  constructor(settings: Settings, workerCount: number, readonly hasDiskCache = false) {
+  constructor(settings: Settings, config: Config) {
     this.#settings = settings;
-    this.#workerCount = workerCount;
+    this.#config = config;
     this.renew();
   }
 
@@ -51,16 +50,16 @@ export class UnreadLimits {
    * batch would be too costly.
    */
   renew(): void {
-    const { allClientsOutputBytesMax, clientOutputBytesMax, clientOutputSoftBytes } =
-      this.#settings;
+    const { clientOutputBytesMax, clientOutputSoftBytes } = this.#settings;
+    const plan = this.#settings.memoryPlan(this.#config);
     this.clientBytesMax = clientOutputBytesMax;
-    this.allBytesMax = allClientsOutputBytesMax / this.#workerCount;
-    this.budgetBytes = Math.max(BUDGET_BYTES_MIN, 2 * this.allBytesMax);
+    this.allBytesMax = plan.repliesBytesMax;
+    this.budgetBytes = plan.repliesPauseBytes;
     // Pause commands at half the soft limit, so that a client that keeps reading is not dropped for
     // exceeding it.
     const belowSoftBytes = clientOutputSoftBytes === 0 ? Infinity : clientOutputSoftBytes / 2;
     // A value read from the disk cache takes additional memory until it has been sent.
-    const copiesBytesMax = this.hasDiskCache
+    const copiesBytesMax = this.#config.diskCacheBytes > 0
       ? this.#settings.maxmemoryBytes * CLIENT_LIMIT_FRACTION
       : Infinity;
     this.unreadValueBytesMax = Math.min(UNREAD_VALUES_BYTES_MAX, belowSoftBytes, copiesBytesMax);

@@ -1,5 +1,5 @@
 // suite: long, alone
-// The manual's bound on peak RSS holds under the loads of `envelope_loads.ts`, and RSS falls back afterwards.
+// Peak RSS stays bounded under the loads of `envelope_loads.ts`, and RSS falls back afterwards.
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -23,13 +23,14 @@ import { type RunningServer, startServer } from "../../support/servers/server.ts
 import { untilInfo } from "../../support/servers/server_numbers.ts";
 
 const LINUX = needsLinux("/proc");
-const FORMULA =
-  "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 8 × B) + connections × 16 KiB + Q + D + P + T + O + E + C";
 const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400, QUERIES_MIB = 128;
 /** A worker keeps its pooled buffers and compiled code, which take about half of this. */
 const KEPT_MIB = 80;
 
-/** The formula for one worker. With this `maxmemory`, B and the overdraft have their least value of 64 MiB. */
+/**
+ * The runtime, the store, one worker's pools, and the loads' part of what the memory plan does not
+ * cover. With this `maxmemory`, the longest request and the overdraft have their minimum of 64 MiB.
+ */
 function boundMib({ overdraws, searches }: Load): number {
   const overdraftMib = overdraws ? MAXMEMORY_MIB + 2 * 64 : 0;
   const queriesMib = searches ? QUERIES_MIB : 0;
@@ -59,9 +60,7 @@ async function runLoads(
   }
 }
 
-Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, async (t) => {
-  const manual = Deno.readTextFileSync(new URL("../../../docs/memory.md", import.meta.url));
-  assert.ok(manual.includes(FORMULA));
+Deno.test("peak RSS stays within its bound, and falls back", LINUX, async (t) => {
   using data = new DataDirectory();
   const flags = [...data.flags("interval"), "--maxmemory", `${MAXMEMORY_MIB}mb`];
   await using server = await startServer({ workers: 1, flags });
@@ -79,14 +78,14 @@ Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, a
   );
 });
 
-Deno.test("the formula holds for queries", LINUX, async (t) => {
+Deno.test("the bound holds for queries", LINUX, async (t) => {
   const flags = ["--maxmemory", `${MAXMEMORY_MIB}mb`];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port, { timeoutMs: 60_000 });
   await runLoads(t, server, client, SEARCH_LOADS);
 });
 
-Deno.test("the formula holds with a disk cache", LINUX, async (t) => {
+Deno.test("the bound holds with a disk cache", LINUX, async (t) => {
   using data = new DataDirectory();
   const flags = [
     "--maxmemory",

@@ -1,8 +1,9 @@
 // suite: long, alone
-// A full and busy server fits a container of 256 MiB.
+// A full and busy server fits a small container.
 import assert from "node:assert/strict";
 import { needsLinux } from "../../support/needs.ts";
-import { connect, plain } from "../../support/clients/resp_client.ts";
+import { SocketPeer } from "../../support/clients/http_client.ts";
+import { connect, ErrorReply, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { anonymousPeakMib, statusMib } from "../../support/servers/process_memory.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -104,6 +105,57 @@ Deno.test(
         assert.deepEqual(Object.values(await response.json()), [keys.map(() => value)]);
       }));
     }
+    assert.ok(anonymousPeakMib(server) < CONTAINER_MIB, `${anonymousPeakMib(server)} MiB`);
+  },
+);
+
+Deno.test(
+  "in 512 MiB, two transactions of 52 MB fit an empty cache, and a full one refuses one whole",
+  needsLinux("/proc"),
+  async () => {
+    using directory = new DataDirectory();
+    const flags = ["--memory-limit", "512mb", ...directory.flags("interval")];
+    await using server = await startServer({ workers: 1, flags });
+    using first = await connect(server.port, { timeoutMs: 60_000 });
+    using second = await connect(server.port, { timeoutMs: 60_000 });
+    const vector = new Uint8Array(6144).fill(1);
+    const write = async (client: RespClient, from: number, field: string): Promise<void> => {
+      for (let at = from; at < from + 8500; at += 500) {
+        await client.pipeline(
+          Array.from({ length: 500 }, (_, i) => ["HSET", `${at + i}`, field, vector]),
+        );
+      }
+    };
+    const loadBoth = async (from: number, field: string): Promise<boolean[]> => {
+      for (const [i, client] of [first, second].entries()) {
+        await client.command("MULTI");
+        await write(client, from + 8500 * i, field);
+      }
+      const replies = await Promise.all([first.command("EXEC"), second.command("EXEC")]);
+      return replies.map((reply) => !(reply instanceof ErrorReply));
+    };
+    assert.deepEqual(await loadBoth(0, "text"), [true, true]);
+    for (const from of [17_000, 25_500, 34_000]) await write(first, from, "text");
+    assert.deepEqual(await loadBoth(25_500, "image"), [true, false]);
+    assert.equal(plain(await first.command("HEXISTS", "34000", "image")), 0);
+    assert.ok(anonymousPeakMib(server) < 512, `${anonymousPeakMib(server)} MiB`);
+  },
+);
+
+Deno.test(
+  "at its defaults in 256 MiB, a server answers the WebSocket pipelines of 60 clients",
+  needsLinux("/proc"),
+  async () => {
+    const flags = ["--memory-limit", `${CONTAINER_MIB}mb`];
+    await using server = await startServer({ workers: 1, flags });
+    using client = await connect(server.port);
+    const result = "d".repeat(200_000);
+    await client.command("SET", "document", result);
+    await Promise.all(Array.from({ length: 60 }, async () => {
+      await using peer = await SocketPeer.open(server.httpPort);
+      for (let id = 0; id < 40; id++) peer.send({ id, command: ["GET", "document"] });
+      for (let id = 0; id < 40; id++) assert.deepEqual(await peer.next(), { id, result });
+    }));
     assert.ok(anonymousPeakMib(server) < CONTAINER_MIB, `${anonymousPeakMib(server)} MiB`);
   },
 );

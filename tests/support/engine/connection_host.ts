@@ -22,7 +22,8 @@ import { InputBudget } from "../../../src/server/input_budget.ts";
 export function createConnectionHost(turns = new CountedTurns()): ConnectionHost {
   const { engine } = new EnginePath();
   const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool);
-  const unread = new UnreadLimits(engine.services.settings, 1);
+  const { settings, config } = engine.services;
+  const unread = new UnreadLimits(settings, config);
   return {
     engine,
     batch: new RequestBatch(),
@@ -40,10 +41,10 @@ export function createConnectionHost(turns = new CountedTurns()): ConnectionHost
     lingering: new LingeringClose(turns),
     limits: { ...LIMITS, outOfLineBytesMin: 65_536 },
     unread,
-    inputs: new InputBudget(() => Infinity),
+    inputs: new InputBudget(() => settings.memoryPlan(config)),
     budget: new OutputBudget([], unread, engine.metrics.counters),
     valueBytesMax: () => 2 ** 26,
-    gatheredValueBytesMax: () => 2 ** 26,
+    memoryPlan: () => settings.memoryPlan(config),
     onClosed() {},
     log: (text) => assert.fail(text),
   };

@@ -42,7 +42,7 @@ export class HttpPath {
       port: 50_000,
     };
     this.service = new RequestService({
-      inputs: new InputBudget(() => Infinity),
+      inputs: new InputBudget(() => services.settings.memoryPlan(services.config)),
       services: this.services,
       engine,
       counters: engine.metrics.counters,

@@ -63,7 +63,6 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     evictionPolicy: "allkeys-lru",
     admission: "none",
     grantedBytes: 8 * GIB,
-    bufferBytes: 141 * 2 ** 20,
     lfuLogFactor: 1,
     lfuDecayMinutes: -1,
     maxmemoryDefaultBytes: 4 * GIB,

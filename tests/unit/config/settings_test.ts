@@ -185,7 +185,7 @@ Deno.test("setParameters() normalizes spaces, typographic quotes and dashes as f
 });
 
 Deno.test("setParameters() accepts any maxmemory, and clamps it to the reserved memory", () => {
-  const { parameters, second } = open();
+  const { config, parameters, second } = open();
   for (const [text, asked, bytes] of [["1", 1, 1], ["9gb", 9 * GIB, CEILING_BYTES]] as const) {
     assert.equal(setParameters(parameters, [["maxmemory", text]]), null);
     assert.equal(get(parameters, "maxmemory"), String(asked));
@@ -193,9 +193,9 @@ Deno.test("setParameters() accepts any maxmemory, and clamps it to the reserved 
   }
   assert.equal(setParameters(parameters, [["maxmemory", "9223372036854775807"]]), null);
   assert.equal(get(parameters, "maxmemory"), "9223372036854775807");
-  assert.ok(second.allClientsOutputBytesMax <= CEILING_BYTES / 4);
+  assert.ok(second.memoryPlan(config).repliesBytesMax * config.workerCount <= CEILING_BYTES / 4);
   setParameters(parameters, [["maxmemory", "1"]]);
-  assert.equal(second.allClientsOutputBytesMax, 4 * 1024 ** 2);
+  assert.equal(second.memoryPlan(config).repliesBytesMax * config.workerCount, 4 * 1024 ** 2);
 });
 
 Deno.test("an atomic reply may take half of maxmemory, unless the client limit was lowered", () => {

@@ -1,8 +1,8 @@
 // Requests that meet full buffers, a slow or failing store, or a call that they must not share.
 import assert from "node:assert/strict";
+import { PROXY_BUFFERED_BYTES_MAX } from "../../../src/limits.ts";
 import {
   BUFFER_WAIT_MS_MAX,
-  BUFFERED_BYTES_MAX,
   PIECE_BYTES_MAX,
   SHORT_HIT_BYTES_MAX,
 } from "../../../src/proxy/resources/proxy_limits.ts";
@@ -122,7 +122,7 @@ Deno.test("large cached rows that a batch has let go during its call are read ag
     "/rows input=y",
   );
   const answerOf = ({ input }: { input: string[] }): object => ({
-    y: input.map((row) => row.repeat(row < "c" ? BUFFERED_BYTES_MAX / 30 : 1)),
+    y: input.map((row) => row.repeat(row < "c" ? PROXY_BUFFERED_BYTES_MAX / 30 : 1)),
   });
   const requests = s.answerWith(answerOf);
   await s.post({ input: ["a", "b"] });

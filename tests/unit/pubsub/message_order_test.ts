@@ -93,6 +93,7 @@ Deno.test("a WebSocket client gets a backlog of messages before its later replie
   const socket = { readyState: WebSocket.OPEN, bufferedAmount: 0, send } as WebSocket;
   new SocketClient(
     { services, bodies: { hold: () => true, release() {} } } as unknown as HttpTools,
+    { input: { bytes: 0, deferredBytesMax: () => Infinity }, backlog: { bytes: 0 } },
     socket,
     new HttpSession(services.settings, READ_PLAIN, true, "", "", 0),
     { onMessage() {}, onSubscribed() {}, onDropped() {}, onClosed() {} },

@@ -1,17 +1,19 @@
 // The order in which clients get the memory for large requests.
 import assert from "node:assert/strict";
-import { InputBudget } from "../../../src/server/input_budget.ts";
+import { InputBudget, SHORT_REQUEST_BYTES_MAX } from "../../../src/server/input_budget.ts";
 
 /** Lets the clients ask for 40 of 100 bytes each. `tick()` fires the budget's timer. */
 function open(clientCount = 8) {
-  const { setInterval } = globalThis, budget = new InputBudget(() => 100);
+  const { setInterval } = globalThis;
+  const shortRequestsBytesMax = 3 * SHORT_REQUEST_BYTES_MAX;
+  const budget = new InputBudget(() => ({ requestBudgetBytes: 100, shortRequestsBytesMax }));
   let onTimer = () => {};
   Object.assign(globalThis, { setInterval: (callback: () => void) => void (onTimer = callback) });
   const clients = Array.from({ length: clientCount }, () => ({ isThrottled: false }));
   return {
     budget,
     clients,
-    waits: clients.map((client) => budget.hold(client, 40)),
+    waits: clients.map((client) => budget.hold(client, 40, false)),
     waiting: () => clients.flatMap((client, i) => budget.isWaiting(client) ? [i] : []).join(""),
     tick: () => onTimer(),
     [Symbol.dispose]: () => void Object.assign(globalThis, { setInterval }),
@@ -22,7 +24,7 @@ Deno.test("InputBudget lets one client exceed it, and the others follow in order
   using state = open();
   const { budget, clients, waits, waiting } = state;
   assert.equal(waiting(), "34567");
-  assert.equal(budget.hold(clients[2], 1000), null);
+  assert.equal(budget.hold(clients[2], 1000, false), null);
   budget.release(clients[2]);
   await waits[3];
   budget.release(clients[0]);
@@ -36,7 +38,7 @@ Deno.test("InputBudget forgets clients that leave while they wait", async () => 
   const { budget, clients, waits, waiting } = state;
   for (const client of clients.toReversed()) budget.release(client);
   await Promise.all(waits);
-  for (const client of clients) budget.hold(client, 40);
+  for (const client of clients) budget.hold(client, 40, false);
   assert.equal(waiting(), "34567");
 });
 
@@ -60,7 +62,7 @@ Deno.test("InputBudget lets only a few growing transactions exceed it at a time"
   for (const expected of ["4567", "67", "67", "67"]) {
     bytes += 65_536;
     for (const client of clients.slice(2)) {
-      if (!budget.isWaiting(client)) budget.hold(client, bytes);
+      if (!budget.isWaiting(client)) budget.hold(client, bytes, false);
     }
     tick();
     assert.equal(waiting(), expected);
@@ -74,7 +76,7 @@ Deno.test("InputBudget replaces a growing transaction that has ended", () => {
   const { budget, clients, waiting, tick } = state;
   tick();
   tick();
-  for (const client of clients.slice(2, 6)) budget.hold(client, 65_536);
+  for (const client of clients.slice(2, 6)) budget.hold(client, 65_536, false);
   budget.release(clients[2]);
   tick();
   assert.equal(waiting(), "7");
@@ -85,7 +87,7 @@ Deno.test("InputBudget gets past transactions that only trickle", () => {
   const { budget, clients, waiting, tick } = state;
   tick();
   tick();
-  for (const client of clients.slice(2, 6)) budget.hold(client, 41);
+  for (const client of clients.slice(2, 6)) budget.hold(client, 41, false);
   tick();
   assert.equal(waiting(), "");
 });
@@ -102,8 +104,8 @@ Deno.test("InputBudget keeps doubling while no admitted client grows", () => {
 Deno.test("InputBudget keeps a client's share if it asks for less", () => {
   using state = open();
   const { budget, clients, waiting } = state;
-  assert.equal(budget.hold(clients[0], 10), null);
-  assert.equal(budget.hold(clients[1], 40), null);
+  assert.equal(budget.hold(clients[0], 10, false), null);
+  assert.equal(budget.hold(clients[1], 40, false), null);
   assert.equal(waiting(), "34567");
 });
 
@@ -114,7 +116,7 @@ Deno.test("InputBudget gets past growing transactions if none ends for five seco
   function waitingCountAfterGrowth(): number {
     bytes += 65_536;
     for (const client of clients.slice(3)) {
-      if (!budget.isWaiting(client)) budget.hold(client, bytes);
+      if (!budget.isWaiting(client)) budget.hold(client, bytes, false);
     }
     tick();
     return clients.filter((client) => budget.isWaiting(client)).length;
@@ -122,4 +124,35 @@ Deno.test("InputBudget gets past growing transactions if none ends for five seco
   assert.deepEqual(Array.from({ length: 4 }, waitingCountAfterGrowth), [29, 27, 26, 26]);
   budget.release(clients[2]);
   assert.deepEqual(Array.from({ length: 6 }, waitingCountAfterGrowth), [26, 26, 26, 26, 24, 20]);
+});
+
+Deno.test("InputBudget lets short requests pass loaders until their own share is full", () => {
+  using state = open();
+  const { budget, waiting, tick } = state;
+  const short = Array.from({ length: 9 }, () => ({}));
+  for (const client of short) budget.hold(client, SHORT_REQUEST_BYTES_MAX, true);
+  const waitingShort = (): number => short.filter((client) => budget.isWaiting(client)).length;
+  assert.deepEqual([waitingShort(), waiting()], [6, "34567"]);
+  budget.release(short[2]);
+  assert.deepEqual([waitingShort(), waiting()], [5, "34567"]);
+  for (const expected of [5, 5, 3, 0]) {
+    tick();
+    assert.equal(waitingShort(), expected, "the timer gets past silent short requests too");
+  }
+});
+
+Deno.test("InputBudget counts a request that outgrows the share there, until the budget takes it", () => {
+  using state = open(3);
+  const { budget, clients } = state;
+  const growing = [{}, {}, {}];
+  for (const client of growing) {
+    assert.equal(budget.hold(client, SHORT_REQUEST_BYTES_MAX, true), null);
+    assert.notEqual(budget.hold(client, SHORT_REQUEST_BYTES_MAX + 1, false), null);
+  }
+  const short = {};
+  assert.notEqual(budget.hold(short, 1000, true), null);
+  budget.release(clients[2]);
+  assert.deepEqual([growing[0], short].map((client) => budget.isWaiting(client)), [false, true]);
+  budget.release(growing[0]);
+  assert.deepEqual([growing[2], short].map((client) => budget.isWaiting(client)), [true, false]);
 });

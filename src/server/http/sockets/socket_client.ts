@@ -1,6 +1,10 @@
 // One WebSocket client. Each message is a JSON request, and requests are answered in order.
+//
+// While many replies are unsent, further messages are deferred. The runtime cannot pause the input,
+// so once their queue is full, the oldest run regardless.
 import type { z } from "@hono/zod-openapi";
 import {
+  CONNECTION_SWEEP_MS,
   HTTP_JSON_BYTES_MAX,
   HTTP_SOCKET_AUTH_MS_MAX,
   HTTP_SOCKET_BYTES_UNAUTHENTICATED,
@@ -9,6 +13,7 @@ import {
 import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../protocol/error_replies.ts";
 import { CHANNEL, type NameKind, PATTERN } from "../../../pubsub/messages.ts";
 import { awaitInRuntime } from "../../../runtime/runtime_work.ts";
+import { sendPauseMs } from "../../../runtime/tcp_state.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
 import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
 import { sizeError } from "../argument_size.ts";
@@ -22,6 +27,8 @@ import { takeJsonText } from "../json/json_body.ts";
 import { argumentOf, type Bytes, ChannelNames, SocketRequest } from "../json/json_schemas.ts";
 import { parsedBytes } from "../json/json_outline.ts";
 import { firstIssue, issueText } from "../json/json_validation.ts";
+import { type BacklogTotal, ReplyBacklog } from "./reply_backlog.ts";
+import { type InputTotal, SocketInput } from "./socket_input.ts";
 import { SocketOutput } from "./socket_output.ts";
 
 /** The time that a WebSocket client has to read its remaining messages and answer a close. */
@@ -42,10 +49,15 @@ const CLOSE_POLICY = 1008;
 const CLOSE_TOO_LARGE = 1009;
 const CLOSE_INTERNAL = 1011;
 const CLOSE_TRY_LATER = 1013;
-const STRING_HEADER_BYTES = 32;
 
 /** The data that subscribers get every second. */
 export type Feed = "stats" | "dashboard";
+
+/** What a worker's clients hold together. */
+export interface SocketTotals {
+  readonly input: InputTotal;
+  readonly backlog: BacklogTotal;
+}
 
 interface SocketListener {
   onMessage(text: string): void;
@@ -58,16 +70,17 @@ interface SocketListener {
 }
 
 export class SocketClient {
+  /** The connection's descriptor, or −1 if it is unknown. */
+  fd = -1;
   readonly #tools: HttpTools;
   readonly #output: SocketOutput;
   readonly #listener: SocketListener;
-  /** Messages that arrived while a command waits. */
-  readonly #pending: string[] = [];
-  /** The memory of the messages in `#pending`, charged to the worker's budget. */
-  readonly #queuedMemory = { heldBytes: 0 };
-  /** The memory of the message whose command is waiting, charged to the same budget. */
+  readonly #input: SocketInput;
+  readonly #backlog: ReplyBacklog;
+  /** The memory of the message whose command is waiting, charged to the worker's budget. */
   readonly #runningMemory = { heldBytes: 0 };
   #isWaiting = false;
+  #hasLeft = false;
   /** Whether the client was disconnected for not reading. */
   #isDropped = false;
   /** The number of replies that wait for the WAL or for a command. */
@@ -80,12 +93,15 @@ export class SocketClient {
 
   constructor(
     tools: HttpTools,
+    totals: SocketTotals,
     socket: WebSocket,
     readonly session: HttpSession,
     listener: SocketListener,
   ) {
     this.#tools = tools;
-    this.#output = new SocketOutput(socket);
+    this.#output = new SocketOutput(socket, () => this.#resume());
+    this.#input = new SocketInput(tools.bodies, totals.input);
+    this.#backlog = new ReplyBacklog(tools, totals.backlog);
     this.#listener = listener;
     session.onKill = () => this.close(CLOSE_POLICY, "killed");
     session.unreadBytes = () => this.waitingBytes;
@@ -98,12 +114,22 @@ export class SocketClient {
     socket.onerror = () => {
       if (socket.readyState === WebSocket.CONNECTING) this.#closed();
     };
-    socket.onclose = () => this.#closed();
+    socket.onclose = () => void this.#left();
   }
 
   /** The bytes that the client has not read yet. */
   get waitingBytes(): number {
     return this.#output.bytes;
+  }
+
+  /** Whether the client has taken any output since the last sweep. */
+  get isReading(): boolean {
+    return this.#output.hasProgressed || this.fd >= 0 && sendPauseMs(this.fd) < CONNECTION_SWEEP_MS;
+  }
+
+  /** Whether the client's commands wait for it to read. */
+  get isDeferred(): boolean {
+    return this.#input.hasDeferred;
   }
 
   send(text: string): void {
@@ -142,13 +168,15 @@ export class SocketClient {
 
   close(code: number, reason: string): void {
     this.session.isClosing = true;
-    this.#dropPending();
+    this.#input.clear();
     this.#output.close(code, reason, code !== CLOSE_NORMAL);
   }
 
   /** Call periodically. Disconnects a client that does not authenticate or answer a close. */
   sweep(): void {
     const nowMs = performance.now(), isKnown = this.session.isAuthenticated;
+    this.#output.hasProgressed = false;
+    this.#measureBacklog();
     // The runtime does not report a client that disconnects during the handshake.
     if (
       this.#output.isOpening && nowMs - this.#createdAtMs >= HTTP_SOCKET_OPEN_MS_MAX
@@ -164,17 +192,25 @@ export class SocketClient {
     if (this.#output.isLost(nowMs, waitMs)) this.#closed();
   }
 
+  /** Runs the deferred messages until one must wait, since a client need not read its replies. */
+  async #left(): Promise<void> {
+    const { turns } = this.#tools;
+    this.#hasLeft = true;
+    this.#output.closed();
+    while (this.isDeferred && !this.#isWaiting) {
+      if (turns.isDue) await turns.wait();
+      if (this.isDeferred) this.#answer(this.#input.take());
+    }
+    this.#closed();
+  }
+
   #closed(): void {
     this.session.isClosing = true;
-    this.#dropPending();
+    this.#input.clear();
+    this.#backlog.limitTo(0);
     this.#tools.bodies.release(this.#runningMemory);
     this.#output.closed();
     this.#listener.onClosed();
-  }
-
-  #dropPending(): void {
-    this.#pending.length = 0;
-    this.#tools.bodies.release(this.#queuedMemory);
   }
 
   #received(data: unknown): void {
@@ -187,15 +223,26 @@ export class SocketClient {
     if (data.length > (isKnown ? HTTP_JSON_BYTES_MAX : HTTP_SOCKET_BYTES_UNAUTHENTICATED)) {
       return this.close(CLOSE_TOO_LARGE, "the message is too large");
     }
-    if (!this.#isWaiting) return this.#answer(data);
-    if (
-      this.#pending.length >= HTTP_SOCKET_PENDING_MAX ||
-      this.#queuedMemory.heldBytes + queuedBytes(data) > HTTP_JSON_BYTES_MAX ||
-      !this.#tools.bodies.hold(this.#queuedMemory, queuedBytes(data))
-    ) {
-      return this.close(CLOSE_TRY_LATER, "too many messages are queued");
+    const input = this.#input;
+    while (!this.#isWaiting) {
+      if (input.isEmpty && !this.#isBacklogFull()) return this.#answer(data);
+      if (input.defer(data)) return this.#resume();
+      if (input.isEmpty) return this.#answer(data);
+      this.#answer(input.take());
+      if (this.session.isClosing) return;
     }
-    this.#pending.push(data);
+    if (!input.add(data)) this.close(CLOSE_TRY_LATER, "too many messages are queued");
+  }
+
+  #isBacklogFull(): boolean {
+    // The backlog can only have shrunk, so it is measured only if it seems full.
+    if (!this.#backlog.isFull) return false;
+    this.#measureBacklog();
+    return this.#backlog.isFull;
+  }
+
+  #measureBacklog(): void {
+    this.#backlog.limitTo(this.#output.bytes + this.#unsentBytes);
   }
 
   #answer(text: string): void {
@@ -337,6 +384,7 @@ export class SocketClient {
   #takeText(writer: JsonWriter): string {
     const text = writer.count > 0 && writer.isComplete ? takeJsonText(writer) : "";
     this.#tools.writers.releaseJson(writer);
+    if (!this.session.isClosing) this.#backlog.add(text.length);
     return text;
   }
 
@@ -370,12 +418,15 @@ export class SocketClient {
     }
   }
 
-  /** Handles queued messages until one has to wait. */
+  /** Handles queued messages until one has to wait, or the client has to read. */
   #resume(): void {
-    while (!this.#isWaiting && this.#pending.length > 0) {
-      const text = this.#pending.shift()!;
-      this.#tools.bodies.release(this.#queuedMemory, queuedBytes(text));
-      this.#answer(text);
+    const input = this.#input;
+    while (!this.#isWaiting && !input.isEmpty && !this.#hasLeft) {
+      if (this.#isBacklogFull()) {
+        input.hasDeferred = true;
+        return this.#output.poll();
+      }
+      this.#answer(input.take());
     }
   }
 
@@ -392,10 +443,6 @@ export class SocketClient {
   #fail(text: string, prefix = "{"): void {
     this.#sendInOrder(`${prefix}"error":${JSON.stringify(text)}}`);
   }
-}
-
-function queuedBytes(text: string): number {
-  return text.length + STRING_HEADER_BYTES;
 }
 
 /**

@@ -14,7 +14,13 @@ import type { HttpTools } from "../request_context.ts";
 import { problem } from "../problem.ts";
 import { hostOf } from "../client_checks.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
-import { CLOSE_GOING_AWAY, CLOSE_NORMAL, type Feed, SocketClient } from "./socket_client.ts";
+import {
+  CLOSE_GOING_AWAY,
+  CLOSE_NORMAL,
+  type Feed,
+  SocketClient,
+  type SocketTotals,
+} from "./socket_client.ts";
 import { findConnection } from "../../../runtime/received_bytes.ts";
 import { UnfinishedMessages } from "./unfinished_messages.ts";
 
@@ -28,15 +34,21 @@ export class SocketClients {
   readonly #subscribers = new Set<SocketClient>();
   readonly #dashboards: DashboardSubscribers;
   readonly #unfinished: UnfinishedMessages<SocketClient>;
+  readonly #totals: SocketTotals;
   #statsTimer: ReturnType<typeof setInterval> | undefined;
 
   constructor(tools: HttpTools, log: (text: string) => void) {
     this.#tools = tools;
     this.#log = log;
+    const { settings, config } = tools.services;
+    this.#totals = {
+      input: { bytes: 0, deferredBytesMax: () => settings.memoryPlan(config).requestBudgetBytes },
+      backlog: { bytes: 0 },
+    };
     const feed = new DashboardFeed(tools.services, tools.engine.store);
     this.#dashboards = new DashboardSubscribers(feed, () => tools.notReadyReason());
     this.#unfinished = new UnfinishedMessages(
-      () => tools.services.settings.clientStateBytesMax(tools.services.config.workerCount),
+      () => settings.clientStateBytesMax(config.workerCount),
       (client, bytes) => client.dropUnfinished(bytes),
     );
   }
@@ -83,7 +95,7 @@ export class SocketClients {
     session.select(database);
     if (userName !== null) session.user = userName;
     session.permissions = tools.services.users.permissionsOf(session.user);
-    const client = new SocketClient(tools, upgraded.socket, session, {
+    const client = new SocketClient(tools, this.#totals, upgraded.socket, session, {
       onMessage: (text) => this.#unfinished.noteDelivered(client, text),
       onSubscribed: (...request) => this.#subscribe(client, ...request),
       onDropped: (reason) => this.#log(`WebSocket client ${address} dropped: ${reason}`),
@@ -99,26 +111,31 @@ export class SocketClients {
       },
     });
     this.#clients.add(client);
-    const fd = "hostname" in remote
+    client.fd = "hostname" in remote
       ? findConnection(remote, [config.httpPort, config.httpsPort])
       : -1;
-    if (fd >= 0) this.#unfinished.add(client, fd);
+    if (client.fd >= 0) this.#unfinished.add(client, client.fd);
     sessions.set(session.id, session);
     return upgraded.response;
   }
 
   /**
    * If the worker's unread replies exceed their limit, drops the clients that have more than an
-   * equal share.
+   * equal share. Up to the higher limit, those that are reading their replies stay.
    */
   #dropClientsOverShare(): void {
     const { counters, services: { settings, config } } = this.#tools;
-    const bytesMax = settings.allClientsOutputBytesMax / config.workerCount;
+    const { repliesBytesMax: bytesMax, repliesPauseBytes } = settings.memoryPlan(config);
     let bytes = counters[COUNTER.outputBytesNow];
     for (const client of this.#clients) bytes += client.waitingBytes;
     if (bytes <= bytesMax) return;
     const share = bytesMax / this.#clients.size;
-    for (const client of this.#clients) if (client.waitingBytes > share) client.dropUnread();
+    for (const client of this.#clients) {
+      if (client.waitingBytes <= share) continue;
+      if (bytes > repliesPauseBytes || client.session.isListening || !client.isReading) {
+        client.dropUnread();
+      }
+    }
   }
 
   /** Closes lost connections, and clients without subscriptions that exceed `--idle-timeout`. */
@@ -128,7 +145,7 @@ export class SocketClients {
       client.sweep();
       if (idleTimeoutMs === 0 || client.session.isClosing) continue;
       if (this.#subscribers.has(client) || this.#dashboards.has(client)) continue;
-      if (client.session.isListening || client.session.isWaiting) continue;
+      if (client.session.isListening || client.session.isWaiting || client.isDeferred) continue;
       if (nowMs - client.session.lastCommandAtMs < idleTimeoutMs) continue;
       this.#tools.counters[COUNTER.connectionsDroppedIdle]++;
       client.close(CLOSE_NORMAL, "idle");

@@ -15,7 +15,10 @@ export const HTTP_SOCKET_HANDED_BYTES_MAX = 1_048_576;
 const HTTP_SOCKET_POLL_MS = 5;
 
 export class SocketOutput {
+  /** Set whenever a message is passed to the runtime. */
+  hasProgressed = false;
   readonly #socket: WebSocket;
+  readonly #onPolled: () => void;
   /** The queued messages, from index `#next` on. */
   #texts: string[] = [];
   #next = 0;
@@ -28,8 +31,10 @@ export class SocketOutput {
    */
   #endingAtMs = 0;
 
-  constructor(socket: WebSocket) {
+  /** `onPolled` is called after each check of the client's progress. */
+  constructor(socket: WebSocket, onPolled: () => void = () => {}) {
     this.#socket = socket;
+    this.#onPolled = onPolled;
   }
 
   /** The bytes that the client has not read yet. Queued texts are counted as ASCII. */
@@ -46,11 +51,17 @@ export class SocketOutput {
     if (this.#end !== null || this.#socket.readyState !== WebSocket.OPEN) return;
     if (this.#timer === undefined && this.#socket.bufferedAmount < HTTP_SOCKET_HANDED_BYTES_MAX) {
       noteRuntimeWork();
+      this.hasProgressed = true;
       this.#socket.send(text);
       return;
     }
     this.#texts.push(text);
     this.#waitingBytes += text.length;
+    this.poll();
+  }
+
+  /** Checks the client's progress after a short time. */
+  poll(): void {
     this.#timer ??= setTimeout(() => this.#flushQueue(), HTTP_SOCKET_POLL_MS);
   }
 
@@ -97,13 +108,25 @@ export class SocketOutput {
       this.#waitingBytes -= text.length;
       if (this.#socket.readyState === WebSocket.OPEN) this.#socket.send(text);
     }
-    if (this.#next > before && this.#endingAtMs > 0) this.#endingAtMs = performance.now();
+    if (this.#next > before) {
+      this.hasProgressed = true;
+      if (this.#endingAtMs > 0) this.#endingAtMs = performance.now();
+    }
     if (this.#next < texts.length) {
-      this.#timer = setTimeout(() => this.#flushQueue(), HTTP_SOCKET_POLL_MS);
+      this.#compact();
+      this.poll();
     } else {
       this.#drop();
       if (this.#end !== null) this.#closeNow();
     }
+    this.#onPolled();
+  }
+
+  /** Removes the sent half of a queue that never empties. */
+  #compact(): void {
+    if (2 * this.#next < this.#texts.length) return;
+    this.#texts = this.#texts.slice(this.#next);
+    this.#next = 0;
   }
 
   #drop(): void {

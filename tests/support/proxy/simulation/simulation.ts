@@ -1,6 +1,6 @@
 // Two proxies that share a simulated store and model, as the nodes of a cluster do.
 import assert from "node:assert/strict";
-import { BUFFERED_BYTES_MAX } from "../../../../src/proxy/resources/proxy_limits.ts";
+import { PROXY_BUFFERED_BYTES_MAX } from "../../../../src/limits.ts";
 import { ProxyService } from "../../../../src/proxy/proxy_service.ts";
 import { Sweep } from "../../../../src/proxy/resources/sweep.ts";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";
@@ -123,7 +123,7 @@ export class Simulation {
 
   /** Takes all of the proxies' buffers, or returns them. */
   fillBuffers(isFull: boolean): void {
-    const bytes = (isFull ? BUFFERED_BYTES_MAX : 0) - this.#takenBytes;
+    const bytes = (isFull ? PROXY_BUFFERED_BYTES_MAX : 0) - this.#takenBytes;
     this.#takenBytes += bytes;
     for (const { metrics } of this.#engines) metrics.counters[COUNTER.proxyBytesNow] += bytes;
   }

@@ -10,13 +10,19 @@ import { parseConfig } from "../../../support/engine/parsed_config.ts";
 
 const MIB = 2 ** 20;
 
-function createWorkers(count: number, maxmemory: string, machineMib = 2 ** 16): QueueBudget[] {
+/** The store is full, unless `account` says otherwise. */
+function createWorkers(
+  count: number,
+  maxmemory: string,
+  machineMib = 2 ** 16,
+  account = { usedBytes: Infinity },
+): QueueBudget[] {
   const flags = ["--workers", String(count), "--maxmemory", maxmemory];
   const parsed = parseConfig(flags, {}, { coreCount: count, memoryBytes: machineMib * MIB });
   assert.ok("ok" in parsed);
   const memory = createSettingsMemory(parsed.ok);
   const create = (): QueueBudget =>
-    new QueueBudget({ config: parsed.ok, settings: new Settings(memory) } as Services);
+    new QueueBudget({ config: parsed.ok, settings: new Settings(memory) } as Services, account);
   return Array.from({ length: count }, create);
 }
 
@@ -82,4 +88,34 @@ Deno.test("small transactions have a bounded reserve when everything else is tak
   assert.equal(budget.grow(new Transaction(), 65_537), TRANSACTIONS_FULL);
   for (let i = 0; i < 64; i++) assert.equal(budget.grow(new Transaction(), 65_536), null);
   assert.equal(budget.grow(new Transaction(), 100), TRANSACTIONS_FULL);
+});
+
+Deno.test("beside a full store in a tight container, two large transactions do not fit", () => {
+  for (const workerCount of [1, 4]) {
+    const workers = createWorkers(workerCount, "131mb", 512 - 32 * (4 - workerCount));
+    const kept = open(workers[0], 52);
+    const rejected = open(workers.at(-1)!, 12);
+    assert.equal(workers.at(-1)!.grow(rejected, MIB), TRANSACTIONS_FULL);
+    assert.equal(rejected.queuedBytes, 0);
+    for (const budget of workers) open(budget, 4);
+    assert.equal(workers[0].grow(kept, 12 * MIB), null);
+    assert.equal(workers[0].grow(new Transaction(), 65_536), null);
+  }
+});
+
+Deno.test("transactions borrow half of the store's free memory, but one keeps its limit", () => {
+  const account = { usedBytes: 0 };
+  const [budget] = createWorkers(1, "200mb", 512, account);
+  assert.equal(budget.grow(open(budget, 64), 1), transactionTooLarge(64 * MIB));
+  open(budget, 52);
+  const second = open(budget, 52);
+  assert.equal(budget.grow(second, 12 * MIB), TRANSACTIONS_FULL);
+  account.usedBytes = 160 * MIB;
+  assert.equal(budget.grow(open(budget, 32), MIB), TRANSACTIONS_FULL);
+});
+
+Deno.test("transactions borrow nothing from a maxmemory that the container cannot hold", () => {
+  const [budget] = createWorkers(1, "4gb", 512, { usedBytes: 0 });
+  open(budget, 64);
+  assert.equal(budget.grow(open(budget, 4), MIB), TRANSACTIONS_FULL);
 });

@@ -2,11 +2,7 @@
 // input.
 import assert from "node:assert/strict";
 import { COMMAND_NAMES } from "../../../../src/engine/command_numbers.ts";
-import {
-  ARGUMENTS_MAX,
-  HTTP_BODY_BUDGET_BYTES_MIN,
-  HTTP_JSON_CONTAINERS_MAX,
-} from "../../../../src/limits.ts";
+import { ARGUMENTS_MAX, HTTP_JSON_CONTAINERS_MAX } from "../../../../src/limits.ts";
 import { KeysBody } from "../../../../src/server/http/json/json_schemas.ts";
 import { parsedBytes } from "../../../../src/server/http/json/json_outline.ts";
 import { firstIssue } from "../../../../src/server/http/json/json_validation.ts";
@@ -148,10 +144,7 @@ Deno.test("firstIssue() reads no element after the first wrong one", () => {
 Deno.test("the bodies of waiting requests share one budget, which small requests do not need", async () => {
   const http = new HttpPath(), { counters } = http.path.engine.metrics;
   const { settings, config } = http.services;
-  const budget = Math.max(
-    HTTP_BODY_BUDGET_BYTES_MIN,
-    settings.allClientsOutputBytesMax / config.workerCount,
-  );
+  const budget = settings.memoryPlan(config).bodiesBytesMax;
   // Other requests hold nearly all of it.
   const others = counters[COUNTER.httpBodyBytesNow] = budget - 100_000;
   const blocked = (key: string) =>

@@ -11,12 +11,11 @@ import { until } from "../../../support/polling.ts";
 
 const counters = () => new WorkerMetrics(createMetricsMemory(1), 0).counters;
 
-function uploadsOf(bufferBytesMax: number, cells = counters(), turns = new CountedTurns()) {
+function uploadsOf(bytesMax: number, cells = counters(), turns = new CountedTurns()) {
   return new Uploads({
     counters: cells,
     turns,
-    bufferBytesMax: () => bufferBytesMax,
-    valueBytesMax: () => 0,
+    bytesMax: () => bytesMax,
   });
 }
 
