@@ -162,7 +162,7 @@ export class InputBudget {
     other.waiters.delete(client);
   }
 
-  /** Ends the waits that now fit. Only a short request may pass an earlier one. */
+  /** Ends the waits that now fit. A JSON body may need most of the share, so others pass it. */
   #grantFitting(): void {
     for (const [client, { bytes }] of this.#budget.waiters) {
       if (!this.#budget.fits(client, bytes)) break;
@@ -170,6 +170,7 @@ export class InputBudget {
     }
     for (const [client, { bytes }] of this.#shortShare.waiters) {
       if (this.#shortShare.fits(client, bytes)) this.#grant(client, bytes, this.#shortShare);
+      else if (bytes <= SHORT_REQUEST_BYTES_MAX) break;
     }
   }
 

@@ -145,7 +145,7 @@ Deno.test("/ws replies to malformed messages, streams statistics, and uses the r
 });
 
 Deno.test("/ws drops a client that does not read its replies, and serves the others", async () => {
-  const flags = ["--client-output-bytes-max", "1mb"];
+  const flags = ["--write-timeout", "1"];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port);
   await client.command("SET", "a", "x".repeat(100_000));

@@ -156,3 +156,16 @@ Deno.test("InputBudget counts a request that outgrows the share there, until the
   budget.release(growing[0]);
   assert.deepEqual([growing[2], short].map((client) => budget.isWaiting(client)), [true, false]);
 });
+
+Deno.test("InputBudget lets short requests pass a JSON body, but not each other", () => {
+  using state = open();
+  const { budget } = state;
+  const [kept, first, second, json, long, short] = Array.from({ length: 6 }, () => ({}));
+  const unit = SHORT_REQUEST_BYTES_MAX;
+  for (const client of [kept, first, second]) budget.hold(client, unit, true);
+  budget.hold(json, 3 * unit, true);
+  budget.hold(long, unit, true);
+  budget.hold(short, 1000, true);
+  budget.release(second);
+  assert.deepEqual([json, long, short].map((each) => budget.isWaiting(each)), [true, false, true]);
+});

@@ -11,25 +11,24 @@ import {
   HTTP_SOCKET_PENDING_MAX,
 } from "../../../limits.ts";
 import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../protocol/error_replies.ts";
-import { CHANNEL, type NameKind, PATTERN } from "../../../pubsub/messages.ts";
+import { PATTERN } from "../../../pubsub/messages.ts";
 import { awaitInRuntime } from "../../../runtime/runtime_work.ts";
 import { sendPauseMs } from "../../../runtime/tcp_state.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
 import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
 import { sizeError } from "../argument_size.ts";
 import { withoutBom } from "../json/body_text.ts";
-import { wordsOf } from "../json/command_body.ts";
-import { parseExact, WrittenNumber } from "../json/exact_json.ts";
+import { parseExact } from "../json/exact_json.ts";
 import type { HttpSession } from "../http_session.ts";
 import { commandDenial } from "../equivalent_command.ts";
 import type { HttpTools } from "../request_context.ts";
 import { takeJsonText } from "../json/json_body.ts";
-import { argumentOf, type Bytes, ChannelNames, SocketRequest } from "../json/json_schemas.ts";
+import type { ChannelNames, SocketRequest } from "../json/json_schemas.ts";
 import { parsedBytes } from "../json/json_outline.ts";
-import { firstIssue, issueText } from "../json/json_validation.ts";
 import { type BacklogTotal, ReplyBacklog } from "./reply_backlog.ts";
 import { type InputTotal, SocketInput } from "./socket_input.ts";
 import { SocketOutput } from "./socket_output.ts";
+import { commandOf, namesIn, requestIssue, takePrefix } from "./socket_request.ts";
 
 /** The time that a WebSocket client has to read its remaining messages and answer a close. */
 export const HTTP_SOCKET_CLOSE_MS_MAX = 10_000;
@@ -80,6 +79,8 @@ export class SocketClient {
   /** The memory of the message whose command is waiting, charged to the worker's budget. */
   readonly #runningMemory = { heldBytes: 0 };
   #isWaiting = false;
+  /** Whether deferred messages wait for other clients to get their turn. */
+  #isYielding = false;
   #hasLeft = false;
   /** Whether the client was disconnected for not reading. */
   #isDropped = false;
@@ -88,6 +89,8 @@ export class SocketClient {
   #unsentBytes = 0;
   #lastSend: Promise<void> = Promise.resolve();
   readonly #createdAtMs = performance.now();
+  /** When a sweep last found that the client was reading, or did not have to. */
+  #readingAtMs = this.#createdAtMs;
   /** The time since which the client has been unauthenticated, or 0. */
   #unauthenticatedSinceMs = this.#createdAtMs;
 
@@ -114,7 +117,7 @@ export class SocketClient {
     socket.onerror = () => {
       if (socket.readyState === WebSocket.CONNECTING) this.#closed();
     };
-    socket.onclose = () => void this.#left();
+    socket.onclose = () => this.#left();
   }
 
   /** The bytes that the client has not read yet. */
@@ -172,11 +175,10 @@ export class SocketClient {
     this.#output.close(code, reason, code !== CLOSE_NORMAL);
   }
 
-  /** Call periodically. Disconnects a client that does not authenticate or answer a close. */
+  /** Call periodically. Disconnects a client that does not read, authenticate or answer a close. */
   sweep(): void {
     const nowMs = performance.now(), isKnown = this.session.isAuthenticated;
-    this.#output.hasProgressed = false;
-    this.#measureBacklog();
+    this.#checkProgress(nowMs);
     // The runtime does not report a client that disconnects during the handshake.
     if (
       this.#output.isOpening && nowMs - this.#createdAtMs >= HTTP_SOCKET_OPEN_MS_MAX
@@ -192,16 +194,20 @@ export class SocketClient {
     if (this.#output.isLost(nowMs, waitMs)) this.#closed();
   }
 
+  #checkProgress(nowMs: number): void {
+    const isStalled = this.isDeferred && this.waitingBytes > 0 && !this.#hasLeft && !this.isReading;
+    const timeoutMs = this.#tools.services.settings.writeTimeoutS * 1000;
+    if (!isStalled) this.#readingAtMs = nowMs;
+    else if (nowMs - this.#readingAtMs >= timeoutMs) this.dropUnread();
+    this.#output.hasProgressed = false;
+    this.#measureBacklog();
+  }
+
   /** Runs the deferred messages until one must wait, since a client need not read its replies. */
-  async #left(): Promise<void> {
-    const { turns } = this.#tools;
+  #left(): void {
     this.#hasLeft = true;
     this.#output.closed();
-    while (this.isDeferred && !this.#isWaiting) {
-      if (turns.isDue) await turns.wait();
-      if (this.isDeferred) this.#answer(this.#input.take());
-    }
-    this.#closed();
+    this.#resume();
   }
 
   #closed(): void {
@@ -235,6 +241,7 @@ export class SocketClient {
   }
 
   #isBacklogFull(): boolean {
+    if (this.#unsentCount >= HTTP_SOCKET_PENDING_MAX / 2) return true;
     // The backlog can only have shrunk, so it is measured only if it seems full.
     if (!this.#backlog.isFull) return false;
     this.#measureBacklog();
@@ -242,7 +249,7 @@ export class SocketClient {
   }
 
   #measureBacklog(): void {
-    this.#backlog.limitTo(this.#output.bytes + this.#unsentBytes);
+    this.#backlog.limitTo((this.#hasLeft ? 0 : this.#output.bytes) + this.#unsentBytes);
   }
 
   #answer(text: string): void {
@@ -421,13 +428,22 @@ export class SocketClient {
   /** Handles queued messages until one has to wait, or the client has to read. */
   #resume(): void {
     const input = this.#input;
-    while (!this.#isWaiting && !input.isEmpty && !this.#hasLeft) {
+    while (!this.#isWaiting && !this.#isYielding && !input.isEmpty) {
       if (this.#isBacklogFull()) {
         input.hasDeferred = true;
         return this.#output.poll();
       }
       this.#answer(input.take());
+      if (input.hasDeferred && this.#tools.turns.isDue) void this.#yield();
     }
+    if (this.#hasLeft && (this.#isWaiting || input.isEmpty)) this.#closed();
+  }
+
+  async #yield(): Promise<void> {
+    this.#isYielding = true;
+    await this.#tools.turns.wait();
+    this.#isYielding = false;
+    this.#resume();
   }
 
   /**
@@ -443,58 +459,4 @@ export class SocketClient {
   #fail(text: string, prefix = "{"): void {
     this.#sendInOrder(`${prefix}"error":${JSON.stringify(text)}}`);
   }
-}
-
-/**
- * Returns the first thing that is wrong with a message, or null. Long lists are not passed to the
- * schema.
- */
-function requestIssue(message: unknown, hasValidCommand: boolean): string | null {
-  if (typeof message !== "object" || message === null || Array.isArray(message)) {
-    return "the message must be an object";
-  }
-  const abridged: Record<string, unknown> = { ...message };
-  if (hasValidCommand) abridged.command = [""];
-  for (const name of ["subscribe", "unsubscribe"]) {
-    if (typeof abridged[name] !== "object") continue;
-    const steps = firstIssue(ChannelNames, abridged[name]);
-    let step = steps.next();
-    while (!step.done) step = steps.next();
-    if (step.value !== null) return `${name}: ${step.value}`;
-    abridged[name] = {};
-  }
-  const { error } = SocketRequest.safeParse(abridged);
-  return error === undefined ? null : issueText(error);
-}
-
-function namesIn({ channels = [], patterns = [] }: ChannelNames): [NameKind, Uint8Array][] {
-  const bytesOf = (name: Bytes) => {
-    const value = argumentOf(name);
-    return typeof value === "string" ? new TextEncoder().encode(value) : value;
-  };
-  return [
-    ...channels.map((name): [NameKind, Uint8Array] => [CHANNEL, bytesOf(name)]),
-    ...patterns.map((name): [NameKind, Uint8Array] => [PATTERN, bytesOf(name)]),
-  ];
-}
-
-/** Returns a message's command, an error message, or null if it has no command. */
-function commandOf(message: unknown): (string | Uint8Array)[] | string | null {
-  const { command } = (message ?? {}) as { command?: unknown };
-  return Array.isArray(command) && command.length > 0 ? wordsOf(command) : null;
-}
-
-/**
- * Returns the start of the reply's JSON, including the message's ID. If a double cannot represent
- * the ID, also sets the ID in `message` to null.
- */
-function takePrefix(message: unknown): string {
-  if (typeof message !== "object" || message === null || !("id" in message)) return "{";
-  const { id } = message;
-  if (id instanceof WrittenNumber) {
-    message.id = null;
-    return `{"id":${id.text},`;
-  }
-  const isId = typeof id === "string" || typeof id === "number" || id === null;
-  return isId ? `{"id":${JSON.stringify(id)},` : "{";
 }

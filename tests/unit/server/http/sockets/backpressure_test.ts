@@ -42,7 +42,11 @@ class HeldSocket {
 
 /** A worker with a stored document. Its limit on unread replies is 16 MiB. */
 class Worker implements Disposable {
-  readonly http = new HttpPath({ server: { log() {} } });
+  readonly turns = { isDue: false, wait: () => Promise.resolve() };
+  /** While this is set, replies wait for it, as they would for the WAL. */
+  synced: Promise<boolean> | null = null;
+  readonly #gate = { begin() {}, judge: () => this.synced && 1, until: () => this.synced! };
+  readonly http = new HttpPath({ server: { turns: this.turns, gate: this.#gate, log() {} } });
   readonly sockets: HeldSocket[] = [];
   timers: SimulatedTimers | null = null;
 
@@ -119,13 +123,15 @@ Deno.test("a pipeline runs as fast as its client reads, and is answered in order
   assert.equal(worker.counters[COUNTER.httpBodyBytesNow], 0);
 });
 
-Deno.test("a lowered output limit defers commands instead of dropping the client", async () => {
+Deno.test("a lowered output limit defers commands, and drops a client only beyond its queue", async () => {
   using worker = await Worker.start();
   const [socket] = worker.sockets;
   worker.http.services.settings.clientOutputBytesMax = MIB;
   socket.ask(GET, 10);
   for (let i = 0; i < 10; i++) worker.read();
   assert.deepEqual([socket.replies.length, socket.closeCode], [10, null]);
+  socket.ask(GET, HTTP_SOCKET_PENDING_MAX + 4);
+  assert.equal(socket.closeCode, 1008);
 });
 
 Deno.test("many clients get one reply at a time, and only those that stop reading are dropped", async () => {
@@ -187,6 +193,7 @@ Deno.test("the deferred writes of a client that leaves still run, up to a blocki
   socket.ask(["INCR", "count"], 3);
   socket.ask(["BLPOP", "list", "0"]);
   socket.ask(["INCR", "count"]);
+  worker.turns.isDue = true;
   worker.useRealTimers();
   socket.readyState = WebSocket.CLOSED;
   socket.onclose();
@@ -197,6 +204,41 @@ Deno.test("the deferred writes of a client that leaves still run, up to a blocki
   assert.equal(worker.counters[COUNTER.httpBodyBytesNow], 0);
 });
 
+Deno.test("deferred commands yield to other clients when their time slice is over", async () => {
+  using worker = await Worker.start();
+  const [socket] = worker.sockets;
+  const turn = Promise.withResolvers<void>();
+  socket.ask(GET, 7);
+  socket.ask(["INCR", "count"], 100);
+  Object.assign(worker.turns, { isDue: true, wait: () => turn.promise });
+  worker.read();
+  socket.ask(["INCR", "count"]);
+  assert.equal(await worker.run("GET", "count"), "1");
+  worker.turns.isDue = false;
+  turn.resolve();
+  await turn.promise;
+  assert.equal(await worker.run("GET", "count"), "101");
+});
+
+for (const [command, count] of [[GET, 100], [["PING"], HTTP_SOCKET_PENDING_MAX + 1]] as const) {
+  Deno.test(`replies to ${command[0]} that wait for the WAL defer further commands`, async () => {
+    using worker = await Worker.start();
+    const [socket] = worker.sockets;
+    const sync = Promise.withResolvers<boolean>();
+    worker.useRealTimers();
+    worker.synced = sync.promise;
+    socket.ask([...command], count);
+    socket.ask(["INCR", "count"]);
+    worker.http.service.sweep();
+    worker.synced = null;
+    assert.equal(await worker.run("GET", "count"), null);
+    sync.resolve(true);
+    socket.send = (text) => void socket.replies.push(JSON.parse(text));
+    await until("all replies", () => socket.replies.length === count + 1);
+    assert.equal(socket.closeCode, null);
+  });
+}
+
 Deno.test("a backlog of pushed messages does not defer commands", async () => {
   using worker = await Worker.start();
   const [socket] = worker.sockets;
@@ -205,6 +247,20 @@ Deno.test("a backlog of pushed messages does not defer commands", async () => {
   assert.ok(worker.unreadBytes > 2 * MIB);
   socket.onmessage({ data: '{"unsubscribe":{"channels":["news"]}}' });
   assert.equal(await worker.run("PUBLISH", "news", "x"), 0);
+});
+
+Deno.test("a client with deferred commands is dropped if it reads nothing for --write-timeout", async () => {
+  using worker = await Worker.start(3);
+  const [slow, stalled, undeferred] = worker.sockets;
+  worker.http.services.settings.writeTimeoutS = 2;
+  for (const socket of [slow, stalled]) socket.ask(GET, 50);
+  undeferred.ask(GET);
+  for (const expected of [null, null, 1008, 1008]) {
+    worker.http.service.sweep();
+    assert.deepEqual(worker.sockets.map(({ closeCode }) => closeCode), [null, expected, null]);
+    worker.timers!.advance(1000);
+    worker.read([slow]);
+  }
 });
 
 Deno.test("a client with deferred commands is not idle", async () => {
