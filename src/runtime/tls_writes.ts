@@ -7,7 +7,7 @@ import type { Writable } from "node:stream";
 import { adapter } from "./adapter.ts";
 
 const SHORT_PIECE_BYTES = 32_768;
-const LONG_PIECE_BYTES = 524_288;
+const LONG_PIECE_BYTES = 262_144;
 /** Per thread. This covers the connection pool of a typical application. */
 const LONG_WRITERS_MAX = 16;
 

@@ -13,6 +13,7 @@
 import { KEYS, RESOURCE, type Wait, WORK } from "../../commands/context/wait.ts";
 import { DONE, FULL, WAIT } from "../../engine/run_result.ts";
 import {
+  LARGE_PIECE_BYTES,
   READ_BUFFER_BYTES_LARGE_MAX,
   REQUEST_OVERHEAD_BYTES_MAX,
   SHARED_MESSAGE_BYTES_MIN,
@@ -429,6 +430,8 @@ export class Connection extends ClientSession
    */
   async #receive(upload: Upload): Promise<boolean> {
     const { turns, round } = this.#host, socket = this.#socket;
+    // A read over TLS returns 16 KiB. Yielding after each would starve the upload on a busy worker.
+    let yieldsAtBytes = upload.receivedBytes + LARGE_PIECE_BYTES;
     while (upload.receivedBytes < upload.block.lengthBytes) {
       let count: number;
       try {
@@ -442,7 +445,8 @@ export class Connection extends ClientSession
       this.#countRead(count);
       upload.receivedBytes += count;
       this.#isReceiving = true;
-      if (round === null || !turns.isDue) continue;
+      if (round === null || upload.receivedBytes < yieldsAtBytes || !turns.isDue) continue;
+      yieldsAtBytes = upload.receivedBytes + LARGE_PIECE_BYTES;
       await turns.wait();
       if (this.#isClosed) return false;
     }

@@ -1,7 +1,7 @@
 // suite: long
 // HTTP and WebSocket clients that are slow, or that reach a size limit.
 import assert from "node:assert/strict";
-import { HTTP_SOCKET_PENDING_MAX } from "../../../src/limits.ts";
+import { Buffer } from "node:buffer";
 import { postCommand, SocketPeer } from "../../support/clients/http_client.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
@@ -116,9 +116,9 @@ Deno.test("/ws drops only the client with the largest backlog when the total lim
   // The kernels' buffers take some MB of the 30.
   for (let i = 0; i < 300; i++) await socket.write(frame('{"command":["GET","a"]}'));
   // Those commands run only because these fill the queue.
-  for (let i = 0; i < HTTP_SOCKET_PENDING_MAX; i++) {
-    await socket.write(frame('{"command":["PING"]}'));
-  }
+  const filler = frame(`{"command":["PING"]}`.padEnd(125));
+  const fillers = ReadableStream.from([Buffer.concat(Array(110_000).fill(filler))]);
+  await fillers.pipeTo(socket.writable, { preventClose: true, preventAbort: true }).catch(() => {});
   const stats = async () => String(plain(await client.command("INFO", "stats")));
   const list = async () => String(plain(await client.command("CLIENT", "LIST")));
   await until("a disconnection", async () => {

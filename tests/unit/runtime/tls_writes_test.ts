@@ -7,7 +7,7 @@ import { pieceBytesFor, splitWrites } from "../../../src/runtime/tls_writes.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
 const SHORT_BYTES = 32_768;
-const LONG_BYTES = 524_288;
+const LONG_BYTES = 262_144;
 
 /** Returns a socket with split writes. Its write with the number `failingAt` fails. */
 function open(failingAt = 0): { socket: Writable; writes: Buffer[] } {

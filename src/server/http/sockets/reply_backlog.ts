@@ -38,6 +38,12 @@ export class ReplyBacklog {
     return allBytes > settings.memoryPlan(config).repliesBytesMax * SHORT_FRACTION;
   }
 
+  /** Whether all backlogs together seem too large to wait for the next sweep. */
+  get isOverrun(): boolean {
+    const { settings, config } = this.#tools.services;
+    return this.#total.bytes > settings.memoryPlan(config).repliesPauseBytes;
+  }
+
   /** Counts a new reply. */
   add(bytes: number): void {
     this.#bytes += bytes;

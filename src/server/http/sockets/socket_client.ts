@@ -1,7 +1,7 @@
 // One WebSocket client. Each message is a JSON request, and requests are answered in order.
 //
-// While many replies are unsent, further messages are deferred. The runtime cannot pause the input,
-// so once their queue is full, the oldest run regardless.
+// While many replies are unsent, or other clients have their turn, further messages are deferred. The
+// runtime cannot pause the input, so once their queue is full, the oldest run regardless.
 import type { z } from "@hono/zod-openapi";
 import {
   CONNECTION_SWEEP_MS,
@@ -9,6 +9,7 @@ import {
   HTTP_SOCKET_AUTH_MS_MAX,
   HTTP_SOCKET_BYTES_UNAUTHENTICATED,
   HTTP_SOCKET_PENDING_MAX,
+  LARGE_PIECE_BYTES,
 } from "../../../limits.ts";
 import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../protocol/error_replies.ts";
 import { PATTERN } from "../../../pubsub/messages.ts";
@@ -39,6 +40,8 @@ export const HTTP_SOCKET_CLOSE_MS_MAX = 10_000;
 const HTTP_SOCKET_OPEN_MS_MAX = 2_000;
 /** The time that an unauthenticated client has to answer a close frame. */
 const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
+/** A client yields after LARGE_PIECE_BYTES of replies. Each deferred message counts as this much more. */
+const DEFERRED_WORK_BYTES = 2048;
 
 /** Close codes of RFC 6455. */
 export const CLOSE_NORMAL = 1000;
@@ -62,6 +65,8 @@ interface SocketListener {
   onMessage(text: string): void;
   /** `after` is the time of the client's last sample, or 0. `dayFrom` asks for the day too. */
   onSubscribed(feed: Feed, isOn: boolean, after: number, dayFrom?: number): void;
+  /** The worker's unsent replies may be far above their limit. */
+  onOverrun(): void;
   /** The server has disconnected the client, for this reason. */
   onDropped(reason: string): void;
   /** Called at least once when the client is gone. */
@@ -79,9 +84,12 @@ export class SocketClient {
   /** The memory of the message whose command is waiting, charged to the worker's budget. */
   readonly #runningMemory = { heldBytes: 0 };
   #isWaiting = false;
-  /** Whether deferred messages wait for other clients to get their turn. */
+  /** The client's work since it has last yielded to other clients. */
+  #workBytes = 0;
   #isYielding = false;
   #hasLeft = false;
+  /** The replies that were built after the client had left. */
+  #discardedBytes = 0;
   /** Whether the client was disconnected for not reading. */
   #isDropped = false;
   /** The number of replies that wait for the WAL or for a command. */
@@ -179,6 +187,8 @@ export class SocketClient {
   sweep(): void {
     const nowMs = performance.now(), isKnown = this.session.isAuthenticated;
     this.#checkProgress(nowMs);
+    // A command may block only when it is retried.
+    if (this.#hasLeft) this.#resume();
     // The runtime does not report a client that disconnects during the handshake.
     if (
       this.#output.isOpening && nowMs - this.#createdAtMs >= HTTP_SOCKET_OPEN_MS_MAX
@@ -200,10 +210,12 @@ export class SocketClient {
     if (!isStalled) this.#readingAtMs = nowMs;
     else if (nowMs - this.#readingAtMs >= timeoutMs) this.dropUnread();
     this.#output.hasProgressed = false;
-    this.#measureBacklog();
   }
 
-  /** Runs the deferred messages until one must wait, since a client need not read its replies. */
+  /**
+   * Runs the deferred messages, since a client need not read its replies. The rest is discarded after
+   * a blocking command, or once the replies exceed the client's output limit.
+   */
   #left(): void {
     this.#hasLeft = true;
     this.#output.closed();
@@ -231,8 +243,9 @@ export class SocketClient {
     }
     const input = this.#input;
     while (!this.#isWaiting) {
-      if (input.isEmpty && !this.#isBacklogFull()) return this.#answer(data);
+      if (input.isEmpty && !this.#isYielding && !this.#isBacklogFull()) return this.#answer(data);
       if (input.defer(data)) return this.#resume();
+      if (this.#backlog.isOverrun) this.#listener.onOverrun();
       if (input.isEmpty) return this.#answer(data);
       this.#answer(input.take());
       if (this.session.isClosing) return;
@@ -244,12 +257,14 @@ export class SocketClient {
     if (this.#unsentCount >= HTTP_SOCKET_PENDING_MAX / 2) return true;
     // The backlog can only have shrunk, so it is measured only if it seems full.
     if (!this.#backlog.isFull) return false;
-    this.#measureBacklog();
+    this.measureBacklog();
     return this.#backlog.isFull;
   }
 
-  #measureBacklog(): void {
-    this.#backlog.limitTo((this.#hasLeft ? 0 : this.#output.bytes) + this.#unsentBytes);
+  /** Updates the client's part of the worker's backlog. */
+  measureBacklog(): void {
+    const isGone = this.#hasLeft || this.#isDropped;
+    this.#backlog.limitTo((isGone ? 0 : this.#output.bytes) + this.#unsentBytes);
   }
 
   #answer(text: string): void {
@@ -391,8 +406,18 @@ export class SocketClient {
   #takeText(writer: JsonWriter): string {
     const text = writer.count > 0 && writer.isComplete ? takeJsonText(writer) : "";
     this.#tools.writers.releaseJson(writer);
-    if (!this.session.isClosing) this.#backlog.add(text.length);
+    if (!this.session.isClosing) this.#countReply(text.length);
     return text;
+  }
+
+  #countReply(bytes: number): void {
+    this.#backlog.add(bytes);
+    this.#workBytes += bytes + (this.isDeferred ? DEFERRED_WORK_BYTES : 0);
+    if (this.#workBytes >= LARGE_PIECE_BYTES && !this.#isYielding) void this.#yield();
+    if (this.#hasLeft) this.#discardedBytes += bytes;
+    if (this.#discardedBytes > this.#tools.services.settings.clientOutputBytesMax) {
+      this.#input.clear();
+    }
   }
 
   #sendText(text: string): void {
@@ -428,21 +453,22 @@ export class SocketClient {
   /** Handles queued messages until one has to wait, or the client has to read. */
   #resume(): void {
     const input = this.#input;
-    while (!this.#isWaiting && !this.#isYielding && !input.isEmpty) {
-      if (this.#isBacklogFull()) {
+    while (!this.#isWaiting && !input.isEmpty) {
+      if (this.#isYielding || this.#isBacklogFull()) {
         input.hasDeferred = true;
-        return this.#output.poll();
+        if (!this.#isYielding) this.#output.poll();
+        return;
       }
       this.#answer(input.take());
-      if (input.hasDeferred && this.#tools.turns.isDue) void this.#yield();
     }
-    if (this.#hasLeft && (this.#isWaiting || input.isEmpty)) this.#closed();
+    if (this.#hasLeft && (!input.hasDeferred || this.session.isWaiting)) this.#closed();
   }
 
   async #yield(): Promise<void> {
     this.#isYielding = true;
     await this.#tools.turns.wait();
     this.#isYielding = false;
+    this.#workBytes = 0;
     this.#resume();
   }
 

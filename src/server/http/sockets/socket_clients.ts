@@ -98,6 +98,7 @@ export class SocketClients {
     const client = new SocketClient(tools, this.#totals, upgraded.socket, session, {
       onMessage: (text) => this.#unfinished.noteDelivered(client, text),
       onSubscribed: (...request) => this.#subscribe(client, ...request),
+      onOverrun: () => this.#dropClientsOverShare(),
       onDropped: (reason) => this.#log(`WebSocket client ${address} dropped: ${reason}`),
       onClosed: () => {
         if (!this.#clients.delete(client)) return;
@@ -127,7 +128,10 @@ export class SocketClients {
     const { counters, services: { settings, config } } = this.#tools;
     const { repliesBytesMax: bytesMax, repliesPauseBytes } = settings.memoryPlan(config);
     let bytes = counters[COUNTER.outputBytesNow];
-    for (const client of this.#clients) bytes += client.waitingBytes;
+    for (const client of this.#clients) {
+      client.measureBacklog();
+      bytes += client.waitingBytes;
+    }
     if (bytes <= bytesMax) return;
     const share = bytesMax / this.#clients.size;
     for (const client of this.#clients) {

@@ -14,9 +14,11 @@ export interface InputTotal {
 }
 
 export class SocketInput {
-  /** Whether some of the queued messages have waited for the client to read. */
+  /** Whether some of the queued messages have waited for anything but the client's own command. */
   hasDeferred = false;
-  readonly #texts: string[] = [];
+  /** The queued messages, from index `#next` on. */
+  #texts: string[] = [];
+  #next = 0;
   readonly #memory = { heldBytes: 0 };
   readonly #bodies: BodyBudget;
   readonly #total: InputTotal;
@@ -27,40 +29,50 @@ export class SocketInput {
   }
 
   get isEmpty(): boolean {
-    return this.#texts.length === 0;
+    return this.#texts.length === this.#next;
   }
 
-  /** Queues a message until the client has read. Returns false if the queue is full. */
+  /** Queues a message that could run now. Returns false if the queue is full. */
   defer(text: string): boolean {
     const total = this.#total;
-    return total.bytes + queuedBytes(text) <= total.deferredBytesMax() && this.#push(text, 1);
+    if (total.bytes + queuedBytes(text) > total.deferredBytesMax()) return false;
+    if (!this.#push(text, HTTP_JSON_BYTES_MAX)) return false;
+    this.hasDeferred = true;
+    return true;
   }
 
   /**
    * Queues a message behind a waiting command. Returns false if the queue is full. Deferred messages
-   * double the limits, because the client could not have known of them.
+   * raise the limits, because the client could not have known of them.
    */
   add(text: string): boolean {
-    return this.#push(text, this.hasDeferred ? 2 : 1);
+    if (this.hasDeferred) return this.#push(text, 2 * HTTP_JSON_BYTES_MAX);
+    const count = this.#texts.length - this.#next;
+    return count < HTTP_SOCKET_PENDING_MAX && this.#push(text, HTTP_JSON_BYTES_MAX);
   }
 
   /** Removes the oldest message, which must exist. */
   take(): string {
-    const text = this.#texts.shift()!;
+    const text = this.#texts[this.#next];
+    this.#texts[this.#next++] = "";
+    if (2 * this.#next >= this.#texts.length) {
+      this.#texts = this.#texts.slice(this.#next);
+      this.#next = 0;
+    }
     this.#release(queuedBytes(text));
     return text;
   }
 
   clear(): void {
-    this.#texts.length = 0;
+    this.#texts = [];
+    this.#next = 0;
     this.#release(this.#memory.heldBytes);
   }
 
-  #push(text: string, limitFactor: number): boolean {
+  #push(text: string, bytesMax: number): boolean {
     const bytes = queuedBytes(text);
-    const fits = this.#texts.length < limitFactor * HTTP_SOCKET_PENDING_MAX &&
-      this.#memory.heldBytes + bytes <= limitFactor * HTTP_JSON_BYTES_MAX;
-    if (!fits || !this.#bodies.hold(this.#memory, bytes)) return false;
+    if (this.#memory.heldBytes + bytes > bytesMax) return false;
+    if (!this.#bodies.hold(this.#memory, bytes)) return false;
     this.#total.bytes += bytes;
     this.#texts.push(text);
     return true;

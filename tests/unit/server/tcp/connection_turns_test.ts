@@ -7,12 +7,17 @@ import { CountedTurns } from "../../../support/engine/counted_turns.ts";
 import { encodeCommand } from "../../../support/clients/resp_client.ts";
 
 /** Has a client send `input` and then end; gives its replies, the number of reads, and of turns that others had. */
-async function serve(input: Uint8Array, turns = new CountedTurns(), stopsInTurn = -1) {
+async function serve(
+  input: Uint8Array,
+  turns = new CountedTurns(),
+  stopsInTurn = -1,
+  readBytesMax = Infinity,
+) {
   let at = 0, reads = 0, bufferedBytes = 0, replies = "";
   const buffers = new Set<ArrayBufferLike>();
   const socket = {
     read(into: Uint8Array): Promise<number> {
-      const count = Math.min(into.length, input.length - at);
+      const count = Math.min(into.length, input.length - at, readBytesMax);
       into.set(input.subarray(at, at += count));
       reads++;
       if (into.buffer instanceof ArrayBuffer) bufferedBytes += count;
@@ -57,6 +62,13 @@ Deno.test("a client that sends a large value yields after each piece", async () 
   );
   assert.equal(replies, "+OK\r\n");
   assert.ok(reads > 16 && turns >= reads - 8, `${turns} turns, ${reads} reads`);
+});
+
+Deno.test("a large value that arrives in TLS records yields only every 256 KiB", async () => {
+  const input = encodeCommand(["SET", "key", new Uint8Array(4 * 2 ** 20)]);
+  const { replies, turns } = await serve(input, new CountedTurns(), -1, 16_384);
+  assert.equal(replies, "+OK\r\n");
+  assert.ok(turns >= 15 && turns <= 17, `${turns} turns`);
 });
 
 Deno.test("large values in a row bypass the read buffer, except for their first bytes", async () => {

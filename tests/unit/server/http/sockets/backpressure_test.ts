@@ -1,5 +1,6 @@
 // WebSocket commands wait while their client's replies are unsent.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers";
 import { HTTP_SOCKET_PENDING_MAX } from "../../../../../src/limits.ts";
 import type { HttpSession } from "../../../../../src/server/http/http_session.ts";
 import { COUNTER } from "../../../../../src/telemetry/metrics.ts";
@@ -10,6 +11,7 @@ import { SimulatedTimers } from "../../../../support/simulated_timers.ts";
 const MIB = 2 ** 20;
 const DOCUMENT_BYTES = 300_000;
 const GET = ["GET", "document"];
+const LONG_SET = ["SET", "key", "v".repeat(MIB)];
 const POLL_MS = 5;
 
 /** The runtime's side of a connection, whose client reads only when it is told to. */
@@ -33,16 +35,18 @@ class HeldSocket {
     this.readyState = WebSocket.CLOSING;
   }
 
-  ask(command: string[], count = 1): void {
+  /** Each message arrives in its own iteration of the event loop. */
+  async ask(command: string[], count = 1): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.onmessage({ data: JSON.stringify({ id: ++this.#lastId, command }) });
+      await null;
     }
   }
 }
 
 /** A worker with a stored document. Its limit on unread replies is 16 MiB. */
 class Worker implements Disposable {
-  readonly turns = { isDue: false, wait: () => Promise.resolve() };
+  readonly turns = { isDue: false, wait: (): Promise<void> => Promise.resolve() };
   /** While this is set, replies wait for it, as they would for the WAL. */
   synced: Promise<boolean> | null = null;
   readonly #gate = { begin() {}, judge: () => this.synced && 1, until: () => this.synced! };
@@ -74,9 +78,10 @@ class Worker implements Disposable {
   }
 
   /** Lets the clients read what the runtime holds for them. */
-  read(sockets = this.sockets): void {
+  async read(sockets = this.sockets): Promise<void> {
     for (const socket of sockets) socket.bufferedAmount = 0;
     this.timers!.advance(POLL_MS);
+    await new Promise((resolve) => setImmediate(resolve));
   }
 
   useRealTimers(): void {
@@ -108,14 +113,14 @@ class Worker implements Disposable {
 Deno.test("a pipeline runs as fast as its client reads, and is answered in order", async () => {
   using worker = await Worker.start();
   const [socket] = worker.sockets;
-  socket.ask(GET, 200);
-  socket.ask(["INCR", "count"]);
+  await socket.ask(GET, 200);
+  await socket.ask(["INCR", "count"]);
   assert.equal(await worker.run("GET", "count"), null);
   for (let i = 0; socket.replies.length < 201; i++) {
     assert.ok(worker.unreadBytes <= 2 * MIB + DOCUMENT_BYTES + 100);
     assert.ok(i < 60, "each read is followed by a full buffer");
     worker.http.service.sweep();
-    worker.read();
+    await worker.read();
   }
   assert.ok(socket.replies.every(({ id }, i) => id === i + 1));
   assert.equal(socket.replies.at(-1)!.result, 1);
@@ -127,47 +132,58 @@ Deno.test("a lowered output limit defers commands, and drops a client only beyon
   using worker = await Worker.start();
   const [socket] = worker.sockets;
   worker.http.services.settings.clientOutputBytesMax = MIB;
-  socket.ask(GET, 10);
-  for (let i = 0; i < 10; i++) worker.read();
+  await socket.ask(GET, 10);
+  for (let i = 0; i < 10; i++) await worker.read();
   assert.deepEqual([socket.replies.length, socket.closeCode], [10, null]);
-  socket.ask(GET, HTTP_SOCKET_PENDING_MAX + 4);
+  await socket.ask(GET, 4);
+  await socket.ask(LONG_SET, 16);
   assert.equal(socket.closeCode, 1008);
 });
 
 Deno.test("many clients get one reply at a time, and only those that stop reading are dropped", async () => {
   using worker = await Worker.start(70);
   const { sockets, http } = worker;
-  for (const socket of sockets) socket.ask(GET, 20);
+  for (const socket of sockets) await socket.ask(GET, 20);
   assert.ok(worker.unreadBytes <= 8 * MIB + sockets.length * DOCUMENT_BYTES);
   assert.ok(worker.unreadBytes > 16 * MIB);
   http.service.sweep();
-  worker.read(sockets.slice(0, -1));
+  await worker.read(sockets.slice(0, -1));
   http.service.sweep();
   assert.deepEqual(sockets.map(({ closeCode }) => closeCode), [...Array(69).fill(null), 1008]);
-  for (let i = 0; i < 20; i++) worker.read();
+  for (let i = 0; i < 20; i++) await worker.read();
   assert.ok(sockets.slice(0, -1).every(({ replies }) => replies.length === 20));
 });
 
-Deno.test("a full queue runs its oldest commands, and too many unread replies drop even a reader", async () => {
+Deno.test("a full queue runs its oldest commands", async () => {
   using worker = await Worker.start();
   const [socket] = worker.sockets;
-  socket.ask(GET, 7);
-  socket.ask(["INCR", "count"], HTTP_SOCKET_PENDING_MAX + 5);
-  assert.equal(await worker.run("GET", "count"), "5");
-  socket.ask(GET, HTTP_SOCKET_PENDING_MAX + 120);
-  assert.equal(await worker.run("GET", "count"), String(HTTP_SOCKET_PENDING_MAX + 5));
+  await socket.ask(GET, 7);
+  await socket.ask(["INCR", "count"], 2 * HTTP_SOCKET_PENDING_MAX);
+  await socket.ask(LONG_SET, 14);
+  assert.equal(await worker.run("GET", "count"), null);
+  await socket.ask(LONG_SET);
+  const count = Number(await worker.run("GET", "count"));
+  assert.ok(count > 0 && count < 2 * HTTP_SOCKET_PENDING_MAX, `${count}`);
   assert.equal(socket.closeCode, null);
-  worker.http.service.sweep();
-  assert.equal(socket.closeCode, 1008);
-  assert.equal(worker.counters[COUNTER.httpBodyBytesNow], 0);
+});
+
+Deno.test("replies that a full queue piles up drop even a reader, without waiting for a sweep", async () => {
+  using worker = await Worker.start(2);
+  const [socket, other] = worker.sockets;
+  await other.ask(GET, 10);
+  await socket.ask(GET, 1000);
+  await socket.ask(LONG_SET, 16);
+  assert.deepEqual([socket.closeCode, other.closeCode], [1008, null]);
+  const builtBytes = worker.counters[COUNTER.bytesOut];
+  assert.ok(builtBytes > 32 * MIB && builtBytes < 33 * MIB, `${builtBytes}`);
 });
 
 Deno.test("deferred messages take no more than the worker's budget for requests", async () => {
   using worker = await Worker.start(4);
   const { settings, config } = worker.http.services;
   for (const socket of worker.sockets) {
-    socket.ask(GET, 7);
-    socket.ask(["SET", "key", "v".repeat(MIB)], 15);
+    await socket.ask(GET, 7);
+    await socket.ask(LONG_SET, 15);
     assert.equal(socket.closeCode, null);
   }
   const heldBytes = worker.counters[COUNTER.httpBodyBytesNow];
@@ -178,22 +194,22 @@ Deno.test("deferred messages take no more than the worker's budget for requests"
 Deno.test("a command that blocks in a full queue leaves the usual space behind it", async () => {
   using worker = await Worker.start();
   const [socket] = worker.sockets;
-  socket.ask(GET, 7);
-  socket.ask(["BLPOP", "list", "0"]);
-  socket.ask(["PING"], 2 * HTTP_SOCKET_PENDING_MAX);
+  await socket.ask(GET, 7);
+  await socket.ask(["BLPOP", "list", "0"]);
+  await socket.ask(LONG_SET, 31);
   assert.equal(socket.closeCode, null);
-  socket.ask(["PING"]);
+  await socket.ask(LONG_SET);
   assert.equal(socket.closeCode, 1013);
 });
 
 Deno.test("the deferred writes of a client that leaves still run, up to a blocking command", async () => {
   using worker = await Worker.start();
   const [socket] = worker.sockets;
-  socket.ask(GET, 20);
-  socket.ask(["INCR", "count"], 3);
-  socket.ask(["BLPOP", "list", "0"]);
-  socket.ask(["INCR", "count"]);
-  worker.turns.isDue = true;
+  await socket.ask(GET, 20);
+  await socket.ask(["DELPREFIX", "nothing"]);
+  await socket.ask(["INCR", "count"], 3);
+  await socket.ask(["BLPOP", "list", "0"]);
+  await socket.ask(["INCR", "count"]);
   worker.useRealTimers();
   socket.readyState = WebSocket.CLOSED;
   socket.onclose();
@@ -204,31 +220,45 @@ Deno.test("the deferred writes of a client that leaves still run, up to a blocki
   assert.equal(worker.counters[COUNTER.httpBodyBytesNow], 0);
 });
 
-Deno.test("deferred commands yield to other clients when their time slice is over", async () => {
+Deno.test("a client that has left gets no more replies built than its output limit", async () => {
   using worker = await Worker.start();
   const [socket] = worker.sockets;
-  const turn = Promise.withResolvers<void>();
-  socket.ask(GET, 7);
-  socket.ask(["INCR", "count"], 100);
-  Object.assign(worker.turns, { isDue: true, wait: () => turn.promise });
-  worker.read();
-  socket.ask(["INCR", "count"]);
-  assert.equal(await worker.run("GET", "count"), "1");
-  worker.turns.isDue = false;
-  turn.resolve();
-  await turn.promise;
-  assert.equal(await worker.run("GET", "count"), "101");
+  await socket.ask(GET, 1000);
+  worker.http.services.settings.clientOutputBytesMax = 10 * MIB;
+  worker.useRealTimers();
+  socket.readyState = WebSocket.CLOSED;
+  socket.onclose();
+  await until("the client is gone", () => worker.counters[COUNTER.connectionsNow] === 0);
+  assert.ok(worker.counters[COUNTER.bytesOut] < 13 * MIB);
 });
 
-for (const [command, count] of [[GET, 100], [["PING"], HTTP_SOCKET_PENDING_MAX + 1]] as const) {
+Deno.test("a pipeline yields to other clients after a long reply, and between deferred commands", async () => {
+  using worker = await Worker.start();
+  const [socket] = worker.sockets;
+  let endTurn = (): void => {};
+  worker.turns.wait = () =>
+    new Promise((resolve) => {
+      endTurn = resolve;
+    });
+  await socket.ask(["PING"], 1000);
+  await socket.ask(GET, 2);
+  await socket.ask(["PING"], 200);
+  for (const count of [1001, 1002, 1129, 1202]) {
+    assert.equal(socket.replies.length, count);
+    endTurn();
+    await worker.read();
+  }
+});
+
+for (const [command, count] of [[GET, 100], [["PING"], 2 * HTTP_SOCKET_PENDING_MAX]] as const) {
   Deno.test(`replies to ${command[0]} that wait for the WAL defer further commands`, async () => {
     using worker = await Worker.start();
     const [socket] = worker.sockets;
     const sync = Promise.withResolvers<boolean>();
     worker.useRealTimers();
     worker.synced = sync.promise;
-    socket.ask([...command], count);
-    socket.ask(["INCR", "count"]);
+    await socket.ask([...command], count);
+    await socket.ask(["INCR", "count"]);
     worker.http.service.sweep();
     worker.synced = null;
     assert.equal(await worker.run("GET", "count"), null);
@@ -253,22 +283,22 @@ Deno.test("a client with deferred commands is dropped if it reads nothing for --
   using worker = await Worker.start(3);
   const [slow, stalled, undeferred] = worker.sockets;
   worker.http.services.settings.writeTimeoutS = 2;
-  for (const socket of [slow, stalled]) socket.ask(GET, 50);
-  undeferred.ask(GET);
+  for (const socket of [slow, stalled]) await socket.ask(GET, 50);
+  await undeferred.ask(GET);
   for (const expected of [null, null, 1008, 1008]) {
     worker.http.service.sweep();
     assert.deepEqual(worker.sockets.map(({ closeCode }) => closeCode), [null, expected, null]);
     worker.timers!.advance(1000);
-    worker.read([slow]);
+    await worker.read([slow]);
   }
 });
 
 Deno.test("a client with deferred commands is not idle", async () => {
   using worker = await Worker.start(2);
-  worker.sockets[0].ask(GET, 20);
+  await worker.sockets[0].ask(GET, 20);
   worker.http.services.settings.idleTimeoutS = 1;
   for (const session of worker.http.services.sessions.values()) session.lastCommandAtMs = -Infinity;
   worker.http.service.sweep();
-  for (let i = 0; i < 20; i++) worker.read();
+  for (let i = 0; i < 20; i++) await worker.read();
   assert.deepEqual(worker.sockets.map(({ closeCode }) => closeCode), [null, 1000]);
 });
