@@ -41,7 +41,10 @@ const HTTP_SOCKET_OPEN_MS_MAX = 2_000;
 /** The time that an unauthenticated client has to answer a close frame. */
 const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
 /** A client yields after LARGE_PIECE_BYTES of replies. Each deferred message counts as this much more. */
-const DEFERRED_WORK_BYTES = 2048;
+const DEFERRED_WORK_BYTES = 1024;
+/** This many bytes of replies take about one time slice. A client yields once for each that it used. */
+const TURN_BYTES = 49_152;
+const SKIPPED_TURNS_MAX = 16;
 
 /** Close codes of RFC 6455. */
 export const CLOSE_NORMAL = 1000;
@@ -466,7 +469,8 @@ export class SocketClient {
 
   async #yield(): Promise<void> {
     this.#isYielding = true;
-    await this.#tools.turns.wait();
+    const turnCount = Math.min(SKIPPED_TURNS_MAX, Math.floor(this.#workBytes / TURN_BYTES));
+    for (let i = 0; i < turnCount; i++) await this.#tools.turns.wait();
     this.#isYielding = false;
     this.#workBytes = 0;
     this.#resume();

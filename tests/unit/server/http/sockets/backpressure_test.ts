@@ -35,11 +35,11 @@ class HeldSocket {
     this.readyState = WebSocket.CLOSING;
   }
 
-  /** Each message arrives in its own iteration of the event loop. */
+  /** Each message arrives after the turns for which the previous one has yielded. */
   async ask(command: string[], count = 1): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.onmessage({ data: JSON.stringify({ id: ++this.#lastId, command }) });
-      await null;
+      for (let turn = 0; turn < 8; turn++) await null;
     }
   }
 }
@@ -242,12 +242,15 @@ Deno.test("a pipeline yields to other clients after a long reply, and between de
     });
   await socket.ask(["PING"], 1000);
   await socket.ask(GET, 2);
-  await socket.ask(["PING"], 200);
-  for (const count of [1001, 1002, 1129, 1202]) {
-    assert.equal(socket.replies.length, count);
-    endTurn();
-    await worker.read();
+  await socket.ask(["PING"], 300);
+  for (const [count, turnCount] of [[1001, 6], [1002, 6], [1252, 5]]) {
+    for (let i = 0; i < turnCount; i++) {
+      assert.equal(socket.replies.length, count);
+      endTurn();
+      await worker.read();
+    }
   }
+  assert.equal(socket.replies.length, 1302);
 });
 
 for (const [command, count] of [[GET, 100], [["PING"], 2 * HTTP_SOCKET_PENDING_MAX]] as const) {
