@@ -169,3 +169,29 @@ Deno.test("InputBudget lets short requests pass a JSON body, but not each other"
   budget.release(second);
   assert.deepEqual([json, long, short].map((each) => budget.isWaiting(each)), [true, false, true]);
 });
+
+Deno.test("InputBudget keeps the order of short requests, although a later one would fit", () => {
+  using state = open();
+  const { budget } = state;
+  const unit = SHORT_REQUEST_BYTES_MAX;
+  const [kept, ending, finishing, long, short] = Array.from({ length: 5 }, () => ({}));
+  budget.hold(kept, unit, true);
+  budget.hold(ending, unit, true);
+  budget.hold(finishing, 1000, true);
+  budget.hold(long, unit, true);
+  budget.hold(short, 1000, true);
+  budget.release(ending);
+  assert.deepEqual([long, short].map((each) => budget.isWaiting(each)), [true, true]);
+});
+
+Deno.test("InputBudget passes on the memory of a request that moves to the share", () => {
+  using state = open(0);
+  const { budget } = state;
+  const [moving, other, awaited, waiting] = Array.from({ length: 4 }, () => ({}));
+  budget.hold(moving, 60, true);
+  budget.hold(other, 20, false);
+  budget.hold(awaited, 30, false);
+  assert.notEqual(budget.hold(waiting, 30, false), null);
+  assert.equal(budget.hold(moving, 70, true), null);
+  assert.equal(budget.isWaiting(waiting), false);
+});
