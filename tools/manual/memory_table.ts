@@ -19,7 +19,7 @@ const LABELS: Readonly<Record<MemoryUser, string>> = {
 export function memoryTable(): string {
   const plans = CONTAINERS.map(([mib, workerCount]) => planFor(mib, workerCount));
   const row = (label: string, numbers: number[]): string =>
-    `| ${label} | ${numbers.map((each) => Math.round(each).toLocaleString("en")).join(" | ")} |`;
+    `| ${label} | ${numbers.map((each) => Math.floor(each).toLocaleString("en")).join(" | ")} |`;
   return [
     row("container, in MiB", CONTAINERS.map(([mib]) => mib)),
     `|---|${"--:|".repeat(CONTAINERS.length)}`,
