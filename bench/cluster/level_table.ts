@@ -4,9 +4,9 @@ import { generateLoad, LOAD_DEFAULTS, type LoadSpec } from "../peers/load/load_g
 import { processCpuUs } from "../peers/servers/process_cpu.ts";
 import { request } from "../peers/load/request_loader.ts";
 
-const KEYS = 10_000;
+export const KEYS = 10_000;
 const PIPELINES = [1, 16];
-const WARM_SECONDS = 0.2;
+export const WARM_SECONDS = 0.2;
 
 /** A server under test. */
 export interface Measured {
@@ -34,7 +34,7 @@ export interface Variant {
 }
 
 const WITH_WAIT = { closing: request(["WAIT", "1", "0"]), isWriteOnly: true };
-const atLevel = (level: string): Variant => ({
+export const atLevel = (level: string): Variant => ({
   name: `group, ${level}`,
   opening: request(["CLIENT", "CONSISTENCY", level]),
 });

@@ -1,6 +1,6 @@
-// `deno task bench:cluster`: measures the cost of each consistency level, of migrations under
-// load, and of bulk data. NATS servers, nodes and clients share this machine, so compare figures
-// only within a run.
+// `deno task bench:cluster`: measures the cost of each consistency level, of durable writes, of
+// migrations under load, and of bulk data. NATS servers, nodes and clients share this machine, so
+// compare figures only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { untilReply } from "../../tests/support/servers/node_group.ts";
@@ -15,6 +15,7 @@ import { describeMachine } from "../peers/report/machine.ts";
 import { findPeers } from "../peers/servers/peers.ts";
 import { largeValues, snapshotOverSlowLink } from "./bulk_data.ts";
 import { compareChainedAppends } from "./chained_appends.ts";
+import { compareDurability } from "./durability_table.ts";
 import { growUnderLoad, moveHashUnderLoad } from "./growth.ts";
 import {
   GROUP_VARIANTS,
@@ -24,11 +25,11 @@ import {
   STANDALONE,
   warmUp,
 } from "./level_table.ts";
-import { startRedisPair } from "./redis_pair.ts";
+import { ASYNCHRONOUS, startRedisGroup } from "./redis_group.ts";
 import { switchOverUnderWrites } from "./switch_over.ts";
 
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
-const PARTS = ["levels", "growth", "hash", "switch", "snapshot", "large", "chained"];
+const PARTS = ["levels", "durability", "growth", "hash", "switch", "snapshot", "large", "chained"];
 const { seconds, runs, keys, only, portBase, checkout, scale } = new Command(
   "deno task bench:cluster",
 )
@@ -112,11 +113,9 @@ async function compareLevels(): Promise<void> {
     await warmUp(group, warmSeconds * 3);
     for (const variant of GROUP_VARIANTS) await measure(group, variant, plan);
   });
-  const { port, primary, replica, stop } = await startRedisPair(scratchDir);
-  const pair = { port, pid: primary.pid, helperPids: [replica.pid] };
-  await warmUp(pair, warmSeconds);
-  for (const variant of REDIS_VARIANTS) await measure(pair, variant, plan);
-  await stop();
+  await using redis = await startRedisGroup(scratchDir, ASYNCHRONOUS);
+  await warmUp(redis, warmSeconds);
+  for (const variant of REDIS_VARIANTS) await measure(redis, variant, plan);
   await server.stop();
 }
 
@@ -138,6 +137,10 @@ try {
   console.log(new TextDecoder().decode(version).trim());
   const includes = (part: string) => (only ?? part) === part;
   if (includes("levels")) await compareLevels();
+  if (includes("durability")) {
+    const plan = { scratchDir, seconds, runs, warmSeconds };
+    await withNodes([1, 1], (_, [port]) => compareDurability({ ...plan, port }));
+  }
   if (includes("growth")) {
     await withNodes([1, 2, 3], (processes, ports) => growUnderLoad(processes, ports, keys));
   }
