@@ -25,7 +25,8 @@ x-settings: &settings
 
 # Durability needs NATS 2.12 or later, and `sync_interval: always` below.
 x-nats: &nats
-  image: nats:2.14
+  # Upgrade from, and downgrade to, 2.14.7 or later.
+  image: nats:2.15
   network_mode: service:network
   depends_on: [network]
   command: ["--config", "/nats.conf"]

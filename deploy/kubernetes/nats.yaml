@@ -79,7 +79,8 @@ spec:
                   app.kubernetes.io/name: mayfly-nats
       containers:
         - name: nats
-          image: nats:2.14
+          # Upgrade from, and downgrade to, 2.14.7 or later.
+          image: nats:2.15
           args: ["--config", "/etc/nats/nats.conf"]
           ports:
             - name: client
