@@ -72,9 +72,9 @@ Deno.test("the page on running has each subcommand", () => {
   }
 });
 
-Deno.test("the page on development or the layout rules describe each folder of src/", () => {
+Deno.test("the README of src/ or the layout rules describe each folder of src/", () => {
   const rows = [
-    ...readPage("docs/internals/development.md").matchAll(/^\| `([\w/]+)\/` \|/gm),
+    ...readPage("src/README.md").matchAll(/^\| `([\w/]+)\/` +\|/gm),
     ...readPage("tools/lint/layout_rules.ts").matchAll(/^ {2}"(proxy\/\w+)", \/\/ \w/gm),
   ];
   const folders = [...Deno.readDirSync(`${ROOT}src`)].filter(({ isDirectory }) => isDirectory);
@@ -85,15 +85,17 @@ Deno.test("the page on development or the layout rules describe each folder of s
   );
 });
 
-Deno.test("the profiling example on the development page runs", async () => {
-  const [, text] = /^```ts\n([^]*?)^```$/m.exec(readPage("docs/internals/development.md"))!;
+Deno.test("the profiling example in the guide for contributors runs", async () => {
+  const [, text] = /^```ts\n([^]*?)^```$/m.exec(
+    readPage(".github/CONTRIBUTING.md").split("## Speed")[1],
+  )!;
   const short = text.replaceAll('"./', `"${pathToFileURL(ROOT)}`).replace("500_000", "10");
   assert.notEqual(short, text);
   await import(`data:application/typescript,${encodeURIComponent(short)}`);
 });
 
 Deno.test("every link and image in the manual points to an existing file and heading", () => {
-  for (const page of [...PAGES, ".github/CONTRIBUTING.md"]) {
+  for (const page of [...PAGES, ".github/CONTRIBUTING.md", "src/README.md"]) {
     for (const target of localTargets(readPage(page))) {
       const [file, anchor] = target.split("#");
       const path = file === "" ? page : normalize(`${dirname(page)}/${file}`);
