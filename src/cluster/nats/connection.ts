@@ -6,12 +6,14 @@ import {
   credsAuthenticator,
   type NatsConnection,
   type NodeConnectionOptions,
+  PermissionViolationError,
   type Server,
   TimeoutError,
   type TlsOptions,
 } from "@nats-io/transport-node";
 import type { Config } from "../../config/config.ts";
 import type { NatsErrorLog } from "./error_log.ts";
+import { LEADER_ELECTED } from "./subjects.ts";
 
 /** The timeout per server, after which the next one is tried. */
 const CONNECT_TIMEOUT_MS = 5000;
@@ -136,14 +138,25 @@ async function logStatus(
   { errors, info }: ConnectionOptions,
 ): Promise<void> {
   for await (const status of connection.status()) {
-    if (status.type === "error") errors.report("use the connection", status.error);
-    else if (status.type === "reconnect") info(`NATS: connected to ${status.server}`);
+    if (status.type === "error") {
+      if (!isOptionalSubject(status.error)) errors.report("use the connection", status.error);
+    } else if (status.type === "reconnect") info(`NATS: connected to ${status.server}`);
     else if (status.type === "disconnect") {
       errors.report(`reach ${status.server}`, "the connection was lost; reconnecting");
     } else if (status.type === "staleConnection") {
       errors.report("use the connection", "the server does not answer pings");
     }
   }
+}
+
+/** Whether the account lacks a permission that a node can do without. */
+function isOptionalSubject(error: Error): boolean {
+  return error instanceof PermissionViolationError && error.subject.startsWith(LEADER_ELECTED);
+}
+
+/** Calls `listener` whenever the connection has been replaced, until it is closed. */
+export async function onReconnect(connection: NatsConnection, listener: () => void): Promise<void> {
+  for await (const { type } of connection.status()) if (type === "reconnect") listener();
 }
 
 /**

@@ -20,11 +20,13 @@ import {
 } from "./jetstream_api.ts";
 import { ServerProbes } from "./server_probes.ts";
 import { ServerWatchdog } from "./server_watchdog.ts";
+import { SILENCE_CHECK_MS, SilenceMonitor } from "./silence_monitor.ts";
 import { StreamConsumer } from "./stream_consumer.ts";
+import { LEADER_ELECTED } from "./subjects.ts";
 
 const EXPECTED_SEQUENCE = "Nats-Expected-Last-Sequence";
 /** A query that is sent during an election is lost, so it is repeated before its timeout. */
-const QUERY_REPEAT_MS = 250;
+const QUERY_REPEAT_MS = 100;
 /**
  * Up to this many records at the log's end are read with queries. NATS may place a consumer on a
  * server that has just failed, and a primary that awaits its own record would lose seconds.
@@ -49,6 +51,22 @@ export class JetStreamLog implements ReplicationLog {
     this.#restore = restore;
     this.#watchdog = new ServerWatchdog(new ServerProbes(jetStream, names.stream));
     void this.#watchConnection();
+  }
+
+  /** Notices lost requests before their timeouts. Call it once the node sends heartbeats. */
+  watch(): void {
+    const { connection } = this.#jetStream;
+    // An append that was sent while NATS changed its leader gets no answer. If the account may not
+    // read the announcement, the append times out instead.
+    connection.subscribe(`${LEADER_ELECTED}.${this.#names.stream}`, {
+      callback: (error) => {
+        if (error === null) this.#abandonAppend(UNKNOWN);
+      },
+    });
+    const monitor = new SilenceMonitor((sinceMs) => this.#watchdog.recordFailure(sinceMs));
+    const check = (): void => monitor.check(connection.stats().inMsgs, performance.now());
+    const timer = setInterval(check, SILENCE_CHECK_MS);
+    void connection.closed().then(() => clearInterval(timer));
   }
 
   append(expected: number, bytes: Uint8Array): Promise<number> {

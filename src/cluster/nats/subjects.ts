@@ -1,5 +1,8 @@
 // The names of a cluster's NATS subjects and JetStream streams.
 
+/** The prefix of the subjects on which NATS announces a stream's new leader. */
+export const LEADER_ELECTED = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED";
+
 /** The subject prefix of a cluster. */
 export function rootOf(cluster: string): string {
   return `mayfly.${cluster}`;

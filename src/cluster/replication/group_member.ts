@@ -39,7 +39,9 @@ import {
  */
 const SILENT_MS = 2000;
 /** The interval between attempts to reach the replication log. */
-const LOG_RETRY_MS = 200;
+const LOG_RETRY_MS = 50;
+/** The same while the log is full, which takes longer to change. */
+const FULL_RETRY_MS = 200;
 
 export interface MemberOptions {
   readonly node: string;
@@ -454,7 +456,7 @@ export class GroupMember {
     if (sequence === UNKNOWN || sequence === FULL) {
       // The same append is retried. If the lease has expired, another node may have taken over, so
       // check the log first.
-      this.#retryAtMs = nowMs + LOG_RETRY_MS;
+      this.#retryAtMs = nowMs + (sequence === FULL ? FULL_RETRY_MS : LOG_RETRY_MS);
       this.#mustCheck ||= !isTrusted;
     } else if (isTrusted && sequence === this.#expected + 1) {
       this.#readTo = this.#logEnd = sequence;

@@ -1,5 +1,6 @@
 // The group's log on a real nats-server: conditions, reading, interruptions and trimming.
 import assert from "node:assert/strict";
+import { LEADER_ELECTED } from "../../../src/cluster/nats/subjects.ts";
 import { REFUSED, UNKNOWN } from "../../../src/cluster/replication/replication_log.ts";
 import { appendAfter, NatsServers, openStreams } from "../../support/servers/nats_servers.ts";
 import { needs } from "../../support/needs.ts";
@@ -52,3 +53,28 @@ Deno.test({
     assert.match(streams.warnings.join("\n"), /cannot append to the replication log/);
   },
 });
+
+Deno.test(
+  "an unanswered append ends when NATS announces a new leader, if the account may read that",
+  needs("nats-server"),
+  async () => {
+    for (const mayRead of [true, false]) {
+      const permissions = `permissions: { subscribe: { deny: "${
+        mayRead ? "x" : "$JS.EVENT.>"
+      }" } }`;
+      const other = `authorization { users: [{ user: a, password: a, ${permissions} }] }`;
+      await using servers = await NatsServers.start(1, { other: `${other}\nno_auth_user: a` });
+      await using streams = await openStreams(servers.urls[0], "t", 1);
+      const { log, manager, connection, warnings } = streams;
+      log.watch();
+      assert.equal(await appendAfter(log, 0, bytesOf("a")), 1);
+      await manager.streams.update("MAYFLY_t_1", { no_ack: true });
+      warnings.length = 0;
+      const result = log.append(1, bytesOf("b"));
+      connection.publish(`${LEADER_ELECTED}.MAYFLY_t_1`);
+      assert.equal(await result, UNKNOWN);
+      // Only a timeout is reported.
+      assert.equal(warnings.length, mayRead ? 0 : 1);
+    }
+  },
+);
