@@ -36,6 +36,8 @@ export interface SessionConsistency {
   readonly running: number;
   /** The level of the command that starts next. */
   readonly upcoming: number;
+  /** Whether `upcoming` applies to that command only. */
+  readonly isForNext: boolean;
   /** Called when a command starts. Returns whether the following commands have the same level. */
   step(): boolean;
   /**
@@ -172,6 +174,10 @@ export interface Session {
   readDeadlineMs: number;
   /** Set when a wait ends, for the command that runs again. The engine clears it after that command. */
   pastWaits: PastWaits | null;
+  /** Whether this node has admitted a write of the client or its scripts. */
+  hasWritten: boolean;
+  /** The replies of the client's next commands, which another node has already run, last first. */
+  forwardedReplies: Uint8Array[] | null;
   /** Whether the client is in MONITOR mode. Only `services.monitor` sets this. */
   isMonitor: boolean;
   /** The client's subscriptions, or null if it has none. Only `services.messages` sets this. */
@@ -195,7 +201,7 @@ export interface Session {
   holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */
   readonly isLoader?: boolean;
-  /** True while no replica may answer the model proxy. */
+  /** True while no replica may answer another node or the model proxy. */
   readonly needsPrimary?: boolean;
   /** The running operation, in a session of the model proxy. No command can set it. */
   readonly proxyVerb?: ProxyVerb;

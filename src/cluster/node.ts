@@ -161,6 +161,12 @@ export class Node implements StateActions {
     return this.member.role === "primary" && !this.#hasEnded;
   }
 
+  /** Whether other nodes may be forwarding commands to this one. */
+  get mayGetCommands(): boolean {
+    const isOther = ({ node }: Heartbeat): boolean => node !== this.#options.node;
+    return this.member.role === "primary" && this.#heartbeats.knownNodes.some(isOther);
+  }
+
   /** Runs until `leave()`. */
   start(): void {
     this.#startedAtMs = nowMs();

@@ -7,6 +7,8 @@
 //             | int32 1 if the client is GLIDE, otherwise 0 or absent
 //             | int32 2 to ask for RESP2, otherwise absent (ignored up to version 0.7.0)
 //   reply     RESP3, or RESP2 if it was asked for
+//
+// A worker that sends to one node puts that node's ID first, which the cluster thread then replaces.
 const NODE_BYTES = 40;
 const WORKER_AT = 40;
 const REQUEST_NUMBER_AT = 44;
@@ -86,16 +88,17 @@ export function encodeReply(request: Uint8Array, reply: Uint8Array): Uint8Array 
   return bytes;
 }
 
+/** Returns the part of a request or reply that identifies the request. */
+export function returnAddressOf(message: Uint8Array): Uint8Array {
+  return message.subarray(0, REPLY_AT);
+}
+
 export function replyOf(message: Uint8Array): Uint8Array {
   return message.subarray(REPLY_AT);
 }
 
-/**
- * Sets the node ID of the return address, on the cluster thread. The worker has set the other
- * fields.
- */
 export function setNode(bytes: Uint8Array, node: string): void {
-  encoder.encodeInto(node, bytes.subarray(0, NODE_BYTES));
+  encoder.encodeInto(node, bytes.subarray(0, NODE_BYTES).fill(0));
 }
 
 export function nodeOf(bytes: Uint8Array): string {

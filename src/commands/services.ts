@@ -1,5 +1,6 @@
 // The server services that command handlers use: settings, statistics, other workers and clients.
 import type { Bus } from "../process/bus.ts";
+import type { SendOptions } from "../process/node_inboxes.ts";
 import type { Config } from "../config/config.ts";
 import type { Parameter } from "../config/parameter_kinds.ts";
 import type { ValueReader } from "../disk_cache/value_reader.ts";
@@ -12,6 +13,7 @@ import type { ServerFacts } from "../telemetry/server_facts.ts";
 import type { SlowLog } from "../telemetry/slow_log.ts";
 import type { DenialLog } from "../acl/denial_log.ts";
 import type { Users } from "../acl/users.ts";
+import type { Wait } from "./context/wait.ts";
 
 /** The ACL file. Errors are returned as one-line messages. */
 export interface UserFile {
@@ -45,8 +47,11 @@ export interface ShardGroups {
    * their counts, or an error.
    */
   askAll(session: Session, args: readonly Uint8Array[]): Promise<Uint8Array>;
-  /** Sends a request for database 0 to a group's primary, once. Returns null on a timeout. */
-  send(group: number, args: readonly Uint8Array[], timeoutMs: number): Promise<Uint8Array | null>;
+  /** Sends a request for database 0 to a group's primary. Returns null on a timeout. */
+  send(group: number, args: readonly Uint8Array[], how: SendOptions): Promise<Uint8Array | null>;
+  hasForwardedWrites(session: Session): boolean;
+  /** Starts WAIT for a client that has forwarded writes. */
+  waitForReplicas(session: Session, wanted: number, timeoutMs: number): Wait;
 }
 
 /** Runs commands without restrictions, and returns their replies in RESP2. */

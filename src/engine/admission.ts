@@ -27,7 +27,7 @@ import {
   QUEUEING,
   UNBLOCKING,
 } from "./entry_path.ts";
-import type { Decision, Router } from "./router.ts";
+import type { Decision, Pipeline, Router } from "./router.ts";
 import { MemoryAdmission } from "./memory_admission.ts";
 import { ClientPause } from "./waits/client_pause.ts";
 import { isBlockingPop } from "./waits/waiting_sessions.ts";
@@ -39,6 +39,7 @@ const FLUSHALL = COMMANDS.get("flushall"), FLUSHDB = COMMANDS.get("flushdb");
 const GET = COMMANDS.get("get");
 const LEASE = COMMANDS.get("lease");
 const PTTL = COMMANDS.get("pttl");
+const WAIT = COMMANDS.get("wait");
 
 /**
  * The ring space reserved for a script. A longer WAL record spills into a block, and the reserved
@@ -53,7 +54,7 @@ const SCRIPT_NOT_LOADED = "TRYAGAIN the code for this command is still loading";
 const QUOTED_ARGUMENTS_MAX = 32;
 
 /** A worker's admission checks. "The command" below is the one that is loaded in the context. */
-export class Admission {
+export class Admission implements Pipeline {
   /** The WAL space needed by the blocked client's command that was checked last. */
   unblockingLogBytes = 0;
   /**
@@ -172,7 +173,7 @@ export class Admission {
       // `#isReplica` is still false.
       const isReadOnly = this.#isReplica || failure !== null && router.isReplica;
       const access = !mayRead ? "none" : isReadOnly ? "read" : "write";
-      const decision = router.route(c, command, path, access);
+      const decision = router.route(c, command, path, access, this);
       if (decision !== null) return decision;
     }
     if (!mayRead) return errors.ONLY_PRIMARY;
@@ -191,6 +192,7 @@ export class Admission {
       return Wait.toRetry(KEYS);
     }
     if (failure === null || this.#isFlushOfFullLog(command, path)) {
+      if (command.isWrite) session.hasWritten = true;
       const decision = this.#checkMemory(command, path);
       return decision ?? (effects === null ? null : this.#reserveLogSpace(effects, command, path));
     }
@@ -265,6 +267,39 @@ export class Admission {
     }
     if (router === null || !router.isActive) return command;
     return router.owns(batch, first + command.firstKey) ? command : null;
+  }
+
+  *followingCommands(): Generator<Command> {
+    const c = this.#context;
+    const { batch, first, argCount, session } = c;
+    const { commandArg, commandStyle, stagedArg } = batch;
+    const isOrdinary = !this.#isPaused && this.#logState === LOG_OK &&
+      session.subscriptions === null;
+    if (!isOrdinary || session.transaction?.isOpen || session.consistency?.isForNext) return;
+    const loaded = commandArg.indexOf(first);
+    try {
+      for (let i = loaded + 1; i < batch.commandCount; i++) {
+        c.first = commandArg[i];
+        c.argCount = commandArg[i + 1] - c.first;
+        const isStaged = stagedArg >= c.first && stagedArg < c.first + c.argCount;
+        if (isStaged || commandStyle[i] !== commandStyle[loaded]) return;
+        const command = COMMANDS.resolve(batch, c.first, c.argCount);
+        if (command === null || !this.#isValidAndPermitted(command)) return;
+        yield command;
+      }
+    } finally {
+      c.first = first;
+      c.argCount = argCount;
+    }
+  }
+
+  /** The checks of `admit()` that differ between a client's commands, without their errors. */
+  #isValidAndPermitted(command: Command): boolean {
+    const { session: { permissions }, batch, first, argCount, isText } = this.#context;
+    if (isText && this.#textBytesMax > 0 && this.#isTextTooLong()) return false;
+    if (command.isProtected || !command.hasArity(argCount)) return false;
+    const denial = permissions?.denial(this.#checkedAs(command), batch, first, argCount) ?? null;
+    return denial === null && this.#checkLengths(command) === null;
   }
 
   /**
@@ -350,7 +385,7 @@ export class Admission {
   #mayReadFromReplica(command: Command): boolean {
     const { session } = this.#context, level = session.consistency?.upcoming ?? this.#defaultLevel;
     if (session.needsPrimary === true) return false;
-    return level <= CONSISTENCY_QUORUM || command.runsWhileLoading ||
+    return level <= CONSISTENCY_QUORUM || command.runsWhileLoading || command === WAIT ||
       command.definition.group === "connection";
   }
 

@@ -45,6 +45,8 @@ export abstract class ClientSession implements Session {
   hasInputEnded = false;
   readDeadlineMs = 0;
   pastWaits: Session["pastWaits"] = null;
+  hasWritten = false;
+  forwardedReplies: Uint8Array[] | null = null;
   transaction: SessionTransaction | null = null;
   subscriptions: SessionSubscriptions | null = null;
   tracking: SessionTracking | null = null;

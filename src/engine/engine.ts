@@ -463,6 +463,7 @@ export class Engine implements Runners {
    */
   #runLoaded(command: Command | null, index: number, from: number): number {
     const c = this.#context, { session } = c, { replyMode, transaction } = session;
+    if (session.forwardedReplies !== null) return this.#finishForwarded(command!, index);
     const isQueueing = transaction !== null && transaction.isOpen;
     let decision = this.#admit(command, isQueueing);
     if (this.#readRules.isActive) decision ??= this.#readRules.check(command!, index);
@@ -479,6 +480,15 @@ export class Engine implements Runners {
     else next = this.#runAdmitted(command!, index, from, replyMode, isSameLevel);
     if (session.tracking !== null && next > index) endCaching(c, command);
     return next;
+  }
+
+  /** Replies to a command that was admitted and forwarded together with an earlier one. */
+  #finishForwarded(command: Command, index: number): number {
+    const c = this.#context;
+    c.session.consistency?.step();
+    this.#router!.writeForwardedReply(c, command);
+    if (c.session.isClosing) this.#result.outcome = CLOSE;
+    return index + 1;
   }
 
   #runAdmitted(

@@ -25,6 +25,15 @@ export interface BlockedClientList {
   refuse(errorOf: (keys: readonly Uint8Array[], session: Session) => string | null): void;
 }
 
+/** The commands of a batch that follow the loaded one. */
+export interface Pipeline {
+  /**
+   * Loads each of them in turn, as long as admission would pass it on to `route()` with the same
+   * access. It has no other effect, and restores the loaded command when the iteration ends.
+   */
+  followingCommands(): Iterable<Command>;
+}
+
 export interface Router {
   /**
    * Whether this node is not its group's primary now. It then changes no key, expires none, and
@@ -44,7 +53,15 @@ export interface Router {
   /** Whether `route()` may send the command to other nodes, instead of redirecting its client. */
   mayForward(c: CommandContext, command: Command): boolean;
   /** Decides where the loaded command runs. */
-  route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision;
+  route(
+    c: CommandContext,
+    command: Command,
+    path: EntryPath,
+    access: Access,
+    pipeline: Pipeline,
+  ): Decision;
+  /** Replies to the loaded command with the next of the session's `forwardedReplies`. */
+  writeForwardedReply(c: CommandContext, command: Command): void;
   /**
    * Returns the error for a command that is rejected because the replication log is unavailable.
    */

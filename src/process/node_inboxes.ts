@@ -18,7 +18,28 @@ export const NODE_TOPIC = {
   room: 6,
   /** The replication log has changed users. One byte: 1 to disconnect all clients. */
   usersChanged: 8,
+  /** A command for one node, whatever its role. Nodes up to 0.8.0 drop this topic and the next. */
+  directCommand: 9,
+  /**
+   * A connection to NATS has been replaced, so messages may be lost. An int32: the group whose
+   * primary had that connection, or 0 if it was this node's.
+   */
+  reconnected: 10,
+  /** Asks a node whether it is still running a direct command. Both have only its return address. */
+  inquiry: 11,
+  stillRunning: 12,
 } as const;
+
+/** How a worker sends a request to a shard group. */
+export interface SendOptions {
+  readonly timeoutMs: number;
+  /** The consistency level, instead of the server's default. */
+  readonly level?: number;
+  /** The `inbox` of the member that is asked instead of the primary. */
+  readonly inbox?: string | undefined;
+  /** Whether the request is sent again when a connection to NATS is replaced. */
+  readonly isRead: boolean;
+}
 
 /** Creates one inbox per worker, followed by the cluster thread's. */
 export function createNodeInboxes(workerCount: number): SharedArrayBuffer[] {

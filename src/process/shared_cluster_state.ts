@@ -79,6 +79,8 @@ export interface MemberFacts {
   readonly isSwitching?: boolean;
   /** The node checks a forwarded script against the permissions sent with it. Absent up to 0.3.0. */
   readonly takesUsers?: boolean;
+  /** The ID under which the node takes direct commands and batches. Absent up to 0.8.0. */
+  readonly inbox?: string;
   readonly role: "loading" | "replica" | "primary";
   /** "suspect" also covers a node that sends heartbeats but cannot serve. */
   readonly health: "alive" | "suspect" | "dead";
@@ -395,6 +397,11 @@ export class SharedClusterState {
     this.#facts = read.value.length === 0 ? null : JSON.parse(new TextDecoder().decode(read.value));
     this.#factsVersion = read.sequence;
     return this.#facts;
+  }
+
+  /** Returns the known nodes of a shard group. */
+  membersOf(group: number): readonly MemberFacts[] {
+    return this.facts?.groups.find(({ number }) => number === group)?.members ?? [];
   }
 
   setFacts(facts: GroupFacts): void {

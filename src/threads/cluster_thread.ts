@@ -6,7 +6,7 @@ import { Clock } from "../clock.ts";
 import { type AnnouncedAddresses, announcedAddresses } from "../cluster/announced_address.ts";
 import { BACKUP_MANIFEST, type BackupManifest } from "../cluster/migration/group_snapshots.ts";
 import { ClusterBus } from "../cluster/nats/cluster_bus.ts";
-import { connectNats, hostsOf } from "../cluster/nats/connection.ts";
+import { connectNats, hostsOf, onReconnect } from "../cluster/nats/connection.ts";
 import { DurabilityCheck } from "../cluster/nats/durability_check.ts";
 import { messageOf, NatsErrorLog } from "../cluster/nats/error_log.ts";
 import { GroupStreams } from "../cluster/nats/group_streams.ts";
@@ -58,6 +58,11 @@ import { ExpiringReplay } from "../persistence/expiring_replay.ts";
 
 /** How long a stopping primary waits for its writes to be committed. */
 const RESIGN_MS_MAX = 10_000;
+/**
+ * How long a stopping primary stays connected, to refuse the commands that other nodes have sent
+ * before they heard of its end. Without a refusal, their writes would have an unknown outcome.
+ */
+const LINGER_MS = 500;
 
 const scope = self as unknown as WorkerScope<MessageToSnapshotThread, MessageFromLog>;
 // The C library is needed to wake the workers' event loops.
@@ -277,7 +282,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     onRequest: (request) => node.slots.answer(request),
     onSwitchRequest: (request) => node.switchOver.answer(request),
   });
-  new MessageRelay({
+  const relay = new MessageRelay({
     pubSub: bus,
     root: rootOf(name),
     node: id,
@@ -287,8 +292,10 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     // Once a replica may have taken over, both nodes would run a forwarded command.
     isPrimary: () => node.member.role === "primary" && !node.member.isYielding,
   });
+  void onReconnect(connection, () => relay.noteReconnect());
   void inboxes.reader.run();
   node.start();
+  log.watch();
   stopOnRequest(ring, node, connection, () => {
     if (hasAccessData()) createAccessSaver(start, "stopping").save();
   });
@@ -305,8 +312,10 @@ function stopOnRequest(
     const request = ring.pendingRequest(REQUEST_STOP);
     if (request < 0) return;
     clearInterval(timer);
+    const lingering = sleep(node.mayGetCommands ? LINGER_MS : 0);
     const isWhole = await node.leave(RESIGN_MS_MAX);
     ring.complete(REQUEST_STOP, request);
+    await lingering;
     await connection.close();
     beforeEnd();
     scope.postMessage({ type: "stopped", isWhole });

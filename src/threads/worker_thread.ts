@@ -194,7 +194,7 @@ async function start(message: StartMessage): Promise<void> {
     const cutCount = proxy?.openCount;
     tls?.close();
     // Keep the bus open, because other workers may still wait for this one's answers.
-    await awaitInRuntime(Promise.all([tcp.stop(), http.stop(), proxy?.stop()]));
+    await awaitInRuntime(Promise.all([tcp.stop(), http.stop(), proxy?.stop(), nodes?.stop()]));
     if (turns instanceof LoopTurns) turns.close();
     log.recorder?.close();
     stopPeriodicTasks();

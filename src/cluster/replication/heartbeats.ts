@@ -263,6 +263,7 @@ export class Heartbeats {
       last,
       ports,
       takesUsers: true,
+      takesBatches: true,
       formatLevelMax: LATEST_FORMAT_LEVEL,
       maxmemoryBytes: settings.maxmemoryBytes,
       canSwitch: true,
@@ -297,6 +298,7 @@ function factsOf(peers: readonly Peer[], nowMs: number): MemberFacts[] {
       ...ports !== undefined && { ports },
       ...handover !== undefined && { isSwitching: true },
       ...peer.takesUsers === true && { takesUsers: true },
+      ...peer.takesBatches === true && { inbox: node },
     };
   });
 }

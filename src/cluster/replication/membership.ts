@@ -41,6 +41,8 @@ export interface Heartbeat {
   readonly ports?: PortAddresses;
   /** The node checks a forwarded script against the permissions sent with it. Absent up to 0.3.0. */
   readonly takesUsers?: boolean;
+  /** The node takes direct commands and batches. Absent up to 0.8.0. */
+  readonly takesBatches?: boolean;
   /** The highest format level that the sender supports. Absent up to 0.4.0. */
   readonly formatLevelMax?: number;
   readonly maxmemoryBytes?: number;

@@ -1,54 +1,21 @@
-// Runs the commands that other nodes forward to this shard group, and sends the replies back.
-import { ConsistencyChoice } from "../../commands/cluster/consistency_choice.ts";
-import type { Wait } from "../../commands/context/wait.ts";
+// Answers the requests that other nodes send to this one: commands, batches and the proxy's tasks.
 import type { Engine } from "../../engine/engine.ts";
-import { FORWARD_ANSWER_MS, HTTP_WRITERS_KEPT_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
-import { decodeCommand, encodeReply } from "../../cluster/node_command.ts";
+import { NODE_DELIVERY_MS } from "../../limits.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
-import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
-import { RespWriter } from "../../protocol/resp_writer.ts";
-import { inProcessChunks } from "../../server/chunk_pool.ts";
-import { type AnswerGate, CommandRunner } from "../../server/command_runner.ts";
-import { type LeaseHolders, READ_NO_WAIT } from "../../session.ts";
-import { HttpSession } from "../../server/http/http_session.ts";
+import type { AnswerGate } from "../../server/command_runner.ts";
 import { isEntryRequest } from "../../server/entries/entry_messages.ts";
+import { decodeBatch, encodeBatchReply, NO_EPOCH } from "../command_batch.ts";
+import { decodeCommand, encodeReply, type NodeCommand } from "../node_command.ts";
+import { BatchRunner } from "./batch_runner.ts";
 import { EntryServer } from "./entry_server.ts";
-import { splitUserPrefix } from "./forwarded_user.ts";
-
-const UNKNOWN = "ERR the replication log failed during the command, so its outcome is unknown";
-const TOO_LARGE = "ERR the reply is longer than --client-output-bytes-max";
-
-/**
- * The session of a forwarded command. The forwarding node has checked the permissions, or for a
- * script has sent them along.
- */
-class NodeSession extends HttpSession {
-  override readonly speaksJson = false;
-  readonly isNode = true;
-  override protocolVersion = 3;
-  override permissionsVersion = Infinity;
-  holders?: LeaseHolders;
-  #signal: AbortSignal | null = null;
-
-  /** Cancels a waiting command before it could outlast the other node's wait for its reply. */
-  override abortSignal({ kind }: Wait): AbortSignal | null {
-    if (kind.atInputEnd === "unwatched") return null;
-    return this.#signal ??= AbortSignal.timeout(FORWARD_ANSWER_MS);
-  }
-}
-
-class NodeWriter extends RespWriter {
-  discard(): void {
-    this.out.discard();
-  }
-}
 
 export class CommandServer {
   readonly #engine: Engine;
   readonly #inboxes: NodeInboxes;
-  readonly #runner: CommandRunner;
+  readonly #batches: BatchRunner;
   readonly #entries: EntryServer;
-  readonly #writers: NodeWriter[] = [];
+  /** The commands whose replies have not reached the cluster thread yet. */
+  readonly #unanswered = new Set<Promise<void>>();
 
   constructor(
     engine: Engine,
@@ -56,53 +23,47 @@ export class CommandServer {
     gate: AnswerGate | null,
     fail: (error: unknown) => void,
   ) {
-    const { settings } = engine.services;
     this.#engine = engine;
     this.#inboxes = inboxes;
-    const replyBytesMax = () => settings.clientOutputBytesMax;
-    this.#runner = new CommandRunner({ engine, replyBytesMax, gate, fail });
+    this.#batches = new BatchRunner(engine, gate, fail);
     this.#entries = new EntryServer(engine, gate, fail);
     inboxes.reader.listen(NODE_TOPIC.command, (bytes, start, end) => {
-      void this.#answer(bytes.slice(start, end));
+      this.#receive(bytes.slice(start, end));
     });
   }
 
-  async #answer(request: Uint8Array): Promise<void> {
-    const reply = await this.#run(request), { cluster } = this.#inboxes;
-    const answer = encodeReply(request, reply);
-    await this.#inboxes.send(cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS);
+  /** Resolves once the running commands are answered. A stopping node refuses further ones. */
+  async stop(): Promise<void> {
+    this.#batches.cancelWaits();
+    await Promise.all(this.#unanswered);
   }
 
-  async #run(request: Uint8Array): Promise<Uint8Array> {
-    const { level, database, args, holders, isGlide = false, isResp2 } = decodeCommand(request);
-    const { services, clock } = this.#engine;
-    if (isEntryRequest(args)) return this.#entries.answer(args, level);
-    const session = new NodeSession(services.settings, READ_NO_WAIT, true, "", "", clock.nowMs())
-      .select(database);
-    if (holders !== undefined) session.holders = holders;
-    session.isGlide = isGlide;
-    if (isResp2) session.protocolVersion = 2;
-    const { permissions, command } = splitUserPrefix(services.users, args);
-    session.permissions = permissions;
-    if (permissions !== null) session.user = permissions.userName;
-    session.consistency = new ConsistencyChoice(level);
-    const writer = this.#writers.pop() ?? new NodeWriter(new ReplyBuffer(inProcessChunks));
-    try {
-      const waiting = this.#runner.run(session, [command], writer);
-      if (waiting !== null) await waiting;
-      if (!session.isKilled) return writer.out.takeBytes();
-      writer.discard();
-      return errorReply(TOO_LARGE);
-    } catch {
-      // A broken invariant has already ended the process. After a cancellation nobody reads this.
-      return errorReply(UNKNOWN);
-    } finally {
-      this.#runner.forget(session);
-      if (this.#writers.length < HTTP_WRITERS_KEPT_MAX) this.#writers.push(writer);
+  #receive(request: Uint8Array): void {
+    const command = decodeCommand(request);
+    if (isEntryRequest(command.args)) {
+      void this.#answer(request, this.#entries.answer(command.args, command.level));
+      return;
     }
+    const answered = this.#answer(request, this.#run(command));
+    this.#unanswered.add(answered);
+    void answered.then(() => this.#unanswered.delete(answered));
   }
-}
 
-export function errorReply(text: string): Uint8Array {
-  return new TextEncoder().encode(`-${text}\r\n`);
+  async #answer(request: Uint8Array, reply: Promise<Uint8Array>): Promise<void> {
+    const answer = encodeReply(request, await reply);
+    await this.#inboxes.send(this.#inboxes.cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS);
+  }
+
+  async #run(command: NodeCommand): Promise<Uint8Array> {
+    const batch = decodeBatch(command.args);
+    const epoch = this.#epoch;
+    const { replies, refusal } = await this.#batches.run(batch ?? [command]);
+    if (replies.length === 0) return refusal!;
+    if (batch === null) return replies[0];
+    return encodeBatchReply({ epoch: epoch === this.#epoch ? epoch : NO_EPOCH, replies });
+  }
+
+  get #epoch(): number {
+    return this.#engine.services.cluster!.facts?.epoch ?? NO_EPOCH;
+  }
 }

@@ -1,5 +1,9 @@
 // Forwards commands to other nodes: a command for another shard group, the parts of a multi-key
 // command, and commands for all groups. It retries while slots migrate or a primary fails over.
+//
+// The commands that follow in a pipeline travel with the first if they have the same owner, so that
+// they share its commits. Their replies wait in `session.forwardedReplies` until the engine reaches
+// them. Those that the owner has not run get no reply, and are then admitted and routed as usual.
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import { parseRanges, rangesOf, slotOf, type SlotRange, SLOTS } from "../../bytes/slots.ts";
 import type { Command } from "../../commands/command.ts";
@@ -7,64 +11,35 @@ import type { CommandContext } from "../../commands/context/context.ts";
 import { withModelPrefixes } from "../../commands/leases/model_prefixes.ts";
 import type { ShardGroups } from "../../commands/services.ts";
 import { holdersOf } from "../../engine/rules/stale_keys.ts";
-import type { LeaseHolders, Session } from "../../session.ts";
+import { CONSISTENCY_ONE, type Session } from "../../session.ts";
 import { defaultLevel } from "../../commands/cluster/consistency_choice.ts";
-import { SLOT_NOT_SERVED, SLOTS_MOVING, wrongArity } from "../../protocol/error_replies.ts";
-import { Wait, WORK } from "../../commands/context/wait.ts";
+import { SLOTS_MOVING, wrongArity } from "../../protocol/error_replies.ts";
+import { PIPELINE, Wait, type WaitKind, WORK } from "../../commands/context/wait.ts";
 import type { Config } from "../../config/config.ts";
 import { copyReply } from "../../engine/blocking/copied_reply.ts";
-import {
-  FORWARD_ANSWER_MS,
-  FORWARD_MS_MAX,
-  FORWARD_RETRY_MS,
-  FORWARD_WRITE_MS,
-} from "../../limits.ts";
-import {
-  isLeading,
-  type MemberFacts,
-  type SharedClusterState,
-} from "../../process/shared_cluster_state.ts";
+import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
+import type { SendOptions } from "../../process/node_inboxes.ts";
+import { isLeading, type SharedClusterState } from "../../process/shared_cluster_state.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
-import { errorReply } from "./command_server.ts";
-import { userPrefix } from "./forwarded_user.ts";
-import type { NodeRequests } from "./node_requests.ts";
-import { MergedReply, type MergeRule } from "./split_commands.ts";
+import { BATCH_COMMANDS_MAX } from "../../protocol/request_batch.ts";
 import { sleep } from "../../runtime/sleep.ts";
+import { BATCH_BYTES_MAX } from "../command_batch.ts";
+import { type ForwardedCommand, forwardedCommand, needsUser } from "./forwarded_command.ts";
+import { ForwardedWait } from "./forwarded_wait.ts";
+import { ForwardedWrites } from "./forwarded_writes.ts";
+import { errorReply, isError, isInterrupted, NO_ANSWER } from "./forwarding_errors.ts";
+import type { NodeRequests } from "./node_requests.ts";
+import { type AttemptOptions, PrimaryRequests } from "./primary_requests.ts";
+import { MergedReply } from "./split_commands.ts";
 
-/**
- * Errors that occur while a slot or primary changes. The command has not run, and may be retried.
- */
-const RETRYABLE_ERROR = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
-/**
- * Such errors from a script that has run, and may have written: those that name the script, and
- * TRYAGAIN, with which no script is rejected.
- */
-const SCRIPT_ERROR = /^-TRYAGAIN | script: /;
-/** The reply to a command that the other node has cancelled, also for taking too long. */
-const INTERRUPTED_ERROR = /^-ERR the replication log failed /;
 /** A command for all groups is repeated at most this often while slots keep moving. */
 const ROUNDS_MAX = 20;
 /** The longest wait for a new slot map between rounds. All rounds outlast a lost announcement. */
 const ROUND_PAUSE_MS = 250;
-const MINUS = 45;
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
-interface ForwardOptions {
-  readonly level: number;
-  readonly database: number;
-  readonly holders: LeaseHolders;
-  readonly isGlide: boolean;
-  readonly isResp2: boolean;
-  readonly isRead: boolean;
-  readonly isScript?: boolean;
-  readonly endsAtMs: number;
+interface ForwardOptions extends AttemptOptions {
+  readonly session: Session;
 }
-
-const NO_ANSWER = errorReply(
-  "ERR the proxied command timed out, so its outcome is unknown",
-);
 
 const pause = () => sleep(FORWARD_RETRY_MS);
 
@@ -73,7 +48,11 @@ export class Forwarder implements ShardGroups {
   readonly mode: Config["clusterForward"];
   /** The clients that have had a write in the text protocol forwarded. */
   readonly #textWriters = new WeakSet<Session>();
+  readonly #writes = new WeakMap<Session, ForwardedWrites>();
+  /** The length of a client's next batch, if the owner has run only a part of its last. */
+  readonly #batchLengths = new WeakMap<Session, number>();
   readonly #requests: NodeRequests;
+  readonly #primaries: PrimaryRequests;
   readonly #cluster: SharedClusterState;
   readonly #defaultLevel: number;
 
@@ -83,6 +62,7 @@ export class Forwarder implements ShardGroups {
     config: Pick<Config, "clusterForward" | "consistency">,
   ) {
     this.#requests = requests;
+    this.#primaries = new PrimaryRequests(requests, cluster);
     this.#cluster = cluster;
     this.mode = config.clusterForward;
     this.#defaultLevel = defaultLevel(config);
@@ -105,39 +85,72 @@ export class Forwarder implements ShardGroups {
 
   /**
    * Forwards the loaded command to the owner of `slot`, or to this group's primary. Returns null if
-   * it must not be forwarded.
+   * it must not be forwarded. `following` loads the next commands that have the same owner.
    */
-  toSlot(c: CommandContext, command: Command, slot: number | null): Wait | null {
-    if (command.definition.mergeReplies !== undefined) return this.split(c, command);
+  toSlot(
+    c: CommandContext,
+    command: Command,
+    slot: number | null,
+    following: Iterable<Command>,
+  ): Wait | null {
     if (!this.#mayForward(c, command)) return null;
-    const needsUser = command.needsLua && c.session.permissions !== null;
-    if (needsUser && !this.#takesUsers(slot)) return null;
+    if (needsUser(c, command) && !this.#takesUsers(slot)) return null;
     // Slots may leave the only group while the command runs.
     if (command.has("all_groups")) return this.toAllGroups(c, command);
-    const args = argumentsOf(c);
-    // The other node may not have the script.
-    const text = command.name.startsWith("evalsha")
-      ? c.store.scripts.find(c.argText(1).toLowerCase())
-      : null;
-    if (text !== null) args.splice(0, 2, encoder.encode(command.name.replace("sha", "")), text);
-    if (needsUser) args.unshift(...userPrefix(c.services.users, c.session.user));
-    const options = {
-      ...this.#optionsFor(c, command.has("readonly")),
-      ...replyFormatFor(c.session, command),
-      isScript: command.needsLua,
-    };
-    return this.#waitForReply(c, command, this.#ask(slot, args, options));
+    const isSplittable = command.definition.mergeReplies !== undefined;
+    if (isSplittable && !hasWholeKeys(c, command)) return this.split(c, command);
+    const group = this.#ownerOf(slot);
+    const options = this.#optionsFor(c.session);
+    const first = this.#take(c, command);
+    const takesBatches = this.#primaries.primaryOf(group)?.inbox !== undefined;
+    const batch = takesBatches ? this.#gather(c, first, following) : [first];
+    const replies = this.#attempt(group, batch, options).then(async (replies) => {
+      if (replies.length === batch.length) this.#batchLengths.delete(options.session);
+      // Commands with long replies would otherwise be sent many times.
+      else this.#batchLengths.set(options.session, 2 * Math.max(1, replies.length));
+      if (replies.length > 0) return replies;
+      await pause();
+      const reply = isSplittable
+        ? this.#askEach(command, first.args, options)
+        : this.#ask(() => this.#ownerOf(slot), first, options);
+      return [await reply];
+    });
+    return this.#waitFor(c, command, replies, batch.length > 1 ? PIPELINE : WORK);
+  }
+
+  #ownerOf(slot: number | null): number {
+    const { slots } = this.#cluster;
+    return slot === null ? slots.ownGroup : slots.ownerOf(slot);
   }
 
   /** Returns false if the primary for `slot` is of a version that lacks `userPrefix()`. */
   #takesUsers(slot: number | null): boolean {
-    const { slots } = this.#cluster;
-    return this.#membersOf(slot === null ? slots.ownGroup : slots.ownerOf(slot))
+    return this.#cluster.membersOf(this.#ownerOf(slot))
       .every((member) => !isLeading(member) || member.takesUsers === true);
   }
 
-  #membersOf(group: number): readonly MemberFacts[] {
-    return this.#cluster.facts?.groups.find(({ number }) => number === group)?.members ?? [];
+  #take(c: CommandContext, command: Command): ForwardedCommand {
+    if (c.isText && command.mayWrite) this.#textWriters.add(c.session);
+    return forwardedCommand(c, command);
+  }
+
+  #gather(
+    c: CommandContext,
+    first: ForwardedCommand,
+    following: Iterable<Command>,
+  ): ForwardedCommand[] {
+    const { batch: { argStart, argEnd } } = c;
+    const lengthMax = this.#batchLengths.get(c.session) ?? BATCH_COMMANDS_MAX;
+    const batch = [first];
+    let bytes = bytesOf(first);
+    for (const command of following) {
+      const nextBytes = argEnd[c.first + c.argCount - 1] - argStart[c.first];
+      if (batch.length >= lengthMax || bytes + nextBytes > BATCH_BYTES_MAX) break;
+      if (!this.#mayForward(c, command)) break;
+      batch.push(this.#take(c, command));
+      bytes += bytesOf(batch.at(-1)!);
+    }
+    return batch;
   }
 
   /**
@@ -145,53 +158,60 @@ export class Forwarder implements ShardGroups {
    * split.
    */
   split(c: CommandContext, command: Command): Wait | null {
-    const { mergeReplies } = command.definition, step = command.keyStep;
-    if (mergeReplies === undefined || !this.#mayForward(c, command)) return null;
-    // Splitting would drop the key that has no value.
-    if ((c.argCount - 1) % step !== 0) {
-      return this.#waitForReply(c, command, Promise.resolve(errorReply(wrongArity(command.name))));
-    }
-    const options = this.#optionsFor(c, command.has("readonly"));
-    return this.#waitForReply(
-      c,
-      command,
-      this.#askEach(argumentsOf(c), step, mergeReplies, options),
-    );
+    if (command.definition.mergeReplies === undefined || !this.#mayForward(c, command)) return null;
+    const reply = hasWholeKeys(c, command)
+      ? this.#askEach(command, this.#take(c, command).args, this.#optionsFor(c.session))
+      : Promise.resolve(errorReply(wrongArity(command.name)));
+    return this.#waitFor(c, command, Promise.all([reply]), WORK);
   }
 
   toAllGroups(c: CommandContext, command: Command): Wait {
-    const given = argumentsOf(c),
-      args = command.name === "delprefix" ? withModelPrefixes(c, given) : given;
-    return this.#waitForReply(c, command, this.askAll(c.session, args));
+    const given = this.#take(c, command).args;
+    const args = command.name === "delprefix" ? withModelPrefixes(c, [...given]) : given;
+    return this.#waitFor(c, command, Promise.all([this.askAll(c.session, args)]), WORK);
   }
 
-  #waitForReply(c: CommandContext, command: Command, reply: Promise<Uint8Array>): Wait {
-    const { session, isText } = c;
-    if (isText && command.mayWrite) this.#textWriters.add(session);
-    const task = reply.then((bytes) => (writer: ReplyWriter) => {
-      // Client libraries treat a lost connection as an unknown outcome. A person reads why first.
-      if (bytes === NO_ANSWER && isText) session.isClosing = true;
-      else if (bytes === NO_ANSWER && !session.speaksJson) session.kill();
-      if (isText && command.definition.isOkInText && bytes[0] !== MINUS) writer.ok();
-      else copyReply(bytes, 0, writer);
+  #waitFor(
+    { session, isText }: CommandContext,
+    command: Command,
+    replies: Promise<Uint8Array[]>,
+    kind: WaitKind,
+  ): Wait {
+    const task = replies.then((all) => (writer: ReplyWriter) => {
+      session.forwardedReplies = all.reverse();
+      writeForwardedReply({ session, isText, reply: writer }, command);
     });
-    return Wait.forReply(WORK, task);
+    return Wait.forReply(kind, task);
   }
 
-  async ask(
+  hasForwardedWrites(session: Session): boolean {
+    return this.#writes.has(session);
+  }
+
+  waitForReplicas(session: Session, wanted: number, timeoutMs: number): Wait {
+    const primaries = this.#primaries;
+    const writes = this.#writes.get(session)!;
+    const { ownGroup } = this.#cluster.slots;
+    return new ForwardedWait({ primaries, session, writes, ownGroup, wanted, timeoutMs }).wait;
+  }
+
+  ask(
     session: Session,
     group: number,
     args: readonly Uint8Array[],
     isRead: boolean,
   ): Promise<Uint8Array> {
-    for (const options = this.#optionsFor({ session }, isRead);; await pause()) {
-      const reply = await this.#askOnce(group, args, options);
-      if (reply !== null) return reply;
-    }
+    const command = { args, isGlide: session.isGlide, isRead, ...!isRead && { writtenSlots: [] } };
+    return this.#ask(() => group, command, this.#optionsFor(session));
   }
 
-  send(group: number, args: readonly Uint8Array[], timeoutMs: number): Promise<Uint8Array | null> {
-    return this.#requests.ask({ group, level: this.#defaultLevel, database: 0, args }, timeoutMs);
+  send(
+    group: number,
+    args: readonly Uint8Array[],
+    { timeoutMs, level = this.#defaultLevel, inbox, isRead }: SendOptions,
+  ): Promise<Uint8Array | null> {
+    const kind = isRead ? "read" : undefined;
+    return this.#requests.ask({ group, level, database: 0, args }, { timeoutMs, inbox, kind });
   }
 
   #mayForward(c: CommandContext, command: Command): boolean {
@@ -202,29 +222,25 @@ export class Forwarder implements ShardGroups {
     return session.permissions === null || command.needsLua || !command.has("undeclared_keys");
   }
 
-  #optionsFor({ session }: { session: Session }, isRead: boolean): ForwardOptions {
+  #optionsFor(session: Session): ForwardOptions {
     return {
+      session,
       level: session.consistency?.upcoming ?? this.#defaultLevel,
       database: session.databaseNumber,
       holders: holdersOf(session),
-      isGlide: session.isGlide,
-      isResp2: false,
-      isRead,
       endsAtMs: performance.now() + FORWARD_MS_MAX,
     };
   }
 
-  /** Sends a command to the owner of `slot`, or to this node's own group if `slot` is null. */
+  /** Repeats one command until it has a reply, which is an error after the deadline. */
   async #ask(
-    slot: number | null,
-    args: readonly Uint8Array[],
+    groupOf: () => number,
+    command: ForwardedCommand,
     options: ForwardOptions,
   ): Promise<Uint8Array> {
-    const { slots } = this.#cluster;
     for (;; await pause()) {
-      const group = slot === null ? slots.ownGroup : slots.ownerOf(slot);
-      const reply = await this.#askOnce(group, args, options);
-      if (reply !== null) return reply;
+      const [reply] = await this.#attempt(groupOf(), [command], options);
+      if (reply !== undefined) return reply;
     }
   }
 
@@ -233,27 +249,31 @@ export class Forwarder implements ShardGroups {
    * moving.
    */
   async #askEach(
+    command: Command,
     [name, ...rest]: readonly Uint8Array[],
-    step: number,
-    mergeRule: MergeRule,
     options: ForwardOptions,
   ): Promise<Uint8Array> {
-    const count = Math.floor(rest.length / step), merged = new MergedReply(mergeRule, count);
-    const { slots } = this.#cluster;
-    for (let left = Array.from({ length: count }, (_, key) => key);; await pause()) {
-      const byGroup = Map.groupBy(left, (key) => slots.ownerOf(slotOf(rest[key * step]!)));
+    const step = command.keyStep;
+    const slots = Array.from({ length: rest.length / step }, (_, key) => slotOf(rest[key * step]));
+    const merged = new MergedReply(command.definition.mergeReplies!, slots.length);
+    for (let left = [...slots.keys()];; await pause()) {
+      const byGroup = Map.groupBy(left, (key) => this.#ownerOf(slots[key]));
       left = [];
       const replies = await Promise.all(
         [...byGroup].map(async ([group, keys]) => {
-          const args = keys.flatMap((key) => rest.slice(key * step, (key + 1) * step));
-          const reply = await this.#askOnce(group, [name!, ...args], options);
-          if (reply === null) { for (const key of keys) left.push(key); }
-          else if (reply[0] !== MINUS) merged.add(reply, keys);
+          const part = {
+            args: [name, ...keys.flatMap((key) => rest.slice(key * step, (key + 1) * step))],
+            isRead: command.has("readonly"),
+            writtenSlots: command.mayWrite ? keys.map((key) => slots[key]) : undefined,
+          };
+          const [reply] = await this.#attempt(group, [part], options);
+          if (reply === undefined) { for (const key of keys) left.push(key); }
+          else if (!isError(reply)) merged.add(reply, keys);
           return reply;
         }),
       );
-      const failed = replies.find((reply) => reply?.[0] === MINUS);
-      if (failed != null) return failed;
+      const failed = replies.find((reply) => reply !== undefined && isError(reply));
+      if (failed !== undefined) return failed;
       if (left.length === 0) return merged.bytes;
     }
   }
@@ -272,7 +292,7 @@ export class Forwarder implements ShardGroups {
         groups.map((group) => this.ask(session, group, args, false)),
       );
       for (const [i, reply] of replies.entries()) {
-        if (reply[0] === MINUS) return reply;
+        if (isError(reply)) return reply;
         merged.add(reply, []);
         const covered = reportedSlots(reply) ??
           rangesOf((slot) => slots.ownerOf(slot) === groups[i] && slots.version === version);
@@ -284,34 +304,47 @@ export class Forwarder implements ShardGroups {
     return errorReply(SLOTS_MOVING);
   }
 
-  /**
-   * Makes one attempt. Returns the group's reply, an error after the deadline, or null if the
-   * caller should retry.
-   */
-  async #askOnce(
+  /** Makes one attempt, and records the writes. Returns the replies of the first commands. */
+  async #attempt(
     group: number,
-    args: readonly Uint8Array[],
-    { level, database, holders, isGlide, isResp2, isRead, isScript, endsAtMs }: ForwardOptions,
-  ): Promise<Uint8Array | null> {
-    const isOver = () => performance.now() >= endsAtMs;
-    const members = this.#membersOf(group);
-    // During a switch-over, neither node might take the command.
-    const primary = members.find((member) => isLeading(member) && member.isSwitching !== true);
-    if (primary === undefined) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
-    const reply = await this.#requests.ask(
-      { group, level, database, holders, isGlide, isResp2, args },
-      isRead ? FORWARD_ANSWER_MS : FORWARD_WRITE_MS,
-      () => this.#membersOf(group).some((each) => isLeading(each) && each.epoch > primary.epoch),
-    );
-    const error = reply?.[0] === MINUS ? decoder.decode(reply) : "";
-    if (isRead && (reply === null || INTERRUPTED_ERROR.test(error))) {
-      if (!isOver()) return null;
-      return errorReply(`ERR Timeout limit was reached: shard group ${group} has not answered`);
+    commands: readonly ForwardedCommand[],
+    options: ForwardOptions,
+  ): Promise<Uint8Array[]> {
+    const { session, level } = options;
+    const { replies, epoch, isAnswered } = await this.#primaries.attempt(group, commands, options);
+    for (const [i, reply] of replies.entries()) {
+      const { writtenSlots } = commands[i];
+      if (!isAnswered || writtenSlots === undefined || isInterrupted(reply)) continue;
+      this.#writes.getOrInsertComputed(session, () => new ForwardedWrites(this.#cluster.slots))
+        .add(group, epoch, writtenSlots, level !== CONSISTENCY_ONE);
     }
-    if (reply === null) return NO_ANSWER;
-    const hasRun = isScript === true && SCRIPT_ERROR.test(error);
-    return RETRYABLE_ERROR.test(error) && !hasRun && !isOver() ? null : reply;
+    return replies;
   }
+}
+
+/** Writes the next of the session's `forwardedReplies`, which is that of `command`. */
+export function writeForwardedReply(
+  { session, isText, reply }: Pick<CommandContext, "session" | "isText" | "reply">,
+  command: Command,
+): void {
+  const bytes = session.forwardedReplies!.pop()!;
+  const isLast = session.forwardedReplies!.length === 0;
+  if (isLast) session.forwardedReplies = null;
+  // Client libraries treat a lost connection as an unknown outcome. A person first reads why, for
+  // each command that may have run.
+  if (bytes === NO_ANSWER && isText) session.isClosing ||= isLast;
+  else if (bytes === NO_ANSWER && !session.speaksJson) session.kill();
+  if (isText && command.definition.isOkInText && !isError(bytes)) reply.ok();
+  else copyReply(bytes, 0, reply);
+}
+
+/** Returns false if the last key lacks its value, which splitting would drop. */
+function hasWholeKeys({ argCount }: CommandContext, { keyStep }: Command): boolean {
+  return (argCount - 1) % keyStep === 0;
+}
+
+function bytesOf({ args }: ForwardedCommand): number {
+  return args.reduce((sum, { length }) => sum + length, 0);
 }
 
 /** Returns the slots of a `groupReply()`, or null if an older node has sent only the count. */
@@ -321,25 +354,4 @@ function reportedSlots(reply: Uint8Array): SlotRange[] | null {
   if (cursor.at === reply.length) return null;
   cursor.skipLine();
   return parseRanges(cursor.text());
-}
-
-/** Returns the options with which the owner shapes its reply as it would for its own client. */
-function replyFormatFor(
-  session: Session,
-  command: Command,
-): Pick<ForwardOptions, "isResp2" | "isGlide"> {
-  const isResp2 = session.protocolVersion === 2 && !session.speaksJson;
-  // Nodes up to 0.7.0 always reply in RESP3, but give GLIDE the JSON results of RESP2.
-  return { isResp2, isGlide: session.isGlide || isResp2 && command.definition.group === "json" };
-}
-
-/** Copies the arguments, because the batch is reused for other clients while this command waits. */
-function argumentsOf({ batch, first, argCount }: CommandContext): Uint8Array[] {
-  const { bytes, argStart, argEnd, stagedArg, stagedValue } = batch;
-  return Array.from({ length: argCount }, (_, i) => {
-    if (first + i !== stagedArg) return bytes.slice(argStart[first + i], argEnd[first + i]);
-    // This argument was received directly into the store.
-    const value = stagedValue as unknown as PiecewiseBytes & { readonly lengthBytes: number };
-    return joinPieces(value, 0, value.lengthBytes);
-  });
 }

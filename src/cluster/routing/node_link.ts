@@ -47,6 +47,7 @@ export class NodeLink {
   readonly #sentinel: SentinelEvents;
   readonly #cluster: SharedClusterState;
   readonly #announceClock: (nowMs: number) => void;
+  #server: CommandServer | null = null;
 
   constructor(
     { memories, workerIndex, cluster, config, messages, sessions, yieldToEventLoop }: LinkOptions,
@@ -81,7 +82,7 @@ export class NodeLink {
 
   /** Starts serving other nodes. */
   serve(engine: Engine, gate: AnswerGate | null, fail: (error: unknown) => void): void {
-    new CommandServer(engine, this.#inboxes, gate, fail);
+    this.#server = new CommandServer(engine, this.#inboxes, gate, fail);
     this.#inboxes.reader.listen(NODE_TOPIC.changedKey, (bytes, start, end) => {
       if (start === end) engine.waits.wakeAll();
       else engine.waits.wake(bytes.slice(start + 1, end), bytes[start]!);
@@ -100,6 +101,11 @@ export class NodeLink {
     });
     void this.#inboxes.reader.run();
     void this.#followCluster(engine);
+  }
+
+  /** Resolves once the commands of other nodes have their replies. */
+  async stop(): Promise<void> {
+    await this.#server?.stop();
   }
 
   /** Ends waits as soon as a slot moves or the node's role changes. */

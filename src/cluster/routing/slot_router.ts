@@ -15,13 +15,17 @@ import {
   QUEUEING,
   UNBLOCKING,
 } from "../../engine/entry_path.ts";
-import type { Access, BlockedClientList, Decision, Router } from "../../engine/router.ts";
-import { NODE_PRIMARY, type SharedClusterState } from "../../process/shared_cluster_state.ts";
-import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";
+import type { Access, BlockedClientList, Decision, Pipeline, Router } from "../../engine/router.ts";
+import {
+  isLeading,
+  NODE_PRIMARY,
+  type SharedClusterState,
+} from "../../process/shared_cluster_state.ts";
+import { HELD, NO_GROUP, type SlotRoutes } from "../../process/slot_routes.ts";
 import { findArguments, type Invocation } from "../../protocol/key_spec.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Session, Sessions } from "../../session.ts";
-import type { Forwarder } from "./forwarder.ts";
+import { type Forwarder, writeForwardedReply } from "./forwarder.ts";
 import { reloadHint, StrandedClients } from "./stranded_clients.ts";
 import { CommittedReads } from "./committed_reads.ts";
 
@@ -35,6 +39,7 @@ const NON_LOCAL_KEY = "ERR Script attempted to access a non local key in a clust
 export class SlotRouter implements Router {
   isActive = false;
   readonly reads: CommittedReads | null;
+  readonly writeForwardedReply = writeForwardedReply;
 
   readonly #cluster: SharedClusterState;
   readonly #slots: SlotRoutes;
@@ -94,7 +99,13 @@ export class SlotRouter implements Router {
     return this.#forwarder.isEnabledFor(c) || command.has("all_groups");
   }
 
-  route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision {
+  route(
+    c: CommandContext,
+    command: Command,
+    path: EntryPath,
+    access: Access,
+    pipeline: Pipeline,
+  ): Decision {
     const mayForward = path === FROM_CLIENT && c.session.isNode !== true;
     if (this.#isShared) {
       if (command.has("all_groups")) {
@@ -103,7 +114,7 @@ export class SlotRouter implements Router {
       }
       const slot = command === EXEC ? this.#slotOfTransaction(c) : slotOfCommand(command, c);
       if (slot === SEVERAL_SLOTS) return this.#routeSeveralSlots(c, command, path, access);
-      if (slot !== NO_SLOT) return this.#routeSlot(c, command, path, access, slot);
+      if (slot !== NO_SLOT) return this.#routeSlot(c, command, path, access, slot, pipeline);
     }
     let isForPrimary = access === "none" || access === "read" && command.isWrite;
     const mayWriteOnReplica = access === "read" && command.mayWrite;
@@ -113,9 +124,47 @@ export class SlotRouter implements Router {
       if (loading !== null) return Wait.toRetry(WORK, loading);
       isForPrimary = !scripts.declaresNoWrites(command.name, c);
     }
-    const forwarded = isForPrimary && mayForward ? this.#forwarder.toSlot(c, command, null) : null;
+    const forwarded = isForPrimary && mayForward
+      ? this.#forward(c, command, access, null, pipeline)
+      : null;
     return forwarded ?? this.#redirectToPrimary(c, command, path, access) ??
-      this.#readOwnWrites(c, command, path, access, null);
+      this.#readOwnWrites(c, command, path, access, null, pipeline);
+  }
+
+  #forward(
+    c: CommandContext,
+    command: Command,
+    access: Access,
+    slot: number | null,
+    pipeline: Pipeline,
+  ): Wait | null {
+    const group = slot === null ? this.#slots.ownGroup : this.#slots.ownerOf(slot);
+    return this.#forwarder.toSlot(c, command, slot, this.#commandsFor(group, c, access, pipeline));
+  }
+
+  /** Loads the next commands of the pipeline, as long as they need this group's primary. */
+  *#commandsFor(
+    group: number,
+    c: CommandContext,
+    access: Access,
+    pipeline: Pipeline,
+  ): Generator<Command> {
+    for (const command of pipeline.followingCommands()) {
+      if (this.#remoteOwnerOf(c, command, access) !== group) return;
+      yield command;
+    }
+  }
+
+  /** Returns the one group whose primary on another node can run the command, or NO_GROUP. */
+  #remoteOwnerOf(c: CommandContext, command: Command, access: Access): number {
+    const { ownGroup } = this.#slots;
+    const slot = slotOfCommand(command, c);
+    if (slot === NO_SLOT || command.has("all_groups") || c.session.readsStrayKeys) return NO_GROUP;
+    if (this.#isShared && slot === SEVERAL_SLOTS) return NO_GROUP;
+    const owner = this.#isShared ? this.#slots.ownerOf(slot) : ownGroup;
+    if (owner !== ownGroup || access === "none") return owner;
+    const needsPrimary = command.mayWrite || this.#forwarder.followsOwnWrite(c, command);
+    return access === "read" && needsPrimary ? owner : NO_GROUP;
   }
 
   /** Forwards a replica's read that must see its client's writes, if the group has a primary. */
@@ -125,15 +174,18 @@ export class SlotRouter implements Router {
     path: EntryPath,
     access: Access,
     slot: number | null,
+    pipeline: Pipeline,
   ): Decision {
     if (access !== "read" || path !== FROM_CLIENT) return null;
     if (!this.#forwarder.followsOwnWrite(c, command)) return null;
-    const isServed = this.#isServed(slot ?? 0, this.#slots.ownGroup);
-    return isServed ? this.#forwarder.toSlot(c, command, slot) : null;
+    const isServed = this.#cluster.membersOf(this.#slots.ownGroup).some(isLeading);
+    return isServed ? this.#forward(c, command, access, slot, pipeline) : null;
   }
 
-  #isServed(slot: number, owner: number): boolean {
-    return redirection(this.#cluster.facts, slot, owner) !== errors.SLOT_NOT_SERVED;
+  /** Whether the group has a primary, or a replica that is ready to take over. */
+  #isAvailable(group: number): boolean {
+    return this.#cluster.membersOf(group)
+      .some(({ role, health }) => health === "alive" && role !== "loading");
   }
 
   /** Redirects a replica's clients in a cluster of one shard group, where keys may span slots. */
@@ -172,6 +224,7 @@ export class SlotRouter implements Router {
     path: EntryPath,
     access: Access,
     slot: number,
+    pipeline: Pipeline,
   ): Decision {
     const slots = this.#slots, { version } = slots, owner = slots.ownerOf(slot);
     if (path === IN_SCRIPT || path === UNBLOCKING) {
@@ -188,13 +241,13 @@ export class SlotRouter implements Router {
       command === EXEC && c.session.transaction!.hasWrites;
     if (owner === slots.ownGroup && (access === "write" || access === "read" && !writes)) {
       this.#admittedSlot = slot;
-      return this.#readOwnWrites(c, command, path, access, slot);
+      return this.#readOwnWrites(c, command, path, access, slot, pipeline);
     }
     const readsStrayKeys = c.session.readsStrayKeys === true && path === FROM_CLIENT;
     if (readsStrayKeys && command.has("readonly") && slots.hasStrayKeys(slot)) return null;
     // Forwarding works even if the owner has no port for this kind of client.
-    const forwarded = path === FROM_CLIENT && this.#isServed(slot, owner)
-      ? this.#forwarder.toSlot(c, command, slot)
+    const forwarded = path === FROM_CLIENT && this.#isAvailable(owner)
+      ? this.#forward(c, command, access, slot, pipeline)
       : null;
     return forwarded ?? this.#redirection(c, command, slot, owner);
   }

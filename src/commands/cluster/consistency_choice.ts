@@ -60,6 +60,10 @@ export class ConsistencyChoice implements SessionConsistency {
     return this.#next ?? this.#level;
   }
 
+  get isForNext(): boolean {
+    return this.#next !== null;
+  }
+
   step(): boolean {
     const isLast = this.#next === null, level = this.upcoming;
     this.#next = null;

@@ -15,6 +15,13 @@ export function waitForReplicas(
   wanted: number,
   timeoutMs: number,
 ): void {
+  const { session, services: { shardGroups } } = c;
+  if (shardGroups?.hasForwardedWrites(session)) {
+    // A transaction cannot ask the other groups, so no replica is known to have the writes.
+    if (c.isInTransaction) c.reply.integer(0);
+    else c.wait = shardGroups.waitForReplicas(session, wanted, timeoutMs);
+    return;
+  }
   if (clusterState.role !== NODE_PRIMARY) return c.reply.error(ON_REPLICA);
   const ring = clusterState.ring!, { tail } = ring;
   if (clusterState.replicasAt(tail) >= wanted || c.isInTransaction) {

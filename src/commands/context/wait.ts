@@ -43,6 +43,8 @@ export interface WaitKind {
  * forwarded command, or a yield to other clients.
  */
 export const WORK: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "unwatched" };
+/** A wait for a forwarded command that has taken the next commands of its pipeline along. */
+export const PIPELINE: WaitKind = { ...WORK };
 /** A wait for a search query's time slices. `query_turns.ts` cancels those of clients that left. */
 export const QUERY: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "continue" };
 /** A wait for values from the disk cache, whose reads wake the native event loop themselves. */

@@ -1,7 +1,10 @@
-// Runs tasks on the primary of a shard group, when that is another node.
+// Runs tasks on the primary of a shard group, when that is another node. A lookup also goes to the
+// replicas if the primary is late or has failed.
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
+import type { Config } from "../../config/config.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { PROXY_LEASE_MS } from "../../limits.ts";
+import type { SendOptions } from "../../process/node_inboxes.ts";
 import { isLeading, type MemberFacts } from "../../process/shared_cluster_state.ts";
 import { VERSIONS_KEY } from "../../process/shared_versions.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
@@ -16,18 +19,22 @@ import {
   COMMAND_OF,
   type EntryReply,
   type EntryTask,
+  needsLog,
   releaseOf,
 } from "../../server/entries/entry_task.ts";
 import { replyForError } from "../../server/entries/entry_writer.ts";
+import { CONSISTENCY_ONE } from "../../session.ts";
 import type { BufferBudget } from "../resources/buffer_budget.ts";
 import { STORE_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
 import { STEP_MS } from "../resources/request_pacer.ts";
 import type { Sweep } from "../resources/sweep.ts";
+import { type Asked, firstAnswer } from "./replica_lookup.ts";
 
 /** How long a silent primary has to answer a PING. */
 const PING_MS = 1000;
 /** The keys of one MGET, whose reply has no limit of its own. */
 const MGET_KEYS_MAX = 256;
+const LOOKUP: SendOptions = { timeoutMs: STORE_WAIT_MS_MAX, isRead: true };
 const DOLLAR = 36, MINUS = 45;
 const encoder = new TextEncoder();
 
@@ -53,7 +60,7 @@ export class RemoteGroup {
   async run(task: EntryTask): Promise<EntryReply[]> {
     const { keys, space } = task, replies: EntryReply[] = [];
     for (let countMax = keys.length; replies.length < keys.length;) {
-      const next = this.#refusal(task) ?? await this.#runSome(task, replies.length, countMax);
+      const next = this.#ownRefusal(task) ?? await this.#runSome(task, replies.length, countMax);
       if (typeof next === "string") {
         return keys.map((_, i) => i < replies.length ? replies[i] : next);
       }
@@ -65,33 +72,48 @@ export class RemoteGroup {
   }
 
   get #members(): readonly MemberFacts[] {
-    const groups = this.#parts.engine.services.cluster!.facts?.groups;
-    return groups?.find(({ number }) => number === this.#number)?.members ?? [];
+    return this.#parts.engine.services.cluster!.membersOf(this.#number);
   }
 
-  /** Returns the reply for all keys if the task cannot be sent now. `moved` has it retried. */
-  #refusal({ verb, keys }: EntryTask): "failed" | "moved" | null {
-    const { local, sweep, engine: { clock, services: { config, settings } } } = this.#parts;
+  /** Returns the reply for all keys if this node may not send the task now. `moved` has it retried. */
+  #ownRefusal(task: EntryTask): "failed" | "moved" | null {
+    const { local, engine: { clock, services: { config, settings } } } = this.#parts;
     if (local.isClosed || settings.state === ProcessState.STARTING) return "failed";
     // Without the versions of its models, a node could not even use its own entries.
-    const maySend = config.clusterForward === "yes" || keys[0] === VERSIONS_KEY;
-    if (!maySend || this.#isSilent) return "failed";
+    if (config.clusterForward !== "yes" && task.keys[0] !== VERSIONS_KEY) return "failed";
+    const isGet = COMMAND_OF[task.verb].startsWith("GET");
+    const pauseEndsAtMs = isGet ? settings.pauseOfAllEndsAtMs : settings.pauseEndsAtMs;
+    return pauseEndsAtMs > clock.nowMs() ? "moved" : null;
+  }
+
+  /** Returns the reply for all keys if the primary cannot be asked now. */
+  #primaryRefusal(): "failed" | "moved" | null {
+    if (this.#isSilent) return "failed";
     if (this.#members.some((each) => each.isSwitching && each.health === "alive")) return "moved";
     if (!this.#members.some(isLeading)) {
       // A node that has just started may not yet have heard of the primary.
-      const isDown = this.#members.some(({ health }) => health !== "alive"), nowMs = sweep.nowMs();
-      return isDown || nowMs >= (this.#awaitedUntilMs ??= nowMs + STORE_WAIT_MS_MAX)
-        ? "failed"
-        : "moved";
+      const isDown = this.#members.some(({ health }) => health !== "alive");
+      const nowMs = this.#parts.sweep.nowMs();
+      this.#awaitedUntilMs ??= nowMs + STORE_WAIT_MS_MAX;
+      return isDown || nowMs >= this.#awaitedUntilMs ? "failed" : "moved";
     }
     this.#awaitedUntilMs = null;
-    const isRead = COMMAND_OF[verb].startsWith("GET");
-    const pauseEndsAtMs = isRead ? settings.pauseOfAllEndsAtMs : settings.pauseEndsAtMs;
-    return pauseEndsAtMs > clock.nowMs() ? "moved" : null;
+    return null;
+  }
+
+  /** Returns the inboxes of the replicas that may answer the task. */
+  #replicasFor(task: EntryTask): string[] {
+    if (!suitsReplica(task, this.#parts.engine.services.config) || needsLog(task)) return [];
+    return this.#members.flatMap(({ role, health, inbox }) =>
+      role === "replica" && health === "alive" && inbox !== undefined ? [inbox] : []
+    );
   }
 
   /** Sends one request. Returns the replies for some keys from `from` on, or one reply for all. */
   async #runSome(task: EntryTask, from: number, countMax: number): Promise<EntryReply[] | string> {
+    const refusal = this.#primaryRefusal();
+    const replicas = this.#replicasFor(task);
+    if (refusal !== null && replicas.length === 0) return refusal;
     const { keys, tokens, entries } = task, end = Math.min(keys.length, from + countMax);
     const charge = this.#parts.budget.open(), values: Uint8Array[] = [];
     let to = from;
@@ -105,21 +127,22 @@ export class RemoteGroup {
       pausesAtMs = performance.now() + STEP_MS;
     }
     const part = { ...task, keys: keys.slice(from, to), tokens: tokens?.slice(from, to) };
-    const sent = this.#send(encodeRequest(part, values)), message = await this.#limit(sent);
+    const args = encodeRequest(part, values);
+    const primary = refusal === null ? this.#askPrimary(part, args) : null;
+    const message = replicas.length === 0 ? await primary : await firstAnswer(
+      this.#parts.sweep,
+      primary,
+      replicas.map((inbox) => () => this.#send(args, { ...LOOKUP, inbox })),
+    );
     charge.release();
-    if (message === null) {
-      void sent.then((late) => {
-        if (late !== null && late[0] !== MINUS) void this.run(releaseOf(part, decodeReplies(late)));
-      });
-      return "failed";
-    }
+    if (message === null) return refusal ?? "failed";
     if (message[0] !== MINUS) return decodeReplies(message);
     return task.space === undefined ? errorOf(message) : this.#readFromOlderNode(part.keys);
   }
 
   async #readFromOlderNode(keys: readonly string[]): Promise<EntryReply[] | string> {
     const args = ["MGET", ...keys.slice(0, MGET_KEYS_MAX)].map((word) => encoder.encode(word));
-    const message = await this.#limit(this.#send(args));
+    const message = await this.#sendToPrimary(args, LOOKUP);
     if (message === null) return "failed";
     if (message[0] === MINUS) return errorOf(message);
     const cursor = new ReplyCursor(message, 1);
@@ -129,28 +152,46 @@ export class RemoteGroup {
     });
   }
 
-  /** Sends a request. By default its reply is awaited for as long as a lease in it would run. */
-  async #send(args: Uint8Array[], timeoutMs = PROXY_LEASE_MS): Promise<Uint8Array | null> {
-    const { shardGroups } = this.#parts.engine.services;
-    const message = await awaitInRuntime(shardGroups!.send(this.#number, args, timeoutMs));
+  /** Gives up the leases of a reply that arrives too late. */
+  async #askPrimary(task: EntryTask, args: Uint8Array[]): Asked {
+    // The reply is awaited for as long as a lease in it would run.
+    const how = { timeoutMs: PROXY_LEASE_MS, isRead: task.space !== undefined };
+    const sent = this.#sendToPrimary(args, how);
+    const message = await this.#parts.sweep.limit(sent, STORE_WAIT_MS_MAX);
+    if (message !== null) return message;
+    if (!this.#isSilent) void this.#pingUntilHeard();
+    void sent.then((late) => {
+      if (late !== null && late[0] !== MINUS) void this.run(releaseOf(task, decodeReplies(late)));
+    });
+    return null;
+  }
+
+  async #sendToPrimary(args: Uint8Array[], how: SendOptions): Asked {
+    const message = await this.#send(args, how);
     if (message !== null) this.#isSilent = false;
     return message;
   }
 
-  async #limit(sent: Promise<Uint8Array | null>): Promise<Uint8Array | null> {
-    const message = await this.#parts.sweep.limit(sent, STORE_WAIT_MS_MAX);
-    if (message === null && !this.#isSilent) void this.#pingUntilHeard();
-    return message;
+  #send(args: Uint8Array[], how: SendOptions): Asked {
+    return awaitInRuntime(this.#parts.engine.services.shardGroups!.send(this.#number, args, how));
   }
 
   /** Treats the group as down until its primary answers, or the cluster has noticed its failure. */
   async #pingUntilHeard(): Promise<void> {
+    // At QUORUM, a primary that waits for its log can still serve lookups.
+    const isAtQuorum = this.#parts.engine.services.config.consistency === "quorum";
+    const how = { timeoutMs: PING_MS, isRead: true, ...isAtQuorum && { level: CONSISTENCY_ONE } };
     this.#isSilent = true;
     while (this.#isSilent && this.#members.some(isLeading) && !this.#parts.local.isClosed) {
-      await this.#send([encoder.encode("PING")], PING_MS);
+      await this.#sendToPrimary([encoder.encode("PING")], how);
     }
     this.#isSilent = false;
   }
+}
+
+/** Whether a replica may answer the task at the server's consistency level. */
+export function suitsReplica({ allowsReplica }: EntryTask, { consistency }: Config): boolean {
+  return allowsReplica === true && (consistency === "one" || consistency === "quorum");
 }
 
 function errorOf(message: Uint8Array): string {

@@ -4,7 +4,7 @@ import { slotOf } from "../../bytes/slots.ts";
 import { HELD } from "../../process/slot_routes.ts";
 import type { EntryReply, EntryTask } from "../../server/entries/entry_task.ts";
 import { STORE_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
-import { type ClusterParts, RemoteGroup } from "./remote_group.ts";
+import { type ClusterParts, RemoteGroup, suitsReplica } from "./remote_group.ts";
 
 /** Finding the groups of this many keys takes about a millisecond. */
 const KEYS_PER_SLICE = 2048;
@@ -53,10 +53,8 @@ export class TaskRouter {
   }
 
   #runOn(group: number, task: EntryTask): Promise<EntryReply[]> {
-    const { engine, local } = this.#parts, { cluster, config: { consistency } } = engine.services;
-    const suitsReplica = task.allowsReplica &&
-      (consistency === "one" || consistency === "quorum");
-    if (group === cluster!.slots.ownGroup && (suitsReplica || !engine.isReplica)) {
+    const { engine, local } = this.#parts, { cluster, config } = engine.services;
+    if (group === cluster!.slots.ownGroup && (suitsReplica(task, config) || !engine.isReplica)) {
       return local.run(task);
     }
     if (!this.#groups.has(group)) this.#groups.set(group, new RemoteGroup(this.#parts, group));

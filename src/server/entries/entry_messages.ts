@@ -1,4 +1,4 @@
-// The format in which an `EntryTask` travels to the primary of a shard group.
+// The format in which an `EntryTask` travels to another node.
 //
 //   request   the arguments PROXY-ENTRIES | the header as JSON | each value of a write
 //   reply     length-prefixed: the replies as JSON, with `true` for a value | each value
@@ -14,15 +14,22 @@ export const MESSAGE_BYTES_MAX = 2 * 2 ** 20;
 const NAME = "PROXY-ENTRIES";
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
-interface Header extends Pick<EntryTask, "verb" | "keys" | "tokens"> {
+interface Header extends Pick<EntryTask, "verb" | "keys" | "tokens" | "allowsReplica"> {
   readonly ttlMs: number;
   readonly leftBytes: number;
 }
 
 export function encodeRequest(task: EntryTask, values: readonly Uint8Array[]): Uint8Array[] {
-  const { verb, keys, tokens, entries, space } = task;
+  const { verb, keys, tokens, allowsReplica = false, entries, space } = task;
   const leftBytes = Math.min(space?.leftBytes ?? 0, Number.MAX_SAFE_INTEGER);
-  const header: Header = { verb, keys, tokens, ttlMs: entries?.ttlMs ?? 0, leftBytes };
+  const header: Header = {
+    verb,
+    keys,
+    tokens,
+    allowsReplica,
+    ttlMs: entries?.ttlMs ?? 0,
+    leftBytes,
+  };
   return [encoder.encode(NAME), encoder.encode(JSON.stringify(header)), ...values];
 }
 
@@ -31,11 +38,12 @@ export function isEntryRequest(args: readonly Uint8Array[]): boolean {
 }
 
 export function decodeRequest([, header, ...values]: readonly Uint8Array[]): EntryTask {
-  const { verb, keys, tokens, ttlMs, leftBytes }: Header = JSON.parse(decoder.decode(header));
+  const fields: Header = JSON.parse(decoder.decode(header));
+  const { verb, keys, tokens, allowsReplica = false, ttlMs, leftBytes } = fields;
   const valueOf = new Map(values.map((value, i) => [keys[i], value]));
   const entries = { ttlMs, encode: (key: string) => valueOf.get(key)! };
   const memory = { allocate: (lengthBytes: number) => new Uint8Array(lengthBytes) };
-  return { verb, keys, tokens, entries, space: { memory, leftBytes } };
+  return { verb, keys, tokens, allowsReplica, entries, space: { memory, leftBytes } };
 }
 
 export function encodeReplies(replies: readonly EntryReply[]): Uint8Array {

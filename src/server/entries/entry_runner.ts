@@ -1,17 +1,23 @@
 // Runs an `EntryTask` on this node. It uses only commands, so admission, the WAL, eviction,
 // compression, the disk cache and cache rules apply to the proxy's keys as to any others.
 import type { BufferPool } from "../../bytes/buffer_pool.ts";
+import { defaultLevel } from "../../commands/cluster/consistency_choice.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { type RunResult, WAIT } from "../../engine/run_result.ts";
 import { HTTP_WRITERS_KEPT_MAX } from "../../limits.ts";
 import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
-import { type ProxyVerb, READ_PLAIN, type SessionConsistency } from "../../session.ts";
+import {
+  CONSISTENCY_QUORUM,
+  type ProxyVerb,
+  READ_PLAIN,
+  type SessionConsistency,
+} from "../../session.ts";
 import { inProcessChunks } from "../chunk_pool.ts";
 import type { AnswerGate } from "../command_runner.ts";
 import { HttpSession } from "../http/http_session.ts";
 import { EntryBatch } from "./entry_batch.ts";
-import { type EntryReply, type EntryTask, releaseOf } from "./entry_task.ts";
+import { type EntryReply, type EntryTask, needsLog, releaseOf } from "./entry_task.ts";
 import { EntryWriter } from "./entry_writer.ts";
 
 const SLICE_MS = 1;
@@ -56,7 +62,8 @@ export class EntryRunner {
     consistency: SessionConsistency | null = null,
     isEnough?: () => boolean,
   ): Promise<EntryReply[]> {
-    const { engine, gate, pause, limit } = this.#host, { keys } = task, replies: EntryReply[] = [];
+    const { engine, pause, limit } = this.#host, { keys } = task, replies: EntryReply[] = [];
+    const gate = this.#gateFor(task, consistency);
     const session = this.#idleSessions.pop() ?? this.#createSession(), { writer } = session;
     session.proxyVerb = task.verb;
     session.needsPrimary = task.allowsReplica !== true;
@@ -89,6 +96,16 @@ export class EntryRunner {
     }
     while (replies.length < keys.length && !isEnough?.()) replies.push("failed");
     return replies;
+  }
+
+  /**
+   * Returns null if the replies need not wait. The task keeps its level for admission, so a primary
+   * that has lost its log for long still rejects it.
+   */
+  #gateFor(task: EntryTask, consistency: SessionConsistency | null): AnswerGate | null {
+    const { gate, engine: { services: { cluster, config } } } = this.#host;
+    if (cluster === null || needsLog(task)) return gate;
+    return (consistency?.upcoming ?? defaultLevel(config)) === CONSISTENCY_QUORUM ? null : gate;
   }
 
   /** Runs commands until one waits or the time slice ends. */

@@ -1,4 +1,5 @@
 // One operation of the model proxy on a list of keys. Any node can run it, also without a proxy.
+import { VERSIONS_KEY } from "../../process/shared_versions.ts";
 import type { ProxyVerb } from "../../session.ts";
 
 export type Bytes = Uint8Array<ArrayBuffer>;
@@ -42,6 +43,14 @@ export const COMMAND_OF: Readonly<Record<ProxyVerb, string>> = {
   release: "LEASE",
   interrupt: "LEASE",
 };
+
+/**
+ * Whether a primary at level QUORUM must confirm the task through its replication log. Entries are
+ * read as on a replica, and the leases of keys are not replicated.
+ */
+export function needsLog({ verb, keys }: EntryTask): boolean {
+  return verb === "write" || verb === "extend" || verb === "delete" || keys[0] === VERSIONS_KEY;
+}
 
 /** The reply to a claim is the lease's token, plus this much for each rival. */
 export const PER_RIVAL = 2 ** 32;

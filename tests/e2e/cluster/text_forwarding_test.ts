@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { textExchange } from "../../support/clients/text_exchange.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
-import { ask, groupsOf, NodeGroup } from "../../support/servers/node_group.ts";
+import { ask, groupsOf, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
-const RELEASE_0_7_0 = "a7e6480";
+const RELEASES: Readonly<Record<string, string>> = { "0.7.0": "a7e6480", "0.8.0": "a66d654" };
 /** The slot of `{b}`, which group 2 gets. The keys with `{a}` stay in group 1. */
 const SLOT = "3300";
 const COMMANDS: readonly string[] = [
@@ -91,25 +91,43 @@ Deno.test(
     assert.equal(response.status, 307);
 
     Deno.kill(second.pid, "SIGSTOP");
-    assert.deepEqual(await textExchange(first.port, ["SET {a} 1", "SET {b} 1", "SET {a} 2"]), [
-      "OK",
-      "ERROR: the proxied command timed out, so its outcome is unknown",
-    ]);
+    const unknown = "ERROR: the proxied command timed out, so its outcome is unknown";
+    const writes = ["SET {a} 1", "SET {b} 1", "SET {b} 2", "SET {a} 2"];
+    assert.deepEqual(await textExchange(first.port, writes), ["OK", unknown, unknown]);
     assert.equal(await ask(first, "GET", "{a}"), "1");
   },
 );
 
+for (const [release, commit] of Object.entries(RELEASES)) {
+  Deno.test(
+    `a group of release ${release} answers forwarded text commands`,
+    needsAll(needs("nats-server"), needsCommit(commit)),
+    async () => {
+      await using cluster = await NodeGroup.start();
+      cluster.mainPath = extractCommit(commit, cluster.nats.directory);
+      const first = await cluster.primary([await cluster.add()]);
+      await cluster.primary([await cluster.add("--cluster-group", "2")]);
+      cluster.mainPath = null;
+      const upgraded = await cluster.add();
+      await giveSlot(cluster, first);
+      await assertAsOneServer([upgraded]);
+      const waits = ["SET {a} 1", "WAIT 1 0", "SET {b} 1", "WAIT 1 50"];
+      assert.deepEqual(await textExchange(upgraded.port, waits), ["OK", "1", "OK", "0"]);
+    },
+  );
+}
+
 Deno.test(
-  "a group of release 0.7.0 answers forwarded text commands",
-  needsAll(needs("nats-server"), needsCommit(RELEASE_0_7_0)),
+  "a primary answers the text commands that release 0.8.0 forwards",
+  needsAll(needs("nats-server"), needsCommit(RELEASES["0.8.0"])),
   async () => {
     await using cluster = await NodeGroup.start();
-    cluster.mainPath = extractCommit(RELEASE_0_7_0, cluster.nats.directory);
-    const first = await cluster.primary([await cluster.add()]);
-    await cluster.primary([await cluster.add("--cluster-group", "2")]);
+    cluster.mainPath = extractCommit(RELEASES["0.8.0"], cluster.nats.directory);
+    const [first, second] = await cluster.addPair();
     cluster.mainPath = null;
     const upgraded = await cluster.add();
-    await giveSlot(cluster, first);
-    await assertAsOneServer([upgraded]);
+    await untilReply(upgraded, /^\+OK$|send CLUSTER FAILOVER to a replica/, "CLUSTER", "FAILOVER");
+    for (const node of [first, second]) await untilReply(node, /^slave/, "ROLE");
+    await assertAsOneServer([second]);
   },
 );

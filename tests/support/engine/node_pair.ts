@@ -7,6 +7,7 @@ import {
   createClusterMemory,
   type GroupOfSlots,
   NODE_PRIMARY,
+  type RingEnd,
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
 import { NodeInboxes } from "../../../src/process/node_inboxes.ts";
@@ -19,7 +20,12 @@ export const isOfFirst = (slot: number): boolean => slot < SLOTS / 2;
 export class LocalPubSub implements PubSub {
   readonly #listeners: [RegExp, (subject: string, bytes: Uint8Array) => void][] = [];
 
+  /** Sees the topic of each message between nodes, at its last chunk. False loses the message. */
+  carries: (topic: number) => boolean = () => true;
+
   publish(subject: string, bytes: Uint8Array): void {
+    const [topic, , chunksLeft] = new Int32Array(bytes.slice(0, 12).buffer);
+    if (chunksLeft === 0 && !this.carries(topic)) return;
     for (const [pattern, take] of this.#listeners) if (pattern.test(subject)) take(subject, bytes);
   }
 
@@ -30,8 +36,8 @@ export class LocalPubSub implements PubSub {
 }
 
 /** Creates the shared state of the primary of group 1 or 2, at `10.0.0.<group>:7001`. */
-export function createBoard(group: number): SharedClusterState {
-  const clusterState = new SharedClusterState(createClusterMemory());
+export function createBoard(group: number, ring: RingEnd | null = null): SharedClusterState {
+  const clusterState = new SharedClusterState(createClusterMemory(), ring);
   const groups: GroupOfSlots[] = [1, 2].map((number) => ({
     number,
     slots: rangesOf((slot) => isOfFirst(slot) === (number === 1)),
@@ -41,6 +47,7 @@ export function createBoard(group: number): SharedClusterState {
       role: "primary",
       health: "alive",
       takesUsers: true,
+      inbox: `n${number}`,
       sequence: 1,
       epoch: 1,
     }],
@@ -64,9 +71,9 @@ export function createBoard(group: number): SharedClusterState {
 }
 
 /** Connects a worker, which was created with the shared state of `group`, to the other node. */
-export function connectNode(path: EnginePath, group: number, pubSub: PubSub): void {
+export function connectNode(path: EnginePath, group: number, pubSub: PubSub): MessageRelay {
   const inboxes = new NodeInboxes(path.nodeInboxes, null, turn);
-  new MessageRelay({
+  const relay = new MessageRelay({
     pubSub,
     root: "mayfly.test",
     node: `n${group}`,
@@ -79,4 +86,5 @@ export function connectNode(path: EnginePath, group: number, pubSub: PubSub): vo
   path.link!.serve(path.engine, null, (error) => {
     throw error;
   });
+  return relay;
 }

@@ -140,6 +140,8 @@ function session(id: number, changed: Partial<Session> = {}): TestSession {
     readMode: 0,
     readDeadlineMs: 0,
     pastWaits: null,
+    hasWritten: false,
+    forwardedReplies: null,
     killed: 0,
     kill() {
       this.killed++;

@@ -10,7 +10,7 @@ Deno.test("RemoteGroup pauses between values that are slow to encode", async () 
   const services = {
     config: { clusterForward: "yes" },
     settings: {},
-    cluster: { facts: { groups: [{ number: 1, members }] } },
+    cluster: { membersOf: () => members },
     shardGroups: { send: () => Promise.resolve(new TextEncoder().encode("-ERR\r\n")) },
   };
   const parts = {

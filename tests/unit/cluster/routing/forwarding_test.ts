@@ -5,41 +5,10 @@ import { HELD } from "../../../../src/process/slot_routes.ts";
 import { NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
 import { plain } from "../../../support/clients/reply_parser.ts";
 import { EngineClient } from "../../../support/engine/engine_client.ts";
-import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { createPair, keysOf, send } from "../../../support/engine/forwarding_pair.ts";
+import { isOfFirst, turn } from "../../../support/engine/node_pair.ts";
 import { ParkingClient } from "../../../support/engine/parking_client.ts";
-import {
-  connectNode,
-  createBoard,
-  isOfFirst,
-  LocalPubSub,
-  turn,
-} from "../../../support/engine/node_pair.ts";
 import { until } from "../../../support/polling.ts";
-
-function createPair(...flags: string[]) {
-  const pubSub = new LocalPubSub();
-  return [1, 2].map((group) => {
-    const clusterState = createBoard(group),
-      path = new EnginePath(null, flags, { cluster: clusterState });
-    connectNode(path, group, pubSub);
-    return {
-      path,
-      link: path.link!,
-      clusterState,
-      ask: (line: string) => path.lateReplies(`${line}\r\n`),
-    };
-  });
-}
-
-/** Names of keys, the first for the first group. */
-function keysOf(count: number): string[] {
-  const keys: string[] = [];
-  for (let i = 0; keys.length < count; i++) {
-    const isFirst = isOfFirst(slotOf(new TextEncoder().encode(`k${i}`)));
-    if (isFirst === (keys.length % 2 === 0)) keys.push(`k${i}`);
-  }
-  return keys;
-}
 
 Deno.test("with --cluster-forward yes a node proxies commands to their owners", async () => {
   const [{ ask }, other] = createPair("--cluster-forward", "yes"), [a, b, c, d] = keysOf(4);
@@ -78,11 +47,6 @@ Deno.test("without forwarding clients are redirected, and DELPREFIX reaches all 
   assert.equal(await first.ask("delprefix k"), ":2\r\n");
   assert.equal(await second.ask("dbsize"), ":0\r\n");
 });
-
-/** Sends requests with their own line endings, which select the protocol. */
-function send({ path }: { path: EnginePath }, ...lines: string[]): Promise<string> {
-  return path.allReplies(new TextEncoder().encode(lines.join("")));
-}
 
 Deno.test("--cluster-forward decides for each request by its protocol", async () => {
   const [, key] = keysOf(2);

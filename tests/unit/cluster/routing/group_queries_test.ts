@@ -2,7 +2,8 @@
 // Queries over two shard groups: their results, what they transfer, transactions and timeouts.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";
-import { errorReply } from "../../../../src/cluster/routing/command_server.ts";
+import { encodeBatchReply } from "../../../../src/cluster/command_batch.ts";
+import { INTERRUPTED } from "../../../../src/cluster/routing/forwarding_errors.ts";
 import { NodeRequests } from "../../../../src/cluster/routing/node_requests.ts";
 import { FORWARD_ANSWER_MS } from "../../../../src/limits.ts";
 import { BUDGET } from "../../../../src/search/memory/index_memory.ts";
@@ -187,9 +188,8 @@ Deno.test("a script reads a cursor, unless that would have to wait for other gro
 Deno.test("a slow read is a timeout, and only a write has an unknown outcome", async () => {
   using clock = new SkippingClock();
   const { ask } = NodeRequests.prototype, client = new EngineClient(first.path.engine);
-  const cancelled = "ERR the replication log failed during the command, so its outcome is unknown";
   try {
-    for (const reply of [errorReply(cancelled), null]) {
+    for (const reply of [encodeBatchReply({ epoch: 1, replies: [INTERRUPTED] }), null]) {
       NodeRequests.prototype.ask = () => (clock.skip(FORWARD_ANSWER_MS), Promise.resolve(reply));
       for (const read of ["FT.AGGREGATE i *", "GET k{a}"]) {
         assert.match(`${await askAll(client, read)}`, /^-ERR Timeout limit was reached/);

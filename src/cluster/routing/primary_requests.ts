@@ -1,0 +1,103 @@
+// One attempt to run commands on the primary of a shard group. It decides which may be sent again.
+//
+// A write is repeated only after a refusal. The refusal is conclusive, because a batch goes to one
+// node. A primary up to 0.8.0 takes no batches, and gets single commands at its group's address.
+import { FORWARD_ANSWER_MS, FORWARD_WRITE_MS } from "../../limits.ts";
+import {
+  isLeading,
+  type MemberFacts,
+  type SharedClusterState,
+} from "../../process/shared_cluster_state.ts";
+import type { LeaseHolders } from "../../session.ts";
+import { type BatchReply, decodeBatchReply, encodeBatch, NO_EPOCH } from "../command_batch.ts";
+import type { ForwardedCommand } from "./forwarded_command.ts";
+import {
+  errorReply,
+  isError,
+  isInterrupted,
+  isRefusal,
+  NO_ANSWER,
+  NOT_SERVED,
+} from "./forwarding_errors.ts";
+import type { NodeRequests } from "./node_requests.ts";
+
+/** What the commands of one attempt have in common. */
+export interface AttemptOptions {
+  readonly level: number;
+  readonly database: number;
+  readonly holders: LeaseHolders;
+  /** From this time on, an attempt that fails returns an error. */
+  readonly endsAtMs: number;
+}
+
+/** The replies of the first commands. The others must be sent again. */
+export interface Attempt extends BatchReply {
+  /** Whether the replies come from the primary, and not from a failure to reach it. */
+  readonly isAnswered: boolean;
+}
+
+export class PrimaryRequests {
+  readonly #requests: NodeRequests;
+  readonly #cluster: SharedClusterState;
+
+  constructor(requests: NodeRequests, cluster: SharedClusterState) {
+    this.#requests = requests;
+    this.#cluster = cluster;
+  }
+
+  /** Returns the member that takes the group's commands now. During a switch-over, none does. */
+  primaryOf(group: number): MemberFacts | undefined {
+    return this.#cluster.membersOf(group).find((each) => isLeading(each) && !each.isSwitching);
+  }
+
+  /** Several commands need a primary that has an `inbox`. */
+  async attempt(
+    group: number,
+    commands: readonly ForwardedCommand[],
+    { level, database, holders, endsAtMs }: AttemptOptions,
+  ): Promise<Attempt> {
+    const failed = (error: Uint8Array): Attempt =>
+      unanswered(performance.now() >= endsAtMs ? [error] : []);
+    const primary = this.primaryOf(group);
+    if (primary === undefined) return failed(NOT_SERVED);
+    const { inbox, epoch } = primary;
+    const isReplaced = (): boolean =>
+      this.#cluster.membersOf(group).some((each) => isLeading(each) && each.epoch > epoch);
+    const lastWrite = commands.findLastIndex(({ isRead }) => !isRead);
+    const isRead = lastWrite < 0;
+    const each = commands.map((command) => ({ group, level, database, holders, ...command }));
+    const message = await this.#requests.ask(
+      inbox === undefined ? each[0] : { group, level, database, args: encodeBatch(each) },
+      {
+        timeoutMs: isRead ? FORWARD_ANSWER_MS : FORWARD_WRITE_MS,
+        // An older primary cannot confirm that a write is still running.
+        kind: isRead ? "read" : inbox === undefined ? undefined : "write",
+        inbox,
+        isReplaced,
+      },
+    );
+    if (message === null) {
+      return isRead ? failed(timedOut(group)) : unanswered(commands.map(() => NO_ANSWER));
+    }
+    const isScript = commands[0].isScript === true;
+    if (inbox === undefined ? isRefusal(message, isScript) : isError(message)) {
+      return failed(message);
+    }
+    const answer = inbox === undefined
+      ? { epoch: isReplaced() ? NO_EPOCH : epoch, replies: [message] }
+      : decodeBatchReply(message);
+    // An interrupted read is repeated, unless it would then see a later write.
+    const repeated = answer.replies.findIndex((reply, i) => i > lastWrite && isInterrupted(reply));
+    if (repeated === 0) return failed(timedOut(group));
+    if (repeated > 0) answer.replies.length = repeated;
+    return { ...answer, isAnswered: true };
+  }
+}
+
+function unanswered(replies: Uint8Array[]): Attempt {
+  return { epoch: NO_EPOCH, replies, isAnswered: false };
+}
+
+function timedOut(group: number): Uint8Array {
+  return errorReply(`ERR Timeout limit was reached: shard group ${group} has not answered`);
+}
