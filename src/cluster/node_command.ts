@@ -9,6 +9,8 @@
 //   reply     RESP3, or RESP2 if it was asked for
 //
 // A worker that sends to one node puts that node's ID first, which the cluster thread then replaces.
+import { joinBytes } from "../bytes/piecewise_bytes.ts";
+
 const NODE_BYTES = 40;
 const WORKER_AT = 40;
 const REQUEST_NUMBER_AT = 44;
@@ -80,12 +82,9 @@ export function groupOf(bytes: Uint8Array): number {
   return viewOf(bytes).getInt32(GROUP_AT, true);
 }
 
-/** Prefixes a reply with the return address of its request. */
-export function encodeReply(request: Uint8Array, reply: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(REPLY_AT + reply.length);
-  bytes.set(request.subarray(0, REPLY_AT));
-  bytes.set(reply, REPLY_AT);
-  return bytes;
+/** Joins the parts of a reply, after the return address of its request. */
+export function encodeReply(request: Uint8Array, parts: readonly Uint8Array[]): Uint8Array {
+  return joinBytes([returnAddressOf(request), ...parts]);
 }
 
 /** Returns the part of a request or reply that identifies the request. */

@@ -117,7 +117,7 @@ export class MessageRelay {
     this.#running.set(key, nowMs);
     if (await this.#deliverCommand(command)) return;
     this.#running.delete(key);
-    this.#transport.send(from, NODE_TOPIC.answer, encodeReply(command, OVERLOADED));
+    this.#transport.send(from, NODE_TOPIC.answer, encodeReply(command, [OVERLOADED]));
   }
 
   #deliverCommand(command: Uint8Array): Promise<boolean> {

@@ -14,7 +14,7 @@ import { inProcessChunks } from "../../server/chunk_pool.ts";
 import { type AnswerGate, CommandRunner } from "../../server/command_runner.ts";
 import { HttpSession } from "../../server/http/http_session.ts";
 import { type LeaseHolders, READ_NO_WAIT } from "../../session.ts";
-import { BATCH_BYTES_MAX } from "../command_batch.ts";
+import { BATCH_BYTES_MAX, type BatchedCommand } from "../command_batch.ts";
 import type { NodeCommand } from "../node_command.ts";
 import { splitUserPrefix } from "./forwarded_user.ts";
 import { errorReply, INTERRUPTED, isRefusal, NOT_SERVED } from "./forwarding_errors.ts";
@@ -69,10 +69,11 @@ export class BatchRunner {
     this.#runner = new CommandRunner({ engine, replyBytesMax, gate, fail });
   }
 
-  /** Runs one command or more, which share their level, database and holders. */
-  async run(commands: readonly NodeCommand[]): Promise<BatchResult> {
+  async run(
+    { level, database, holders }: NodeCommand,
+    commands: readonly BatchedCommand[],
+  ): Promise<BatchResult> {
     const { services, clock } = this.#engine;
-    const { level, database, holders } = commands[0];
     const session = new NodeSession(services.settings, READ_NO_WAIT, true, "", "", clock.nowMs());
     session.select(database).consistency = new ConsistencyChoice(level);
     if (holders !== undefined) session.holders = holders;
@@ -95,7 +96,7 @@ export class BatchRunner {
 
   async #runAll(
     session: NodeSession,
-    commands: readonly NodeCommand[],
+    commands: readonly BatchedCommand[],
     writer: RespWriter,
   ): Promise<BatchResult> {
     const { services } = this.#engine;
@@ -134,7 +135,7 @@ export class BatchRunner {
     return { replies: replies.map((reply, i) => isCommitted[i] ? reply : INTERRUPTED), refusal };
   }
 
-  #start(session: NodeSession, request: NodeCommand, writer: RespWriter): Promise<void> | null {
+  #start(session: NodeSession, request: BatchedCommand, writer: RespWriter): Promise<void> | null {
     const { permissions, command } = splitUserPrefix(this.#engine.services.users, request.args);
     session.isGlide = request.isGlide === true;
     session.protocolVersion = request.isResp2 === true ? 2 : 3;

@@ -41,7 +41,7 @@ export class CommandServer {
   #receive(request: Uint8Array): void {
     const command = decodeCommand(request);
     if (isEntryRequest(command.args)) {
-      void this.#answer(request, this.#entries.answer(command.args, command.level));
+      void this.#answer(request, Promise.all([this.#entries.answer(command.args, command.level)]));
       return;
     }
     const answered = this.#answer(request, this.#run(command));
@@ -49,17 +49,18 @@ export class CommandServer {
     void answered.then(() => this.#unanswered.delete(answered));
   }
 
-  async #answer(request: Uint8Array, reply: Promise<Uint8Array>): Promise<void> {
+  async #answer(request: Uint8Array, reply: Promise<Uint8Array[]>): Promise<void> {
     const answer = encodeReply(request, await reply);
     await this.#inboxes.send(this.#inboxes.cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS);
   }
 
-  async #run(command: NodeCommand): Promise<Uint8Array> {
+  /** Returns the parts of the reply. */
+  async #run(command: NodeCommand): Promise<Uint8Array[]> {
     const batch = decodeBatch(command.args);
     const epoch = this.#epoch;
-    const { replies, refusal } = await this.#batches.run(batch ?? [command]);
-    if (replies.length === 0) return refusal!;
-    if (batch === null) return replies[0];
+    const { replies, refusal } = await this.#batches.run(command, batch ?? [command]);
+    if (replies.length === 0) return [refusal!];
+    if (batch === null) return replies;
     return encodeBatchReply({ epoch: epoch === this.#epoch ? epoch : NO_EPOCH, replies });
   }
 

@@ -4,12 +4,12 @@ import { slotOf } from "../../bytes/slots.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { findArguments } from "../../protocol/key_spec.ts";
-import type { NodeCommand } from "../node_command.ts";
+import type { BatchedCommand } from "../command_batch.ts";
 import { userPrefix } from "./forwarded_user.ts";
 
 const encoder = new TextEncoder();
 
-export interface ForwardedCommand extends Pick<NodeCommand, "args" | "isGlide" | "isResp2"> {
+export interface ForwardedCommand extends BatchedCommand {
   /** Whether the command may be repeated if it gets no reply. */
   readonly isRead: boolean;
   readonly isScript?: boolean;

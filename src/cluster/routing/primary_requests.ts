@@ -65,9 +65,9 @@ export class PrimaryRequests {
       this.#cluster.membersOf(group).some((each) => isLeading(each) && each.epoch > epoch);
     const lastWrite = commands.findLastIndex(({ isRead }) => !isRead);
     const isRead = lastWrite < 0;
-    const each = commands.map((command) => ({ group, level, database, holders, ...command }));
+    const contents = inbox === undefined ? commands[0] : { args: encodeBatch(commands) };
     const message = await this.#requests.ask(
-      inbox === undefined ? each[0] : { group, level, database, args: encodeBatch(each) },
+      { group, level, database, holders, ...contents },
       {
         timeoutMs: isRead ? FORWARD_ANSWER_MS : FORWARD_WRITE_MS,
         // An older primary cannot confirm that a write is still running.

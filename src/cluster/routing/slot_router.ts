@@ -16,11 +16,7 @@ import {
   UNBLOCKING,
 } from "../../engine/entry_path.ts";
 import type { Access, BlockedClientList, Decision, Pipeline, Router } from "../../engine/router.ts";
-import {
-  isLeading,
-  NODE_PRIMARY,
-  type SharedClusterState,
-} from "../../process/shared_cluster_state.ts";
+import { NODE_PRIMARY, type SharedClusterState } from "../../process/shared_cluster_state.ts";
 import { HELD, NO_GROUP, type SlotRoutes } from "../../process/slot_routes.ts";
 import { findArguments, type Invocation } from "../../protocol/key_spec.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
@@ -167,7 +163,7 @@ export class SlotRouter implements Router {
     return access === "read" && needsPrimary ? owner : NO_GROUP;
   }
 
-  /** Forwards a replica's read that must see its client's writes, if the group has a primary. */
+  /** Forwards a replica's read that must see its client's writes, unless the group is down. */
   #readOwnWrites(
     c: CommandContext,
     command: Command,
@@ -178,8 +174,8 @@ export class SlotRouter implements Router {
   ): Decision {
     if (access !== "read" || path !== FROM_CLIENT) return null;
     if (!this.#forwarder.followsOwnWrite(c, command)) return null;
-    const isServed = this.#cluster.membersOf(this.#slots.ownGroup).some(isLeading);
-    return isServed ? this.#forward(c, command, access, slot, pipeline) : null;
+    const isAvailable = this.#isAvailable(this.#slots.ownGroup);
+    return isAvailable ? this.#forward(c, command, access, slot, pipeline) : null;
   }
 
   /** Whether the group has a primary, or a replica that is ready to take over. */

@@ -172,13 +172,13 @@ export class LocalNode {
     );
     if (cluster.pubSub !== null) {
       indexReplicatedChanges(store, this.path.searches.memory!.memory);
-      connectNode(this.path, group, cluster.pubSub);
+      connectNode(this.path, group, cluster.pubSub, `n${index}`);
     }
     let files = 0;
     const { users } = this.path.engine.services;
     const locks = new LockQueue(store);
     this.node = new Node({
-      node: `${index}`,
+      node: `n${index}`,
       id: `${index}`,
       address: `10.0.0.1:${7001 + index}`,
       http: null,

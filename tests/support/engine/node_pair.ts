@@ -71,12 +71,17 @@ export function createBoard(group: number, ring: RingEnd | null = null): SharedC
 }
 
 /** Connects a worker, which was created with the shared state of `group`, to the other node. */
-export function connectNode(path: EnginePath, group: number, pubSub: PubSub): MessageRelay {
+export function connectNode(
+  path: EnginePath,
+  group: number,
+  pubSub: PubSub,
+  node = `n${group}`,
+): MessageRelay {
   const inboxes = new NodeInboxes(path.nodeInboxes, null, turn);
   const relay = new MessageRelay({
     pubSub,
     root: "mayfly.test",
-    node: `n${group}`,
+    node,
     group,
     chunkBytesMax: 1000,
     inboxes,

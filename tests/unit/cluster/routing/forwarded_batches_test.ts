@@ -63,6 +63,9 @@ Deno.test("a replica sends its writes together, and its reads only for a text cl
   assert.deepEqual([inline, requests()], ["+OK\r\n:2\r\n$-1\r\n:1\r\n", 2]);
   const text = await send(replica, ...lines.map((line) => `${line}\n`));
   assert.deepEqual([text, requests()], ["OK\n2\n2\nOK\n", 1]);
+  changeOwner(replica, { role: "replica" });
+  setTimeout(() => changeOwner(replica, { role: "primary" }), 0);
+  assert.equal(await send(replica, `GET ${REMOTE}\n`), "2\n", "during a failover");
 });
 
 Deno.test("a primary that announces no inbox gets one command at a time", async () => {

@@ -2,6 +2,7 @@
 // Queries over two shard groups: their results, what they transfer, transactions and timeouts.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";
+import { joinBytes } from "../../../../src/bytes/piecewise_bytes.ts";
 import { encodeBatchReply } from "../../../../src/cluster/command_batch.ts";
 import { INTERRUPTED } from "../../../../src/cluster/routing/forwarding_errors.ts";
 import { NodeRequests } from "../../../../src/cluster/routing/node_requests.ts";
@@ -189,7 +190,7 @@ Deno.test("a slow read is a timeout, and only a write has an unknown outcome", a
   using clock = new SkippingClock();
   const { ask } = NodeRequests.prototype, client = new EngineClient(first.path.engine);
   try {
-    for (const reply of [encodeBatchReply({ epoch: 1, replies: [INTERRUPTED] }), null]) {
+    for (const reply of [joinBytes(encodeBatchReply({ epoch: 1, replies: [INTERRUPTED] })), null]) {
       NodeRequests.prototype.ask = () => (clock.skip(FORWARD_ANSWER_MS), Promise.resolve(reply));
       for (const read of ["FT.AGGREGATE i *", "GET k{a}"]) {
         assert.match(`${await askAll(client, read)}`, /^-ERR Timeout limit was reached/);
