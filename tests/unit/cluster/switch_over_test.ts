@@ -86,7 +86,7 @@ async function olderPeer(): Promise<void> {
   const older = /^ERR the node at 10.0.0.1:700. runs an older version.*upgrade it first$/;
   for (const isForced of [false, true]) assert.match((await promote(replica, isForced))!, older);
   assert.match((await replica.node.switchOver.request(1))!, older);
-  const request = { primary: `${cluster.nodes.indexOf(primary)}` };
+  const request = { primary: `n${cluster.nodes.indexOf(primary)}` };
   assert.match((await primary.node.switchOver.answer(request))!.error!, older);
   assert.ok(isPrimary(primary));
   await works(nodes);
@@ -125,7 +125,7 @@ async function lateHeartbeat(earlier: Partial<Heartbeat>): Promise<void> {
   await until("a heartbeat", () => last);
   cluster.carry = (heartbeat) => heartbeat.role === "replica" ? null : heartbeat;
   primary.node.onHeartbeat({ ...last!, ...earlier });
-  const request = { primary: `${cluster.nodes.indexOf(primary)}`, to: last!.node };
+  const request = { primary: `n${cluster.nodes.indexOf(primary)}`, to: last!.node };
   const answer = primary.node.switchOver.answer(request);
   cluster.carry = (heartbeat) => heartbeat;
   primary.node.onHeartbeat(last!);
