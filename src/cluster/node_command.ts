@@ -9,8 +9,6 @@
 //   reply     RESP3, or RESP2 if it was asked for
 //
 // A worker that sends to one node puts that node's ID first, which the cluster thread then replaces.
-import { joinBytes } from "../bytes/piecewise_bytes.ts";
-
 const NODE_BYTES = 40;
 const WORKER_AT = 40;
 const REQUEST_NUMBER_AT = 44;
@@ -80,11 +78,6 @@ export function decodeCommand(bytes: Uint8Array): NodeCommand {
 
 export function groupOf(bytes: Uint8Array): number {
   return viewOf(bytes).getInt32(GROUP_AT, true);
-}
-
-/** Joins the parts of a reply, after the return address of its request. */
-export function encodeReply(request: Uint8Array, parts: readonly Uint8Array[]): Uint8Array {
-  return joinBytes([returnAddressOf(request), ...parts]);
 }
 
 /** Returns the part of a request or reply that identifies the request. */

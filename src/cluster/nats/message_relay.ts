@@ -1,18 +1,12 @@
 // Relays Pub/Sub messages and forwarded commands between this node's workers and other nodes.
 import { latin1 } from "../../bytes/latin1.ts";
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import {
   FORWARD_WRITE_MS,
   NODE_DELIVERY_MS,
   NODE_MESSAGES_WAITING_BYTES_MAX,
 } from "../../limits.ts";
-import {
-  encodeReply,
-  groupOf,
-  nodeOf,
-  returnAddressOf,
-  setNode,
-  workerOf,
-} from "../node_command.ts";
+import { groupOf, nodeOf, returnAddressOf, setNode, workerOf } from "../node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 import { MessageTransport, type PubSub } from "./message_transport.ts";
 
@@ -117,7 +111,8 @@ export class MessageRelay {
     this.#running.set(key, nowMs);
     if (await this.#deliverCommand(command)) return;
     this.#running.delete(key);
-    this.#transport.send(from, NODE_TOPIC.answer, encodeReply(command, [OVERLOADED]));
+    const refusal = joinBytes([returnAddressOf(command), OVERLOADED]);
+    this.#transport.send(from, NODE_TOPIC.answer, refusal);
   }
 
   #deliverCommand(command: Uint8Array): Promise<boolean> {

@@ -1,11 +1,12 @@
 // Answers the requests that other nodes send to this one: commands, batches and the proxy's tasks.
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { NODE_DELIVERY_MS } from "../../limits.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 import type { AnswerGate } from "../../server/command_runner.ts";
 import { isEntryRequest } from "../../server/entries/entry_messages.ts";
 import { decodeBatch, encodeBatchReply, NO_EPOCH } from "../command_batch.ts";
-import { decodeCommand, encodeReply, type NodeCommand } from "../node_command.ts";
+import { decodeCommand, type NodeCommand, returnAddressOf } from "../node_command.ts";
 import { BatchRunner } from "./batch_runner.ts";
 import { EntryServer } from "./entry_server.ts";
 
@@ -50,7 +51,7 @@ export class CommandServer {
   }
 
   async #answer(request: Uint8Array, reply: Promise<Uint8Array[]>): Promise<void> {
-    const answer = encodeReply(request, await reply);
+    const answer = joinBytes([returnAddressOf(request), ...await reply]);
     await this.#inboxes.send(this.#inboxes.cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS);
   }
 
