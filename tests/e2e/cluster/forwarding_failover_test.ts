@@ -1,9 +1,10 @@
 // suite: long
-// Forwarded pipelines between real nodes: their commits, WAIT, and an owner that stops.
+// Forwarded pipelines between real nodes: their commits, WAIT, and an owner that stops or is lost.
 import assert from "node:assert/strict";
+import { FORWARD_WRITE_MS } from "../../../src/limits.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { textExchange } from "../../support/clients/text_exchange.ts";
-import { needs } from "../../support/needs.ts";
+import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { openStreams } from "../../support/servers/nats_servers.ts";
 import { ask, NodeGroup, untilReply, WAIT_MS } from "../../support/servers/node_group.ts";
@@ -101,3 +102,25 @@ Deno.test("WAIT follows a forwarded write", needs("nats-server"), async () => {
   assert.match(`${plain(await uncommitted.command("WAIT", "0", "0"))}`, /may be lost/);
   assert.equal(plain(await committed.command("WAIT", "1", "50")), 0);
 });
+
+Deno.test(
+  "a write that is lost with a connection to NATS does not wait for its timeout",
+  needsAll(needs("nats-server"), needsUnix("SIGSTOP")),
+  async () => {
+    await using cluster = await NodeGroup.start();
+    const owner = await cluster.primary([await cluster.add(...FLAGS)]);
+    const other = await cluster.add(...FLAGS, "--cluster-group", "2");
+    await untilReply(other, /^\+OK$/, "SET", "ready", "1");
+    await using streams = await openStreams(cluster.urls);
+    const messages = streams.connection.subscribe(">");
+    await streams.connection.flush();
+    Deno.kill(owner.pid, "SIGSTOP");
+    const sentAtMs = performance.now();
+    const replies = textExchange(other.port, ["INCR n"]);
+    for await (const message of messages) if (message.string().includes("INCR")) break;
+    await cluster.nats.kill();
+    await cluster.nats.launch();
+    assert.match(`${await replies}`, /outcome is unknown/);
+    assert.ok(performance.now() - sentAtMs < FORWARD_WRITE_MS);
+  },
+);

@@ -6,6 +6,7 @@ import type { Config } from "../../../src/config/config.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { NatsServers } from "../../support/servers/nats_servers.ts";
+import { NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 
 /** Each connection tries the servers in random order. */
 const CONNECTIONS = 12;
@@ -61,4 +62,15 @@ Deno.test("connectNats() later uses a server that was down at the start", {
     assert.equal(connection.getServers().length, 2);
     await connection.close();
   }
+});
+
+Deno.test("an account need not read NATS's announcements", needs("nats-server"), async () => {
+  const user = '{ user: a, password: a, permissions: { subscribe: { deny: "$JS.EVENT.>" } } }';
+  const other = `authorization { users: [${user}] }\nno_auth_user: a`;
+  await using cluster = await NodeGroup.start({ other });
+  const node = await cluster.add();
+  const natsLog = (): string => Deno.readTextFileSync(`${cluster.nats.directory}/0.log`);
+  await until("NATS denies the subscription", () => /Violation.*LEADER_ELECTED/.test(natsLog()));
+  await untilReply(node, /^\+OK$/, "SET", "key", "1");
+  assert.doesNotMatch(node.output().stderr, /LEADER_ELECTED/);
 });
