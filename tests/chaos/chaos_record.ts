@@ -33,6 +33,7 @@ const LEVELS = ["QUORUM", "QUORUM", "QUORUM", "STRONG", "STRONG", "STRONG", "ALL
 
 const below = (count: number) => Math.floor(Math.random() * count);
 const tagOf = (number: number) => `{${number % TAGS}}`;
+export const HASH_TAGS: readonly string[] = Array.from({ length: TAGS }, (_, i) => tagOf(i));
 const at = (level: string) => ["CLIENT", "CONSISTENCY", "NEXT", level];
 
 export class ChaosRecord {

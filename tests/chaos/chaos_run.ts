@@ -3,7 +3,8 @@ import { pause } from "./chaos_client.ts";
 import { ChaosCluster, type ClusterShape } from "./chaos_cluster.ts";
 import { type FaultKind, FAULTS, upgradeSteps } from "./chaos_faults.ts";
 import { ChaosModel } from "./chaos_model.ts";
-import { ChaosRecord } from "./chaos_record.ts";
+import { ChaosRecord, HASH_TAGS } from "./chaos_record.ts";
+import { ForwardingClients, type OutcomeCounts } from "./forwarding_clients.ts";
 import { gapBetween, type WriteGap } from "./write_gaps.ts";
 import { ROOT } from "../../tools/build/runtime_flags.ts";
 import { checkoutEntry } from "../../tools/build/server_entry.ts";
@@ -20,8 +21,16 @@ export interface ChaosOptions extends ClusterShape {
    * A checkout of an earlier version. The nodes start with it, and are upgraded before the faults.
    */
   readonly upgradeFrom?: string | undefined;
-  /** `violations` has the differences and returned keys so far. */
-  onStep(kind: string, gap: WriteGap, violations: readonly string[]): void;
+  /**
+   * `violations` has the differences and returned keys so far. `forwarded` counts the commands of
+   * the forwarding clients in this step.
+   */
+  onStep(
+    kind: string,
+    gap: WriteGap,
+    violations: readonly string[],
+    forwarded: OutcomeCounts,
+  ): void;
 }
 
 export interface Check {
@@ -41,6 +50,7 @@ export async function runChaos(
   const cluster = new ChaosCluster(processes, options),
     record = new ChaosRecord(cluster.ports, restMs);
   const model = new ChaosModel(cluster.ports, cluster.modelPort, 4 * restMs);
+  const forwarding = new ForwardingClients(cluster.ports, HASH_TAGS, restMs / 2);
   const compare = async () => {
     const { promise: late, reject } = Promise.withResolvers<never>();
     const timer = setTimeout(() => reject(new Error("the comparison hangs")), COMPARISON_MS_MAX);
@@ -55,7 +65,7 @@ export async function runChaos(
     await pause(SETTLE_MS);
     await compare();
     const gap = gapBetween(...record.longestGap(beganMs), cluster.elections());
-    onStep(kind, gap, [...model.differences, ...record.returned]);
+    onStep(kind, gap, [...model.differences, ...record.returned], forwarding.takeCounts());
   };
   const injectAll = async () => {
     await record.untilWritten();
@@ -72,11 +82,12 @@ export async function runChaos(
     // Building a bundle blocks this thread, and with it the links between the nodes and NATS.
     if (upgradeFrom !== undefined) checkoutEntry(options.checkout ?? ROOT);
     await cluster.start(upgradeFrom);
-    clients = Promise.all([record.run(), model.run()]);
+    clients = Promise.all([record.run(), model.run(), forwarding.run()]);
     // A client that fails ends the run.
     await Promise.race([clients, injectAll()]);
     record.end();
     model.end();
+    forwarding.end();
     await clients;
     return [
       {
@@ -105,10 +116,12 @@ export async function runChaos(
           trustsClocks: !isStrong,
         };
       }),
+      ...forwarding.checks(),
     ];
   } finally {
     record.end();
     model.end();
+    forwarding.end();
     clients.catch(() => {});
     cluster.close();
   }

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import type { Reply } from "../../src/cli/client/connection.ts";
 import { type ClusterProcesses, LOGS } from "../../tools/cluster/cluster_processes.ts";
 import { ChaosClient, connectionTo, pause, REFUSED, slotOfKey, UNKNOWN } from "./chaos_client.ts";
+import type { Check } from "./chaos_run.ts";
+import { ForwardingClients, type OutcomeCounts } from "./forwarding_clients.ts";
 
 const FLAGS = ["--maxmemory", "1gb", "--workers", "2"];
 const REPLY_MS_MAX = 120_000;
@@ -11,6 +13,9 @@ const SLOW_SCRIPT = "while redis.call('EXISTS', KEYS[1]) == 1 do end";
 const FIELDS_PER_COMMAND = 10_000;
 /** The hash tag of the keys that migrate back and forth. */
 const MOVING = "{moving}";
+/** The hash tags of the forwarding clients' lists, which no job flushes. */
+const LIST_TAGS = [MOVING, "{0}", "{1}", "{2}", "{3}"];
+const FORWARDING_REST_MS = 10;
 
 export interface WorkOptions {
   readonly portBase: number;
@@ -26,8 +31,11 @@ export interface WorkOptions {
 export interface WorkResult {
   readonly rounds: Readonly<Record<string, number>>;
   readonly failovers: number;
-  /** Wrong results, errors and lost connections. */
+  /** The jobs' wrong results, errors and lost connections, and each check that has failed. */
   readonly failures: readonly string[];
+  /** The outcomes and checks of the forwarding clients. */
+  readonly forwarded: OutcomeCounts;
+  readonly checks: readonly Check[];
 }
 
 /** Sends a pipeline to the primary that has the key, and returns the last reply. */
@@ -142,7 +150,8 @@ export async function runHardWork(
   const endMs = performance.now() + seconds * 1000;
   const rounds: Record<string, number> = {};
   const failures: string[] = [];
-  await Promise.all(
+  const forwarding = new ForwardingClients(ports, LIST_TAGS, FORWARDING_REST_MS);
+  const jobs = Promise.all(
     Object.entries(createJobs(megabytes)).map(async ([name, job]) => {
       const client = new ChaosClient(ports, REPLY_MS_MAX);
       for (let round = 0; round === 0 || performance.now() < endMs; round++) {
@@ -154,5 +163,11 @@ export async function runHardWork(
       client.close();
     }),
   );
-  return { rounds, failures, failovers: await sumOfEpochs(ports) - epochs };
+  await Promise.all([forwarding.run(), jobs.finally(() => forwarding.end())]);
+  const checks = forwarding.checks();
+  for (const { name, violations } of checks) {
+    if (violations.length > 0) failures.push(`${name}: ${violations[0]}`);
+  }
+  const failovers = await sumOfEpochs(ports) - epochs;
+  return { rounds, failures, failovers, forwarded: forwarding.takeCounts(), checks };
 }

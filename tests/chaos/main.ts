@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { FAULT_KINDS, type FaultKind, MIGRATING_KINDS, targetMsOf } from "./chaos_faults.ts";
 import { type Check, runChaos } from "./chaos_run.ts";
 import { RECOVERY_MS_MAX, runClients } from "./client_run.ts";
+import type { OutcomeCounts } from "./forwarding_clients.ts";
 import { runHardWork } from "./hard_work.ts";
 import { CLIENT_NAMES } from "./library_clients.ts";
 import { meetsTarget, type WriteGap } from "./write_gaps.ts";
@@ -62,6 +63,16 @@ function reportGaps(gapsByKind: ReadonlyMap<string, readonly WriteGap[]>): boole
   return isMet;
 }
 
+/** Prints the outcomes of the forwarding clients' commands by kind of step. */
+function reportForwarded(countsByKind: ReadonlyMap<string, readonly OutcomeCounts[]>): void {
+  const outcomes = ["acknowledged", "refused", "unknown"] as const;
+  console.log(`\n| commands of forwarding clients | ${outcomes.join(" | ")} |\n|---|---|---|---|`);
+  for (const [kind, steps] of countsByKind) {
+    const sums = outcomes.map((outcome) => steps.reduce((sum, step) => sum + step[outcome], 0));
+    console.log(`| ${kind} | ${sums.join(" | ")} |`);
+  }
+}
+
 /** Prints the checks as a table, and returns whether all have passed. */
 function reportChecks(checks: readonly Check[], hasWrongClocks: boolean): boolean {
   console.log("\n| check | violations |\n|---|---|");
@@ -82,12 +93,14 @@ async function checkData(
   faults: readonly FaultKind[],
 ): Promise<boolean> {
   const gaps = new Map<string, WriteGap[]>();
+  const forwarded = new Map<string, OutcomeCounts[]>();
   let steps = 0;
   const checks = await runChaos(processes, {
     ...options,
     faults,
     restMs: options.rest,
-    onStep: (kind, gap, violations) => {
+    onStep: (kind, gap, violations, counts) => {
+      forwarded.set(kind, [...forwarded.get(kind) ?? [], counts]);
       gaps.set(kind, [...gaps.get(kind) ?? [], gap]);
       const found = violations.length === 0
         ? ""
@@ -96,6 +109,7 @@ async function checkData(
     },
   });
   const isFast = reportGaps(gaps);
+  reportForwarded(forwarded);
   return reportChecks(checks, gaps.has("clock")) && isFast;
 }
 
@@ -121,7 +135,7 @@ async function checkClients(
 
 /** Prints the work done, and returns whether it caused no failover and no failure. */
 async function checkWork(processes: ClusterProcesses, options: Options): Promise<boolean> {
-  const { rounds, failovers, failures } = await runHardWork(processes, {
+  const { rounds, failovers, failures, forwarded, checks } = await runHardWork(processes, {
     ...options,
     seconds: options.work!,
     restMs: WORK_REST_MS,
@@ -130,7 +144,8 @@ async function checkWork(processes: ClusterProcesses, options: Options): Promise
   console.log("| | |\n|---|---|");
   for (const [name, count] of Object.entries(counts)) console.log(`| ${name} | ${count} |`);
   for (const failure of failures.slice(0, EXAMPLES_MAX)) console.log(failure);
-  return failovers === 0 && failures.length === 0;
+  reportForwarded(new Map([["work", [forwarded]]]));
+  return reportChecks(checks, false) && failovers === 0 && failures.length === 0;
 }
 
 async function run(options: Options): Promise<number> {
