@@ -466,7 +466,7 @@ export const FLAGS = {
     field: "proxyLearnsVersions",
     group: "Model proxy",
     fallback: "yes",
-    help: "stop serving the answers of a model version that fresh answers no longer name",
+    help: "stop serving a model version that fresh answers or vLLM's list no longer name",
   },
   "proxy-ollama": {
     ...ollamaPrefixes,

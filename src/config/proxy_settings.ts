@@ -74,6 +74,11 @@ export function shownUrl(url: string): string {
   return origin + segments.join("/").replace(/\/$/, "");
 }
 
+/** Returns an upstream's URL without the `/v1` or `/api` that may end it. */
+export function serverUrl(url: string): string {
+  return url.replace(/(?<!\/)\/(?:v1|api)$/, "");
+}
+
 /** Returns the routes, longest prefix first, or a mistake. It quotes no URL, which may hold a key. */
 function routesOf(text: string): ProxyRoute[] | string {
   if (OFF.test(text)) return [];

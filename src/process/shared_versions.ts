@@ -25,6 +25,11 @@ export interface VersionRecord {
   /** Of two records with one ID, the later counts. */
   readonly savedAtMs: number;
   readonly upstream: string;
+  /**
+   * Set if `version` is a root: vLLM's URL. `upstream` is then the URL of its list, because up to
+   * 0.8.0 any digest of an upstream counts as Ollama's.
+   */
+  readonly server?: string | undefined;
   readonly model: string;
   readonly version: string;
   /** 0.4.0 drops the records of any other source. */
@@ -39,7 +44,7 @@ export interface VersionRecord {
   /** Set while `version` is the first that was declared. It retires entries, but shows no change. */
   readonly isFirstDeclared?: boolean | undefined;
   readonly periods?: readonly Period[];
-  /** The start of Ollama's last poll. A model's record has it only while the list lacks the model. */
+  /** The start of the last poll. A model's record has it only while the list lacks the model. */
   readonly listedAtMs?: number | undefined;
   /** Without them, `version` is the only current label. */
   readonly labels?: Labels;
@@ -61,6 +66,10 @@ export interface VersionRecord {
 export const VERSIONS_KEY = "proxy-versions";
 export const VERSION_TEXT_BYTES = 8 * 2 ** 20;
 const CHANGES_SHOWN = 12;
+/** A root is unsteady once it has returned this often, or has changed this often within the time. */
+const ROOT_RETURNS_MAX = 2;
+const ROOT_CHANGES_MAX = 8;
+const ROOT_CHANGES_MS = 3_600_000;
 const CAUSES: Readonly<Record<VersionRecord["source"], string>> = {
   flag: "--proxy-model-version declares it",
   command: "MODELVERSION has declared it",
@@ -108,7 +117,8 @@ export class SharedVersions {
   get changeTimes(): Map<string, number> {
     const times = new Map<string, number>();
     for (const record of this.byId.values()) {
-      const { upstream, version, changedAtMs, mismatches, ruledUntilMs, isFirstDeclared } = record;
+      const { version, changedAtMs, mismatches, ruledUntilMs, isFirstDeclared } = record;
+      const upstream = record.server ?? record.upstream;
       if (mismatches !== undefined || isFirstDeclared) continue;
       const atMs = version === "retired" && ruledUntilMs || changedAtMs;
       times.set(upstream, Math.max(atMs, times.get(upstream) ?? 0));
@@ -151,11 +161,11 @@ export function parseRecords(text: string): VersionRecord[] {
 export function isRecord(record: unknown): boolean {
   const { id, upstream, model, version, source, savedAtMs, changedAtMs } = Object(record);
   const { expiresAtMs = 0, listedAtMs = 0, periods = [], mismatches = [], labels } = Object(record);
-  const { doubtedUntilMs = 0, ruledUntilMs = 0, watchedSinceMs = 0 } = Object(record);
+  const { doubtedUntilMs = 0, ruledUntilMs = 0, watchedSinceMs = 0, server = "" } = Object(record);
   const labelLists = labels === undefined
     ? []
     : [labels?.current, labels?.suspended, labels?.former];
-  return [id, upstream, model, version, source].every((each) => typeof each === "string") &&
+  return [id, upstream, server, model, version, source].every((each) => typeof each === "string") &&
     Object.hasOwn(CAUSES, source) &&
     typeof expiresAtMs === "number" && areIntegers([savedAtMs, changedAtMs, listedAtMs]) &&
     areIntegers(mismatches) && areIntegers([doubtedUntilMs, ruledUntilMs, watchedSinceMs]) &&
@@ -168,6 +178,15 @@ export function isRecord(record: unknown): boolean {
 /** Returns a mark's `doubtedUntilMs`. Up to 0.6.0, marks did not say which parameters had failed. */
 export function doubtOf(mark: VersionRecord | undefined): number {
   return mark?.doubtedUntilMs ?? mark?.changedAtMs ?? 0;
+}
+
+/** Whether a root changes too often for the log, as it does if replicas have different ones. */
+export function isUnsteady(record: Omit<VersionRecord, "savedAtMs">): boolean {
+  const { server, version, changedAtMs, periods = [] } = record;
+  if (server === undefined) return false;
+  const recent = periods.filter(([, fromMs]) => changedAtMs - fromMs < ROOT_CHANGES_MS);
+  const returns = periods.filter(([root]) => root === version);
+  return recent.length >= ROOT_CHANGES_MAX || returns.length >= ROOT_RETURNS_MAX;
 }
 
 function areIntegers(list: unknown): boolean {
@@ -187,12 +206,13 @@ function isNews(record: VersionRecord, old: VersionRecord | undefined): boolean 
   const { version, changedAtMs, ruledUntilMs, mismatches } = record;
   if (ruledUntilMs) return ruledUntilMs !== old?.ruledUntilMs;
   if (mismatches !== undefined) return doubtOf(record) > doubtOf(old);
+  if (isUnsteady(record)) return false;
   return changedAtMs > 0 && (version !== old?.version || changedAtMs !== old.changedAtMs);
 }
 
 function describeChange(record: VersionRecord): string {
   const { model, version, source, mismatches, isLoad } = record;
-  const upstream = shownUrl(record.upstream);
+  const upstream = shownUrl(record.server ?? record.upstream);
   const subject = `the model ${JSON.stringify(model)} at ${upstream}`;
   if (isLoad && model === "*") {
     return `a model or adapter at ${upstream} was loaded or unloaded; all earlier answers are retired`;
@@ -201,6 +221,7 @@ function describeChange(record: VersionRecord): string {
   if (mismatches !== undefined) return `${subject} ${RULINGS.doubted}`;
   if (record.ruledUntilMs) return `${subject} ${RULINGS[version as VectorState]}`;
   const effect = source === "answers" ? "suspended until they are confirmed" : "retired";
+  const cause = record.server === undefined ? CAUSES[source] : "vLLM lists another root";
   return `the version of ${subject} is now ${JSON.stringify(version)}, ` +
-    `because ${CAUSES[source]}; other versions' answers are ${effect}`;
+    `because ${cause}; other versions' answers are ${effect}`;
 }

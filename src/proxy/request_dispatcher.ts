@@ -70,7 +70,7 @@ export class RequestDispatcher {
     const reason = this.#policy.bypassReason(kind, directives);
     if (reason !== null) return await this.#passThrough(routed, body, reason, state);
     const isStateful = kind.bypass === "stateful";
-    const version = versions.of(base, target, kind.model, !directives.onlyIfCached && !isStateful);
+    const version = versions.of(base, target, kind, !directives.onlyIfCached && !isStateful);
     const isProbe = kind.api.shape !== undefined &&
       !this.#parts.provenPaths.has({ upstream: target, api: kind.api, model: kind.model });
     // Spreading `kind` would be several times slower.

@@ -4,6 +4,7 @@ import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 import { pathReason } from "../apis/endpoints.ts";
 import { valueAt } from "../apis/request_kind.ts";
+import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
 import { AnswerKeys } from "../keys/answer_keys.ts";
@@ -171,7 +172,9 @@ function callOf(
     choices: Math.max(1, ...counts),
     isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
     streamEnd: streamEndOf(request),
-    responseFormat: request.content?.form?.get("response_format") ?? "",
+    responseFormat: request.api.hasVectors
+      ? vectorFormat(request)
+      : request.content?.form?.get("response_format") ?? "",
     needsOwnState: request.needsOwnState,
     upstream,
   };

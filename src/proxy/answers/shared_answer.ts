@@ -208,6 +208,7 @@ export class SharedAnswer implements CallOwner {
       headers: storedHeaders(headers),
       named: check.named,
       ...check.isKept && { isKept: true },
+      ...check.expiresAtMs < Infinity && { expiresAtMs: check.expiresAtMs },
       ...this.request.isListed && isUntyped(headers) && { hadLength: true },
     };
     this.#isTruncated = head.isCloseDelimited && wasMidway && flaw === "incomplete";
@@ -217,13 +218,19 @@ export class SharedAnswer implements CallOwner {
     const refusal = obstacle ?? flaw, entry = { description, body: this.buffer.bytes };
     if (refusal !== null) return refusal;
     const isConfirmed = checked !== null && await this.#confirm(checked);
-    if (!await versions.admit(this.request, [entry], this.call.sentAtUnixMs)) return "version";
+    if (!await versions.admit(this.request, [entry], this.call.sentAtUnixMs, check.fingerprint)) {
+      return "version";
+    }
     const api = apiNamed(apiName);
+    const ttlMs = retention.ttlMs(api, model);
+    const validMs = Math.floor(check.expiresAtMs - Date.now());
+    // An entry without a TTL is kept for replays.
+    if (ttlMs > 0 && validMs <= 0) return "single-use";
     const encodeWhole = api.hasVectors && this.#parts.mayPackVectors()
       ? encodeVectors
       : encodeEntry;
     return {
-      ttlMs: retention.ttlMs(api, model),
+      ttlMs: ttlMs === 0 ? 0 : Math.min(ttlMs, validMs),
       keptKeys: isConfirmed ? new Set([this.request.key]) : undefined,
       formerKeys,
       encode: (_, memory) => (isLive ? encodeStream : encodeWhole)(entry, memory),

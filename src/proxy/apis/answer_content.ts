@@ -22,9 +22,9 @@ const OUTPUT_FIELDS: ReadonlySet<string> = new Set(
   `tool_calls function_call functionCall toolUse audio image images image_url video inlineData
    fileData executableCode search_queries`.split(/\s+/),
 );
-/** The fields that an outline keeps: they lead to text, to arguments, or to a token. */
+/** The fields that an outline keeps: they lead to text, to arguments, or to what expires. */
 const OUTLINED_FIELDS: ReadonlySet<string> = TEXT_FIELDS.union(
-  new Set(["tool_calls", "function", "function_call", "stop_details", "resumption"]),
+  new Set(["tool_calls", "function", "function_call", "audio", "stop_details", "resumption"]),
 );
 const OUTPUT_TYPE = /(?:tool_use|_call|_request|image|audio)$/;
 const REASONING_TYPE = /reasoning|thinking/;
@@ -66,6 +66,13 @@ export function reportsError(part: JsonObject): boolean {
 export function hasExpiringToken({ stop_details: details }: JsonObject): boolean {
   return isObject(details) &&
     Boolean(details.fallback_credit_token || Object(details.resumption).token);
+}
+
+/** Returns the Unix time until which later requests can refer to a choice's audio, or Infinity. */
+export function audioExpiryMs({ message, delta }: JsonObject): number {
+  const holder = message ?? delta;
+  const atS = isObject(holder) && isObject(holder.audio) ? holder.audio.expires_at : null;
+  return typeof atS === "number" && atS > 0 ? 1000 * atS : Infinity;
 }
 
 /**

@@ -6,6 +6,7 @@ import type { AnswerShape, JsonObject } from "./api.ts";
 const CLASSIFICATION_FIELD = /^(?:id|object|created|model|data|usage|error)$/;
 /** The header of WebVTT, and the number and times of a cue. */
 const SUBTITLE_MARKUP = /^\ufeff?WEBVTT.*|^(?:\d+\r?\n)?[\d:.,]+ --> .*/gm;
+const TRANSCRIPT_CHUNKS: readonly unknown[] = ["transcription.chunk", "translation.chunk"];
 /** How far the sum of all classes' probabilities may be from 1, with floats of 16 bits. */
 const ROUNDING_ERROR_MAX = 0.01;
 
@@ -48,6 +49,7 @@ export const TRANSCRIPT: AnswerShape = {
   mediaType: /^(?:text\/(?:plain|vtt|srt)|application\/x-subrip)\b/i,
   mediaFormats: ["text", "srt", "vtt"],
   lastEvent: "transcript.text.done",
+  joinChunks: joinTranscript,
 };
 
 export const SPEECH: AnswerShape = {
@@ -56,6 +58,18 @@ export const SPEECH: AnswerShape = {
   mediaNeedsLength: true,
   lastEvent: "speech.audio.done",
 };
+
+/** vLLM streams chunks like those of chat, with a finish reason after each segment of the audio. */
+function joinTranscript(chunks: readonly JsonObject[]): JsonObject | null {
+  if (!chunks.every(({ object }) => TRANSCRIPT_CHUNKS.includes(object))) return null;
+  const choices = chunks.flatMap((chunk) => chunk.choices).filter(isObject);
+  const reasons = choices.map((choice) => choice.finish_reason);
+  const isComplete = Boolean(reasons.at(-1)) &&
+    reasons.every((reason) => !reason || reason === "stop" || reason === "length");
+  const texts = choices.map(({ delta }) => Object(delta).content)
+    .filter((content) => typeof content === "string");
+  return isComplete ? { ...chunks.at(-1), text: texts.join("") } : null;
+}
 
 function resultsIn(
   field: string,

@@ -21,6 +21,8 @@ export interface Api {
   readonly requires?: FieldPath;
   /** Fields with which the answer depends on more than the key covers. */
   readonly excludes?: readonly FieldPath[];
+  /** The values of `encoding_format` with which the answer is not JSON. */
+  readonly binaryEncodings?: readonly unknown[];
   /** Set if answers are sampled, and may be streamed. */
   readonly generation?: Generation;
   /** Set if requests are multipart forms instead of JSON. */
@@ -72,6 +74,8 @@ export interface AnswerShape {
   readonly mediaNeedsLength?: true;
   /** The type of a stream's last event. */
   readonly lastEvent?: string;
+  /** Returns the answer in a stream of chunks that ends with `[DONE]`, or null if it is incomplete. */
+  joinChunks?(chunks: readonly JsonObject[]): JsonObject | null;
 }
 
 export interface Generation {

@@ -16,6 +16,7 @@ const INPUT_USAGE = [
 ].map((names) => names.map((name) => `usage.${name}`));
 const OLLAMA_USAGE = [["prompt_eval_count", "eval_count"]];
 const OLLAMA_INPUT_USAGE = [["prompt_eval_count"]];
+const OLLAMA_OTHER_USAGE = ["prompt_eval_cached_count"];
 const GEMINI_USAGE = [["usageMetadata.totalTokenCount"], ["usageMetadata.promptTokenCount"]];
 const GEMINI_INPUT_USAGE = [[
   "usageMetadata.promptTokenCount",
@@ -94,6 +95,7 @@ export const LLAMA_COMPLETION: Api = {
   otherUsage: LLAMA_OTHER_USAGE,
 };
 const INDEXED = { kind: "texts", outputs: "data", vector: "embedding", isIndexed: true } as const;
+const VLLM_ENCODINGS = ["bytes", "bytes_only"];
 const BEDROCK = { paths: ["/model/*/invoke"], encodesModel: true } as const;
 
 // deno-fmt-ignore
@@ -102,6 +104,7 @@ export const APIS: readonly Api[] = [{
   paths: ["/embeddings"],
   // With late chunking, a vector depends on the other inputs of its batch.
   excludes: ["late_chunking"],
+  binaryEncodings: VLLM_ENCODINGS,
   list: { ...INDEXED, inputs: "input" },
   usage: USAGE,
   hasFirstKeys: true,
@@ -142,6 +145,14 @@ export const APIS: readonly Api[] = [{
   name: "llama.cpp embedding with `input`",
   paths: ["/embedding"],
   list: { ...INDEXED, inputs: "input" },
+}, {
+  name: "vLLM embeddings of `messages`",
+  paths: ["/embeddings"],
+  requires: "messages",
+  binaryEncodings: VLLM_ENCODINGS,
+  outputs: ["data"],
+  hasVectors: true,
+  usage: USAGE,
 }, {
   name: "OpenAI completions",
   paths: ["/chat/completions", "/completions"],
@@ -198,6 +209,7 @@ export const APIS: readonly Api[] = [{
   generation: OLLAMA,
   usage: OLLAMA_USAGE,
   inputUsage: OLLAMA_INPUT_USAGE,
+  otherUsage: OLLAMA_OTHER_USAGE,
 }, {
   name: "Ollama generate",
   paths: ["/api/generate"],
@@ -205,6 +217,7 @@ export const APIS: readonly Api[] = [{
   generation: OLLAMA,
   usage: OLLAMA_USAGE,
   inputUsage: OLLAMA_INPUT_USAGE,
+  otherUsage: OLLAMA_OTHER_USAGE,
 }, {
   name: "Gemini content",
   paths: ["/*:generateContent"],

@@ -72,6 +72,7 @@ const CLIENT_TOOLS = new RegExp(
   "^(?:function|custom|namespace|apply_patch|(?:local_)?shell|computer(?:_use(?:_preview)?)?|" +
     "bash|text_editor|memory|tool_search(?:_tool_[a-z\\d]+)?)(?:_\\d{8})?$",
 );
+const ONLINE = /:online(?::|$)/;
 const ZERO = /^0(?:\.0+)?$/;
 const INSPECTED_FIELDS: ReadonlySet<string> = new Set([
   ...STATEFUL_FIELDS,
@@ -149,9 +150,11 @@ function bypassReason(api: Api, request: ParsedBody, hasOptedIn: boolean): Bypas
   }
   if (fields === null || requires && !isFilled(body, spanAt(request, requires))) return "body";
   if (excludes?.some((path) => isFilled(body, spanAt(request, path)))) return "body";
+  if (api.binaryEncodings?.includes(valueAt(request, "encoding_format"))) return "body";
   if (generation === undefined) return api.sampling && !hasOptedIn ? "sampled" : null;
   const has = (name: string) => isFilled(body, fields.get(name));
   if (STATEFUL_FIELDS.some(has) || generation.stateful?.some(has)) return "stateful";
+  if (searchesOnline(request)) return "stateful";
   if (generation.warmingLimit && valueAt(request, generation.warmingLimit) === 0) return "stateful";
   if (hasServerTool(request, generation) || addsServerTool(request, generation)) return "stateful";
   return hasOptedIn || hasZeroTemperature(request, generation) ? null : "sampled";
@@ -174,6 +177,14 @@ export function isFilled(body: Uint8Array, span: Span | undefined): boolean {
   const type = typeOf(body, span), first = span.start + 1;
   if (type === "other") return isSet(body, span);
   return (type === "array" ? skipBlanks(body, first) : first) < span.end - 1;
+}
+
+/** Whether the model, or one of its fallbacks, has the suffix that adds OpenRouter's web plugin. */
+function searchesOnline(request: ParsedBody): boolean {
+  const isOnline = (name: unknown): boolean => typeof name === "string" && ONLINE.test(name);
+  const fallbacks: unknown = valueAt(request, "models");
+  return isOnline(valueAt(request, "model")) ||
+    Array.isArray(fallbacks) && fallbacks.some(isOnline);
 }
 
 function hasServerTool(request: ParsedBody, api: Generation): boolean {

@@ -23,11 +23,15 @@ export function vectorFormat(request: ParsedBody): string {
   ).join(" ");
 }
 
-/** Checks a whole answer. Cohere's `embeddings` may have a list for each number format. */
+/**
+ * Checks a whole answer, given its request's `vectorFormat()`. Cohere's `embeddings` may have a list
+ * for each number format.
+ */
 export function hasFaultyVector(
-  { embedding, embeddings = [embedding] }: Record<string, unknown>,
+  { data, embedding, embeddings = data ?? [embedding] }: Record<string, unknown>,
+  requested: string,
 ): boolean {
-  return Object.entries(isObject(embeddings) ? embeddings : { float: embeddings }).some((
+  return Object.entries(isObject(embeddings) ? embeddings : { [requested]: embeddings }).some((
     [format, list],
   ) =>
     Array.isArray(list) && (list.length === 0 || list.some((each) => isFaultyVector(each, format)))

@@ -17,6 +17,7 @@ import { freshSinceMs, subjectOf, VectorChecks } from "../retention/vector_check
 import { usableVectors } from "../retention/vector_match.ts";
 import { answerWith, BatchInputs } from "./batch_inputs.ts";
 import type { BatchOutcome } from "./batch_outcome.ts";
+import { SAMPLED_CALLS_MAX } from "./batch_phases.ts";
 import type { Slot } from "./batch_slots.ts";
 import type { Output } from "./output_entries.ts";
 
@@ -26,8 +27,6 @@ interface CachedVector extends StoredVector {
 
 /** The vectors that are examined before other clients get a turn. */
 const VECTORS_PER_STEP = 128;
-/** Enough for checks, a doubt, and the checks after that. Unequal replicas could go on for ever. */
-const SAMPLED_CALLS_MAX = 5;
 const WIDTHS_MAX = 4;
 /** A request with fewer old inputs, such as a search, never waits for its audit. */
 const WAITING_INPUTS_MIN = 16;

@@ -1,8 +1,5 @@
 // Answers one request whose inputs are cached one by one: texts to embed, or rows to predict.
-//
-//   lookUp → choose → verify → assemble      `verify` returns to `choose` if the outputs are of two
-//             ↓  ↑                           models, and after waiting for an audit.
-//             call
+// batch_phases.ts has its phases.
 //
 // The first call sends the missing inputs that no other batch has claimed. A second one then waits
 // for the rest, and sends them if those batches fail. A route that may have side effects never gets
@@ -19,6 +16,7 @@ import type { Header } from "../messages/proxy_headers.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
 import { type BatchAnswer, BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutcome } from "./batch_outcome.ts";
+import { NEXT_PHASES, OUTPUT_CALLS_MAX, type Phase } from "./batch_phases.ts";
 import { BatchProbe } from "./batch_probe.ts";
 import { BatchSamples } from "./batch_samples.ts";
 import { BatchSlots, type Slot } from "./batch_slots.ts";
@@ -26,7 +24,6 @@ import { acceptsUnequalParts, ForeignAnswer, mayBePositional } from "./foreign_a
 import { findMismatch } from "./output_entries.ts";
 import type { Batch } from "./request_call.ts";
 
-type Phase = "lookUp" | "choose" | "call" | "verify" | "assemble";
 /** The next phase, or the end of the batch. */
 type Step = Phase | CacheResult;
 
@@ -42,6 +39,7 @@ export class InputBatch implements Batch {
   #mode: BatchMode;
   /** Whether all outputs are from the upstream's last answer. */
   #isOneAnswer = false;
+  #callCount: number = 0;
   /** It resolves before `#work` if the answer is slow. */
   readonly #result = Promise.withResolvers<CacheResult>();
   #work!: Promise<CacheResult>;
@@ -76,9 +74,13 @@ export class InputBatch implements Batch {
   async #run(): Promise<CacheResult> {
     let step: Step = "lookUp";
     while (typeof step === "string") {
-      const next = this.#enter(step);
+      const phase: Phase = step;
+      const next = this.#enter(phase);
       // Most phases of a hit need no promise.
       step = next instanceof Promise ? await next : next;
+      if (typeof step === "string" && !NEXT_PHASES[phase].includes(step)) {
+        throw new Error(`a batch cannot go from the phase ${phase} to ${step}`);
+      }
     }
     this.request.charge.endReserve();
     return step;
@@ -134,9 +136,13 @@ export class InputBatch implements Batch {
   async #call(): Promise<Step> {
     const { slots } = this;
     if (this.request.isProbe) return await new BatchProbe(this).result.promise;
-    const answer = await this.#send(this.#mode);
+    this.#callCount++;
+    const isLast = this.#callCount >= OUTPUT_CALLS_MAX;
+    if (isLast) slots.discard(slots.distinct);
+    const answer = await this.#send(isLast ? "replacing" : this.#mode);
     this.#mode = "missing";
     if (answer?.envelope === null) return await this.#leaveUnsplit(answer);
+    if (isLast) return "assemble";
     if (slots.missing().length > 0) return "call";
     const refusal = await slots.readDropped();
     if (refusal !== null) return this.#passThrough(refusal);

@@ -19,7 +19,7 @@ import { addAsciiToHash, addToHash, beginHash, endHash } from "./key_hasher.ts";
 
 /** What a request's keys cover of its model's versions. */
 export interface KeySalts {
-  /** The text that the keys cover for the declared version, the digest and the last load. */
+  /** The text that the keys cover for the declared version, the digest, the root and the last load. */
   readonly salt: string;
   /** The same for the version that answers name: that of new keys, then those of former keys. */
   readonly namedSalts: readonly string[];

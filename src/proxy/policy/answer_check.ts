@@ -6,7 +6,13 @@
 import { createParser } from "eventsource-parser";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
-import { hasExpiringToken, hasOutput, outline, reportsError } from "../apis/answer_content.ts";
+import {
+  audioExpiryMs,
+  hasExpiringToken,
+  hasOutput,
+  outline,
+  reportsError,
+} from "../apis/answer_content.ts";
 import {
   type Api,
   type JsonObject,
@@ -63,6 +69,10 @@ export class AnswerCheck {
   eventCount = 0;
   /** The model and version that the answer names. */
   named = "";
+  /** The answer's `system_fingerprint`. In a stream, vLLM sends it only with the last chunk. */
+  fingerprint: string = "";
+  /** The Unix time at which the ID of the answer's audio expires. */
+  expiresAtMs: number = Infinity;
   #api: Api;
   readonly #type: string;
   readonly #choicesMin: number;
@@ -139,9 +149,9 @@ export class AnswerCheck {
 
   /**
    * Whether a whole body is a complete answer. On a path of `--proxy-cache-path`, only a body with
-   * a JSON content type is checked.
+   * a JSON content type is checked. `format` is the request's `vectorFormat()`.
    */
-  isBodyComplete(body: Uint8Array): boolean {
+  isBodyComplete(body: Uint8Array, format: string = ""): boolean {
     const { generation, outputs, hasVectors } = this.#api, span = wholeSpan(body);
     if (this.#api === LISTED && !JSON_TYPE.test(this.#type)) return true;
     const short = shortValue(body, span);
@@ -152,7 +162,7 @@ export class AnswerCheck {
       this.#read(answer);
       if (generation?.mayBeKept) this.isKept = answer.store === true;
       if (
-        outputs?.every((name) => !answer[name]) || hasVectors && hasFaultyVector(answer)
+        outputs?.every((name) => !answer[name]) || hasVectors && hasFaultyVector(answer, format)
       ) return false;
     } else if (Array.isArray(answer)) {
       // Gemini streams an array of events without `alt=sse`, and llama.cpp answers several prompts.
@@ -210,6 +220,7 @@ export class AnswerCheck {
   /** Reads a whole answer, or one event. */
   #read(part: JsonObject, mayHaveReason = true): void {
     this.named ||= namedIn(part);
+    if (typeof part.system_fingerprint === "string") this.fingerprint ||= part.system_fingerprint;
     if ((part.error ?? null) !== null) this.hasFailed = true;
     if (FAILED_EVENTS.includes(part.type ?? part.object)) this.#report(part);
     if (
@@ -269,6 +280,7 @@ export class AnswerCheck {
     const choice = this.#choices.getOrInsertComputed(index, newChoice);
     choice.hasOutput ||= hasOutput(part);
     choice.calls.read(part);
+    this.expiresAtMs = Math.min(this.expiresAtMs, audioExpiryMs(part));
     if (!reason) return;
     choice.reason = name || "unknown";
     if (this.hasFailed || good.includes(name) || LIMIT_REASONS.includes(name)) return;

@@ -11,6 +11,8 @@ export type EntryVerdict =
   | "hit"
   /** The client has asked for a newer answer. */
   | "outdated"
+  /** The provider has forgotten the ID of its audio. */
+  | "expired"
   /** An earlier release has stored it, and it may be wrong. */
   | "unsound"
   /** It is not of the model's current version. */
@@ -33,6 +35,11 @@ export function judgeEntry(
   const { maxAgeS } = request.directives;
   if (maxAgeS !== Infinity && Date.now() - description.storedAtMs > maxAgeS * 1000) {
     return "outdated";
+  }
+  // A replay never sends the ID to the provider.
+  const { expiresAtMs } = description as AnswerDescription;
+  if (expiresAtMs && expiresAtMs <= Date.now() && !request.directives.onlyIfCached) {
+    return "expired";
   }
   if (isUnsound(request, entry)) return "unsound";
   if (description.storedAtMs <= discardedAtMs || !versions.accepts(request, entry)) {

@@ -25,12 +25,13 @@ const PROMPT_FIELDS: ReadonlySet<string> = new Set(
   `messages prompt input inputs contents content text texts query documents instances state
    questions`.split(/\s+/),
 );
-/** These fields always shape the answer, so the operator is never advised to ignore them. */
+/** These fields shape the answer or separate clients, so the operator is never advised to ignore them. */
 const ANSWER_FIELDS: ReadonlySet<string> = new Set(
   `temperature top_p top_k n stop stop_sequences max_tokens max_completion_tokens max_output_tokens
    frequency_penalty presence_penalty logit_bias logprobs system instructions tools tool_choice
    response_format format reasoning reasoning_effort thinking options generationConfig
-   inferenceConfig dimensions encoding_format input_type`.split(/\s+/),
+   inferenceConfig dimensions encoding_format input_type embed_dtype endianness output_dtype
+   embedding_type cache_salt chat_template chat_template_kwargs`.split(/\s+/),
 );
 /** Only such names are reported, so they are safe in a log line or a suggested command. */
 const PLAIN_NAME = /^[\w.-]{1,40}$/;

@@ -14,7 +14,7 @@ import { DONE } from "./answer_check.ts";
  * stored. `format` is the request's `response_format`.
  */
 export function readShaped(
-  { isAnswer, isEmpty, mediaType, mediaFormats, lastEvent }: AnswerShape,
+  { isAnswer, isEmpty, mediaType, mediaFormats, lastEvent, joinChunks }: AnswerShape,
   { headers, isCloseDelimited }: AnswerHead,
   body: Uint8Array,
   format: string,
@@ -29,9 +29,12 @@ export function readShaped(
   }
   if (body.length > SHAPED_BYTES_MAX) return "size";
   if (EVENT_STREAM.test(type)) {
-    const event = lastEventOf(body);
-    if (lastEvent === undefined || event?.type !== lastEvent) return "stream";
-    return isEmpty?.(event) ? "incomplete" : event;
+    const { events, isDone } = eventsOf(body);
+    const last = events.at(-1);
+    const hasLastEvent = lastEvent !== undefined && last?.type === lastEvent;
+    const result = hasLastEvent ? last : isDone && joinChunks?.(events);
+    if (!result) return "stream";
+    return isEmpty?.(result) ? "incomplete" : result;
   }
   const answer = parseJson(body);
   if (!isObject(answer) || !isAnswer(answer)) return "shape";
@@ -50,16 +53,18 @@ export function flows({ headers, lengthBytes }: AnswerHead): boolean {
   return lengthBytes === Infinity && !/^application\/json *(?:;|$)/i.test(type);
 }
 
-/** Returns null if any event is malformed or reports an error. */
-function lastEventOf(body: Uint8Array): JsonObject | null {
-  let last: JsonObject | null = null;
+/** Returns no events if any is malformed or reports an error. `isDone` means a final `[DONE]`. */
+function eventsOf(body: Uint8Array): { events: JsonObject[]; isDone: boolean } {
+  const events: JsonObject[] = [];
+  let isDone = false;
   let hasFailed = false;
   const parser = createParser({
     onEvent({ event: name, data }): void {
-      if (data.trim() === DONE) return;
+      isDone = data.trim() === DONE;
+      if (isDone) return;
       const event = parseJson(data);
       if (isObject(event) && !event.error && event.type !== "error" && name !== "error") {
-        last = event;
+        events.push(event);
       } else hasFailed = true;
     },
     onError(): void {
@@ -67,5 +72,5 @@ function lastEventOf(body: Uint8Array): JsonObject | null {
     },
   });
   parser.feed(`${utf8Text(body, 0, body.length)}\n\n`);
-  return hasFailed ? null : last;
+  return { events: hasFailed ? [] : events, isDone };
 }

@@ -21,6 +21,7 @@ export interface ExpectedAnswer {
   readonly isStreamed: boolean;
   /** What completes a stream, if the transport proves the end of its body. */
   readonly streamEnd: StreamEnd;
+  /** A form's `response_format`, or the `vectorFormat()` of a request for vectors. */
   readonly responseFormat: string;
   /** Whether the model server may keep the answer, and the client has not agreed to share one. */
   readonly needsOwnState: boolean;
@@ -98,7 +99,7 @@ export class AnswerInspection {
     }
     const isComplete = check.hasEvents
       ? check.isStreamComplete(head.isCloseDelimited ? "event" : streamEnd)
-      : body.length > 0 && check.isBodyComplete(body);
+      : body.length > 0 && check.isBodyComplete(body, responseFormat);
     if (check.unknownReason !== null) {
       this.#parts.log.warnOnce(
         `the proxy does not store answers that end with the reason ${check.unknownReason}, ` +

@@ -17,6 +17,7 @@ export const COMPANIONS_MIN = 2;
 const NOISE_MARGIN = 2;
 /** The other inputs of each call, by their rank. */
 const BATCHES: readonly (readonly number[])[] = [[0], [1], [2, 3], []];
+export const NOISE_CALLS_MAX: number = BATCHES.length;
 const FEW_BATCHES: readonly (readonly number[])[] = [[0], []];
 
 /** Returns the largest distance that this noise explains. */

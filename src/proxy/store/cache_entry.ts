@@ -46,6 +46,8 @@ export interface AnswerDescription extends Description {
   named?: string;
   /** Set if the model server keeps the answer under its ID, which any client may delete. */
   readonly isKept?: true;
+  /** The Unix time at which the ID of the answer's audio expires. */
+  readonly expiresAtMs?: number;
   /** Set if an answer on a listed path had a Content-Length, but no Content-Type. */
   readonly hadLength?: true;
   /** The length of the answer, if the stored body is a zstd frame. */

@@ -1,7 +1,8 @@
-// The history of one Ollama model's digest, which says whether an entry is of the current one.
+// The history of one model's digest, which says whether an entry is of the current one. vLLM's `root`
+// counts as a digest.
 //
 // Answers between two polls that showed different digests may be of either, so they are in no period.
-// A list that lacks the model proves nothing, because Ollama may have restarted empty.
+// A list that lacks the model proves nothing, because the server may have restarted empty.
 import type { Period, VersionRecord } from "../../process/shared_versions.ts";
 import { checksumOf } from "./named_version.ts";
 import type { AnyEntry } from "./request_version.ts";
@@ -12,18 +13,27 @@ export const DELETED = "deleted";
 const PERIODS_MAX = 64;
 
 export function isOfCurrentDigest(record: VersionRecord, { description }: AnyEntry): boolean {
-  const { version, changedAtMs, periods = [] } = record;
+  const { version } = record;
   const { digest, storedAtMs } = description;
   if (version === DELETED || digest !== undefined && digest !== checksumOf(version)) return false;
+  return hadCurrentDigest(record, storedAtMs);
+}
+
+/** Whether the model is known to have had its current digest when an entry was stored. */
+export function hadCurrentDigest(record: VersionRecord, storedAtMs: number): boolean {
+  const { version, changedAtMs, periods = [] } = record;
   return storedAtMs >= changedAtMs ||
     periods.some(([each, fromMs, toMs]) =>
       each === version && fromMs <= storedAtMs && storedAtMs <= toMs
     );
 }
 
-export function firstDigest(root: string, model: string, version: string): NewRecord {
-  const id = `${root} ${model}`;
-  return { id, upstream: root, model, version, source: "digest", changedAtMs: 0, first: version };
+export function firstDigest(
+  identity: Pick<NewRecord, "id" | "upstream" | "server">,
+  model: string,
+  version: string,
+): NewRecord {
+  return { ...identity, model, version, source: "digest", changedAtMs: 0, first: version };
 }
 
 /** `polledAtMs` is the start of the last poll before the change. */

@@ -4,11 +4,11 @@ import { Buffer } from "node:buffer";
 import type { AnswerSource, ProxyAnswer } from "../messages/answer_source.ts";
 import { parseJson } from "../messages/json_spans.ts";
 import { type Header, headerValue } from "../messages/proxy_headers.ts";
-import type { OllamaWatch } from "./ollama_watch.ts";
+import type { ModelWatch } from "./model_watch.ts";
 
 /** `deletion` is the body of a request to `/api/delete`, or null for any other change. */
 export async function relayChange(
-  watch: OllamaWatch,
+  watch: ModelWatch,
   headers: readonly Header[],
   deletion: Uint8Array | null,
   send: () => Promise<ProxyAnswer>,

@@ -1,5 +1,5 @@
-// Ties each entry to a version of its model: one that was declared, Ollama's digest, its last load,
-// and the one that answers name.
+// Ties each entry to a version of its model: one that was declared, Ollama's digest, vLLM's root, its
+// last load, and the one that answers name.
 //
 // A request takes the versions that are current when it arrives. From the first change on they are
 // part of its keys, so it shares neither entries nor calls with other versions, and a rollback finds
@@ -10,19 +10,21 @@ import type { Engine } from "../../engine/engine.ts";
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
+import { embeds } from "../apis/api.ts";
 import { listsAdapters, repositoryChangeOf } from "../apis/model_repository.ts";
+import type { RequestKind } from "../apis/request_kind.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import { Presence } from "../messages/presence.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { adapterState } from "./adapter_state.ts";
-import { DELETED, isOfCurrentDigest } from "./digest_history.ts";
+import { DELETED, hadCurrentDigest, isOfCurrentDigest } from "./digest_history.ts";
 import { LearnedVersions } from "./learned_versions.ts";
 import { relayChange } from "./model_change.ts";
 import { ModelLoads } from "./model_loads.ts";
+import type { ModelWatch } from "./model_watch.ts";
 import { checksumOf } from "./named_version.ts";
-import { OllamaWatch } from "./ollama_watch.ts";
 import { RecentLabels } from "./recent_labels.ts";
 import type {
   AnyEntry,
@@ -31,6 +33,7 @@ import type {
   VersionedRequest,
 } from "./request_version.ts";
 import { Scopes } from "./scopes.ts";
+import { createWatches, type UpstreamWatches } from "./upstream_watches.ts";
 import { VectorMarks } from "./vector_marks.ts";
 import type { VersionFile } from "./version_file.ts";
 import type { VersionParts } from "./version_parts.ts";
@@ -38,10 +41,11 @@ import { CENTURY_MS, type NewRecord, timeAfter, VersionRecords } from "./version
 
 const NATIVE_PATH = /^\/api\/(?:chat|generate|embed|embeddings|show|tags|ps)(?:\?|$)/;
 const CHANGING_PATH = /^\/api\/(?:create|pull|copy|delete)(?:\?|$)/;
-const OLLAMA_PORT = "11434", FINGERPRINT = new TextEncoder().encode('"fp_ollama"');
+const FINGERPRINT = new TextEncoder().encode('"fp_ollama"');
 const FINGERPRINT_FIELD = /"system_fingerprint": ?"fp_ollama"/;
 /** Ollama sends its fingerprint before the choices. */
 const FINGERPRINT_BYTES_MAX = 1024;
+const VLLM_FINGERPRINT = "vllm-";
 const NO_LABELS: readonly number[] = [];
 
 export class ModelVersions implements EntryVersions {
@@ -50,7 +54,7 @@ export class ModelVersions implements EntryVersions {
   readonly #learned: LearnedVersions;
   readonly #loads: ModelLoads;
   readonly #scopes = new Scopes();
-  readonly #watches = new Map<string, OllamaWatch>();
+  readonly #watches: ReadonlyMap<string, UpstreamWatches>;
 
   /** `parts.upstream` serves the polls. */
   constructor(
@@ -62,7 +66,7 @@ export class ModelVersions implements EntryVersions {
       engine.services;
     const retentionMs = longestTtlMs(config);
     const hasKeys = () => engine.store.entryCounts(settings.databaseAt(0)).entries > 0;
-    // Whether there were keys at startup, and then the time of each upstream's last poll.
+    // Whether there were keys at startup, and then the time of each watch's last poll.
     const words = new Float64Array(memory.words);
     const onLoad = () => {
       words[0] = Number(hasKeys());
@@ -76,17 +80,7 @@ export class ModelVersions implements EntryVersions {
     });
     this.#loads = new ModelLoads(this.#records);
     this.marks = new VectorMarks(this.#records, retentionMs);
-    const flagged = config.proxyOllamaPrefixes.map((it) => namedRoute(config.proxyRoutes, it)!.url);
-    config.proxyRoutes.forEach(({ url }, i) => {
-      const root = url.replace(/(?<!\/)\/(?:v1|api)$/, "");
-      const word = i + 1 < words.length ? words.subarray(i + 1) : new Float64Array(1);
-      const watch = this.#watches.values().find((other) => other.root === root) ??
-        new OllamaWatch(parts, this.#records, root, word, retentionMs);
-      if (new URL(url).port === OLLAMA_PORT || flagged.includes(url)) {
-        watch.recognize();
-      }
-      this.#watches.set(url, watch);
-    });
+    this.#watches = createWatches(parts, this.#records, config, words.subarray(1), retentionMs);
     // Take over the key of 0.4.0 before a client can flush it.
     void awaitInRuntime(settings.untilStarted()).then(() => this.#records.ensure());
   }
@@ -95,23 +89,27 @@ export class ModelVersions implements EntryVersions {
   of(
     base: string,
     upstream: UpstreamRequest,
-    model: string,
+    { api, model }: Pick<RequestKind, "api" | "model">,
     mayPoll: boolean,
   ): RequestVersion | Promise<RequestVersion> {
-    const watch = this.#watches.get(base)!;
+    const { ollama, vllm } = this.#watches.get(base)!;
     const headers = this.#headersOf(upstream), loading = this.#records.ensure();
-    const current = () => this.#current(base, upstream.url, headers, model, mayPoll);
-    if (loading === null && !watch.isRecognized) return current();
-    const polled = () =>
-      (mayPoll && watch.isRecognized ? watch.ensure(headers) : null)?.then(current) ?? current();
+    const followsRoot = !embeds(api);
+    const current = () => this.#current(base, upstream.url, headers, model, mayPoll, followsRoot);
+    const polled = () => {
+      const digests = mayPoll && ollama.isRecognized ? ollama.ensure(headers) : null;
+      const roots = mayPoll && followsRoot && vllm.isRecognized ? vllm.ensure(headers) : null;
+      return (digests ?? roots) === null ? current() : Promise.all([digests, roots]).then(current);
+    };
     return loading?.then(polled) ?? polled();
   }
 
   accepts(request: VersionedRequest, entry: AnyEntry): boolean {
     const { version, model } = request;
     const { digest } = entry.description;
-    const watch = this.#watches.get(version.base)!;
+    const watch = this.#watches.get(version.base)!.ollama;
     const record = watch.recordOf(model);
+    const root = this.#rootOf(version.base, model, version.followsRoot);
     // The entry is of an earlier release, or the records were lost.
     const isNews = !watch.isRecognized && version.mayPoll &&
       (digest !== undefined ||
@@ -120,7 +118,8 @@ export class ModelVersions implements EntryVersions {
     const hasDigest = record === undefined
       ? digest === undefined || !version.mayPoll
       : isOfCurrentDigest(record, entry);
-    const isAccepted = hasDigest && this.#isInEpoch(request, record) &&
+    const hasRoot = root === undefined || hadCurrentDigest(root, entry.description.storedAtMs);
+    const isAccepted = hasDigest && hasRoot && this.#isInEpoch(request, record, root) &&
       this.#learned.accepts(version, entry);
     if (isAccepted) void this.#records.noteUse();
     else version.hasFoundRetired = true;
@@ -131,20 +130,26 @@ export class ModelVersions implements EntryVersions {
     request: VersionedRequest,
     entries: readonly AnyEntry[],
     sentAtMs: number,
+    fingerprint: string = "",
   ): Promise<boolean> {
     const { version, model } = request;
-    const watch = this.#watches.get(version.base)!;
+    const { ollama, vllm } = this.#watches.get(version.base)!;
+    const headers = (): Header[] => this.#headersOf(request.upstream);
     // An entry of the same millisecond as the mark would count as an earlier one.
     if (entries[0].description.storedAtMs <= version.markedAtMs) {
       for (const { description } of entries) description.storedAtMs = version.markedAtMs + 1;
     }
     this.#learned.count(request, entries[0], sentAtMs);
-    if (watch.isRecognized || revealsOllama(watch, request, entries[0])) {
-      await watch.noteAnswer(model, () => this.#headersOf(request.upstream));
+    if (ollama.isRecognized || revealsOllama(ollama, request, entries[0])) {
+      await ollama.noteAnswer(model, headers);
+    }
+    if (version.followsRoot && (vllm.isRecognized || fingerprint.startsWith(VLLM_FINGERPRINT))) {
+      await vllm.noteAnswer(model, headers);
     }
     const restoring = this.#records.noteUse();
     if (restoring !== null) await restoring;
-    const record = watch.recordOf(model);
+    const record = ollama.recordOf(model);
+    // An entry gets no such mark for its root, because 0.8.0 would take it for Ollama's.
     if (record !== undefined) {
       for (const { description } of entries) description.digest = checksumOf(record.version);
     }
@@ -153,8 +158,9 @@ export class ModelVersions implements EntryVersions {
 
   isCurrent(request: VersionedRequest): boolean {
     const { version, model } = request;
-    const digest = this.#watches.get(version.base)!.recordOf(model);
-    return this.#isInEpoch(request, digest) &&
+    const digest = this.#watches.get(version.base)!.ollama.recordOf(model);
+    const root = this.#rootOf(version.base, model, version.followsRoot);
+    return this.#isInEpoch(request, digest, root) &&
       version.markedAtMs === this.marks.timeOf(version);
   }
 
@@ -187,7 +193,7 @@ export class ModelVersions implements EntryVersions {
       }
       return answer;
     }
-    const watch = this.#watches.get(base)!,
+    const watch = this.#watches.get(base)!.ollama,
       rest = request.url.slice(watch.root.length);
     if (CHANGING_PATH.test(rest)) {
       const deletion = rest.startsWith("/api/delete") ? known : null;
@@ -217,7 +223,10 @@ export class ModelVersions implements EntryVersions {
     const { isLoaded, byId, refresher } = this.#records;
     const keepsKey = this.engine.services.workerIndex === 0 && (!isLoaded || byId.size > 0);
     if (keepsKey || refresher.isFailing) void refresher.run();
-    for (const watch of this.#watches.values()) watch.sweep();
+    for (const { ollama, vllm } of this.#watches.values()) {
+      ollama.sweep();
+      vllm.sweep();
+    }
   }
 
   /** Stores the records once more, if any are unsaved. */
@@ -231,12 +240,15 @@ export class ModelVersions implements EntryVersions {
     headers: readonly Header[],
     model: string,
     mayPoll: boolean,
+    followsRoot: boolean,
   ): RequestVersion {
     const { byId, isLoaded: isKnown } = this.#records;
     const declared = byId.get(base);
-    const digest = this.#watches.get(base)!.recordOf(model);
+    const digest = this.#watches.get(base)!.ollama.recordOf(model);
+    const root = this.#rootOf(base, model, followsRoot);
     let salt = declared ? ` declared ${declared.version}` : "";
     if (digest && digest.version !== digest.first) salt += ` digest ${digest.version}`;
+    if (root && root.version !== root.first) salt += ` root ${JSON.stringify(root.version)}`;
     const loadedAtMs = this.#loads.timeOf(url, model);
     if (loadedAtMs > 0) salt += ` loaded ${loadedAtMs}`;
     const scope = this.#scopes.of(url, salt, model, headers);
@@ -245,26 +257,28 @@ export class ModelVersions implements EntryVersions {
       scope,
       salt,
       namedSalts: this.#learned.saltsOf(scope),
-      epoch: this.#epochOf(base, digest, loadedAtMs),
+      epoch: epochOf(declared, digest, root, loadedAtMs),
       isKnown,
       mayPoll,
+      followsRoot,
       markedAtMs: this.marks.timeOf({ base, scope }),
       hasFoundRetired: false,
       suspendedLabels: NO_LABELS,
     };
   }
 
+  #rootOf(base: string, model: string, followsRoot: boolean): VersionRecord | undefined {
+    return followsRoot ? this.#watches.get(base)!.vllm.recordOf(model) : undefined;
+  }
+
   #isInEpoch(
     { version, upstream, model }: VersionedRequest,
     digest: VersionRecord | undefined,
+    root: VersionRecord | undefined,
   ): boolean {
-    const loadedAtMs = this.#loads.timeOf(upstream.url, model);
-    return version.epoch === this.#epochOf(version.base, digest, loadedAtMs);
-  }
-
-  #epochOf(base: string, digest: VersionRecord | undefined, loadedAtMs: number): number {
-    return (this.#records.byId.get(base)?.changedAtMs ?? 0) + (digest?.changedAtMs ?? 0) +
-      loadedAtMs;
+    const declared = this.#records.byId.get(version.base);
+    return version.epoch ===
+      epochOf(declared, digest, root, this.#loads.timeOf(upstream.url, model));
   }
 
   /** A flag counts only when its value is new, so that a restart does not undo a later command. */
@@ -277,7 +291,7 @@ export class ModelVersions implements EntryVersions {
     });
   }
 
-  #recognize(watch: OllamaWatch, request: UpstreamRequest): Promise<void> | null {
+  #recognize(watch: ModelWatch, request: UpstreamRequest): Promise<void> | null {
     watch.recognize();
     return watch.ensure(this.#headersOf(request));
   }
@@ -287,7 +301,17 @@ export class ModelVersions implements EntryVersions {
   }
 }
 
-function revealsOllama(watch: OllamaWatch, request: VersionedRequest, entry: AnyEntry): boolean {
+function epochOf(
+  declared: VersionRecord | undefined,
+  digest: VersionRecord | undefined,
+  root: VersionRecord | undefined,
+  loadedAtMs: number,
+): number {
+  return (declared?.changedAtMs ?? 0) + (digest?.changedAtMs ?? 0) + (root?.changedAtMs ?? 0) +
+    loadedAtMs;
+}
+
+function revealsOllama(watch: ModelWatch, request: VersionedRequest, entry: AnyEntry): boolean {
   const { url } = request.upstream, { length } = watch.root;
   if (url.startsWith("/api/", length) && NATIVE_PATH.test(url.slice(length))) return true;
   return "headers" in entry.description && hasFingerprint(entry.body);

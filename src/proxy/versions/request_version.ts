@@ -12,11 +12,13 @@ export interface MarkedScope {
 
 /** It is plain data, because it is sent between workers. */
 export interface RequestVersion extends MarkedScope, KeySalts {
-  /** It differs after every load, and every change of the declared version or digest, even back. */
+  /** It differs after every load, and every change of the declared version, digest or root, even back. */
   readonly epoch: number;
   /** Whether the stored versions could be read, without which no entry may be used. */
   readonly isKnown: boolean;
   readonly mayPoll: boolean;
+  /** False for vectors, whose checks tell new weights from a folder that has only moved. */
+  readonly followsRoot: boolean;
   /** The latest mark that the request's calls are known to come after, or 0; see `follow()`. */
   markedAtMs: number;
   hasFoundRetired: boolean;
@@ -38,11 +40,13 @@ export interface EntryVersions {
   /**
    * Learns from the entries of a fresh answer, and adds their versions to their descriptions.
    * Returns false if they must not be stored, because the model has changed during the call.
+   * `fingerprint` is the answer's `system_fingerprint`.
    */
   admit(
     request: VersionedRequest,
     entries: readonly AnyEntry[],
     sentAtMs: number,
+    fingerprint?: string,
   ): Promise<boolean>;
   /** Returns false if proof of a change has arrived since the request. */
   isCurrent(request: VersionedRequest): boolean;

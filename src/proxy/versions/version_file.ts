@@ -10,8 +10,10 @@
 //   `isLoad`, and the source `command`.
 // - Ollama's URL and a model's name: the model's digest, and the periods of its earlier digests.
 //   Its source is `digest`.
-// - The URL of `/api/tags`, and `polled`: the last poll that followed a fresh answer. Its source is
-//   `digest`.
+// - The URL of vLLM's `/v1/models`, `root of`, and a model's name: the same for the model's root. It
+//   also has `server`.
+// - The URL of `/api/tags` or `/v1/models`, and `polled`: the last poll that followed a fresh answer.
+//   Its source is `digest`.
 // - A scope, which is a hash of the URL, model and headers: the labels of one client's answers.
 //   This kind and the next two have the source `answers`.
 // - A scope or the upstream's URL, and `old vectors`: the last mismatch of a vector. All of its

@@ -1,5 +1,6 @@
 // The metrics that show an outage behind the model proxy, and why it misses. None while it is off.
 import { remembered } from "../../bytes/memoized.ts";
+import { serverUrl } from "../../config/proxy_settings.ts";
 import type { MetricSource } from "../metric_source.ts";
 import type { Counter } from "../metrics.ts";
 import { SharedVersions } from "../../process/shared_versions.ts";
@@ -43,10 +44,12 @@ function routes(
   { services: { metrics: { memory }, config } }: MetricSource,
 ): Route[] {
   const changes = versionsIn(memory.versions.text).changeTimes;
+  const changedAtMsOf = (url: string): number =>
+    Math.max(changes.get(url) ?? 0, changes.get(serverUrl(url)) ?? 0);
   return routeNumbers(memory.upstream, config.proxyRoutes)
     .map((numbers, i) => ({
       ...numbers,
-      changedAtMs: changes.get(config.proxyRoutes[i].url) ?? 0,
+      changedAtMs: changedAtMsOf(config.proxyRoutes[i].url),
     }));
 }
 
@@ -133,10 +136,10 @@ export const UPSTREAM_GROUPS: readonly MetricGroup[] = [
     { info: "remedy", read: ({ remedy }) => quoted(remedy) },
   ] }),
   group({ section: "Proxy", items: (s) => versionsIn(s.services.metrics.memory.versions.text).latestChanges, line: (_, i) => `proxy_version${i}`, rows: [
-    { help: "One of the latest changes of a model's version.", info: "upstream", read: ({ upstream }) => quoted(upstream) },
+    { help: "One of the latest changes of a model's version.", info: "upstream", read: ({ server, upstream }) => quoted(server ?? upstream) },
     { info: "model", read: ({ model }) => quoted(model) },
     { info: "version", read: ({ version }) => quoted(version) },
-    { info: "source", read: ({ source }) => source },
+    { info: "source", read: ({ server, source }) => server === undefined ? source : "root" },
     { info: "changed_at", read: ({ changedAtMs }) => Math.floor(changedAtMs / 1000) },
   ] }),
 ];

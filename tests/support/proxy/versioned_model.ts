@@ -1,4 +1,12 @@
-// A model server whose weights a test swaps. It has Ollama's and OpenAI's paths.
+// A model server whose weights a test swaps. It has the paths of Ollama, OpenAI and vLLM.
+
+export const LIST_PATHS: readonly string[] = ["/api/tags", "/v1/models"];
+export const VLLM_FINGERPRINT = "vllm-0.36.0-0123abcd";
+
+/** Returns the row in vLLM's list for a model whose folder is named after its weights. */
+export function vllmCard(id: string, weights: number): object {
+  return { id, object: "model", owned_by: "vllm", root: `/step-${weights}`, parent: null };
+}
 
 export class VersionedModel {
   /** Every output is this number. 0 means that the model is deleted. */
@@ -16,6 +24,8 @@ export class VersionedModel {
   /** The model's rows in Ollama's list. */
   rows = (): object[] =>
     this.weights === 0 ? [] : [{ name: "m:latest", digest: `${this.weights}` }];
+  /** The rows of vLLM's list, or a status. */
+  cards = (): object[] | number => [vllmCard("m", this.replica())];
   /** The weights that answer one request. */
   replica = (): number => this.weights;
   labelOf = (weights: number, _input: string): string => `m-${weights}`;
@@ -28,11 +38,15 @@ export class VersionedModel {
   /** Returns the status and the answer. */
   respond(path: string, body: string, authorization: string | null): [number, object] {
     const request = JSON.parse(body || "{}");
-    if (path === "/api/tags") this.pollCount++;
+    if (LIST_PATHS.includes(path)) this.pollCount++;
     if (this.status !== 200) return [this.status, {}];
     if (this.password !== null && authorization !== this.password) return [401, {}];
     if (path === "/api/tags") {
       return [200, { models: [{ name: "other:1b", digest: "x" }, ...this.rows()] }];
+    }
+    if (path === "/v1/models") {
+      const data = this.cards();
+      return typeof data === "number" ? [data, {}] : [200, { object: "list", data }];
     }
     if ("weights" in request) {
       this.weights = request.weights;

@@ -6,7 +6,8 @@ import { firstDigest } from "../../../src/proxy/versions/digest_history.ts";
 import { versionFileIn } from "../../../src/proxy/versions/version_file.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 
-const VALID = { ...firstDigest("http://model.invalid", "m", "1"), savedAtMs: 1 };
+const IDENTITY = { id: "http://model.invalid m", upstream: "http://model.invalid" };
+const VALID = { ...firstDigest(IDENTITY, "m", "1"), savedAtMs: 1 };
 
 Deno.test("invalid records in the file get one warning, and the others still apply", async () => {
   using data = new DataDirectory();

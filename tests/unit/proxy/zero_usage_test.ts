@@ -48,7 +48,7 @@ const TEMPLATES: readonly (readonly [apis: RegExp, json: string])[] = [
   [/responses/, '{"total_tokens":#,"tool_usage":{"web_search":{"num_requests":#}}}'],
   [/^Anthropic/, '{"message":{"content":[{"input":{"usage":7}}],"usage":{"iterations":[{"input_tokens":#}]}}}'],
   [/^Anthropic/, '{"amazon-bedrock-invocationMetrics":{"inputTokenCount":#}}'],
-  [/^Ollama (?:chat|generate)/, '{"context":[1,2],"prompt_eval_count":#,"eval_count":#,"eval_duration":9}'],
+  [/^Ollama (?:chat|generate)/, '{"context":[1,2],"prompt_eval_count":#,"prompt_eval_cached_count":#,"eval_count":#,"eval_duration":9}'],
   [/^Gemini (?:content|stream|single)/, '{"candidates":[{"index":1}],"usageMetadata":{"details":[{"tokenCount":#}]}}'],
   [/^Gemini stream/, '[{"usageMetadata":{"totalTokenCount":#}},\r\n{"usageMetadata":{"totalTokenCount":#}}]'],
   [/^Cohere chat$/, '{"usage":{"billed_units":{"input_tokens":#}},"delta":{"usage":{"tokens":{"input_tokens":#}}}}'],

@@ -13,7 +13,7 @@ import { createMetricsMemory } from "../../../../src/telemetry/metrics.ts";
 import { plain } from "../../clients/resp_client.ts";
 import { EngineClient } from "../../engine/engine_client.ts";
 import { EnginePath } from "../../engine/engine_path.ts";
-import { outcomeOf, VersionedModel, versionedRequest } from "../versioned_model.ts";
+import { LIST_PATHS, outcomeOf, VersionedModel, versionedRequest } from "../versioned_model.ts";
 import { SimulatedClock } from "./simulated_clock.ts";
 import { SimulatedStore } from "./simulated_store.ts";
 
@@ -27,7 +27,7 @@ export class VersionSimulation implements Disposable {
   readonly log: string[] = [];
   /** How long the model takes for the requests that are sent from now on. */
   delayMs = 0;
-  /** The same for Ollama's list, unless it is null. */
+  /** The same for a list of models, unless it is null. */
   listDelayMs: number | null = null;
   /** The text of the file with the model versions, and whether writing it fails. */
   file = "";
@@ -40,6 +40,8 @@ export class VersionSimulation implements Disposable {
   last = { status: 0, text: "" };
   /** By default no vector is drawn for an audit. */
   random = (): number => 0.5;
+  /** The number of model calls by the `x-request-id` that `start()` gives each request. */
+  readonly callCounts: Map<string, number> = new Map();
   engine!: EnginePath["engine"];
   #service!: ProxyService;
   #kill = (): void => {};
@@ -127,9 +129,16 @@ export class VersionSimulation implements Disposable {
   /** Sends a request without advancing the clock. */
   async start(json: object, headers = {}, path = this.path): Promise<string> {
     const body = JSON.stringify(json);
+    const id = `${this.callCounts.size}`;
+    this.callCounts.set(id, 0);
     const init = {
       method: "POST",
-      headers: { ...headers, "content-length": `${body.length}` },
+      headers: {
+        "content-type": "application/json",
+        ...headers,
+        "x-request-id": id,
+        "content-length": `${body.length}`,
+      },
       body,
     };
     const remoteAddr = { transport: "tcp", hostname: "127.0.0.1", port: 1 } as const;
@@ -201,10 +210,12 @@ export class VersionSimulation implements Disposable {
   ): Exchange {
     const body = new TextDecoder().decode(bytes as Uint8Array);
     const path = new URL(url).pathname;
-    const delayMs = path === "/api/tags" ? this.listDelayMs ?? this.delayMs : this.delayMs;
+    const delayMs = LIST_PATHS.includes(path) ? this.listDelayMs ?? this.delayMs : this.delayMs;
     const respond = () =>
       this.model.respond(path, body, headerValue(headers, "authorization") ?? null);
     const early = body.includes("weights") ? null : respond();
+    const id = headerValue(headers, "x-request-id");
+    if (id !== undefined) this.callCounts.set(id, this.callCounts.get(id)! + 1);
     let isCancelled = false;
     void this.clock.sleep(delayMs).then(async () => {
       if (isCancelled || isKilled()) return;

@@ -8,6 +8,7 @@
 // changes that the manual lists as unnoticeable.
 import assert from "node:assert/strict";
 import { VERSIONS_KEY } from "../../../../src/process/shared_versions.ts";
+import { REQUEST_CALLS_MAX } from "../../../../src/proxy/batches/batch_phases.ts";
 import { randomFrom } from "../../store/store_access.ts";
 import { VersionSimulation } from "./version_simulation.ts";
 
@@ -77,6 +78,7 @@ export abstract class VersionWorld implements Disposable {
     ];
     const weighted = actions.flatMap(([weight, act]) => Array(weight).fill(act));
     for (let step = 0; step < steps; step++) await this.pick(weighted)();
+    assert.ok(Math.max(...s.callCounts.values()) <= REQUEST_CALLS_MAX, "a request's calls");
   }
 
   restart(): void {

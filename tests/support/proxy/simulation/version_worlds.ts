@@ -1,6 +1,7 @@
 // The kinds of upstream that the simulation of versions covers, one for each way to notice a change.
 import assert from "node:assert/strict";
 import { parseRecords } from "../../../../src/process/shared_versions.ts";
+import { VLLM_FINGERPRINT } from "../versioned_model.ts";
 import { type Action, VersionWorld } from "./version_world.ts";
 
 const CHAT = "/v1/chat/completions";
@@ -83,6 +84,36 @@ class OllamaWorld extends VersionWorld {
     await this.traffic();
     await s.post({ weights }, {}, "/api/pull");
     this.proven = weights;
+  }
+}
+
+/** vLLM lists its model's folder, perhaps slowly, and is down while it changes that. */
+class VllmWorld extends VersionWorld {
+  constructor(seed: number) {
+    super(seed, [CHAT]);
+    this.s.model.fingerprint = () => VLLM_FINGERPRINT;
+    this.s.listDelayMs = this.pick([1, 1000]);
+  }
+
+  override async run(steps: number): Promise<void> {
+    await this.traffic();
+    await this.s.wait(2);
+    await super.run(steps);
+  }
+
+  async change(weights: number): Promise<void> {
+    const { s } = this;
+    await this.traffic(() => {
+      this.proven = null;
+      s.model.status = this.pick([0, 404, 503]);
+    });
+    await s.wait(this.below(10));
+    await this.traffic();
+    Object.assign(s.model, { weights, status: 200 });
+    if (this.below(3) === 0) this.restart();
+    await s.wait(5);
+    this.proven = weights;
+    await this.traffic();
   }
 }
 
@@ -234,6 +265,7 @@ class NamedWorld extends VersionWorld {
 export const WORLDS: readonly (new (seed: number) => VersionWorld)[] = [
   DeclaredWorld,
   OllamaWorld,
+  VllmWorld,
   VectorWorld,
   NamedWorld,
 ];
