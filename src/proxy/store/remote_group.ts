@@ -47,8 +47,8 @@ export interface ClusterParts extends Pick<EntryHost, "engine" | "pause"> {
 export class RemoteGroup {
   readonly #parts: ClusterParts;
   readonly #number: number;
-  /** Whether a request has timed out, and the primary has answered nothing since. */
-  #isSilent = false;
+  /** The epoch of the primary that has let a request time out, and has answered nothing since. */
+  #silentEpoch: number | null = null;
   /** While no primary is known: when the group starts to count as down. */
   #awaitedUntilMs: number | null = null;
 
@@ -73,6 +73,15 @@ export class RemoteGroup {
 
   get #members(): readonly MemberFacts[] {
     return this.#parts.engine.services.cluster!.membersOf(this.#number);
+  }
+
+  /** The epoch of the latest primary that is known, or 0. */
+  get #epoch(): number {
+    return Math.max(0, ...this.#members.filter(isLeading).map(({ epoch }) => epoch));
+  }
+
+  get #isSilent(): boolean {
+    return this.#silentEpoch !== null && this.#epoch <= this.#silentEpoch;
   }
 
   /** Returns the reply for all keys if this node may not send the task now. `moved` has it retried. */
@@ -156,10 +165,11 @@ export class RemoteGroup {
   async #askPrimary(task: EntryTask, args: Uint8Array[]): Asked {
     // The reply is awaited for as long as a lease in it would run.
     const how = { timeoutMs: PROXY_LEASE_MS, isRead: task.space !== undefined };
+    const epoch = this.#epoch;
     const sent = this.#sendToPrimary(args, how);
     const message = await this.#parts.sweep.limit(sent, STORE_WAIT_MS_MAX);
     if (message !== null) return message;
-    if (!this.#isSilent) void this.#pingUntilHeard();
+    if (!this.#isSilent && this.#epoch <= epoch) void this.#pingUntilHeard(epoch);
     void sent.then((late) => {
       if (late !== null && late[0] !== MINUS) void this.run(releaseOf(task, decodeReplies(late)));
     });
@@ -168,7 +178,7 @@ export class RemoteGroup {
 
   async #sendToPrimary(args: Uint8Array[], how: SendOptions): Asked {
     const message = await this.#send(args, how);
-    if (message !== null) this.#isSilent = false;
+    if (message !== null) this.#silentEpoch = null;
     return message;
   }
 
@@ -176,16 +186,16 @@ export class RemoteGroup {
     return awaitInRuntime(this.#parts.engine.services.shardGroups!.send(this.#number, args, how));
   }
 
-  /** Treats the group as down until its primary answers, or the cluster has noticed its failure. */
-  async #pingUntilHeard(): Promise<void> {
+  /** Treats the group as down until its primary answers, is replaced, or is known to have failed. */
+  async #pingUntilHeard(epoch: number): Promise<void> {
     // At QUORUM, a primary that waits for its log can still serve lookups.
     const isAtQuorum = this.#parts.engine.services.config.consistency === "quorum";
     const how = { timeoutMs: PING_MS, isRead: true, ...isAtQuorum && { level: CONSISTENCY_ONE } };
-    this.#isSilent = true;
+    this.#silentEpoch = epoch;
     while (this.#isSilent && this.#members.some(isLeading) && !this.#parts.local.isClosed) {
       await this.#sendToPrimary([encoder.encode("PING")], how);
     }
-    this.#isSilent = false;
+    if (this.#silentEpoch === epoch) this.#silentEpoch = null;
   }
 }
 
