@@ -1,26 +1,31 @@
 // The wire format of a batch of forwarded commands, and of its reply. A batch goes directly to one
 // node, which runs its commands in order and may stop before the last.
 //
-//   request   the arguments BATCH | a word for each command | the arguments of all commands
+//   request   the arguments BATCH | int32 `replyBytesMax` · a word for each command | the arguments
+//             of all commands
 //   word      int32: the number of arguments times 4, plus 2 for RESP2, plus 1 for GLIDE
 //   reply     int32 0 · epoch · count · the length of each reply | the replies of the commands that
 //             have run. If none has, it is a RESP error instead.
 //
 // No client can send such a request, because nodes forward only known commands.
-import { latin1 } from "../bytes/latin1.ts";
+import { latin1, latin1Bytes } from "../bytes/latin1.ts";
 import type { NodeCommand } from "./node_command.ts";
 
-/** A batch takes no further command once its arguments, or its replies, have this size. */
-export const BATCH_BYTES_MAX = 262_144;
 /** Stands for the epoch of commands during which the primary may have changed. */
 export const NO_EPOCH = 0;
 const NAME = "BATCH";
 const GLIDE = 1;
 const RESP2 = 2;
 const REPLY_HEADER_BYTES = 12;
-const encoder = new TextEncoder();
+const NAME_BYTES = latin1Bytes(NAME);
 
 export type BatchedCommand = Pick<NodeCommand, "args" | "isGlide" | "isResp2">;
+
+export interface CommandBatch {
+  readonly commands: readonly BatchedCommand[];
+  /** No further command runs once the replies have this size. */
+  readonly replyBytesMax: number;
+}
 
 export interface BatchReply {
   /** The epoch of the primary that has run the commands, or NO_EPOCH. */
@@ -28,23 +33,26 @@ export interface BatchReply {
   readonly replies: Uint8Array[];
 }
 
-export function encodeBatch(commands: readonly BatchedCommand[]): Uint8Array[] {
+export function encodeBatch({ commands, replyBytesMax }: CommandBatch): Uint8Array[] {
   const words = commands.map(({ args, isGlide, isResp2 }) =>
     args.length << 2 | (isResp2 ? RESP2 : 0) | (isGlide ? GLIDE : 0)
   );
-  return [encoder.encode(NAME), bytesOf(words), ...commands.flatMap(({ args }) => args)];
+  const header = bytesOf([replyBytesMax, ...words]);
+  return [NAME_BYTES, header, ...commands.flatMap(({ args }) => args)];
 }
 
 /** Returns null if the arguments are those of another request. */
-export function decodeBatch(args: readonly Uint8Array[]): BatchedCommand[] | null {
+export function decodeBatch(args: readonly Uint8Array[]): CommandBatch | null {
   if (latin1(args[0]) !== NAME) return null;
+  const [replyBytesMax, ...words] = wordsOf(args[1]);
   let end = 2;
-  return wordsOf(args[1]).map((word) => {
+  const commands = words.map((word) => {
     const start = end;
     end += word >> 2;
     const isGlide = (word & GLIDE) !== 0;
     return { args: args.slice(start, end), isGlide, isResp2: (word & RESP2) !== 0 };
   });
+  return { commands, replyBytesMax };
 }
 
 /** Returns the parts of the reply. */
@@ -63,10 +71,17 @@ export function decodeBatchReply(message: Uint8Array): BatchReply {
   return { epoch, replies };
 }
 
+/** Here and below, a view of 32 bits would need a buffer outside the heap, which is slow to create. */
 function bytesOf(words: readonly number[]): Uint8Array {
-  return new Uint8Array(Int32Array.from(words).buffer);
+  const bytes = new Uint8Array(4 * words.length);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = words[i >> 2] >> 8 * (i & 3);
+  return bytes;
 }
 
 function wordsOf(bytes: Uint8Array): number[] {
-  return [...new Int32Array(bytes.slice().buffer)];
+  const words: number[] = [];
+  for (let at = 0; at < bytes.length; at += 4) {
+    words.push(bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
+  }
+  return words;
 }

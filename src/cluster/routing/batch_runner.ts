@@ -14,7 +14,7 @@ import { inProcessChunks } from "../../server/chunk_pool.ts";
 import { type AnswerGate, CommandRunner } from "../../server/command_runner.ts";
 import { HttpSession } from "../../server/http/http_session.ts";
 import { type LeaseHolders, READ_NO_WAIT } from "../../session.ts";
-import { BATCH_BYTES_MAX, type BatchedCommand } from "../command_batch.ts";
+import type { BatchedCommand, CommandBatch } from "../command_batch.ts";
 import type { NodeCommand } from "../node_command.ts";
 import { splitUserPrefix } from "./forwarded_user.ts";
 import { errorReply, INTERRUPTED, isRefusal, NOT_SERVED } from "./forwarding_errors.ts";
@@ -71,21 +71,19 @@ export class BatchRunner {
 
   async run(
     { level, database, holders }: NodeCommand,
-    commands: readonly BatchedCommand[],
+    batch: CommandBatch,
   ): Promise<BatchResult> {
     const { services, clock } = this.#engine;
     const session = new NodeSession(services.settings, READ_NO_WAIT, true, "", "", clock.nowMs());
     session.select(database).consistency = new ConsistencyChoice(level);
     if (holders !== undefined) session.holders = holders;
-    const writer = this.#writers.pop() ?? new RespWriter(new ReplyBuffer(inProcessChunks));
     this.#sessions.add(session);
     try {
-      return await this.#runAll(session, commands, writer);
+      return await this.#runAll(session, batch);
     } finally {
       session.cancelWait();
       this.#sessions.delete(session);
       this.#runner.forget(session);
-      if (this.#writers.length < HTTP_WRITERS_KEPT_MAX) this.#writers.push(writer);
     }
   }
 
@@ -96,8 +94,7 @@ export class BatchRunner {
 
   async #runAll(
     session: NodeSession,
-    commands: readonly BatchedCommand[],
-    writer: RespWriter,
+    { commands, replyBytesMax }: CommandBatch,
   ): Promise<BatchResult> {
     const { services } = this.#engine;
     const replies: Uint8Array[] = [];
@@ -113,9 +110,12 @@ export class BatchRunner {
         break;
       }
       const { commandCount } = session;
+      const writer = this.#writers.pop() ?? new RespWriter(new ReplyBuffer(inProcessChunks));
       const commit = this.#start(session, command, writer)?.then(() => true, () => false) ?? true;
       const isDone = !this.#runner.isParked || await commit;
       const reply = takeReply(session, writer, isDone);
+      // Batches that wait for their commits must not each hold a buffer.
+      if (this.#writers.length < HTTP_WRITERS_KEPT_MAX) this.#writers.push(writer);
       // A command that was cancelled while it waited for admission is not counted.
       if (isDone ? hasRefused(session, reply) : session.commandCount === commandCount) {
         refusal = isDone ? reply : NOT_SERVED;
@@ -126,7 +126,7 @@ export class BatchRunner {
       replyBytes += reply.length;
       const isLast = i === commands.length - 1 || !isDone || session.isClosing;
       const nowMs = performance.now();
-      if (isLast || replyBytes >= BATCH_BYTES_MAX || nowMs - startedAtMs >= BATCH_MS_MAX) break;
+      if (isLast || replyBytes >= replyBytesMax || nowMs - startedAtMs >= BATCH_MS_MAX) break;
       if (nowMs - yieldedAtMs < BATCH_TURN_MS) continue;
       await services.yieldToClients();
       yieldedAtMs = performance.now();

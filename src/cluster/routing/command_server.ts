@@ -59,7 +59,10 @@ export class CommandServer {
   async #run(command: NodeCommand): Promise<Uint8Array[]> {
     const batch = decodeBatch(command.args);
     const epoch = this.#epoch;
-    const { replies, refusal } = await this.#batches.run(command, batch ?? [command]);
+    const { replies, refusal } = await this.#batches.run(
+      command,
+      batch ?? { commands: [command], replyBytesMax: 0 },
+    );
     if (replies.length === 0) return [refusal!];
     if (batch === null) return replies;
     return encodeBatchReply({ epoch: epoch === this.#epoch ? epoch : NO_EPOCH, replies });

@@ -21,9 +21,7 @@ import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import type { SendOptions } from "../../process/node_inboxes.ts";
 import { isLeading, type SharedClusterState } from "../../process/shared_cluster_state.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { BATCH_COMMANDS_MAX } from "../../protocol/request_batch.ts";
 import { sleep } from "../../runtime/sleep.ts";
-import { BATCH_BYTES_MAX } from "../command_batch.ts";
 import { type ForwardedCommand, forwardedCommand, needsUser } from "./forwarded_command.ts";
 import { ForwardedWait } from "./forwarded_wait.ts";
 import { ForwardedWrites } from "./forwarded_writes.ts";
@@ -49,8 +47,8 @@ export class Forwarder implements ShardGroups {
   /** The clients that have had a write in the text protocol forwarded. */
   readonly #textWriters = new WeakSet<Session>();
   readonly #writes = new WeakMap<Session, ForwardedWrites>();
-  /** The length of a client's next batch, if the owner has run only a part of its last. */
-  readonly #batchLengths = new WeakMap<Session, number>();
+  /** The mean size of the replies to a client's last batch. */
+  readonly #replyBytes = new WeakMap<Session, number>();
   readonly #requests: NodeRequests;
   readonly #primaries: PrimaryRequests;
   readonly #cluster: SharedClusterState;
@@ -105,10 +103,10 @@ export class Forwarder implements ShardGroups {
     const takesBatches = this.#primaries.primaryOf(group)?.inbox !== undefined;
     const batch = takesBatches ? this.#gather(c, first, following) : [first];
     const replies = this.#attempt(group, batch, options).then(async (replies) => {
-      if (replies.length === batch.length) this.#batchLengths.delete(options.session);
-      // Commands with long replies would otherwise be sent many times.
-      else this.#batchLengths.set(options.session, 2 * Math.max(1, replies.length));
-      if (replies.length > 0) return replies;
+      if (replies.length > 0) {
+        this.#replyBytes.set(options.session, totalBytes(replies) / replies.length);
+        return replies;
+      }
       await pause();
       const reply = isSplittable
         ? this.#askEach(command, first.args, options)
@@ -140,15 +138,18 @@ export class Forwarder implements ShardGroups {
     following: Iterable<Command>,
   ): ForwardedCommand[] {
     const { batch: { argStart, argEnd } } = c;
-    const lengthMax = this.#batchLengths.get(c.session) ?? BATCH_COMMANDS_MAX;
+    const { batchBytesMax, replyBytesMax } = this.#primaries;
+    // Commands with long replies would otherwise be sent many times.
+    const lengthMax = replyBytesMax / (this.#replyBytes.get(c.session) ?? 1);
     const batch = [first];
-    let bytes = bytesOf(first);
+    if (lengthMax <= 1) return batch;
+    let bytes = totalBytes(first.args);
     for (const command of following) {
       const nextBytes = argEnd[c.first + c.argCount - 1] - argStart[c.first];
-      if (batch.length >= lengthMax || bytes + nextBytes > BATCH_BYTES_MAX) break;
+      if (batch.length >= lengthMax || bytes + nextBytes > batchBytesMax) break;
       if (!this.#mayForward(c, command)) break;
       batch.push(this.#take(c, command));
-      bytes += bytesOf(batch.at(-1)!);
+      bytes += totalBytes(batch.at(-1)!.args);
     }
     return batch;
   }
@@ -343,8 +344,8 @@ function hasWholeKeys({ argCount }: CommandContext, { keyStep }: Command): boole
   return (argCount - 1) % keyStep === 0;
 }
 
-function bytesOf({ args }: ForwardedCommand): number {
-  return args.reduce((sum, { length }) => sum + length, 0);
+function totalBytes(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, { length }) => sum + length, 0);
 }
 
 /** Returns the slots of a `groupReply()`, or null if an older node has sent only the count. */

@@ -21,6 +21,12 @@ import {
 } from "./forwarding_errors.ts";
 import type { NodeRequests } from "./node_requests.ts";
 
+const BATCH_BYTES_MAX = 262_144;
+/** This is less, because a client that stops reading keeps the replies of its last batch. */
+const BATCH_REPLY_BYTES_MAX = 65_536;
+/** A worker's pending batches share this size, because both nodes and NATS hold copies of each. */
+const SHARED_BYTES = 1_048_576;
+
 /** What the commands of one attempt have in common. */
 export interface AttemptOptions {
   readonly level: number;
@@ -39,10 +45,21 @@ export interface Attempt extends BatchReply {
 export class PrimaryRequests {
   readonly #requests: NodeRequests;
   readonly #cluster: SharedClusterState;
+  #pendingCount: number = 0;
 
   constructor(requests: NodeRequests, cluster: SharedClusterState) {
     this.#requests = requests;
     this.#cluster = cluster;
+  }
+
+  /** The size at which the next batch takes no further command. */
+  get batchBytesMax(): number {
+    return Math.min(BATCH_BYTES_MAX, Math.ceil(SHARED_BYTES / (this.#pendingCount + 1)));
+  }
+
+  /** The size of its replies at which the owner runs no further command. */
+  get replyBytesMax(): number {
+    return Math.min(BATCH_REPLY_BYTES_MAX, this.batchBytesMax);
   }
 
   /** Returns the member that takes the group's commands now. During a switch-over, none does. */
@@ -65,7 +82,11 @@ export class PrimaryRequests {
       this.#cluster.membersOf(group).some((each) => isLeading(each) && each.epoch > epoch);
     const lastWrite = commands.findLastIndex(({ isRead }) => !isRead);
     const isRead = lastWrite < 0;
-    const contents = inbox === undefined ? commands[0] : { args: encodeBatch(commands) };
+    const { replyBytesMax } = this;
+    const contents = inbox === undefined
+      ? commands[0]
+      : { args: encodeBatch({ commands, replyBytesMax }) };
+    this.#pendingCount++;
     const message = await this.#requests.ask(
       { group, level, database, holders, ...contents },
       {
@@ -76,6 +97,7 @@ export class PrimaryRequests {
         isReplaced,
       },
     );
+    this.#pendingCount--;
     if (message === null) {
       return isRead ? failed(timedOut(group)) : unanswered(commands.map(() => NO_ANSWER));
     }

@@ -1,7 +1,6 @@
 // The commands of a pipeline travel to their owner together, and each runs once.
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
-import { BATCH_BYTES_MAX } from "../../../../src/cluster/command_batch.ts";
 import { ProcessState } from "../../../../src/config/settings.ts";
 import { NODE_TOPIC } from "../../../../src/process/node_inboxes.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
@@ -119,14 +118,29 @@ Deno.test("a batch and its replies are bounded", async () => {
   const [node, owner] = createPair("--cluster-forward", "yes");
   const client = new EngineClient(node.path.engine);
   const requests = countRequests(node);
-  const value = "v".repeat(BATCH_BYTES_MAX * 0.4);
+  const value = "v".repeat(100_000);
   await client.pipeline(Array(6).fill(["SET", REMOTE, value]));
   assert.equal(requests(), 3);
+  await client.pipeline([["SET", REMOTE, value.slice(0, 25_000)]]);
+  requests();
   const pair = [["GET", REMOTE], ["INCR", OTHER]];
   const replies = await client.pipeline(Array(9).fill(pair).flat());
   assert.equal(replies.length, 18);
   assert.equal(requests(), 4);
   assert.equal(await owner.ask(`get ${OTHER}`), "$1\r\n9\r\n");
+});
+
+Deno.test("the batches of many clients are smaller", async () => {
+  const [node] = createPair("--cluster-forward", "yes");
+  const requests = countRequests(node);
+  const writes = Array(8).fill(["SET", REMOTE, "v".repeat(7000)]);
+  for (const commands of [writes, Array(8).fill(["GET", REMOTE])]) {
+    const run = (): Promise<unknown> => new EngineClient(node.path.engine).pipeline(commands);
+    await Promise.all(Array.from({ length: 200 }, run));
+    assert.ok(requests() > 400);
+    await run();
+    assert.equal(requests(), 1);
+  }
 });
 
 Deno.test("the owner stops at its first refusal, and only the rest is sent again", async () => {
