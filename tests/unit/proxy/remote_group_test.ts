@@ -47,16 +47,15 @@ Deno.test("a silent primary is not asked again, but its successor is at once", a
   for (const isReplacedEarly of [false, true]) {
     const members = [{ role: "primary", health: "alive", epoch: 1 }];
     const replace = (): number => members.push({ ...members[0], epoch: 2 });
-    const timeout = Promise.withResolvers<null>();
+    const timeout = (): Promise<null> => new Promise((resolve) => setTimeout(resolve, 0, null));
     const group = groupOf(
       members,
       () => members.length > 1 ? Promise.resolve(encodeReplies([1])) : new Promise(() => {}),
-      { sweep: { limit: (waiting: unknown) => Promise.race([waiting, timeout.promise]) } },
+      { sweep: { limit: (waiting: unknown) => Promise.race([waiting, timeout()]) } },
     );
     const run = (): Promise<unknown[]> => group.run({ verb: "delete", keys: ["a"] });
     const first = run();
     if (isReplacedEarly) replace();
-    timeout.resolve(null);
     assert.deepEqual(await first, ["failed"]);
     if (!isReplacedEarly) {
       assert.deepEqual(await run(), ["failed"]);
