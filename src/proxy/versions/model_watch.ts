@@ -39,6 +39,7 @@ const AGE_MS_MAX = 3500;
 /** How long a request waits for a poll, and how long a fresh answer of an unlisted model does. */
 const WAIT_MS_MAX = 2500;
 const ANSWER_WAIT_MS_MAX = 500;
+const RECOVERY_WAIT_MS_MAX = 200;
 /**
  * The time between polls of a server that has never had a list, and may only imitate Ollama. For as
  * long, no answer restarts a passive watch that has ended.
@@ -63,6 +64,7 @@ export class ModelWatch {
   #answeredAtMs: number = 0;
   /** When its last poll began or ended, on the sweep's clock. */
   #activeAtMs: number = 0;
+  #recovery: Promise<void> | null = null;
   #pausedUntilMs: number = 0;
   #isRecognized: boolean = false;
   #seenRecords: unknown = null;
@@ -118,10 +120,7 @@ export class ModelWatch {
     const refused = this.#refused;
     const text = refused === null ? "" : `${headers}`;
     this.#offered = headers;
-    if (this.#list.isPassive && this.#refresher.isSlow) {
-      // No poll during a pause could have shown that the server has recovered.
-      this.#refresher.isSlow = this.#parts.sweep.nowMs() - this.#activeAtMs < AGE_MS_MAX;
-    }
+    if (this.#list.isPassive && this.#refresher.isSlow) return this.#ensureWhileSlow();
     if (!refused || refused.has(text) || refused.size >= TRIES_MAX) return this.#refresher.ensure();
     refused.add(text);
     return this.#refresher.runBriefly();
@@ -169,6 +168,21 @@ export class ModelWatch {
       this.#doubtAtMs > this.#options.polledAtMs[0];
     if (this.isRecognized && isDue) void this.#refresher.run().then(() => this.#savePollTime());
     else this.#savePollTime();
+  }
+
+  /** Nobody waits for a slow server, except briefly after a pause, in which it may have recovered. */
+  #ensureWhileSlow(): Promise<void> | null {
+    const { sweep, log } = this.#parts;
+    log.warnOnce(
+      `the proxy cannot notice changed models while ${shownUrl(this.root)}${this.#list.path} ` +
+        `takes more than ${WAIT_MS_MAX} ms`,
+    );
+    if (sweep.nowMs() - this.#activeAtMs >= AGE_MS_MAX) {
+      this.#recovery ??= sweep.limit(this.#refresher.run(), RECOVERY_WAIT_MS_MAX).then(() => {
+        this.#recovery = null;
+      });
+    }
+    return this.#recovery ?? this.#refresher.ensure();
   }
 
   get #isPaused(): boolean {

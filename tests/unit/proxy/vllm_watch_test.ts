@@ -119,9 +119,16 @@ Deno.test("hits go on while vLLM hangs, and the first one after its recovery is 
     await s.wait(3);
     assert.equal(await s.start(s.requestFor("a")), "hit 1");
   }
+  await s.wait(10);
+  const startMs = s.clock.nowMs();
+  await s.expect("a", "hit 1");
+  assert.ok(s.clock.nowMs() - startMs < 400);
+  assert.equal(s.log.filter((line) => line.includes("takes more than")).length, 1);
   s.listDelayMs = 100;
   await serve(s, 2);
-  await s.expect("a", "miss 2");
+  const burst = [s.start(s.requestFor("a")), s.start(s.requestFor("a"))];
+  await s.wait(1);
+  assert.deepEqual(await Promise.all(burst), ["miss 2", "miss 2"]);
 });
 
 Deno.test("the watch ends with a list that is not vLLM's, and keeps the entries", async () => {
