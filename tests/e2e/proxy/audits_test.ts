@@ -195,5 +195,6 @@ Deno.test("a replica's audit ends a wrong vector on all nodes", needs("nats-serv
   model.vectorOf = () => [1, 0.5];
   await until("the audit", () => embed(replica, "abc"), (it) => it.endsWith(" 1 1 1"));
   assert.match(await embed(primary, "b"), / 1$/);
-  assert.ok((await countsOf(replica))[0] > 0);
+  // An audit is counted only once all nodes know its result.
+  await until("the audit is counted", async () => (await countsOf(replica))[0] > 0);
 });
