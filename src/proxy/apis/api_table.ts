@@ -146,14 +146,6 @@ export const APIS: readonly Api[] = [{
   paths: ["/embedding"],
   list: { ...INDEXED, inputs: "input" },
 }, {
-  name: "vLLM embeddings of `messages`",
-  paths: ["/embeddings"],
-  requires: "messages",
-  binaryEncodings: VLLM_ENCODINGS,
-  outputs: ["data"],
-  hasVectors: true,
-  usage: USAGE,
-}, {
   name: "OpenAI completions",
   paths: ["/chat/completions", "/completions"],
   generation: {
@@ -319,6 +311,14 @@ export const APIS: readonly Api[] = [{
   outputs: ["embedding"],
   hasVectors: true,
   usage: GEMINI_USAGE,
+}, {
+  name: "vLLM embeddings of `messages`",
+  paths: ["/embeddings"],
+  requires: "messages",
+  binaryEncodings: VLLM_ENCODINGS,
+  outputs: ["data"],
+  hasVectors: true,
+  usage: USAGE,
 }, {
   name: "reranking",
   paths: ["/rerank"],
