@@ -70,3 +70,10 @@ Deno.test("a miss does not wait for Ollama's list if its model is known", async 
   await s.run(1, 5);
   assert.equal(s.model.pollCount, pollCount);
 });
+
+Deno.test("the log reports each change of a digest, however often it returns", async () => {
+  using s = new VersionSimulation("/api/embed");
+  await s.expect("a", "miss 1");
+  for (const weights of [2, 1, 2, 1, 2, 1]) await s.post({ weights }, {}, "/api/create");
+  assert.equal(s.log.filter((line) => line.includes("Ollama's list")).length, 6);
+});

@@ -47,10 +47,14 @@ Deno.test("a silent primary is not asked again, but its successor is at once", a
   for (const isReplacedEarly of [false, true]) {
     const members = [{ role: "primary", health: "alive", epoch: 1 }];
     const replace = (): number => members.push({ ...members[0], epoch: 2 });
+    let sentCount = 0;
     const timeout = (): Promise<null> => new Promise((resolve) => setTimeout(resolve, 0, null));
     const group = groupOf(
       members,
-      () => members.length > 1 ? Promise.resolve(encodeReplies([1])) : new Promise(() => {}),
+      () => {
+        sentCount++;
+        return members.length > 1 ? Promise.resolve(encodeReplies([1])) : new Promise(() => {});
+      },
       { sweep: { limit: (waiting: unknown) => Promise.race([waiting, timeout()]) } },
     );
     const run = (): Promise<unknown[]> => group.run({ verb: "delete", keys: ["a"] });
@@ -58,7 +62,8 @@ Deno.test("a silent primary is not asked again, but its successor is at once", a
     if (isReplacedEarly) replace();
     assert.deepEqual(await first, ["failed"]);
     if (!isReplacedEarly) {
-      assert.deepEqual(await run(), ["failed"]);
+      // The first request and a PING.
+      assert.deepEqual([await run(), sentCount], [["failed"], 2]);
       replace();
     }
     assert.deepEqual(await run(), [1]);
