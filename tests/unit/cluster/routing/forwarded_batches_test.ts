@@ -232,6 +232,18 @@ Deno.test("after a reconnect, a lost read is repeated and a lost write fails", a
   }));
 });
 
+Deno.test("a RESP client is disconnected after a lost write, and its pipeline ends", async () => {
+  const [node] = createPair("--cluster-forward", "yes");
+  const client = new EngineClient(node.path.engine);
+  node.pubSub.carries = (topic) => {
+    if (topic === NODE_TOPIC.answer) node.relay.noteReconnect();
+    return topic !== NODE_TOPIC.answer;
+  };
+  await client.send(`INCR ${REMOTE}\r\nINCR ${LOCAL}\r\n`);
+  assert.equal(client.session.isClosing, true);
+  assert.equal(await node.ask(`get ${LOCAL}`), "$-1\r\n");
+});
+
 Deno.test("a write that is still running outlasts a reconnect", async () => {
   const [node, owner] = createPair();
   await owner.ask("client pause 600000 write");
