@@ -71,17 +71,10 @@ export function decodeBatchReply(message: Uint8Array): BatchReply {
   return { epoch, replies };
 }
 
-/** Here and below, a view of 32 bits would need a buffer outside the heap, which is slow to create. */
 function bytesOf(words: readonly number[]): Uint8Array {
-  const bytes = new Uint8Array(4 * words.length);
-  for (let i = 0; i < bytes.length; i++) bytes[i] = words[i >> 2] >> 8 * (i & 3);
-  return bytes;
+  return new Uint8Array(Int32Array.from(words).buffer);
 }
 
 function wordsOf(bytes: Uint8Array): number[] {
-  const words: number[] = [];
-  for (let at = 0; at < bytes.length; at += 4) {
-    words.push(bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
-  }
-  return words;
+  return [...new Int32Array(bytes.slice().buffer)];
 }

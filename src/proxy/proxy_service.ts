@@ -3,6 +3,7 @@
 // It admits each request, has `RequestDispatcher` answer it, and reports its outcome. With a folder of
 // recordings, `Recorder` answers all requests instead. The rule throughout: translate nothing, hash
 // everything, replay bytes.
+import { totalBytes } from "../bytes/piecewise_bytes.ts";
 import { credentialsDoubt } from "../config/proxy_settings.ts";
 import { activeSpan } from "../runtime/active_span.ts";
 import { shortLived } from "../runtime/short_lived.ts";
@@ -21,7 +22,6 @@ import type { ClientExchange } from "./front/client_exchange.ts";
 import { requestBody } from "./front/request_body.ts";
 import { type WebClient, WebExchange } from "./front/web_exchange.ts";
 import type { ProxyAnswer } from "./messages/answer_source.ts";
-import { totalBytes } from "./messages/body_source.ts";
 import { CrossedClose, ProxyError } from "./messages/proxy_error.ts";
 import { joinedValue } from "./messages/proxy_headers.ts";
 import { holdSpan } from "./messages/request_span.ts";

@@ -1,12 +1,13 @@
 // Copies keys while clients write: one scan of the store, then the effects logged since it began.
 //
 // The scan is fuzzy, like a snapshot's. Replaying the effects on top of it gives the exact state.
+import { totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { COPY_BACKLOG_BYTES_MAX } from "../../limits.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { DATABASES, FLUSH } from "../../wal/effect_kinds.ts";
-import { copyPieces, totalBytes } from "../replication/record_memory.ts";
+import { copyPieces } from "../replication/record_memory.ts";
 import { changesKey, COPY_EFFECTS, COPY_HEADER, CopyEncoder, visitRecords } from "./copy_format.ts";
 import { type MessageChunk, readScan } from "./scan_reader.ts";
 

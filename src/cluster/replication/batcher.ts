@@ -1,4 +1,5 @@
 // Cuts the WAL records in a primary's ring into batches that fit the replication log.
+import { totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import { runSlice, type Work } from "../../runtime/pacing.ts";
 import { FRAME_RECORDS } from "../../wal/files/frame.ts";
@@ -6,7 +7,7 @@ import type { PartSource } from "../../wal/writer/frame_appender.ts";
 import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../../wal/record.ts";
 import { type Ring, unitsOf } from "../../wal/ring.ts";
 import { BATCH_HEADER_BYTES, BATCH_PART } from "./batch.ts";
-import { allocateRecord, copyPieces, freeRecord, totalBytes } from "./record_memory.ts";
+import { allocateRecord, copyPieces, freeRecord } from "./record_memory.ts";
 
 /** How long one call works on the ring. A large record stays there until it has been copied. */
 const SLICE_MS = 10;

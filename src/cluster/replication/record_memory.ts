@@ -33,10 +33,6 @@ export function* copyPieces(pieces: readonly Uint8Array[], target: Uint8Array, a
   }
 }
 
-export function totalBytes(pieces: readonly Uint8Array[]): number {
-  return pieces.reduce((sum, piece) => sum + piece.byteLength, 0);
-}
-
 /** Frees a record's memory. All views on it become empty. */
 export function freeRecord(bytes: Uint8Array<ArrayBuffer>): void {
   bytes.buffer.transfer(0);

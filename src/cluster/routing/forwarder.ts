@@ -4,6 +4,7 @@
 // The commands that follow in a pipeline travel with the first if they have the same owner, so that
 // they share its commits. Their replies wait in `session.forwardedReplies` until the engine reaches
 // them. Those that the owner has not run get no reply, and are then admitted and routed as usual.
+import { totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import { parseRanges, rangesOf, slotOf, type SlotRange, SLOTS } from "../../bytes/slots.ts";
 import type { Command } from "../../commands/command.ts";
@@ -342,10 +343,6 @@ export function writeForwardedReply(
 /** Returns false if the last key lacks its value, which splitting would drop. */
 function hasWholeKeys({ argCount }: CommandContext, { keyStep }: Command): boolean {
   return (argCount - 1) % keyStep === 0;
-}
-
-function totalBytes(parts: readonly Uint8Array[]): number {
-  return parts.reduce((sum, { length }) => sum + length, 0);
 }
 
 /** Returns the slots of a `groupReply()`, or null if an older node has sent only the count. */

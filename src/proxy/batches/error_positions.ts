@@ -1,10 +1,10 @@
 // Corrects the positions in an error about some of a batch's inputs, so that they count all of them.
 import { Buffer } from "node:buffer";
 import { latin1 } from "../../bytes/latin1.ts";
-import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { joinBytes, totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
-import { type Bytes, totalBytes } from "../messages/body_source.ts";
+import type { Bytes } from "../messages/body_source.ts";
 import { elementsOf } from "../messages/json_spans.ts";
 import { INPUTS_MAX } from "../resources/proxy_limits.ts";
 import type { BatchAnswer } from "./batch_call.ts";

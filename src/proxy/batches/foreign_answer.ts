@@ -7,11 +7,11 @@
 //
 // Positions are corrected only in the fields of `POSITION_FIELD`. In any other field, a position
 // counts only the inputs of its own call.
-import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { joinBytes, totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import type { Api, JsonObject } from "../apis/api.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
-import { type Bytes, NO_BYTES, totalBytes } from "../messages/body_source.ts";
+import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 import { isPermutation } from "../policy/row_index.ts";

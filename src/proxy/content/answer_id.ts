@@ -1,14 +1,14 @@
 // The `id` in an answer of the Open Inference Protocol. A stored or shared answer has the ID of the
 // request that computed it, so each client's copy gets that client's own.
 import { skipBlanks, skipString, skipValue } from "../../bytes/json_skipping.ts";
-import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { joinBytes, totalBytes } from "../../bytes/piecewise_bytes.ts";
 import {
   type AnswerSource,
   type Piece,
   type ProxyAnswer,
   sourceOf,
 } from "../messages/answer_source.ts";
-import { type Bytes, NO_BYTES, totalBytes } from "../messages/body_source.ts";
+import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import { shortValue, type Span } from "../messages/json_spans.ts";
 import { DIGEST_HEADER, type Header } from "../messages/proxy_headers.ts";
 import type { Charge } from "../resources/buffer_budget.ts";

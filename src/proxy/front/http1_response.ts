@@ -1,8 +1,9 @@
 // Writes one HTTP/1 response: chooses its framing, and takes its body at the client's pace.
 import { STATUS_CODES } from "node:http";
+import { totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { remembered } from "../../bytes/memoized.ts";
 import type { AnswerSource, Piece, ProxyAnswer } from "../messages/answer_source.ts";
-import { type Bytes, partsReader, totalBytes } from "../messages/body_source.ts";
+import { type Bytes, partsReader } from "../messages/body_source.ts";
 import { headerValue } from "../messages/proxy_headers.ts";
 import { freePiece } from "../resources/buffer_budget.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";

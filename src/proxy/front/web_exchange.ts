@@ -1,4 +1,5 @@
 // A request that the runtime's server has received as a `Request`, which is how HTTP/2 arrives.
+import { totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { HTTP_STALL_MS_MAX } from "../../limits.ts";
 import { requestHeaderLines } from "../../runtime/request_parts.ts";
@@ -15,7 +16,7 @@ import {
   type ProxyAnswer,
   sourceOf,
 } from "../messages/answer_source.ts";
-import { type BodySource, type Bytes, partsReader, totalBytes } from "../messages/body_source.ts";
+import { type BodySource, type Bytes, partsReader } from "../messages/body_source.ts";
 import { Presence } from "../messages/presence.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
 import { forwardedHeaders, offeredEncodings, without } from "../messages/proxy_headers.ts";

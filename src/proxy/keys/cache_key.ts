@@ -3,12 +3,12 @@
 // The hash covers everything that the upstream receives, except harmless headers and fields, and the
 // order and spacing of top-level fields. An unknown field or header can therefore cost a hit, but
 // never gives another request's answer.
+import { totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { modelPrefix } from "../../config/model_prefix.ts";
 import type { Input } from "../apis/request_inputs.ts";
 import { type Fields, hasZeroTemperature } from "../apis/request_kind.ts";
-import { totalBytes } from "../messages/body_source.ts";
 import type { Edit, Member, Span } from "../messages/json_spans.ts";
 import { type Header, headerValue, without } from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";

@@ -1,6 +1,7 @@
 // A response, and the source of a body that its client takes piece by piece.
+import { totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { type Bytes, partsReader, totalBytes } from "./body_source.ts";
+import { type Bytes, partsReader } from "./body_source.ts";
 import type { Header } from "./proxy_headers.ts";
 
 /** Bytes that the taker owns, or the way in which the body has ended. */

@@ -42,10 +42,6 @@ export function partsReader(parts: readonly Bytes[]): (into: Bytes) => number {
   };
 }
 
-export function totalBytes(parts: readonly Uint8Array[]): number {
-  return parts.reduce((sum, part) => sum + part.length, 0);
-}
-
 /**
  * Reads a source to its end, and closes it. If the body is longer than `bytesMax` or the charge is
  * exhausted, returns a source for the whole body instead.
