@@ -203,8 +203,10 @@ Deno.test({
       for (const test of tests) {
         assert.ok(lines.some((line) => line.startsWith(`"${test}`)), `${test} in ${stdout}`);
       }
+      // The last column is the longest latency. The rate is no evidence of replies, because its
+      // clock counts milliseconds, and it is `inf` for a test that ends within one.
       for (const line of lines) {
-        assert.ok(Number(line.split(",")[1]!.replaceAll('"', "")) > 0, line);
+        assert.ok(Number(line.split(",").at(-1)!.replaceAll('"', "")) > 0, line);
       }
       assert.doesNotMatch(stdout + stderr, /error|-ERR/i);
     }
