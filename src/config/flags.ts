@@ -825,7 +825,7 @@ export const FLAGS = {
     fallback: null,
     absent: null,
     byDefault: "standalone",
-    help: "NATS servers that store the replication log; enables cluster mode",
+    help: "NATS servers that store the replication log; enables cluster mode; tls:// turns on TLS",
   },
   "cluster-name": {
     placeholder: "<name>",
