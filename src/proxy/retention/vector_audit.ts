@@ -1,7 +1,7 @@
 // The audit of a request's old vectors. It never fails its request, and may outlive it.
 //
-// A model that fails, is too slow or nears its rate limit pauses the audits, and so does a client that
-// leaves while it waits for one.
+// Audits pause if one fails or takes longer than AUDIT_WAIT_MS_MAX, if its answer says that more
+// than a tenth of a rate limit is used, or if a client leaves while it waits for one.
 import { embeds } from "../apis/api.ts";
 import type { Bytes } from "../messages/body_source.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
