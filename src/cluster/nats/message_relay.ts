@@ -46,7 +46,8 @@ export class MessageRelay {
     });
     const relay = (topic: number, to: (bytes: Uint8Array) => string) =>
       reader.listen(topic, (bytes, start, end) => {
-        const message = bytes.slice(start, end);
+        // The transport copies the message before it returns.
+        const message = bytes.subarray(start, end);
         this.#transport.send(to(message), topic, message);
       });
     relay(NODE_TOPIC.messages, () => ALL);

@@ -131,6 +131,7 @@ export class BatchRunner {
       await services.yieldToClients();
       yieldedAtMs = performance.now();
     }
+    if (commits.every((commit) => commit === true)) return { replies, refusal };
     const isCommitted = await Promise.all(commits);
     return { replies: replies.map((reply, i) => isCommitted[i] ? reply : INTERRUPTED), refusal };
   }

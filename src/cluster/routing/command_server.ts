@@ -6,7 +6,7 @@ import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 import type { AnswerGate } from "../../server/command_runner.ts";
 import { isEntryRequest } from "../../server/entries/entry_messages.ts";
 import { decodeBatch, encodeBatchReply, NO_EPOCH } from "../command_batch.ts";
-import { decodeCommand, type NodeCommand, returnAddressOf } from "../node_command.ts";
+import { decodeCommand, freeMessage, type NodeCommand, returnAddressOf } from "../node_command.ts";
 import { BatchRunner } from "./batch_runner.ts";
 import { EntryServer } from "./entry_server.ts";
 
@@ -42,17 +42,20 @@ export class CommandServer {
   #receive(request: Uint8Array): void {
     const command = decodeCommand(request);
     if (isEntryRequest(command.args)) {
-      void this.#answer(request, Promise.all([this.#entries.answer(command.args, command.level)]));
+      void this.#entries.answer(command.args, command.level)
+        .then((reply) => this.#answer(request, [reply]));
       return;
     }
-    const answered = this.#answer(request, this.#run(command));
+    const answered = this.#run(command).then((parts) => this.#answer(request, parts));
     this.#unanswered.add(answered);
     void answered.then(() => this.#unanswered.delete(answered));
   }
 
-  async #answer(request: Uint8Array, reply: Promise<Uint8Array[]>): Promise<void> {
-    const answer = joinBytes([returnAddressOf(request), ...await reply]);
-    await this.#inboxes.send(this.#inboxes.cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS);
+  #answer(request: Uint8Array, parts: readonly Uint8Array[]): Promise<void> {
+    const { cluster } = this.#inboxes;
+    const answer = joinBytes([returnAddressOf(request), ...parts]);
+    return this.#inboxes.send(cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS)
+      .then(() => freeMessage(answer));
   }
 
   /** Returns the parts of the reply. */

@@ -66,6 +66,7 @@ export class ForwardedWait {
       database: 0,
       holders: holdersOf(session),
       endsAtMs: Infinity,
+      needsEpoch: true,
     });
     // The client may have written again since.
     if (this.wait.isOver) return;

@@ -23,6 +23,7 @@ import type { SendOptions } from "../../process/node_inboxes.ts";
 import { isLeading, type SharedClusterState } from "../../process/shared_cluster_state.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { sleep } from "../../runtime/sleep.ts";
+import { freeMessage } from "../node_command.ts";
 import { type ForwardedCommand, forwardedCommand, needsUser } from "./forwarded_command.ts";
 import { ForwardedWait } from "./forwarded_wait.ts";
 import { ForwardedWrites } from "./forwarded_writes.ts";
@@ -307,20 +308,23 @@ export class Forwarder implements ShardGroups {
   }
 
   /** Makes one attempt, and records the writes. Returns the replies of the first commands. */
-  async #attempt(
+  #attempt(
     group: number,
     commands: readonly ForwardedCommand[],
     options: ForwardOptions,
   ): Promise<Uint8Array[]> {
     const { session, level } = options;
-    const { replies, epoch, isAnswered } = await this.#primaries.attempt(group, commands, options);
-    for (const [i, reply] of replies.entries()) {
-      const { writtenSlots } = commands[i];
-      if (!isAnswered || writtenSlots === undefined || isInterrupted(reply)) continue;
-      this.#writes.getOrInsertComputed(session, () => new ForwardedWrites(this.#cluster.slots))
-        .add(group, epoch, writtenSlots, level !== CONSISTENCY_ONE);
-    }
-    return replies;
+    return this.#primaries.attempt(group, commands, options).then(
+      ({ replies, epoch, isAnswered }) => {
+        for (const [i, reply] of replies.entries()) {
+          const { writtenSlots } = commands[i];
+          if (!isAnswered || writtenSlots === undefined || isInterrupted(reply)) continue;
+          this.#writes.getOrInsertComputed(session, () => new ForwardedWrites(this.#cluster.slots))
+            .add(group, epoch, writtenSlots, level !== CONSISTENCY_ONE);
+        }
+        return replies;
+      },
+    );
   }
 }
 
@@ -338,6 +342,8 @@ export function writeForwardedReply(
   else if (bytes === NO_ANSWER && !session.speaksJson) session.kill();
   if (isText && command.definition.isOkInText && !isError(bytes)) reply.ok();
   else copyReply(bytes, 0, reply);
+  // The replies of a batch are parts of one message.
+  if (isLast) freeMessage(bytes);
 }
 
 /** Returns false if the last key lacks its value, which splitting would drop. */

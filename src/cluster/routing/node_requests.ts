@@ -14,7 +14,11 @@ import {
 } from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 
-const REPLACEMENT_POLL_MS = 250;
+/**
+ * One timer checks all pending requests this often. A timer for each made the worker collect garbage
+ * far more often under load. Waits are counted in checks, so a stall of this worker ends none.
+ */
+const CHECK_MS = 50;
 /** How long a write's reply, or the confirmation that it is running, may take after a reconnect. */
 const RECONNECTED_WRITE_MS = 1000;
 
@@ -33,9 +37,10 @@ interface PendingRequest {
   readonly options: RequestOptions;
   /** The whole request if it is a read, and otherwise its return address. */
   readonly bytes: Uint8Array;
-  /** Runs while a write may have been lost. */
-  lossTimer?: ReturnType<typeof setTimeout>;
-  end(reply: Uint8Array | null): void;
+  readonly resolve: (reply: Uint8Array | null) => void;
+  waitedMs: number;
+  /** The `waitedMs` at which a write counts as lost. It is finite only after a reconnect. */
+  lossMs: number;
 }
 
 export class NodeRequests {
@@ -43,14 +48,18 @@ export class NodeRequests {
   readonly #worker: number;
   readonly #pending = new Map<number, PendingRequest>();
   #lastRequestNumber = 0;
+  #timer: ReturnType<typeof setInterval> | null = null;
 
   constructor(inboxes: NodeInboxes, worker: number) {
     this.#inboxes = inboxes;
     this.#worker = worker;
     const listen = (topic: number, receive: (message: Uint8Array) => void): void =>
       inboxes.reader.listen(topic, (bytes, start, end) => receive(bytes.slice(start, end)));
-    listen(NODE_TOPIC.answer, (answer) => this.#find(answer)?.end(replyOf(answer)));
-    listen(NODE_TOPIC.stillRunning, (message) => clearTimeout(this.#find(message)?.lossTimer));
+    listen(NODE_TOPIC.answer, (answer) => this.#end(requestNumberOf(answer), replyOf(answer)));
+    listen(NODE_TOPIC.stillRunning, (message) => {
+      const pending = this.#pending.get(requestNumberOf(message));
+      if (pending !== undefined) pending.lossMs = Infinity;
+    });
     listen(NODE_TOPIC.reconnected, ({ buffer }) => this.#onReconnect(new Int32Array(buffer)[0]));
   }
 
@@ -59,39 +68,42 @@ export class NodeRequests {
    * then have run or not.
    */
   ask(command: NodeCommand, options: RequestOptions): Promise<Uint8Array | null> {
-    const { timeoutMs, inbox, kind, isReplaced } = options;
+    const { inbox, kind } = options;
     const number = (this.#lastRequestNumber + 1) | 0;
     const request = encodeCommand(command);
     this.#lastRequestNumber = number;
     setRequestNumber(request, this.#worker, number);
     if (inbox !== undefined) setNode(request, inbox);
     const { promise, resolve } = Promise.withResolvers<Uint8Array | null>();
-    const pending: PendingRequest = {
+    this.#pending.set(number, {
       group: command.group,
       options,
       bytes: kind === "read" ? request : returnAddressOf(request).slice(),
-      end: (reply) => {
-        clearTimeout(timer);
-        clearTimeout(pending.lossTimer);
-        this.#pending.delete(number);
-        resolve(reply);
-      },
-    };
-    // A primary that hands over still replies. One that fails is not replaced within its lease.
-    let waitedMs = isReplaced === undefined ? timeoutMs : Math.min(timeoutMs, LEASE_MS);
-    const check = (): void => {
-      if (waitedMs >= timeoutMs || isReplaced?.()) return pending.end(null);
-      waitedMs += REPLACEMENT_POLL_MS;
-      timer = setTimeout(check, REPLACEMENT_POLL_MS);
-    };
-    let timer = setTimeout(check, waitedMs);
-    this.#pending.set(number, pending);
+      resolve,
+      waitedMs: 0,
+      lossMs: Infinity,
+    });
+    this.#timer ??= setInterval(() => this.#checkPending(), CHECK_MS);
     this.#sendCommand(request, options);
     return promise;
   }
 
-  #find(message: Uint8Array): PendingRequest | undefined {
-    return this.#pending.get(requestNumberOf(message));
+  #end(number: number, reply: Uint8Array | null): void {
+    this.#pending.get(number)?.resolve(reply);
+    this.#pending.delete(number);
+  }
+
+  #checkPending(): void {
+    for (const [number, pending] of this.#pending) {
+      const { waitedMs, lossMs, options } = pending;
+      // A primary that hands over still replies. One that fails is not replaced within its lease.
+      const isReplaced = waitedMs >= LEASE_MS && options.isReplaced?.() === true;
+      if (isReplaced || waitedMs >= Math.min(options.timeoutMs, lossMs)) this.#end(number, null);
+      pending.waitedMs += CHECK_MS;
+    }
+    if (this.#pending.size > 0) return;
+    clearInterval(this.#timer!);
+    this.#timer = null;
   }
 
   /** `group` is 0 if this node has reconnected. */
@@ -101,8 +113,7 @@ export class NodeRequests {
       if (group !== 0 && group !== pending.group) continue;
       if (options.kind === "read") this.#sendCommand(bytes, options);
       if (options.kind !== "write") continue;
-      clearTimeout(pending.lossTimer);
-      pending.lossTimer = setTimeout(() => pending.end(null), RECONNECTED_WRITE_MS);
+      pending.lossMs = pending.waitedMs + RECONNECTED_WRITE_MS;
       this.#send(NODE_TOPIC.inquiry, bytes);
     }
   }

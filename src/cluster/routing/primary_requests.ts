@@ -34,6 +34,8 @@ export interface AttemptOptions {
   readonly holders: LeaseHolders;
   /** From this time on, an attempt that fails returns an error. */
   readonly endsAtMs: number;
+  /** Whether the caller relies on the `epoch` of a read. */
+  readonly needsEpoch?: boolean;
 }
 
 /** The replies of the first commands. The others must be sent again. */
@@ -71,7 +73,7 @@ export class PrimaryRequests {
   async attempt(
     group: number,
     commands: readonly ForwardedCommand[],
-    { level, database, holders, endsAtMs }: AttemptOptions,
+    { level, database, holders, endsAtMs, needsEpoch }: AttemptOptions,
   ): Promise<Attempt> {
     const failed = (error: Uint8Array): Attempt =>
       unanswered(performance.now() >= endsAtMs ? [error] : []);
@@ -83,9 +85,9 @@ export class PrimaryRequests {
     const lastWrite = commands.findLastIndex(({ isRead }) => !isRead);
     const isRead = lastWrite < 0;
     const { replyBytesMax } = this;
-    const contents = inbox === undefined
-      ? commands[0]
-      : { args: encodeBatch({ commands, replyBytesMax }) };
+    // A single read is cheaper by itself. Only the reply to a batch has the primary's own epoch.
+    const isBatch = inbox !== undefined && (commands.length > 1 || !isRead || needsEpoch === true);
+    const contents = isBatch ? { args: encodeBatch({ commands, replyBytesMax }) } : commands[0];
     this.#pendingCount++;
     const message = await this.#requests.ask(
       { group, level, database, holders, ...contents },
@@ -102,12 +104,10 @@ export class PrimaryRequests {
       return isRead ? failed(timedOut(group)) : unanswered(commands.map(() => NO_ANSWER));
     }
     const isScript = commands[0].isScript === true;
-    if (inbox === undefined ? isRefusal(message, isScript) : isError(message)) {
-      return failed(message);
-    }
-    const answer = inbox === undefined
-      ? { epoch: isReplaced() ? NO_EPOCH : epoch, replies: [message] }
-      : decodeBatchReply(message);
+    if (isBatch ? isError(message) : isRefusal(message, isScript)) return failed(message);
+    const answer = isBatch
+      ? decodeBatchReply(message)
+      : { epoch: isReplaced() ? NO_EPOCH : epoch, replies: [message] };
     // An interrupted read is repeated, unless it would then see a later write.
     const repeated = answer.replies.findIndex((reply, i) => i > lastWrite && isInterrupted(reply));
     if (repeated === 0) return failed(timedOut(group));

@@ -51,6 +51,14 @@ Deno.test("consecutive commands for one owner are one request", async () => {
   assert.equal(replies, "18\nOK\n1\n2\n");
 });
 
+Deno.test("the long replies of one message are all written before it is freed", async () => {
+  const [node] = createPair();
+  const values = ["a", "b", "c"].map((letter) => letter.repeat(5000));
+  const lines = values.flatMap((value) => [`SET ${REMOTE} ${value}\n`, `GET ${REMOTE}\n`]);
+  assert.equal(await send(node, ...lines), values.map((value) => `OK\n${value}\n`).join(""));
+  assert.equal(await send(node, `GET ${REMOTE}\n`), `${values[2]}\n`);
+});
+
 Deno.test("a replica sends its writes together, and its reads only for a text client", async () => {
   const [replica] = createPair("--cluster-forward", "yes");
   const requests = countRequests(replica);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";
 import { joinBytes } from "../../../../src/bytes/piecewise_bytes.ts";
-import { encodeBatchReply } from "../../../../src/cluster/command_batch.ts";
+import { decodeBatch, encodeBatchReply } from "../../../../src/cluster/command_batch.ts";
 import { INTERRUPTED } from "../../../../src/cluster/routing/forwarding_errors.ts";
 import { NodeRequests } from "../../../../src/cluster/routing/node_requests.ts";
 import { FORWARD_ANSWER_MS } from "../../../../src/limits.ts";
@@ -190,8 +190,13 @@ Deno.test("a slow read is a timeout, and only a write has an unknown outcome", a
   using clock = new SkippingClock();
   const { ask } = NodeRequests.prototype, client = new EngineClient(first.path.engine);
   try {
-    for (const reply of [joinBytes(encodeBatchReply({ epoch: 1, replies: [INTERRUPTED] })), null]) {
-      NodeRequests.prototype.ask = () => (clock.skip(FORWARD_ANSWER_MS), Promise.resolve(reply));
+    const batchReply = joinBytes(encodeBatchReply({ epoch: 1, replies: [INTERRUPTED] }));
+    for (const isAnswered of [true, false]) {
+      NodeRequests.prototype.ask = ({ args }) => {
+        clock.skip(FORWARD_ANSWER_MS);
+        const reply = decodeBatch(args) === null ? INTERRUPTED : batchReply;
+        return Promise.resolve(isAnswered ? reply : null);
+      };
       for (const read of ["FT.AGGREGATE i *", "GET k{a}"]) {
         assert.match(`${await askAll(client, read)}`, /^-ERR Timeout limit was reached/);
       }
