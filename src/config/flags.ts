@@ -457,7 +457,7 @@ export const FLAGS = {
     absent: [] as readonly DeclaredVersion[],
     isRepeatable: true,
     help:
-      "version of an upstream's models, as 7 or /prefix=7; a new one retires their answers; repeatable",
+      "version of an upstream's models, as 7 or /prefix=7; a new one makes their answers miss; repeatable",
   },
   "proxy-learn-versions": {
     ...either(["no", "yes"], "yes"),
