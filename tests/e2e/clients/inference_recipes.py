@@ -45,6 +45,13 @@ assert recipes["cached_prefix"](client, "m", [7] + tokens) == []
 assert recipes["spend"](client, "a", 600, 1000) and not recipes["spend"](client, "a", 401, 1000)
 assert recipes["spend"](client, "a", 400, 1000) and client.ttl("budget:a") == 86400
 
+# Rows share one list of names, in whichever order the caller has their features.
+names = ["clicks_7d", "country", "orders_7d", "refunds_7d"]
+recipes["store_rows"](client, {i: dict.fromkeys(names[i % 4:] + names[:i % 4], i) for i in range(1000, 3000)})
+assert recipes["read_rows"](client, [1007, 5], ["orders_7d", "country"]) == [[b"1007"] * 2, [None] * 2]
+assert client.info()["hash_schemas"] == 1 and client.ttl("user:2999") > 86000
+client.delete(*(f"user:{i}" for i in range(1000, 3000)))
+
 if numpy is not None:
     rows = numpy.arange(400, dtype="<f4").reshape(100, 4)
     client.mset({f"user:{i}": row.tobytes() for i, row in enumerate(rows)})
