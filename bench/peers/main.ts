@@ -8,6 +8,7 @@ import { describeMachine } from "./report/machine.ts";
 import { findPeers } from "./servers/peers.ts";
 import { machineTicks, stealPercent } from "./servers/process_cpu.ts";
 import { type Failure, groupTable, markdownReport, type Report } from "./report/report.ts";
+import { servingChart } from "./report/serving_chart.ts";
 import type { Bench, Sample, Sizes } from "./workloads/workload.ts";
 import { FULL_SIZES, selectGroups, TOY_SIZES, WORKLOAD_GROUPS } from "./workloads/workloads.ts";
 
@@ -163,6 +164,10 @@ function save(report: Report, dir: string): void {
     }
   }
   console.log(`Saved as ${stem}.md and .json, with a chart of each group in light and dark`);
+  const chart = servingChart(report);
+  if (chart === null) return;
+  Deno.writeTextFileSync(`${stem}-results.svg`, chart);
+  console.log(`The README's chart is ${stem}-results.svg`);
 }
 
 if (import.meta.main) {

@@ -172,8 +172,8 @@ export function keyPicker(seed: number, keyCount: number): () => number {
   };
 }
 
-// Writes `index` right-aligned before `end`, over the template's zeros.
-function writeDigits(into: Uint8Array, end: number, index: number): void {
+/** Writes `index` right-aligned before `end`, over the template's zeros. */
+export function writeDigits(into: Uint8Array, end: number, index: number): void {
   for (let rest = index, at = end - 1; rest > 0; at--) {
     const tenth = (rest / 10) | 0;
     into[at] = ZERO + (rest - tenth * 10);

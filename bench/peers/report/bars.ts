@@ -109,7 +109,7 @@ export const BARS: readonly Bar[] = [
       { atMost: Number(atMost) },
     )
   ),
-  ...[[10, 384], [50, 1200], [200, 4000]].flatMap(([features, atMost]) => [
+  ...[[10, 180], [50, 450], [200, 1500]].flatMap(([features, atMost]) => [
     absoluteBar(
       "features",
       `features memory ${features}`,

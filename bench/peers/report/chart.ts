@@ -32,7 +32,7 @@ const TOP = 64;
 const BAR = 18;
 const BAR_GAP = 3;
 const ROW_GAP = 16;
-const FONT = "system-ui, -apple-system, 'Segoe UI', sans-serif";
+export const FONT = "system-ui, -apple-system, 'Segoe UI', sans-serif";
 
 interface Row {
   readonly name: string;
@@ -114,6 +114,6 @@ function label(
     `${escaped(text)}</text>`;
 }
 
-function escaped(text: string): string {
+export function escaped(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }

@@ -40,6 +40,8 @@ const COLUMNS: readonly { title: string; metric: Metric; ratio: boolean; digits:
   { title: "bytes kept", metric: "keptBytes", ratio: false, digits: 0 },
   { title: "bytes/key", metric: "bytesPerKey", ratio: false, digits: 1 },
   { title: "bytes/key to Redis", metric: "bytesPerKey", ratio: true, digits: 2 },
+  { title: "items in 256 MiB", metric: "itemsIn256Mib", ratio: false, digits: 0 },
+  { title: "items in 1 GiB", metric: "itemsIn1Gib", ratio: false, digits: 0 },
   { title: "empty RSS bytes", metric: "emptyRssBytes", ratio: false, digits: 0 },
   { title: "after a write", metric: "writtenRssBytes", ratio: false, digits: 0 },
   { title: "idle CPU %", metric: "idleCpuPercent", ratio: false, digits: 2 },

@@ -5,19 +5,27 @@ import { CHAT, chat } from "../../../tests/support/proxy/proxy_client.ts";
 import { WORDS } from "../../proxy/cpu_costs.ts";
 import { HEADERS, runLoad, UNIQUE } from "../../proxy/load.ts";
 import { startNginx } from "../../proxy/peer_proxies.ts";
-import { freePort, type Peer, type StartOptions } from "../servers/peers.ts";
+import { freePort, type Peer } from "../servers/peers.ts";
 import { runScenarios } from "./headline_workload.ts";
 import { fillFor, type Scenario, SCENARIOS } from "./scenarios.ts";
-import { type Bench, quietRssBytes, withServer, type WorkloadGroup } from "./workload.ts";
+import {
+  type Bench,
+  DEFAULT_SETTINGS,
+  quietRssBytes,
+  withServer,
+  type WorkloadGroup,
+} from "./workload.ts";
 
 const GROUP = "defaults";
-/** mayfly gets only ports and a directory. Redis and Valkey also get an AOF. */
-const DEFAULTS: StartOptions = { workers: "default", fsync: "everysec" };
 /** The hits that a proxy serves before it counts as warm, if a run lasts at least a second. */
 const WARM_UP_HITS = 100_000;
 const NAMES = ["get", "set", "get-pipeline", "set-pipeline", "get-4kb", "set-4kb", "set-1mb"];
 const COMMANDS: readonly Scenario[] = SCENARIOS.filter(({ name }) => NAMES.includes(name))
-  .map((scenario) => ({ ...scenario, name: `${GROUP} ${scenario.name}`, server: DEFAULTS }));
+  .map((scenario) => ({
+    ...scenario,
+    name: `${GROUP} ${scenario.name}`,
+    server: DEFAULT_SETTINGS,
+  }));
 
 export const DEFAULTS_GROUP: WorkloadGroup = {
   name: GROUP,
@@ -38,7 +46,7 @@ export const DEFAULTS_GROUP: WorkloadGroup = {
 
 function measureMemory(bench: Bench, peer: Peer, run: number): Promise<void> {
   const workload = `${GROUP} memory`, { sizes } = bench;
-  return withServer(bench, peer, workload, DEFAULTS, async (server) => {
+  return withServer(bench, peer, workload, DEFAULT_SETTINGS, async (server) => {
     const emptyRssBytes = await quietRssBytes(server, sizes);
     await fillFor(COMMANDS[0], server, sizes);
     const bytesPerKey = (await quietRssBytes(server, sizes) - emptyRssBytes) / sizes.manyKeys;
@@ -55,7 +63,7 @@ async function measureProxy(bench: Bench, mayfly: Peer): Promise<void> {
   const { runs, clients } = bench.sizes, proxy = { upstream: model.url, port: freePort() };
   // wrk accepts only whole seconds.
   const seconds = Math.ceil(bench.sizes.seconds);
-  await withServer(bench, mayfly, `${GROUP} proxy`, { ...DEFAULTS, proxy }, async () => {
+  await withServer(bench, mayfly, `${GROUP} proxy`, { ...DEFAULT_SETTINGS, proxy }, async () => {
     const folder = await Deno.makeTempDir({ dir: bench.scratchDir });
     await using nginx = await startNginx(folder, model.url);
     const urls = { mayfly: `http://127.0.0.1:${proxy.port}`, nginx: nginx!.url };

@@ -3,6 +3,9 @@ import { machineTicks, processRssBytes, stealPercent } from "../servers/process_
 import type { Peer, RunningServer, StartOptions } from "../servers/peers.ts";
 import { compactedCpuUs } from "../servers/compaction.ts";
 
+/** mayfly gets only ports and a directory. Redis and Valkey also get an AOF. */
+export const DEFAULT_SETTINGS: StartOptions = { workers: "default", fsync: "everysec" };
+
 /** The metrics that workloads can record. Each name includes its unit. */
 export type Metric =
   | "throughputPerS"
@@ -21,6 +24,8 @@ export type Metric =
   | "stealPercent"
   | "emptyRssBytes"
   | "bytesPerKey"
+  | "itemsIn256Mib"
+  | "itemsIn1Gib"
   | "refillGrowthRatio"
   | "bytesPerConnection"
   | "p99RatioToAlone"
@@ -53,6 +58,8 @@ export interface Sizes {
   /** The number of hashes for the throughput workloads, and for the memory workload. */
   readonly hashes: number;
   readonly manyHashes: number;
+  /** Ends a fill that would otherwise go on until the server has a certain size. */
+  readonly itemsPerFillMax: number;
   readonly mgetKeys: number;
   readonly idleConnections: number;
   readonly largeBytes: number;

@@ -1,10 +1,11 @@
 // The table of workload groups, in the order in which they run.
+import { FEAST_GROUP } from "../serving/feast_workload.ts";
+import { SERVING_GROUPS } from "../serving/serving_workloads.ts";
 import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload.ts";
 import { CONNECTION_GROUP } from "./connection_workload.ts";
 import { DEFAULTS_GROUP } from "./defaults_workload.ts";
 import { EXPIRY_GROUP } from "./expiry_workload.ts";
 import { FRESH_SERVER_GROUPS } from "./fresh_server_workload.ts";
-import { FEATURE_GROUP } from "./feature_workload.ts";
 import { HASH_GROUP } from "./hash_workload.ts";
 import { HEADLINE_GROUP, LIFECYCLE_GROUP } from "./headline_workload.ts";
 import { INFERENCE_GROUP } from "./inference_workload.ts";
@@ -20,13 +21,14 @@ import type { Sizes, WorkloadGroup } from "./workload.ts";
 
 export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   DEFAULTS_GROUP,
+  ...SERVING_GROUPS,
+  FEAST_GROUP,
   HEADLINE_GROUP,
   LIFECYCLE_GROUP,
   ...FRESH_SERVER_GROUPS,
   LIGHT_GROUP,
   ...THROUGHPUT_GROUPS,
   HASH_GROUP,
-  FEATURE_GROUP,
   MEMORY_GROUP,
   CONNECTION_GROUP,
   LARGE_GROUP,
@@ -51,6 +53,7 @@ export const FULL_SIZES: Sizes = {
   manyKeys: 1_000_000,
   hashes: 20_000,
   manyHashes: 200_000,
+  itemsPerFillMax: Infinity,
   mgetKeys: 100,
   idleConnections: 10_000,
   largeBytes: 64 * 1024 * 1024,
@@ -67,6 +70,7 @@ export const TOY_SIZES: Sizes = {
   manyKeys: 5000,
   hashes: 500,
   manyHashes: 2000,
+  itemsPerFillMax: 500,
   mgetKeys: 100,
   idleConnections: 100,
   largeBytes: 1024 * 1024,

@@ -1,0 +1,112 @@
+// Draws the README's chart: capacity and CPU time on predictions, features and embeddings.
+import { figuresByRun } from "./bars.ts";
+import { escaped, FONT } from "./chart.ts";
+import type { Report } from "./report.ts";
+import { median } from "./statistics.ts";
+import type { Metric } from "../workloads/workload.ts";
+
+type Row = readonly [label: string, workload: string, metric: Metric];
+
+interface Panel {
+  readonly title: string;
+  readonly rows: readonly Row[];
+  format(value: number): string;
+}
+
+const PANELS: readonly Panel[] = [
+  {
+    title: "Items held in resident memory (more is better)",
+    rows: [
+      ["Rows of 50 features in 1 GiB", "features memory 50", "itemsIn1Gib"],
+      ["Rows of 50 features in 256 MiB", "features memory 50", "itemsIn256Mib"],
+      ["Decimal vectors in 1 GiB, by the proxy", "embeddings memory decimals", "itemsIn1Gib"],
+      ["Float32 vectors in 1 GiB", "embeddings memory float32", "itemsIn1Gib"],
+      ["Predictions in 1 GiB", "predictions memory 64 bytes", "itemsIn1Gib"],
+    ],
+    format: (count) => rounded(count),
+  },
+  {
+    title: "Server CPU per request (less is better)",
+    rows: [
+      ["HSET of 50 features", "features hset 50", "cpuUsPerOp"],
+      ["HMGET of 50 features", "features hmget 50", "cpuUsPerOp"],
+      ["SET of a float32 vector", "embeddings set", "cpuUsPerOp"],
+      ["MGET of 32 float32 vectors", "embeddings mget", "cpuUsPerOp"],
+      ["GET of a prediction", "predictions get", "cpuUsPerOp"],
+    ],
+    format: (us) => `${rounded(us)} µs`,
+  },
+];
+
+const SERVERS: Readonly<Record<string, { label: string; fill: string }>> = {
+  mayfly: { label: "mayfly", fill: "#16a06a" },
+  redis: { label: "Redis", fill: "#d9694c" },
+  valkey: { label: "Valkey", fill: "#6c7fd8" },
+  "redis-tuned": { label: "Redis, tuned", fill: "#e8b3a4" },
+  "valkey-tuned": { label: "Valkey, tuned", fill: "#b3bdeb" },
+};
+
+/** The chart has its own background, because a page's theme can differ from the browser's. */
+const STYLE = "<style>.card{fill:#fff;stroke:#d1d9e0}text{fill:#1f2328;font-size:12px}" +
+  ".title{font-size:15px;font-weight:600}.row{font-size:13px;font-weight:600}" +
+  "@media(prefers-color-scheme:dark){.card{fill:#0d1117;stroke:#3d444d}text{fill:#e6edf3}}</style>";
+
+const MARGIN = 20;
+const PANEL_WIDTH = 400;
+const NAME_WIDTH = 88;
+const BAR_WIDTH_MAX = 220;
+const BAR_HEIGHT = 12;
+const LINE_HEIGHT = 16;
+const ROW_GAP = 26;
+
+function rounded(value: number): string {
+  return value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
+}
+
+function text(x: number, y: number, content: string, className: string = "value"): string {
+  return `<text x="${x}" y="${y}" class="${className}">${escaped(content)}</text>`;
+}
+
+/** Returns the elements of a panel and its height. Each row has its own scale, from zero. */
+function drawPanel(report: Report, panel: Panel, left: number): { parts: string[]; end: number } {
+  let y = MARGIN + 12;
+  const parts = [text(left, y, panel.title, "title")];
+  for (const [label, workload, metric] of panel.rows) {
+    const bars = Object.entries(SERVERS).map(([server, style]) => {
+      const figures = figuresByRun(report.samples, server, workload, metric);
+      return { ...style, value: median([...figures.values()]) };
+    }).filter(({ value }) => value > 0 && value < Infinity);
+    if (bars.length === 0) continue;
+    const max = Math.max(...bars.map(({ value }) => value));
+    y += ROW_GAP;
+    parts.push(text(left, y, label, "row"));
+    for (const { label, fill, value } of bars) {
+      y += LINE_HEIGHT;
+      const x = left + NAME_WIDTH;
+      const width = Math.max(1, Math.round(value / max * BAR_WIDTH_MAX));
+      parts.push(
+        text(left, y, label),
+        `<rect x="${x}" y="${y - 10}" width="${width}" height="${BAR_HEIGHT}" fill="${fill}"/>`,
+        text(x + width + 6, y, panel.format(value)),
+      );
+    }
+  }
+  return { parts, end: y };
+}
+
+/** Returns the chart as SVG, or null if the report has none of its workloads. */
+export function servingChart(report: Report): string | null {
+  const panels = PANELS.map((panel, i) => drawPanel(report, panel, MARGIN + i * PANEL_WIDTH));
+  if (panels.every(({ parts }) => parts.length === 1)) return null;
+  const width = MARGIN + PANELS.length * PANEL_WIDTH;
+  const height = Math.max(...panels.map(({ end }) => end)) + MARGIN;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" ` +
+    `viewBox="0 0 ${width} ${height}" role="img" font-family="${FONT}">`,
+    "<title>Capacity and CPU time of mayfly, Redis and Valkey on inference workloads</title>",
+    STYLE,
+    `<rect class="card" x="0.5" y="0.5" width="${width - 1}" height="${height - 1}" rx="6"/>`,
+    ...panels.flatMap(({ parts }) => parts),
+    "</svg>\n",
+  ].join("\n");
+}
