@@ -67,6 +67,9 @@ export class NodeInboxes {
 
   /** Sends a message of any length. Returns false if no space was free within `timeoutMs`. */
   send(to: number, topic: number, bytes: Uint8Array, timeoutMs: number): Promise<boolean> {
-    return this.#outbox.send([to], topic, bytes, timeoutMs);
+    const outbox = this.#outbox;
+    if (!outbox.tryPrepare([to], topic, bytes)) return outbox.send([to], topic, bytes, timeoutMs);
+    outbox.post(to, topic, bytes);
+    return Promise.resolve(true);
   }
 }

@@ -109,9 +109,7 @@ export class Outbox {
     bytes: Uint8Array,
     timeoutMs: number,
   ): Promise<boolean> {
-    const isPrepared = this.tryPrepare(targets, topic, bytes) ||
-      await this.prepare(targets, topic, bytes, timeoutMs);
-    if (!isPrepared) return false;
+    if (!await this.prepare(targets, topic, bytes, timeoutMs)) return false;
     for (const target of targets) this.post(target, topic, bytes);
     return true;
   }
