@@ -15,7 +15,7 @@ interface Panel {
 
 const PANELS: readonly Panel[] = [
   {
-    title: "Items held in resident memory (more is better)",
+    title: "Items held in RSS (more is better)",
     rows: [
       ["Rows of 50 features in 1 GiB", "features memory 50", "itemsIn1Gib"],
       ["Rows of 50 features in 256 MiB", "features memory 50", "itemsIn256Mib"],

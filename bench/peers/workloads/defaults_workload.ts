@@ -1,4 +1,4 @@
-// The README's results: commands, memory and the proxy, with mayfly at its default settings.
+// The README's results: commands, an empty server's memory and the proxy, with mayfly at its default settings.
 import { missingPrograms } from "../../../tests/support/needs.ts";
 import { MockModel } from "../../../tests/support/proxy/mock_model.ts";
 import { CHAT, chat } from "../../../tests/support/proxy/proxy_client.ts";
@@ -7,7 +7,7 @@ import { HEADERS, runLoad, UNIQUE } from "../../proxy/load.ts";
 import { startNginx } from "../../proxy/peer_proxies.ts";
 import { freePort, type Peer } from "../servers/peers.ts";
 import { runScenarios } from "./headline_workload.ts";
-import { fillFor, type Scenario, SCENARIOS } from "./scenarios.ts";
+import { type Scenario, SCENARIOS } from "./scenarios.ts";
 import {
   type Bench,
   DEFAULT_SETTINGS,
@@ -47,10 +47,7 @@ export const DEFAULTS_GROUP: WorkloadGroup = {
 function measureMemory(bench: Bench, peer: Peer, run: number): Promise<void> {
   const workload = `${GROUP} memory`, { sizes } = bench;
   return withServer(bench, peer, workload, DEFAULT_SETTINGS, async (server) => {
-    const emptyRssBytes = await quietRssBytes(server, sizes);
-    await fillFor(COMMANDS[0], server, sizes);
-    const bytesPerKey = (await quietRssBytes(server, sizes) - emptyRssBytes) / sizes.manyKeys;
-    const figures = { emptyRssBytes, bytesPerKey };
+    const figures = { emptyRssBytes: await quietRssBytes(server, sizes) };
     bench.record({ run, group: GROUP, workload, server: peer.name, driver: "generator", figures });
   });
 }
