@@ -100,6 +100,12 @@ export function featureRows(width: number): ItemKind {
     const features = names.flatMap((name, index) => [name, featureValue(random, index)]);
     return ["HSET", key, "_ts:driver_stats", randomBytes(random, 6), ...features];
   });
+  const updates = variants(() => {
+    const first = Math.floor(random() * width / 5) * 5;
+    const features = names.slice(first, first + 5)
+      .flatMap((name, index) => [name, featureValue(random, first + index)]);
+    return ["HSET", key, ...features];
+  });
   // A model asks for features in its own order, not in the order in which they were written.
   const hmgets = variants(() => {
     const ranked = names.map((name) => ({ name, rank: random() }));
@@ -110,6 +116,7 @@ export function featureRows(width: number): ItemKind {
     creations: hsets.map((hset) => [hset, ["EXPIRE", key, TTL_SECONDS]]),
     operations: [
       operation(`hset ${width}`, hsets),
+      operation(`hset five of ${width}`, updates),
       operation(`hmget ${width}`, hmgets, width),
       operation(`hmget five of ${width}`, hmgets.map((words) => words.slice(0, 7)), 5),
     ],

@@ -21,7 +21,10 @@ Deno.test("a fill creates the items that it counts, and only complete replies ar
     const keyspace = String(plain(await client.command("INFO", "keyspace")));
     assert.ok(keyspace.includes(`keys=${keyCount},expires=${keyCount},`), keyspace);
     await client.command("FLUSHALL");
-    await assert.rejects(runOperation(server.port, kind.operations[1], load), /0 values arrived/);
+    await assert.rejects(
+      runOperation(server.port, kind.operations.at(-1)!, load),
+      /0 values arrived/,
+    );
   }
   await client.command("SET", "driver_id:10".padEnd(32, "_") + "0".repeat(12), "text");
   await assert.rejects(itemFill(server.port, featureRows(10))((count) => count === 0), /WRONGTYPE/);

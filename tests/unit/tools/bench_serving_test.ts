@@ -32,11 +32,14 @@ Deno.test("RequestCycle numbers every key, and continues its cycle in the next b
 });
 
 Deno.test("featureRows() reads the written features in another order", () => {
-  const [hset, hmget, hmgetFive] = featureRows(50).operations.map(({ requests }) => requests[0]);
+  const [hset, update, hmget, hmgetFive] = featureRows(50).operations.map(({ requests }) =>
+    requests[0]
+  );
   const written = hset.slice(4).filter((_, index) => index % 2 === 0);
   assert.equal(new Set(written.map((name) => JSON.stringify(name))).size, 50);
   assert.deepEqual(new Set(hmget.slice(2)), new Set(written));
   assert.notDeepEqual(hmget.slice(2), written);
+  assert.equal(update.filter((word) => written.includes(word)).length, 5);
   assert.equal(hmgetFive.slice(2).length, 5);
 });
 
