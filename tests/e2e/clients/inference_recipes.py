@@ -45,10 +45,10 @@ assert recipes["cached_prefix"](client, "m", [7] + tokens) == []
 assert recipes["spend"](client, "a", 600, 1000) and not recipes["spend"](client, "a", 401, 1000)
 assert recipes["spend"](client, "a", 400, 1000) and client.ttl("budget:a") == 86400
 
-# Rows share one list of names, in whichever order the caller has their features.
+# Rows share one list of names, whichever features the caller has, and in whichever order.
 names = ["clicks_7d", "country", "orders_7d", "refunds_7d"]
-recipes["store_rows"](client, {i: dict.fromkeys(names[i % 4:] + names[:i % 4], i) for i in range(1000, 3000)})
-assert recipes["read_rows"](client, [1007, 5], ["orders_7d", "country"]) == [[b"1007"] * 2, [None] * 2]
+recipes["store_rows"](client, {i: dict.fromkeys(reversed(names[i % 4:]), i) for i in range(1000, 3000)}, names)
+assert recipes["read_rows"](client, [1006, 5], ["orders_7d", "country"]) == [[b"1006", b""], [None] * 2]
 assert client.info()["hash_schemas"] == 1 and client.ttl("user:2999") > 86000
 client.delete(*(f"user:{i}" for i in range(1000, 3000)))
 
