@@ -92,7 +92,7 @@ export function replyOf(message: Uint8Array): Uint8Array {
 
 /**
  * Frees the whole buffer of a long message, which must not be used again. Under load, messages live
- * long enough to reach the old generation, where they would pile up to some 40 MB.
+ * long enough to reach the old generation, where they would pile up to some 30 MB.
  */
 export function freeMessage({ buffer }: Uint8Array): void {
   if (buffer.byteLength >= FREED_BYTES_MIN) (buffer as ArrayBuffer).transfer(0);

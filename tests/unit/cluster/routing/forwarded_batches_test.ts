@@ -1,6 +1,7 @@
 // The commands of a pipeline travel to their owner together, and each runs once.
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
+import { PrimaryRequests } from "../../../../src/cluster/routing/primary_requests.ts";
 import { ProcessState } from "../../../../src/config/settings.ts";
 import { NODE_TOPIC } from "../../../../src/process/node_inboxes.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
@@ -54,9 +55,21 @@ Deno.test("consecutive commands for one owner are one request", async () => {
 Deno.test("the long replies of one message are all written before it is freed", async () => {
   const [node] = createPair();
   const values = ["a", "b", "c"].map((letter) => letter.repeat(5000));
+  const { attempt } = PrimaryRequests.prototype;
+  const messages: ArrayBufferLike[] = [];
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => {
+    PrimaryRequests.prototype.attempt = attempt;
+  });
+  PrimaryRequests.prototype.attempt = async function (...args) {
+    const result = await attempt.apply(this, args);
+    messages.push(result.replies[0].buffer);
+    return result;
+  };
   const lines = values.flatMap((value) => [`SET ${REMOTE} ${value}\n`, `GET ${REMOTE}\n`]);
   assert.equal(await send(node, ...lines), values.map((value) => `OK\n${value}\n`).join(""));
   assert.equal(await send(node, `GET ${REMOTE}\n`), `${values[2]}\n`);
+  assert.deepEqual(messages.map(({ byteLength }) => byteLength), [0, 0]);
 });
 
 Deno.test("a replica sends its writes together, and its reads only for a text client", async () => {
