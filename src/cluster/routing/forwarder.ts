@@ -308,23 +308,20 @@ export class Forwarder implements ShardGroups {
   }
 
   /** Makes one attempt, and records the writes. Returns the replies of the first commands. */
-  #attempt(
+  async #attempt(
     group: number,
     commands: readonly ForwardedCommand[],
     options: ForwardOptions,
   ): Promise<Uint8Array[]> {
     const { session, level } = options;
-    return this.#primaries.attempt(group, commands, options).then(
-      ({ replies, epoch, isAnswered }) => {
-        for (const [i, reply] of replies.entries()) {
-          const { writtenSlots } = commands[i];
-          if (!isAnswered || writtenSlots === undefined || isInterrupted(reply)) continue;
-          this.#writes.getOrInsertComputed(session, () => new ForwardedWrites(this.#cluster.slots))
-            .add(group, epoch, writtenSlots, level !== CONSISTENCY_ONE);
-        }
-        return replies;
-      },
-    );
+    const { replies, epoch, isAnswered } = await this.#primaries.attempt(group, commands, options);
+    for (const [i, reply] of replies.entries()) {
+      const { writtenSlots } = commands[i];
+      if (!isAnswered || writtenSlots === undefined || isInterrupted(reply)) continue;
+      this.#writes.getOrInsertComputed(session, () => new ForwardedWrites(this.#cluster.slots))
+        .add(group, epoch, writtenSlots, level !== CONSISTENCY_ONE);
+    }
+    return replies;
   }
 }
 

@@ -1,6 +1,7 @@
 // The commands of a pipeline travel to their owner together, and each runs once.
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
+import { NodeRequests } from "../../../../src/cluster/routing/node_requests.ts";
 import { PrimaryRequests } from "../../../../src/cluster/routing/primary_requests.ts";
 import { ProcessState } from "../../../../src/config/settings.ts";
 import { NODE_TOPIC } from "../../../../src/process/node_inboxes.ts";
@@ -70,6 +71,23 @@ Deno.test("the long replies of one message are all written before it is freed", 
   assert.equal(await send(node, ...lines), values.map((value) => `OK\n${value}\n`).join(""));
   assert.equal(await send(node, `GET ${REMOTE}\n`), `${values[2]}\n`);
   assert.deepEqual(messages.map(({ byteLength }) => byteLength), [0, 0]);
+});
+
+Deno.test("a single read travels without the batch form, and a single write with it", async () => {
+  const [node] = createPair();
+  const { ask } = NodeRequests.prototype;
+  const names: string[] = [];
+  NodeRequests.prototype.ask = function (command, options) {
+    names.push(new TextDecoder().decode(command.args[0]));
+    return ask.call(this, command, options);
+  };
+  try {
+    assert.equal(await send(node, INCREMENT), "1\n");
+    assert.equal(await send(node, `GET ${REMOTE}\n`), "1\n");
+  } finally {
+    NodeRequests.prototype.ask = ask;
+  }
+  assert.deepEqual(names, ["BATCH", "GET"]);
 });
 
 Deno.test("a replica sends its writes together, and its reads only for a text client", async () => {
