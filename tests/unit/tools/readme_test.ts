@@ -153,9 +153,8 @@ Deno.test("the README's results name their settings, and the benchmarks' command
   assert.match(results, /\]\(docs\/results\.svg\)/);
   const [command] = /deno task bench:peers --only defaults[^`]*/.exec(results)!;
   assert.ok(benchmarks.includes(command), "the commands differ");
-  const [heading] = /^\|.*/m.exec(results)!;
-  const peers = heading.match(/(Redis|Valkey) \d+\.\d+/g)!;
-  assert.ok(benchmarks.includes(peers.join(" and ")), "the peers' versions differ");
+  const peers = new Set(results.match(/(Redis|Valkey) \d+\.\d+/g));
+  assert.ok(benchmarks.includes([...peers].join(" and ")), "the peers' versions differ");
 });
 
 function isFile(path: string): boolean {
