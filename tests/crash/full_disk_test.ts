@@ -283,7 +283,9 @@ Deno.test("startup fails on a read-only directory", TMPFS, async () => {
 });
 
 Deno.test("the log warns once before packed hashes outgrow the disk", TMPFS, async () => {
-  using disk = new SmallDisk(64);
+  // All rows need 55 MiB. Even the whole disk is less, so the outcome does not depend on how much
+  // of it the server counts as free at that moment.
+  using disk = new SmallDisk(54);
   const flags = ["--persistence", "on", "--data-dir", disk.path];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port);
