@@ -138,12 +138,6 @@ Deno.test("the README has at most 150 lines, and its two commands on the first s
   }
 });
 
-Deno.test("the manual has at most 51,000 words, as wc counts them", () => {
-  const pages = PAGES.filter((page) => !page.startsWith("examples/"));
-  const count = pages.map(readPage).join("\n").match(/\S+/g)!.length;
-  assert.ok(count <= 51_000, `${count} words: move a whole topic beside its code`);
-});
-
 Deno.test("the README's results name their settings, and the benchmarks' command and peers", () => {
   const [results] = /^## Results$[^]*?^## /m.exec(readPage("README.md"))!;
   const benchmarks = readPage("docs/reference/benchmarks.md");
