@@ -77,7 +77,7 @@ const PROXY_AWAITED_BYTES = 1024 * 4;
 const PROXY_SET_BYTES = 65_536 * 4;
 /** Enough for 32,768 clients and about 1,000 model servers. */
 const VERSION_LABELS_BYTES = 3 * 2 ** 20;
-const VERSION_WORDS_BYTES = 1024 * 8;
+const VERSION_WORDS_BYTES = 3072 * 8;
 const VERSION_STATE_BYTES = 16;
 
 /**

@@ -87,6 +87,8 @@ export class HashedHeaders {
   }
 
   readonly of = remembered(this.#of.bind(this));
+  /** Returns those of `of()`, and the credentials that the setting keeps out of the key. */
+  readonly withCredentials = remembered(this.#withCredentials.bind(this));
   readonly ofFirstKeys = remembered(this.#ofFirstKeys.bind(this));
 
   #of(headers: readonly Header[]): Header[] {
@@ -99,6 +101,11 @@ export class HashedHeaders {
       if (part !== "") hashed.push(part === undefined ? header : [header[0], part]);
     }
     return hashed;
+  }
+
+  #withCredentials(headers: readonly Header[]): Header[] {
+    const ignored = headers.filter(([name]) => this.#isIgnored(name) && CREDENTIALS.test(name));
+    return ignored.length === 0 ? this.of(headers) : [...this.of(headers), ...ignored];
   }
 
   #ofFirstKeys(headers: readonly Header[]): Header[] {

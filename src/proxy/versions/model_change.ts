@@ -15,18 +15,19 @@ export async function relayChange(
 ): Promise<ProxyAnswer> {
   // The answers so far belong to the digest of this poll.
   await watch.pollNow(headers);
-  const listed = watch.listedModels;
+  const { models } = watch;
+  const listed = models.names;
   const answer = await send(), { body } = answer;
   if (answer.status !== 200) return answer;
   const announce = async () => {
     await watch.pollNow(headers);
     // Ollama may know a model by more names than the proxy does.
-    if (deletion !== null) listed.difference(watch.listedModels).forEach(watch.noteDeletion, watch);
+    if (deletion !== null) listed.difference(models.names).forEach(models.noteDeletion, models);
     await watch.records.refresher.runAgain();
     await watch.records.untilKnown();
   };
   watch.recognize();
-  if (deletion !== null) watch.noteDeletion(modelIn(deletion));
+  if (deletion !== null) models.noteDeletion(modelIn(deletion));
   if (!("next" in body)) return announce().then(() => answer);
   let leftBytes = Number(headerValue(answer.headers, "content-length")), isClosed = false;
   const held: AnswerSource = {

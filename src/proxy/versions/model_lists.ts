@@ -3,15 +3,14 @@ import { memoized } from "../../bytes/memoized.ts";
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import { isObject } from "../messages/json_spans.ts";
 import { shortened } from "./named_version.ts";
+import { AGE_MS_MAX, IDLE_MS_MAX, type PollPolicy } from "./poll_rule.ts";
 import type { NewRecord } from "./version_records.ts";
 
 export interface ModelList {
   readonly path: string;
-  /**
-   * Set if only requests may cause polls, because the server may scale to zero. Its answers may
-   * also come through a gateway, so the watch ends if the list is another server's.
-   */
-  readonly isPassive: boolean;
+  readonly policy: PollPolicy;
+  /** The most models of one server that get a record. */
+  readonly recordsMax: number;
   /** Returns the one spelling of a model's name. */
   nameOf(model: string): string;
   /** Returns the versions by model, `foreign` for another server's list, or null without a list. */
@@ -25,9 +24,41 @@ export interface ModelList {
 /** The name of vLLM's model in requests that have none. */
 export const UNNAMED = "";
 
+const MINUTE_MS = 60_000;
+const HOUR_MS = 3_600_000;
+/** The `owned_by` of vLLM's front ends in Python and in Rust. */
+const VLLM_OWNERS: readonly unknown[] = ["vllm", "vllm-frontend-rs"];
+
+const OLLAMA_POLICY: PollPolicy = {
+  idleMs: { prompt: 0, lagging: 0, stalled: 0 },
+  stalledWaitMs: 0,
+  repeatsPolls: true,
+  // A server that has never had a list may only imitate Ollama.
+  pauseMs: { none: { missing: MINUTE_MS }, former: {}, current: {} },
+  endsWithPause: false,
+};
+
+const VLLM_POLICY: PollPolicy = {
+  // A busy vLLM is slow to send its list, and hits must not share that delay.
+  idleMs: { prompt: IDLE_MS_MAX, lagging: AGE_MS_MAX, stalled: AGE_MS_MAX },
+  // It may have recovered in the idle time.
+  stalledWaitMs: 200,
+  // It may have scaled to zero, and a poll would wake it.
+  repeatsPolls: false,
+  pauseMs: {
+    // Its answers may come through a hosted gateway.
+    none: { foreign: HOUR_MS, missing: HOUR_MS, refused: HOUR_MS },
+    former: { foreign: MINUTE_MS, missing: MINUTE_MS, refused: MINUTE_MS },
+    // Its load balancer may answer 404 during a restart.
+    current: { foreign: MINUTE_MS },
+  },
+  endsWithPause: true,
+};
+
 export const OLLAMA_LIST: ModelList = {
   path: "/api/tags",
-  isPassive: false,
+  policy: OLLAMA_POLICY,
+  recordsMax: Infinity,
   // The default registry, namespace, tag and source are optional.
   nameOf: memoized((name) =>
     name.toLowerCase().replace(/^(?:https?:\/\/)?(?:registry\.ollama\.ai\/)?(?:library\/)?/, "")
@@ -46,14 +77,15 @@ export const OLLAMA_LIST: ModelList = {
 
 export const VLLM_LIST: ModelList = {
   path: "/v1/models",
-  isPassive: true,
+  policy: VLLM_POLICY,
+  recordsMax: 1024,
   nameOf: shortened,
   versionsIn(answer: unknown): Map<string, string> | "foreign" | null {
     // A router's list is empty while its servers restart.
     if (!isObject(answer) || !Array.isArray(answer.data) || answer.data.length === 0) return null;
     // An adapter's row has a `parent`.
     const own = answer.data.filter(isObject).filter((row) =>
-      row.owned_by === "vllm" && !row.parent
+      VLLM_OWNERS.includes(row.owned_by) && !row.parent
     );
     const roots = joinRows(own.flatMap(({ id, root }) => [[id, root], [UNNAMED, root]] as const));
     if (roots.size === 0) return "foreign";

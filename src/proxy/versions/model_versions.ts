@@ -66,7 +66,7 @@ export class ModelVersions implements EntryVersions {
       engine.services;
     const retentionMs = longestTtlMs(config);
     const hasKeys = () => engine.store.entryCounts(settings.databaseAt(0)).entries > 0;
-    // Whether there were keys at startup, and then the time of each watch's last poll.
+    // Whether there were keys at startup, and then the times of each watch.
     const words = new Float64Array(memory.words);
     const onLoad = () => {
       words[0] = Number(hasKeys());
@@ -93,12 +93,13 @@ export class ModelVersions implements EntryVersions {
     mayPoll: boolean,
   ): RequestVersion | Promise<RequestVersion> {
     const { ollama, vllm } = this.#watches.get(base)!;
-    const headers = this.#headersOf(upstream), loading = this.#records.ensure();
+    const headers = this.parts.keys.headers.of(upstream.headers);
+    const loading = this.#records.ensure();
     const followsRoot = !embeds(api);
     const current = () => this.#current(base, upstream.url, headers, model, mayPoll, followsRoot);
     const polled = () => {
-      const digests = mayPoll && ollama.isRecognized ? ollama.ensure(headers) : null;
-      const roots = mayPoll && followsRoot && vllm.isRecognized ? vllm.ensure(headers) : null;
+      const digests = mayPoll ? this.#ensure(ollama, upstream) : null;
+      const roots = mayPoll && followsRoot ? this.#ensure(vllm, upstream) : null;
       return (digests ?? roots) === null ? current() : Promise.all([digests, roots]).then(current);
     };
     return loading?.then(polled) ?? polled();
@@ -108,7 +109,7 @@ export class ModelVersions implements EntryVersions {
     const { version, model } = request;
     const { digest } = entry.description;
     const watch = this.#watches.get(version.base)!.ollama;
-    const record = watch.recordOf(model);
+    const record = watch.models.recordOf(model);
     const root = this.#rootOf(version.base, model, version.followsRoot);
     // The entry is of an earlier release, or the records were lost.
     const isNews = !watch.isRecognized && version.mayPoll &&
@@ -134,7 +135,7 @@ export class ModelVersions implements EntryVersions {
   ): Promise<boolean> {
     const { version, model } = request;
     const { ollama, vllm } = this.#watches.get(version.base)!;
-    const headers = (): Header[] => this.#headersOf(request.upstream);
+    const headers = (): Header[] => this.#pollHeadersOf(request.upstream);
     // An entry of the same millisecond as the mark would count as an earlier one.
     if (entries[0].description.storedAtMs <= version.markedAtMs) {
       for (const { description } of entries) description.storedAtMs = version.markedAtMs + 1;
@@ -148,7 +149,7 @@ export class ModelVersions implements EntryVersions {
     }
     const restoring = this.#records.noteUse();
     if (restoring !== null) await restoring;
-    const record = ollama.recordOf(model);
+    const record = ollama.models.recordOf(model);
     // An entry gets no such mark for its root, because 0.8.0 would take it for Ollama's.
     if (record !== undefined) {
       for (const { description } of entries) description.digest = checksumOf(record.version);
@@ -158,7 +159,7 @@ export class ModelVersions implements EntryVersions {
 
   isCurrent(request: VersionedRequest): boolean {
     const { version, model } = request;
-    const digest = this.#watches.get(version.base)!.ollama.recordOf(model);
+    const digest = this.#watches.get(version.base)!.ollama.models.recordOf(model);
     const root = this.#rootOf(version.base, model, version.followsRoot);
     return this.#isInEpoch(request, digest, root) &&
       version.markedAtMs === this.marks.timeOf(version);
@@ -183,7 +184,7 @@ export class ModelVersions implements EntryVersions {
     if (change !== null) {
       const readState = (): Promise<string | undefined> | undefined =>
         listsAdapters(request.url)
-          ? adapterState(this.parts, request.url, this.#headersOf(request), known)
+          ? adapterState(this.parts, request.url, this.#pollHeadersOf(request), known)
           : undefined;
       const before = await readState();
       // The server finishes a load even if the client gives up, so the proxy awaits the result.
@@ -197,7 +198,7 @@ export class ModelVersions implements EntryVersions {
       rest = request.url.slice(watch.root.length);
     if (CHANGING_PATH.test(rest)) {
       const deletion = rest.startsWith("/api/delete") ? known : null;
-      return await relayChange(watch, this.#headersOf(request), deletion, send);
+      return await relayChange(watch, this.#pollHeadersOf(request), deletion, send);
     }
     const answer = await send(), { status, body } = answer;
     if (status !== 200 || watch.isRecognized) return answer;
@@ -244,7 +245,7 @@ export class ModelVersions implements EntryVersions {
   ): RequestVersion {
     const { byId, isLoaded: isKnown } = this.#records;
     const declared = byId.get(base);
-    const digest = this.#watches.get(base)!.ollama.recordOf(model);
+    const digest = this.#watches.get(base)!.ollama.models.recordOf(model);
     const root = this.#rootOf(base, model, followsRoot);
     let salt = declared ? ` declared ${declared.version}` : "";
     if (digest && digest.version !== digest.first) salt += ` digest ${digest.version}`;
@@ -268,7 +269,7 @@ export class ModelVersions implements EntryVersions {
   }
 
   #rootOf(base: string, model: string, followsRoot: boolean): VersionRecord | undefined {
-    return followsRoot ? this.#watches.get(base)!.vllm.recordOf(model) : undefined;
+    return followsRoot ? this.#watches.get(base)!.vllm.models.recordOf(model) : undefined;
   }
 
   #isInEpoch(
@@ -293,11 +294,15 @@ export class ModelVersions implements EntryVersions {
 
   #recognize(watch: ModelWatch, request: UpstreamRequest): Promise<void> | null {
     watch.recognize();
-    return watch.ensure(this.#headersOf(request));
+    return this.#ensure(watch, request);
   }
 
-  #headersOf({ headers }: UpstreamRequest): Header[] {
-    return this.parts.keys.headers.of(headers);
+  #ensure(watch: ModelWatch, request: UpstreamRequest): Promise<void> | null {
+    return watch.isRecognized ? watch.ensure(this.#pollHeadersOf(request)) : null;
+  }
+
+  #pollHeadersOf({ headers }: UpstreamRequest): Header[] {
+    return this.parts.keys.headers.withCredentials(headers);
   }
 }
 

@@ -5,7 +5,7 @@ export class Refresher {
   /** Set if the last attempt has failed. The owner may then retry. */
   isFailing = false;
   /** Set from a wait in vain until the next success. Nobody waits meanwhile. */
-  isSlow = false;
+  #isSlow = false;
   #triedAtMs = -Infinity;
   #running: Promise<boolean> | null = null;
 
@@ -31,17 +31,17 @@ export class Refresher {
     return this.#running ??= this.refresh().then((isDone) => {
       this.#running = null;
       this.isFailing = !isDone;
-      this.isSlow &&= !isDone;
+      this.#isSlow &&= !isDone;
       this.#triedAtMs = startedAtMs;
       return isDone;
     });
   }
 
   /** Like `run()`, but waits only for a limited time. */
-  async runBriefly(waitMsMax: number = this.waitMsMax): Promise<void> {
+  async runBriefly(): Promise<void> {
     const running = this.run();
-    if (this.isSlow || await this.sweep.limit(running, waitMsMax) !== null) return;
-    this.isSlow = waitMsMax === this.waitMsMax;
+    if (this.#isSlow || await this.sweep.limit(running, this.waitMsMax) !== null) return;
+    this.#isSlow = true;
   }
 
   /** Runs a refresh that starts after this call. */

@@ -5,6 +5,7 @@ import { type ModelList, OLLAMA_LIST, VLLM_LIST } from "./model_lists.ts";
 import { ModelWatch } from "./model_watch.ts";
 import type { VersionParts } from "./version_parts.ts";
 import type { VersionRecords } from "./version_records.ts";
+import { WATCH_WORDS, WatchTimes } from "./watch_times.ts";
 
 /** The kind of a server is not known in advance, so each has both. */
 export interface UpstreamWatches {
@@ -14,7 +15,7 @@ export interface UpstreamWatches {
 
 const OLLAMA_PORT = "11434";
 
-/** Returns the watches by the upstream's URL. Each takes one of the shared `words`. */
+/** Returns the watches by the upstream's URL. Each takes some of the shared `words`. */
 export function createWatches(
   parts: VersionParts,
   records: VersionRecords,
@@ -26,9 +27,10 @@ export function createWatches(
   const byServer = new Map<string, UpstreamWatches>();
   let wordCount = 0;
   const watchOf = (list: ModelList, root: string, isOn: boolean): ModelWatch => {
-    const polledAtMs = wordCount < words.length ? words.subarray(wordCount) : new Float64Array(1);
-    wordCount++;
-    return new ModelWatch(parts, records, { list, root, isOn, polledAtMs, retentionMs });
+    const fits = wordCount + WATCH_WORDS <= words.length;
+    const times = fits ? new WatchTimes(words.subarray(wordCount)) : new WatchTimes();
+    wordCount += WATCH_WORDS;
+    return new ModelWatch(parts, records, { list, root, isOn, times, retentionMs });
   };
   return new Map(proxyRoutes.map(({ url }) => {
     const watches = byServer.getOrInsertComputed(serverUrl(url), (root) => ({

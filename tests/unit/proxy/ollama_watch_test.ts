@@ -53,6 +53,16 @@ Deno.test("a deletion that Ollama refuses retires no answer", async () => {
   await s.expect("a", "hit 1");
 });
 
+Deno.test("Ollama's polls offer a credential that is not part of the key", async () => {
+  using s = new VersionSimulation("/api/embed");
+  s.restart("--proxy-ignore-header", "authorization");
+  s.model.password = "secret";
+  await s.expect("a", "miss 1", { authorization: "secret" });
+  s.model.weights = 2;
+  await s.wait(5);
+  await s.expect("a", "miss 2", { authorization: "secret" });
+});
+
 Deno.test("a server that only imitates Ollama is not polled for every answer", async () => {
   using s = new VersionSimulation("/api/embed");
   const requests = s.answerWith(() => ({ embeddings: [[1, 0.5]] }));

@@ -243,6 +243,33 @@ Deno.test("polls use a client's API key, and a wrong key hides no change", async
   assert.doesNotMatch(s.file, /right/);
 });
 
+Deno.test("polls offer a credential that is not part of the key, but only to its upstream", async () => {
+  const other = "http://other.invalid";
+  using s = vllm();
+  const flags = ["--proxy", `/other=${other}`, "--proxy-ignore-header", "authorization,x-trace"];
+  const headers = { authorization: "secret", "x-trace": "1" };
+  s.restart(...flags);
+  s.model.password = "secret";
+  await s.expect("a", "miss 1", headers);
+  await serve(s, 2);
+  await s.expect("a", "miss 2", headers);
+  const own = s.polls.splice(0).map((poll) => poll.headers.map(([name]) => name).join());
+  assert.deepEqual([...new Set(own)], ["user-agent", "authorization,user-agent"]);
+  s.model.password = "another";
+  await s.post(s.requestFor("a"), { authorization: "another" }, `/other${CHAT}`);
+  await s.wait(5);
+  assert.ok(s.polls.length > 0 && s.polls.every(({ url }) => url.startsWith(other)));
+  assert.doesNotMatch(JSON.stringify([s.polls, s.file, s.log, await s.info()]), /secret/);
+});
+
+Deno.test("the list of vLLM's front end in Rust counts", async () => {
+  using s = vllm();
+  s.model.cards = () => [{ ...vllmCard("m", s.model.weights), owned_by: "vllm-frontend-rs" }];
+  await s.expect("a", "miss 1");
+  await serve(s, 2);
+  await s.expect("a", "miss 2");
+});
+
 Deno.test("replicas with different roots cause few lines, and bounded records", async () => {
   for (const [replicaCount, linesMax] of [[2, 4], [1000, 9]]) {
     using s = vllm();

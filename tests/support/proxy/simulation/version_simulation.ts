@@ -42,6 +42,8 @@ export class VersionSimulation implements Disposable {
   random = (): number => 0.5;
   /** The number of model calls by the `x-request-id` that `start()` gives each request. */
   readonly callCounts: Map<string, number> = new Map();
+  /** The requests for a list of models. */
+  readonly polls: UpstreamRequest[] = [];
   engine!: EnginePath["engine"];
   #service!: ProxyService;
   #kill = (): void => {};
@@ -203,13 +205,15 @@ export class VersionSimulation implements Disposable {
 
   /** A change of the model takes effect only at the end of its answer. */
   #send(
-    { url, headers }: UpstreamRequest,
+    request: UpstreamRequest,
     bytes: unknown,
     sink: AnswerSink,
     isKilled: () => boolean,
   ): Exchange {
+    const { url, headers } = request;
     const body = new TextDecoder().decode(bytes as Uint8Array);
     const path = new URL(url).pathname;
+    if (LIST_PATHS.includes(path)) this.polls.push(request);
     const delayMs = LIST_PATHS.includes(path) ? this.listDelayMs ?? this.delayMs : this.delayMs;
     const respond = () =>
       this.model.respond(path, body, headerValue(headers, "authorization") ?? null);
