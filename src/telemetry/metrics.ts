@@ -101,7 +101,15 @@ export interface MetricsMemory {
   /** The tables that the proxy's workers share; see proxy/service_parts.ts. */
   readonly proxy: Readonly<
     Record<
-      "requests" | "misses" | "logged" | "awaited" | "stored" | "proven" | "audits" | "widths",
+      | "requests"
+      | "misses"
+      | "logged"
+      | "awaited"
+      | "stored"
+      | "proven"
+      | "audits"
+      | "widths"
+      | "serving",
       SharedArrayBuffer
     >
   >;
@@ -139,6 +147,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       proven: new SharedArrayBuffer(PROXY_SET_BYTES),
       audits: new SharedArrayBuffer(PROXY_SET_BYTES),
       widths: new SharedArrayBuffer(PROXY_SET_BYTES),
+      serving: new SharedArrayBuffer(PROXY_SET_BYTES),
     },
     versions: {
       text: new SharedArrayBuffer(VERSION_TEXT_BYTES),

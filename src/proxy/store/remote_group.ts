@@ -29,6 +29,7 @@ import { STORE_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
 import { STEP_MS } from "../resources/request_pacer.ts";
 import type { Sweep } from "../resources/sweep.ts";
 import { type Asked, firstAnswer } from "./replica_lookup.ts";
+import type { ServingNodes } from "./serving_nodes.ts";
 
 /** How long a silent primary has to answer a PING. */
 const PING_MS = 1000;
@@ -42,6 +43,7 @@ export interface ClusterParts extends Pick<EntryHost, "engine" | "pause"> {
   readonly local: EntryRunner;
   readonly sweep: Sweep;
   readonly budget: BufferBudget;
+  readonly servingNodes: ServingNodes;
 }
 
 export class RemoteGroup {
@@ -137,11 +139,11 @@ export class RemoteGroup {
     }
     const part = { ...task, keys: keys.slice(from, to), tokens: tokens?.slice(from, to) };
     const args = encodeRequest(part, values);
-    const primary = refusal === null ? this.#askPrimary(part, args) : null;
-    const message = replicas.length === 0 ? await primary : await firstAnswer(
-      this.#parts.sweep,
-      primary,
-      replicas.map((inbox) => () => this.#send(args, { ...LOOKUP, inbox })),
+    const ask = (): Asked => this.#askPrimary(part, args);
+    const message = replicas.length === 0 ? await ask() : await firstAnswer(
+      this.#parts,
+      refusal === null ? { name: `${this.#number} ${this.#epoch}`, ask } : null,
+      replicas.map((inbox) => ({ name: inbox, ask: () => this.#send(args, { ...LOOKUP, inbox }) })),
     );
     charge.release();
     if (message === null) return refusal ?? "failed";

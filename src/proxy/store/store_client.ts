@@ -5,6 +5,7 @@ import { type EntryReply, type EntryTask, PER_RIVAL } from "../../server/entries
 import type { BufferBudget } from "../resources/buffer_budget.ts";
 import { STORE_WAIT_MS_MAX } from "../resources/proxy_limits.ts";
 import type { Sweep } from "../resources/sweep.ts";
+import { ServingNodes } from "./serving_nodes.ts";
 import { TaskRouter } from "./task_router.ts";
 import type * as store from "./entry_store.ts";
 
@@ -26,7 +27,9 @@ export class StoreClient implements store.EntryStore {
     const { engine, sweep, budget } = options;
     const limit: EntryHost["limit"] = (waiting) => sweep.limit(waiting, STORE_WAIT_MS_MAX);
     const local = this.#local = new EntryRunner({ ...options, pool: budget.pool, limit });
-    this.#runner = engine.services.cluster === null ? local : new TaskRouter({ ...options, local });
+    const { cluster, metrics } = engine.services;
+    const servingNodes = new ServingNodes(metrics.memory.proxy.serving);
+    this.#runner = cluster === null ? local : new TaskRouter({ ...options, local, servingNodes });
   }
 
   read(keys: readonly string[], options: store.ReadOptions): Promise<store.ReadResult[]> {

@@ -1,13 +1,17 @@
 // The proxy's requests to another node: their pace, and a primary that does not answer.
 import assert from "node:assert/strict";
+import type { ShardGroups } from "../../../src/commands/services.ts";
 import { BufferBudget } from "../../../src/proxy/resources/buffer_budget.ts";
 import { STEP_MS } from "../../../src/proxy/resources/request_pacer.ts";
+import { Sweep } from "../../../src/proxy/resources/sweep.ts";
 import { type ClusterParts, RemoteGroup } from "../../../src/proxy/store/remote_group.ts";
+import { ServingNodes } from "../../../src/proxy/store/serving_nodes.ts";
 import { encodeReplies } from "../../../src/server/entries/entry_messages.ts";
+import { SimulatedClock } from "../../support/proxy/simulation/simulated_clock.ts";
 
-function groupOf(members: object[], send: () => Promise<unknown>, more: object): RemoteGroup {
+function groupOf(members: object[], send: ShardGroups["send"], more: object): RemoteGroup {
   const services = {
-    config: { clusterForward: "yes" },
+    config: { clusterForward: "yes", consistency: "quorum" },
     settings: {},
     cluster: { membersOf: () => members },
     shardGroups: { send },
@@ -67,5 +71,38 @@ Deno.test("a silent primary is not asked again, but its successor is at once", a
       replace();
     }
     assert.deepEqual(await run(), [1]);
+  }
+});
+
+Deno.test("a primary's service delays the request to a replica, but its successor's does not", async () => {
+  const primary = { role: "primary", health: "alive", epoch: 1 };
+  const clock = new SimulatedClock();
+  const sentTo: string[] = [];
+  let isServing = false;
+  const group = groupOf(
+    [primary, { role: "replica", health: "alive", inbox: "replica" }],
+    (_group, _args, { inbox = "primary" }) => {
+      sentTo.push(inbox);
+      return isServing ? Promise.resolve(encodeReplies([null])) : new Promise(() => {});
+    },
+    { sweep: new Sweep(clock), servingNodes: new ServingNodes(new SharedArrayBuffer(4096)) },
+  );
+  const lookUp = (isServed: boolean): Promise<unknown> => {
+    isServing = isServed;
+    return group.run({ verb: "lookup", keys: ["a"], allowsReplica: true });
+  };
+  const realNow = Date.now;
+  Date.now = () => clock.nowMs();
+  try {
+    void lookUp(false);
+    await lookUp(true);
+    await clock.advance(350);
+    assert.deepEqual(sentTo.splice(0), ["primary", "primary"]);
+    primary.epoch = 2;
+    await lookUp(true);
+    await clock.advance(50);
+    assert.deepEqual(sentTo, ["primary", "replica"]);
+  } finally {
+    Date.now = realNow;
   }
 });
