@@ -7,7 +7,7 @@ import type { Span } from "../messages/json_spans.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
 import { estimateOutputBytes, type Output } from "./output_entries.ts";
-import { readOutputs } from "./output_reader.ts";
+import { OutputReader, type ReadRefusal } from "./output_reader.ts";
 
 /** A distinct input. */
 export type Slot = Readonly<OwnSlot>;
@@ -29,8 +29,6 @@ interface OwnSlot {
 
 /** The keys that are hashed before other clients get a turn. */
 const KEYS_PER_STEP = 512;
-/** A read takes this much memory at once. For more it waits for its turn. */
-const UNRESERVED_BYTES_MAX = 2 ** 20;
 /** Allows for outputs of unequal size, and for the overhead of buffering an answer. */
 const ANSWER_MARGIN = 1.1;
 /** Cached outputs that take more of the budget are not held during a call, but read again. */
@@ -126,7 +124,7 @@ export class BatchSlots {
   }
 
   /** Fills slots from the store. Returns what has kept it from reading them, or null. */
-  async read(slots: readonly Slot[], isLookup: boolean): Promise<"store" | "memory" | null> {
+  async read(slots: readonly Slot[], isLookup: boolean): Promise<ReadRefusal | null> {
     let refusal = await this.#read(slots, slots.map(({ key }) => key), isLookup);
     const absent = this.missing(slots);
     if (refusal !== null || absent.length === 0) return refusal;
@@ -159,7 +157,7 @@ export class BatchSlots {
   }
 
   /** Reads the dropped outputs again. Those that have been removed meanwhile are then missing. */
-  async readDropped(): Promise<"store" | "memory" | null> {
+  async readDropped(): Promise<ReadRefusal | null> {
     const dropped = this.#dropped.filter(({ isComputed }) => !isComputed);
     this.droppedBytes = 0;
     this.#dropped = [];
@@ -171,35 +169,21 @@ export class BatchSlots {
     slots: readonly OwnSlot[],
     keys: readonly string[],
     isLookup: boolean,
-    allowsReplica = isLookup,
-    grantedBytes = 0,
-  ): Promise<"store" | "memory" | null> {
+    allowsReplica: boolean = isLookup,
+  ): Promise<ReadRefusal | null> {
     if (keys.length === 0) return null;
-    const { charge } = this.#request;
-    const { budget, versions } = this.#parts;
-    const takesTurns = isLookup && budget.isContended;
-    const bytesMax = grantedBytes || (takesTurns || charge.isExhausted ? 0 : UNRESERVED_BYTES_MAX);
-    const options = { bytesMax, isLookup, allowsReplica };
-    const unread = await readOutputs(this.#parts, this.#request, keys, options, {
+    const { versions } = this.#parts;
+    return await new OutputReader(this.#parts, this.#request.charge, {
+      keys,
+      isLookup,
+      allowsReplica,
       wants: (i) => slots[i].output === null,
       take: (i, output) => {
         if (judgeEntry(versions, this.#request, output, slots[i].discardedAtMs) !== "hit") return;
         slots[i].output = output;
         slots[i].storedKey = keys[i];
       },
-    });
-    if (unread === null) return "store";
-    const { indexes: left, bytes: leftBytes } = unread;
-    if (left.length === 0) return null;
-    if (grantedBytes > 0) return "memory";
-    const readRest = async (): Promise<"store" | "memory" | null> => {
-      const neededBytes = Math.min(leftBytes, budget.bytesMax) - charge.reservedBytes;
-      if (neededBytes > 0 && !await charge.reserve(neededBytes, true)) return "memory";
-      const leftSlots = left.map((i) => slots[i]);
-      const leftKeys = left.map((i) => keys[i]);
-      return await this.#read(leftSlots, leftKeys, false, allowsReplica, budget.bytesMax);
-    };
-    return await (isLookup ? budget.output.inTurn(leftBytes, readRest) : readRest());
+    }).run();
   }
 
   #inSteps<Each>(all: readonly Each[], use: (each: Each, i: number) => void): Promise<void> {

@@ -110,7 +110,10 @@ export class InputBatch implements Batch {
     await this.slots.hash();
     const refusal = directives.refreshes ? null : await this.slots.read(this.slots.distinct, true);
     charge.endReserve();
-    return refusal === null ? "choose" : this.#passThrough(refusal);
+    if (refusal === null) return "choose";
+    // Other requests need this memory while the model computes.
+    charge.freeBlocks();
+    return this.#passThrough(refusal);
   }
 
   /** Discards the cached vectors that cannot be served, so that they count as missing. */

@@ -43,6 +43,7 @@ export interface RequestMemory {
 
 interface WaitingHit {
   readonly bytes: number;
+  readonly hasBegun: boolean;
   resolve(): void;
 }
 
@@ -100,19 +101,31 @@ export class WaitingOutput implements ByteAccount, Swept {
     this.#schedule();
   }
 
-  /** Lets a large hit wait until there is memory, and counts it while `load` reads it. */
-  async inTurn<Result>(bytes: number, load: () => Result | Promise<Result>): Promise<Result> {
+  /**
+   * Lets a large hit wait until there is memory, and counts it while `load` reads it. One that
+   * `hasBegun` holds a part of its memory already, so it goes before all others.
+   */
+  async inTurn<Result>(
+    bytes: number,
+    load: () => Result | Promise<Result>,
+    hasBegun: boolean = false,
+  ): Promise<Result> {
     if (bytes <= SHORT_HIT_BYTES_MAX) return await load();
-    await new Promise<void>((resolve) => {
-      if (this.#hits.length === 0) this.#contestedMsMax = CONTESTED_STALL_MS_MAX;
-      this.#hits.push({ bytes, resolve });
-      this.#schedule();
-    });
+    if (hasBegun && !this.isFull) this.add(bytes);
+    else await this.#wait(bytes, hasBegun);
     try {
       return await load();
     } finally {
       this.add(-bytes);
     }
+  }
+
+  #wait(bytes: number, hasBegun: boolean): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    if (this.#hits.length === 0) this.#contestedMsMax = CONTESTED_STALL_MS_MAX;
+    this.#hits.push({ bytes, hasBegun, resolve });
+    this.#schedule();
+    return promise;
   }
 
   onSweep(nowMs: number): void {
@@ -173,14 +186,22 @@ export class WaitingOutput implements ByteAccount, Swept {
     // A hit grows when it is sent, so one turn must not spend a large credit.
     const turnBytesMax = Math.max(this.bytesMax, this.#bytes + this.bytesMax / 4);
     while (!this.isFull && this.#bytes < turnBytesMax && this.#hits.length > 0) {
-      // Both ends take turns, so that no hit starves, and a new one need not outlast a crowd.
-      const hit = this.#isNewestNext ? this.#hits.pop()! : this.#hits.shift()!;
-      this.#isNewestNext = !this.#isNewestNext;
+      const hit = this.#takeNextHit();
       this.add(hit.bytes);
       hit.resolve();
     }
     this.#isScheduled = false;
     this.#schedule();
+  }
+
+  #takeNextHit(): WaitingHit {
+    const hits = this.#hits;
+    const begun = hits.findIndex(({ hasBegun }) => hasBegun);
+    if (begun >= 0) return hits.splice(begun, 1)[0];
+    // Both ends take turns, so that no hit starves, and a new one need not outlast a crowd.
+    const hit = this.#isNewestNext ? hits.pop()! : hits.shift()!;
+    this.#isNewestNext = !this.#isNewestNext;
+    return hit;
   }
 }
 

@@ -49,6 +49,20 @@ Deno.test("within the allowance, stalled readers stay, and take no buffers", () 
   assert.deepEqual([world.counters[COUNTER.proxyWaitingBytesNow], world.budget.freeBytes], [0, 0]);
 });
 
+Deno.test("a hit that holds a part of its memory goes first", async () => {
+  const world = new World();
+  const reader = world.stall("a", 3 * MB);
+  const order: string[] = [];
+  const hits = ["new", "begun", "newer"].map((name) =>
+    world.budget.output.inTurn(3 * MB, () => order.push(name), name === "begun")
+  );
+  await nextTurn();
+  assert.deepEqual(order, []);
+  reader.end();
+  await Promise.all(hits);
+  assert.deepEqual(order, ["begun", "new", "newer"]);
+});
+
 Deno.test("a large hit waits until the longest-stalled reader is cut", async () => {
   const world = new World();
   const { output } = world.budget;
