@@ -86,6 +86,9 @@ export class Forwarder implements ShardGroups {
   /**
    * Forwards the loaded command to the owner of `slot`, or to this group's primary. Returns null if
    * it must not be forwarded. `following` loads the next commands that have the same owner.
+   *
+   * A refused command goes to the slot's current owner. If its keys have several slots, it is split,
+   * or else returns to this group's primary, which answers CROSSSLOT once there are several groups.
    */
   toSlot(
     c: CommandContext,

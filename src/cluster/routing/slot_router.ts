@@ -121,19 +121,16 @@ export class SlotRouter implements Router {
       isForPrimary = !scripts.declaresNoWrites(command.name, c);
     }
     const forwarded = isForPrimary && mayForward
-      ? this.#forward(c, command, access, null, pipeline)
+      ? this.#forward(c, command, access, pipeline)
       : null;
     return forwarded ?? this.#redirectToPrimary(c, command, path, access) ??
-      this.#readOwnWrites(c, command, path, access, null, pipeline);
+      this.#readOwnWrites(c, command, path, access, pipeline);
   }
 
-  #forward(
-    c: CommandContext,
-    command: Command,
-    access: Access,
-    slot: number | null,
-    pipeline: Pipeline,
-  ): Wait | null {
+  #forward(c: CommandContext, command: Command, access: Access, pipeline: Pipeline): Wait | null {
+    // Even with one group the slot is needed, because it may move while the command is under way.
+    const common = slotOfCommand(command, c);
+    const slot = common === NO_SLOT || common === SEVERAL_SLOTS ? null : common;
     const group = slot === null ? this.#slots.ownGroup : this.#slots.ownerOf(slot);
     return this.#forwarder.toSlot(c, command, slot, this.#commandsFor(group, c, access, pipeline));
   }
@@ -169,13 +166,12 @@ export class SlotRouter implements Router {
     command: Command,
     path: EntryPath,
     access: Access,
-    slot: number | null,
     pipeline: Pipeline,
   ): Decision {
     if (access !== "read" || path !== FROM_CLIENT) return null;
     if (!this.#forwarder.followsOwnWrite(c, command)) return null;
     const isAvailable = this.#isAvailable(this.#slots.ownGroup);
-    return isAvailable ? this.#forward(c, command, access, slot, pipeline) : null;
+    return isAvailable ? this.#forward(c, command, access, pipeline) : null;
   }
 
   /** Whether the group has a primary, or a replica that is ready to take over. */
@@ -237,13 +233,13 @@ export class SlotRouter implements Router {
       command === EXEC && c.session.transaction!.hasWrites;
     if (owner === slots.ownGroup && (access === "write" || access === "read" && !writes)) {
       this.#admittedSlot = slot;
-      return this.#readOwnWrites(c, command, path, access, slot, pipeline);
+      return this.#readOwnWrites(c, command, path, access, pipeline);
     }
     const readsStrayKeys = c.session.readsStrayKeys === true && path === FROM_CLIENT;
     if (readsStrayKeys && command.has("readonly") && slots.hasStrayKeys(slot)) return null;
     // Forwarding works even if the owner has no port for this kind of client.
     const forwarded = path === FROM_CLIENT && this.#isAvailable(owner)
-      ? this.#forward(c, command, access, slot, pipeline)
+      ? this.#forward(c, command, access, pipeline)
       : null;
     return forwarded ?? this.#redirection(c, command, slot, owner);
   }

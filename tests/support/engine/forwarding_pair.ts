@@ -26,13 +26,20 @@ export interface PairedNode {
 
 export function createPair(...flags: string[]): PairedNode[] {
   const pubSub = new LocalPubSub();
-  return [1, 2].map((group) => {
-    const clusterState = createBoard(group, IDLE_RING);
-    const path = new EnginePath(null, flags, { cluster: clusterState });
-    const relay = connectNode(path, group, pubSub);
-    const ask = (line: string): Promise<string> => path.lateReplies(`${line}\r\n`);
-    return { path, link: path.link!, relay, pubSub, clusterState, ask };
-  });
+  return [1, 2].map((group) => createNode(pubSub, group, flags));
+}
+
+export function createNode(
+  pubSub: LocalPubSub,
+  group: number,
+  flags: readonly string[],
+  name?: string,
+): PairedNode {
+  const clusterState = createBoard(group, IDLE_RING);
+  const path = new EnginePath(null, flags, { cluster: clusterState });
+  const relay = connectNode(path, group, pubSub, name);
+  const ask = (line: string): Promise<string> => path.lateReplies(`${line}\r\n`);
+  return { path, link: path.link!, relay, pubSub, clusterState, ask };
 }
 
 /** Names of keys, which belong to the first and the second group in turn. */
