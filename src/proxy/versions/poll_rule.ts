@@ -10,7 +10,7 @@
 // not stalled  an answer of an unlisted model           yes    0.5 s      the same
 // stalled      an answer of an unlisted model           yes    no         the same
 // any          a change of a model through the proxy    yes    fully      the same
-// any          a sweep after a doubt or a failed poll   yes    no         the same
+// any          a sweep after a doubt, or to repeat      yes    no         the same
 // any          a wait of 2.5 s is in vain                                 stalled
 // prompt       a poll has run for 1 s                                     lagging
 // stalled      a poll fails                                               the same
@@ -105,6 +105,7 @@ export interface WatchStep {
 
 export const WAIT_MS_MAX = 2500;
 export const AGE_MS_MAX = 3500;
+/** The most idle time that needs no wait, because the list stays recent enough without one. */
 export const IDLE_MS_MAX = 1250;
 const SHARED_MS = 900;
 const PROMPT_MS_MAX = 1000;
