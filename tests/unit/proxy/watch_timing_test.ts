@@ -141,3 +141,39 @@ Deno.test("a poll that other workers keep overtaking ends, and the next sweep re
   await s.advance(5000);
   assert.deepEqual([s.polls.length, models.recordOf("m")!.version], [READS_MAX + 1, "/step-1"]);
 });
+
+Deno.test("all requests after a pause wait for the poll, on any worker", async () => {
+  using s = new WatchSimulation(VLLM_LIST, 2);
+  await s.recognize();
+  s.model.weights = 2;
+  s.listDelayMs = () => 500;
+  for (const worker of [0, 0, 1]) {
+    s.request(worker);
+    await s.advance(100);
+  }
+  await s.advance(2000);
+  assert.deepEqual(s.requests.map(({ weights }) => weights), [2, 2, 2]);
+});
+
+Deno.test("an unlisted model's answer waits once a second for Ollama, but once for vLLM", async () => {
+  for (const [list, waitCount] of [[OLLAMA_LIST, 3], [VLLM_LIST, 1]] as const) {
+    using s = new WatchSimulation(list, 1);
+    await s.recognize();
+    const waits: unknown[] = [];
+    for (let i = 0; i < 6; i++) {
+      waits.push(s.watches[0].noteAnswer("unlisted", () => []));
+      await s.advance(500);
+    }
+    assert.equal(waits.filter((wait) => wait !== null).length, waitCount);
+  }
+});
+
+Deno.test("no list is requested before the stored versions have been read", async () => {
+  using s = new WatchSimulation(OLLAMA_LIST, 1);
+  s.store.isDown = () => true;
+  await s.recognize();
+  assert.equal(s.polls.length, 0);
+  s.store.isDown = () => false;
+  await s.advance(1000);
+  assert.equal(s.watches[0].models.recordOf("m")?.version, "1");
+});

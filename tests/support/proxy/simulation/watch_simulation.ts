@@ -31,6 +31,7 @@ export interface Poll {
 
 export class WatchSimulation implements Disposable {
   readonly clock: SimulatedClock = new SimulatedClock();
+  readonly store: SimulatedStore = new SimulatedStore(this.clock);
   readonly model: VersionedModel = new VersionedModel();
   readonly watches: readonly ModelWatch[];
   /** The requests whose wait has ended. */
@@ -43,7 +44,6 @@ export class WatchSimulation implements Disposable {
 
   constructor(list: ModelList, workerCount: number) {
     const startMs = Date.now();
-    const store = new SimulatedStore(this.clock);
     const memory = createMetricsMemory(1).versions;
     const host = { memory, file: null, cluster: null, hasKeys: () => false, onLoad: () => [] };
     const times = new WatchTimes();
@@ -51,7 +51,7 @@ export class WatchSimulation implements Disposable {
     Date.now = () => startMs + this.clock.nowMs();
     this.watches = Array.from({ length: workerCount }, (_, worker) => {
       const parts = {
-        store,
+        store: this.store,
         sweep: new Sweep(this.clock),
         log: { warnOnce(): void {}, inform(): void {} },
         upstream: {
