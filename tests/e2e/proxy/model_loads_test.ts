@@ -99,6 +99,8 @@ Deno.test("setting llama.cpp's adapters again keeps the entries, unless that may
   assert.deepEqual(await hitsAfter(1), [false], "another client has undone the change");
   isUndone = false;
   assert.deepEqual(await hitsAfter(1, 1), [false, true]);
+  await proxy.command("CONFIG", "SET", "proxy-ignore-header", "authorization");
+  assert.deepEqual(await hitsAfter(1, 1), [false, true], "with a key that is not hashed");
   listStatus = 500;
   assert.deepEqual(await hitsAfter(1, 1), [false, false], "without a list");
 });
