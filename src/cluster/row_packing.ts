@@ -2,7 +2,7 @@
 //
 // All nodes of a group must hold the same keys in about the same memory, because a replica never
 // evicts. So only the level decides, and a node that is less dense than its source catches up.
-import { allowedAt } from "../process/format_levels.ts";
+import { allowedAt, type FormatLevel } from "../process/format_levels.ts";
 import { PackingSchedule } from "../store/store.ts";
 import type { NodeOptions } from "./node_options.ts";
 
@@ -25,23 +25,29 @@ export class RowPacking {
     this.#schedule = new PackingSchedule(options.store);
   }
 
-  /** Begins to pack all hashes if the level has come to allow it. */
+  /** Begins to pack all hashes if the level has come to allow a denser form. */
   noteLevel(): void {
     const { store } = this.options;
-    if (store.sharesNames || !this.#isAllowed) return;
+    const { hasPackedValues, hasRowTrailers } = this.#level;
+    const gainsTrailers = hasRowTrailers && !store.allowsRowTrailers;
+    if (!hasPackedValues || store.sharesNames && !gainsTrailers) return;
     store.sharesNames = true;
+    store.allowsRowTrailers = hasRowTrailers;
     this.#schedule.begin();
   }
 
-  /** Call it before loading. The snapshot then says whether to pack, until the log has the level. */
+  /** Call it before loading. The snapshot then says how to pack, until the log has the level. */
   stop(): void {
     this.options.store.sharesNames = false;
+    this.options.store.allowsRowTrailers = false;
     this.#schedule.cancel();
   }
 
   /** Call it regularly once the node has caught up with the log. */
   tick(): void {
-    if (this.#isAllowed) this.#run(SLICE_MS);
+    const { hasPackedValues, hasRowTrailers } = this.#level;
+    if (!hasRowTrailers) this.options.store.allowsRowTrailers = false;
+    if (hasPackedValues) this.#run(SLICE_MS);
     else this.stop();
   }
 
@@ -72,8 +78,8 @@ export class RowPacking {
     return this.#schedule.shard !== null;
   }
 
-  get #isAllowed(): boolean {
-    return allowedAt(this.options.clusterState.formatLevel).hasPackedValues;
+  get #level(): FormatLevel {
+    return allowedAt(this.options.clusterState.formatLevel);
   }
 
   #run(durationMs: number): void {

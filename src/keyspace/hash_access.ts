@@ -148,11 +148,10 @@ export class HashAccess extends HashReader {
    */
   setPairs(keyIndex: number, from: number, count: number, expiresAtMs: number): number {
     if (count === 1) return this.set(keyIndex, from, from + 1, expiresAtMs);
-    if (expiresAtMs <= 0 && this.c.fieldExpiresAtMs === 0) {
-      const result = this.#setAtOnce(keyIndex, from, count);
-      if (result !== DECLINED) return result;
-      if (this.#overwritePairs(from, count)) return 0;
-    }
+    const result = this.#setAtOnce(keyIndex, from, count, expiresAtMs);
+    if (result !== DECLINED) return result;
+    const setsNoTtl = expiresAtMs <= 0 && this.c.fieldExpiresAtMs === 0;
+    if (setsNoTtl && this.#overwritePairs(from, count)) return 0;
     // Reserve memory for all pairs first, so that the command cannot fail halfway.
     if (!this.#reservePairs(keyIndex, from, count, expiresAtMs > 0)) return -1;
     let created = 0;
@@ -166,12 +165,15 @@ export class HashAccess extends HashReader {
   }
 
   /** Offers all pairs to the store. Returns the same as `setPairs()`, or DECLINED. */
-  #setAtOnce(keyIndex: number, from: number, count: number): number {
+  #setAtOnce(keyIndex: number, from: number, count: number, expiresAtMs: number): number {
     const { c, hash } = this;
     const { view, argStart, argEnd } = c.batch;
     const pairs = this.#pairs;
     c.store.beginUnloggedChange();
     pairs.refer(view, argStart, argEnd, c.first + from, count);
+    const keepsTtls = expiresAtMs === KEEP_EXPIRY;
+    const newAtMs = expiresAtMs > 0 ? expiresAtMs : c.fieldExpiresAtMs;
+    pairs.expireAt(keepsTtls ? KEEP_EXPIRY : newAtMs, newAtMs);
     let result: number;
     if (this.exists) result = hash.setAll(pairs);
     else {
@@ -188,7 +190,8 @@ export class HashAccess extends HashReader {
     if (result === NO_MEMORY) this.#requestMemory(0);
     if (result < 0) return result;
     for (let i = from; i < from + count * PAIR_STEP; i += PAIR_STEP) {
-      this.#changes.add(SET, i, i + 1, 0);
+      const atMs = keepsTtls && this.findField(i) ? this.fieldExpiresAtMs : newAtMs;
+      this.#changes.add(SET, i, i + 1, atMs);
     }
     return result;
   }
@@ -306,9 +309,10 @@ export class HashAccess extends HashReader {
     if (!this.exists) return true;
     const { store } = this.c;
     if (this.hash.expansionBytes > 0) {
-      if (!this.#hasAnyField(from, count)) return true;
-      // TTLs could double the size of a whole table, which is too much for the overdraft.
+      // TTLs could move a whole table to larger slots, which is too much for the overdraft. A
+      // transaction or script keeps it, so that no value loses the TTL that follows it.
       if (store.account.isOverdrawn && !store.isHolding) store.account.overdraft = NO_OVERDRAFT;
+      if (this.hash.takesTtls(count) || !this.#hasAnyField(from, count)) return true;
       if (!this.#expand()) return false;
     }
     const mayOverdraw = store.account.overdraft !== NO_OVERDRAFT;
@@ -598,12 +602,17 @@ export class HashAccess extends HashReader {
 
   /**
    * Logs the command's changes, raises `event`, and deletes the hash if it is empty. Call it once.
-   * Returns whether anything changed.
+   * Returns whether anything changed. If a packed row lacks memory for its new TTLs, none is set,
+   * and the command is retried.
    */
   commit(event: ChangeEvent, keyIndex: number): boolean {
     const c = this.c, hash = this.hash;
     this.#repeats = null;
     if (this.#preallocated.length > 0) this.#freePreallocated();
+    if (!hash.storeTimes()) {
+      this.#changes.clear();
+      return this.#requestMemory(0);
+    }
     if (!this.#changes.isEmpty && this.#wantsFields(hash.shard)) this.#changes.reportFields();
     this.#endReservation();
     if (this.isNew) {

@@ -2,7 +2,7 @@
 import type { FieldPairs } from "../store/store.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
 
-/** Reads `count` fields. Returns false if one has a TTL, or if they are too many. */
+/** Reads `count` fields. Returns false if they are too many. */
 export function readPairs(
   fields: ElementReader,
   count: number,
@@ -13,7 +13,7 @@ export function readPairs(
   for (let i = 0; i < count; i++) {
     fields.next();
     const { nameStart, nameEnd, valueStart, valueEnd, expiresAtMs } = fields;
-    if (expiresAtMs !== 0 || !pairs.add(nameStart, nameEnd, valueStart, valueEnd)) return false;
+    if (!pairs.add(nameStart, nameEnd, valueStart, valueEnd, expiresAtMs)) return false;
   }
   return true;
 }

@@ -60,6 +60,7 @@ export class HashLoader extends CollectionLoader<Hash> {
       return this.noMemory;
     }
     const problem = result === DECLINED ? super.applyAll(reader, key) : null;
+    if (!hash.storeTimes()) return this.noMemory;
     hash.settle();
     return problem;
   }

@@ -12,15 +12,28 @@ export interface FormatLevel {
    * that does not share names would run out of memory behind a full primary.
    */
   readonly hasPackedValues: boolean;
+  /** Whether packed hashes hold TTLs. A replica that unpacks those would run out of memory too. */
+  readonly hasRowTrailers: boolean;
 }
 
-/** The levels from 1 on. Releases up to 0.4.0 know only the first. */
-const LEVELS: readonly FormatLevel[] = [
-  { searchIndexesMax: 128, hasRelativeEffects: false, hasPackedValues: false },
-  { searchIndexesMax: SEARCH_INDEXES_MAX, hasRelativeEffects: false, hasPackedValues: false },
-  { searchIndexesMax: SEARCH_INDEXES_MAX, hasRelativeEffects: true, hasPackedValues: false },
-  { searchIndexesMax: SEARCH_INDEXES_MAX, hasRelativeEffects: true, hasPackedValues: true },
+/** Releases up to 0.4.0 know only this level. */
+const FIRST_LEVEL: FormatLevel = {
+  searchIndexesMax: 128,
+  hasRelativeEffects: false,
+  hasPackedValues: false,
+  hasRowTrailers: false,
+};
+
+/** What each level from 2 on adds to the one before. */
+const ADDITIONS: readonly Partial<FormatLevel>[] = [
+  { searchIndexesMax: SEARCH_INDEXES_MAX },
+  { hasRelativeEffects: true },
+  { hasPackedValues: true },
+  { hasRowTrailers: true },
 ];
+
+const LEVELS: FormatLevel[] = [FIRST_LEVEL];
+for (const addition of ADDITIONS) LEVELS.push({ ...LEVELS.at(-1)!, ...addition });
 
 export const FIRST_FORMAT_LEVEL = 1;
 export const LATEST_FORMAT_LEVEL: number = LEVELS.length;

@@ -144,7 +144,7 @@ export const LAZY_VALUES = 6;
  * The value that LAZY_VALUES had when the queue was last empty. That many values are fully freed.
  */
 export const LAZY_VALUES_FREED = 7;
-/** What the names of the packed rows would take in segments. */
+/** What the names and TTLs of the packed rows would take in segments. */
 export const SHARED_NAME_BYTES = 8;
 /** The total size of the small hashes that were created or changed their form without being packed. */
 export const UNPACKED_BYTES = 9;

@@ -128,7 +128,9 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
   const { plannedBytes, capacityBytes } = keyCapacity(options);
   account.setCapacity(plannedBytes, capacityBytes);
   const shards = openShards(memory, new ChangeListeners());
-  shards[0].schemas.isOn = options.sharesNames ?? !isKeysOnly;
+  const { schemas } = shards[0];
+  schemas.isOn = options.sharesNames ?? !isKeysOnly;
+  schemas.allowsTrailers = schemas.isOn;
   for (const shard of shards) {
     shard.words[L.LOCK] = options.lockStart ?? 0;
     chargeIndex(shard);

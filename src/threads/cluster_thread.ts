@@ -34,7 +34,7 @@ import type { EntryLoader } from "../persistence/entry_loader.ts";
 import { ReplicaLoader } from "../persistence/replica_loader.ts";
 import { StoreParts } from "../persistence/ring_parts.ts";
 import { hostAndPort, SharedClusterState } from "../process/shared_cluster_state.ts";
-import { allowedAt, FIRST_FORMAT_LEVEL } from "../process/format_levels.ts";
+import { allowedAt, FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
 import { NODE_TOPIC, NodeInboxes } from "../process/node_inboxes.ts";
 import { hasFilesForThread } from "../process/open_files.ts";
@@ -381,8 +381,11 @@ function loadDirectory(
   }
   if (!isBackup && (group !== 1 || logBytesOf(dataDir) === 0)) return null;
   // A cluster that starts from a standalone server's data gets the latest level.
-  store.sharesNames = !isBackup ||
-    allowedAt(manifest.catalog?.formatLevel ?? FIRST_FORMAT_LEVEL).hasPackedValues;
+  const level = isBackup
+    ? manifest.catalog?.formatLevel ?? FIRST_FORMAT_LEVEL
+    : LATEST_FORMAT_LEVEL;
+  store.sharesNames = allowedAt(level).hasPackedValues;
+  store.allowsRowTrailers = allowedAt(level).hasRowTrailers;
   const replay = new ExpiringReplay(disk, store, loader, maxmemoryBytes, Date.now());
   const result = recover(disk, replay);
   if ("error" in result) throw new Error(`${dataDir}: ${result.error}`);

@@ -15,6 +15,8 @@ export interface SnapshotPosition {
   readonly coveredBy: number;
   /** Set if its hashes shared their names. The format level follows only later, in the log. */
   readonly sharesNames?: true;
+  /** Likewise, set if its packed rows could have trailers. */
+  readonly hasRowTrailers?: true;
 }
 
 /** The file `cluster.json` in the backup of a shard group. */

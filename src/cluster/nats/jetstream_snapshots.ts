@@ -56,6 +56,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
     try {
       await snapshotStore.download(manifest, file).finally(() => file.close());
       store.sharesNames = manifest.sharesNames === true;
+      store.allowsRowTrailers = manifest.hasRowTrailers === true;
       const result = recover(disk, this.#packingLoader());
       if ("error" in result) throw new Error(result.error);
       return manifest;
@@ -93,7 +94,10 @@ export class JetStreamSnapshots implements GroupSnapshots {
     findPosition: () => Promise<SnapshotPosition | null>,
   ): Promise<number | null> {
     const { snapshotStore, disk, store, walk } = this.#options, temporaryName = await walk();
-    const form = store.sharesNames ? { sharesNames: true } as const : {};
+    const form = {
+      ...store.sharesNames && { sharesNames: true } as const,
+      ...store.allowsRowTrailers && { hasRowTrailers: true } as const,
+    };
     try {
       // Read the version before `findPosition` confirms that this node is still primary.
       const version = await snapshotStore.version(), position = await findPosition();

@@ -4,6 +4,8 @@ import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { EXPIRED_FIELDS, LISTENERS } from "../layout.ts";
 import type { Shard, ShardBank } from "../shard.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
+import { reapRow } from "../rows/row_removal.ts";
+import { FLAG_TTLS, RowTimes } from "../rows/row_times.ts";
 import * as D from "./directory.ts";
 import * as tree from "./expiry_tree.ts";
 import { mergeWhileSparse } from "./large_hash.ts";
@@ -19,6 +21,7 @@ const PARTS_PER_SWEEP = 32;
 export type FieldTest = (view: DataView, start: number, end: number) => boolean;
 
 const location = new S.FieldLocation();
+const rowTimes = new RowTimes();
 /**
  * The memory that the last `reapSegment()` freed: words of entries and slots, and 8-byte units of
  * outside names and values.
@@ -28,8 +31,16 @@ let reapedUnits = 0;
 /** The number of due parts that `reapChain()` may still read. */
 let partsLeft = 0;
 
+/** Deletes the expired fields of a small hash, and returns how many. */
+export function reapSmall(shard: Shard, ref: number, nowMs: number, isKept?: FieldTest): number {
+  const base = valueStartOf(shard, ref) >>> 2;
+  return (shard.i32[base + 1] & S.FLAG_PACKED) === 0
+    ? reapSegment(shard.home, base, valueBytesOf(shard, ref) >>> 2, nowMs, isKept)
+    : reapRow(shard, ref, base, nowMs, isKept);
+}
+
 /** Deletes a segment's expired fields and recomputes its expiry bound. Returns how many. */
-export function reapSegment(
+function reapSegment(
   bank: ShardBank,
   base: number,
   capacity: number,
@@ -139,9 +150,10 @@ function reapChain(
 /** Returns a lower bound of the fields' expiry times, or 0 for none. Safe without a lock. */
 export function earliestFieldMs(shard: Shard, ref: number): number {
   const header = valueStartOf(shard, ref) >>> 2;
-  return hasParts(shard, ref)
-    ? S.readTime(shard.i32, header + D.EARLIEST)
-    : S.earliestOf(shard.i32, header);
+  if (hasParts(shard, ref)) return S.readTime(shard.i32, header + D.EARLIEST);
+  return (shard.i32[header + 1] & FLAG_TTLS) === 0
+    ? S.earliestOf(shard.i32, header)
+    : rowTimes.open(shard, ref, header).earliestMs(shard);
 }
 
 /**
@@ -156,10 +168,8 @@ export function sweepFields(
   nowMs: number,
   isKept?: FieldTest,
 ): number {
+  if (!hasParts(shard, ref)) return reapSmall(shard, ref, nowMs, isKept);
   const header = valueStartOf(shard, ref) >>> 2;
-  if (!hasParts(shard, ref)) {
-    return reapSegment(shard.home, header, valueBytesOf(shard, ref) >>> 2, nowMs, isKept);
-  }
   const partsMax = isKept === undefined ? PARTS_PER_SWEEP : Infinity;
   const removed = reapLarge(shard, header, nowMs, partsMax, isKept);
   mergeWhileSparse(shard, header, ownerHash, removed);

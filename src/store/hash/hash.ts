@@ -18,7 +18,7 @@ import type { Shard } from "../shard.ts";
 import { compactSegment } from "./segment_compaction.ts";
 import * as D from "./directory.ts";
 import { lowerBounds } from "./expiry_tree.ts";
-import { reapLarge, reapNumbered, reapSegment } from "./field_expiry.ts";
+import { reapLarge, reapNumbered, reapSmall } from "./field_expiry.ts";
 import * as O from "./field_order.ts";
 import { prepareCopy } from "./hash_copy.ts";
 import { convertToLarge, convertToSmall } from "./hash_forms.ts";
@@ -537,7 +537,7 @@ export class Hash extends HashReader {
     const { shard } = this;
     const removed = this.isInParts
       ? reapLarge(shard, this.header, this.nowMs, partsMax)
-      : reapSegment(shard.home, this.base, this.capacity, this.nowMs);
+      : reapSmall(shard, this.ref, this.nowMs);
     return this.#endReap(removed);
   }
 

@@ -30,7 +30,7 @@ const UNITS_PER_PART_SHIFT = 10;
 export function dropParts(shard: Shard, ref: number): void {
   const header = D.headerOf(shard, ref);
   if (!hasParts(shard, ref)) {
-    dropRow(shard, header);
+    dropRow(shard, ref, header);
     return dropValues(shard.home, header, valueBytesOf(shard, ref) >>> 2);
   }
   const isSmall = shard.i32[header + D.SEGMENTS] <= SYNC_FREE_SEGMENTS_MAX &&

@@ -7,7 +7,9 @@ import { cursorAfter } from "../buckets/bucket_index.ts";
 import { hashKey } from "../key_hash.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as R from "../rows/packed_row.ts";
+import { FLAG_TTLS, RowTimes } from "../rows/row_times.ts";
 import { hasNameAt, nameBytesOf, nameWordOf } from "../rows/schema.ts";
+import type { TimeDraft } from "../rows/time_draft.ts";
 import type { Shard, ShardBank } from "../shard.ts";
 import * as D from "./directory.ts";
 import { nextPart, partWords, payloadBank, payloadBase } from "../memory/part.ts";
@@ -56,6 +58,11 @@ export class HashReader {
   /** In a packed row: the index after the field that was loaded last, or −1, and its value's offset. */
   #followingIndex = -1;
   #followingStart = 0;
+  /** Whether this is a packed row with TTLs. Only then is `#rowTimes` open. */
+  #hasRowTimes = false;
+  readonly #rowTimes = new RowTimes();
+  /** A packed row's expiry times, while a command has changed them and the row has the old ones. */
+  protected pendingTimes: TimeDraft | null = null;
 
   protected nowMs = 0;
   protected isInParts = false;
@@ -109,6 +116,9 @@ export class HashReader {
     this.base = this.header = valueStartOf(shard, ref) >>> 2;
     this.capacity = Math.min(valueBytesOf(shard, ref) >>> 2, S.SEGMENT_WORDS_MAX);
     this.schema = this.isInParts ? 0 : R.schemaOf(shard, this.base);
+    this.#hasRowTimes = this.schema !== 0 && (shard.i32[this.base + 1] & FLAG_TTLS) !== 0;
+    if (this.#hasRowTimes) this.#rowTimes.open(shard, ref, this.base);
+    this.pendingTimes = null;
     this.#valueSkew = 0;
     this.#followingIndex = -1;
     this.part = 0;
@@ -153,6 +163,7 @@ export class HashReader {
 
   /** A lower bound of the fields' expiry times, or 0 if none has a TTL. */
   get earliestMs(): number {
+    if (this.#hasRowTimes) return this.#rowTimes.earliestMs(this.shard);
     const i32 = this.shard.i32, header = this.header;
     return this.isInParts ? S.readTime(i32, header + D.EARLIEST) : S.earliestOf(i32, header);
   }
@@ -186,7 +197,7 @@ export class HashReader {
   bytesBound(overhead: number): number {
     const i32 = this.shard.i32, count = this.fieldCount;
     if (this.schema !== 0) {
-      return this.capacity * 4 + R.savedBytesOf(this.shard, this.base) + count * overhead;
+      return this.capacity * 4 + R.savedBytesOf(this.shard, this.ref, this.base) + count * overhead;
     }
     const words = this.isInParts ? i32[this.header + D.WORDS] >>> 0 : S.liveWords(i32, this.header);
     return words * 4 + count * overhead + this.unitsOutside * 8;
@@ -330,7 +341,9 @@ export class HashReader {
     if (index < 0) return false;
     if (this.#isFirstLookup) this.#predictedFirst = index;
     this.#isFirstLookup = false;
-    return this.#loadRowField(index);
+    const isLive = this.#loadRowField(index);
+    if (this.pendingTimes !== null) this.location.expiresAtMs = this.pendingTimes.at(index);
+    return isLive;
   }
 
   #findPredictedInRow(view: DataView, start: number, end: number): boolean {
@@ -338,10 +351,10 @@ export class HashReader {
     if (predicted >= R.widthOf(shard.i32, this.base)) return false;
     if (!hasNameAt(shard.schemas.i32, this.schema, predicted, view, start, end)) return false;
     this.#isFirstLookup = false;
-    return this.#loadRowValue(predicted);
+    return this.#loadRowValue(predicted) && (!this.#hasRowTimes || this.#loadRowTime(predicted));
   }
 
-  /** Moves to position `index` of a packed row. Returns false if it has no field there. */
+  /** Moves to position `index` of a packed row. Returns false if it has no unexpired field there. */
   #loadRowField(index: number): boolean {
     const { shard: { schemas: { i32 } }, location, schema } = this;
     this.index = index;
@@ -350,7 +363,14 @@ export class HashReader {
     location.expiresAtMs = 0;
     location.hasExpiry = false;
     location.isOutside = false;
-    return this.#loadRowValue(index);
+    return this.#loadRowValue(index) && (!this.#hasRowTimes || this.#loadRowTime(index));
+  }
+
+  /** Returns false if the field has expired. */
+  #loadRowTime(index: number): boolean {
+    const expiresAtMs = this.#rowTimes.at(this.shard, index);
+    this.location.expiresAtMs = expiresAtMs;
+    return expiresAtMs === 0 || expiresAtMs > this.nowMs;
   }
 
   #loadRowValue(index: number): boolean {

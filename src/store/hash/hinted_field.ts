@@ -19,6 +19,7 @@ import {
 } from "../layout.ts";
 import { hintedRecord } from "../record.ts";
 import { findField, lengthAt, schemaOf, valueStartAt } from "../rows/packed_row.ts";
+import { FLAG_TTLS } from "../rows/row_times.ts";
 import type { Shard } from "../shard.ts";
 import { FieldName } from "./field_name.ts";
 import { entryWord, likelySlot, plainValueWord, shortValueBytes } from "./plain_slots.ts";
@@ -87,7 +88,7 @@ export function hintedField(
   const index = fieldHint - 1;
   const schema = schemaOf(shard, word);
   if (schema !== 0) {
-    const found = index < 0
+    const found = index < 0 || (i32[word + 1] & FLAG_TTLS) !== 0
       ? -1
       : findField(shard, word, schema, view, fieldStart, fieldEnd, index);
     if (found < 0) return 0;

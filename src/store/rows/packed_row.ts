@@ -1,23 +1,31 @@
 // The packed row: a small hash whose names are in a shared schema. It exists only in memory.
 //
 //   word 0    number of fields (16 bits) | width (16)
-//   word 1    the schema's first unit, low bits (16) | FLAG_PACKED (8) | high bits (8)
+//   word 1    the schema's first unit, low bits (16) | flags (8) | high bits (8)
 //   lengths   one byte for each of the schema's first `width` names, or ABSENT
 //   values    without padding
+//   trailer   optional: the fields' expiry times (`row_times.ts`)
 //
 // The number of fields and the flags are where a segment has them. A deleted field only becomes
 // ABSENT, so a deletion needs neither memory nor another schema. The record has the row's exact size.
 //
 // Reading is safe without a lock: a torn row leads at most 66 KiB past its start.
-import { FLAG_PACKED } from "../hash/segment.ts";
+import { moveShort } from "../../bytes/short_copy.ts";
+import { EXPIRY_WORDS, FLAG_PACKED } from "../hash/segment.ts";
 import * as L from "../layout.ts";
+import { slotUnits } from "../memory/arena.ts";
+import { valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
+import { countsOf, endOf, FLAG_TTLS, ttlCountIn } from "./row_times.ts";
 import { hasNameAt, indexOfName, prefixWords } from "./schema.ts";
 import { UNIT_SHIFT } from "./schema_table.ts";
 
 export const HEADER_BYTES = 8;
 /** A value must be shorter than this. */
 export const ABSENT = 255;
+/** What a TTL adds to a field in a segment, which is more than it adds in a file. */
+export const SEGMENT_TTL_BYTES = (1 + EXPIRY_WORDS) * 4;
+export const TRAILER_FLAGS = FLAG_TTLS;
 const WIDTH_MASK = 0x3ff;
 
 /** Returns the schema of the small hash at word `base`, or 0 if it is not packed. */
@@ -69,43 +77,70 @@ export function findField(
   return index >>> 0 < width && lengthAt(shard.u8, base, index) !== ABSENT ? index : -1;
 }
 
-/** Returns what a row's names and their slots would take in a segment. It includes absent ones. */
-export function savedBytesOf(shard: Shard, base: number): number {
+/** Returns what a row's names, their slots and its TTLs would take in a segment. It includes absent names. */
+export function savedBytesOf(shard: Shard, ref: number, base: number): number {
   const width = widthOf(shard.i32, base);
-  return (width + prefixWords(shard.schemas.i32, schemaOf(shard, base), width)) * 4;
+  const nameWords = prefixWords(shard.schemas.i32, schemaOf(shard, base), width);
+  return (width + nameWords) * 4 + ttlCountIn(countsOf(shard, ref, base)) * SEGMENT_TTL_BYTES;
+}
+
+/** Moves a row's bytes from `start` on by `distance`, which changes its size. */
+export function shiftRow(
+  shard: Shard,
+  ref: number,
+  base: number,
+  start: number,
+  distance: number,
+): void {
+  if (distance === 0) return;
+  moveShort(shard.view, start, endOf(shard.i32, ref, base), distance);
+  shard.i32[ref * 2 + 1] += distance;
+}
+
+/** Returns the bytes by which a row can grow in its slot. */
+export function freeBytesOf(shard: Shard, ref: number, base: number): number {
+  return (ref + slotUnits(shard, ref)) * 8 - base * 4 - shard.i32[ref * 2 + 1];
+}
+
+export function assertWithinSlot(shard: Shard, ref: number, base: number): void {
+  const freeBytes = freeBytesOf(shard, ref, base);
+  if (freeBytes < 0) throw new Error(`row ${ref} exceeds its slot by ${-freeBytes} bytes`);
 }
 
 /** Writes a row's header, and adds the row to the shard's totals. The caller has acquired the schema. */
 export function writeHeader(
   shard: Shard,
-  base: number,
+  ref: number,
   schema: number,
   count: number,
   width: number,
+  trailerFlags: number = 0,
 ): void {
+  const base = valueStartOf(shard, ref) >>> 2;
   const unit = schema >> UNIT_SHIFT;
   shard.i32[base] = count | width << 16;
-  shard.i32[base + 1] = unit & 0xffff | FLAG_PACKED | unit >> 16 << 24;
-  countRow(shard, base, 1);
+  shard.i32[base + 1] = unit & 0xffff | FLAG_PACKED | trailerFlags | unit >> 16 << 24;
+  countRow(shard, ref, base, 1);
 }
 
 /** Like `writeHeader()`, for a row that has one. The caller releases a replaced schema afterwards. */
 export function rewriteHeader(
   shard: Shard,
-  base: number,
+  ref: number,
   schema: number,
   count: number,
   width: number,
 ): void {
-  countRow(shard, base, -1);
-  writeHeader(shard, base, schema, count, width);
+  const base = valueStartOf(shard, ref) >>> 2;
+  countRow(shard, ref, base, -1);
+  writeHeader(shard, ref, schema, count, width, shard.i32[base + 1] & TRAILER_FLAGS);
 }
 
 /** Releases the schema of a small hash, if it has one. Its record is freed next. */
-export function dropRow(shard: Shard, base: number): void {
+export function dropRow(shard: Shard, ref: number, base: number): void {
   const schema = schemaOf(shard, base);
   if (schema === 0) return;
-  countRow(shard, base, -1);
+  countRow(shard, ref, base, -1);
   shard.schemas.release(shard.number, schema);
 }
 
@@ -116,7 +151,8 @@ export function dropAllRows(shard: Shard): void {
   shard.counts[L.SHARED_NAME_BYTES] = 0;
 }
 
-function countRow(shard: Shard, base: number, sign: 1 | -1): void {
+/** Adds a complete row to the shard's totals, or subtracts it. */
+export function countRow(shard: Shard, ref: number, base: number, sign: 1 | -1): void {
   shard.words[L.PACKED_ROWS] += sign;
-  shard.counts[L.SHARED_NAME_BYTES] += sign * savedBytesOf(shard, base);
+  shard.counts[L.SHARED_NAME_BYTES] += sign * savedBytesOf(shard, ref, base);
 }

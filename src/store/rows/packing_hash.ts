@@ -1,8 +1,8 @@
 // The cursor for writes to hashes. It keeps a hash packed where it can, and otherwise passes the write
 // on to the segments. Callers do not know which form a hash has. Sets are never packed, but use this
 // class too, so that V8 sees one kind of object in the code of segments.
-import type { KeyRange } from "../entries.ts";
-import { Hash } from "../hash/hash.ts";
+import { type KeyRange, noteExpiry } from "../entries.ts";
+import { Hash, KEEP_EXPIRY } from "../hash/hash.ts";
 import { smallerRecord } from "../hash/shrinking.ts";
 import { TYPE_HASH } from "../layout.ts";
 import { assertWriteLocked } from "../lock_checks.ts";
@@ -13,14 +13,18 @@ import { FieldPairs } from "./field_pairs.ts";
 import { NameList } from "./name_list.ts";
 import { widthOf } from "./packed_row.ts";
 import { DECLINED, RowEditor } from "./row_editor.ts";
-import { listNames, packSegment, unpackedBytes, unpackRow } from "./row_forms.ts";
+import { listSegment, packListed, unpackedBytes, unpackRow } from "./row_forms.ts";
 import { acquireSchema, noteUnpacked, PACKED_FIELDS_MIN } from "./row_policy.ts";
+import { removeField } from "./row_removal.ts";
+import { countsOf, TIMES_MAX, ttlCountIn } from "./row_times.ts";
+import { TimeDraft } from "./time_draft.ts";
 
 /** Packing reads all names, so it is tried only once for every so many of them that change. */
 const FIELDS_PER_TRY = 16;
 
 const names = new NameList();
 const onePair = new FieldPairs(1);
+const changedTimes = new TimeDraft();
 
 export class PackingHash extends Hash {
   /** The fields that were set or deleted since the hash was opened, and how many it had then. */
@@ -43,8 +47,8 @@ export class PackingHash extends Hash {
   }
 
   /**
-   * The fast path of `prepare()` and `set()`, for fields without TTLs. Returns their number, or
-   * NO_MEMORY, or DECLINED if the caller must use those methods.
+   * The fast path of `prepare()` and `set()`. Returns the number of fields, or NO_MEMORY, or
+   * DECLINED if the caller must use those methods.
    */
   prepareAll(
     shard: Shard,
@@ -65,7 +69,29 @@ export class PackingHash extends Hash {
     if (this.schema === 0) return DECLINED;
     const result = this.#editor.set(pairs);
     this.#endEdit();
+    if (result >= 0 && pairs.hasTtls) this.#noteRowExpiry();
     return result;
+  }
+
+  /** Returns whether this is a packed row that stays one if `count` fields get the same new TTL. */
+  takesTtls(count: number): boolean {
+    if (this.schema === 0) return false;
+    const counts = countsOf(this.shard, this.ref, this.base);
+    const ttlCount = Math.min(this.fieldCount, ttlCountIn(counts) + count);
+    return (counts & TIMES_MAX) < TIMES_MAX && this.#editor.fitsTtls(ttlCount);
+  }
+
+  /**
+   * Must follow the calls of `setFoundExpiry()`, before any other change. A packed row takes their
+   * times only now, so that renewing a TTL never needs space for the old one too. Returns false if
+   * out of memory, and then the row keeps all its old times.
+   */
+  storeTimes(): boolean {
+    if (this.pendingTimes === null) return true;
+    const isStored = this.#editor.replaceTimes(changedTimes);
+    this.#endEdit();
+    this.#noteRowExpiry();
+    return isStored;
   }
 
   /** The memory that `expand()` needs, or 0. */
@@ -96,9 +122,7 @@ export class PackingHash extends Hash {
     created: number | StagedBlock = 0,
   ): number {
     if (this.schema !== 0) {
-      const result = expiresAtMs > 0
-        ? DECLINED
-        : this.#setInRow(view, start, end, valueView, valueStart, valueEnd);
+      const result = this.#setInRow(view, start, end, valueView, valueStart, valueEnd, expiresAtMs);
       if (result !== DECLINED) return result;
       if (!this.expand()) return -1;
     }
@@ -123,12 +147,12 @@ export class PackingHash extends Hash {
 
   override setFoundExpiry(expiresAtMs: number): number {
     if (this.schema !== 0) {
-      if (expiresAtMs === 0) return 1;
+      if (this.#draftExpiry(expiresAtMs)) return 1;
       // The name is copied, because its schema may be freed.
       const { nameWord, nameBytes } = this.location;
       names.clear();
       names.add(this.nameBank.view, nameWord * 4, nameWord * 4 + nameBytes);
-      if (!this.expand()) return -1;
+      if (!this.storeTimes() || !this.expand()) return -1;
       this.find(names.view, 0, nameBytes);
     }
     return super.setFoundExpiry(expiresAtMs);
@@ -138,9 +162,15 @@ export class PackingHash extends Hash {
     this.#changeCount++;
     if (this.schema === 0) return super.remove(view, start, end);
     if (!this.find(view, start, end)) return false;
-    this.#editor.remove(this.index, this.valueStart);
-    this.#endEdit();
+    assertWriteLocked(this.shard);
+    this.#assertTimesStored();
+    removeField(this.shard, this.ref, this.base, this.index);
+    this.openRecord();
     return true;
+  }
+
+  override shrink(removed: number = 1): void {
+    if (this.schema === 0) super.shrink(removed);
   }
 
   override link(key: KeyRange, stamp: number): void {
@@ -180,25 +210,52 @@ export class PackingHash extends Hash {
     valueView: DataView,
     valueStart: number,
     valueEnd: number,
+    expiresAtMs: number,
   ): number {
     const editor = this.#editor;
+    const { location } = this;
     const bytes = valueEnd - valueStart;
-    this.location.expiresAtMs = 0;
-    if (editor.append(view, start, end, valueView, valueStart, bytes)) {
+    if (expiresAtMs <= 0 && editor.append(view, start, end, valueView, valueStart, bytes)) {
       this.#endEdit();
+      location.expiresAtMs = 0;
       return 1;
     }
     // A command often writes the field that it has just read.
     if (this.index >= 0) this.predicted = this.index;
+    const exists = this.find(view, start, end);
+    const oldAtMs = exists ? location.expiresAtMs : 0;
+    const newAtMs = expiresAtMs === KEEP_EXPIRY ? oldAtMs : expiresAtMs;
+    location.expiresAtMs = newAtMs;
     if (
-      this.find(view, start, end) &&
+      exists && newAtMs === oldAtMs &&
       editor.replace(this.index, this.valueStart, valueView, valueStart, bytes)
     ) {
-      if (bytes !== this.location.valueBytes) this.#endEdit();
+      if (bytes !== location.valueBytes) this.#endEdit();
       return 0;
     }
     onePair.begin(view, valueView);
-    return onePair.add(start, end, valueStart, valueEnd) ? this.setAll(onePair) : DECLINED;
+    return onePair.add(start, end, valueStart, valueEnd, newAtMs) ? this.setAll(onePair) : DECLINED;
+  }
+
+  /** Notes the found field's new time for `storeTimes()`. Returns false if the row cannot take it. */
+  #draftExpiry(expiresAtMs: number): boolean {
+    const oldAtMs = this.location.expiresAtMs;
+    if (expiresAtMs === oldAtMs) return true;
+    if (this.pendingTimes === null) changedTimes.load(this.shard, this.ref, this.base);
+    this.pendingTimes = changedTimes;
+    const fits = oldAtMs !== 0 || this.#editor.fitsTtls(changedTimes.ttlCount + 1);
+    return fits && changedTimes.set(this.index, expiresAtMs);
+  }
+
+  #noteRowExpiry(): void {
+    const { earliestMs } = this;
+    if (this.isLinked && earliestMs !== 0) noteExpiry(this.shard, this.ownerHash, earliestMs);
+  }
+
+  #assertTimesStored(): void {
+    if (this.pendingTimes !== null) {
+      throw new Error(`Cannot change row ${this.ref}: its times are pending`);
+    }
   }
 
   #endEdit(): void {
@@ -209,16 +266,16 @@ export class PackingHash extends Hash {
   #pack(): boolean {
     const { shard, ref } = this;
     if (this.fieldCount < PACKED_FIELDS_MIN || !shard.schemas.isOn) return false;
-    const valueBytes = listNames(shard, ref, names);
-    const schema = valueBytes < 0 ? 0 : acquireSchema(shard, names, this.ownerHash);
-    return schema !== 0 && this.replaceRecord(packSegment(shard, ref, valueBytes, schema, null));
+    const schema = listSegment(shard, ref, names) ? acquireSchema(shard, names, this.ownerHash) : 0;
+    return schema !== 0 && this.replaceRecord(packListed(shard, ref, schema));
   }
 
   #shrinkRow(): void {
+    this.#assertTimesStored();
     const { shard, ref, base } = this;
     const bytes = valueBytesOf(shard, ref);
     const isMostlyAbsent = widthOf(shard.i32, base) > this.fieldCount * FIELDS_PER_TRY;
-    if (isMostlyAbsent && unpackedBytes(shard, base) < bytes / 2 && this.expand()) return;
+    if (isMostlyAbsent && unpackedBytes(shard, ref) < bytes / 2 && this.expand()) return;
     const created = smallerRecord(shard, ref, bytes);
     if (created === 0) return;
     this.#editor.moveTo(created);

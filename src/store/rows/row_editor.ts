@@ -1,24 +1,26 @@
 // Writes to a packed row. Each one either completes, or leaves the row's fields as they were. The
 // caller holds the shard's write lock.
-import { copyExactly, moveShort } from "../../bytes/short_copy.ts";
+import { copyExactly } from "../../bytes/short_copy.ts";
 import { type KeyRange, reallocateRecord, replaceRecord } from "../entries.ts";
 import { countOf } from "../hash/segment.ts";
-import { slotUnits } from "../memory/arena.ts";
 import { copyWords } from "../memory/word_ranges.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import type { FieldPairs } from "./field_pairs.ts";
 import { NameList, NAMES_MAX } from "./name_list.ts";
 import * as R from "./packed_row.ts";
-import { prepareRow } from "./row_forms.ts";
+import { draft, prepareRow } from "./row_forms.ts";
 import { acquireSchema, fitsRow } from "./row_policy.ts";
+import { countsOf, FLAG_TTLS, timeBytesIn, ttlCountIn } from "./row_times.ts";
 import { copyName, hasNameAt, nameCountOf, prefixWords } from "./schema.ts";
+import { cutTimes, TimeDraft } from "./time_draft.ts";
 
 /** The results of a write that has changed nothing. After DECLINED, the hash needs a segment. */
 export const NO_MEMORY = -1;
 export const DECLINED = -2;
 
 const names = new NameList();
+const times = new TimeDraft();
 /** The position in the row of each pair that is being written. */
 const indexes = new Int32Array(NAMES_MAX);
 
@@ -47,6 +49,7 @@ export class RowEditor {
   /** Creates an unlinked row. Returns its number of fields, NO_MEMORY or DECLINED. */
   create(shard: Shard, key: KeyRange, pairs: FieldPairs, expiresAtMs: number): number {
     const { nameView, starts, ends, first, count } = pairs;
+    if (pairs.hasTtls && !shard.schemas.allowsTrailers) return DECLINED;
     let valueBytes = 0;
     names.clear();
     for (let at = first; at < first + 2 * count; at += 2) {
@@ -54,24 +57,29 @@ export class RowEditor {
       if (bytes >= R.ABSENT || !names.add(nameView, starts[at], ends[at])) return DECLINED;
       valueBytes += bytes;
     }
-    if (!fitsRow(count, names.wordCount, valueBytes)) return DECLINED;
+    if (!fitsRow(count, names.wordCount, valueBytes, 0)) return DECLINED;
     const schema = acquireSchema(shard, names, key.hash);
     if (schema === 0) return DECLINED;
-    const created = prepareRow(shard, key, R.HEADER_BYTES + count + valueBytes, expiresAtMs);
+    const isPlain = !pairs.hasTtls;
+    const bytes = isPlain ? R.HEADER_BYTES + count + valueBytes : planPairs(shard, schema, pairs);
+    const created = bytes === 0 ? 0 : prepareRow(shard, key, bytes, expiresAtMs);
     if (created === 0) {
       shard.schemas.release(shard.number, schema);
-      return NO_MEMORY;
+      return bytes === 0 ? DECLINED : NO_MEMORY;
     }
     this.open(shard, created, 0, key.hash);
-    R.writeHeader(shard, this.#base, schema, count, count);
-    this.#copyRun(pairs, 0, count, 0, this.#lengths + count);
+    if (isPlain) {
+      R.writeHeader(shard, this.ref, schema, count, count);
+      this.#copyRun(pairs, 0, count, 0, this.#lengths + count);
+    } else draft.write(shard, created, schema, pairs.valueView);
     return count;
   }
 
   /** Sets fields. Returns how many are new, NO_MEMORY or DECLINED. */
   set(pairs: FieldPairs): number {
     const shard = this.#shard;
-    let added = this.#locate(pairs);
+    if (pairs.hasTtls && !shard.schemas.allowsTrailers) return DECLINED;
+    const added = this.#locate(pairs);
     if (added < 0) return DECLINED;
     const old = R.schemaOf(shard, this.#base);
     const needsSchema = added > 0 && !this.#hasNewNames(old, pairs);
@@ -80,14 +88,26 @@ export class RowEditor {
       ? this.#acquireAsLast(old, pairs) || this.#acquireExtended(old, pairs)
       : old;
     if (schema === 0) return DECLINED;
-    if (!this.#fits(schema, added, this.#peakGrowth)) added = DECLINED;
-    else if (!this.#reserve(added + Math.max(0, this.#peakGrowth))) added = NO_MEMORY;
-    else {
-      if (added > 0) this.#widen(schema, added);
-      this.#writeRuns(pairs);
-    }
-    if (needsSchema) shard.schemas.release(shard.number, added < 0 ? schema : old);
-    return added;
+    const result = this.#write(pairs, schema, added);
+    if (needsSchema) shard.schemas.release(shard.number, result < 0 ? schema : old);
+    return result;
+  }
+
+  /** Returns whether the row is within the limits if this many of its fields have a TTL. */
+  fitsTtls(ttlCount: number): boolean {
+    const shard = this.#shard;
+    return shard.schemas.allowsTrailers &&
+      this.#fits(R.schemaOf(shard, this.#base), 0, 0, ttlCount);
+  }
+
+  /** Replaces the row's expiry times. Returns false and changes nothing if out of memory. */
+  replaceTimes(changed: TimeDraft): boolean {
+    const shard = this.#shard;
+    if (!this.#reserve(changed.plan() - timeBytesIn(this.#timeCounts))) return false;
+    cutTimes(shard, this.ref, this.#base);
+    changed.append(shard, this.ref, this.#base);
+    R.assertWithinSlot(shard, this.ref, this.#base);
+    return true;
   }
 
   /**
@@ -100,7 +120,10 @@ export class RowEditor {
     const growth = bytes - oldBytes;
     if (growth > 0) {
       const schema = R.schemaOf(shard, this.#base);
-      if (bytes >= R.ABSENT || !this.#hasSpace(growth) || !this.#fits(schema, 0, growth)) {
+      if (
+        bytes >= R.ABSENT || !this.#hasSpace(growth) ||
+        !this.#fits(schema, 0, growth, this.#ttlCount)
+      ) {
         return false;
       }
     }
@@ -128,30 +151,13 @@ export class RowEditor {
     if (bytes >= R.ABSENT || !this.#hasName(schema, width, nameView, nameStart, nameEnd)) {
       return false;
     }
-    if (!this.#fits(schema, 1, bytes) || !this.#reserve(1 + bytes)) return false;
+    if (!this.#fits(schema, 1, bytes, this.#ttlCount) || !this.#reserve(1 + bytes)) return false;
     this.#widen(schema, 1);
-    const end = this.#base * 4 + this.#bytes;
+    const end = this.#valuesEnd;
     this.#shift(end, bytes);
     shard.u8[this.#lengths + width] = bytes;
     copyExactly(view, start, bytes, shard.view, end);
     return true;
-  }
-
-  /** Deletes the field whose value is at `at`. It cannot fail. */
-  remove(index: number, at: number): void {
-    const shard = this.#shard;
-    const { i32, u8 } = shard;
-    const base = this.#base;
-    const bytes = R.lengthAt(u8, base, index);
-    this.#shift(at + bytes, -bytes);
-    u8[this.#lengths + index] = R.ABSENT;
-    const oldWidth = R.widthOf(i32, base);
-    i32[base]--;
-    if (index < oldWidth - 1) return;
-    let width = oldWidth;
-    while (width > 0 && R.lengthAt(u8, base, width - 1) === R.ABSENT) width--;
-    this.#shift(this.#lengths + oldWidth, width - oldWidth);
-    R.rewriteHeader(shard, base, R.schemaOf(shard, base), countOf(i32, base), width);
   }
 
   /** Moves the row into an unlinked record with the same key. */
@@ -172,6 +178,48 @@ export class RowEditor {
   /** The byte offset of the lengths. */
   get #lengths(): number {
     return this.#base * 4 + R.HEADER_BYTES;
+  }
+
+  get #timeCounts(): number {
+    return countsOf(this.#shard, this.ref, this.#base);
+  }
+
+  get #ttlCount(): number {
+    return ttlCountIn(this.#timeCounts);
+  }
+
+  /** The byte offset of the trailer, or else of the row's end. */
+  get #valuesEnd(): number {
+    return this.#base * 4 + this.#bytes - timeBytesIn(this.#timeCounts);
+  }
+
+  /** Writes the located pairs, of which `added` are new names of `schema`. Returns the same as `set()`. */
+  #write(pairs: FieldPairs, schema: number, added: number): number {
+    const shard = this.#shard;
+    const editsTimes = pairs.hasTtls || (shard.i32[this.#base + 1] & FLAG_TTLS) !== 0;
+    if (editsTimes && !this.#draftTimes(pairs)) return DECLINED;
+    if (!this.#fits(schema, added, this.#peakGrowth, editsTimes ? times.ttlCount : 0)) {
+      return DECLINED;
+    }
+    const timeGrowth = editsTimes ? times.plan() - timeBytesIn(this.#timeCounts) : 0;
+    if (!this.#reserve(added + Math.max(0, this.#peakGrowth + timeGrowth))) return NO_MEMORY;
+    if (editsTimes) cutTimes(shard, this.ref, this.#base);
+    if (added > 0) this.#widen(schema, added);
+    this.#writeRuns(pairs);
+    if (editsTimes) times.append(shard, this.ref, this.#base);
+    R.assertWithinSlot(shard, this.ref, this.#base);
+    return added;
+  }
+
+  /** Drafts the expiry times after the located pairs. Returns false beyond a limit. */
+  #draftTimes(pairs: FieldPairs): boolean {
+    const width = R.widthOf(this.#shard.i32, this.#base);
+    times.load(this.#shard, this.ref, this.#base);
+    for (let pair = 0; pair < pairs.count; pair++) {
+      const expiresAtMs = pairs.expiresAtMs(pair, indexes[pair] >= width);
+      if (expiresAtMs >= 0 && !times.set(indexes[pair], expiresAtMs)) return false;
+    }
+    return true;
   }
 
   /** Fills `indexes`, with new fields after the others. Returns their number, or −1 beyond a limit. */
@@ -261,11 +309,22 @@ export class RowEditor {
     const old = R.schemaOf(shard, this.#base);
     const schema = acquireSchema(shard, names, this.#keyHash);
     if (schema === 0) return false;
-    const end = this.#lengths + width;
-    let to = this.#lengths;
-    for (let at = to; at < end; at++) if (u8[at] !== R.ABSENT) u8[to++] = u8[at];
-    this.#shift(end, count - width);
-    R.rewriteHeader(shard, this.#base, schema, count, count);
+    const lengths = this.#lengths;
+    times.load(shard, this.ref, this.#base);
+    cutTimes(shard, this.ref, this.#base);
+    let kept = 0;
+    for (let index = 0; index < width; index++) {
+      if (u8[lengths + index] === R.ABSENT) continue;
+      u8[lengths + kept] = u8[lengths + index];
+      const expiresAtMs = times.at(index);
+      times.set(index, 0);
+      times.set(kept, expiresAtMs);
+      kept++;
+    }
+    this.#shift(lengths + width, count - width);
+    R.rewriteHeader(shard, this.ref, schema, count, count);
+    times.plan();
+    times.append(shard, this.ref, this.#base);
     shard.schemas.release(shard.number, old);
     return true;
   }
@@ -283,16 +342,16 @@ export class RowEditor {
   }
 
   /** Returns whether the row is within the limits with `added` more names and `growth` more of values. */
-  #fits(schema: number, added: number, growth: number): boolean {
+  #fits(schema: number, added: number, growth: number, ttlCount: number): boolean {
     const { i32, schemas } = this.#shard;
     const width = R.widthOf(i32, this.#base);
-    const valueBytes = this.#bytes - R.HEADER_BYTES - width + growth;
-    return fitsRow(width + added, prefixWords(schemas.i32, schema, width + added), valueBytes);
+    const nameWords = prefixWords(schemas.i32, schema, width + added);
+    const valueBytes = this.#valuesEnd - this.#lengths - width + growth;
+    return fitsRow(width + added, nameWords, valueBytes, ttlCount);
   }
 
   #hasSpace(growth: number): boolean {
-    return this.#base * 4 + this.#bytes + growth <=
-      (this.ref + slotUnits(this.#shard, this.ref)) * 8;
+    return growth <= R.freeBytesOf(this.#shard, this.ref, this.#base);
   }
 
   /** Makes the slot large enough for `growth` more bytes. Returns false if out of memory. */
@@ -311,7 +370,7 @@ export class RowEditor {
     const end = this.#lengths + width;
     this.#shift(end, added);
     for (let at = end; at < end + added; at++) u8[at] = 0;
-    R.rewriteHeader(this.#shard, base, schema, countOf(i32, base) + added, width + added);
+    R.rewriteHeader(this.#shard, this.ref, schema, countOf(i32, base) + added, width + added);
   }
 
   /** Writes the located pairs. The later values move once for each run of adjacent fields. */
@@ -347,10 +406,16 @@ export class RowEditor {
     }
   }
 
-  /** Moves the row's bytes from `start` on by `distance`, which changes its size. */
   #shift(start: number, distance: number): void {
-    if (distance === 0) return;
-    moveShort(this.#shard.view, start, this.#base * 4 + this.#bytes, distance);
-    this.#shard.i32[this.ref * 2 + 1] += distance;
+    R.shiftRow(this.#shard, this.ref, this.#base, start, distance);
   }
+}
+
+/** Drafts a new row. Returns its size, or 0 beyond a limit. */
+function planPairs(shard: Shard, schema: number, pairs: FieldPairs): number {
+  draft.clear();
+  for (let pair = 0; pair < pairs.count; pair++) {
+    draft.add(pairs.valueStart(pair), pairs.valueBytes(pair), pairs.expiresAtMs(pair, true));
+  }
+  return draft.plan(shard, schema);
 }

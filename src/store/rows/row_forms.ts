@@ -1,6 +1,6 @@
 // Conversion between a small hash's segment and a packed row, and copying of a row. Each function
 // returns an unlinked record, or 0 if out of memory. The caller holds the write lock.
-import { copyExactly, copyShort } from "../../bytes/short_copy.ts";
+import { copyShort } from "../../bytes/short_copy.ts";
 import { allocateLike, type KeyRange, prepareRecord, reallocateRecord } from "../entries.ts";
 import { FieldName } from "../hash/field_name.ts";
 import * as S from "../hash/segment.ts";
@@ -10,130 +10,83 @@ import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import type { NameList } from "./name_list.ts";
 import * as R from "./packed_row.ts";
+import { RowDraft } from "./row_draft.ts";
 import { fitsRow } from "./row_policy.ts";
+import { RowTimes } from "./row_times.ts";
 import { copyName, nameBytesOf, nameWordOf } from "./schema.ts";
 
 const name = new FieldName();
 const field = new S.FieldLocation();
+const times = new RowTimes();
+/** The fields of the hash that was listed last. */
+export const draft: RowDraft = new RowDraft();
 
-/** Lists the names of a segment. Returns the size of its values, or −1 if it cannot be packed. */
-export function listNames(shard: Shard, ref: number, names: NameList): number {
-  const { i32, view } = shard;
+/** Lists the names of a segment, and puts its fields in `draft`. Returns false if it cannot be packed. */
+export function listSegment(shard: Shard, ref: number, names: NameList): boolean {
+  const { i32, view, schemas } = shard;
   const base = valueStartOf(shard, ref) >>> 2;
   const capacity = valueBytesOf(shard, ref) >>> 2;
   const count = S.countOf(i32, base);
-  let valueBytes = 0;
   names.clear();
+  draft.clear();
   for (let index = 0; index < count; index++) {
     S.readEntry(i32, base, capacity, index, field);
-    if (field.isOutside || field.valueBytes >= R.ABSENT || field.expiresAtMs !== 0) return -1;
-    if (!names.add(view, field.nameWord * 4, field.nameWord * 4 + field.nameBytes)) return -1;
-    valueBytes += field.valueBytes;
+    if (field.isOutside || field.valueBytes >= R.ABSENT) return false;
+    if (field.expiresAtMs !== 0 && !schemas.allowsTrailers) return false;
+    if (!names.add(view, field.nameWord * 4, field.nameWord * 4 + field.nameBytes)) return false;
+    draft.add(field.valueWord * 4, field.valueBytes, field.expiresAtMs);
   }
-  return count > 0 && fitsRow(count, names.wordCount, valueBytes) ? valueBytes : -1;
+  return count > 0 && fitsRow(count, names.wordCount, draft.valueBytes, draft.ttlCount);
 }
 
-/**
- * Packs a segment that `listNames()` has accepted, and takes over the acquired schema. `indexes` has
- * each field's position in the schema, or is null if the schema starts with the segment's names.
- */
-export function packSegment(
-  shard: Shard,
-  ref: number,
-  valueBytes: number,
-  schema: number,
-  indexes: Int32Array | null,
-): number {
-  const { i32, u8, view } = shard;
-  const base = valueStartOf(shard, ref) >>> 2;
-  const capacity = valueBytesOf(shard, ref) >>> 2;
-  const count = S.countOf(i32, base);
-  const width = indexes === null ? count : indexes[count - 1] + 1;
-  const created = allocateRow(shard, ref, valueBytes, schema, count, width);
-  if (created === 0) return 0;
-  const lengths = valueStartOf(shard, created) + R.HEADER_BYTES;
-  let to = lengths + width;
-  for (let i = 0; i < count; i++) {
-    S.readEntry(i32, base, capacity, i, field);
-    u8[lengths + (indexes === null ? i : indexes[i])] = field.valueBytes;
-    copyExactly(view, field.valueWord * 4, field.valueBytes, view, to);
-    to += field.valueBytes;
-  }
-  return created;
-}
-
-/** Like `listNames()`, for a packed row. */
-export function listRowNames(shard: Shard, ref: number, names: NameList): number {
+/** Like `listSegment()`, for a packed row. */
+export function listRow(shard: Shard, ref: number, names: NameList): void {
   const { i32, u8, schemas } = shard;
   const base = valueStartOf(shard, ref) >>> 2;
   const schema = R.schemaOf(shard, base);
   const width = R.widthOf(i32, base);
+  let start = R.valueStartAt(i32, base, 0);
   names.clear();
+  draft.clear();
+  times.open(shard, ref, base);
   for (let index = 0; index < width; index++) {
-    if (R.lengthAt(u8, base, index) === R.ABSENT) continue;
-    copyName(schemas.i32, schemas.view, schema, index, names);
-  }
-  return valueBytesOf(shard, ref) - R.HEADER_BYTES - width;
-}
-
-/** Like `packSegment()`, for a packed row, whose old schema it releases. */
-export function repackRow(
-  shard: Shard,
-  ref: number,
-  valueBytes: number,
-  schema: number,
-  indexes: Int32Array,
-): number {
-  const { i32, u8, view } = shard;
-  const base = valueStartOf(shard, ref) >>> 2;
-  const count = S.countOf(i32, base);
-  const width = indexes[count - 1] + 1;
-  const created = allocateRow(shard, ref, valueBytes, schema, count, width);
-  if (created === 0) return 0;
-  const lengths = valueStartOf(shard, created) + R.HEADER_BYTES;
-  let copied = 0;
-  for (let index = 0; copied < count; index++) {
     const bytes = R.lengthAt(u8, base, index);
     if (bytes === R.ABSENT) continue;
-    u8[lengths + indexes[copied]] = bytes;
-    copied++;
+    copyName(schemas.i32, schemas.view, schema, index, names);
+    draft.add(start, bytes, times.at(shard, index));
+    start += bytes;
   }
-  copyExactly(view, R.valueStartAt(i32, base, 0), valueBytes, view, lengths + width);
-  R.dropRow(shard, base);
-  return created;
 }
 
-/** Returns a row to replace `ref`. The caller writes its fields. Takes over the acquired schema. */
-function allocateRow(
-  shard: Shard,
-  ref: number,
-  valueBytes: number,
-  schema: number,
-  count: number,
-  width: number,
-): number {
-  const bytes = R.HEADER_BYTES + width + valueBytes;
+/**
+ * Packs the listed hash at the draft's positions, and releases its old schema. It takes over the
+ * acquired one. Also returns 0 if the row would exceed a limit.
+ */
+export function packListed(shard: Shard, ref: number, schema: number): number {
+  const bytes = draft.plan(shard, schema);
   // A full cache may take a page for this, since packing frees more.
-  const created = allocateLike(shard, ref, 0, bytes, bytes, !shard.account.isOverdrawn);
+  const isForced = !shard.account.isOverdrawn;
+  const created = bytes === 0 ? 0 : allocateLike(shard, ref, 0, bytes, bytes, isForced);
   if (created === 0) {
     shard.schemas.release(shard.number, schema);
     return 0;
   }
-  const start = valueStartOf(shard, created);
-  const lengths = start + R.HEADER_BYTES;
-  if (width > count) shard.u8.fill(R.ABSENT, lengths, lengths + width);
-  R.writeHeader(shard, start >>> 2, schema, count, width);
+  draft.write(shard, created, schema, shard.view);
+  R.dropRow(shard, ref, valueStartOf(shard, ref) >>> 2);
   return created;
 }
 
-/** Returns the size of the row at word `base` as a segment. */
-export function unpackedBytes(shard: Shard, base: number): number {
+/** Returns the size of a row as a segment. */
+export function unpackedBytes(shard: Shard, ref: number): number {
+  const { i32, u8, schemas } = shard;
+  const base = valueStartOf(shard, ref) >>> 2;
   const schema = R.schemaOf(shard, base);
-  let words = S.HEADER_WORDS;
-  for (let index = R.widthOf(shard.i32, base) - 1; index >= 0; index--) {
-    const bytes = R.lengthAt(shard.u8, base, index);
+  let words = S.HEADER_WORDS + (times.open(shard, ref, base).ttlCount > 0 ? S.EXPIRY_WORDS : 0);
+  for (let index = R.widthOf(i32, base) - 1; index >= 0; index--) {
+    const bytes = R.lengthAt(u8, base, index);
     if (bytes === R.ABSENT) continue;
-    words += 1 + S.entryWordsFor(nameBytesOf(shard.schemas.i32, schema, index), bytes, false);
+    const hasTtl = times.codeAt(u8, index) !== 0;
+    words += 1 + S.entryWordsFor(nameBytesOf(schemas.i32, schema, index), bytes, hasTtl);
   }
   return words * 4;
 }
@@ -142,23 +95,25 @@ export function unpackedBytes(shard: Shard, base: number): number {
 export function unpackRow(shard: Shard, ref: number): number {
   const { i32, u8, view, schemas } = shard;
   const base = valueStartOf(shard, ref) >>> 2;
-  const created = reallocateRecord(shard, ref, 0, unpackedBytes(shard, base));
+  const created = reallocateRecord(shard, ref, 0, unpackedBytes(shard, ref));
   if (created === 0) return 0;
   const schema = R.schemaOf(shard, base);
   const to = valueStartOf(shard, created) >>> 2;
   const capacity = valueBytesOf(shard, created) >>> 2;
   let from = R.valueStartAt(i32, base, 0);
   S.clearSegment(i32, to);
+  if (times.open(shard, ref, base).ttlCount > 0) S.addExpiryWords(i32, to);
+  S.setEarliest(i32, to, times.earliestMs(shard));
   for (let index = 0; index < R.widthOf(i32, base); index++) {
     const bytes = R.lengthAt(u8, base, index);
     if (bytes === R.ABSENT) continue;
     const start = nameWordOf(schemas.i32, schema, index) * 4;
     name.set(schemas.view, start, start + nameBytesOf(schemas.i32, schema, index));
-    S.addField(i32, to, capacity, name, bytes, 0, field);
+    S.addField(i32, to, capacity, name, bytes, times.at(shard, index), field);
     copyShort(view, from, from + bytes, view, field.valueWord * 4);
     from += bytes;
   }
-  R.dropRow(shard, base);
+  R.dropRow(shard, ref, base);
   return created;
 }
 
@@ -189,6 +144,6 @@ export function copyRow(
   const schema = R.schemaOf(shard, base);
   copyWords(shard.home, base, bytes + 3 >>> 2, target.home, to);
   target.schemas.retain(target.number, schema);
-  R.writeHeader(target, to, schema, S.countOf(shard.i32, base), R.widthOf(shard.i32, base));
+  R.countRow(target, created, to, 1);
   return created;
 }

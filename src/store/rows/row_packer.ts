@@ -17,11 +17,11 @@ import * as L from "../layout.ts";
 import { hasParts, typeOf, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { powerOfTwo } from "../store_plan.ts";
-import { NameList, NAMES_MAX } from "./name_list.ts";
+import { NameList } from "./name_list.ts";
 import { schemaOf, widthOf } from "./packed_row.ts";
-import { listNames, listRowNames, packSegment, repackRow } from "./row_forms.ts";
-import { fitsRow, savingOf } from "./row_policy.ts";
-import { indexOfName, prefixWords } from "./schema.ts";
+import { draft, listRow, listSegment, packListed } from "./row_forms.ts";
+import { savingOf } from "./row_policy.ts";
+import { indexOfName } from "./schema.ts";
 import { type Family, SchemaFamilies } from "./schema_families.ts";
 import { countSighting } from "./sightings.ts";
 
@@ -32,15 +32,14 @@ const SIGHTINGS_MAX = 2 ** 24;
 /** Schemas are worth merging if they take this fraction of the memory of their rows. */
 const SCHEMA_FRACTION_MIN = 1 / 256;
 
-/** Lists the names of a hash and returns the size of its values, or −1 to skip it. */
-type RowFilter = (shard: Shard, ref: number) => number;
+/** Lists the names of a hash and puts its fields in the draft. Returns false to skip it. */
+type RowFilter = (shard: Shard, ref: number) => boolean;
 /** Returns the packed copy of a row, or 0. */
-type RowAction = (shard: Shard, ref: number, valueBytes: number, keyHash: number) => number;
+type RowAction = (shard: Shard, ref: number, keyHash: number) => number;
 
-/** The names of the current row, those of a family, and the row's positions among them. */
+/** The names of the current row, and those of a family. */
 const names = new NameList();
 const familyNames = new NameList();
-const indexes = new Int32Array(NAMES_MAX);
 
 /** Runs one pass. It yields the shard whose write lock the caller must hold for the next step. */
 export function* packRows(shards: readonly Shard[]): Generator<Shard, void> {
@@ -52,9 +51,9 @@ export function* packRows(shards: readonly Shard[]): Generator<Shard, void> {
   const sightings = new Int32Array(
     Math.min(SIGHTINGS_MAX, powerOfTwo(2 * keyCount + SIGHTINGS_MIN)),
   );
-  yield* scanRows(shards, listIfUnpacked, (shard, ref, valueBytes, keyHash) => {
+  yield* scanRows(shards, listIfUnpacked, (shard, ref, keyHash) => {
     const savedBytes = countSighting(sightings, names.hash, keyHash) * savingOf(names);
-    return packEqual(shard, ref, valueBytes, savedBytes > schemas.bytesFor(names));
+    return packEqual(shard, ref, savedBytes > schemas.bytesFor(names));
   });
   yield* packFamilies(shards, listIfUnpacked);
   if (schemas.usedBytes > account.usedBytes * SCHEMA_FRACTION_MIN) {
@@ -64,14 +63,14 @@ export function* packRows(shards: readonly Shard[]): Generator<Shard, void> {
 
 function* packFamilies(shards: readonly Shard[], filter: RowFilter): Generator<Shard, void> {
   const families = new SchemaFamilies();
-  yield* scanRows(shards, filter, (shard, ref, valueBytes) => {
-    const packed = schemaAt(shard, ref) === 0 ? packEqual(shard, ref, valueBytes, false) : 0;
+  yield* scanRows(shards, filter, (shard, ref) => {
+    const packed = schemaAt(shard, ref) === 0 ? packEqual(shard, ref, false) : 0;
     if (packed === 0) families.learn(names);
     return packed;
   });
-  yield* scanRows(shards, filter, (shard, ref, valueBytes) => {
+  yield* scanRows(shards, filter, (shard, ref) => {
     for (const family of families.candidatesFor(names)) {
-      const packed = packSimilar(shard, ref, valueBytes, family);
+      const packed = packSimilar(shard, ref, family);
       if (packed !== 0) return packed === ref ? 0 : packed;
     }
     return 0;
@@ -82,24 +81,25 @@ function schemaAt(shard: Shard, ref: number): number {
   return schemaOf(shard, valueStartOf(shard, ref) >>> 2);
 }
 
-function listIfUnpacked(shard: Shard, ref: number): number {
-  return schemaAt(shard, ref) === 0 ? listNames(shard, ref, names) : -1;
+function listIfUnpacked(shard: Shard, ref: number): boolean {
+  return schemaAt(shard, ref) === 0 && listSegment(shard, ref, names);
 }
 
-function listIfRare(shard: Shard, ref: number): number {
+function listIfRare(shard: Shard, ref: number): boolean {
   const schema = schemaAt(shard, ref);
   const isRare = schema !== 0 &&
     shard.schemas.bytesPerRow(schema) > valueBytesOf(shard, ref) * SCHEMA_FRACTION_MIN;
-  return isRare ? listRowNames(shard, ref, names) : -1;
+  if (isRare) listRow(shard, ref, names);
+  return isRare;
 }
 
-function packEqual(shard: Shard, ref: number, valueBytes: number, mayCreate: boolean): number {
+function packEqual(shard: Shard, ref: number, mayCreate: boolean): number {
   const schema = shard.schemas.acquire(shard.number, names, mayCreate);
-  return schema === 0 ? 0 : packSegment(shard, ref, valueBytes, schema, null);
+  return schema === 0 ? 0 : packListed(shard, ref, schema);
 }
 
 /** Returns a record with the family's schema, which may be `ref`, or 0 if that would save nothing. */
-function packSimilar(shard: Shard, ref: number, valueBytes: number, family: Family): number {
+function packSimilar(shard: Shard, ref: number, family: Family): number {
   const { schemas } = shard;
   if (!family.list(familyNames) || family.savedBytes <= 2 * schemas.bytesFor(familyNames)) return 0;
   const schema = schemas.acquire(shard.number, familyNames, true);
@@ -109,10 +109,7 @@ function packSimilar(shard: Shard, ref: number, valueBytes: number, family: Fami
   const widthLimit = old === 0
     ? savingOf(names)
     : widthOf(shard.i32, valueStartOf(shard, ref) >>> 2) + schemas.bytesPerRow(old);
-  const isSmaller = width > 0 && width < widthLimit;
-  if (isSmaller && fitsRow(width, prefixWords(schemas.i32, schema, width), valueBytes)) {
-    return (old === 0 ? packSegment : repackRow)(shard, ref, valueBytes, schema, indexes);
-  }
+  if (width > 0 && width < widthLimit) return packListed(shard, ref, schema);
   schemas.release(shard.number, schema);
   return schema === old ? ref : 0;
 }
@@ -126,8 +123,7 @@ function* scanRows(
   for (const shard of shards) {
     const visit: KeyVisitor = (ref, keyHash, slot) => {
       if (typeOf(shard, ref) !== L.TYPE_HASH || hasParts(shard, ref)) return;
-      const valueBytes = filter(shard, ref);
-      const packed = valueBytes < 0 ? 0 : action(shard, ref, valueBytes, keyHash);
+      const packed = filter(shard, ref) ? action(shard, ref, keyHash) : 0;
       if (packed !== 0) replaceRecord(shard, slot, ref, packed);
     };
     let cursor = 0;
@@ -145,6 +141,7 @@ function* scanRows(
 
 /** Finds the names in a schema. Returns the row's width, or 0 unless all are there in this order. */
 function findIndexes(i32: Int32Array, schema: number): number {
+  const indexes = draft.positions;
   let width = 0;
   for (let i = 0; i < names.count; i++) {
     const start = names.offsets[i] * 4;

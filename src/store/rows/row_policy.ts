@@ -1,5 +1,5 @@
 // Which hashes are packed, and when a list of names gets a schema.
-import { SMALL_WORDS_MAX } from "../hash/segment.ts";
+import { EXPIRY_WORDS, SMALL_WORDS_MAX } from "../hash/segment.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import type { NameList } from "./name_list.ts";
@@ -14,9 +14,16 @@ export const PACKED_FIELDS_MIN = 4;
 const PAYBACK_FACTOR = 3;
 
 /** Returns whether a row would certainly fit in a small hash, with its slots, headers and padding. */
-export function fitsRow(width: number, nameWords: number, valueBytes: number): boolean {
-  const longHeaders = Math.min(width, (nameWords >> 3) + (valueBytes >> 7));
-  return width + nameWords + longHeaders + (valueBytes + 3 * width >> 2) <= SMALL_WORDS_MAX;
+export function fitsRow(
+  width: number,
+  nameWords: number,
+  valueBytes: number,
+  ttlCount: number,
+): boolean {
+  const longHeaders = Math.min(width, (nameWords >> 3) + (valueBytes >> 7) + ttlCount);
+  const timeWords = ttlCount === 0 ? 0 : (ttlCount + 1) * EXPIRY_WORDS;
+  const words = width + nameWords + longHeaders + timeWords + (valueBytes + 3 * width >> 2);
+  return words <= SMALL_WORDS_MAX;
 }
 
 /** Returns about the memory that one row saves by sharing these names. */

@@ -3,7 +3,7 @@
 // All shards share one table, so the memory of a data set does not depend on their number. Its
 // buffer has the schemas, each in a block of its own, and then these regions:
 //
-//   state        the lock, the switch and the totals
+//   state        the lock, the switches and the totals
 //   buckets      the heads of the chains of schemas, by the hash of their names
 //   successors   by the hash of a list: a longer schema that rows with those names have moved on to
 //   sightings    see `sightings.ts`
@@ -24,12 +24,13 @@ import { copyName, nameCountOf, schemaWordsFor, startsWith, writeSchema } from "
 export const UNIT_SHIFT = 5;
 const UNIT_BYTES = 4 << UNIT_SHIFT;
 
-// The words of the state. The switch is read often, so it has its own cache line.
+// The words of the state. The switches are read often, so they have their own cache line.
 const LOCK = 0;
 const SCHEMA_COUNT = 1;
 const USED_BYTES = 2;
 const FREED_COUNT = 3;
 const IS_ON = 32;
+const ALLOWS_TRAILERS = 33;
 const STATE_WORDS = 64;
 /** The entries in each of the three hash tables. They also keep a torn read within the buffer. */
 const ENTRIES = 65_536;
@@ -118,6 +119,15 @@ export class SchemaTable {
     Atomics.store(this.#state, IS_ON, isOn ? 1 : 0);
   }
 
+  /** Whether further rows may get a trailer. */
+  get allowsTrailers(): boolean {
+    return this.#state[ALLOWS_TRAILERS] !== 0;
+  }
+
+  set allowsTrailers(isAllowed: boolean) {
+    Atomics.store(this.#state, ALLOWS_TRAILERS, isAllowed ? 1 : 0);
+  }
+
   get count(): number {
     return Atomics.load(this.#state, SCHEMA_COUNT);
   }
@@ -163,6 +173,10 @@ export class SchemaTable {
   /** Counts a further row of a schema. The caller has locked a shard that has one. */
   retain(shard: number, schema: number): void {
     this.#lock.lock();
+    const shardCount = this.i32[schema + SHARD_COUNT];
+    if (shardCount <= 0) {
+      throw new Error(`Cannot retain schema ${schema}: it has ${shardCount} shards`);
+    }
     this.#addRow(shard, schema);
     this.#lock.unlock();
   }
@@ -179,6 +193,9 @@ export class SchemaTable {
   /** Uncounts a row, and frees the schema with its last. */
   release(shard: number, schema: number): void {
     const at = this.i32[schema + ROW_COUNTS] + shard;
+    if (this.i32[at] <= 0) {
+      throw new Error(`Cannot release schema ${schema}: shard ${shard} has ${this.i32[at]} rows`);
+    }
     this.i32[at]--;
     if (this.i32[at] > 0) return;
     this.#lock.lock();
@@ -285,7 +302,10 @@ export class SchemaTable {
   #unlink(schema: number): void {
     const { i32 } = this;
     let link = this.#buckets.byteOffset / 4 + (i32[schema + HASH] & ENTRIES - 1);
-    while (i32[link] !== schema) link = i32[link] + NEXT;
+    while (i32[link] !== schema) {
+      if (i32[link] === 0) throw new Error(`Cannot free schema ${schema}: it is not in its chain`);
+      link = i32[link] + NEXT;
+    }
     i32[link] = i32[schema + NEXT];
     const names = this.#freedNames;
     names.clear();

@@ -84,7 +84,7 @@ Deno.test("a cluster of 0.4.0 passes 128 indexes only on request, once every nod
   );
   assert.equal(await createIndexes(second, 128, 130), "+OK");
   assert.match((await cluster(first, "set-format", "1")).error, /is 2, and cannot be lowered/);
-  assert.match(String(await ask(first, "CLUSTER", "SETFORMAT", "5")), /levels from 1 to 4$/);
+  assert.match(String(await ask(first, "CLUSTER", "SETFORMAT", "6")), /levels from 1 to 5$/);
 
   // The level is in the log, also after a snapshot has replaced the log's start.
   assert.equal(await ask(first, "SAVE"), "+OK");

@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
 import {
+  expireFields,
+  featureNames,
   featurePairs,
   rowKey,
   type RowWriter,
@@ -19,6 +21,7 @@ import { ServerInfo } from "../../support/servers/server_numbers.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 
 const RELEASE_0_8_0 = "a66d654";
+const RELEASE_0_9_0 = "c6f425b";
 const LIMIT_BYTES = 16 * 2 ** 20;
 const FLAGS = ["--maxmemory", `${LIMIT_BYTES}`];
 /** Four snapshots, each of three to four times the limit. */
@@ -80,6 +83,49 @@ Deno.test("an upgraded cluster packs its rows at level 4, on every node", {
   assert.deepEqual(await ask(restarted, "HGETALL", rowKey(5)), featurePairs(5));
   assert.equal(await ask(restarted, "SAVE"), "+OK");
   await expectFit(await group.add(...flags), fullCount);
+});
+
+Deno.test("an upgraded cluster packs rows with field TTLs only at level 5, on every node", {
+  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_9_0)),
+}, async () => {
+  await using group = await NodeGroup.start();
+  const flags = [...FLAGS, "--maxmemory-policy", "noeviction"];
+  const names = featureNames().slice(5, 15);
+  const write: RowWriter = (n) => [...wholeRow(n), expireFields(n, names, 3600)];
+  group.mainPath = extractCommit(RELEASE_0_9_0, group.nats.directory);
+  const old = await group.primary([await group.add(...flags)]);
+  await fill(old, 0, 5000, write);
+  group.mainPath = null;
+  const primary = await group.add(...flags);
+  await expectFit(primary, 5000);
+  await group.stop(old);
+  await group.primary([primary]);
+  const replica = await group.add(...flags);
+  await fill(primary, 5000, 10_000, write);
+  assert.equal(await ask(primary, "SAVE"), "+OK");
+  await expectFit(replica, 10_000);
+  for (const node of group.nodes) assert.equal(await info(node, "packed_hashes"), 0);
+
+  assert.equal(await ask(primary, "CLUSTER", "SETFORMAT", "5"), "+OK");
+  for (const node of group.nodes) {
+    await until("packed rows", async () => await info(node, "packed_hashes") === 10_000);
+  }
+  await fill(primary, 10_000, 45_000, write);
+  // This node loads the snapshot of level 4, and finds the new level in the log.
+  await group.kill(replica);
+  await expectFit(await group.add(...flags), 45_000);
+  assert.equal(await ask(primary, "SAVE"), "+OK");
+  await expectFit(await group.add(...flags), 45_000);
+  await group.kill(primary);
+  const [ttl] = await ask(
+    await group.primary(),
+    "HTTL",
+    rowKey(5),
+    "FIELDS",
+    "1",
+    names[0],
+  ) as number[];
+  assert.ok(ttl > 3000 && ttl <= 3600, `${ttl} s`);
 });
 
 Deno.test("rows that have lost different fields fit in a replica, a backup and a new group", {

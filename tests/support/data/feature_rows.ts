@@ -13,6 +13,14 @@ export type RowWriter = (n: number) => string[][];
 export const rowKey = (n: number): string => `row:${1_000_000 + n}`;
 export const featureName = (schema: number, i: number): string => `view_${schema}_feature_${i}`;
 
+export function featureNames(schema = 0): string[] {
+  return Array.from({ length: FEATURE_COUNT }, (_, i) => featureName(schema, i));
+}
+
+export function expireFields(n: number, names: readonly string[], seconds = 99): string[] {
+  return ["HEXPIRE", rowKey(n), `${seconds}`, "FIELDS", `${names.length}`, ...names];
+}
+
 export function featurePairs(n: number, schema = 0): string[] {
   const pairs: string[] = [];
   for (let i = 0; i < FEATURE_COUNT; i++) {

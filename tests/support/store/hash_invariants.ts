@@ -129,7 +129,7 @@ export function checkHash(
   claimBlock: (page: number, lengthBytes: number) => void,
 ): HashCensus {
   if (isPackedRow(shard, ref, valueStart)) {
-    return { fields: checkRow(shard, ref, valueStart), words: 0, earliestMs: 0 };
+    return { ...checkRow(shard, ref, valueStart), words: 0 };
   }
   const i32 = shard.i32, names = new Set<string>(), top = valueStart / 4;
   const where = `shard ${shard.number}: hash ${ref}`;

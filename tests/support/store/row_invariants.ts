@@ -18,23 +18,56 @@ export function beginRowChecks(): void {
   savedBytes.length = 0;
 }
 
-/** Returns the number of fields. */
-export function checkRow(shard: Shard, ref: number, start: number): number {
+/** Checks the expiry times that end at byte `end`. Returns their size, and each field's time. */
+function checkTimes({ view, u8 }: Shard, end: number, lengths: number[]): [number, number[]] {
+  const counts = view.getUint32(end - 4, true);
+  const timeCount = counts & 255;
+  const span = counts >> 18;
+  const bits = [1, 2, 4, 8].find((each) => timeCount < 2 ** each)!;
+  const timesStart = end - 4 - 6 * timeCount;
+  const start = timesStart - Math.ceil(span * bits / 8);
+  const codes = Array.from(
+    { length: span },
+    (_, i) => u8[start + (i * bits >> 3)] >> i * bits % 8 & 2 ** bits - 1,
+  );
+  assert.ok(span > 0 && span <= lengths.length && codes.at(-1) !== 0, "the span of its codes");
+  assert.ok(
+    codes.every((code, i) => code === 0 || code <= timeCount && lengths[i] !== 255),
+    "its codes",
+  );
+  const times = codes.filter((code) => code !== 0).map((code) =>
+    Buffer.from(u8.buffer).readUIntLE(u8.byteOffset + timesStart + 6 * (code - 1), 6)
+  );
+  assert.equal(times.length, counts >> 8 & 0x3ff, "its fields with a TTL");
+  assert.equal(new Set(times).size, timeCount, "its times are distinct and in use");
+  return [end - start, times];
+}
+
+/** Returns the number of fields, and their earliest expiry time or 0. */
+export function checkRow(
+  shard: Shard,
+  ref: number,
+  start: number,
+): { fields: number; earliestMs: number } {
   const { view, u8, schemas, number } = shard;
   const width = view.getUint16(start + 2, true);
   const schema = (view.getUint16(start + 4, true) | u8[start + 7] << 16) * 32;
   const lengths = [...u8.subarray(start + 8, start + 8 + width)];
   const present = lengths.filter((length) => length !== 255);
   assert.equal(view.getUint16(start, true), present.length, "fields of a row");
-  assert.equal(shard.i32[ref * 2 + 1], present.reduce((a, b) => a + b, 8 + width), "its size");
+  const end = start + shard.i32[ref * 2 + 1];
+  const [timeBytes, times] = (u8[start + 6] & 4) === 0 ? [0, []] : checkTimes(shard, end, lengths);
+  const valuesEnd = present.reduce((a, b) => a + b, start + 8 + width);
+  assert.equal(end, valuesEnd + timeBytes, "its size");
+  savedBytes[number] = (savedBytes[number] ?? 0) + 12 * times.length;
   assert.ok(width > 0 && width <= schemas.i32[schema] && lengths.at(-1) !== 255, "its width");
   for (const slot of schemas.i32.subarray(schema + 6, schema + 6 + width)) {
-    savedBytes[number] = (savedBytes[number] ?? 0) + 4 + Math.ceil((slot >> 12 & 255) / 4) * 4;
+    savedBytes[number] += 4 + Math.ceil((slot >> 12 & 255) / 4) * 4;
   }
   const counts = rowCounts.get(schema) ?? Array(schemas.shardCount).fill(0);
   counts[number]++;
   rowCounts.set(schema, counts);
-  return present.length;
+  return { fields: present.length, earliestMs: times.length === 0 ? 0 : Math.min(...times) };
 }
 
 /** Call it after all rows. Returns the account units of the schemas. */

@@ -74,7 +74,7 @@ export class StoreHashes {
     return this.#changing(key, (shard) => {
       this.#openForWrite(shard, key);
       const { view, start, end } = nameRange(name);
-      return this.#hash.setExpiry(view, start, end, expiresAtMs) > 0;
+      return this.#hash.setExpiry(view, start, end, expiresAtMs) > 0 && this.#hash.storeTimes();
     });
   }
 

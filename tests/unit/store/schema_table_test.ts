@@ -44,6 +44,15 @@ Deno.test("a full table refuses schemas, and takes any size again once they are 
   }
 });
 
+Deno.test("a schema cannot lose a row that it lacks, or gain one after it was freed", () => {
+  const store = new Store(createStoreMemory({ maxmemoryBytes: 2 ** 26, maxValueBytes: 2 ** 20 }));
+  const { schemas } = store.shards[0];
+  const schema = schemas.acquire(0, listOf(1, 5), true);
+  assert.throws(() => schemas.release(1, schema), /shard 1 has 0 rows/);
+  schemas.release(0, schema);
+  assert.throws(() => schemas.retain(0, schema), /it has 0 shards/);
+});
+
 Deno.test("with a full table, rows lose fields in place, and gain them unpacked", async () => {
   const { engine } = new EnginePath(null, ["--maxmemory", "128mb"]);
   const client = new EngineClient(engine);
@@ -62,7 +71,7 @@ Deno.test("with a full table, rows lose fields in place, and gain them unpacked"
   checkInvariants(engine.store);
 });
 
-Deno.test("a read of a torn row or schema ends, and stays near them", async () => {
+Deno.test("a read of a torn row, trailer or schema ends, and stays near them", async () => {
   const { engine } = new EnginePath();
   const { store } = engine;
   const { below, bytes } = randomFrom(SEED);
@@ -74,20 +83,25 @@ Deno.test("a read of a torn row or schema ends, and stays near them", async () =
   const shard = store.shardOf(key.hash);
   const ref = store.find(shard, key, 1, -1);
   const start = record.valueStartOf(shard, ref);
+  const schemaWord = shard.i32[start / 4 + 1];
   const hash = store.createHash();
   const check = (): void => {
     const { nameWord, nameBytes, valueBytes } = hash.location;
     assert.ok(hash.valueStart >= start && hash.valueStart + valueBytes < start + 68_000);
     assert.ok(nameWord >= 0 && nameWord * 4 + nameBytes < hash.nameBank.u8.length);
   };
-  for (let round = 0; round < 500; round++) {
+  for (let round = 0; round < 5000; round++) {
     shard.u8.set(bytes(4), start);
     shard.u8.set(round % 2 === 0 ? bytes(1024) : new Uint8Array(1024).fill(254), start + 8);
     shard.schemas.u8.set(bytes(16), 1024 + below(1024));
-    if (round > 400) shard.i32[start / 4 + 1] = below(2 ** 32) & 0xff00ffff | 1 << 23 | 1;
+    const unit = round % 5 === 4 ? below(2 ** 32) & 0xff00ffff | 1 << 23 | 1 : schemaWord;
+    // Any trailer, at any place.
+    shard.i32[start / 4 + 1] = unit | below(4) << 18;
+    shard.i32[ref * 2 + 1] = below([2 ** 32, 1024, 16][round % 3]);
     hash.open(shard, ref, 1);
     for (let i = 0; i < 30; i++) if (hash.find(view, 0, textAt(featureName(0, below(30))))) check();
     for (hash.rewind(); hash.next();) check();
     if (hash.random()) check();
+    assert.ok(hash.earliestMs >= 0 && hash.liveCount() >= 0 && hash.bytesBound(0) >= 0);
   }
 });

@@ -1,8 +1,10 @@
 // suite: long
-// Random commands get the same replies, and leave the same files, whether or not hashes share names.
+// Random commands get the same replies and events, and leave the same files, whether or not hashes
+// share names.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { PackingSchedule } from "../../../../src/store/store.ts";
+import { countListener } from "../../../../src/store/interests.ts";
+import { PackingSchedule, type Store } from "../../../../src/store/store.ts";
 import { plain } from "../../../support/clients/reply_parser.ts";
 import { encodeCommands, EngineClient } from "../../../support/engine/engine_client.ts";
 import { ReplayedPath } from "../../../support/engine/replayed_path.ts";
@@ -24,6 +26,7 @@ function randomCommands(seed: number): () => string[][] {
     if (below(300) === 0) return "\xff".repeat(pick([127, 128, 254, 255, 2000]));
     return below(2) === 0 ? `${below(10 ** below(6))}` : "abcdefghijklmnopqrs".slice(below(20));
   };
+  const soon = (): string => `${1 + below(300)}`;
   const pairs = (names: string[]): string[] => names.flatMap((name) => [name, value()]);
   return () => {
     const table = below(SCHEMAS.length);
@@ -58,6 +61,18 @@ function randomCommands(seed: number): () => string[][] {
         ...fields,
         ...some,
       ]],
+      () => [[
+        "HPEXPIRE",
+        key,
+        soon(),
+        ...pick([[], ["NX"], ["XX"], ["GT"], ["LT"]]),
+        ...fields,
+        ...some,
+      ]],
+      () => [["HPEXPIRE", key, soon(), "FIELDS", `${all.length - cut}`, ...all.slice(cut)]],
+      () => [["HPEXPIRE", key, soon(), "FIELDS", `${all.length}`, ...all]],
+      () => all.slice(cut).map((each) => ["HPEXPIRE", key, soon(), "FIELDS", "1", each]),
+      () => [["DEL", key], ["HSETEX", key, "PX", soon(), "FIELDS", `${all.length}`, ...pairs(all)]],
       () => [pick([["RENAME", key, other], ["COPY", key, other, "REPLACE"], ["MOVE", key, "1"]])],
       () => [pick([["EXPIRE", key, "99"], ["PERSIST", key]])],
       () => [["SET", key, "s".repeat(below(120))], ["DEL", key]],
@@ -66,7 +81,7 @@ function randomCommands(seed: number): () => string[][] {
         "HLEN",
         key,
       ]],
-      () => [["HMGET", key, ...all, ...some], ["HTTL", key, ...fields, ...some]],
+      () => [["HMGET", key, ...all, ...some], ["HPTTL", key, ...fields, ...some]],
       () => [[pick(["HGETALL", "HKEYS", "HVALS", "DUMP"]), key], [
         "HSCAN",
         key,
@@ -79,10 +94,38 @@ function randomCommands(seed: number): () => string[][] {
   };
 }
 
-Deno.test("shared names change no reply, and nothing that a WAL or snapshot restores", async () => {
+/** Returns the list to which a store's events are appended, each with its key and fields. */
+function recordEvents({ listeners, shards }: Store): string[] {
+  const events: string[] = [];
+  listeners.add({
+    changed: (event, _database, key) => {
+      const words = [key, ...listeners.subkeys].map((bytes) =>
+        Buffer.from(bytes).toString("latin1")
+      );
+      events.push(`${event} ${words}`);
+    },
+    wantsSubkeys: () => true,
+    replaced: () => {},
+    unlocked: () => {},
+  });
+  for (const shard of shards) countListener(shard, 1);
+  return events;
+}
+
+async function compareForms(allowsTrailers: boolean): Promise<void> {
   const [packed, unpacked] = [new ReplayedPath(), new ReplayedPath()];
   const { store } = packed.path.engine;
+  store.allowsRowTrailers = allowsTrailers;
   unpacked.path.engine.store.sharesNames = false;
+  const events = [packed, unpacked].map(({ path }) => recordEvents(path.engine.store));
+  const advance = (ms: number, sweeps: boolean): void => {
+    for (const { path: { clock, engine } } of [packed, unpacked]) {
+      clock.advance(ms);
+      if (sweeps) engine.store.shards.forEach((shard) => engine.store.sweepAll(shard, clock.nowMs));
+    }
+    // Each store sweeps its keys in another order.
+    assert.deepEqual(events[0].splice(0).sort(), events[1].splice(0).sort());
+  };
   unpacked.path.clock.advance(packed.path.clock.nowMs - unpacked.path.clock.nowMs);
   const clients = [packed, unpacked].map((each) =>
     new EngineClient(each.path.engine, () => each.write())
@@ -98,6 +141,7 @@ Deno.test("shared names change no reply, and nothing that a WAL or snapshot rest
   await compare("RPUSH ids 1 2 3\r\n");
   for (let round = 0; round < 600; round++) {
     await compare(encodeCommands(Array.from({ length: 20 }, next).flat()));
+    advance(10, round % 4 === 0);
     const key = `${round % 3}:${round % 25}`;
     await compare(`HGETALL ${key}\n`);
     assert.equal(await clients[0].json(["HGETALL", key]), await clients[1].json(["HGETALL", key]));
@@ -111,9 +155,19 @@ Deno.test("shared names change no reply, and nothing that a WAL or snapshot rest
     new PackingSchedule(store).packIfDue(0);
     checkInvariants(store);
   }
-  assert.ok(packedSum > 600 * 20, `${packedSum / 600} rows were packed on average`);
+  assert.ok(
+    packedSum > 600 * (allowsTrailers ? 30 : 10),
+    `${packedSum / 600} rows were packed on average`,
+  );
   assert.equal(unpacked.path.engine.store.totals().packedRows, 0);
-  assert.equal(packed.replayed(1), unpacked.state);
+  advance(300, true);
+  const { nowMs } = packed.path.clock;
+  assert.equal(packed.replayed(1, nowMs), unpacked.state);
   packed.snapshot(() => {});
-  assert.equal(packed.replayed(1), unpacked.state);
-});
+  assert.equal(packed.replayed(1, nowMs), unpacked.state);
+}
+
+Deno.test("packed rows change no reply, no event, and nothing that files restore", () =>
+  compareForms(true));
+
+Deno.test("rows without trailers change none of those either", () => compareForms(false));

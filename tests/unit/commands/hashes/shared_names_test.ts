@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { PackingSchedule } from "../../../../src/store/store.ts";
-import { plain } from "../../../support/clients/reply_parser.ts";
 import {
   FEATURE_COUNT,
   featureName,
@@ -13,29 +12,15 @@ import {
   wholeRow,
   writeRows,
 } from "../../../support/data/feature_rows.ts";
-import { EngineClient } from "../../../support/engine/engine_client.ts";
-import { EnginePath } from "../../../support/engine/engine_path.ts";
+import {
+  NO_EVICTION,
+  PACKED_BYTES_MAX,
+  SMALL,
+  startTable,
+} from "../../../support/engine/row_table.ts";
 import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 const ROWS = 1000;
-/** A row takes about 950 bytes with its names. */
-const PACKED_BYTES_MAX = 260;
-const SMALL = ["--maxmemory", "4mb"];
-const NO_EVICTION = [...SMALL, "--maxmemory-policy", "noeviction"];
-
-function start(flags: string[] = []) {
-  const path = new EnginePath(null, flags);
-  const client = new EngineClient(path.engine);
-  const { store } = path.engine;
-  const ask = async (...words: string[]): Promise<unknown> => plain(await client.command(...words));
-  const rowBytes = (): number => {
-    const { liveSlotBytes, entries } = checkInvariants(store);
-    return (liveSlotBytes + store.totals().schemaBytes) / entries;
-  };
-  const expectDense = (what: string, bytesMax = PACKED_BYTES_MAX): void =>
-    assert.ok(rowBytes() <= bytesMax, `${what}: ${rowBytes()} bytes per row`);
-  return { path, client, store, ask, rowBytes, expectDense };
-}
 
 function inParts(size: number): RowWriter {
   return (n) => {
@@ -51,7 +36,7 @@ Deno.test("rows share their names, however they are written", async () => {
   const withSetEx: RowWriter = (n) => [["HSETEX", rowKey(n), "FIELDS", "30", ...featurePairs(n)]];
   const ways = { wholeRow, withSetEx, views: inParts(6), singly: inParts(1) };
   for (const [way, write] of Object.entries(ways)) {
-    const { client, store, ask, expectDense } = start();
+    const { client, store, ask, expectDense } = startTable();
     await writeRows(client, 3 * ROWS, write);
     expectDense(way);
     assert.equal(store.totals().schemas, 1);
@@ -70,7 +55,7 @@ Deno.test("names that are data, or that one key repeats, get no schema", async (
     () => [["DEL", rowKey(0)], ...wholeRow(0)],
   ];
   for (const write of ways) {
-    const [on, off] = [start(), start()];
+    const [on, off] = [startTable(), startTable()];
     off.store.sharesNames = false;
     for (const { client } of [on, off]) await writeRows(client, ROWS, write);
     assert.equal(on.rowBytes(), off.rowBytes());
@@ -96,7 +81,7 @@ Deno.test("a schema is freed with its last row, however that goes", async () => 
     eviction: (n) => Array.from({ length: 300 }, (_, i) => ["SET", `${n}:${i}`, "v".repeat(190)]),
   };
   for (const [ending, write] of Object.entries(endings)) {
-    const { path, client, store } = start(SMALL);
+    const { path, client, store } = startTable(SMALL);
     await writeRows(client, 200);
     assert.equal(store.totals().schemas, 1);
     path.clock.advance(60_000);
@@ -112,7 +97,7 @@ Deno.test("a schema is freed with its last row, however that goes", async () => 
 });
 
 Deno.test("a table stays dense through changes of its schema, renames and copies", async () => {
-  const { client, store, expectDense } = start();
+  const { client, store, expectDense } = startTable();
   await writeRows(client, ROWS);
   const payload = Buffer.from(await client.command("DUMP", rowKey(99)) as Uint8Array).toString(
     "latin1",
@@ -136,7 +121,7 @@ Deno.test("a table stays dense through changes of its schema, renames and copies
 });
 
 Deno.test("a full cache evicts only for what a change of schema adds", async () => {
-  const { client, store, ask } = start(SMALL);
+  const { client, store, ask } = startTable(SMALL);
   await writeRows(client, 20_000);
   const keys = await ask("KEYS", "*") as string[];
   assert.ok(keys.length > 14_000 && keys.length < 20_000, `${keys.length} rows`);
@@ -152,7 +137,7 @@ Deno.test("a full cache evicts only for what a change of schema adds", async () 
 });
 
 Deno.test("a pass over a full cache evicts nothing", async () => {
-  const { path, client, store } = start(["--maxmemory", "16mb"]);
+  const { path, client, store } = startTable(["--maxmemory", "16mb"]);
   const evictAhead = (): void => {
     for (const shard of store.shards) path.engine.makeRoomAhead(shard);
   };
@@ -173,7 +158,7 @@ Deno.test("a pass over a full cache evicts nothing", async () => {
 });
 
 Deno.test("without free memory, deletions succeed, and growth changes all or nothing", async () => {
-  const { client, store, ask, rowBytes } = start(NO_EVICTION);
+  const { client, store, ask, rowBytes } = startTable(NO_EVICTION);
   assert.ok(await writeRows(client, 20_000) > 0);
   for (const bytes of [250, 5000]) {
     const pairs = [featureName(0, 0), "x", featureName(0, 9), "v".repeat(bytes)];
@@ -184,21 +169,11 @@ Deno.test("without free memory, deletions succeed, and growth changes all or not
   const before = rowBytes();
   assert.equal(await writeRows(client, 10_000, (n) => thinnedRow(n).slice(1)), 0);
   assert.ok(rowBytes() <= before);
-  const expire = (
-    n: number,
-    ...names: string[]
-  ): string[] => ["HEXPIRE", rowKey(n), "99", "FIELDS", `${names.length}`, ...names];
-  const names = [featureName(0, 1), featureName(0, 2)];
-  assert.ok(await writeRows(client, 14_000, (n) => [expire(n, ...names)], 10_000) > 0);
-  assert.ok(store.account.usedBytes < store.account.limitBytes * 1.1);
-  assert.deepEqual(await ask("HTTL", rowKey(10_000), "FIELDS", "2", ...names), [99, 99]);
-  assert.deepEqual(await ask("HTTL", rowKey(13_999), "FIELDS", "2", ...names), [-1, -1]);
-  assert.deepEqual(await ask(...expire(13_999, "missing")), [-2]);
   checkInvariants(store);
 });
 
 Deno.test("a cache that may evict gives TTLs to the fields of all its rows", async () => {
-  const { client, store } = start(SMALL);
+  const { client, store } = startTable(SMALL);
   await writeRows(client, 20_000);
   const expire: RowWriter = (
     n,
@@ -209,7 +184,7 @@ Deno.test("a cache that may evict gives TTLs to the fields of all its rows", asy
 
 Deno.test("the widest rows can still be unpacked, and keep their order", async () => {
   for (const [count, nameBytes, valueBytes] of [[512, 4, 5], [30, 255, 60], [37, 4, 254]]) {
-    const { client, store, ask } = start();
+    const { client, store, ask } = startTable();
     const pairs = Array.from(
       { length: count },
       (_, i) => [`${i}`.padEnd(nameBytes), "v".repeat(valueBytes)],
@@ -228,7 +203,7 @@ Deno.test("the widest rows can still be unpacked, and keep their order", async (
 });
 
 Deno.test("a row that is built field by field may pass a limit at any of them", async () => {
-  const { client, store, ask } = start();
+  const { client, store, ask } = startTable();
   const names = Array.from({ length: 60 }, (_, i) => featureName(0, i));
   await writeRows(client, 600, (n) => names.map((name) => ["HSET", rowKey(n), name, ""]));
   for (const lastBytes of [0, 254, 255]) {
@@ -262,7 +237,7 @@ Deno.test("a pass packs what writes have left, even if no two rows have the same
     }, PACKED_BYTES_MAX],
   };
   for (const [way, [write, bytesMax]] of Object.entries(ways)) {
-    const { client, store, expectDense } = start();
+    const { client, store, expectDense } = startTable();
     const reads = Array.from({ length: ROWS }, (_, n) => ["HGETALL", rowKey(n)]);
     store.sharesNames = false;
     await writeRows(client, ROWS, write);
