@@ -12,7 +12,7 @@ export interface FormatLevel {
    * that does not share names would run out of memory behind a full primary.
    */
   readonly hasPackedValues: boolean;
-  /** Whether packed hashes hold TTLs. A replica that unpacks those would run out of memory too. */
+  /** Whether packed hashes hold TTLs and their own order. A replica that unpacks those would run out of memory too. */
   readonly hasRowTrailers: boolean;
 }
 

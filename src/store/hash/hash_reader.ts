@@ -7,6 +7,7 @@ import { cursorAfter } from "../buckets/bucket_index.ts";
 import { hashKey } from "../key_hash.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as R from "../rows/packed_row.ts";
+import { OrderedFields } from "../rows/row_order.ts";
 import { FLAG_TTLS, RowTimes } from "../rows/row_times.ts";
 import { hasNameAt, nameBytesOf, nameWordOf } from "../rows/schema.ts";
 import type { TimeDraft } from "../rows/time_draft.ts";
@@ -58,6 +59,9 @@ export class HashReader {
   /** In a packed row: the index after the field that was loaded last, or −1, and its value's offset. */
   #followingIndex = -1;
   #followingStart = 0;
+  /** While a row that stores its order is iterated: its fields, and how many were visited, or −1. */
+  #rowFields: OrderedFields | null = null;
+  #rowFieldsAt = -1;
   /** Whether this is a packed row with TTLs. Only then is `#rowTimes` open. */
   #hasRowTimes = false;
   readonly #rowTimes = new RowTimes();
@@ -119,6 +123,7 @@ export class HashReader {
     this.#hasRowTimes = this.schema !== 0 && (shard.i32[this.base + 1] & FLAG_TTLS) !== 0;
     if (this.#hasRowTimes) this.#rowTimes.open(shard, ref, this.base);
     this.pendingTimes = null;
+    this.#rowFieldsAt = -1;
     this.#valueSkew = 0;
     this.#followingIndex = -1;
     this.part = 0;
@@ -485,8 +490,26 @@ export class HashReader {
   }
 
   #nextInRow(): boolean {
+    if (R.hasOrder(this.shard.i32, this.base)) return this.#nextInRowOrder();
     const width = R.widthOf(this.shard.i32, this.base);
     while (this.index + 1 < width) if (this.#loadRowField(this.index + 1)) return true;
+    return false;
+  }
+
+  #nextInRowOrder(): boolean {
+    this.#rowFields ??= new OrderedFields();
+    const fields = this.#rowFields;
+    if (this.#rowFieldsAt < 0) {
+      fields.load(this.shard, this.ref, this.base);
+      this.#rowFieldsAt = 0;
+    }
+    while (this.#rowFieldsAt < fields.count) {
+      const index = fields.positions[this.#rowFieldsAt];
+      this.#rowFieldsAt++;
+      this.#followingIndex = index;
+      this.#followingStart = this.base * 4 + fields.offsets[index];
+      if (this.#loadRowField(index)) return true;
+    }
     return false;
   }
 

@@ -71,6 +71,16 @@ function takeSlot(shard: Shard, units: number, isForced: boolean): number {
   return takeFromPage(home, page, sizeClass);
 }
 
+/** Makes sure that a size class has a free slot. Returns false if out of memory. */
+export function addPageFor(shard: Shard, sizeClass: number, isForced: boolean): boolean {
+  assertLocked(shard);
+  if (shard.words[L.CLASS_HEADS + sizeClass] !== 0) return true;
+  beginMutation();
+  const page = addPage(shard.home, sizeClass, isForced);
+  endMutation();
+  return page >= 0;
+}
+
 /** Adds an empty slab page to its list, and returns it, or −1 if out of memory. */
 function addPage({ shard, number }: ShardBank, sizeClass: number, isForced: boolean): number {
   evacuateIfFragmented(shard);

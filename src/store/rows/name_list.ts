@@ -4,6 +4,11 @@
 export const NAMES_MAX = 512;
 export const NAME_BYTES_MAX = 255;
 const WORDS_MAX = 2048;
+const LENGTH_FACTOR = 0x85ebca6b;
+/** Two lists that each have half of a table's names share a sketch with a chance of 1 in 700. */
+const SKETCH_PARTS = 6;
+
+const lowestHashes = new Int32Array(SKETCH_PARTS);
 
 export class NameList {
   count = 0;
@@ -11,12 +16,34 @@ export class NameList {
   readonly words: Int32Array = new Int32Array(WORDS_MAX);
   readonly view: DataView = new DataView(this.words.buffer);
   readonly lengths: Uint8Array = new Uint8Array(NAMES_MAX);
+  /** The `hashOfName()` of each name. */
+  readonly nameHashes: Int32Array = new Int32Array(NAMES_MAX);
   /** At index `n`: the size in words, and the hash, of the first `n` names. */
   readonly offsets: Int32Array = new Int32Array(NAMES_MAX + 1);
   readonly hashes: Int32Array = new Int32Array(NAMES_MAX + 1);
 
   get hash(): number {
     return this.hashes[this.count];
+  }
+
+  /** A hash of the names in any order. */
+  get setHash(): number {
+    let sum = 0;
+    for (let i = 0; i < this.count; i++) sum = sum + this.nameHashes[i] | 0;
+    return mix(sum, this.count);
+  }
+
+  /** A hash that similar lists often share: a MinHash with one permutation. */
+  get sketch(): number {
+    for (let part = 0; part < SKETCH_PARTS; part++) lowestHashes[part] = 0xffff;
+    for (let i = 0; i < this.count; i++) {
+      const hash = this.nameHashes[i];
+      const part = (hash >>> 16) * SKETCH_PARTS >>> 16;
+      lowestHashes[part] = Math.min(lowestHashes[part], hash & 0xffff);
+    }
+    let sketch = 0;
+    for (let part = 0; part < SKETCH_PARTS; part++) sketch = mix(sketch, lowestHashes[part]);
+    return sketch;
   }
 
   get wordCount(): number {
@@ -35,7 +62,7 @@ export class NameList {
     if (count === NAMES_MAX || bytes > NAME_BYTES_MAX || to * 4 + bytes > WORDS_MAX * 4) {
       return false;
     }
-    let hash = this.hashes[count] + bytes + 1 | 0;
+    let hash = Math.imul(bytes, LENGTH_FACTOR);
     for (let at = start; at < end; at += 4) {
       const word = nameWordAt(view, at, end);
       words[to++] = word;
@@ -43,7 +70,8 @@ export class NameList {
     }
     this.lengths[count] = bytes;
     this.offsets[count + 1] = to;
-    this.hashes[count + 1] = hash;
+    this.nameHashes[count] = hash;
+    this.hashes[count + 1] = mix(this.hashes[count] + 1 | 0, hash);
     this.count = count + 1;
     return true;
   }
@@ -57,7 +85,7 @@ export function nameWordAt(view: DataView, at: number, end: number): number {
 
 /** The hash is not keyed, so every search by it has a limit. */
 export function hashOfName(view: DataView, start: number, end: number): number {
-  let hash = Math.imul(end - start, 0x85ebca6b);
+  let hash = Math.imul(end - start, LENGTH_FACTOR);
   for (let at = start; at < end; at += 4) hash = mix(hash, nameWordAt(view, at, end));
   return hash;
 }

@@ -4,7 +4,7 @@
 //   word 1    the schema's first unit, low bits (16) | flags (8) | high bits (8)
 //   lengths   one byte for each of the schema's first `width` names, or ABSENT
 //   values    without padding
-//   trailer   optional: the fields' expiry times (`row_times.ts`)
+//   trailer   optional: the fields' order (`row_order.ts`), and their expiry times (`row_times.ts`)
 //
 // The number of fields and the flags are where a segment has them. A deleted field only becomes
 // ABSENT, so a deletion needs neither memory nor another schema. The record has the row's exact size.
@@ -25,7 +25,8 @@ export const HEADER_BYTES = 8;
 export const ABSENT = 255;
 /** What a TTL adds to a field in a segment, which is more than it adds in a file. */
 export const SEGMENT_TTL_BYTES = (1 + EXPIRY_WORDS) * 4;
-export const TRAILER_FLAGS = FLAG_TTLS;
+export const FLAG_ORDER = 1 << 19;
+const TRAILER_FLAGS = FLAG_TTLS | FLAG_ORDER;
 const WIDTH_MASK = 0x3ff;
 
 /** Returns the schema of the small hash at word `base`, or 0 if it is not packed. */
@@ -37,6 +38,15 @@ export function schemaOf({ i32, schemas }: Shard, base: number): number {
 
 export function widthOf(i32: Int32Array, base: number): number {
   return i32[base] >>> 16 & WIDTH_MASK;
+}
+
+/** Returns whether the small hash at word `base` is a row that stores the order of its fields. */
+export function hasOrder(i32: Int32Array, base: number): boolean {
+  return (i32[base + 1] & FLAG_ORDER) !== 0;
+}
+
+export function hasFieldAt({ i32, u8 }: Shard, base: number, index: number): boolean {
+  return index < widthOf(i32, base) && lengthAt(u8, base, index) !== ABSENT;
 }
 
 /** Returns the length of a value, or ABSENT. */
@@ -69,12 +79,26 @@ export function findField(
   end: number,
   predicted: number,
 ): number {
+  const index = findName(shard, base, schema, view, start, end, predicted);
+  return index >= 0 && lengthAt(shard.u8, base, index) !== ABSENT ? index : -1;
+}
+
+/** Like `findField()`, but also finds an absent name within the row's width. */
+export function findName(
+  shard: Shard,
+  base: number,
+  schema: number,
+  view: DataView,
+  start: number,
+  end: number,
+  predicted: number,
+): number {
   const { i32 } = shard.schemas;
   const width = widthOf(shard.i32, base);
   const index = predicted < width && hasNameAt(i32, schema, predicted, view, start, end)
     ? predicted
     : indexOfName(i32, schema, view, start, end);
-  return index >>> 0 < width && lengthAt(shard.u8, base, index) !== ABSENT ? index : -1;
+  return index < width ? index : -1;
 }
 
 /** Returns what a row's names, their slots and its TTLs would take in a segment. It includes absent names. */

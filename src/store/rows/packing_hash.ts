@@ -13,16 +13,18 @@ import { FieldPairs } from "./field_pairs.ts";
 import { NameList } from "./name_list.ts";
 import { widthOf } from "./packed_row.ts";
 import { DECLINED, RowEditor } from "./row_editor.ts";
-import { listSegment, packListed, unpackedBytes, unpackRow } from "./row_forms.ts";
-import { acquireSchema, noteUnpacked, PACKED_FIELDS_MIN } from "./row_policy.ts";
+import { listSegment, packWith, unpackedBytes, unpackRow } from "./row_forms.ts";
+import { noteUnpacked, PACKED_FIELDS_MIN } from "./row_policy.ts";
 import { removeField } from "./row_removal.ts";
 import { countsOf, TIMES_MAX, ttlCountIn } from "./row_times.ts";
+import { SchemaChoice } from "./schema_choice.ts";
 import { TimeDraft } from "./time_draft.ts";
 
 /** Packing reads all names, so it is tried only once for every so many of them that change. */
 const FIELDS_PER_TRY = 16;
 
 const names = new NameList();
+const choice = new SchemaChoice();
 const onePair = new FieldPairs(1);
 const changedTimes = new TimeDraft();
 
@@ -30,7 +32,7 @@ export class PackingHash extends Hash {
   /** The fields that were set or deleted since the hash was opened, and how many it had then. */
   #changeCount = 0;
   #openedCount = 0;
-  readonly #row = new RowEditor();
+  readonly #rowEditor = new RowEditor();
   /** The hash of the last key that `prepareAll()` has declined, so that `link()` need not try again. */
   #declinedKeyHash = 0;
 
@@ -58,9 +60,9 @@ export class PackingHash extends Hash {
     nowMs: number,
   ): number {
     if (pairs.count < PACKED_FIELDS_MIN || !shard.schemas.isOn) return DECLINED;
-    const result = this.#row.create(shard, key, pairs, expiresAtMs);
+    const result = this.#rowEditor.create(shard, key, pairs, expiresAtMs);
     if (result === DECLINED) this.#declinedKeyHash = key.hash;
-    if (result >= 0) this.openForWrite(shard, this.#row.ref, 0, key.hash, nowMs);
+    if (result >= 0) this.openForWrite(shard, this.#rowEditor.row.ref, 0, key.hash, nowMs);
     return result;
   }
 
@@ -187,10 +189,12 @@ export class PackingHash extends Hash {
     super.settle();
     if (!this.#isSegment) return;
     const count = this.fieldCount;
+    // Keys try at different sizes, so that some are nearly complete, whatever a table's width.
+    const phase = this.shard.schemas.allowsTrailers ? this.ownerHash >>> 12 : 0;
     const isDue = this.#changeCount > 1
       ? this.#changeCount * FIELDS_PER_TRY >= count
       : count !== this.#openedCount &&
-        (count === PACKED_FIELDS_MIN || count % FIELDS_PER_TRY === 0);
+        (count === PACKED_FIELDS_MIN || (count + phase) % FIELDS_PER_TRY === 0);
     if (isDue) this.#pack();
   }
 
@@ -200,7 +204,8 @@ export class PackingHash extends Hash {
 
   get #editor(): RowEditor {
     assertWriteLocked(this.shard);
-    return this.#row.open(this.shard, this.ref, this.slot, this.ownerHash);
+    this.#rowEditor.row.open(this.shard, this.ref, this.slot, this.ownerHash);
+    return this.#rowEditor;
   }
 
   #setInRow(
@@ -259,15 +264,15 @@ export class PackingHash extends Hash {
   }
 
   #endEdit(): void {
-    this.ref = this.#row.ref;
+    this.ref = this.#rowEditor.row.ref;
     this.openRecord();
   }
 
   #pack(): boolean {
     const { shard, ref } = this;
     if (this.fieldCount < PACKED_FIELDS_MIN || !shard.schemas.isOn) return false;
-    const schema = listSegment(shard, ref, names) ? acquireSchema(shard, names, this.ownerHash) : 0;
-    return schema !== 0 && this.replaceRecord(packListed(shard, ref, schema));
+    return listSegment(shard, ref, names) &&
+      this.replaceRecord(packWith(choice, shard, ref, names, this.ownerHash));
   }
 
   #shrinkRow(): void {
@@ -278,7 +283,7 @@ export class PackingHash extends Hash {
     if (isMostlyAbsent && unpackedBytes(shard, ref) < bytes / 2 && this.expand()) return;
     const created = smallerRecord(shard, ref, bytes);
     if (created === 0) return;
-    this.#editor.moveTo(created);
+    this.#editor.row.moveTo(created);
     this.#endEdit();
   }
 }

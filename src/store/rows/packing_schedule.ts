@@ -1,9 +1,10 @@
 // Decides when a pass of `row_packer.ts` is worth its scans, and runs it step by step.
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
-import { packRows } from "./row_packer.ts";
+import { RowPacker } from "./row_packer.ts";
+import type { Steps } from "./row_scan.ts";
 
-/** A pass needs new unpacked hashes of this fraction of the limit. */
+/** A pass needs new hashes that are unpacked, or store their order, of this fraction of the limit. */
 const UNPACKED_FRACTION_MIN = 1 / 128;
 /** After a pass, the store must grow by this fraction. It doubles after each pass that gained little. */
 const GROWTH_FRACTION_MIN = 1 / 32;
@@ -20,10 +21,11 @@ interface PackedStore {
 export class PackingSchedule {
   /** The shard of the next step, or null if no pass is running. */
   shard: Shard | null = null;
-  #pass: Generator<Shard, void> | null = null;
-  /** The shards' UNPACKED_BYTES and `#savedBytes` when the last pass began. */
+  #packer: RowPacker | null = null;
+  #pass: Steps | null = null;
+  /** The shards' UNPACKED_BYTES and the memory of the schemas when the last pass began. */
   #unpackedBytes = 0;
-  #sharedBytes = 0;
+  #schemaBytes = 0;
   #growthFraction = GROWTH_FRACTION_MIN;
   #dueAboveBytes = 0;
 
@@ -45,12 +47,14 @@ export class PackingSchedule {
 
   begin(): void {
     this.#unpackedBytes = this.#sum(L.UNPACKED_BYTES);
-    this.#sharedBytes = this.#savedBytes;
-    this.#pass = packRows(this.store.shards);
+    this.#schemaBytes = this.store.shards[0].schemas.usedBytes;
+    this.#packer = new RowPacker(this.store.shards);
+    this.#pass = this.#packer.steps();
     this.shard = this.#pass.next().value!;
   }
 
   cancel(): void {
+    this.#packer = null;
     this.#pass = null;
     this.shard = null;
   }
@@ -59,13 +63,14 @@ export class PackingSchedule {
   step(): void {
     const { store } = this;
     const shard = this.shard!;
-    const rowCount = shard.words[L.PACKED_ROWS];
+    const { scan } = this.#packer!;
+    const { freedBytes } = scan;
     shard.account.postponeEviction();
     store.enterWrite(shard);
     this.shard = this.#pass!.next().value ?? null;
     store.leaveWrite(shard);
     // The rows leave free slots all over their old pages.
-    if (shard.words[L.PACKED_ROWS] > rowCount) store.compactBriefly(shard);
+    if (scan.freedBytes > freedBytes) store.compactBriefly(shard);
     if (this.shard === null) this.#end();
   }
 
@@ -79,16 +84,13 @@ export class PackingSchedule {
 
   #end(): void {
     const liveBytes = this.#liveBytes;
-    const gainedBytes = this.#savedBytes - this.#sharedBytes;
-    this.#pass = null;
+    const schemaGrowth = this.store.shards[0].schemas.usedBytes - this.#schemaBytes;
+    const gainedBytes = this.#packer!.scan.freedBytes - schemaGrowth;
+    this.cancel();
     this.#growthFraction = gainedBytes > liveBytes * UNPACKED_FRACTION_MIN
       ? GROWTH_FRACTION_MIN
       : Math.min(GROWTH_FRACTION_MAX, 2 * this.#growthFraction);
     this.#dueAboveBytes = liveBytes * (1 + this.#growthFraction);
-  }
-
-  get #savedBytes(): number {
-    return this.#sum(L.SHARED_NAME_BYTES) - this.store.shards[0].schemas.usedBytes;
   }
 
   get #liveBytes(): number {

@@ -3,11 +3,14 @@ import { copyExactly } from "../../bytes/short_copy.ts";
 import { valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { NAMES_MAX } from "./name_list.ts";
+import { OrderDraft } from "./order_draft.ts";
 import * as R from "./packed_row.ts";
-import { fitsRow } from "./row_policy.ts";
+import type { Placement } from "./placement.ts";
+import { fitsRow, noteUnpacked } from "./row_policy.ts";
 import { prefixWords } from "./schema.ts";
 import { TimeDraft } from "./time_draft.ts";
 
+const order = new OrderDraft();
 const times = new TimeDraft();
 const startsByPosition = new Int32Array(NAMES_MAX);
 
@@ -17,8 +20,6 @@ export class RowDraft {
   ttlCount = 0;
   /** Each field's position in the schema. `add()` starts with the field's own index. */
   readonly positions: Int32Array = new Int32Array(NAMES_MAX);
-  /** Set by `plan()`. */
-  width = 0;
   readonly #starts = new Int32Array(NAMES_MAX);
   readonly #lengths = new Uint8Array(NAMES_MAX);
   readonly #expiry = new Float64Array(NAMES_MAX);
@@ -40,23 +41,32 @@ export class RowDraft {
     if (expiresAtMs !== 0) this.ttlCount++;
   }
 
-  /** Returns the row's size with this schema, or 0 beyond a limit. */
+  place({ isPrefix, positions }: Placement): void {
+    if (isPrefix) return;
+    for (let i = 0; i < this.count; i++) this.positions[i] = positions[i];
+  }
+
+  /** Returns the row's size with this schema, or 0 beyond a limit or if a name is repeated. */
   plan({ schemas }: Shard, schema: number): number {
     const { count, positions, valueBytes, ttlCount } = this;
-    const width = positions[count - 1] + 1;
-    this.width = width;
+    order.count = 0;
+    for (let i = 0; i < count; i++) order.add(positions[i]);
+    order.plan();
+    const { width } = order;
+    if (order.count < count) return 0;
     if (!fitsRow(width, prefixWords(schemas.i32, schema, width), valueBytes, ttlCount)) return 0;
     times.clear();
     for (let i = 0; times.ttlCount < ttlCount; i++) {
       if (!times.set(positions[i], this.#expiry[i])) return 0;
     }
-    return R.HEADER_BYTES + width + valueBytes + times.plan();
+    return R.HEADER_BYTES + width + valueBytes + order.bytes + times.plan();
   }
 
   /** Writes the planned row into a new record, and takes over the schema. `from` has the values. */
   write(shard: Shard, ref: number, schema: number, from: DataView): void {
     const { i32, u8, view } = shard;
-    const { count, positions, width } = this;
+    const { count, positions } = this;
+    const { width } = order;
     const base = valueStartOf(shard, ref) >>> 2;
     const lengths = base * 4 + R.HEADER_BYTES;
     R.writeHeader(shard, ref, schema, count, width);
@@ -73,6 +83,9 @@ export class RowDraft {
       to += bytes;
     }
     i32[ref * 2 + 1] = to - base * 4;
+    order.append(shard, ref, base);
     times.append(shard, ref, base);
+    R.assertWithinSlot(shard, ref, base);
+    if (order.bytes > 0) noteUnpacked(shard, i32[ref * 2 + 1]);
   }
 }

@@ -11,12 +11,15 @@ import type { Shard } from "../shard.ts";
 import type { NameList } from "./name_list.ts";
 import * as R from "./packed_row.ts";
 import { RowDraft } from "./row_draft.ts";
+import { OrderedFields } from "./row_order.ts";
 import { fitsRow } from "./row_policy.ts";
 import { RowTimes } from "./row_times.ts";
 import { copyName, nameBytesOf, nameWordOf } from "./schema.ts";
+import type { SchemaChoice } from "./schema_choice.ts";
 
 const name = new FieldName();
 const field = new S.FieldLocation();
+const fields = new OrderedFields();
 const times = new RowTimes();
 /** The fields of the hash that was listed last. */
 export const draft: RowDraft = new RowDraft();
@@ -41,21 +44,52 @@ export function listSegment(shard: Shard, ref: number, names: NameList): boolean
 
 /** Like `listSegment()`, for a packed row. */
 export function listRow(shard: Shard, ref: number, names: NameList): void {
-  const { i32, u8, schemas } = shard;
-  const base = valueStartOf(shard, ref) >>> 2;
-  const schema = R.schemaOf(shard, base);
-  const width = R.widthOf(i32, base);
-  let start = R.valueStartAt(i32, base, 0);
+  const { i32, view } = shard.schemas;
+  const schema = R.schemaOf(shard, valueStartOf(shard, ref) >>> 2);
+  draftRow(shard, ref);
   names.clear();
-  draft.clear();
+  for (let i = 0; i < fields.count; i++) copyName(i32, view, schema, fields.positions[i], names);
+}
+
+function draftRow(shard: Shard, ref: number): void {
+  const base = valueStartOf(shard, ref) >>> 2;
+  fields.load(shard, ref, base);
   times.open(shard, ref, base);
-  for (let index = 0; index < width; index++) {
-    const bytes = R.lengthAt(u8, base, index);
-    if (bytes === R.ABSENT) continue;
-    copyName(schemas.i32, schemas.view, schema, index, names);
-    draft.add(start, bytes, times.at(shard, index));
-    start += bytes;
+  draft.clear();
+  for (let i = 0; i < fields.count; i++) {
+    const index = fields.positions[i];
+    draft.add(
+      base * 4 + fields.offsets[index],
+      R.lengthAt(shard.u8, base, index),
+      times.at(shard, index),
+    );
   }
+}
+
+/** Like `packListed()`, for a row whose position `i` is `positions[i]` in the new schema. */
+export function relocateRow(
+  shard: Shard,
+  ref: number,
+  schema: number,
+  positions: Int32Array,
+): number {
+  draftRow(shard, ref);
+  for (let i = 0; i < fields.count; i++) draft.positions[i] = positions[fields.positions[i]];
+  return packListed(shard, ref, schema);
+}
+
+/** Like `packListed()`, for a listed segment and the schema that `choice` finds for it, if any. */
+export function packWith(
+  choice: SchemaChoice,
+  shard: Shard,
+  ref: number,
+  names: NameList,
+  keyHash: number,
+): number {
+  const schema = choice.acquire(shard, names, keyHash, draft.valueBytes, 0);
+  if (schema === 0) return 0;
+  draft.place(choice.placement);
+  return packListed(shard, ref, schema);
 }
 
 /**
@@ -100,18 +134,18 @@ export function unpackRow(shard: Shard, ref: number): number {
   const schema = R.schemaOf(shard, base);
   const to = valueStartOf(shard, created) >>> 2;
   const capacity = valueBytesOf(shard, created) >>> 2;
-  let from = R.valueStartAt(i32, base, 0);
+  fields.load(shard, ref, base);
   S.clearSegment(i32, to);
   if (times.open(shard, ref, base).ttlCount > 0) S.addExpiryWords(i32, to);
   S.setEarliest(i32, to, times.earliestMs(shard));
-  for (let index = 0; index < R.widthOf(i32, base); index++) {
+  for (let i = 0; i < fields.count; i++) {
+    const index = fields.positions[i];
     const bytes = R.lengthAt(u8, base, index);
-    if (bytes === R.ABSENT) continue;
+    const from = base * 4 + fields.offsets[index];
     const start = nameWordOf(schemas.i32, schema, index) * 4;
     name.set(schemas.view, start, start + nameBytesOf(schemas.i32, schema, index));
     S.addField(i32, to, capacity, name, bytes, times.at(shard, index), field);
     copyShort(view, from, from + bytes, view, field.valueWord * 4);
-    from += bytes;
   }
   R.dropRow(shard, ref, base);
   return created;

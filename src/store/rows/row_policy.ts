@@ -3,7 +3,7 @@ import { EXPIRY_WORDS, SMALL_WORDS_MAX } from "../hash/segment.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import type { NameList } from "./name_list.ts";
-import { countSighting } from "./sightings.ts";
+import { SIGHTINGS_MAX } from "./sightings.ts";
 
 /** With fewer fields, a write saves too little by packing a hash. */
 export const PACKED_FIELDS_MIN = 4;
@@ -31,17 +31,24 @@ export function savingOf(names: NameList): number {
   return (names.count + names.wordCount) * 4;
 }
 
-/** Returns the schema for a row that is being written, or 0 if the row must keep its names. */
-export function acquireSchema(shard: Shard, names: NameList, keyHash: number): number {
-  const { schemas, number } = shard;
-  const known = schemas.acquire(number, names, false);
-  if (known !== 0) return known;
-  const savedBytes = countSighting(schemas.sightings, names.hash, keyHash) * savingOf(names);
-  const isDue = savedBytes >= PAYBACK_FACTOR * schemas.bytesFor(names);
-  return isDue ? schemas.acquire(number, names, true) : 0;
+/** Returns whether a write creates a schema for rows that would each have saved `saving` bytes. */
+export function isWorthSharing(rowCount: number, saving: number, schemaBytes: number): boolean {
+  return rowCount * saving >= PAYBACK_FACTOR * schemaBytes;
 }
 
-/** Counts a hash that keeps its names, for `row_packer.ts`. */
+/**
+ * Returns whether rows that each waste some bytes on another list's schema get their own. The most
+ * frequent lists always do, because their rows are then faster to write and to read.
+ */
+export function isWorthOwnSchema(
+  rowCount: number,
+  wastedBytes: number,
+  schemaBytes: number,
+): boolean {
+  return rowCount * wastedBytes >= schemaBytes || rowCount === SIGHTINGS_MAX;
+}
+
+/** Counts a hash that keeps its names or stores its order, for `row_packer.ts`. */
 export function noteUnpacked(shard: Shard, bytes: number): void {
   shard.counts[L.UNPACKED_BYTES] += bytes;
 }

@@ -3,20 +3,31 @@
 import { countOf } from "../hash/segment.ts";
 import { EXPIRED_FIELDS, LISTENERS } from "../layout.ts";
 import type { Shard } from "../shard.ts";
+import { cutOrder, OrderDraft } from "./order_draft.ts";
 import * as R from "./packed_row.ts";
 import { FLAG_TTLS } from "./row_times.ts";
 import { nameBytesOf, nameWordOf } from "./schema.ts";
 import { cutTimes, TimeDraft } from "./time_draft.ts";
 
+const order = new OrderDraft();
 const times = new TimeDraft();
 
 /** Deletes the field at position `index`. */
 export function removeField(shard: Shard, ref: number, base: number, index: number): void {
-  if ((shard.i32[base + 1] & FLAG_TTLS) === 0) return removeValue(shard, ref, base, index);
-  cutTrailer(shard, ref, base);
+  const hasTimes = (shard.i32[base + 1] & FLAG_TTLS) !== 0;
+  const hasOrder = R.hasOrder(shard.i32, base);
+  if (hasOrder) order.load(shard, ref, base);
+  if (hasTimes) takeTimes(shard, ref, base);
+  if (hasOrder) cutOrder(shard, ref, base);
   removeValue(shard, ref, base, index);
-  times.set(index, 0);
-  appendTrailer(shard, ref, base);
+  if (hasOrder) {
+    order.remove(index);
+    restoreOrder(shard, ref, base);
+  }
+  if (hasTimes) {
+    times.set(index, 0);
+    restoreTimes(shard, ref, base);
+  }
 }
 
 /** Deletes the expired fields, except those whose names pass `isKept`. Returns how many. */
@@ -29,32 +40,43 @@ export function reapRow(
 ): number {
   const { i32, u8, view } = shard.schemas;
   const schema = R.schemaOf(shard, base);
-  const width = R.widthOf(shard.i32, base);
   const reportsNames = shard.words[LISTENERS] !== 0 && shard.listeners.wantsSubkeys();
-  let removed = 0;
-  cutTrailer(shard, ref, base);
-  for (let index = 0; index < width; index++) {
+  order.load(shard, ref, base);
+  takeTimes(shard, ref, base);
+  cutOrder(shard, ref, base);
+  const { positions, count } = order;
+  order.count = 0;
+  for (let i = 0; i < count; i++) {
+    const index = positions[i];
     const expiresAtMs = times.at(index);
-    if (expiresAtMs === 0 || expiresAtMs > nowMs) continue;
     const start = nameWordOf(i32, schema, index) * 4;
     const end = start + nameBytesOf(i32, schema, index);
-    if (isKept?.(view, start, end)) continue;
+    if (expiresAtMs === 0 || expiresAtMs > nowMs || isKept?.(view, start, end)) {
+      order.add(index);
+      continue;
+    }
     if (reportsNames) shard.listeners.subkeys.push(u8.slice(start, end));
     removeValue(shard, ref, base, index);
     times.set(index, 0);
-    removed++;
   }
-  appendTrailer(shard, ref, base);
-  shard.counts[EXPIRED_FIELDS] += removed;
-  return removed;
+  restoreOrder(shard, ref, base);
+  restoreTimes(shard, ref, base);
+  shard.counts[EXPIRED_FIELDS] += count - order.count;
+  return count - order.count;
 }
 
-function cutTrailer(shard: Shard, ref: number, base: number): void {
+function takeTimes(shard: Shard, ref: number, base: number): void {
   times.load(shard, ref, base);
   cutTimes(shard, ref, base);
 }
 
-function appendTrailer(shard: Shard, ref: number, base: number): void {
+function restoreOrder(shard: Shard, ref: number, base: number): void {
+  order.plan();
+  order.append(shard, ref, base);
+  R.assertWithinSlot(shard, ref, base);
+}
+
+function restoreTimes(shard: Shard, ref: number, base: number): void {
   times.plan();
   times.append(shard, ref, base);
   R.assertWithinSlot(shard, ref, base);

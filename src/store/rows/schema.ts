@@ -66,7 +66,19 @@ export function indexOfName(
   end: number,
 ): number {
   if (end - start > 0xff) return -1;
-  let link = i32[chainOf(i32, schema, view, start, end)] & COUNT_MASK;
+  return indexOfHashedName(i32, schema, hashOfName(view, start, end), view, start, end);
+}
+
+/** Like `indexOfName()`, for a name whose hash is known. */
+export function indexOfHashedName(
+  i32: Int32Array,
+  schema: number,
+  hash: number,
+  view: DataView,
+  start: number,
+  end: number,
+): number {
+  let link = i32[chainOf(i32, schema, hash)] & COUNT_MASK;
   // A chain leads to lower indexes, which also ends a torn one.
   for (let previous = COUNT_MASK; link !== 0 && link < previous;) {
     if (hasNameAt(i32, schema, link - 1, view, start, end)) return link - 1;
@@ -76,15 +88,9 @@ export function indexOfName(
   return -1;
 }
 
-function chainOf(
-  i32: Int32Array,
-  schema: number,
-  view: DataView,
-  start: number,
-  end: number,
-): number {
+function chainOf(i32: Int32Array, schema: number, hash: number): number {
   const count = i32[schema] & COUNT_MASK;
-  return schema + SLOTS + count + ((hashOfName(view, start, end) >>> 16) * count >>> 16);
+  return schema + SLOTS + count + ((hash >>> 16) * count >>> 16);
 }
 
 export function startsWith(i32: Int32Array, schema: number, names: NameList): boolean {
@@ -97,28 +103,28 @@ export function startsWith(i32: Int32Array, schema: number, names: NameList): bo
   return difference === 0;
 }
 
-/** Appends one of a schema's names to a list. `view` covers the same memory as `i32`. */
+/** Appends one of a schema's names to a list, like `add()`. `view` covers the same memory as `i32`. */
 export function copyName(
   i32: Int32Array,
   view: DataView,
   schema: number,
   index: number,
   names: NameList,
-): void {
+): boolean {
   const start = nameWordOf(i32, schema, index) * 4;
-  names.add(view, start, start + nameBytesOf(i32, schema, index));
+  return names.add(view, start, start + nameBytesOf(i32, schema, index));
 }
 
 /** Writes a schema into zeroed memory. Returns false if a name is repeated. */
 export function writeSchema(i32: Int32Array, schema: number, names: NameList): boolean {
-  const { count, view, offsets, lengths } = names;
+  const { count, view, offsets, lengths, nameHashes } = names;
   i32[schema] = count;
   i32.set(names.words.subarray(0, names.wordCount), nameWordOf(i32, schema, 0));
   for (let i = 0; i < count; i++) {
     const start = offsets[i] * 4;
     const end = start + lengths[i];
-    if (indexOfName(i32, schema, view, start, end) >= 0) return false;
-    const chain = chainOf(i32, schema, view, start, end);
+    if (indexOfHashedName(i32, schema, nameHashes[i], view, start, end) >= 0) return false;
+    const chain = chainOf(i32, schema, nameHashes[i]);
     i32[schema + SLOTS + i] = offsets[i] | lengths[i] << LENGTH_SHIFT | i32[chain] << NEXT_SHIFT;
     i32[chain] = i + 1;
   }

@@ -6,6 +6,7 @@
 //   state        the lock, the switches and the totals
 //   buckets      the heads of the chains of schemas, by the hash of their names
 //   successors   by the hash of a list: a longer schema that rows with those names have moved on to
+//   leaders      by the hash of a name, or of a set of names: a schema that has them, for other lists
 //   sightings    see `sightings.ts`
 //   tree         see `buddy_allocator.ts`
 //
@@ -32,7 +33,7 @@ const FREED_COUNT = 3;
 const IS_ON = 32;
 const ALLOWS_TRAILERS = 33;
 const STATE_WORDS = 64;
-/** The entries in each of the three hash tables. They also keep a torn read within the buffer. */
+/** The entries in each of the four hash tables. They also keep a torn read within the buffer. */
 const ENTRIES = 65_536;
 
 // The table's words in a schema.
@@ -48,8 +49,8 @@ const ROW_COUNTS = 5;
 const ROW_COUNTS_MIN = 16;
 /** Only lists that are made to collide reach this. */
 const CHAIN_MAX = 32;
-/** A successor's entry is a tag of the list's hash, and below that the schema's first unit. */
-const SUCCESSOR_UNIT_MASK = 0xfffff;
+/** The entry of a successor or leader is a tag of the hash, and below that the schema's first unit. */
+const ENTRY_UNIT_MASK = 0xfffff;
 /** Free blocks of 64 KiB return to the system, except in the first mebibyte, which is reused soon. */
 const RELEASED_ORDER = 9;
 const KEPT_UNITS = 2 ** 20 / UNIT_BYTES;
@@ -62,7 +63,7 @@ export interface SchemaMemory {
 
 /** Returns the address space of a table. */
 export function schemaTableBytes(capacityBytes: number): number {
-  const bytes = capacityBytes + (STATE_WORDS + 3 * ENTRIES) * 4 + capacityBytes / UNIT_BYTES * 2;
+  const bytes = capacityBytes + (STATE_WORDS + 4 * ENTRIES) * 4 + capacityBytes / UNIT_BYTES * 2;
   return capacityBytes > UNIT_BYTES ? Math.max(bytes, MAPPED_BYTES_MIN) : bytes;
 }
 
@@ -75,8 +76,21 @@ export function createSchemaMemory(bytes: number): SchemaMemory {
 }
 
 function allocatorOf({ buffer, capacityBytes }: SchemaMemory): BuddyAllocator {
-  const start = capacityBytes + (STATE_WORDS + 3 * ENTRIES) * 4;
+  const start = capacityBytes + (STATE_WORDS + 4 * ENTRIES) * 4;
   return new BuddyAllocator(new Uint8Array(buffer, start, capacityBytes / UNIT_BYTES * 2));
+}
+
+function schemaIn(table: Int32Array, hash: number): number {
+  const entry = table[hash & ENTRIES - 1];
+  return ((entry ^ hash) & ~ENTRY_UNIT_MASK) === 0 ? (entry & ENTRY_UNIT_MASK) << UNIT_SHIFT : 0;
+}
+
+function enter(table: Int32Array, hash: number, schema: number): void {
+  table[hash & ENTRIES - 1] = hash & ~ENTRY_UNIT_MASK | schema >> UNIT_SHIFT;
+}
+
+function remove(table: Int32Array, hash: number, schema: number): void {
+  if (schemaIn(table, hash) === schema) table[hash & ENTRIES - 1] = 0;
 }
 
 /** A method that takes a shard's number requires that shard's write lock. */
@@ -90,6 +104,7 @@ export class SchemaTable {
   readonly #state: Int32Array;
   readonly #buckets: Int32Array;
   readonly #successors: Int32Array;
+  readonly #leaders: Int32Array;
   readonly #blocks: BuddyAllocator;
   readonly #lock: SharedLock;
   readonly #freedNames = new NameList();
@@ -106,6 +121,7 @@ export class SchemaTable {
     this.#buckets = hashTable(0);
     this.#successors = hashTable(1);
     this.sightings = hashTable(2);
+    this.#leaders = hashTable(3);
     this.#blocks = allocatorOf(memory);
     this.#lock = new SharedLock(this.#state, LOCK);
   }
@@ -148,6 +164,10 @@ export class SchemaTable {
     return UNIT_BYTES << this.#orderFor(names);
   }
 
+  bytesOf(schema: number): number {
+    return UNIT_BYTES << this.i32[schema + ORDER];
+  }
+
   /** Returns each row's share of a schema's memory. Other shards may be changing it. */
   bytesPerRow(schema: number): number {
     const { i32 } = this;
@@ -155,19 +175,39 @@ export class SchemaTable {
     for (let shard = 0; shard < this.shardCount; shard++) {
       rowCount += i32[i32[schema + ROW_COUNTS] + shard];
     }
-    return (UNIT_BYTES << i32[schema + ORDER]) / rowCount;
+    return this.bytesOf(schema) / rowCount;
   }
 
   /** Returns a schema that starts with the names, and counts a row of it. Returns 0 if there is none. */
   acquire(shard: number, names: NameList, mayCreate: boolean): number {
     const { hash } = names;
-    const isUnknown = this.#buckets[hash & ENTRIES - 1] === 0 && this.#successorOf(hash) === 0;
+    const isUnknown = this.#buckets[hash & ENTRIES - 1] === 0 &&
+      schemaIn(this.#successors, hash) === 0;
     if (isUnknown && !mayCreate) return 0;
     this.#lock.lock();
     const schema = this.#find(names, mayCreate);
     if (schema !== 0) this.#addRow(shard, schema);
     this.#lock.unlock();
     return schema;
+  }
+
+  /** Like `acquire()`, for a schema that probably has the name, or the set of names, with this hash. */
+  acquireLeader(shard: number, hash: number): number {
+    if (schemaIn(this.#leaders, hash) === 0) return 0;
+    this.#lock.lock();
+    const schema = schemaIn(this.#leaders, hash);
+    if (schema !== 0) this.#addRow(shard, schema);
+    this.#lock.unlock();
+    return schema;
+  }
+
+  /** Makes an acquired schema the leader of its names, if it has exactly these. */
+  lead(schema: number, names: NameList): void {
+    if (nameCountOf(this.i32, schema) !== names.count) return;
+    this.#lock.lock();
+    enter(this.#leaders, names.setHash, schema);
+    for (let i = 0; i < names.count; i++) enter(this.#leaders, names.nameHashes[i], schema);
+    this.#lock.unlock();
   }
 
   /** Counts a further row of a schema. The caller has locked a shard that has one. */
@@ -226,20 +266,10 @@ export class SchemaTable {
    * schema from their start, instead of one for each step by which they are built.
    */
   noteGrowth({ hashes }: NameList, count: number, schema: number): void {
-    if (this.#successorOf(hashes[count]) === schema) return;
+    if (schemaIn(this.#successors, hashes[count]) === schema) return;
     this.#lock.lock();
-    for (let i = 1; i <= count; i++) {
-      this.#successors[hashes[i] & ENTRIES - 1] = hashes[i] & ~SUCCESSOR_UNIT_MASK |
-        schema >> UNIT_SHIFT;
-    }
+    for (let i = 1; i <= count; i++) enter(this.#successors, hashes[i], schema);
     this.#lock.unlock();
-  }
-
-  #successorOf(hash: number): number {
-    const entry = this.#successors[hash & ENTRIES - 1];
-    return ((entry ^ hash) & ~SUCCESSOR_UNIT_MASK) === 0
-      ? (entry & SUCCESSOR_UNIT_MASK) << UNIT_SHIFT
-      : 0;
   }
 
   #find(names: NameList, mayCreate: boolean): number {
@@ -254,7 +284,7 @@ export class SchemaTable {
       if (i32[schema + HASH] === hash && startsWith(i32, schema, names)) return schema;
       chainLength++;
     }
-    const successor = this.#successorOf(hash);
+    const successor = schemaIn(this.#successors, hash);
     if (successor !== 0 && startsWith(i32, successor, names)) return successor;
     return mayCreate && chainLength < CHAIN_MAX ? this.#create(names) : 0;
   }
@@ -275,6 +305,12 @@ export class SchemaTable {
     i32[schema + ORDER] = order;
     i32[schema + ROW_COUNTS] = end - this.shardCount;
     this.#buckets[names.hash & ENTRIES - 1] = schema;
+    for (let i = 0; i < names.count; i++) {
+      const leader = schemaIn(this.#leaders, names.nameHashes[i]);
+      if (leader === 0 || nameCountOf(i32, leader) < names.count) {
+        enter(this.#leaders, names.nameHashes[i], schema);
+      }
+    }
     this.#charge(order, 1);
     return schema;
   }
@@ -311,8 +347,10 @@ export class SchemaTable {
     names.clear();
     for (let index = 0; index < nameCountOf(i32, schema); index++) {
       copyName(i32, this.view, schema, index, names);
-      if (this.#successorOf(names.hash) === schema) this.#successors[names.hash & ENTRIES - 1] = 0;
+      remove(this.#successors, names.hash, schema);
+      remove(this.#leaders, names.nameHashes[index], schema);
     }
+    remove(this.#leaders, names.setHash, schema);
   }
 
   /** Ignores the limit, because a full cache must still learn the schemas that save it memory. */

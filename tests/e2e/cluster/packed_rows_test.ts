@@ -12,6 +12,7 @@ import {
   wholeRow,
   writeRows,
 } from "../../support/data/feature_rows.ts";
+import { HISTORIES } from "../../support/data/row_histories.ts";
 import { needs, needsAll } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { ask, NodeGroup, untilReply, WAIT_MS } from "../../support/servers/node_group.ts";
@@ -85,48 +86,53 @@ Deno.test("an upgraded cluster packs its rows at level 4, on every node", {
   await expectFit(await group.add(...flags), fullCount);
 });
 
-Deno.test("an upgraded cluster packs rows with field TTLs only at level 5, on every node", {
-  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_9_0)),
-}, async () => {
-  await using group = await NodeGroup.start();
-  const flags = [...FLAGS, "--maxmemory-policy", "noeviction"];
-  const names = featureNames().slice(5, 15);
-  const write: RowWriter = (n) => [...wholeRow(n), expireFields(n, names, 3600)];
-  group.mainPath = extractCommit(RELEASE_0_9_0, group.nats.directory);
-  const old = await group.primary([await group.add(...flags)]);
-  await fill(old, 0, 5000, write);
-  group.mainPath = null;
-  const primary = await group.add(...flags);
-  await expectFit(primary, 5000);
-  await group.stop(old);
-  await group.primary([primary]);
-  const replica = await group.add(...flags);
-  await fill(primary, 5000, 10_000, write);
-  assert.equal(await ask(primary, "SAVE"), "+OK");
-  await expectFit(replica, 10_000);
-  for (const node of group.nodes) assert.equal(await info(node, "packed_hashes"), 0);
+Deno.test(
+  "an upgraded cluster packs rows with field TTLs or their own order only at level 5, on every node",
+  {
+    ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_9_0)),
+  },
+  async () => {
+    await using group = await NodeGroup.start();
+    const flags = [...FLAGS, "--maxmemory-policy", "noeviction"];
+    const names = featureNames().slice(5, 15);
+    const write: RowWriter = (n) =>
+      n % 2 === 0 ? HISTORIES["random order"](n) : [...wholeRow(n), expireFields(n, names, 3600)];
+    group.mainPath = extractCommit(RELEASE_0_9_0, group.nats.directory);
+    const old = await group.primary([await group.add(...flags)]);
+    await fill(old, 0, 5000, write);
+    group.mainPath = null;
+    const primary = await group.add(...flags);
+    await expectFit(primary, 5000);
+    await group.stop(old);
+    await group.primary([primary]);
+    const replica = await group.add(...flags);
+    await fill(primary, 5000, 10_000, write);
+    assert.equal(await ask(primary, "SAVE"), "+OK");
+    await expectFit(replica, 10_000);
+    for (const node of group.nodes) assert.equal(await info(node, "packed_hashes"), 0);
 
-  assert.equal(await ask(primary, "CLUSTER", "SETFORMAT", "5"), "+OK");
-  for (const node of group.nodes) {
-    await until("packed rows", async () => await info(node, "packed_hashes") === 10_000);
-  }
-  await fill(primary, 10_000, 45_000, write);
-  // This node loads the snapshot of level 4, and finds the new level in the log.
-  await group.kill(replica);
-  await expectFit(await group.add(...flags), 45_000);
-  assert.equal(await ask(primary, "SAVE"), "+OK");
-  await expectFit(await group.add(...flags), 45_000);
-  await group.kill(primary);
-  const [ttl] = await ask(
-    await group.primary(),
-    "HTTL",
-    rowKey(5),
-    "FIELDS",
-    "1",
-    names[0],
-  ) as number[];
-  assert.ok(ttl > 3000 && ttl <= 3600, `${ttl} s`);
-});
+    assert.equal(await ask(primary, "CLUSTER", "SETFORMAT", "5"), "+OK");
+    for (const node of group.nodes) {
+      await until("packed rows", async () => await info(node, "packed_hashes") === 10_000);
+    }
+    await fill(primary, 10_000, 45_000, write);
+    // This node loads the snapshot of level 4, and finds the new level in the log.
+    await group.kill(replica);
+    await expectFit(await group.add(...flags), 45_000);
+    assert.equal(await ask(primary, "SAVE"), "+OK");
+    await expectFit(await group.add(...flags), 45_000);
+    await group.kill(primary);
+    const [ttl] = await ask(
+      await group.primary(),
+      "HTTL",
+      rowKey(5),
+      "FIELDS",
+      "1",
+      names[0],
+    ) as number[];
+    assert.ok(ttl > 3000 && ttl <= 3600, `${ttl} s`);
+  },
+);
 
 Deno.test("rows that have lost different fields fit in a replica, a backup and a new group", {
   ...needs("nats-server"),
@@ -151,4 +157,41 @@ Deno.test("rows that have lost different fields fit in a replica, a backup and a
   await untilReply(primary, /^\+OK/, "CLUSTER", "GIVE", "2", "0-16383");
   await untilReply(pair[0], /group,2,slots,0-16383/, "CLUSTER", "GROUPS");
   for (const node of pair) await expectFit(node, count);
+});
+
+Deno.test("full tables of any history fit in a new replica and a new group, also from 0.9.0", {
+  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_9_0)),
+}, async () => {
+  const histories = Object.values(HISTORIES);
+  const flags = [...FLAGS, "--maxmemory-policy", "noeviction"];
+  const expectNoLarger = async (node: RunningServer, keyCount: unknown): Promise<void> => {
+    await expectFit(node, keyCount);
+    await until(
+      "a dense node",
+      async () => await info(node, "used_memory") < LIMIT_BYTES * 1.01,
+    );
+  };
+  for (const isUpgrade of [true, false]) {
+    await using group = await NodeGroup.start();
+    if (isUpgrade) group.mainPath = extractCommit(RELEASE_0_9_0, group.nats.directory);
+    const primary = await group.primary([await group.add(...flags)]);
+    const write: RowWriter = isUpgrade
+      ? HISTORIES["four jobs and deletions"]
+      : (n) => histories[n % histories.length](n);
+    for (let n = 0; await info(primary, "used_memory") < LIMIT_BYTES * 0.98; n += 400) {
+      await fill(primary, n, n + 400, write);
+    }
+    const keyCount = await ask(primary, "DBSIZE") as number;
+    assert.ok(keyCount > 50_000, `${keyCount} rows`);
+    assert.equal(await ask(primary, "SAVE"), "+OK");
+    group.mainPath = null;
+    const replica = await group.add(...flags);
+    await expectNoLarger(replica, keyCount);
+    await group.stop(replica);
+
+    const pair = await group.addPair(...flags, "--cluster-group", "2");
+    await untilReply(primary, /^\+OK/, "CLUSTER", "GIVE", "2", "0-16383");
+    await untilReply(pair[0], /group,2,slots,0-16383/, "CLUSTER", "GROUPS");
+    for (const node of pair) await expectNoLarger(node, keyCount);
+  }
 });

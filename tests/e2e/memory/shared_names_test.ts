@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import {
+  expireFields,
   featureName,
+  featureNames,
   featurePairs,
   rowKey,
   type RowWriter,
@@ -11,10 +13,13 @@ import {
   wholeRow,
   writeRows,
 } from "../../support/data/feature_rows.ts";
+import { HISTORIES, setFields } from "../../support/data/row_histories.ts";
+import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
 
+const RELEASE_0_9_0 = "c6f425b";
 const LIMIT_BYTES = 16 * 2 ** 20;
 const TABLES: Record<string, [policy: string, write: RowWriter]> = {
   "thousands of schemas": ["allkeys-lru", (n) => wholeRow(n, Math.floor(n / 20))],
@@ -23,6 +28,8 @@ const TABLES: Record<string, [policy: string, write: RowWriter]> = {
     "allkeys-lru",
     (n) => [...wholeRow(n, n >> 8), ["HDEL", rowKey(n), featureName(n >> 8, n % 30)]],
   ],
+  "random order": ["allkeys-lru", HISTORIES["random order"]],
+  "jobs with their own TTLs": ["allkeys-lru", HISTORIES["three jobs with their own TTLs"]],
   "a mixture, without eviction": ["noeviction", (n) => n % 2 ? thinnedRow(n) : wholeRow(n, n >> 6)],
 };
 
@@ -56,6 +63,30 @@ for (const [name, [policy, write]] of Object.entries(TABLES)) {
       }
       await server.stop();
     }
+  });
+}
+
+for (const history of ["four jobs", "four jobs and deletions"] as const) {
+  Deno.test(`a full snapshot of 0.9.0 fits: ${history}`, needsCommit(RELEASE_0_9_0), async () => {
+    using data = new DataDirectory();
+    using source = new DataDirectory();
+    const flags = [...data.flags("interval"), "--maxmemory", `${LIMIT_BYTES}`];
+    const mainPath = extractCommit(RELEASE_0_9_0, source.path);
+    await using old = await startServer({ workers: 1, flags, mainPath });
+    using writer = await connect(old.port, { timeoutMs: 60_000 });
+    await writer.command("CONFIG", "SET", "auto-aof-rewrite-percentage", "0");
+    await writeRows(writer, 75_000, HISTORIES[history]);
+    assert.ok(await infoNumber(writer, "evicted_keys") > 0);
+    await writer.command("CONFIG", "SET", "maxmemory-policy", "noeviction");
+    const keyCount = await writer.command("DBSIZE") as number;
+    await writer.command("SAVE");
+    await old.stop();
+
+    await using server = await startServer({ workers: 1, flags });
+    using client = await connect(server.port, { timeoutMs: 60_000 });
+    await writeRows(client, 50, (n) => [...wholeRow(-1 - n), ["DEL", rowKey(-1 - n)]]);
+    assert.ok(await infoNumber(client, "used_memory") < LIMIT_BYTES * 1.005);
+    assert.ok(await client.command("DBSIZE") as number > keyCount * 0.99);
   });
 }
 
@@ -99,4 +130,44 @@ Deno.test("readers see whole rows while other workers free and reuse their schem
   assert.equal(await infoNumber(first, "packed_hashes"), 4);
   await first.command("FLUSHALL");
   assert.equal(await infoNumber(first, "hash_schemas"), 0);
+});
+
+Deno.test("readers see each row whole while other workers change its order and its TTLs", async () => {
+  await using server = await startServer({ workers: 4 });
+  using stack = new DisposableStack();
+  const open = async () => stack.use(await connect(server.port, { timeoutMs: 60_000 }));
+  const [writer, ...readers] = await Promise.all(Array.from({ length: 4 }, open));
+  const names = featureNames();
+  await writeRows(writer, 100, (n) => [setFields(n, names)]);
+  const rotate: RowWriter = (n) => {
+    const name = names[n % names.length];
+    const write = [
+      ["HDEL", rowKey(99), name],
+      setFields(99, [name]),
+      expireFields(99, [name], 1000 + n % 7),
+    ];
+    return [["MULTI"], ...write, ["EXEC"]];
+  };
+  let isWriting = true;
+  const starts = new Set<number>();
+  const reading = readers.map(async (client) => {
+    while (isWriting) {
+      for (const reply of await client.pipeline(Array(40).fill(["HGETALL", rowKey(99)]))) {
+        const row = plain(reply) as string[];
+        const start = names.indexOf(row[0]);
+        assert.deepEqual(
+          row,
+          setFields(99, [...names.slice(start), ...names.slice(0, start)]).slice(2),
+        );
+        starts.add(start);
+      }
+    }
+  });
+  const packedCount = await infoNumber(writer, "packed_hashes");
+  const writing = writeRows(writer, 20_000, rotate).finally(() => {
+    isWriting = false;
+  });
+  await Promise.all([writing, ...reading]);
+  assert.ok(starts.size > 1);
+  assert.equal(await infoNumber(writer, "packed_hashes"), packedCount);
 });

@@ -8,6 +8,9 @@ import type { Shard, Store } from "../../../src/store/store.ts";
 const rowCounts = new Map<number, number[]>();
 const savedBytes: number[] = [];
 
+/** The rows that stored an order in the last check. */
+export const rowCensus = { orderCount: 0 };
+
 export function isPackedRow({ i32 }: Shard, ref: number, valueStart: number): boolean {
   const isSmallHash = (i32[ref * 2] & (L.TYPE_MASK | L.FLAG_PARTS)) === L.TYPE_HASH;
   return isSmallHash && (i32[valueStart / 4 + 1] & 1 << 23) !== 0;
@@ -15,6 +18,7 @@ export function isPackedRow({ i32 }: Shard, ref: number, valueStart: number): bo
 
 export function beginRowChecks(): void {
   rowCounts.clear();
+  rowCensus.orderCount = 0;
   savedBytes.length = 0;
 }
 
@@ -43,6 +47,27 @@ function checkTimes({ view, u8 }: Shard, end: number, lengths: number[]): [numbe
   return [end - start, times];
 }
 
+/** Checks the order that ends at byte `end`, and returns its size. */
+function checkOrder({ view }: Shard, end: number, lengths: number[]): number {
+  const step = lengths.length > 254 ? 2 : 1;
+  const read = (at: number): number => step === 1 ? view.getUint8(at) : view.getUint16(at, true);
+  const start = end - step * (read(end - step) + 1);
+  const present = [...lengths.keys()].filter((index) => lengths[index] !== 255);
+  const order: number[] = [];
+  for (let at = start; at < end - step; at += step) {
+    if (read(at) < 256 ** step - 1) order.push(read(at));
+    else {
+      at += step;
+      const next = present.indexOf(order.at(-1)!) + 1;
+      order.push(...present.slice(next, next + read(at)));
+    }
+  }
+  assert.deepEqual(order.toSorted((a, b) => a - b), present, "its order has each field once");
+  assert.notDeepEqual(order, present, "its order is needed");
+  rowCensus.orderCount++;
+  return end - start;
+}
+
 /** Returns the number of fields, and their earliest expiry time or 0. */
 export function checkRow(
   shard: Shard,
@@ -58,7 +83,8 @@ export function checkRow(
   const end = start + shard.i32[ref * 2 + 1];
   const [timeBytes, times] = (u8[start + 6] & 4) === 0 ? [0, []] : checkTimes(shard, end, lengths);
   const valuesEnd = present.reduce((a, b) => a + b, start + 8 + width);
-  assert.equal(end, valuesEnd + timeBytes, "its size");
+  const orderBytes = (u8[start + 6] & 8) === 0 ? 0 : checkOrder(shard, end - timeBytes, lengths);
+  assert.equal(end, valuesEnd + orderBytes + timeBytes, "its size");
   savedBytes[number] = (savedBytes[number] ?? 0) + 12 * times.length;
   assert.ok(width > 0 && width <= schemas.i32[schema] && lengths.at(-1) !== 255, "its width");
   for (const slot of schemas.i32.subarray(schema + 6, schema + 6 + width)) {

@@ -6,6 +6,7 @@ import { Buffer } from "node:buffer";
 import { countListener } from "../../../../src/store/interests.ts";
 import { PackingSchedule, type Store } from "../../../../src/store/store.ts";
 import { plain } from "../../../support/clients/reply_parser.ts";
+import { shuffled } from "../../../support/data/row_histories.ts";
 import { encodeCommands, EngineClient } from "../../../support/engine/engine_client.ts";
 import { ReplayedPath } from "../../../support/engine/replayed_path.ts";
 import { SEED } from "../../../support/seed.ts";
@@ -40,6 +41,13 @@ function randomCommands(seed: number): () => string[][] {
     return pick<() => string[][]>([
       fresh,
       fresh,
+      () => [["DEL", key], ["HSET", key, ...pairs(shuffled(all, below).slice(below(3)))]],
+      () => [["DEL", key], [
+        "HSET",
+        key,
+        ...pairs([...all.slice(cut), ...some, ...all.slice(0, cut)]),
+      ]],
+      () => [["HDEL", key, ...some], ["HSET", key, ...pairs([name(), ...some])]],
       () => [["DEL", key], ...all.slice(0, 12).map((each) => ["HSET", key, each, value()])],
       () => [
         ["UNLINK", key],

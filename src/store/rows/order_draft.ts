@@ -1,0 +1,115 @@
+// The order of a packed row's fields while a write changes it. It is used like `time_draft.ts`.
+import { copyExactly } from "../../bytes/short_copy.ts";
+import type { Shard } from "../shard.ts";
+import { NAMES_MAX } from "./name_list.ts";
+import { FLAG_ORDER } from "./packed_row.ts";
+import { elementBytesFor, orderBytesOf, readOrder, RUN } from "./row_order.ts";
+import { endOf } from "./row_times.ts";
+
+/** A shorter run is no smaller than its positions. */
+const RUN_MIN = 3;
+
+export class OrderDraft {
+  count = 0;
+  /** The fields' positions in insertion order. `plan()` drops any repetition of one. */
+  readonly positions: Uint16Array = new Uint16Array(2 * NAMES_MAX);
+  /** Set by `plan()`: the row's width, a hash of the positions, and the size of their encoding. */
+  width = 0;
+  hash = 0;
+  bytes = 0;
+  /** The positions that have a field hold `#stamp`. */
+  readonly #stamps = new Float64Array(NAMES_MAX);
+  #stamp = 0;
+  readonly #encoded = new DataView(new ArrayBuffer(2 * NAMES_MAX + 4));
+
+  load(shard: Shard, ref: number, base: number): void {
+    this.count = readOrder(shard, ref, base, this.positions);
+  }
+
+  add(index: number): void {
+    this.positions[this.count] = index;
+    this.count++;
+  }
+
+  remove(index: number): void {
+    const { positions } = this;
+    let kept = 0;
+    for (let i = 0; i < this.count; i++) {
+      positions[kept] = positions[i];
+      if (positions[i] !== index) kept++;
+    }
+    this.count = kept;
+  }
+
+  /** Encodes the order, and returns its size. That is 0 if the schema has the same order. */
+  plan(): number {
+    const { positions } = this;
+    const stamps = this.#stamps;
+    const stamp = this.#stamp + 1;
+    let count = 0;
+    let width = 0;
+    let hash = 0;
+    let isAscending = true;
+    for (let i = 0; i < this.count; i++) {
+      const index = positions[i];
+      if (stamps[index] === stamp) continue;
+      stamps[index] = stamp;
+      positions[count] = index;
+      count++;
+      hash = Math.imul(hash, 1021) + index + 1 | 0;
+      if (index < width) isAscending = false;
+      else width = index + 1;
+    }
+    this.#stamp = stamp;
+    this.count = count;
+    this.width = width;
+    this.hash = hash;
+    this.bytes = isAscending ? 0 : this.#encode();
+    return this.bytes;
+  }
+
+  /** Appends the planned order to a row that has no trailer, and has space for it. */
+  append(shard: Shard, ref: number, base: number): void {
+    if (this.bytes === 0) return;
+    const { i32, view } = shard;
+    copyExactly(this.#encoded, 0, this.bytes, view, endOf(i32, ref, base));
+    i32[ref * 2 + 1] += this.bytes;
+    i32[base + 1] |= FLAG_ORDER;
+  }
+
+  /** In a narrow row, each element overwrites the high byte of the one before. */
+  #encode(): number {
+    const { positions, count } = this;
+    const encoded = this.#encoded;
+    const step = elementBytesFor(this.width);
+    let at = 0;
+    for (let first = 0; first < count;) {
+      let end = first + 1;
+      while (end < count && this.#isNext(positions[end - 1], positions[end])) end++;
+      encoded.setUint16(at, positions[first], true);
+      at += step;
+      if (end - first < RUN_MIN) first++;
+      else {
+        encoded.setUint16(at, RUN, true);
+        encoded.setUint16(at + step, end - first - 1, true);
+        at += 2 * step;
+        first = end;
+      }
+    }
+    encoded.setUint16(at, at >> step - 1, true);
+    return at + step;
+  }
+
+  /** Returns whether `index` is the row's next field after `previous` in the schema. */
+  #isNext(previous: number, index: number): boolean {
+    let next = previous + 1;
+    while (next < index && this.#stamps[next] !== this.#stamp) next++;
+    return next === index;
+  }
+}
+
+/** Removes the order from the end of a row that has no times. */
+export function cutOrder(shard: Shard, ref: number, base: number): void {
+  shard.i32[ref * 2 + 1] -= orderBytesOf(shard, ref, base);
+  shard.i32[base + 1] &= ~FLAG_ORDER;
+}

@@ -1,0 +1,199 @@
+// suite: long
+// Rows that use another list's schema: their memory, their order, and when they get their own.
+import assert from "node:assert/strict";
+import { PackingSchedule, type Store } from "../../../../src/store/store.ts";
+import { plain } from "../../../support/clients/reply_parser.ts";
+import {
+  featureNames,
+  rowKey,
+  type RowWriter,
+  writeRows,
+} from "../../../support/data/feature_rows.ts";
+import { HISTORIES, randomRows, setFields, shuffled } from "../../../support/data/row_histories.ts";
+import { type RowTable, startTable } from "../../../support/engine/row_table.ts";
+import { rowCensus } from "../../../support/store/row_invariants.ts";
+import { checkInvariants } from "../../../support/store/store_invariants.ts";
+
+const ROWS = 4000;
+const NAMES = featureNames();
+/** A uniform row takes 230 bytes, and one with its names about 950. */
+const HOSTED_BYTES_MAX = 300;
+
+async function readRows({ client }: RowTable, count: number): Promise<string[][]> {
+  const reads = Array.from({ length: count }, (_, n) => ["HGETALL", rowKey(n)]);
+  return (await client.pipeline(reads)).map(plain) as string[][];
+}
+
+function runPass(store: Store): void {
+  const schedule = new PackingSchedule(store);
+  schedule.begin();
+  while (schedule.shard !== null) schedule.step();
+}
+
+function orderCount(store: Store): number {
+  checkInvariants(store);
+  return rowCensus.orderCount;
+}
+
+Deno.test("rows are dense whatever their history, and keep their order", async () => {
+  const singly = randomRows((n, below) =>
+    shuffled(NAMES, below).map((name) => setFields(n, [name]))
+  );
+  for (const [history, write] of Object.entries({ ...HISTORIES, singly })) {
+    const [on, off] = [startTable(), startTable()];
+    const count = history === "singly" ? 2 * ROWS : ROWS;
+    off.store.sharesNames = false;
+    await writeRows(on.client, count, write);
+    await writeRows(off.client, ROWS / 4, write);
+    on.expectDense(history, HOSTED_BYTES_MAX);
+    assert.deepEqual(await readRows(on, ROWS / 4), await readRows(off, ROWS / 4), history);
+  }
+});
+
+Deno.test("without trailers no row stores an order, and a pass packs all once they may", async () => {
+  for (
+    const history of [
+      "random order",
+      "optional fields in random order",
+      "nulls that are set again",
+    ] as const
+  ) {
+    const table = startTable();
+    const { store } = table;
+    store.allowsRowTrailers = false;
+    await writeRows(table.client, ROWS / 2, HISTORIES[history]);
+    const before = await readRows(table, ROWS / 2);
+    runPass(store);
+    assert.equal(orderCount(store), 0);
+    store.allowsRowTrailers = true;
+    runPass(store);
+    assert.equal(store.totals().packedRows, ROWS / 2, history);
+    assert.deepEqual(await readRows(table, ROWS / 2), before);
+  }
+});
+
+Deno.test("an order that many rows share gets its own schema", async () => {
+  const ways: Record<string, RowWriter> = {
+    reversed: (n) => [setFields(n, NAMES.toReversed())],
+    "set again": (
+      n,
+    ) => [setFields(n, NAMES), ["HDEL", rowKey(n), NAMES[3]], setFields(n, [NAMES[3]])],
+    "in two parts": (n) => [setFields(n, NAMES.slice(10)), setFields(n, NAMES.slice(0, 10))],
+  };
+  for (const [way, write] of Object.entries(ways)) {
+    const { client, store } = startTable();
+    await writeRows(client, 100);
+    await writeRows(client, 110, write, 100);
+    assert.deepEqual([orderCount(store), store.totals().schemas], [10, 1], way);
+    await writeRows(client, 700, write, 110);
+    const count = orderCount(store);
+    await writeRows(client, 1000, write, 700);
+    assert.equal(orderCount(store), count, way);
+  }
+});
+
+Deno.test("after loading, a pass leaves the rows of several jobs as dense as without trailers", async () => {
+  for (const history of ["four jobs", "four jobs and deletions"] as const) {
+    const [source, loaded] = [startTable(), startTable()];
+    source.store.allowsRowTrailers = false;
+    await writeRows(source.client, 3 * ROWS, HISTORIES[history]);
+    runPass(source.store);
+    const rows = await readRows(source, 3 * ROWS);
+    await writeRows(loaded.client, 3 * ROWS, (n) => [["HSET", rowKey(n), ...rows[n]]]);
+    assert.ok(loaded.rowBytes() > source.rowBytes() * 1.01, history);
+    assert.ok(
+      new PackingSchedule(loaded.store).packIfDue(loaded.store.account.usedBytes - 1, true),
+    );
+    loaded.expectDense(history, source.rowBytes() * 1.005);
+    assert.deepEqual(await readRows(loaded, 3 * ROWS), rows);
+  }
+});
+
+Deno.test("rows with optional fields stay packed when their table gains fields", async () => {
+  const { client, store } = startTable();
+  await writeRows(client, ROWS, HISTORIES["optional fields"]);
+  const { packedRows } = store.totals();
+  for (let i = 0; i < 4; i++) await writeRows(client, ROWS, (n) => [setFields(n, [`new_${i}`])]);
+  assert.ok(store.totals().packedRows > packedRows - ROWS / 40);
+  checkInvariants(store);
+});
+
+Deno.test("a table that keeps replacing its fields forgets the old names", async () => {
+  const { client, store, expectDense } = startTable();
+  const name = (i: number): string => `${i}`.padEnd(200, "_");
+  await writeRows(client, 300, (n) => [setFields(n, NAMES.map((_, i) => name(i)))]);
+  for (let i = 0; i < 60; i++) {
+    await writeRows(
+      client,
+      300,
+      (n) => [["HDEL", rowKey(n), name(i)], setFields(n, [name(30 + i)])],
+    );
+  }
+  runPass(store);
+  expectDense("long names", 400);
+});
+
+Deno.test("tables in random order that share most names get a schema each", async () => {
+  const { client, expectDense } = startTable();
+  const write = randomRows((n, below) => {
+    const own = featureNames(1 + Math.floor(n / 1000)).slice(20);
+    return [setFields(n, shuffled([...NAMES.slice(0, 20), ...own], below))];
+  });
+  await writeRows(client, 12_000, write);
+  expectDense("twelve tables", HOSTED_BYTES_MAX);
+});
+
+Deno.test("names that are data create no schema, in any order and beside a table", async () => {
+  const ways: Record<string, RowWriter> = {
+    "one unique name": randomRows((
+      n,
+      below,
+    ) => [setFields(n, shuffled([...NAMES, `item_${n}`], below))]),
+    "ten of 300 items": randomRows((
+      n,
+      below,
+    ) => [setFields(n, NAMES.slice(20).map(() => `item_${below(300)}`))]),
+  };
+  for (const [way, write] of Object.entries(ways)) {
+    for (const tableRows of [0, 100]) {
+      const { client, store } = startTable();
+      await writeRows(client, tableRows);
+      const { schemas, packedRows } = store.totals();
+      await writeRows(client, ROWS, write, tableRows);
+      assert.deepEqual(
+        [store.totals().schemas, store.totals().packedRows],
+        [schemas, packedRows],
+        way,
+      );
+    }
+  }
+});
+
+Deno.test("a wide row keeps its order while it narrows, widens and unpacks", async () => {
+  const names = Array.from({ length: 400 }, (_, i) => `f${i}`);
+  const [on, off] = [startTable(), startTable()];
+  off.store.sharesNames = false;
+  const steps: RowWriter[] = [
+    (n) => [setFields(n, names)],
+    randomRows((
+      n,
+      below,
+    ) => [
+      ["DEL", rowKey(n + 1)],
+      setFields(n + 1, [...names.slice(100), ...shuffled(names.slice(0, 100), below)]),
+    ]),
+    (n) => [["HDEL", rowKey(n), ...names.slice(255)]],
+    (n) => [["HDEL", rowKey(n), "f254", "f150"]],
+    (n) => [setFields(n, ["f399", "f150", "f399", "f254"])],
+    (n) => [["HSET", rowKey(n), "f1", "v".repeat(255)]],
+  ];
+  const counts: number[] = [];
+  for (const step of steps) {
+    for (const { client } of [on, off]) {
+      await writeRows(client, counts.length === 0 ? 100 : 20, step);
+    }
+    assert.deepEqual(await readRows(on, 21), await readRows(off, 21));
+    counts.push(orderCount(on.store));
+  }
+  assert.deepEqual(counts, [0, 20, 20, 20, 21, 1]);
+});
