@@ -57,17 +57,18 @@ export class JetStreamSnapshots implements GroupSnapshots {
       await snapshotStore.download(manifest, file).finally(() => file.close());
       store.sharesNames = manifest.sharesNames === true;
       store.allowsRowTrailers = manifest.hasRowTrailers === true;
-      const result = recover(disk, this.#packingLoader());
+      const packing = new PackingSchedule(store);
+      const result = recover(disk, this.#packingLoader(packing));
       if ("error" in result) throw new Error(result.error);
+      packing.packIfDue(this.#options.settings.maxmemoryBytes, true);
       return manifest;
     } finally {
       await this.#options.removeFile(manifest.name);
     }
   }
 
-  #packingLoader(): RecordTarget {
-    const { loader, store, settings } = this.#options;
-    const packing = new PackingSchedule(store);
+  #packingLoader(packing: PackingSchedule): RecordTarget {
+    const { loader, settings } = this.#options;
     return {
       take: (bytes, view, start, end, sequence) => loader.take(bytes, view, start, end, sequence),
       applyDeferred: () => loader.applyDeferred(),
