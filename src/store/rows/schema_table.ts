@@ -6,8 +6,8 @@
 //   state        the lock, the switches and the totals
 //   buckets      the heads of the chains of schemas, by the hash of their names
 //   successors   by the hash of a list: a longer schema that rows with those names have moved on to
-//   leaders      by the hash of a name, or of a set of names: a schema that has them, for other lists
 //   sightings    see `sightings.ts`
+//   leaders      by the hash of a name, or of a set of names: a schema that has them, for other lists
 //   tree         see `buddy_allocator.ts`
 //
 // A block ends with the number of its rows in each shard, which that shard's write lock protects.
@@ -20,9 +20,10 @@ import type { Account } from "../memory/account.ts";
 import { BuddyAllocator } from "../memory/buddy_allocator.ts";
 import { NameList } from "./name_list.ts";
 import { copyName, nameCountOf, schemaWordsFor, startsWith, writeSchema } from "./schema.ts";
+import { SchemaHints, UNIT_SHIFT } from "./schema_hints.ts";
 
-/** A schema starts at a multiple of 2^UNIT_SHIFT words. */
-export const UNIT_SHIFT = 5;
+export { UNIT_SHIFT };
+
 const UNIT_BYTES = 4 << UNIT_SHIFT;
 
 // The words of the state. The switches are read often, so they have their own cache line.
@@ -49,8 +50,6 @@ const ROW_COUNTS = 5;
 const ROW_COUNTS_MIN = 16;
 /** Only lists that are made to collide reach this. */
 const CHAIN_MAX = 32;
-/** The entry of a successor or leader is a tag of the hash, and below that the schema's first unit. */
-const ENTRY_UNIT_MASK = 0xfffff;
 /** Free blocks of 64 KiB return to the system, except in the first mebibyte, which is reused soon. */
 const RELEASED_ORDER = 9;
 const KEPT_UNITS = 2 ** 20 / UNIT_BYTES;
@@ -80,19 +79,6 @@ function allocatorOf({ buffer, capacityBytes }: SchemaMemory): BuddyAllocator {
   return new BuddyAllocator(new Uint8Array(buffer, start, capacityBytes / UNIT_BYTES * 2));
 }
 
-function schemaIn(table: Int32Array, hash: number): number {
-  const entry = table[hash & ENTRIES - 1];
-  return ((entry ^ hash) & ~ENTRY_UNIT_MASK) === 0 ? (entry & ENTRY_UNIT_MASK) << UNIT_SHIFT : 0;
-}
-
-function enter(table: Int32Array, hash: number, schema: number): void {
-  table[hash & ENTRIES - 1] = hash & ~ENTRY_UNIT_MASK | schema >> UNIT_SHIFT;
-}
-
-function remove(table: Int32Array, hash: number, schema: number): void {
-  if (schemaIn(table, hash) === schema) table[hash & ENTRIES - 1] = 0;
-}
-
 /** A method that takes a shard's number requires that shard's write lock. */
 export class SchemaTable {
   readonly i32: Int32Array<SharedArrayBuffer>;
@@ -103,8 +89,8 @@ export class SchemaTable {
   readonly sightings: Int32Array;
   readonly #state: Int32Array;
   readonly #buckets: Int32Array;
-  readonly #successors: Int32Array;
-  readonly #leaders: Int32Array;
+  readonly #successors: SchemaHints;
+  readonly #leaders: SchemaHints;
   readonly #blocks: BuddyAllocator;
   readonly #lock: SharedLock;
   readonly #freedNames = new NameList();
@@ -119,9 +105,9 @@ export class SchemaTable {
     this.unitMask = capacityBytes / UNIT_BYTES - 1 | 0;
     this.#state = new Int32Array(buffer, capacityBytes, STATE_WORDS);
     this.#buckets = hashTable(0);
-    this.#successors = hashTable(1);
+    this.#successors = new SchemaHints(hashTable(1));
     this.sightings = hashTable(2);
-    this.#leaders = hashTable(3);
+    this.#leaders = new SchemaHints(hashTable(3));
     this.#blocks = allocatorOf(memory);
     this.#lock = new SharedLock(this.#state, LOCK);
   }
@@ -182,7 +168,7 @@ export class SchemaTable {
   acquire(shard: number, names: NameList, mayCreate: boolean): number {
     const { hash } = names;
     const isUnknown = this.#buckets[hash & ENTRIES - 1] === 0 &&
-      schemaIn(this.#successors, hash) === 0;
+      this.#successors.get(hash) === 0;
     if (isUnknown && !mayCreate) return 0;
     this.#lock.lock();
     const schema = this.#find(names, mayCreate);
@@ -193,9 +179,9 @@ export class SchemaTable {
 
   /** Like `acquire()`, for a schema that probably has the name, or the set of names, with this hash. */
   acquireLeader(shard: number, hash: number): number {
-    if (schemaIn(this.#leaders, hash) === 0) return 0;
+    if (this.#leaders.get(hash) === 0) return 0;
     this.#lock.lock();
-    const schema = schemaIn(this.#leaders, hash);
+    const schema = this.#leaders.get(hash);
     if (schema !== 0) this.#addRow(shard, schema);
     this.#lock.unlock();
     return schema;
@@ -205,8 +191,8 @@ export class SchemaTable {
   lead(schema: number, names: NameList): void {
     if (nameCountOf(this.i32, schema) !== names.count) return;
     this.#lock.lock();
-    enter(this.#leaders, names.setHash, schema);
-    for (let i = 0; i < names.count; i++) enter(this.#leaders, names.nameHashes[i], schema);
+    this.#leaders.set(names.setHash, schema);
+    for (let i = 0; i < names.count; i++) this.#leaders.set(names.nameHashes[i], schema);
     this.#lock.unlock();
   }
 
@@ -266,9 +252,9 @@ export class SchemaTable {
    * schema from their start, instead of one for each step by which they are built.
    */
   noteGrowth({ hashes }: NameList, count: number, schema: number): void {
-    if (schemaIn(this.#successors, hashes[count]) === schema) return;
+    if (this.#successors.get(hashes[count]) === schema) return;
     this.#lock.lock();
-    for (let i = 1; i <= count; i++) enter(this.#successors, hashes[i], schema);
+    for (let i = 1; i <= count; i++) this.#successors.set(hashes[i], schema);
     this.#lock.unlock();
   }
 
@@ -284,7 +270,7 @@ export class SchemaTable {
       if (i32[schema + HASH] === hash && startsWith(i32, schema, names)) return schema;
       chainLength++;
     }
-    const successor = schemaIn(this.#successors, hash);
+    const successor = this.#successors.get(hash);
     if (successor !== 0 && startsWith(i32, successor, names)) return successor;
     return mayCreate && chainLength < CHAIN_MAX ? this.#create(names) : 0;
   }
@@ -306,9 +292,9 @@ export class SchemaTable {
     i32[schema + ROW_COUNTS] = end - this.shardCount;
     this.#buckets[names.hash & ENTRIES - 1] = schema;
     for (let i = 0; i < names.count; i++) {
-      const leader = schemaIn(this.#leaders, names.nameHashes[i]);
+      const leader = this.#leaders.get(names.nameHashes[i]);
       if (leader === 0 || nameCountOf(i32, leader) < names.count) {
-        enter(this.#leaders, names.nameHashes[i], schema);
+        this.#leaders.set(names.nameHashes[i], schema);
       }
     }
     this.#charge(order, 1);
@@ -347,10 +333,10 @@ export class SchemaTable {
     names.clear();
     for (let index = 0; index < nameCountOf(i32, schema); index++) {
       copyName(i32, this.view, schema, index, names);
-      remove(this.#successors, names.hash, schema);
-      remove(this.#leaders, names.nameHashes[index], schema);
+      this.#successors.delete(names.hash, schema);
+      this.#leaders.delete(names.nameHashes[index], schema);
     }
-    remove(this.#leaders, names.setHash, schema);
+    this.#leaders.delete(names.setHash, schema);
   }
 
   /** Ignores the limit, because a full cache must still learn the schemas that save it memory. */

@@ -16,7 +16,7 @@ import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 const ROWS = 4000;
 const NAMES = featureNames();
-/** A uniform row takes 230 bytes, and one with its names about 950. */
+/** A uniform row takes about 210 bytes, and one with its names about 950. */
 const HOSTED_BYTES_MAX = 300;
 
 async function readRows({ client }: RowTable, count: number): Promise<string[][]> {
