@@ -146,7 +146,7 @@ export const LAZY_VALUES = 6;
 export const LAZY_VALUES_FREED = 7;
 /** What the names and TTLs of the packed rows would take in segments. */
 export const SHARED_NAME_BYTES = 8;
-/** The total size of the small hashes that were created or changed their form without being packed, or with an order. */
+/** The total size of the small hashes that were created or changed their form without being packed, or on a host. */
 export const UNPACKED_BYTES = 9;
 export const COUNTS_LENGTH = 10;
 

@@ -4,7 +4,7 @@ import type { Shard } from "../shard.ts";
 import { RowPacker } from "./row_packer.ts";
 import type { Steps } from "./row_scan.ts";
 
-/** A pass needs new hashes that are unpacked, or store their order, of this fraction of the limit. */
+/** A pass needs this fraction of the limit in new hashes that are unpacked or on a host. */
 const UNPACKED_FRACTION_MIN = 1 / 128;
 /** After a pass, the store must grow by this fraction. It doubles after each pass that gained little. */
 const GROWTH_FRACTION_MIN = 1 / 32;

@@ -6,7 +6,7 @@ import { NAMES_MAX } from "./name_list.ts";
 import { OrderDraft } from "./order_draft.ts";
 import * as R from "./packed_row.ts";
 import type { Placement } from "./placement.ts";
-import { fitsRow, noteUnpacked } from "./row_policy.ts";
+import { fitsRow } from "./row_policy.ts";
 import { prefixWords } from "./schema.ts";
 import { TimeDraft } from "./time_draft.ts";
 
@@ -86,6 +86,5 @@ export class RowDraft {
     order.append(shard, ref, base);
     times.append(shard, ref, base);
     R.assertWithinSlot(shard, ref, base);
-    if (order.bytes > 0) noteUnpacked(shard, i32[ref * 2 + 1]);
   }
 }

@@ -1,4 +1,4 @@
-// Packs the hashes that their writes have left unpacked, or with an order that they need not store.
+// Packs the hashes that their writes have left unpacked, or on a schema that costs them memory.
 //
 // A write knows only the rows before it, so the same keys can take more memory when they arrive in
 // another order: from a snapshot, a primary or a migration. A pass sees all rows, and creates every
@@ -96,24 +96,29 @@ export class RowPacker {
   /** Packs the rows of `filter` in families, and passes the remaining ones to `otherwise`. */
   *#packFamilies(filter: RowFilter, otherwise: RowAction): Steps {
     const families = new SchemaFamilies();
+    const isLoose = filter === listIfLoose;
+    const isCandidate = (shard: Shard, ref: number): boolean =>
+      !isLoose || needsFamily(shard, ref) && this.#strayCount(hostAt(shard, ref)) <= STRAYS_MAX;
     yield* this.#visit(filter, (shard, ref, saving) => {
+      const packed = isLoose ? packEqual(shard, ref, false) : 0;
+      if (packed !== 0 || !isCandidate(shard, ref)) return packed;
+      const change = families.learn(names, saving) ? -STRAYS_PER_MEMBER : 1;
       const host = hostAt(shard, ref);
-      const packed = filter === listIfLoose ? packEqual(shard, ref, false) : 0;
-      const strayCount = this.#strays.get(host) ?? 0;
-      if (packed !== 0 || strayCount > STRAYS_MAX) return packed;
-      const hasJoined = families.learn(names, saving);
-      if (host !== 0) this.#strays.set(host, strayCount + (hasJoined ? -STRAYS_PER_MEMBER : 1));
+      if (host !== 0) this.#strays.set(host, this.#strayCount(host) + change);
       return 0;
     });
-    const unlessStray: RowFilter = (shard, ref) =>
-      (this.#strays.get(hostAt(shard, ref)) ?? 0) > STRAYS_MAX ? 0 : filter(shard, ref);
-    yield* this.#visit(unlessStray, (shard, ref, saving, keyHash) => {
+    const ifCandidate: RowFilter = (shard, ref) => isCandidate(shard, ref) ? filter(shard, ref) : 0;
+    yield* this.#visit(ifCandidate, (shard, ref, saving, keyHash) => {
       for (const family of families.agreeingWith(names)) {
-        const packed = packSimilar(shard, ref, family, filter === listIfLoose);
+        const packed = packSimilar(shard, ref, family, isLoose);
         if (packed !== 0) return packed === ref ? 0 : packed;
       }
       return otherwise(shard, ref, saving, keyHash);
     });
+  }
+
+  #strayCount(host: number): number {
+    return this.#strays.get(host) ?? 0;
   }
 
   /** Calls `action` for each small hash that `filter` lists. */
@@ -145,9 +150,11 @@ function listIfUnpacked(shard: Shard, ref: number): number {
   return schemaAt(shard, ref) === 0 && listSegment(shard, ref, names) ? savingOf(names) : 0;
 }
 
-/** Lists an unpacked hash, or a row that needs a larger slot because of its order. */
+/** Lists an unpacked hash, or a row that needs a larger slot because of its order or absent names. */
 function listIfLoose(shard: Shard, ref: number): number {
-  if (hostAt(shard, ref) === 0) return listIfUnpacked(shard, ref);
+  if (schemaAt(shard, ref) === 0 || !shard.schemas.allowsTrailers) {
+    return listIfUnpacked(shard, ref);
+  }
   const { i32 } = shard;
   const base = valueStartOf(shard, ref) >>> 2;
   const bytes = valueBytesOf(shard, ref);
@@ -155,6 +162,11 @@ function listIfLoose(shard: Shard, ref: number): number {
   const saving = slotBytesFor(shard, ref, bytes) - slotBytesFor(shard, ref, bytes - wastedBytes);
   if (saving > 0) listRow(shard, ref, names);
   return saving;
+}
+
+/** Returns whether a family could help a loose hash. A row that only lacks names is in one already. */
+function needsFamily(shard: Shard, ref: number): boolean {
+  return schemaAt(shard, ref) === 0 || hostAt(shard, ref) !== 0;
 }
 
 function listIfRare(shard: Shard, ref: number): number {

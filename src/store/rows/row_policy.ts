@@ -48,7 +48,7 @@ export function isWorthOwnSchema(
   return rowCount * wastedBytes >= schemaBytes || rowCount === SIGHTINGS_MAX;
 }
 
-/** Counts a hash that keeps its names or stores its order, for `row_packer.ts`. */
+/** Counts a hash that keeps its names, or spends memory on a host, for `row_packer.ts`. */
 export function noteUnpacked(shard: Shard, bytes: number): void {
   shard.counts[L.UNPACKED_BYTES] += bytes;
 }

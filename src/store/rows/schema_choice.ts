@@ -10,7 +10,7 @@
 import type { Shard } from "../shard.ts";
 import { NameList } from "./name_list.ts";
 import { Placement } from "./placement.ts";
-import { fitsRow, isWorthOwnSchema, isWorthSharing, savingOf } from "./row_policy.ts";
+import { fitsRow, isWorthOwnSchema, isWorthSharing, noteUnpacked, savingOf } from "./row_policy.ts";
 import { prefixWords } from "./schema.ts";
 import { countSighting, forgetSighting, SIGHTINGS_MAX } from "./sightings.ts";
 
@@ -71,7 +71,10 @@ export class SchemaChoice {
     if (isHost) schema = this.#acquireCheaper(rowCount);
     else if (isDue) schema = this.#acquireOwn();
     else schema = this.#acquireUnion(nearest) || this.#acquireSimilar();
-    if (isHost && schema === 0) return nearest;
+    if (isHost && schema === 0) {
+      if (!this.placement.isPrefix) noteUnpacked(shard, names.count + valueBytes);
+      return nearest;
+    }
     if (nearest !== 0) schemas.release(number, nearest);
     return schema;
   }

@@ -109,6 +109,20 @@ Deno.test("after loading, a pass leaves the rows of several jobs as dense as wit
   }
 });
 
+Deno.test("a pass gives rows their own schema if absent names cost them a larger slot", async () => {
+  const { client, store, rowBytes } = startTable();
+  // 29 fields fill a slot, so that one absent name needs the next size.
+  const write = (n: number, names: string[]): string[][] => [
+    ["HSET", rowKey(n), ...names.flatMap((name, i) => [name, "v".repeat(i === 0 ? 179 : 103)])],
+  ];
+  await writeRows(client, 20, (n) => write(n, NAMES));
+  await writeRows(client, 2020, (n) => write(n, NAMES.toSpliced(n % 10, 1)), 20);
+  const before = rowBytes();
+  assert.equal(store.totals().schemas, 1);
+  assert.ok(new PackingSchedule(store).packIfDue(store.account.usedBytes - 1, true));
+  assert.ok(rowBytes() < before * 0.95, `${rowBytes()} of ${before} bytes`);
+});
+
 Deno.test("rows with optional fields stay packed when their table gains fields", async () => {
   const { client, store } = startTable();
   await writeRows(client, ROWS, HISTORIES["optional fields"]);
