@@ -75,9 +75,8 @@ export class PackingHash extends Hash {
     return result;
   }
 
-  /** Returns whether this is a packed row that stays one if `count` fields get the same new TTL. */
+  /** Returns whether the open row stays packed if `count` fields get the same new TTL. */
   takesTtls(count: number): boolean {
-    if (this.schema === 0) return false;
     const counts = countsOf(this.shard, this.ref, this.base);
     const ttlCount = Math.min(this.fieldCount, ttlCountIn(counts) + count);
     return (counts & TIMES_MAX) < TIMES_MAX && this.#editor.fitsTtls(ttlCount);

@@ -105,7 +105,7 @@ Deno.test("a new cluster has the latest level, which replicas, new groups and ba
   await using group = await NodeGroup.start();
   const [primary, replica] = await group.addPair();
   assert.equal(await createIndexes(primary, 0, 130), "+OK");
-  await untilLevel(replica, 4);
+  await untilLevel(replica, 5);
 
   const backup = `${group.nats.directory}/backup`;
   assert.equal((await cluster(primary, "backup", backup)).error, "");

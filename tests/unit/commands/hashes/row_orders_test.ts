@@ -157,6 +157,19 @@ Deno.test("tables in random order that share most names get a schema each", asyn
   expectDense("twelve tables", HOSTED_BYTES_MAX);
 });
 
+Deno.test("rows keep their fields if the union of their names exceeds a schema", async () => {
+  const names = Array.from({ length: 44 }, (_, i) => `${i}`.padEnd(200, "_"));
+  const write = randomRows((n, below) => [setFields(n, shuffled(names, below).slice(0, 36))]);
+  const table = startTable();
+  await writeRows(table.client, 600, write);
+  assert.ok(table.store.totals().schemas > 0);
+  assert.deepEqual(
+    await readRows(table, 600),
+    Array.from({ length: 600 }, (_, n) => write(n)[0].slice(2)),
+  );
+  checkInvariants(table.store);
+});
+
 Deno.test("names that are data create no schema, in any order and beside a table", async () => {
   const ways: Record<string, RowWriter> = {
     "one unique name": randomRows((
