@@ -8,6 +8,7 @@ import { BY_RECENCY } from "../config/eviction_policies.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { WORD_PADDING_BYTES } from "../limits.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
+import { isRemovalNext } from "../wal/encoding/put_removal.ts";
 import type { RecordTarget } from "../wal/files/frame_records.ts";
 import {
   DATABASES,
@@ -40,6 +41,7 @@ import {
   type KeyPrefetcher,
   type KeyRange,
   LONG_VALUE_BYTES_MAX,
+  NOT_NOTED,
   record,
   setDeadlines,
   type Shard,
@@ -95,6 +97,8 @@ export class EntryLoader implements RecordTarget {
   #bytes: Uint8Array = new Uint8Array(0);
   #view: DataView = new DataView(this.#bytes.buffer);
   #reader = new EffectReader(this.#bytes);
+  /** Reads the removal of fields that follows a put, to be applied together with it. */
+  #removalReader: EffectReader = new EffectReader(this.#bytes);
   readonly #key: KeyRange = { hash: 0, database: 0, view: this.#view, start: 0, end: 0 };
   readonly #value: ValueRange = { bytes: this.#bytes, view: this.#view, start: 0, end: 0 };
   /** The number of pending puts, which the following parallel arrays describe. */
@@ -161,6 +165,7 @@ export class EntryLoader implements RecordTarget {
       this.#bytes = bytes;
       this.#view = view;
       this.#reader = new EffectReader(bytes);
+      this.#removalReader = new EffectReader(bytes);
       this.#smallPuts?.begin(bytes);
       for (const decoder of this.#decoders) decoder?.begin(bytes, view);
     }
@@ -176,8 +181,14 @@ export class EntryLoader implements RecordTarget {
         at = this.#smallPuts.read(reader, view, end);
         problem = this.#putRun();
       } else {
+        let removal: EffectReader | null = null;
+        if (isRemovalNext(reader, bytes, effectStart, at, end)) {
+          removal = this.#removalReader;
+          at = removal.next(at, end);
+          if (at < 0) return removal.error;
+        }
         problem = this.#applyMerges() ?? this.#applyPatchesBefore(reader) ??
-          this.#apply(reader, effectStart);
+          this.#apply(reader, effectStart, removal);
       }
       if (problem !== null) return problem;
     }
@@ -256,7 +267,7 @@ export class EntryLoader implements RecordTarget {
     return null;
   }
 
-  #apply(reader: EffectReader, effectStart: number): string | null {
+  #apply(reader: EffectReader, effectStart: number, removal: EffectReader | null): string | null {
     const { kind } = reader, { parts, types } = EFFECT_KINDS[kind]!;
     const keyBytes = reader.keyEnd - reader.keyStart;
     if (keyBytes > this.#keyBytesMax && keyBytes <= KEY_BYTES_BOUND) {
@@ -307,9 +318,9 @@ export class EntryLoader implements RecordTarget {
     else if (kind === PATCH) return this.#patch(reader);
     else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
       return this.#changeExistingKey(reader);
-    } else if (kind === PUT) return this.#createCollection(reader, reader.type);
+    } else if (kind === PUT) return this.#createCollection(reader, reader.type, removal);
     else if (this.#merges.begin(reader, this.#bytes, effectStart)) return null;
-    else if ((parts & OPEN_LIST) !== 0) return this.#createCollection(reader, types[0]);
+    else if ((parts & OPEN_LIST) !== 0) return this.#createCollection(reader, types[0], null);
     else return this.#changeElements(reader, types);
     return null;
   }
@@ -372,11 +383,19 @@ export class EntryLoader implements RecordTarget {
     return null;
   }
 
-  /** Applies a put or merge effect for a collection. */
-  #createCollection(reader: EffectReader, type: number): string | null {
+  /** Applies a put or merge effect for a collection. With its `removal`, both are one change. */
+  #createCollection(
+    reader: EffectReader,
+    type: number,
+    removal: EffectReader | null,
+  ): string | null {
     const key = this.#keyOf(reader);
     const shard = this.#lock(key);
-    const problem = this.#decoders[type]!.create(reader, shard, key, this.#newStamp());
+    const decoder = this.#decoders[type]!;
+    let problem = decoder.create(reader, shard, key, this.#newStamp());
+    if (problem === null && removal !== null) {
+      problem = decoder.change(removal, shard, entries.findKey(shard, key), key, NOT_NOTED);
+    }
     this.#unlockChanged(shard, key);
     return problem;
   }

@@ -47,6 +47,7 @@ import {
 } from "../store/store.ts";
 import { decompressValue } from "../bytes/value_codec.ts";
 import { LONG_AGO_MS } from "./collection_loader.ts";
+import { keyOfRecord } from "./effect_headers.ts";
 import { writeShared } from "./shared_bytes.ts";
 import { createEncoders, type ValueEncoder } from "./value_codecs.ts";
 
@@ -250,9 +251,9 @@ class SnapshotWriter {
    */
   #deadlinesOf(shard: Shard, ref: number): Uint8Array {
     if (!record.needsDeadlines(shard, ref)) return NO_BYTES;
-    const writer = this.#writer, before = writer.length, start = record.keyStartOf(shard, ref);
-    const database = record.databaseOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
-    writer.deadlines({ database, view: shard.view, start, end }, record.deadlinesOf(shard, ref));
+    const writer = this.#writer;
+    const before = writer.length;
+    writer.deadlines(keyOfRecord(shard, ref), record.deadlinesOf(shard, ref));
     const effect = writer.bytes.slice(before, writer.length);
     writer.length = before;
     return effect;
@@ -324,10 +325,12 @@ class SnapshotWriter {
     return ref !== 0 && record.typeOf(shard, ref) === type && this.#isIncluded(shard, ref);
   }
 
-  /** Writes a small collection as one put, and defers a large one. */
+  /** Writes a small collection at once, and defers a large one. */
   #visitElements(encoder: ValueEncoder, shard: Shard, ref: number): void {
     if (!encoder.isLarge(shard, ref)) {
-      if (!encoder.put(this.#writer, shard, ref, LONG_AGO_MS)) return;
+      const isWritten = encoder.putInSnapshot?.(this.#writer, shard, ref, LONG_AGO_MS) ??
+        encoder.put(this.#writer, shard, ref, LONG_AGO_MS);
+      if (!isWritten) return;
       this.#entries++;
       return this.#append(this.#deadlinesOf(shard, ref));
     }

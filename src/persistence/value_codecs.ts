@@ -42,6 +42,8 @@ export interface ValueEncoder {
     nowMs: number,
     refer?: BlockSink,
   ): boolean;
+  /** Replaces `put()` in a snapshot. It may write further effects, which must stay in one record. */
+  putInSnapshot?(writer: EffectWriter, shard: Shard, ref: number, nowMs: number): boolean;
   /**
    * Writes a merge effect for one step of a scan, starting at `cursor`. Elements in blocks are
    * added to `pinned` instead. The steps can be applied in any order. Returns the next cursor, or 0

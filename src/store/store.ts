@@ -1075,6 +1075,7 @@ export interface KeyWatch {
   readonly existed: boolean;
 }
 export { PageRelease } from "./memory/page_release.ts";
+export { AbsentNames } from "./rows/absent_names.ts";
 export { FieldPairs } from "./rows/field_pairs.ts";
 export { PackingSchedule } from "./rows/packing_schedule.ts";
 export { DECLINED, NO_MEMORY } from "./rows/row_editor.ts";

@@ -36,6 +36,8 @@
 //   [32, database, key, expiresAtMs, [member, score, ...]]              sorted set
 //   [33, database, key, expiresAtMs, [number, element, ...]]            list
 //
+// A snapshot may follow the put of a hash with a 17 in the same record. See `put_removal.ts`.
+//
 // Keys, values, field names, members and the table are `bin`. The value of a collection is a `bin`
 // that itself contains MessagePack: the same elements as in the lists above. A time is a uint64, or
 // 0 for none. It may exceed 2^53, but a float64 always represents it exactly, as in the store. A

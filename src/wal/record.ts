@@ -15,6 +15,8 @@ const RECORD_TAG = 0x47d6;
 const PARTS_RECORD_TAG = 0x52d6;
 const NILS = 0xc0c0;
 export const NIL = 0xc0;
+/** The offset of the kind in an effect, after its array header. */
+export const KIND_AT = 1;
 /** The maximum size of an effect, not counting its key and value. */
 export const EFFECT_OVERHEAD_BYTES = 32;
 /** The maximum size of a hash field, not counting its name and value. */

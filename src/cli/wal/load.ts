@@ -6,6 +6,8 @@
 import { counted } from "../../config/counted.ts";
 import { KEY_BYTES_BOUND, VALUE_BYTES_BOUND } from "../../config/flags.ts";
 import { EFFECT_LINE_BYTES_MAX, SNAPSHOT_FRAME_BYTES, TEXT_GROUP_BYTES_MAX } from "../../limits.ts";
+import { DEADLINES, REMOVE_FIELDS } from "../../wal/effect_kinds.ts";
+import { KIND_AT } from "../../wal/record.ts";
 import { DirectoryWriter, type DirectoryWritten } from "../../wal/files/directory_writer.ts";
 import { readEffectLine } from "../../wal/text/effect_lines.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
@@ -20,6 +22,11 @@ const LIMITS = {
   elementNameBytesMax: VALUE_BYTES_BOUND,
 };
 const STANDARD_INPUT = "-";
+/**
+ * The effects of a snapshot that change the key before them. They cannot start a frame, because
+ * frames are loaded in any order.
+ */
+const CONTINUING_KINDS: readonly number[] = [REMOVE_FIELDS, DEADLINES];
 
 /** Loads `source` (`-` is standard input). On an invalid line, removes its output and throws. */
 export function walLoad(source: string, path: string, output: ToolOutput): void {
@@ -93,17 +100,17 @@ class LineLoader {
     if (sequence < this.#sequence) {
       throw new LineError(number, `sequence ${sequence} comes after ${this.#sequence}`);
     }
-    if (sequence !== this.#sequence) {
+    const startsFrame = sequence === 0 && before >= SNAPSHOT_FRAME_BYTES &&
+      !CONTINUING_KINDS.includes(effects.bytes[before + KIND_AT]);
+    if (sequence !== this.#sequence || startsFrame) {
       const own = effects.bytes.slice(before, effects.length);
       effects.length = before;
       this.#flush();
-      if (this.#sequence === 0) this.#writer.beginLog(sequence);
+      if (this.#sequence === 0 && sequence !== 0) this.#writer.beginLog(sequence);
       this.#sequence = sequence;
       effects.reserve(own.length);
       effects.raw(own);
     }
-    // A snapshot's effects need not be atomic, so they can be split anywhere.
-    if (sequence === 0 && effects.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
     if (effects.length > TEXT_GROUP_BYTES_MAX) {
       throw new LineError(number, `its record is longer than ${TEXT_GROUP_BYTES_MAX} bytes`);
     }

@@ -1,11 +1,13 @@
 // Cuts effects into slices that are quick to apply.
 //
 // A large effect becomes several with the same result. A collection's put continues as merges, as
-// in a snapshot, and a string's put as ranges. One element or JSON document is never cut.
+// in a snapshot, and a string's put as ranges. One element or JSON document is never cut, and a
+// packed row's put stays with the removal of its absent names.
 import * as effects from "../../wal/effect_kinds.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { ElementReader } from "../../wal/encoding/element_reader.ts";
+import { isRemovalNext } from "../../wal/encoding/put_removal.ts";
 import {
   ARRAY_0,
   ARRAY_32,
@@ -45,7 +47,10 @@ export function* sliceEffects(bytes: Uint8Array, sliceBytes: () => number): Gene
       else if (isLongString(reader)) yield* sliceString(bytes, start, reader);
       else yield [bytes.subarray(start, end)];
       from = end;
-    } else if (end - from >= sliceBytes() || end === bytes.length) {
+    } else if (
+      (end - from >= sliceBytes() || end === bytes.length) &&
+      !isRemovalNext(reader, bytes, start, end, bytes.length)
+    ) {
       yield [bytes.subarray(from, end)];
       from = end;
     }

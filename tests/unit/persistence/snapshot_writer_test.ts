@@ -10,9 +10,9 @@ import { scanFile } from "../../../src/wal/files/file_scan.ts";
 import { recover } from "../../../src/wal/recovery/recovery.ts";
 import { elements } from "../../support/engine/bulk_writes.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
+import { snapshotOf } from "../../support/engine/engine_snapshots.ts";
 import { SERVER_ID, StateModel } from "../../support/engine/log_maker.ts";
 import { command } from "../../support/engine/replayed_path.ts";
-import { ByteDisk } from "../../support/faults/byte_disk.ts";
 import { SimulatedDisk } from "../../support/faults/simulated_disk.ts";
 import { openStore } from "../../support/store/store_access.ts";
 
@@ -41,22 +41,6 @@ Deno.test("writeSnapshot() syncs after each SNAPSHOT_SYNC_BYTES, unless the file
   };
   assert.deepEqual([countSyncs(false), countSyncs(true)], [2, 0]);
 });
-
-/** Returns a directory with only a snapshot of the server. */
-function snapshotOf({ engine }: EnginePath, options: { part?: SnapshotPart } = {}): ByteDisk {
-  const disk = new ByteDisk();
-  const { temporaryName, name } = writeSnapshot({
-    ...options,
-    disk,
-    store: engine.store,
-    serverId: SERVER_ID,
-    sequence: 1,
-    table: engine.services.settings.databaseTable(),
-    pause(): void {},
-  });
-  disk.rename(temporaryName, name);
-  return disk;
-}
 
 const TEXT: string = "v".repeat(20_000);
 /** Each of these is repeated until it has added 2 MB. */
