@@ -16,6 +16,12 @@ import type { GroupMember } from "./replication/group_member.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
 import { containsRecord } from "./replication/log_history.ts";
 import { sleep } from "../runtime/sleep.ts";
+import {
+  type DataBounds,
+  dataBoundsOf,
+  growthPerLogByte,
+  snapshotBytesMax,
+} from "../wal/disk/data_bounds.ts";
 import { commitRenames } from "./rename_barrier.ts";
 import { StorageWarnings } from "./storage_warnings.ts";
 
@@ -142,7 +148,8 @@ export class LogCompactor {
     this.#limitWaiting(nowMs);
     if (this.#pendingTasks > 0) return;
     if (this.#hasPolled) {
-      this.#warnings.check(this.#usage, this.#snapshotBytes, this.#nextSnapshotBytes);
+      const nextBytes = this.#nextSnapshotBytes(dataBoundsOf(this.#options.store));
+      this.#warnings.check(this.#usage, this.#snapshotBytes, nextBytes);
     }
     const hasShrunk = this.#options.store.uncompressedBytes() < this.#failedAtBytes * SHRUNK_SHARE;
     if ((nowMs >= this.#retryAtMs || hasShrunk) && this.#checkSnapshotDue(nowMs)) {
@@ -227,15 +234,14 @@ export class LogCompactor {
     const { logBytes, logBytesMax, freeBytes } = this.#usage;
     const logFreeBytes = logBytesMax * share - logBytes;
     if (share === DELETABLE_SHARE) return Math.min(logFreeBytes, freeBytes * share);
-    // Halved, because each byte written to the log may be stored again in that snapshot.
-    return Math.min(logFreeBytes, (freeBytes - this.#nextSnapshotBytes) / 2 * share);
+    // Each byte written to the log may also enlarge that snapshot.
+    const data = dataBoundsOf(this.#options.store);
+    const spareBytes = freeBytes - this.#nextSnapshotBytes(data);
+    return Math.min(logFreeBytes, spareBytes / (1 + growthPerLogByte(data)) * share);
   }
 
-  get #nextSnapshotBytes(): number {
-    return Math.min(
-      this.#snapshotBytes + this.#usage.logBytes,
-      this.#options.store.uncompressedBytes(),
-    );
+  #nextSnapshotBytes(data: DataBounds): number {
+    return snapshotBytesMax(data, this.#snapshotBytes + this.#usage.logBytes);
   }
 
   async #pollUsage(): Promise<void> {

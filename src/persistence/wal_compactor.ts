@@ -108,13 +108,12 @@ export class WalCompactor {
     this.#removeIncomplete();
     this.#measureFiles();
     // Creating the space manager sets the WAL's limit immediately, from the sizes just measured.
-    const usedBytes = () => store.uncompressedBytes();
     const warning = new SpaceWarning("the disk of --data-dir");
     const onMeasured = (spaceBytes: number, snapshotBytes: number): void => {
       const text = warning.check(spaceBytes, snapshotBytes);
       if (text !== null) options.log("warning", text);
     };
-    this.#space = new SpaceManager({ disk, ring, space, usedBytes, onMeasured, nowMs });
+    this.#space = new SpaceManager({ disk, ring, space, store, onMeasured, nowMs });
   }
 
   /**

@@ -126,7 +126,7 @@ export const FLUSHED_DATABASES = BUCKETS + 14;
 export const STRIPE_MASK = BUCKETS + 15;
 /** The first word of the counts. */
 export const COUNTS = BUCKETS + 16;
-export const HEADER_WORDS = PROTECTION_ID + 48;
+export const HEADER_WORDS = PROTECTION_ID + 64;
 
 // ---- counts: indexes of float64s, which do not wrap. They change under the write lock -----------
 export const EXPIRED_COUNT = 0;
@@ -148,7 +148,9 @@ export const LAZY_VALUES_FREED = 7;
 export const SHARED_NAME_BYTES = 8;
 /** The total size of the small hashes that were created or changed their form without being packed, or on a host. */
 export const UNPACKED_BYTES = 9;
-export const COUNTS_LENGTH = 10;
+/** An upper bound on the effects by which a snapshot removes the absent names of packed rows. */
+export const REMOVAL_BYTES = 10;
+export const COUNTS_LENGTH = 11;
 
 // ---- buckets -----------------------------------------------------------------------------------
 // A bucket is one cache line of 16 words: 6 hashes, the overflow bucket's number, 6 record

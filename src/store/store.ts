@@ -1035,17 +1035,23 @@ export class Store {
   }
 
   /**
-   * Returns the memory that all keys would use without compression and shared names. This is an
-   * upper bound on the size of a snapshot.
+   * Returns the memory that all keys would use without compression and shared names, plus the
+   * removals of absent names. This is an upper bound on the size of a snapshot, except that a
+   * string or an unpacked field can take one more byte there, and a set of integers their digits.
    */
   uncompressedBytes(): number {
     let bytes = 0;
     for (const { words, counts } of this.shards) {
       const units = words[L.PAGES_USED] * L.PAGE_UNITS - words[L.FREE_SLOT_UNITS] +
         words[L.COMPRESSED_UNITS];
-      bytes += units * 8 + counts[L.SHARED_NAME_BYTES];
+      bytes += units * 8 + counts[L.SHARED_NAME_BYTES] + counts[L.REMOVAL_BYTES];
     }
     return bytes;
+  }
+
+  /** Returns an upper bound on what absent names add to a snapshot, in its puts and its removals. */
+  absentNameBytes(): number {
+    return 2 * this.shards.reduce((bytes, { counts }) => bytes + counts[L.REMOVAL_BYTES], 0);
   }
 
   #flushShard(shard: Shard, database: number): void {

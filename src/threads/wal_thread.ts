@@ -24,6 +24,7 @@ import { cleanUp } from "../wal/recovery/clean_up.ts";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
 import { isProgramError } from "../wal/disk/disk_errors.ts";
 import { diskSpaceOf } from "../wal/disk/disk_space.ts";
+import { dataBoundsOf } from "../wal/disk/data_bounds.ts";
 import { startupBound } from "../wal/disk/space_policy.ts";
 import { ROLE_WAL_THREAD } from "../wal/wal_state.ts";
 import { LogWriter } from "../wal/writer/log_writer.ts";
@@ -92,7 +93,7 @@ async function run(start: LogThreadStart): Promise<void> {
     return refuse(`--data-dir ${config.dataDir} cannot be written`, error);
   }
   // The snapshot thread starts later, and a small disk can fill before that.
-  const boundBytes = startupBound(diskSpaceOf(disk.path), store.uncompressedBytes());
+  const boundBytes = startupBound(diskSpaceOf(disk.path), dataBoundsOf(store));
   ring.setSpace(ring.number("bytes") + boundBytes);
   ring.releaseRole();
   const isNew = firstSequence === 1 && ok.snapshotName === null;

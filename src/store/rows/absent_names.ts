@@ -25,7 +25,7 @@ export class AbsentNames {
     if (this.#schema === 0) return false;
     this.width = R.widthOf(shard.i32, this.#base);
     this.count = this.width - countOf(shard.i32, this.#base);
-    return this.count > 0 && 2 * this.#savedBytes() <= R.savedBytesOf(shard, this.#base);
+    return this.count > 0 && 2 * this.#savedBytes() <= R.savedNameBytesOf(shard, this.#base);
   }
 
   /** Returns whether the name at this position of the schema is absent. */
@@ -42,7 +42,7 @@ export class AbsentNames {
     return nameBytesOf(this.#shard.schemas.i32, this.#schema, position);
   }
 
-  /** Returns the absent names' part of `savedBytesOf()`. */
+  /** Returns the absent names' part of `savedNameBytesOf()`. */
   #savedBytes(): number {
     let bytes = 0;
     for (let position = 0; position < this.width; position++) {

@@ -99,6 +99,8 @@ export const PERSISTENCE_GROUPS: readonly MetricGroup[] = [
       info: "snapshot_failures", prometheus: "mayfly_snapshot_failures_total" },
     { read: wal("snapshotSequence"), info: "snapshot_sequence" },
     { read: wal("snapshotBytes"), info: { snapshot_bytes: plain, aof_base_size: plain } },
+    { help: "About the most that a snapshot of the present keys takes.", read: (s) => s.store.uncompressedBytes(),
+      info: "snapshot_max_bytes", prometheus: "mayfly_snapshot_max_bytes" },
     { read: wal("snapshotEntries"), info: "snapshot_entries" },
     { read: wal("snapshotMs"), info: { snapshot_usec: usec } },
     { help: "Duration of the last snapshot.", read: (s) => hasSnapshot(s) ? s.wal("snapshotMs") : null,

@@ -9,6 +9,7 @@ import {
   type ReservingDisk,
   SNAPSHOT_RESERVE,
 } from "./reserving_disk.ts";
+import { type BoundedStore, dataBoundsOf } from "./data_bounds.ts";
 import type { Ring } from "../ring.ts";
 import {
   boundDuringSnapshot,
@@ -43,11 +44,7 @@ interface SpaceManagerOptions {
   readonly ring: Ring;
   /** Disk space as the file system reports it, which ignores user quotas. */
   readonly space: () => DiskSpace;
-  /**
-   * The memory that all keys would use without compression and shared names: an upper bound on the
-   * snapshot size.
-   */
-  readonly usedBytes: () => number;
+  readonly store: BoundedStore;
   /** Receives the space that our files can take in all, and the most that the next snapshot takes. */
   readonly onMeasured?: (spaceBytes: number, snapshotBytes: number) => void;
   /** A monotonic clock. */
@@ -109,8 +106,8 @@ export class SpaceManager {
    * removed.
    */
   begin(): void {
-    const { disk, ring, usedBytes } = this.#options, writtenBytes = ring.number("bytes");
-    this.#usedBytesAtBegin = usedBytes();
+    const { disk, ring, store } = this.#options, writtenBytes = ring.number("bytes");
+    this.#usedBytesAtBegin = store.uncompressedBytes();
     const use = this.#measure();
     disk.isReserveSpentFirst = isReserveNeeded(use);
     this.#setLimit(writtenBytes, boundDuringSnapshot(use));
@@ -118,11 +115,12 @@ export class SpaceManager {
 
   /** Called when a snapshot has finished or failed. The next `check()` refills the reserves. */
   end(isSuccess: boolean): void {
-    const { ring, usedBytes } = this.#options, bytes = ring.number("snapshotBytes");
+    const { ring, store } = this.#options, bytes = ring.number("snapshotBytes");
     // Memory use may have changed during the snapshot. Divide by the smaller of its two values, so
     // that the ratio is rather too high than too low.
     if (isSuccess) {
-      this.#snapshotRatio = bytes / Math.max(1, Math.min(this.#usedBytesAtBegin, usedBytes()));
+      const usedBytes = Math.min(this.#usedBytesAtBegin, store.uncompressedBytes());
+      this.#snapshotRatio = bytes / Math.max(1, usedBytes);
     }
     this.#failures = isSuccess ? 0 : this.#failures + 1;
     this.#reservedForLogBytes = 0;
@@ -161,14 +159,15 @@ export class SpaceManager {
   }
 
   #measure(): DiskUse {
-    const { disk, ring, space, usedBytes, nowMs } = this.#options;
-    const reported = space(), entryBytesMax = usedBytes();
+    const { disk, ring, space, store, nowMs } = this.#options;
+    const reported = space();
+    const data = dataBoundsOf(store);
     const use = {
       ...reported,
       logBytes: ring.number("sizeBytes") + ring.number("segmentBytes"),
       snapshotBytes: ring.number("snapshotBytes"),
-      entryBytesMax,
-      entryBytes: entryBytesMax * this.#snapshotRatio,
+      ...data,
+      entryBytes: data.entryBytesMax * this.#snapshotRatio,
       reservedForLogBytes: disk.reservedBytes(LOG_RESERVE),
       reservedForSnapshotBytes: disk.reservedBytes(SNAPSHOT_RESERVE),
     };

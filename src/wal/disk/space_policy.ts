@@ -2,14 +2,15 @@
 // shortage makes compaction due.
 //
 // The WAL is granted space in steps that always leave enough for the next snapshot. Everything it
-// writes may be new data, which enlarges that snapshot by the same amount. Each granted byte
-// therefore counts twice.
+// writes may be new data, which enlarges that snapshot by at least the same amount. Each granted
+// byte therefore counts twice, or more if the data has rows with absent names.
 import {
   FREE_SPACE_MARGIN_BYTES_MAX,
   LOG_RESERVE_BYTES_MAX,
   SHORT_LOG_BYTES_MIN,
   SNAPSHOT_RESERVE_BYTES_MAX,
 } from "../../limits.ts";
+import { type DataBounds, growthPerLogByte, snapshotBytesMax } from "./data_bounds.ts";
 
 /** A snapshot is worth writing if it frees at least this fraction of its own size. */
 const GAIN_RATIO = 1 / 4;
@@ -31,24 +32,19 @@ export interface DiskSpace {
 }
 
 /** The disk space and the sizes of our files, in bytes. */
-export interface DiskUse extends DiskSpace {
+export interface DiskUse extends DiskSpace, DataBounds {
   /** The size of all segments, and of the last snapshot (0 if there is none). */
   readonly logBytes: number;
   readonly snapshotBytes: number;
-  /** An upper bound on the size of all keys in a snapshot. */
-  readonly entryBytesMax: number;
-  /** An estimate of the same size, based on the last snapshot. */
+  /** An estimate of the size of all keys in a snapshot, based on the last one. */
   readonly entryBytes: number;
   readonly reservedForLogBytes: number;
   readonly reservedForSnapshotBytes: number;
 }
 
-/**
- * Returns an upper bound on the next snapshot's size. All its data is in the last snapshot or in
- * the WAL.
- */
-export function nextSnapshotBytes({ snapshotBytes, logBytes, entryBytesMax }: DiskUse): number {
-  return Math.min(snapshotBytes + logBytes, entryBytesMax);
+/** Returns an upper bound on the next snapshot's size. */
+export function nextSnapshotBytes(use: DiskUse): number {
+  return snapshotBytesMax(use, use.snapshotBytes + use.logBytes);
 }
 
 /** Estimates the disk space that a snapshot would free. */
@@ -68,7 +64,7 @@ function spareBytes(use: DiskUse): number {
 
 /** Returns how much the WAL may write before the next check, even if all of it is new data. */
 function bytesForLog(use: DiskUse): number {
-  return Math.max(0, spareBytes(use)) / (1 + SNAPSHOT_MARGIN);
+  return Math.max(0, spareBytes(use)) / (1 + SNAPSHOT_MARGIN * growthPerLogByte(use));
 }
 
 /** Returns how much a snapshot must free to be worth writing on a nearly full disk. */
@@ -115,13 +111,13 @@ export function logBound(use: DiskUse, wantedBytes = 0): number {
  * Returns how many bytes the WAL may write at startup, until the snapshot thread has measured the
  * files. The bound leaves space for a snapshot of all keys.
  */
-export function startupBound(space: DiskSpace, entryBytesMax: number): number {
+export function startupBound(space: DiskSpace, data: DataBounds): number {
   return bytesForLog({
     ...space,
-    logBytes: entryBytesMax,
+    ...data,
+    logBytes: data.entryBytesMax,
     snapshotBytes: 0,
-    entryBytesMax,
-    entryBytes: entryBytesMax,
+    entryBytes: data.entryBytesMax,
     reservedForLogBytes: 0,
     reservedForSnapshotBytes: 0,
   });

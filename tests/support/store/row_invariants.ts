@@ -2,11 +2,14 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import * as L from "../../../src/store/layout.ts";
+import { removalBytesMax } from "../../../src/store/rows/packed_row.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
 
 /** The rows of each schema that `checkRow()` has seen, by shard, and each shard's saved bytes. */
 const rowCounts = new Map<number, number[]>();
 const savedBytes: number[] = [];
+/** By shard: the bound on the removals of absent names. */
+const removalBytes: number[] = [];
 
 /** The rows that stored an order in the last check. */
 export const rowCensus = { orderCount: 0 };
@@ -20,6 +23,7 @@ export function beginRowChecks(): void {
   rowCounts.clear();
   rowCensus.orderCount = 0;
   savedBytes.length = 0;
+  removalBytes.length = 0;
 }
 
 /** Checks the expiry times that end at byte `end`. Returns their size, and each field's time. */
@@ -77,6 +81,7 @@ export function checkRow(
   const { view, u8, schemas, number } = shard;
   const width = view.getUint16(start + 2, true);
   const schema = (view.getUint16(start + 4, true) | u8[start + 7] << 16) * 32;
+  const nameCount = schemas.i32[schema] & 0xffff;
   const lengths = [...u8.subarray(start + 8, start + 8 + width)];
   const present = lengths.filter((length) => length !== 255);
   assert.equal(view.getUint16(start, true), present.length, "fields of a row");
@@ -86,10 +91,11 @@ export function checkRow(
   const orderBytes = (u8[start + 6] & 8) === 0 ? 0 : checkOrder(shard, end - timeBytes, lengths);
   assert.equal(end, valuesEnd + orderBytes + timeBytes, "its size");
   savedBytes[number] = (savedBytes[number] ?? 0) + 12 * times.length;
-  assert.ok(width > 0 && width <= schemas.i32[schema] && lengths.at(-1) !== 255, "its width");
+  assert.ok(width > 0 && width <= nameCount && lengths.at(-1) !== 255, "its width");
   for (const slot of schemas.i32.subarray(schema + 6, schema + 6 + width)) {
     savedBytes[number] += 4 + Math.ceil((slot >> 12 & 255) / 4) * 4;
   }
+  removalBytes[number] = (removalBytes[number] ?? 0) + removalBytesMax(shard, ref, start / 4);
   const counts = rowCounts.get(schema) ?? Array(schemas.shardCount).fill(0);
   counts[number]++;
   rowCounts.set(schema, counts);
@@ -108,16 +114,23 @@ export function checkSchemas({ shards }: Store): number {
     words += end - schema;
     assert.deepEqual([...i32.subarray(end - shards.length, end)], counts, "rows of a schema");
     assert.equal(i32[schema + 4], counts.filter((rows) => rows > 0).length, "its shards");
-    const names = Array.from(i32.subarray(schema + 6, schema + 6 + i32[schema]), (slot) => {
-      const start = (schema + 6 + 2 * i32[schema] + (slot & 0xfff)) * 4;
+    const nameCount = i32[schema] & 0xffff;
+    const names = Array.from(i32.subarray(schema + 6, schema + 6 + nameCount), (slot) => {
+      const start = (schema + 6 + 2 * nameCount + (slot & 0xfff)) * 4;
       return Buffer.from(u8.subarray(start, start + (slot >> 12 & 255))).toString("latin1");
     });
     assert.equal(new Set(names).size, names.length, "its distinct names");
+    assert.equal(
+      i32[schema] >> 16,
+      Math.max(...names.map(({ length }) => length)),
+      "its longest name",
+    );
   }
   for (const { number, words, counts } of shards) {
     const rows = rowCounts.values().reduce((sum, each) => sum + each[number], 0);
     assert.equal(words[L.PACKED_ROWS], rows, "packed rows of a shard");
     assert.equal(counts[L.SHARED_NAME_BYTES], savedBytes[number] ?? 0, "its saved bytes");
+    assert.equal(counts[L.REMOVAL_BYTES], removalBytes[number] ?? 0, "its removals");
   }
   return Math.ceil(words * 4 / L.ACCOUNT_UNIT_BYTES);
 }

@@ -28,12 +28,16 @@ import type { Reply } from "../../support/clients/reply_parser.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const ROWS: number = 1000;
+const SHORT_TTL_MS: number = 10;
 const NAMES: string[] = Array.from({ length: FEATURE_COUNT }, (_, i) => featureName(0, i));
 
 async function serverWith(write: RowWriter, sharesNames: boolean = true): Promise<EnginePath> {
   const path = new EnginePath();
-  path.engine.store.sharesNames = sharesNames;
+  const { store } = path.engine;
+  store.sharesNames = sharesNames;
   await writeRows(new EngineClient(path.engine), ROWS, write);
+  path.clock.advance(SHORT_TTL_MS);
+  for (const shard of store.shards) store.sweepAll(shard, path.clock.nowMs);
   return path;
 }
 
@@ -53,6 +57,15 @@ function liveBytesOf({ engine: { store } }: EnginePath): number {
 const TABLES: Record<string, RowWriter> = {
   "deleted fields": thinnedRow,
   "deleted fields and a key's TTL": (n) => [...thinnedRow(n), ["EXPIRE", rowKey(n), `${n + 99}`]],
+  "deleted fields and field TTLs": (n) => [
+    ...thinnedRow(n),
+    ["HEXPIRE", rowKey(n), "100", "FIELDS", "10", ...NAMES.slice(0, 10)],
+    ["HEXPIRE", rowKey(n), `${n + 99}`, "FIELDS", "5", ...NAMES.slice(-5)],
+  ],
+  "expired fields": (n) => [
+    ...wholeRow(n),
+    ["HPEXPIRE", rowKey(n), `${SHORT_TTL_MS}`, "FIELDS", "6", ...thinnedRow(n)[1].slice(2)],
+  ],
 };
 
 for (const [name, write] of Object.entries(TABLES)) {

@@ -75,7 +75,7 @@ function live(
     disk,
     ring,
     space: () => space(full),
-    usedBytes: () => dataBytes,
+    store: { uncompressedBytes: () => dataBytes, absentNameBytes: () => 0 },
     nowMs: () => 0,
   };
   const manager = new SpaceManager(options);
