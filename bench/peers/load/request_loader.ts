@@ -46,3 +46,13 @@ export async function sendRequests(
     socket.close();
   }
 }
+
+/** Sends the bare name. A server that has the command replies with an arity error. */
+export async function hasCommand(port: number, name: string): Promise<boolean> {
+  try {
+    await sendRequests(port, 1, () => [name]);
+    return true;
+  } catch (error) {
+    return !/unknown command/i.test(String(error));
+  }
+}

@@ -127,6 +127,20 @@ export const BARS: readonly Bar[] = [
       )
     ),
   ]),
+  absoluteBar(
+    "field_ttls",
+    "field_ttls memory 50",
+    "bytes per row with field TTLs",
+    "bytesPerKey",
+    480,
+  ),
+  ratioToRedis(
+    "field_ttls",
+    "field_ttls hsetex ten of 50",
+    "CPU per HSETEX to Redis's",
+    "cpuUsPerOp",
+    { atMost: 1 },
+  ),
   ratioToRedis(
     "hashes",
     "hashes memory",

@@ -19,6 +19,7 @@ const PANELS: readonly Panel[] = [
     rows: [
       ["Rows of 50 features in 1 GiB", "features memory 50", "itemsIn1Gib"],
       ["Rows of 50 features in 256 MiB", "features memory 50", "itemsIn256Mib"],
+      ["Rows with 10 field TTLs in 1 GiB", "field_ttls memory 50", "itemsIn1Gib"],
       ["Decimal vectors in 1 GiB, by the proxy", "embeddings memory decimals", "itemsIn1Gib"],
       ["Float32 vectors in 1 GiB", "embeddings memory float32", "itemsIn1Gib"],
       ["Predictions in 1 GiB", "predictions memory 64 bytes", "itemsIn1Gib"],
@@ -30,6 +31,7 @@ const PANELS: readonly Panel[] = [
     rows: [
       ["HSET of 50 features", "features hset 50", "cpuUsPerOp"],
       ["HMGET of 50 features", "features hmget 50", "cpuUsPerOp"],
+      ["HSETEX of 10 of 50 features", "field_ttls hsetex ten of 50", "cpuUsPerOp"],
       ["SET of a float32 vector", "embeddings set", "cpuUsPerOp"],
       ["MGET of 32 float32 vectors", "embeddings mget", "cpuUsPerOp"],
       ["GET of a prediction", "predictions get", "cpuUsPerOp"],

@@ -1,5 +1,5 @@
 // The servers of the inference workloads, and their settings.
-import { sendRequests } from "../load/request_loader.ts";
+import { hasCommand, sendRequests } from "../load/request_loader.ts";
 import type { Peer, RunningServer, StartOptions } from "../servers/peers.ts";
 import { type Bench, DEFAULT_SETTINGS, withServer } from "../workloads/workload.ts";
 
@@ -22,6 +22,22 @@ export function contenders(bench: Bench, storesHashes: boolean): Peer[] {
   const peers = bench.peers.filter(({ protocol }) => protocol === "resp");
   const tunable = peers.filter(({ name }) => storesHashes && !name.startsWith("mayfly"));
   return [...peers, ...tunable.map(tuned)];
+}
+
+/** Returns the peers that have a command. Each is started to find that out. */
+export async function withCommand(
+  bench: Bench,
+  peers: readonly Peer[],
+  command: string,
+): Promise<Peer[]> {
+  const able: Peer[] = [];
+  for (const peer of peers) {
+    await withServer(bench, peer, command, DEFAULT_SETTINGS, async ({ port }) => {
+      if (await hasCommand(port, command)) able.push(peer);
+      else bench.say(`${peer.name} is left out, because it has no ${command}`);
+    });
+  }
+  return able;
 }
 
 /** Runs `work` while all of the peers are up, at their default settings and with persistence. */

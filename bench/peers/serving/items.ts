@@ -2,11 +2,14 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { seededRandom } from "../../../tests/support/data/synthetic_vectors.ts";
-import type { Request } from "./request_cycle.ts";
+import type { NumberedKey, Request } from "./request_cycle.ts";
 
 export const DIMENSIONS = 768;
 export const ROW_WIDTHS: readonly number[] = [10, 50, 200];
 export const TTL_SECONDS = "86400";
+/** A streaming job refreshes this many of a row's features, which have a TTL of their own. */
+const STREAMED_FEATURES = 10;
+const FIELD_TTL_SECONDS = "3600";
 const VECTORS_PER_BATCH = 32;
 const PIPELINE = 16;
 /** The number of different values. It is prime, so that a key does not keep getting the same one. */
@@ -89,13 +92,21 @@ function featureValue(random: Random, index: number): Uint8Array {
   return randomBytes(random, lengthMin + Math.floor(random() * (lengthMax - lengthMin + 1)));
 }
 
+function rowKey(width: number): NumberedKey {
+  return { prefix: `driver_id:${width}`.padEnd(32, "_") };
+}
+
+function featureNames(width: number): Uint8Array[] {
+  return Array.from({ length: width }, (_, index) => {
+    return Buffer.from(Uint32Array.of(crc32(`feature_${index}`)).buffer);
+  });
+}
+
 /** Returns rows as Feast writes them: a hash with a timestamp, and names of four bytes. */
 export function featureRows(width: number): ItemKind {
   const random = seededRandom(width);
-  const key = { prefix: `driver_id:${width}`.padEnd(32, "_") };
-  const names = Array.from({ length: width }, (_, index) => {
-    return Buffer.from(Uint32Array.of(crc32(`feature_${index}`)).buffer);
-  });
+  const key = rowKey(width);
+  const names = featureNames(width);
   const hsets = variants(() => {
     const features = names.flatMap((name, index) => [name, featureValue(random, index)]);
     return ["HSET", key, "_ts:driver_stats", randomBytes(random, 6), ...features];
@@ -119,6 +130,28 @@ export function featureRows(width: number): ItemKind {
       operation(`hset five of ${width}`, updates),
       operation(`hmget ${width}`, hmgets, width),
       operation(`hmget five of ${width}`, hmgets.map((words) => words.slice(0, 7)), 5),
+    ],
+  };
+}
+
+/** Returns such rows, in which the streamed features have TTLs. A refresh renews those. */
+export function rowsWithFieldTtls(width: number): ItemKind {
+  const { creations, operations } = featureRows(width);
+  const random = seededRandom(3);
+  const key = rowKey(width);
+  const streamed = featureNames(STREAMED_FEATURES);
+  const fields = ["FIELDS", `${STREAMED_FEATURES}`];
+  const hexpire = ["HEXPIRE", key, FIELD_TTL_SECONDS, ...fields, ...streamed];
+  const refreshes = variants(() => {
+    const features = streamed.flatMap((name, index) => [name, featureValue(random, index)]);
+    return ["HSETEX", key, "EX", FIELD_TTL_SECONDS, ...fields, ...features];
+  });
+  return {
+    name: `${width}`,
+    creations: creations.map((requests) => [...requests, hexpire]),
+    operations: [
+      operation(`hsetex ten of ${width}`, refreshes),
+      operations.find(({ name }) => name === `hmget ${width}`)!,
     ],
   };
 }

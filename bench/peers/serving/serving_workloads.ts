@@ -9,7 +9,7 @@ import {
   type WorkloadGroup,
 } from "../workloads/workload.ts";
 import { measureCapacity } from "./capacity.ts";
-import { contenders, withServers } from "./contenders.ts";
+import { contenders, withCommand, withServers } from "./contenders.ts";
 import { proxyFill, startEmbeddingModel, textFill } from "./decimal_fill.ts";
 import { type Fill, itemFill, runOperation } from "./item_load.ts";
 import {
@@ -19,6 +19,7 @@ import {
   type Operation,
   predictions,
   ROW_WIDTHS,
+  rowsWithFieldTtls,
 } from "./items.ts";
 
 const DRIVER = "generator";
@@ -27,16 +28,29 @@ export const SERVING_GROUPS: readonly WorkloadGroup[] = [
   {
     name: "predictions",
     summary: "SET with a TTL and GET of 64 bytes, 16 requests per batch; capacity",
-    run: (bench) => measureKind(bench, "predictions", predictions(), bench.sizes.manyKeys),
+    run: async (bench) => {
+      const peers = contenders(bench, false);
+      await measureKind(bench, peers, "predictions", predictions(), bench.sizes.manyKeys);
+    },
   },
   {
     name: "features",
     summary: "HSET and HMGET on rows of 10, 50 and 200 features, 16 requests per batch, also " +
       "against peers with hash-max-listpack-entries 0; capacity",
     run: async (bench) => {
+      const peers = contenders(bench, true);
       for (const width of ROW_WIDTHS) {
-        await measureKind(bench, "features", featureRows(width), bench.sizes.hashes);
+        await measureKind(bench, peers, "features", featureRows(width), bench.sizes.hashes);
       }
+    },
+  },
+  {
+    name: "field_ttls",
+    summary: "HSETEX and HMGET on rows of 50 features, of which 10 have a TTL, 16 requests per " +
+      "batch, also against peers with hash-max-listpack-entries 0; capacity",
+    run: async (bench) => {
+      const peers = await withCommand(bench, contenders(bench, true), "HSETEX");
+      await measureKind(bench, peers, "field_ttls", rowsWithFieldTtls(50), bench.sizes.hashes);
     },
   },
   {
@@ -44,7 +58,8 @@ export const SERVING_GROUPS: readonly WorkloadGroup[] = [
     summary: "32 SETs per batch and MGET of 32 vectors of 768 float32; capacity, also for " +
       "vectors that reach the proxy as decimals",
     run: async (bench) => {
-      await measureKind(bench, "embeddings", embeddings(), bench.sizes.hashes);
+      const peers = contenders(bench, false);
+      await measureKind(bench, peers, "embeddings", embeddings(), bench.sizes.hashes);
       await measureDecimals(bench);
     },
   },
@@ -52,11 +67,11 @@ export const SERVING_GROUPS: readonly WorkloadGroup[] = [
 
 async function measureKind(
   bench: Bench,
+  peers: readonly Peer[],
   group: string,
   kind: ItemKind,
   keyCount: number,
 ): Promise<void> {
-  const peers = contenders(bench, group === "features");
   await withServers(bench, peers, group, async (servers) => {
     for (const { port } of servers) await itemFill(port, kind)((count) => count < keyCount);
     for (const operation of kind.operations) {

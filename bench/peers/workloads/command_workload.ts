@@ -2,7 +2,7 @@
 import { pacedBenchmark } from "./paced_benchmark.ts";
 import type { RunningServer } from "../servers/peers.ts";
 import { findRedisBenchmark } from "../load/redis_benchmark.ts";
-import { sendRequests } from "../load/request_loader.ts";
+import { hasCommand, sendRequests } from "../load/request_loader.ts";
 import type { Bench } from "./workload.ts";
 
 const FIRST_OPERATIONS_MAX = 20_000;
@@ -130,14 +130,4 @@ async function measure(
     driver: "redis-benchmark",
     figures,
   });
-}
-
-/** Sends the bare name. A server that has the command replies with an arity error. */
-async function hasCommand(port: number, name: string): Promise<boolean> {
-  try {
-    await sendRequests(port, 1, () => [name]);
-    return true;
-  } catch (error) {
-    return !/unknown command/i.test(String(error));
-  }
 }

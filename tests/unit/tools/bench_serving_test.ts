@@ -56,13 +56,14 @@ Deno.test("servingChart() draws each row's medians to scale, on a background of 
   const chart = servingChart(reportOf(
     ["features memory 50", "mayfly", { itemsIn1Gib: 2_004_000 }],
     ["features memory 50", "redis", { itemsIn1Gib: 1_002_000 }],
+    ["field_ttls memory 50", "mayfly", { itemsIn1Gib: 1_900_000 }],
     ["features hset 50", "mayfly", { cpuUsPerOp: 1 }],
     ["features hset 50", "mayfly", { cpuUsPerOp: 2.5 }],
     ["features hset 50", "mayfly", { cpuUsPerOp: 90 }],
     ["features hset 50", "valkey-tuned", { cpuUsPerOp: 10 }],
   ))!;
   const widths = [...chart.matchAll(/<rect x="\d+" y="\d+" width="(\d+)"/g)];
-  assert.deepEqual(widths.map(([, width]) => Number(width)), [220, 110, 55, 220]);
+  assert.deepEqual(widths.map(([, width]) => Number(width)), [220, 110, 220, 55, 220]);
   for (const text of [">2,000,000<", ">2.5 µs<", ">Valkey, tuned<", '<rect class="card"']) {
     assert.ok(chart.includes(text), text);
   }
