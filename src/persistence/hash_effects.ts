@@ -3,7 +3,7 @@ import { MERGE_FIELDS, REMOVE_FIELDS, VALUE_HASH } from "../wal/effect_kinds.ts"
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
-import { AbsentNames, type Hash, isOutsideName, record, type Shard } from "../store/store.ts";
+import { type AbsentNames, type Hash, isOutsideName, record, type Shard } from "../store/store.ts";
 import { keyOfRecord, openMerge, openPut } from "./effect_headers.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
 import { writeName, writeShared } from "./shared_bytes.ts";
@@ -11,7 +11,7 @@ import { writeName, writeShared } from "./shared_bytes.ts";
 /** Implements `ValueEncoder`. The caller must hold the shard's lock. */
 export class HashEffects {
   readonly #hash: Hash;
-  readonly #absent: AbsentNames = new AbsentNames();
+  readonly #absent: AbsentNames;
   #writer!: EffectWriter;
   #fields = 0;
   /** During a put, the receiver of values that are stored in blocks. */
@@ -22,8 +22,9 @@ export class HashEffects {
   readonly #add = (hash: Hash): void => this.#addField(hash);
 
   /** `hash` must be a cursor that nothing else uses. */
-  constructor(hash: Hash) {
+  constructor(hash: Hash, absent: AbsentNames) {
     this.#hash = hash;
+    this.#absent = absent;
   }
 
   /** Whether the hash is too large to copy in one lock hold. */

@@ -3,6 +3,7 @@
 // Strings, the most common values in a cache, have no codec. The recorder, the snapshot writer and
 // the loader copy, pin or compress their bytes directly.
 import {
+  AbsentNames,
   type KeyRange,
   type Shard,
   type Store,
@@ -94,7 +95,7 @@ const VALUE_CODECS: Readonly<Record<number, ValueCodec>> = {
     decoder: (store) => new SetLoader(store),
   },
   [TYPE_HASH]: {
-    encoder: (store) => new HashEffects(store.createHash()),
+    encoder: (store) => new HashEffects(store.createHash(), new AbsentNames(store.shards)),
     decoder: (store) => new HashLoader(store),
   },
   [TYPE_LIST]: {

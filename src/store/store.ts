@@ -27,6 +27,7 @@ import type { KeyRange, ValueRange } from "./entries.ts";
 import { dueFraction, earliestExpiryMs } from "./buckets/expiry_index.ts";
 import { sweepExpired, type SweepFilter } from "./buckets/expiry_sweep.ts";
 import { KEEP_EXPIRY } from "./hash/hash.ts";
+import { sampleBytesMax } from "./rows/absent_names.ts";
 import { dropAllRows } from "./rows/packed_row.ts";
 import { PackingHash } from "./rows/packing_hash.ts";
 import * as hashes from "./hash/hinted_field.ts";
@@ -1040,7 +1041,7 @@ export class Store {
    * string or an unpacked field can take one more byte there, and a set of integers their digits.
    */
   uncompressedBytes(): number {
-    let bytes = 0;
+    let bytes = sampleBytesMax(this.shards);
     for (const { words, counts } of this.shards) {
       const units = words[L.PAGES_USED] * L.PAGE_UNITS - words[L.FREE_SLOT_UNITS] +
         words[L.COMPRESSED_UNITS];
@@ -1051,7 +1052,8 @@ export class Store {
 
   /** Returns an upper bound on what absent names add to a snapshot, in its puts and its removals. */
   absentNameBytes(): number {
-    return 2 * this.shards.reduce((bytes, { counts }) => bytes + counts[L.REMOVAL_BYTES], 0);
+    const bytes = this.shards.reduce((sum, { counts }) => sum + counts[L.REMOVAL_BYTES], 0);
+    return 2 * bytes + sampleBytesMax(this.shards);
   }
 
   #flushShard(shard: Shard, database: number): void {

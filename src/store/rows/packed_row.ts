@@ -29,7 +29,7 @@ export const FLAG_ORDER = 1 << 19;
 const TRAILER_FLAGS = FLAG_TTLS | FLAG_ORDER;
 const WIDTH_MASK = 0x3ff;
 /** The size of an effect that removes fields, without its key and names. */
-const REMOVAL_OVERHEAD_BYTES = 9;
+export const REMOVAL_OVERHEAD_BYTES = 9;
 
 /** Returns the schema of the small hash at word `base`, or 0 if it is not packed. */
 export function schemaOf({ i32, schemas }: Shard, base: number): number {
@@ -115,8 +115,8 @@ export function savedBytesOf(shard: Shard, ref: number, base: number): number {
 }
 
 /**
- * Returns an upper bound on the effect by which a snapshot removes a row's absent names. It reads
- * only the header, and relies on the limit in `absent_names.ts`.
+ * Returns an upper bound on the effect by which a snapshot removes a row's absent names, unless the
+ * row is sparse (see `absent_names.ts`). It reads only the header.
  */
 export function removalBytesMax(shard: Shard, ref: number, base: number): number {
   const count = countOf(shard.i32, base);
@@ -124,8 +124,8 @@ export function removalBytesMax(shard: Shard, ref: number, base: number): number
   if (absentCount === 0) return 0;
   const nameBytes = 4 + (longestNameBytes(shard.schemas.i32, schemaOf(shard, base)) + 3 & ~3);
   const halfBytes = savedNameBytesOf(shard, base) >> 1;
-  // The absent names certainly outweigh the others.
-  if (count * nameBytes < halfBytes) return 0;
+  const isSparse = count * nameBytes < halfBytes;
+  if (isSparse) return 0;
   return REMOVAL_OVERHEAD_BYTES + keyBytesOf(shard, ref) +
     Math.min(absentCount * nameBytes, halfBytes);
 }

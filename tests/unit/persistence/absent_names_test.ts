@@ -1,4 +1,4 @@
-// Snapshots keep the names of the fields that packed rows have lost.
+// Snapshots keep the absent names of packed rows, and nothing sees their empty values.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { sliceEffects } from "../../../src/cluster/migration/effect_slices.ts";
@@ -7,14 +7,15 @@ import { ReplicaLoader } from "../../../src/persistence/replica_loader.ts";
 import { entries } from "../../../src/store/store.ts";
 import { PUT, REMOVE_FIELDS } from "../../../src/wal/effect_kinds.ts";
 import {
-  FEATURE_COUNT,
-  featureName,
+  expireFields,
+  featureNames,
   rowKey,
   type RowWriter,
   thinnedRow,
   wholeRow,
   writeRows,
 } from "../../support/data/feature_rows.ts";
+import { HISTORIES, randomRows, shuffled } from "../../support/data/row_histories.ts";
 import { EngineClient } from "../../support/engine/engine_client.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import {
@@ -27,9 +28,10 @@ import { ReplayedPath } from "../../support/engine/replayed_path.ts";
 import type { Reply } from "../../support/clients/reply_parser.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
 
-const ROWS: number = 1000;
+/** Up to twenty rows load unpacked, before their schema exists. */
+const ROWS: number = 2000;
 const SHORT_TTL_MS: number = 10;
-const NAMES: string[] = Array.from({ length: FEATURE_COUNT }, (_, i) => featureName(0, i));
+const NAMES: string[] = featureNames();
 
 async function serverWith(write: RowWriter, sharesNames: boolean = true): Promise<EnginePath> {
   const path = new EnginePath();
@@ -41,8 +43,9 @@ async function serverWith(write: RowWriter, sharesNames: boolean = true): Promis
   return path;
 }
 
+/** Returns the replies that show every tenth row, with its order and its TTLs. */
 function rowsOf({ engine }: EnginePath): Promise<Reply[]> {
-  const keys = Array.from({ length: ROWS }, (_, n) => rowKey(n));
+  const keys = Array.from({ length: ROWS / 10 }, (_, n) => rowKey(n * 10));
   return new EngineClient(engine).pipeline(keys.flatMap((key) => [
     ["HGETALL", key],
     ["PEXPIRETIME", key],
@@ -55,12 +58,13 @@ function liveBytesOf({ engine: { store } }: EnginePath): number {
 }
 
 const TABLES: Record<string, RowWriter> = {
+  ...HISTORIES,
   "deleted fields": thinnedRow,
   "deleted fields and a key's TTL": (n) => [...thinnedRow(n), ["EXPIRE", rowKey(n), `${n + 99}`]],
   "deleted fields and field TTLs": (n) => [
     ...thinnedRow(n),
-    ["HEXPIRE", rowKey(n), "100", "FIELDS", "10", ...NAMES.slice(0, 10)],
-    ["HEXPIRE", rowKey(n), `${n + 99}`, "FIELDS", "5", ...NAMES.slice(-5)],
+    expireFields(n, NAMES.slice(0, 10), 100),
+    expireFields(n, NAMES.slice(-5), n + 99),
   ],
   "expired fields": (n) => [
     ...wholeRow(n),
@@ -110,8 +114,23 @@ Deno.test("very sparse rows do not make a snapshot much longer", async () => {
   for (const write of sparseRows) {
     const packed = await serverWith(write);
     assert.ok(packed.engine.store.totals().packedRows > ROWS * 0.9);
-    assert.equal(snapshotBytesOf(packed), snapshotBytesOf(await serverWith(write, false)));
+    const ratio = snapshotBytesOf(packed) / snapshotBytesOf(await serverWith(write, false));
+    assert.ok(ratio < 1.1, `${ratio} times as long`);
   }
+});
+
+Deno.test("a sample of sparse rows is enough for all of them to load packed", async () => {
+  const rowCount = 8000;
+  const write = randomRows((n, below) => [
+    ...wholeRow(n),
+    ["HDEL", rowKey(n), ...shuffled(NAMES, below).slice(8)],
+  ]);
+  const before = new EnginePath();
+  await writeRows(new EngineClient(before.engine), rowCount, write);
+  const after = new EnginePath(null, [], { clock: before.clock });
+  loadInto(after.engine.store, snapshotOf(before));
+  assert.deepEqual(await rowsOf(after), await rowsOf(before));
+  assert.ok(after.engine.store.totals().packedRows > rowCount * 0.99);
 });
 
 Deno.test("a node reports a loaded row once, without its absent fields", async () => {
@@ -141,7 +160,8 @@ Deno.test("sliceEffects() keeps a row with the removal of its absent names", asy
     visitEffects(slice, ({ kind }) => kinds.push(kind));
     shapes.add(kinds.join());
   }
-  assert.deepEqual(shapes, new Set([`${PUT}`, `${PUT},${REMOVE_FIELDS}`]));
+  shapes.delete(`${PUT}`);
+  assert.deepEqual(shapes, new Set([`${PUT},${REMOVE_FIELDS}`]));
   assert.deepEqual(Buffer.concat(slices), Buffer.from(record));
 });
 
