@@ -26,6 +26,7 @@ import {
   REMOVE,
   RENAME,
   SEARCH_INDEX,
+  VALUE_HASH,
   VALUE_JSON,
   VALUE_ON_DISK,
   VALUE_STRING,
@@ -51,6 +52,7 @@ import {
   type ValueRange,
 } from "../store/store.ts";
 import { compressValue, decompressValue } from "../bytes/value_codec.ts";
+import { EarlyRows } from "./early_rows.ts";
 import { FlushBacklog } from "./flush_backlog.ts";
 import { LongNames } from "./long_names.ts";
 import { MergeBacklog } from "./merge_backlog.ts";
@@ -84,6 +86,7 @@ export class EntryLoader implements RecordTarget {
   readonly #flushes: FlushBacklog;
   readonly #patches: PatchBacklog;
   readonly #merges: MergeBacklog;
+  readonly #earlyRows: EarlyRows;
   /** Null unless the loader has memory for bulk loading. */
   readonly #smallPuts: SmallPuts | null;
   readonly #keyBytesMax: number;
@@ -141,6 +144,7 @@ export class EntryLoader implements RecordTarget {
     this.#flushes = new FlushBacklog(store);
     this.#patches = new PatchBacklog(this.#target);
     this.#merges = new MergeBacklog(mergeBytesMax);
+    this.#earlyRows = new EarlyRows(store);
     this.#smallPuts = mergeBytesMax > 0
       ? new SmallPuts(store, keyBytesMax, compressMinBytes)
       : null;
@@ -219,6 +223,7 @@ export class EntryLoader implements RecordTarget {
   applyDeferred(): string | null {
     const problem = this.#applyMerges() ?? this.#flushBatch() ?? this.#patches.applyAll();
     this.#merges.release();
+    this.#earlyRows.pack();
     return problem;
   }
 
@@ -396,7 +401,9 @@ export class EntryLoader implements RecordTarget {
     if (problem === null && removal !== null) {
       problem = decoder.change(removal, shard, entries.findKey(shard, key), key, NOT_NOTED);
     }
+    if (reader.kind === PUT && type === VALUE_HASH) this.#earlyRows.note(shard, key);
     this.#unlockChanged(shard, key);
+    if (this.#earlyRows.isDue) this.#earlyRows.pack();
     return problem;
   }
 

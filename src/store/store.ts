@@ -1085,5 +1085,6 @@ export interface KeyWatch {
 export { PageRelease } from "./memory/page_release.ts";
 export { AbsentNames } from "./rows/absent_names.ts";
 export { FieldPairs } from "./rows/field_pairs.ts";
+export { isUnpackedRow, packFound } from "./rows/late_packing.ts";
 export { PackingSchedule } from "./rows/packing_schedule.ts";
 export { DECLINED, NO_MEMORY } from "./rows/row_editor.ts";

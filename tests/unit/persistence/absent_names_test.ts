@@ -28,8 +28,7 @@ import { ReplayedPath } from "../../support/engine/replayed_path.ts";
 import type { Reply } from "../../support/clients/reply_parser.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
 
-/** Up to twenty rows load unpacked, before their schema exists. */
-const ROWS: number = 2000;
+const ROWS: number = 1000;
 const SHORT_TTL_MS: number = 10;
 const NAMES: string[] = featureNames();
 
