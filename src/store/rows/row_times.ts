@@ -11,7 +11,7 @@
 import { INLINE_VALUE_BYTES_MAX } from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
-export const FLAG_TTLS = 1 << 18;
+export const FLAG_TTLS = 1 << 20;
 export const TIMES_MAX = 0xff;
 export const TIME_BYTES = 6;
 export const COUNTS_BYTES = 4;

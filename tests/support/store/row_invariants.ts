@@ -86,7 +86,7 @@ export function checkRow(
   const present = lengths.filter((length) => length !== 255);
   assert.equal(view.getUint16(start, true), present.length, "fields of a row");
   const end = start + shard.i32[ref * 2 + 1];
-  const [timeBytes, times] = (u8[start + 6] & 4) === 0 ? [0, []] : checkTimes(shard, end, lengths);
+  const [timeBytes, times] = (u8[start + 6] & 16) === 0 ? [0, []] : checkTimes(shard, end, lengths);
   const valuesEnd = present.reduce((a, b) => a + b, start + 8 + width);
   const orderBytes = (u8[start + 6] & 8) === 0 ? 0 : checkOrder(shard, end - timeBytes, lengths);
   assert.equal(end, valuesEnd + orderBytes + timeBytes, "its size");
