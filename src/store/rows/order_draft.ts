@@ -2,9 +2,8 @@
 import { copyExactly } from "../../bytes/short_copy.ts";
 import type { Shard } from "../shard.ts";
 import { NAMES_MAX } from "./name_list.ts";
-import { FLAG_ORDER } from "./packed_row.ts";
-import { elementBytesFor, orderBytesOf, readOrder, RUN } from "./row_order.ts";
-import { endOf } from "./row_times.ts";
+import { FLAG_ORDER, shiftRow } from "./packed_row.ts";
+import { elementBytesFor, orderBytesOf, orderEndOf, readOrder, RUN } from "./row_order.ts";
 
 /** A shorter run is no smaller than its positions. */
 const RUN_MIN = 3;
@@ -18,7 +17,7 @@ export class OrderDraft {
   hash = 0;
   bytes = 0;
   /** The positions that have a field hold `#stamp`. */
-  readonly #stamps = new Float64Array(NAMES_MAX);
+  readonly #stamps = new Float64Array(NAMES_MAX + 1);
   #stamp = 0;
   readonly #encoded = new DataView(new ArrayBuffer(2 * NAMES_MAX + 4));
 
@@ -68,13 +67,13 @@ export class OrderDraft {
     return this.bytes;
   }
 
-  /** Appends the planned order to a row that has no trailer, and has space for it. */
+  /** Adds the planned order to a row that has none, and has space for it. */
   append(shard: Shard, ref: number, base: number): void {
     if (this.bytes === 0) return;
-    const { i32, view } = shard;
-    copyExactly(this.#encoded, 0, this.bytes, view, endOf(i32, ref, base));
-    i32[ref * 2 + 1] += this.bytes;
-    i32[base + 1] |= FLAG_ORDER;
+    const start = orderEndOf(shard, ref, base);
+    shiftRow(shard, ref, base, start, this.bytes);
+    copyExactly(this.#encoded, 0, this.bytes, shard.view, start);
+    shard.i32[base + 1] |= FLAG_ORDER;
   }
 
   /** In a narrow row, each element overwrites the high byte of the one before. */
@@ -103,13 +102,14 @@ export class OrderDraft {
   /** Returns whether `index` is the row's next field after `previous` in the schema. */
   #isNext(previous: number, index: number): boolean {
     let next = previous + 1;
-    while (next < index && this.#stamps[next] !== this.#stamp) next++;
+    // The stamp is tested first, because the comparison is unpredictable in a random order.
+    while (this.#stamps[next] !== this.#stamp && next < index) next++;
     return next === index;
   }
 }
 
-/** Removes the order from the end of a row that has no times. */
+/** Removes a row's order. */
 export function cutOrder(shard: Shard, ref: number, base: number): void {
-  shard.i32[ref * 2 + 1] -= orderBytesOf(shard, ref, base);
+  shiftRow(shard, ref, base, orderEndOf(shard, ref, base), -orderBytesOf(shard, ref, base));
   shard.i32[base + 1] &= ~FLAG_ORDER;
 }

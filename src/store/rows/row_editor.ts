@@ -11,6 +11,7 @@ import * as R from "./packed_row.ts";
 import { draft, prepareRow } from "./row_forms.ts";
 import { fitsRow, noteUnpacked } from "./row_policy.ts";
 import { RowRecord } from "./row_record.ts";
+import { RowTimes } from "./row_times.ts";
 import { hasNameAt, nameCountOf } from "./schema.ts";
 import { SchemaChange } from "./schema_change.ts";
 import { SchemaChoice } from "./schema_choice.ts";
@@ -25,6 +26,7 @@ const choice = new SchemaChoice();
 const located = new LocatedPairs();
 const order = new OrderDraft();
 const times = new TimeDraft();
+const storedTimes = new RowTimes();
 
 export class RowEditor {
   readonly row: RowRecord = new RowRecord();
@@ -150,9 +152,11 @@ export class RowEditor {
     const { row } = this;
     const { shard, timeBytes } = row;
     const { width, peakGrowth } = located;
-    const editsTimes = pairs.hasTtls || timeBytes > 0;
+    const editsTimes = pairs.hasTtls || timeBytes > 0 && this.#locatesTtl(pairs);
     if (editsTimes && !this.#draftTimes(pairs)) return DECLINED;
-    if (!row.fits(schema, width, peakGrowth, editsTimes ? times.ttlCount : 0)) return DECLINED;
+    if (!row.fits(schema, width, peakGrowth, editsTimes ? times.ttlCount : row.ttlCount)) {
+      return DECLINED;
+    }
     const editsOrder = this.#draftOrder(pairs);
     const added = editsOrder ? order.count - row.count : located.newCount;
     const orderGrowth = editsOrder ? order.bytes - row.orderBytes : 0;
@@ -170,6 +174,16 @@ export class RowEditor {
     if (editsTimes) times.append(shard, ref, base);
     R.assertWithinSlot(shard, ref, base);
     return added;
+  }
+
+  /** Returns whether a located field has a TTL. Otherwise the row's times only move. */
+  #locatesTtl({ count }: FieldPairs): boolean {
+    const { shard, ref, base } = this.row;
+    storedTimes.open(shard, ref, base);
+    for (let pair = 0; pair < count; pair++) {
+      if (storedTimes.codeAt(shard.u8, located.indexes[pair]) !== 0) return true;
+    }
+    return false;
   }
 
   /** Drafts the expiry times after the located pairs. Returns false beyond a limit. */

@@ -17,6 +17,7 @@ import { countsOf, endOf, timeBytesIn } from "./row_times.ts";
 const NARROW_MAX = 254;
 /** Only its low byte is stored in a narrow row. */
 export const RUN = 0xffff;
+const NARROW_RUN = RUN & 0xff;
 
 export function elementBytesFor(width: number): number {
   return width > NARROW_MAX ? 2 : 1;
@@ -31,7 +32,8 @@ export function orderBytesOf(shard: Shard, ref: number, base: number): number {
     : shard.u8[end - 1] + 1;
 }
 
-function orderEndOf(shard: Shard, ref: number, base: number): number {
+/** Returns the byte offset at which a row's order ends, or would start. */
+export function orderEndOf(shard: Shard, ref: number, base: number): number {
   const end = endOf(shard.i32, ref, base) - timeBytesIn(countsOf(shard, ref, base));
   return Math.max(base * 4 + R.HEADER_BYTES, end);
 }
@@ -42,7 +44,7 @@ export function readOrder(shard: Shard, ref: number, base: number, positions: Ui
   const width = Math.min(NAMES_MAX, R.widthOf(i32, base));
   if (!R.hasOrder(i32, base)) return readRun(u8, base, width, -1, positions, 0, width);
   const step = elementBytesFor(width);
-  const mask = step === 1 ? RUN & 0xff : RUN;
+  const mask = step === 1 ? NARROW_RUN : RUN;
   const end = orderEndOf(shard, ref, base);
   let at = Math.max(base * 4, end - orderBytesOf(shard, ref, base));
   let count = 0;
@@ -58,6 +60,33 @@ export function readOrder(shard: Shard, ref: number, base: number, positions: Ui
     }
   }
   return count;
+}
+
+/**
+ * The fast path of a deletion, which saves a fifth of HDEL and HSET of one field. Removes a position
+ * that belongs to no run of a narrow row. Returns false and changes nothing for any other, or if
+ * the remaining order may be the schema's.
+ */
+export function removeElement(shard: Shard, ref: number, base: number, index: number): boolean {
+  if (R.widthOf(shard.i32, base) > NARROW_MAX) return false;
+  const { u8 } = shard;
+  const countAt = orderEndOf(shard, ref, base) - 1;
+  let nextAt = 0;
+  let previous = 0;
+  let descentCount = 0;
+  for (let at = countAt - u8[countAt]; at < countAt; at++) {
+    const element = u8[at];
+    if (element === NARROW_RUN) at++;
+    else if (element === index) nextAt = at + 1;
+    else {
+      descentCount += element - previous >>> 31;
+      previous = element;
+    }
+  }
+  if (nextAt === 0 || u8[nextAt] === NARROW_RUN || descentCount === 0) return false;
+  u8[countAt]--;
+  R.shiftRow(shard, ref, base, nextAt, -1);
+  return true;
 }
 
 /** Fills `positions` from `from` up to `end` with the fields after `previous`. Returns where it stopped. */

@@ -5,26 +5,28 @@ import { EXPIRED_FIELDS, LISTENERS } from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { cutOrder, OrderDraft } from "./order_draft.ts";
 import * as R from "./packed_row.ts";
-import { FLAG_TTLS } from "./row_times.ts";
+import { removeElement } from "./row_order.ts";
+import { RowTimes } from "./row_times.ts";
 import { nameBytesOf, nameWordOf } from "./schema.ts";
 import { cutTimes, TimeDraft } from "./time_draft.ts";
 
 const order = new OrderDraft();
 const times = new TimeDraft();
+const stored = new RowTimes();
 
 /** Deletes the field at position `index`. */
 export function removeField(shard: Shard, ref: number, base: number, index: number): void {
-  const hasTimes = (shard.i32[base + 1] & FLAG_TTLS) !== 0;
-  const hasOrder = R.hasOrder(shard.i32, base);
-  if (hasOrder) order.load(shard, ref, base);
-  if (hasTimes) takeTimes(shard, ref, base);
-  if (hasOrder) cutOrder(shard, ref, base);
+  const hasTtl = stored.open(shard, ref, base).codeAt(shard.u8, index) !== 0;
+  const editsOrder = R.hasOrder(shard.i32, base) && !removeElement(shard, ref, base, index);
+  if (editsOrder) order.load(shard, ref, base);
+  if (hasTtl) takeTimes(shard, ref, base);
+  if (editsOrder) cutOrder(shard, ref, base);
   removeValue(shard, ref, base, index);
-  if (hasOrder) {
+  if (editsOrder) {
     order.remove(index);
     restoreOrder(shard, ref, base);
   }
-  if (hasTimes) {
+  if (hasTtl) {
     times.set(index, 0);
     restoreTimes(shard, ref, base);
   }
