@@ -2,7 +2,7 @@
 import { copyExactly } from "../../bytes/short_copy.ts";
 import type { Shard } from "../shard.ts";
 import { NAMES_MAX } from "./name_list.ts";
-import { FLAG_ORDER, shiftRow } from "./packed_row.ts";
+import { FLAG_ORDER, hasFieldAt, shiftRow, widthOf } from "./packed_row.ts";
 import { elementBytesFor, orderBytesOf, orderEndOf, readOrder, RUN } from "./row_order.ts";
 
 /** A shorter run is no smaller than its positions. */
@@ -55,7 +55,7 @@ export class OrderDraft {
       stamps[index] = stamp;
       positions[count] = index;
       count++;
-      hash = Math.imul(hash, 1021) + index + 1 | 0;
+      hash = hashWith(hash, index);
       if (index < width) isAscending = false;
       else width = index + 1;
     }
@@ -65,6 +65,35 @@ export class OrderDraft {
     this.hash = hash;
     this.bytes = isAscending ? 0 : this.#encode();
     return this.bytes;
+  }
+
+  /**
+   * The fast path of `add()` and `plan()` for one absent field of the loaded row, which keeps the stored
+   * elements. Returns false and changes nothing if the field could join or split a run.
+   */
+  planAddition(shard: Shard, ref: number, base: number, index: number): boolean {
+    const { positions, count } = this;
+    const width = widthOf(shard.i32, base);
+    const storedBytes = orderBytesOf(shard, ref, base);
+    if (storedBytes === 0 || index >= width || elementBytesFor(width) > 1) return false;
+    let before = index - 1;
+    while (before >= 0 && !hasFieldAt(shard, base, before)) before--;
+    let after = index + 1;
+    while (!hasFieldAt(shard, base, after)) after++;
+    let hash = 0;
+    for (let i = 0; i < count; i++) {
+      if (positions[i] === before && (i + 1 === count || positions[i + 1] === after)) return false;
+      hash = hashWith(hash, positions[i]);
+    }
+    const start = orderEndOf(shard, ref, base) - storedBytes;
+    copyExactly(shard.view, start, storedBytes - 1, this.#encoded, 0);
+    this.#encoded.setUint8(storedBytes - 1, index);
+    this.#encoded.setUint8(storedBytes, storedBytes);
+    this.add(index);
+    this.width = width;
+    this.hash = hashWith(hash, index);
+    this.bytes = storedBytes + 1;
+    return true;
   }
 
   /** Adds the planned order to a row that has none, and has space for it. */
@@ -106,6 +135,10 @@ export class OrderDraft {
     while (this.#stamps[next] !== this.#stamp && next < index) next++;
     return next === index;
   }
+}
+
+function hashWith(hash: number, index: number): number {
+  return Math.imul(hash, 1021) + index + 1 | 0;
 }
 
 /** Removes a row's order. */

@@ -206,6 +206,7 @@ export class RowEditor {
     const isPlain = count === width || !shard.schemas.allowsTrailers;
     if (isPlain && !located.hasMoved && !R.hasOrder(shard.i32, base)) return false;
     order.load(shard, ref, base);
+    if (pairs.count === 1 && order.planAddition(shard, ref, base, located.indexes[0])) return true;
     // The plan drops the fields that the row has.
     for (let pair = 0; pair < pairs.count; pair++) order.add(located.indexes[pair]);
     order.plan();

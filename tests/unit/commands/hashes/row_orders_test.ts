@@ -11,7 +11,9 @@ import {
 } from "../../../support/data/feature_rows.ts";
 import { HISTORIES, randomRows, setFields, shuffled } from "../../../support/data/row_histories.ts";
 import { type RowTable, startTable } from "../../../support/engine/row_table.ts";
+import { SEED } from "../../../support/seed.ts";
 import { rowCensus } from "../../../support/store/row_invariants.ts";
+import { randomFrom } from "../../../support/store/store_access.ts";
 import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 const ROWS = 4000;
@@ -223,4 +225,30 @@ Deno.test("a wide row keeps its order while it narrows, widens and unpacks", asy
     counts.push(orderCount(on.store));
   }
   assert.deepEqual(counts, [0, 20, 20, 20, 21, 1]);
+});
+
+Deno.test("single fields are deleted and set again in any order, beside runs and TTLs", async () => {
+  const { below } = randomFrom(SEED);
+  const rowCount = 100;
+  for (const width of [6, 40, 254, 255]) {
+    const names = Array.from({ length: width }, (_, i) => `name ${i}`);
+    const [on, off] = [startTable(), startTable()];
+    const run = async (commands: string[][]): Promise<void> =>
+      assert.deepEqual(await on.client.pipeline(commands), await off.client.pipeline(commands));
+    const rows = Array.from({ length: rowCount }, (_, n) => n);
+    off.store.sharesNames = false;
+    await run(rows.map((n) => ["HSET", rowKey(n), ...names.flatMap((name) => [name, "1"])]));
+    for (let step = 0; step < 300; step++) {
+      await run(rows.map((n) => {
+        const name = names[below(Math.min(width, 4 + n))];
+        const kind = below(9);
+        if (kind === 0) return ["HEXPIRE", rowKey(n), `${100 + below(5)}`, "FIELDS", "1", name];
+        return kind < 4 ? ["HDEL", rowKey(n), name] : ["HSET", rowKey(n), name, `${step}`];
+      }));
+      if (step % 20 !== 19) continue;
+      assert.ok(orderCount(on.store) > 0);
+      await run(rows.map((n) => ["HGETALL", rowKey(n)]));
+      await run(rows.map((n) => ["HTTL", rowKey(n), "FIELDS", `${width}`, ...names]));
+    }
+  }
 });
