@@ -5,7 +5,14 @@ import type { Clock } from "../clock.ts";
 import { counted } from "../config/counted.ts";
 import { clockKindOf } from "../config/eviction_policies.ts";
 import type { Settings } from "../config/settings.ts";
-import { fitIndex, presizeIndex, setCounting, type Shard, type Store } from "../store/store.ts";
+import {
+  deferReserve,
+  fitIndex,
+  presizeIndex,
+  setCounting,
+  type Shard,
+  type Store,
+} from "../store/store.ts";
 import type { Disk } from "../wal/disk/disk_interface.ts";
 import { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import type { WalState } from "../wal/wal_state.ts";
@@ -94,6 +101,7 @@ export function load(options: LoadingOptions): RecoveryResult {
   store.account.isAsLoaded = true;
   // Only now, because workers evict as soon as the limit is exceeded.
   store.account.limitBytes = settings.maxmemoryBytes;
+  deferReserve(store);
   if (loader.table !== null) settings.setDatabaseTable(loader.table);
   const { ok } = result, tookMs = performance.now() - startMs, entries = countEntries(store);
   walState.setNumber("loadedEntries", entries);

@@ -32,6 +32,20 @@ const LOCKS_PER_STEP = 8;
  * only a few long values.
  */
 const FREED_PER_LOCK_UNITS = 2 * L.PAGE_UNITS;
+/** A store counts as full if loading leaves less than this fraction of the limit free. */
+const FULL_FREE_FRACTION_MAX = 1 / 16;
+
+/**
+ * Call this when loading has ended and the limit is set. A loaded store has no free slots, so if it
+ * is full, the first write that takes a page would cost it 1/64 of its keys. Its shards therefore
+ * get their reserve of free slots only after writes have evicted as many keys as that takes.
+ */
+export function deferReserve({ account, shards, eviction }: EvictableStore): void {
+  const isFull: boolean = account.usedBytes > account.limitBytes * (1 - FULL_FREE_FRACTION_MAX);
+  for (const { number, words } of shards) {
+    eviction[number].noteLoaded(isFull ? words[L.ENTRIES] : 0);
+  }
+}
 
 export class BackgroundEviction {
   readonly #store: EvictableStore;
@@ -81,7 +95,7 @@ export class BackgroundEviction {
     const words = shard.words;
     const { account } = this.#store;
     const isLowOnMemory = (): boolean =>
-      !account.hasRoom(0) || !account.hasRoom(L.PAGE_ACCOUNT_UNITS) &&
+      !account.hasRoom(0) || !account.hasRoom(L.PAGE_ACCOUNT_UNITS) && this.#keepsReserve(shard) &&
         words[L.FREE_SLOT_UNITS] < (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> HIGH_WATER_SHIFT;
     if (account.hasRoom(L.PAGE_ACCOUNT_UNITS) || account.isAsLoaded) return false;
     if (this.#pending.freeUntil(() => true)) return true;
@@ -124,6 +138,12 @@ export class BackgroundEviction {
       if (removed === 0) return false;
     }
     return isLowOnMemory();
+  }
+
+  /** Whether keys are evicted ahead of the writes that need their slots. See `deferReserve()`. */
+  #keepsReserve({ number, words }: Shard): boolean {
+    const { evictedSinceLoad, loadedKeys } = this.#store.eviction[number];
+    return evictedSinceLoad >= Math.min(loadedKeys, words[L.ENTRIES]) >>> HIGH_WATER_SHIFT;
   }
 
   /**

@@ -11,6 +11,8 @@
 //   14, 15   the bucket and tick that the scan of `clock_walk.ts` has reached
 //   16       first shard only: SIEVE's hand across shards, as a tick plus 1; 0 is the oldest key
 //   17       under plain LRU, the access clock of the last victim
+//   18, 19   float64: the count of evicted keys when loading ended
+//   20       the keys that were loaded, or 0 if they did not fill the store
 import { SIEVE_WORDS } from "./sieve_hand.ts";
 
 export const HAND = 2;
@@ -19,10 +21,12 @@ export const WALK_BUCKET = 14;
 export const WALK_TICK = 15;
 export const POOL_HAND = 16;
 export const VICTIM_TICK = 17;
+const LOADED_KEYS = 20;
 const SHARD_WORDS = SIEVE_WORDS;
 const EVICTED_COUNT_AT = 0;
 const REJECTED_COUNT_AT = 5;
 const ADMITTED_COUNT_AT = 6;
+const EVICTED_BEFORE_LOAD_AT = 9;
 
 export function createEvictionMemory(shardCount: number): SharedArrayBuffer {
   return new SharedArrayBuffer(shardCount * SHARD_WORDS * 4);
@@ -35,7 +39,7 @@ export class EvictionState {
   constructor(memory: SharedArrayBuffer, shardNumber: number) {
     const at = shardNumber * SHARD_WORDS * 4;
     this.words = new Int32Array(memory, at, SHARD_WORDS);
-    this.#counts = new Float64Array(memory, at, ADMITTED_COUNT_AT + 1);
+    this.#counts = new Float64Array(memory, at, EVICTED_BEFORE_LOAD_AT + 1);
   }
 
   get evicted(): number {
@@ -44,6 +48,19 @@ export class EvictionState {
 
   noteEvicted(): void {
     this.#counts[EVICTED_COUNT_AT]++;
+  }
+
+  get loadedKeys(): number {
+    return this.words[LOADED_KEYS];
+  }
+
+  get evictedSinceLoad(): number {
+    return this.evicted - this.#counts[EVICTED_BEFORE_LOAD_AT];
+  }
+
+  noteLoaded(keyCount: number): void {
+    this.words[LOADED_KEYS] = keyCount;
+    this.#counts[EVICTED_BEFORE_LOAD_AT] = this.evicted;
   }
 
   get rejected(): number {

@@ -1,6 +1,7 @@
 // Eviction takes no key that the write does not need, and refuses no write that can fit.
 import assert from "node:assert/strict";
 import { ALLKEYS_LRU } from "../../../../src/config/eviction_policies.ts";
+import { deferReserve } from "../../../../src/store/eviction/background_eviction.ts";
 import { emptyPage } from "../../../../src/store/eviction/page_emptying.ts";
 import { ShardEvictor } from "../../../../src/store/eviction/shard_evictor.ts";
 import { PAGE_BYTES } from "../../../../src/store/layout.ts";
@@ -18,6 +19,41 @@ Deno.test("background eviction leaves a cache alone that fits, or has just been 
   const large = few.fill("key", 128, PAGE_BYTES);
   few.runBackground();
   assert.deepEqual(few.missing(large), []);
+});
+
+Deno.test("a store that was loaded full gets free slots only once writes have evicted as many", () => {
+  const cache = new FullStore("allkeys-lru", { shardCount: 1 });
+  const keys: string[] = cache.fill("key", 6400, 500);
+  deferReserve(cache.store);
+  cache.runBackground();
+  assert.equal(cache.missing(keys).length, 0);
+  cache.evict(16);
+  cache.runBackground();
+  assert.equal(cache.missing(keys).length, 16);
+
+  // New keys take the victims' slots.
+  cache.evict(84);
+  cache.fill("new", 100, 500);
+  cache.runBackground();
+  assert.ok(cache.missing(keys).length >= 200);
+});
+
+Deno.test("a store that was loaded full still evicts what exceeds its limit", () => {
+  const cache = new FullStore("allkeys-lru", { shardCount: 1 });
+  cache.fill("key", 25_000, 500);
+  deferReserve(cache.store);
+  cache.shrink(PAGE_BYTES);
+  assert.ok(cache.freeBytes >= 0);
+});
+
+Deno.test("a store that fills up after loading gets its free slots at once", () => {
+  const cache = new FullStore("allkeys-lru", { shardCount: 1 });
+  const keys: string[] = cache.fill("key", 6400, 500);
+  cache.store.account.limitBytes *= 2;
+  deferReserve(cache.store);
+  cache.fill("new", 6400, 500);
+  cache.runBackground();
+  assert.ok(cache.missing(keys).length > 0);
 });
 
 Deno.test("background eviction reports more work only while it can make progress", () => {
