@@ -11,7 +11,7 @@ import { type Argument, plain, type RespClient } from "../clients/resp_client.ts
  * The fixtures, oldest first. Each also holds the cases of those before it. The first two releases
  * both report version 0.1.0, so the second is named after its commit.
  */
-export const RELEASES = ["0.1.0", "0.1.0-6f1db59", "0.4.0"] as const;
+export const RELEASES = ["0.1.0", "0.1.0-6f1db59", "0.4.0", "0.9.0"] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** `split` is created before the snapshot and changed after it. */
