@@ -88,7 +88,7 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
       info: "compressed_saved_bytes", stats: "compressed_saved_bytes", prometheus: "mayfly_compressed_saved_bytes" },
     { help: "Hashes that share their field names.", read: total("packedRows"),
       info: "packed_hashes", prometheus: "mayfly_packed_hashes" },
-    { help: "Memory that their names and field TTLs would take without that.", read: total("sharedNameBytes"),
+    { help: "Memory that their names and field TTLs would take unpacked.", read: total("sharedNameBytes"),
       info: "packed_hashes_saved_bytes", prometheus: "mayfly_packed_hashes_saved_bytes" },
     { help: "Shared lists of field names.", read: total("schemas"),
       info: "hash_schemas", prometheus: "mayfly_hash_schemas" },
