@@ -1,4 +1,5 @@
 // Parses floating-point numbers as C's strtod() does, which is how Redis reads scores.
+import { NUMBER_TEXT_BYTES_MAX } from "../limits.ts";
 import { latin1 } from "./latin1.ts";
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?/i;
@@ -7,8 +8,6 @@ const INFINITY_OR_NAN = /^[+-]?(?:inf(?:inity)?|(nan))/i;
 const NAMED_INFINITE = /^[+-]?inf(?:inity)?$/i;
 const BLANKS = /^[ \t\n\v\f\r]+/;
 const NONZERO_DIGIT = /[1-9]/;
-/** The longest accepted text, which is enough for any float64 written out in full. */
-const TEXT_BYTES_MAX = 5_120;
 
 const ZERO = 48, POINT = 46, PLUS = 43, MINUS = 45;
 /**
@@ -45,7 +44,7 @@ function parsePlain(bytes: Uint8Array, start: number, end: number): number {
 export function parseDouble(bytes: Uint8Array, start: number, end: number): number {
   const plain = parsePlain(bytes, start, end);
   if (plain === plain) return plain;
-  if (end - start > TEXT_BYTES_MAX) return NaN;
+  if (end - start > NUMBER_TEXT_BYTES_MAX) return NaN;
   const text = latin1(bytes.subarray(start, end)), value = read(text);
   const isOutOfRange = Number.isFinite(value)
     ? value === 0 && NONZERO_DIGIT.test(text.split(/[eEpP]/)[0])
@@ -60,7 +59,7 @@ export function parseDouble(bytes: Uint8Array, start: number, end: number): numb
 export function parseBound(bytes: Uint8Array, start: number, end: number): number {
   const plain = parsePlain(bytes, start, end);
   if (plain === plain) return plain;
-  if (end - start > TEXT_BYTES_MAX) return NaN;
+  if (end - start > NUMBER_TEXT_BYTES_MAX) return NaN;
   const text = latin1(bytes.subarray(start, end)).replace(BLANKS, "");
   return end === start ? 0 : read(text);
 }
@@ -73,7 +72,7 @@ export function readNumber(
   bytes: Uint8Array,
   start: number,
 ): { value: number; end: number } | null {
-  const limit = Math.min(bytes.length, start + TEXT_BYTES_MAX);
+  const limit = Math.min(bytes.length, start + NUMBER_TEXT_BYTES_MAX);
   let end = start;
   while (end < limit && isNumberByte(bytes[end])) end++;
   const plain = parsePlain(bytes, start, end);

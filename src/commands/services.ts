@@ -13,6 +13,7 @@ import type { ServerFacts } from "../telemetry/server_facts.ts";
 import type { SlowLog } from "../telemetry/slow_log.ts";
 import type { DenialLog } from "../acl/denial_log.ts";
 import type { Users } from "../acl/users.ts";
+import type { CommandContext } from "./context/context.ts";
 import type { Wait } from "./context/wait.ts";
 
 /** The ACL file. Errors are returned as one-line messages. */
@@ -30,8 +31,24 @@ export interface MessageRelay {
   publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null;
 }
 
+/** Sends the parts of one client's read to the primaries of their keys. */
+export interface KeyOwners {
+  /**
+   * Splits keys by the owners of their `slots`, and repeats the parts whose slots move. The callbacks
+   * receive a part's indexes in `slots`. Resolves to null once each key has had its RESP3 reply, or to
+   * an error.
+   */
+  read(
+    slots: readonly number[],
+    argumentsFor: (keys: readonly number[]) => Uint8Array[],
+    onReply: (reply: Uint8Array, keys: readonly number[]) => void,
+  ): Promise<string | null>;
+}
+
 /** Sends commands to the shard groups of a cluster. */
 export interface ShardGroups {
+  /** Returns null if the running command must not be forwarded. */
+  ownersFor(c: CommandContext): KeyOwners | null;
   /**
    * Runs a command on a shard group. Returns its RESP3 reply, or an error reply if the group is
    * unavailable.

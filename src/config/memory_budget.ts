@@ -44,10 +44,15 @@ export function trafficBytes(maxmemoryBytes: number): number {
   );
 }
 
+/** Returns the memory of the process without keys and values in transit. */
+export function runtimeBytes(workerCount: number): number {
+  return PROCESS_BYTES + workerCount * WORKER_BYTES;
+}
+
 /** Returns the estimated peak memory of the process. */
 export function processBytes(maxmemoryBytes: number, workerCount: number): number {
   const traffic = trafficBytes(maxmemoryBytes);
-  const own = maxmemoryBytes + traffic + PROCESS_BYTES + workerCount * WORKER_BYTES;
+  const own = maxmemoryBytes + traffic + runtimeBytes(workerCount);
   return Math.floor(own / (1 - KERNEL_FRACTION));
 }
 
@@ -66,7 +71,7 @@ export function defaultMaxmemory(grantedBytes: number, workerCount: number): num
 
 /** Returns the memory that is left for keys and values in transit. */
 export function usableBytes(grantedBytes: number, workerCount: number): number {
-  return grantedBytes * (1 - KERNEL_FRACTION) - PROCESS_BYTES - workerCount * WORKER_BYTES;
+  return grantedBytes * (1 - KERNEL_FRACTION) - runtimeBytes(workerCount);
 }
 
 /** Returns the number of cores minus one, limited by memory, from 1 to `DEFAULT_WORKERS_MAX`. */

@@ -31,7 +31,8 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   settings    int32 state, then a cell for each of INT32_SETTINGS
 //   wide        float64 requested maxmemory, then a cell for each of WIDE_SETTINGS
 //   counts      int64 last client ID, int32 connected clients, int32 pending log lines,
-//               int32 KiB of large transactions
+//               int32 KiB of large transactions, int32 last ticket of a reply that waits for memory,
+//               int32 1 while a reply has the overdraft
 //   databases   int32 version, the database table (a byte each), int32 1 if a ticker sleeps,
 //               int32 1 during SWAPDB, int32 hold of a switch-over,
 //               int32 clients in CLIENT REPLAY mode, int32 active expiry flag,
@@ -40,7 +41,7 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   headers     the headers that the proxy ignores, as text
 //   workers     a line each: int32 heartbeat, int32 1 while running commands,
 //               int32 connections + 1 (0 until it accepts connections from other workers),
-//               int32 open proxy requests
+//               int32 open proxy requests, int32 ticket of the oldest waiting reply or 0
 //   the end     int64 values of the Redis settings that have no effect
 //
 // The float64 cells hold integers. Atomics has no float64, so they use plain aligned 8-byte moves,
@@ -55,6 +56,8 @@ const LAST_CLIENT_ID = COUNTS_BYTES_AT / 8;
 const CONNECTED_CLIENTS = COUNTS_BYTES_AT / 4 + 2;
 const LOG_LINES_PENDING = CONNECTED_CLIENTS + 1;
 const SHARED_QUEUE_KIB = CONNECTED_CLIENTS + 2;
+const LAST_REPLY_TICKET = CONNECTED_CLIENTS + 3;
+const IS_REPLY_OVERDRAWN = CONNECTED_CLIENTS + 4;
 const DATABASES_BYTES_AT = COUNTS_BYTES_AT + LINE_BYTES;
 const DATABASE_VERSION = DATABASES_BYTES_AT / 4;
 const DATABASE_TABLE = DATABASES_BYTES_AT + 4;
@@ -74,6 +77,7 @@ const HEARTBEATS_BYTES_AT = HEADERS_BYTES_AT + HEADERS_BYTES;
 const HEARTBEATS = HEARTBEATS_BYTES_AT / 4;
 const IS_RUNNING = HEARTBEATS + 1, WORKER_CLIENTS = HEARTBEATS + 2, WORKER_WORDS = LINE_BYTES / 4;
 const PROXY_REQUESTS = HEARTBEATS + 3;
+const OLDEST_REPLY_TICKET = HEARTBEATS + 4;
 
 function roundUpToLines(bytes: number): number {
   return Math.ceil(bytes / LINE_BYTES) * LINE_BYTES;
@@ -462,6 +466,29 @@ export class Settings {
 
   releaseSharedQueue(bytes: number): void {
     Atomics.sub(this.#int32, SHARED_QUEUE_KIB, kibOf(bytes));
+  }
+
+  /** Returns a number that orders the replies that wait for memory. It wraps, and is never 0. */
+  takeReplyTicket(): number {
+    return Atomics.add(this.#int32, LAST_REPLY_TICKET, 2) | 1;
+  }
+  setOldestReplyTicket(workerIndex: number, ticket: number): void {
+    Atomics.store(this.#int32, OLDEST_REPLY_TICKET + WORKER_WORDS * workerIndex, ticket);
+  }
+  isOldestReplyTicket(ticket: number, workerCount: number): boolean {
+    for (let worker = 0; worker < workerCount; worker++) {
+      const other = Atomics.load(this.#int32, OLDEST_REPLY_TICKET + WORKER_WORDS * worker);
+      if (other !== 0 && (other - ticket | 0) < 0) return false;
+    }
+    return true;
+  }
+
+  /** Returns false if another client has the overdraft of `reply_memory.ts`. */
+  takeReplyOverdraft(): boolean {
+    return Atomics.compareExchange(this.#int32, IS_REPLY_OVERDRAWN, 0, 1) === 0;
+  }
+  returnReplyOverdraft(): void {
+    Atomics.store(this.#int32, IS_REPLY_OVERDRAWN, 0);
   }
 
   /**

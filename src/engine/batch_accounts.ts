@@ -126,6 +126,10 @@ export class BatchAccounts {
     }
   }
 
+  get lookupWeight(): number {
+    return this.notesLookups ? this.#lookupWeight : 0;
+  }
+
   /** Exempts the batch's lookups from sampling, which a fixed cycle of batches would distort. */
   noteAllOrNone(notesLookups: boolean): void {
     this.notesLookups = notesLookups;

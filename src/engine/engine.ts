@@ -22,6 +22,7 @@ import {
   UNLOCKED,
 } from "../commands/command_definition.ts";
 import { CommandContext, type Runners } from "../commands/context/context.ts";
+import { ReplyMemory } from "../commands/context/reply_memory.ts";
 import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
 import type { UnblockRequest } from "../commands/connection/client_modes.ts";
 import { selectDatabase } from "../commands/databases.ts";
@@ -80,6 +81,7 @@ export class Engine implements Runners {
   readonly scripts: ScriptRunner;
   readonly longReads: LongReader;
   readonly swapBarrier: SwapBarrier;
+  readonly replyMemory: ReplyMemory;
   readonly #reservation: MemoryReservation;
   readonly #admission: Admission;
   readonly #failures: CommandFailures;
@@ -118,6 +120,7 @@ export class Engine implements Runners {
     this.#effects = effects;
     this.#followedRules = services.settings.cacheRules;
     this.swapBarrier = new SwapBarrier(services);
+    this.replyMemory = new ReplyMemory(services, () => store.account.usedBytes);
     this.#ahead = new LookAhead(store);
     this.#numberOf = this.#ahead.numberOf;
     this.#accounts = new BatchAccounts(services, metrics);
@@ -220,6 +223,10 @@ export class Engine implements Runners {
 
   flushCounts(): void {
     this.#accounts.flush(this.#context, this.silent);
+  }
+
+  get lookupWeight(): number {
+    return this.#accounts.lookupWeight;
   }
 
   countLookups(hits: number, misses: number): void {
@@ -722,6 +729,7 @@ export class Engine implements Runners {
    */
   forget(session: Session): void {
     this.#waiting.cancel(session);
+    this.replyMemory.forget(session);
     this.disk?.release(session);
     this.services.settings.setReplay(session, 0);
     this.#context.leases.forget(session);

@@ -292,6 +292,17 @@ export function atomicReplyTooLarge(
     : `TOOLARGE the reply exceeds client-output-bytes-max and half of maxmemory, which is ${bytesMax} bytes`;
 }
 
+/** The error for a reply that is larger than the memory that the keys leave to the process. */
+export function replyExceedsMemory(bytesMax: number): string {
+  return `TOOLARGE the reply exceeds the free memory, which is ${bytesMax} bytes: read fewer keys`;
+}
+
+export const REPLY_CANNOT_WAIT =
+  "OOM other replies take the memory for this one, and a transaction or script cannot wait for it";
+export const TOO_MANY_REPLIES_WAIT =
+  "OOM other replies take the memory for this one, and too many commands already wait for it";
+export const DISCONNECTED = "ERR the client has disconnected";
+
 /** The error for a reply of KEYS that exceeds the client output limit. */
 export function keysTooLarge(bytesMax: number): string {
   return `TOOLARGE the keys exceed client-output-bytes-max, which is ${bytesMax} bytes: use SCAN`;

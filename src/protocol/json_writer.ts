@@ -96,6 +96,19 @@ export class JsonWriter implements ReplyWriter {
     this.#depth = 0;
   }
 
+  createDetached(): JsonWriter {
+    const writer = new JsonWriter(this.out.createDetached());
+    writer.begin(BARE_FRAME);
+    return writer;
+  }
+
+  attach(detached: JsonWriter): void {
+    this.#beginUnquoted();
+    this.isAscii &&= detached.isAscii;
+    this.out.takeOver(detached.out);
+    this.#end();
+  }
+
   /** Discards everything written. */
   discard(): void {
     this.out.discard();

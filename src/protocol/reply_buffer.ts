@@ -51,9 +51,22 @@ export interface ChunkPool {
 
 /** A value that is sent in place, piece by piece, and then released. */
 export interface ValueSource extends PiecewiseBytes {
+  /** A source of length 0 adds nothing to the reply. It only reports that the reply has been sent. */
   readonly lengthBytes: number;
+  /** Set if only this reply holds the value's memory, which then counts like a buffer's. */
+  readonly isOwned?: true;
   /** Called exactly once, when the last byte has been sent or the reply is dropped. */
   release(): void;
+}
+
+/** Returns the memory that a reply takes for a value that is sent in place. */
+export function memoryBytesOf(source: ValueSource): number {
+  return SENT_VALUE_BYTES + (source.isOwned === true ? source.lengthBytes : 0);
+}
+
+/** Returns the length of such a value if the store or other replies hold it, and otherwise 0. */
+export function borrowedBytesOf(source: ValueSource | null): number {
+  return source === null || source.isOwned === true ? 0 : source.lengthBytes;
 }
 
 /** One link in the chain: a filled chunk, or a value to send in place. */
@@ -100,11 +113,9 @@ export class ReplyBuffer {
   segments: Segment[] = [];
   /** The error replies that the engine has not counted yet. */
   readonly errors = new ErrorTexts();
-  /**
-   * The bytes of memory that the segments use. A value sent in place counts as SENT_VALUE_BYTES.
-   */
+  /** The bytes of memory that the segments use. See `memoryBytesOf()`. */
   segmentBytes = 0;
-  /** The total length of the values to be sent in place. */
+  /** The total length of the other values to be sent in place. */
   valueBytes = 0;
   /**
    * The memory use above which `isFull` is true. Infinite if the client's commands cannot pause.
@@ -112,6 +123,8 @@ export class ReplyBuffer {
   fullBytes = Infinity;
   /** Large values are copied while `segmentBytes` is below this, and otherwise sent in place. */
   copiedBytesMax = 0;
+  /** The smallest chunk that follows a full one. */
+  #grownBytesMin = 0;
   #markSegments = 0;
   #markPosition = 0;
   #markErrors = 0;
@@ -153,8 +166,8 @@ export class ReplyBuffer {
     while (this.segments.length > this.#markSegments) {
       const segment = this.segments.pop()!;
       if (segment.source !== null) {
-        this.segmentBytes -= SENT_VALUE_BYTES;
-        this.valueBytes -= segment.source.lengthBytes;
+        this.segmentBytes -= memoryBytesOf(segment.source);
+        this.valueBytes -= borrowedBytesOf(segment.source);
         segment.source.release();
       } else {
         this.segmentBytes -= segment.chunk.bytes.length;
@@ -170,7 +183,8 @@ export class ReplyBuffer {
   get bytesSinceMark(): number {
     let bytes = 0;
     for (let i = this.#markSegments; i < this.segments.length; i++) {
-      bytes += this.segments[i].chunk?.bytes.length ?? SENT_VALUE_BYTES;
+      const { chunk, source } = this.segments[i];
+      bytes += chunk === null ? memoryBytesOf(source) : chunk.bytes.length;
     }
     return bytes;
   }
@@ -213,8 +227,8 @@ export class ReplyBuffer {
       this.#use(this.pool.take(0));
     }
     this.segments.push({ chunk: null, endBytes: 0, source });
-    this.valueBytes += source.lengthBytes;
-    this.segmentBytes += SENT_VALUE_BYTES;
+    this.valueBytes += borrowedBytesOf(source);
+    this.segmentBytes += memoryBytesOf(source);
   }
 
   /** Appends bytes, over as many chunks as they need. */
@@ -282,9 +296,33 @@ export class ReplyBuffer {
     }
     for (const segment of segments) {
       this.segments.push(segment);
-      this.valueBytes += segment.source?.lengthBytes ?? 0;
-      this.segmentBytes += segment.chunk?.bytes.length ?? SENT_VALUE_BYTES;
+      const { chunk, source } = segment;
+      this.valueBytes += borrowedBytesOf(source);
+      this.segmentBytes += chunk === null ? memoryBytesOf(source) : chunk.bytes.length;
     }
+  }
+
+  /**
+   * Creates a buffer for one reply that may become long. After its first chunk it takes large ones,
+   * whose memory the pool frees at once.
+   */
+  createDetached(): ReplyBuffer {
+    const detached = new ReplyBuffer(this.pool);
+    detached.#grownBytesMin = LARGE_CHUNK_BYTES;
+    return detached;
+  }
+
+  /** Moves all output of another buffer to the end of this one. */
+  takeOver(other: ReplyBuffer): void {
+    if (other.segments.length > 0) return this.append(other.takeSegments());
+    this.write(other.bytes, 0, other.position);
+    other.position = 0;
+  }
+
+  /** Releases all memory. The buffer must not be used again. */
+  close(): void {
+    this.discard();
+    this.pool.release(this.chunk);
   }
 
   /**
@@ -328,7 +366,8 @@ export class ReplyBuffer {
     const { bytes, chunk, position } = this, wanted = position + count;
     const isMoved = this.capacity <= REPLY_CHUNK_BYTES && wanted <= LARGE_CHUNK_BYTES;
     if (!isMoved && position > 0) this.#close();
-    this.#use(this.pool.take(isMoved ? Math.max(wanted, REPLY_CHUNK_BYTES + 1) : count));
+    const bytesMin = isMoved ? Math.max(wanted, REPLY_CHUNK_BYTES + 1) : count;
+    this.#use(this.pool.take(Math.max(bytesMin, this.#grownBytesMin)));
     if (isMoved) {
       this.bytes.set(bytes.subarray(0, position));
       this.position = position;

@@ -30,6 +30,13 @@ export interface ReplyWriter {
    */
   createBuffered?(): ReplyWriter;
   /**
+   * Creates a writer of the same protocol and version for one reply that is built over several time
+   * slices. Absent in writers that serve only fixed commands.
+   */
+  createDetached?(): ReplyWriter;
+  /** Moves the complete reply of such a writer here. It may be an element of an aggregate. */
+  attach?(detached: ReplyWriter): void;
+  /**
    * Writes a long reply that never changes. `cache` keeps its bytes, so `write` runs once for each
    * protocol version. Absent if the protocol's replies cannot be cached.
    */

@@ -66,6 +66,16 @@ export class RespWriter implements ReplyWriter {
     return new RespWriter(new ReplyBuffer(this.out.pool));
   }
 
+  createDetached(): RespWriter {
+    const writer = new RespWriter(this.out.createDetached());
+    writer.#isResp3 = this.#isResp3;
+    return writer;
+  }
+
+  attach({ out }: ReplyWriter): void {
+    this.out.takeOver(out);
+  }
+
   cachedReply(cache: Uint8Array[], write: (reply: ReplyWriter) => void): void {
     const index = this.#isResp3 ? 1 : 0;
     if (cache[index] === undefined) {

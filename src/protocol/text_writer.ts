@@ -44,6 +44,18 @@ export class TextWriter implements ReplyWriter {
     readonly dialect: TextDialect = TEXT_DIALECTS["mem-kv"],
   ) {}
 
+  createDetached(): TextWriter {
+    return new TextWriter(this.out.createDetached(), this.dialect);
+  }
+
+  attach({ out }: ReplyWriter): void {
+    // Remove the LF, because the line may continue.
+    out.position--;
+    this.#begin(0);
+    this.out.takeOver(out);
+    this.#end();
+  }
+
   mark(): void {
     this.out.mark();
     this.#markPending = this.#pending;

@@ -66,6 +66,15 @@ export class TrackedKeys {
     return dropped;
   }
 
+  /** Returns whether the key's next change will be reported to the client. */
+  has(view: DataView, start: number, end: number, client: number): boolean {
+    const shard = this.#find(view, start, end);
+    this.#store.lockRead(shard);
+    const count = this.#read(shard, entries.findKey(shard, this.#key));
+    this.#store.unlockRead(shard);
+    return this.#numbers.subarray(0, count).includes(client);
+  }
+
   /**
    * Removes the key and returns its clients. Returns null if there are none, which is the common
    * case and takes no lock.

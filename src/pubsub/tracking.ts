@@ -307,6 +307,13 @@ export class Tracking implements ChangeListener {
     if (tracker !== null) this.#send(key, 0, [tracker.number]);
   }
 
+  /** Calls `dropRead()` unless the client is still registered for the key. */
+  confirmRead(session: Session, view: DataView, start: number, end: number): void {
+    const tracker = session.tracking as Tracker | null;
+    if (tracker === null || this.#keys.has(view, start, end, tracker.number)) return;
+    this.dropRead(session, new Uint8Array(view.buffer, view.byteOffset + start, end - start));
+  }
+
   /**
    * If the table is over its limit, evicts some keys and invalidates them as if they had changed.
    */

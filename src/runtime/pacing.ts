@@ -49,6 +49,20 @@ export function* untilDone(step: () => boolean): Work {
   while (!step()) yield null;
 }
 
+/** Waits for a promise within work. Returns its value, or throws its error. */
+export function* resultOf<Result>(promise: Promise<Result>): WaitingWork<Result> {
+  let outcome = null as (() => Result) | null;
+  const settled = promise.then((value) => {
+    outcome = () => value;
+  }, (error) => {
+    outcome = () => {
+      throw error;
+    };
+  });
+  while (outcome === null) yield settled;
+  return outcome();
+}
+
 /** Runs the work to its end without a pause. */
 export function runNow<Result>(work: Iterator<unknown, Result>, onStep?: () => void): Result {
   for (;; onStep?.()) {

@@ -297,6 +297,7 @@ export class CommandRunner {
       if (turn !== null) await turn;
     } catch (error) {
       wait.cancel();
+      this.#options.engine.replyMemory.forget(session);
       throw error;
     } finally {
       signal?.removeEventListener("abort", leave);

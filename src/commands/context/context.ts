@@ -21,6 +21,8 @@ import { StringAccess } from "../../keyspace/string_access.ts";
 import { TtlPolicy } from "../../keyspace/ttl_policy.ts";
 import type { AclCommand } from "../../acl/acl_command.ts";
 import type { Invocation } from "../../protocol/key_spec.ts";
+import type { WorkerMetrics } from "../../telemetry/metrics.ts";
+import type { ReplyMemory } from "./reply_memory.ts";
 import { type Finish, Wait, WORK } from "./wait.ts";
 
 export type { Finish };
@@ -173,7 +175,11 @@ export interface Runners {
   readonly longReads: LongReads;
   readonly waits: Waits;
   readonly swapBarrier: { raise(): Wait | null };
+  readonly replyMemory: ReplyMemory;
   readonly clock: Clock;
+  readonly metrics: WorkerMetrics;
+  /** How much each of the running batch's lookups counts for its namespace. It is 0 in most batches. */
+  readonly lookupWeight: number;
   /** Whether this is a cluster node other than its group's primary. */
   readonly isReplica: boolean;
   /** Counts the hits and misses of a command that replies later. */

@@ -1,4 +1,5 @@
 // Runs the long work of commands in time slices, between which the worker serves its other clients.
+import { DISCONNECTED } from "../../protocol/error_replies.ts";
 import { runNow, runPaced, runSlice, type WaitingWork } from "../../runtime/pacing.ts";
 import type { Session } from "../../session.ts";
 import type { Services } from "../services.ts";
@@ -10,7 +11,6 @@ const SLICE_MS = 2;
  * of a normal one, because many commands may arrive at once.
  */
 const FIRST_SLICE_FRACTION = 1 / 8;
-const DISCONNECTED = "ERR the client has disconnected";
 
 /** The callbacks that resume this worker's suspended commands, oldest first. */
 const queue: (() => void)[] = [];
@@ -22,18 +22,23 @@ let isServingQueue = false;
  * is cancelled if the client disconnects. In a transaction it runs without yielding.
  */
 export function runInTimeSlices(c: CommandContext, work: WaitingWork<Finish>): void {
-  if (finishInFirstSlice(c, work, SLICE_MS)) return;
-  c.park(
-    continueInTimeSlices(c.services, c.session, work, SLICE_MS)
-      .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
-  );
+  if (!finishInFirstSlice(c, work)) c.park(finishInTimeSlices(c, work));
+}
+
+/** Runs the rest of `work` for a command that is about to be suspended. Resolves to its reply. */
+export async function finishInTimeSlices(
+  { services, session }: CommandContext,
+  work: WaitingWork<Finish>,
+): Promise<Finish> {
+  return await continueInTimeSlices(services, session, work, SLICE_MS) ??
+    ((reply) => reply.error(DISCONNECTED));
 }
 
 /** Runs the first time slice of `work`. If the work finishes in it, replies and returns true. */
 export function finishInFirstSlice(
   c: CommandContext,
   work: WaitingWork<Finish>,
-  sliceMs: number,
+  sliceMs: number = SLICE_MS,
 ): boolean {
   const first = runFirstSlice(c, work, isServingQueue ? sliceMs * FIRST_SLICE_FRACTION : sliceMs);
   if (first.done) first.value(c.reply);

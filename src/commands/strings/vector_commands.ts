@@ -3,13 +3,13 @@
 import {
   DISK_UNAVAILABLE,
   NOT_AN_INTEGER,
-  replyTooLarge,
   SYNTAX,
   VECTOR_DIMENSIONS,
   VECTOR_IDS,
 } from "../../protocol/error_replies.ts";
 import { defineCommands, keyPrefixes, OWN_SINCE } from "../define_command.ts";
-import type { CommandContext, Finish } from "../context/context.ts";
+import type { CommandContext } from "../context/context.ts";
+import { MatrixReply } from "../context/matrix_reply.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { movedAwayError, slotOfPrefix } from "../cluster/slot_owner.ts";
 import { ID_BYTES, VectorReader } from "./vector_reader.ts";
@@ -29,48 +29,34 @@ function vecget(c: CommandContext): void {
     return c.reply.error(VECTOR_DIMENSIONS);
   }
   if (ids.length % ID_BYTES !== 0) return c.reply.error(VECTOR_IDS);
-  const bytes = ids.length / ID_BYTES * (vectorBytes + 1);
-  if (bytes > settings.clientOutputBytesMax) {
-    return c.reply.error(replyTooLarge(settings.clientOutputBytesMax));
-  }
   const prefix = c.argBytes(4), { database } = c.session;
   if (prefix.length > config.keyBytesMax) return c.reply.error(SYNTAX);
-  const reader = new VectorReader(
-    c.store,
-    prefix,
-    ids,
-    vectorBytes,
-    database,
-    c.nowMs,
-    c.readClock,
-  );
-  runInTimeSlices(c, readVectors(c, reader, slotOfPrefix(prefix)));
+  const matrix = new MatrixReply(c, ids.length / ID_BYTES, vectorBytes, ids.length);
+  const reader = new VectorReader(c.store, prefix, ids, matrix, database, c.nowMs, c.readClock);
+  runInTimeSlices(c, matrix.build(readVectors(c, reader, slotOfPrefix(prefix))));
 }
 
 function* readVectors(
   { runners, services, session, isInTransaction }: CommandContext,
   reader: VectorReader,
   slot: number,
-): WaitingWork<Finish> {
+): WaitingWork<string | null> {
   for (;; yield null) {
+    const error = yield* reader.matrix.allocate();
+    if (error !== null) return error;
     const isDone = reader.step();
     if (services.diskReader !== undefined) {
       const isComplete = yield* reader.readFromDisk(services.diskReader, !isInTransaction);
-      if (!isComplete && isInTransaction) return (reply) => reply.error(DISK_UNAVAILABLE);
+      if (!isComplete && isInTransaction) return DISK_UNAVAILABLE;
     }
     // Check the slot after reading. A migrated slot's keys are deleted only after it has moved, so
     // the keys were complete if the slot is still here.
     const rejection = movedAwayError({ services, session }, slot);
-    if (rejection !== null) return (reply) => reply.error(rejection);
+    if (rejection !== null) return rejection;
     if (isDone) break;
   }
-  const { vectors, states, hits } = reader;
-  return (reply) => {
-    runners.countLookups(hits, states.length - hits);
-    reply.array(2);
-    reply.bulk(vectors, 0, vectors.length);
-    reply.bulk(states, 0, states.length);
-  };
+  runners.countLookups(reader.hits, reader.matrix.rowCount - reader.hits);
+  return null;
 }
 
 export const VECTOR_COMMANDS = defineCommands("string", [{

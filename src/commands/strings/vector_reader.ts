@@ -14,11 +14,7 @@ import {
   stringLength,
   TYPE_STRING,
 } from "../../store/store.ts";
-
-/** The values of `states`. */
-export const MISSING = 0;
-export const FOUND = 1;
-const WRONG_LENGTH = 2;
+import { FOUND, type MatrixReply, MISSING, UNREADABLE } from "../context/matrix_reply.ts";
 
 export const ID_BYTES = 8;
 /** Keys are looked up in groups of this size, so that their cache misses overlap. */
@@ -29,10 +25,8 @@ const DIGITS_MAX = 20;
 const READ_TRIES_MAX = 4;
 
 export class VectorReader {
-  /** The concatenated vectors. A missing one is all zeros. */
-  readonly vectors: Uint8Array<ArrayBuffer>;
-  /** For each vector: FOUND, MISSING or WRONG_LENGTH. */
-  readonly states: Uint8Array<ArrayBuffer>;
+  /** A missing vector stays all zeros, and one of another length is UNREADABLE. */
+  readonly matrix: MatrixReply;
   hits = 0;
   /** The vectors on disk that `step()` has found, and marked as missing for now. */
   readonly onDisk: { readonly index: number; readonly reference: DiskReference }[] = [];
@@ -62,7 +56,7 @@ export class VectorReader {
     store: Store,
     prefix: Uint8Array,
     ids: Uint8Array,
-    vectorBytes: number,
+    matrix: MatrixReply,
     database: number,
     nowMs: number,
     stamp: number,
@@ -70,13 +64,12 @@ export class VectorReader {
     this.#store = store;
     this.#prefetcher = store.createPrefetcher(GROUP_KEYS);
     this.#ids = new DataView(ids.slice().buffer);
-    this.#vectorBytes = vectorBytes;
+    this.matrix = matrix;
+    this.#vectorBytes = matrix.rowBytes;
     this.#database = database;
     this.#nowMs = nowMs;
     this.#stamp = stamp;
     this.#count = ids.length / ID_BYTES;
-    this.vectors = new Uint8Array(this.#count * vectorBytes);
-    this.states = new Uint8Array(this.#count);
     this.#keyStride = prefix.length + DIGITS_MAX + WORD_PADDING_BYTES;
     this.#keys = new Uint8Array(this.#keyStride * GROUP_KEYS);
     for (let i = 0; i < GROUP_KEYS; i++) this.#keys.set(prefix, i * this.#keyStride);
@@ -102,7 +95,7 @@ export class VectorReader {
       key.start = i * step;
       key.end = this.#ends[i];
       const state = this.#read(this.#next + i);
-      this.states[this.#next + i] = state;
+      this.matrix.statuses[this.#next + i] = state;
       if (state !== MISSING) this.hits++;
     }
     this.#next += count;
@@ -115,7 +108,7 @@ export class VectorReader {
    */
   *readFromDisk(diskReader: ValueReader, mayWait: boolean): WaitingWork<boolean> {
     const reads = this.onDisk.splice(0).map(({ index, reference }) => {
-      const vector = this.vectors.subarray(
+      const vector = this.matrix.rows.subarray(
         index * this.#vectorBytes,
         (index + 1) * this.#vectorBytes,
       );
@@ -125,7 +118,7 @@ export class VectorReader {
     for (const { index, vector, reading } of reads) {
       const failure = yield* reading;
       if (failure === null) {
-        this.states[index] = FOUND;
+        this.matrix.statuses[index] = FOUND;
         this.hits++;
       } else {
         vector.fill(0);
@@ -153,14 +146,14 @@ export class VectorReader {
       if (ref !== 0 && record.typeOf(shard, ref) === TYPE_STRING) {
         if (record.isIndirect(shard, ref)) break;
         const hasVectorLength = record.valueBytesOf(shard, ref) === vectorBytes;
-        state = hasVectorLength ? FOUND : WRONG_LENGTH;
+        state = hasVectorLength ? FOUND : UNREADABLE;
         if (hasVectorLength) {
           const start = record.valueStartOf(shard, ref);
-          this.vectors.set(shard.u8.subarray(start, start + vectorBytes), to);
+          this.matrix.rows.set(shard.u8.subarray(start, start + vectorBytes), to);
         }
       }
       if (store.validateKeyRead(shard, begun, version)) return state;
-      this.vectors.fill(0, to, to + vectorBytes);
+      this.matrix.rows.fill(0, to, to + vectorBytes);
     }
     return this.#readLocked(index);
   }
@@ -176,14 +169,14 @@ export class VectorReader {
       ? copyString(shard, ref)
       : null;
     store.unlockRead(shard);
-    if (copy === null) return isString ? WRONG_LENGTH : MISSING;
+    if (copy === null) return isString ? UNREADABLE : MISSING;
     if (copy.diskReference !== null) {
       this.onDisk.push({ index, reference: copy.diskReference });
       return MISSING;
     }
     const bytes = copy.decode();
-    if (bytes === null) return WRONG_LENGTH;
-    this.vectors.set(bytes, index * vectorBytes);
+    if (bytes === null) return UNREADABLE;
+    this.matrix.rows.set(bytes, index * vectorBytes);
     return FOUND;
   }
 }

@@ -7,7 +7,6 @@ import {
   LARGE_PIECE_BYTES,
   QUEUED_CHUNK_BYTES_MIN,
   REPLY_CHUNK_BYTES,
-  SENT_VALUE_BYTES,
   VECTORED_IO_BUFFERS_MAX,
   VECTORED_IO_BYTES_MAX,
   WORD_PADDING_BYTES,
@@ -16,9 +15,11 @@ import { gatherPieces } from "../../bytes/piecewise_bytes.ts";
 import type { Outgoing } from "../../pubsub/outgoing.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import {
+  borrowedBytesOf,
   type Chunk,
   type ChunkPool,
   createChunk,
+  memoryBytesOf,
   prefixOf,
   type ReplyBuffer,
   type ValueSource,
@@ -310,8 +311,8 @@ export class OutputQueue implements Sender {
 
   #push(queued: Queued): void {
     (this.#queue ??= []).push(queued);
-    this.bytes += queued.chunk?.bytes.length ?? SENT_VALUE_BYTES;
-    this.valueBytes += queued.source?.lengthBytes ?? 0;
+    this.bytes += queued.chunk?.bytes.length ?? memoryBytesOf(queued.source!);
+    this.valueBytes += borrowedBytesOf(queued.source);
   }
 
   #write(): void {
@@ -419,7 +420,8 @@ export class OutputQueue implements Sender {
     const first = queue[this.#queueHead];
     if (first.heldTo !== null && !this.#shared.gate!.isReached(first.heldTo)) return;
     this.#takeFirst();
-    this.#write();
+    if (this.#end === 0) this.#next();
+    else this.#write();
   }
 
   /** Makes the first queued entry the one that is being sent. */
@@ -446,8 +448,8 @@ export class OutputQueue implements Sender {
       this.#shared.pool.release(this.#chunk);
       this.#chunk = null;
     } else if (this.#source !== null) {
-      this.bytes -= SENT_VALUE_BYTES;
-      this.valueBytes -= this.#source.lengthBytes;
+      this.bytes -= memoryBytesOf(this.#source);
+      this.valueBytes -= borrowedBytesOf(this.#source);
       this.#source.release();
       this.#source = null;
     } else if (this.#message !== null) {

@@ -27,7 +27,7 @@ export const ABSENT = 255;
 export const SEGMENT_TTL_BYTES = (1 + EXPIRY_WORDS) * 4;
 export const FLAG_ORDER = 1 << 19;
 const TRAILER_FLAGS = FLAG_TTLS | FLAG_ORDER;
-const WIDTH_MASK = 0x3ff;
+export const WIDTH_MASK = 0x3ff;
 /** The size of an effect that removes fields, without its key and names. */
 export const REMOVAL_OVERHEAD_BYTES = 9;
 

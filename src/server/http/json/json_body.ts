@@ -25,7 +25,7 @@ const decoder = new TextDecoder();
 /** Returns the length of the output, or NaN if a value has yet to be quoted. */
 export function jsonLength({ out }: JsonWriter): number {
   let bytes = out.position;
-  for (const { endBytes, source } of out.segments) bytes += source === null ? endBytes : NaN;
+  for (const { endBytes, source } of out.segments) bytes += source?.lengthBytes ? NaN : endBytes;
   return bytes;
 }
 
@@ -89,13 +89,17 @@ export function quotedSource(
 
 function joined(segments: readonly Segment[], out: ReplyBuffer): Uint8Array<ArrayBuffer> {
   const parts: Uint8Array[] = segments.map(({ chunk, endBytes, source }) =>
-    chunk === null
-      ? encodeLossless(quotedBytes(sourceBytes(source), false))
-      : chunk.bytes.subarray(0, endBytes)
+    chunk === null ? quotedCopy(source) : chunk.bytes.subarray(0, endBytes)
   );
   const bytes = joinBytes(parts);
   for (const { chunk } of segments) if (chunk !== null) out.pool.release(chunk);
   return bytes;
+}
+
+/** Returns a source's bytes as JSON, and releases it. */
+function quotedCopy(source: ValueSource): Uint8Array {
+  const bytes = sourceBytes(source);
+  return bytes.length === 0 ? bytes : encodeLossless(quotedBytes(bytes, false));
 }
 
 function releaseAll(segments: readonly Segment[]): void {
@@ -104,12 +108,11 @@ function releaseAll(segments: readonly Segment[]): void {
 
 async function* jsonPieces(segments: readonly Segment[], out: ReplyBuffer): Pieces {
   for (const { chunk, endBytes, source } of segments) {
-    if (source !== null) yield* quotedPieces(source);
-    else {
+    if (chunk !== null) {
       const bytes = chunk.bytes.slice(0, endBytes);
       out.pool.release(chunk);
       if (bytes.length > 0) yield bytes;
-    }
+    } else if (source.lengthBytes > 0) yield* quotedPieces(source);
   }
 }
 

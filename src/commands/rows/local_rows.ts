@@ -1,0 +1,36 @@
+// Reads the rows of HMATRIX or HROWS from this node, with the side effects that HMGET has for each key.
+import type { WaitingWork } from "../../runtime/pacing.ts";
+import { COUNTER } from "../../telemetry/metrics.ts";
+import type { CommandContext } from "../context/context.ts";
+import { MISSING, UNREADABLE } from "../context/matrix_reply.ts";
+import type { RowCall } from "./row_call.ts";
+import type { RowOutput } from "./row_output.ts";
+import { RowReader } from "./row_reader.ts";
+
+/** Returns null, or an error. Start it before the context serves another command. */
+export function* readLocalRows(
+  c: CommandContext,
+  call: RowCall,
+  output: RowOutput,
+): WaitingWork<string | null> {
+  const { runners, session, isInTransaction, nowMs, services: { messages: { keyEvents } } } = c;
+  const { text, keys: { starts, ends } } = call;
+  const { counters, namespaces } = runners.metrics;
+  const { database } = session;
+  const weight = session.isNoTouch || session.isBrowsing ? 0 : runners.lookupWeight;
+  const reader = new RowReader(c, call, output, (index, status) => {
+    const isHit = status !== MISSING;
+    if (!session.isBrowsing) counters[isHit ? COUNTER.hits : COUNTER.misses]++;
+    if (status === UNREADABLE) counters[COUNTER.unreadableRows]++;
+    if (weight > 0) {
+      namespaces.note(text, starts[index], ends[index], isHit ? weight : 0, isHit ? 0 : weight);
+    }
+    if (!isHit && keyEvents.wantsMisses) keyEvents.missed(database, call.keyAt(index));
+  });
+  for (;; yield null) {
+    const error = yield* output.prepare(reader.rowCount);
+    if (error !== null) return error;
+    reader.step(isInTransaction ? nowMs : Math.max(nowMs, runners.clock.nowMs()));
+    if (reader.rowCount === call.keyCount) return null;
+  }
+}
