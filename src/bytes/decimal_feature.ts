@@ -2,8 +2,8 @@
 //
 // The result is the correctly rounded float64. Most numbers need one exact multiplication or
 // division. Longer ones, such as the 17 digits that Python prints, are computed as pairs of floats
-// with about 100 bits (Dekker, 1971). Only a number that is too close to a tie for that is given to
-// `Number()`, which takes five times as long.
+// with about 100 bits (Dekker, 1971). Only a number that is still longer, or too close to a tie, is
+// given to `Number()`.
 import { latin1 } from "./latin1.ts";
 
 const ZERO = 48;
@@ -13,8 +13,10 @@ const MINUS = 45;
 const LOWER_E = 101;
 const LOWER_CASE_BIT = 32;
 
-/** Below this, an integer is still exact after another digit. */
-const DIGITS_LIMIT = 1e14;
+/** Below this, an integer is still exact after four more digits. */
+const HIGH_LIMIT = 1e11;
+/** Up to this scale, the further digits are exact too. */
+const LOW_SCALE_MAX = 1e15;
 /** The largest power of ten that is exact as float64. */
 const EXACT_EXPONENT_MAX = 22;
 /** The range of the tables of powers, within which no intermediate product underflows. */
@@ -22,7 +24,7 @@ const EXPONENT_MAX = 100;
 /** Higher exponents are only told apart by `Number()`. */
 const STATED_EXPONENT_MAX = 100_000;
 const NOT_AN_EXPONENT = STATED_EXPONENT_MAX + 1;
-/** More than the relative error of the pairs, and of ignoring the digits after the 30th. */
+/** More than the relative error of the pairs. */
 const MARGIN = 2 ** -85;
 /** Splits a float64 into two halves whose products are exact. */
 const SPLITTER = 2 ** 27 + 1;
@@ -58,6 +60,7 @@ for (let exponent = 0; exponent <= EXPONENT_MAX; exponent++) {
 /**
  * Stores the value of the text `[start, end)` in `into[index]`, because V8 would allocate a returned
  * float. Returns false if the text as a whole is no number. It must not be empty, and may be torn.
+ * `view` must be readable up to 3 bytes past `end`.
  */
 export function readDecimalFeature(
   view: DataView,
@@ -72,34 +75,44 @@ export function readDecimalFeature(
   let high = 0;
   let low = 0;
   let lowScale = 1;
-  let ignoredCount = 0;
   let point = -1;
   let at = first;
-  for (; at < end; at++) {
-    const digit = view.getUint8(at) - ZERO;
-    if (digit >>> 0 > 9) {
-      if (digit !== POINT - ZERO || point >= 0) break;
-      point = at;
-    } else if (high < DIGITS_LIMIT) high = high * 10 + digit;
-    else if (lowScale <= DIGITS_LIMIT) {
-      low = low * 10 + digit;
-      lowScale *= 10;
-    } else ignoredCount++;
+  while (at < end) {
+    // Four characters at a time, which halves the time for 17 digits.
+    const word = view.getInt32(at, true) ^ 0x30303030;
+    const others = ((word & 0x7f7f7f7f) + 0x76767676 | word) & 0x80808080;
+    const count = Math.min(others === 0 ? 4 : 31 - Math.clz32(others & -others) >> 3, end - at);
+    if (count > 0) {
+      const aligned = word << 32 - 8 * count;
+      const pairs = Math.imul(aligned, 10) + (aligned >>> 8) & 0xff00ff;
+      const value = (pairs & 0xff) * 100 + (pairs >>> 16);
+      const scale = POWERS[EXPONENT_MAX + count];
+      if (high < HIGH_LIMIT) high = high * scale + value;
+      else {
+        low = low * scale + value;
+        lowScale *= scale;
+      }
+      at += count;
+    }
+    if (count === 4 || at === end) continue;
+    if (point >= 0 || view.getUint8(at) !== POINT) break;
+    point = at;
+    at++;
   }
   if (at - first === (point < 0 ? 0 : 1)) return readWord(view, start, end, into, index);
   const stated = at === end ? 0 : exponentAt(view, at, end);
   if (stated === NOT_AN_EXPONENT) return false;
-  const exponent = stated + ignoredCount - (point < 0 ? 0 : at - point - 1);
+  const exponent = stated - (point < 0 ? 0 : at - point - 1);
   const size = Math.abs(exponent);
-  if (lowScale === 1 && size <= EXACT_EXPONENT_MAX) {
+  const scaled = high * lowScale;
+  const digits = scaled + low;
+  if (digits <= Number.MAX_SAFE_INTEGER && size <= EXACT_EXPONENT_MAX) {
     const power = POWERS[EXPONENT_MAX + size];
-    const value = exponent < 0 ? high / power : high * power;
+    const value = exponent < 0 ? digits / power : digits * power;
     into[index] = sign === MINUS ? -value : value;
     return true;
   }
-  if (size <= EXPONENT_MAX) {
-    const scaled = high * lowScale;
-    const digits = scaled + low;
+  if (size <= EXPONENT_MAX && lowScale <= LOW_SCALE_MAX) {
     const digitsRest = scaled - digits + low + productError(high, lowScale, scaled);
     const power = POWERS[EXPONENT_MAX + exponent];
     const product = digits * power;

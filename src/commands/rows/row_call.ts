@@ -1,6 +1,7 @@
 // The arguments of HMATRIX and HROWS. They are copied, because the read buffer serves other clients
 // between time slices.
 import { dataViewOf, pooledBytes, pooledWords } from "../../bytes/pooled_arrays.ts";
+import { copyShort } from "../../bytes/short_copy.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { Names } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -9,8 +10,6 @@ import type { CommandContext } from "../context/context.ts";
 const FIRST_KEY = 2;
 /** FIELDS and `numfields`. */
 const FIELD_HEADER_COUNT = 2;
-/** An argument's start and end, and a key's hash. */
-const INDEX_BYTES_PER_ARGUMENT = 12;
 const BAD_KEY_COUNT = "ERR numkeys must be a positive integer that matches the number of keys";
 const NO_FIELDS = "ERR Mandatory argument FIELDS is missing or not at the right position";
 const BAD_FIELD_COUNT = "ERR The `numfields` parameter must match the number of arguments";
@@ -33,40 +32,39 @@ export class RowCall {
   readonly fields: Names;
   /** The hash of each key in the client's database. */
   readonly hashes: Int32Array;
+  /** The buffer that `keys` and `fields` refer to. */
+  readonly text: Uint8Array;
   /** The memory of this copy. */
   readonly bytes: number;
 
-  readonly #text: Uint8Array;
-  readonly #starts: Int32Array;
-  readonly #ends: Int32Array;
+  /** The start of each argument in `text`, and the end of the last. */
+  readonly #offsets: Int32Array;
 
   /** `keysEnd` is the result of `endOfKeys()`. */
   constructor(c: CommandContext, keysEnd: number, optionCount: number) {
-    const { batch: { bytes, argStart, argEnd, argHash }, first, argCount } = c;
-    const offset = argStart[first];
-    const length = argEnd[first + argCount - 1] - offset;
-    const text = pooledBytes(length + WORD_PADDING_BYTES);
-    const starts = pooledWords(argCount);
-    const ends = pooledWords(argCount);
-    text.set(bytes.subarray(offset, offset + length));
+    const { batch, first, argCount } = c;
+    const { argStart, argEnd, argHash } = batch;
+    const offsets = pooledWords(argCount + 1);
     for (let i = 0; i < argCount; i++) {
-      starts[i] = argStart[first + i] - offset;
-      ends[i] = argEnd[first + i] - offset;
+      offsets[i + 1] = offsets[i] + argEnd[first + i] - argStart[first + i];
     }
-    const view = dataViewOf(text);
+    this.text = pooledBytes(offsets[argCount] + WORD_PADDING_BYTES);
+    const view = dataViewOf(this.text);
+    // The arguments of a script's call are not adjacent.
+    for (let i = 0; i < argCount; i++) {
+      copyShort(batch.view, argStart[first + i], argEnd[first + i], view, offsets[i]);
+    }
     const namesIn = (from: number, to: number): Names => ({
       view,
-      starts: starts.subarray(from, to),
-      ends: ends.subarray(from, to),
+      starts: offsets.subarray(from, to),
+      ends: offsets.subarray(from + 1, to + 1),
     });
     this.keys = namesIn(FIRST_KEY, keysEnd);
     this.fields = namesIn(keysEnd + optionCount + FIELD_HEADER_COUNT, argCount);
     this.hashes = pooledWords(keysEnd - FIRST_KEY);
     this.hashes.set(argHash.subarray(first + FIRST_KEY, first + keysEnd));
-    this.bytes = length + argCount * INDEX_BYTES_PER_ARGUMENT;
-    this.#text = text;
-    this.#starts = starts;
-    this.#ends = ends;
+    this.bytes = this.text.length + offsets.byteLength + this.hashes.byteLength;
+    this.#offsets = offsets;
   }
 
   get keyCount(): number {
@@ -77,11 +75,6 @@ export class RowCall {
     return this.fields.starts.length;
   }
 
-  /** The buffer that `keys` and `fields` refer to. */
-  get text(): Uint8Array {
-    return this.#text;
-  }
-
   keyAt(index: number): Uint8Array {
     return this.#argumentAt(FIRST_KEY + index);
   }
@@ -90,13 +83,13 @@ export class RowCall {
   argumentsFor(indexes: readonly number[]): Uint8Array[] {
     const args = [this.#argumentAt(0), encoder.encode(String(indexes.length))];
     for (const index of indexes) args.push(this.keyAt(index));
-    for (let at = FIRST_KEY + this.keyCount; at < this.#starts.length; at++) {
+    for (let at = FIRST_KEY + this.keyCount; at < this.#offsets.length - 1; at++) {
       args.push(this.#argumentAt(at));
     }
     return args;
   }
 
   #argumentAt(position: number): Uint8Array {
-    return this.#text.subarray(this.#starts[position], this.#ends[position]);
+    return this.text.subarray(this.#offsets[position], this.#offsets[position + 1]);
   }
 }

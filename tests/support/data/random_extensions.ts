@@ -194,5 +194,15 @@ export const extensionCommand: Words = fc.oneof(
     weight: 1,
     arbitrary: words("VECGET", "FP32", "2", "PREFIX", one("a doc:"), "IDS", fc.oneof(vector, text)),
   },
+  {
+    weight: 2,
+    arbitrary: join(
+      fc.oneof(
+        words("HMATRIX", "2", hash, hash, one("FP32 FP64"), one("TEXT FEAST")),
+        words("HROWS", "2", hash, hash),
+      ),
+      words("FIELDS", mostly(one("2"), count), field, field),
+    ),
+  },
   { weight: 1, arbitrary: words("DELPREFIX", one("doc: s x")) },
 );
