@@ -11,12 +11,12 @@ const PAGE = new URL("../../../docs/ai-libraries.md", import.meta.url);
 const SCRIPT = fileURLToPath(new URL("ai_libraries.py", import.meta.url));
 
 /** Debian does not have these, so `--require-programs` does not insist on them. */
-function needsCondaModule(name: string) {
+function needsLibrary(name: string) {
   return needsPlatform(pythonWith(name) !== null, `the Python module ${name} (see .ci/run)`);
 }
 
 for (const library of ["redisvl", "litellm", "feast"]) {
-  Deno.test(`${library} runs unchanged`, { ...needsCondaModule(library) }, async () => {
+  Deno.test(`${library} runs unchanged`, { ...needsLibrary(library) }, async () => {
     await using server = await sharedServer({ workers: 2 });
     const { code, stdout, stderr } = await new Deno.Command(pythonWith(library)!, {
       args: ["-B", SCRIPT, library, String(server.port)],

@@ -3,7 +3,8 @@ import asyncio
 import os
 import sys
 
-os.environ["LITELLM_LOCAL_MODEL_COST_MAP"] = "True"
+# LiteLLM would otherwise download these lists.
+os.environ.update(LITELLM_LOCAL_MODEL_COST_MAP="True", LITELLM_LOCAL_ANTHROPIC_BETA_HEADERS="True")
 
 import litellm
 from openai import AsyncOpenAI
