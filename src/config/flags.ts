@@ -191,7 +191,7 @@ export const FLAGS = {
     group: "Network",
     fallback: null,
     absent: null,
-    byDefault: "cores - 1, at most 8, fewer if memory is low",
+    byDefault: "cores - 1, at most 8, fewer below 1,320 MiB of memory",
     help: "number of worker threads",
   },
   "max-clients": {

@@ -27,8 +27,6 @@ const TRAFFIC_RATIO = 0.19;
 const KERNEL_FRACTION = 1 / 16;
 /** The smallest default maxmemory. */
 export const CACHE_BYTES_MIN = 16 * MIB;
-/** The largest fraction of memory that the default number of workers may take. */
-const WORKERS_FRACTION = 1 / 4;
 /**
  * The most workers by default. More help only some workloads, so they must be requested. All writes
  * pass through one WAL ring and one writer thread, each worker costs memory, and a typical pool of
@@ -74,8 +72,15 @@ export function usableBytes(grantedBytes: number, workerCount: number): number {
   return grantedBytes * (1 - KERNEL_FRACTION) - runtimeBytes(workerCount);
 }
 
-/** Returns the number of cores minus one, limited by memory, from 1 to `DEFAULT_WORKERS_MAX`. */
+/**
+ * Returns the number of cores minus one, from 1 to `DEFAULT_WORKERS_MAX`, but no more than leave the
+ * default maxmemory at half of `grantedBytes`. The configured maxmemory has no influence, so that
+ * writing out its default changes nothing.
+ */
 export function defaultWorkers(coreCount: number, grantedBytes: number): number {
-  const affordable = Math.floor(grantedBytes * WORKERS_FRACTION / WORKER_BYTES);
-  return Math.max(1, Math.min(coreCount - 1, affordable, DEFAULT_WORKERS_MAX));
+  const countMax = Math.min(coreCount - 1, DEFAULT_WORKERS_MAX);
+  const halfBytes = Math.floor(grantedBytes / 2);
+  let count = 1;
+  while (count < countMax && defaultMaxmemory(grantedBytes, count + 1) >= halfBytes) count++;
+  return count;
 }

@@ -216,6 +216,27 @@ Deno.test("parseConfig() defaults maxmemory so that the process fits, and to at 
   }
 });
 
+Deno.test("parseConfig() adds a worker only while the default maxmemory stays half of the memory", () => {
+  const sizesIn = (mib: number, flags: string[] = []): number[] => {
+    const config = accepted(flags, {}, { coreCount: 64, memoryBytes: mib * MIB });
+    return [config.workerCount, Math.floor(config.maxmemoryBytes / MIB)];
+  };
+  assert.deepEqual(sizesIn(256), [1, 48]);
+  assert.deepEqual(sizesIn(512), [1, 211]);
+  assert.deepEqual(sizesIn(759), [1, 379]);
+  assert.deepEqual(sizesIn(760), [2, 380]);
+  assert.deepEqual(sizesIn(1024), [4, 512]);
+  assert.deepEqual(sizesIn(1320), [8, 660]);
+  assert.deepEqual(sizesIn(2048), [8, 1024]);
+  assert.deepEqual(sizesIn(65_536, ["--memory-limit", "512mb"]), [1, 211]);
+  assert.deepEqual(sizesIn(512, ["--workers", "4"]), [4, 131]);
+  for (const maxmemoryMib of [16, 512, 900]) {
+    assert.deepEqual(sizesIn(1024, ["--maxmemory", `${maxmemoryMib}mb`]), [4, maxmemoryMib]);
+  }
+  // Half of an odd size is not an integer.
+  assert.equal(accepted([], {}, { coreCount: 64, memoryBytes: 2 * GIB + 1 }).workerCount, 8);
+});
+
 Deno.test("parseConfig() warns if the process may need more memory than the machine has", () => {
   const facts = { coreCount: 1, memoryBytes: 128 * MIB };
   const { maxmemoryBytes, notices } = accepted([], {}, facts);

@@ -42,7 +42,7 @@ Deno.test("memoryPlan() keeps its excess from growing", () => {
     containers.map(([mib, cores]) =>
       Math.ceil(memoryPlan(configFor(mib, cores)).excessBytes / MIB)
     ),
-    [355, 568, 533, 968, 2350, 11_928, 36_495],
+    [355, 355, 533, 533, 2350, 11_928, 36_495],
   );
 });
 
