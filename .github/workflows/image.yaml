@@ -39,7 +39,7 @@ jobs:
           npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts
           docker run --rm --network host --volume smoke:/data
           --env MAYFLY_PROXY --env MAYFLY_PROXY_PORT --env MAYFLY_PROXY_PASSWORD
-          --env MAYFLY_MAXMEMORY --env MAYFLY_DISK_CACHE mayfly
+          --env MAYFLY_MAXMEMORY --env MAYFLY_DISK_CACHE --env MAYFLY_COMPRESS_MIN_BYTES mayfly
 
       - name: The target node passes the smoke check
         run: >-
@@ -47,7 +47,7 @@ jobs:
           npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts
           docker run --rm --network host --volume smoke-node:/data
           --env MAYFLY_PROXY --env MAYFLY_PROXY_PORT --env MAYFLY_PROXY_PASSWORD
-          --env MAYFLY_MAXMEMORY --env MAYFLY_DISK_CACHE mayfly-node
+          --env MAYFLY_MAXMEMORY --env MAYFLY_DISK_CACHE --env MAYFLY_COMPRESS_MIN_BYTES mayfly-node
 
       - if: inputs.upload
         run: docker save --output image.tar mayfly:latest

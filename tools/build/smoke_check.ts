@@ -12,7 +12,21 @@ import {
   withTimeout,
 } from "../../src/cli/client/connection.ts";
 
+/**
+ * The variables with which the check configures the server. `docker run` must name each with `--env`.
+ * MAYFLY_DATA_DIR is left out, because it is a folder of the host.
+ */
+export const SMOKE_VARIABLES = [
+  "MAYFLY_COMPRESS_MIN_BYTES",
+  "MAYFLY_PROXY",
+  "MAYFLY_PROXY_PORT",
+  "MAYFLY_PROXY_PASSWORD",
+  "MAYFLY_MAXMEMORY",
+  "MAYFLY_DISK_CACHE",
+] as const;
+
 type Variables = Readonly<Record<string, string>>;
+type SmokeVariables = Partial<Record<typeof SMOKE_VARIABLES[number] | "MAYFLY_DATA_DIR", string>>;
 type Ask = (...command: string[]) => Promise<Reply>;
 
 /** A command that starts a server on `port` and `httpPort`. `proxyPort` is any free port. */
@@ -93,7 +107,7 @@ async function checkCaches(command: ServerCommand): Promise<void> {
         : Response.json({ choices: [{ message: { content: value }, finish_reason: "stop" }] }),
   );
   const dataDir = Deno.makeTempDirSync({ prefix: "mayfly-smoke-" });
-  const env = {
+  const env: SmokeVariables = {
     MAYFLY_PROXY: `http://${HOST}:${model.addr.port}`,
     MAYFLY_PROXY_PORT: `${command.proxyPort}`,
     MAYFLY_PROXY_PASSWORD: value,
@@ -158,7 +172,7 @@ async function request(
 
 async function withServer(
   { program, args, env, port }: ServerCommand,
-  moreEnv: Variables,
+  moreEnv: SmokeVariables,
   use: (ask: Ask) => Promise<void>,
 ): Promise<void> {
   const open = () => Deno.connect({ hostname: HOST, port });

@@ -9,6 +9,7 @@ import { Service } from "kubernetes-models/v1/Service";
 import { parse, parseAllDocuments } from "yaml";
 import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
+import { SMOKE_VARIABLES } from "../../../tools/build/smoke_check.ts";
 import { findProgram, needs, needsAll, needsPlatform, needsUnix } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
@@ -266,6 +267,17 @@ Deno.test("the nightly tests cover both runtimes, and the Deno that a release co
       /pip install --require-hashes --requirement tools\/build\/release_deno.txt/,
     );
     assert.doesNotMatch(steps, /npx/);
+  }
+});
+
+Deno.test("the image's workflow passes the smoke check's variables to each container", () => {
+  const { steps } = parse(read(".github/workflows/image.yaml")).jobs.image;
+  const checks: string[] = steps.map(({ run = "" }: Manifest) => run)
+    .filter((run: string) => run.includes("smoke_check.ts"));
+  assert.equal(checks.length, 2);
+  for (const check of checks) {
+    const names = Array.from(check.matchAll(/--env (\S+)/g), ([, name]) => name);
+    assert.deepEqual(names.toSorted(), SMOKE_VARIABLES.toSorted());
   }
 });
 
