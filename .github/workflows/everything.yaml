@@ -29,7 +29,8 @@ jobs:
       - if: matrix.runtime == 'node'
         uses: actions/setup-node@v6
         with:
-          node-version: latest
+          node-version: 26
+          check-latest: true
           package-manager-cache: false
       - run: .ci/run --thorough
         env:

@@ -7,6 +7,7 @@ import { PodDisruptionBudget } from "kubernetes-models/policy/v1/PodDisruptionBu
 import { ConfigMap } from "kubernetes-models/v1/ConfigMap";
 import { Service } from "kubernetes-models/v1/Service";
 import { parse, parseAllDocuments } from "yaml";
+import { NODE_VERSION_TESTED } from "../../../src/runtime/node/node_version.ts";
 import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
 import { SMOKE_VARIABLES } from "../../../tools/build/smoke_check.ts";
@@ -268,6 +269,20 @@ Deno.test("the nightly tests cover both runtimes, and the Deno that a release co
     );
     assert.doesNotMatch(steps, /npx/);
   }
+});
+
+Deno.test("a release waits for the tested major version of Node.js, and not for the latest", () => {
+  const { tests } = parse(read(".github/workflows/everything.yaml")).jobs;
+  const nodeVersionOf = ({ steps }: Manifest): string =>
+    String(steps.find((step: Manifest) => step.with?.["node-version"]).with["node-version"]);
+  assert.equal(nodeVersionOf(tests), NODE_VERSION_TESTED.split(".")[0]);
+  assert.match(JSON.stringify(tests.steps), /"check-latest":true/);
+  assert.equal(tests["continue-on-error"], undefined);
+  const latest = parse(read(".github/workflows/latest-node.yaml")).jobs.tests;
+  assert.equal(nodeVersionOf(latest), "latest");
+  assert.equal(latest["continue-on-error"], true);
+  assert.equal(latest.steps.at(-1).env.MAYFLY_RUNTIME, "node");
+  assert.doesNotMatch(read(".github/workflows/release.yaml"), /latest-node/);
 });
 
 Deno.test("the image's workflow passes the smoke check's variables to each container", () => {

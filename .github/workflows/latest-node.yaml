@@ -1,0 +1,33 @@
+name: latest-node
+
+# An early warning. The latest Node.js can be an alpha, so this job may fail, and no release waits for it.
+on:
+  schedule:
+    - cron: "13 3 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  tests:
+    continue-on-error: true
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    container: node:22-bookworm
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - uses: actions/setup-node@v6
+        with:
+          node-version: latest
+          package-manager-cache: false
+      - run: .ci/run --thorough
+        env:
+          MAYFLY_RUNTIME: node
+          MAYFLY_TEST_SEED: random
