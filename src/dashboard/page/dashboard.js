@@ -3,7 +3,7 @@
 import { chartList } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
 import { ConsolePage } from "./console_page.js";
-import { setText } from "./dom.js";
+import { setText, setTextWithUnits } from "./dom.js";
 import { FeedClient } from "./feed_client.js";
 import { InferencePage } from "./inference_page.js";
 import { KeyApi } from "./key_api.js";
@@ -100,7 +100,7 @@ function onMessage(message) {
   const { version, workerCount, startedAtMs } = state.facts;
   const workers = workerCount === 1 ? "1 worker" : `${workerCount} workers`;
   const uptime = durationText((now.atMs - startedAtMs) / 1000);
-  byId("facts").textContent = `${version} · ${workers} · up ${uptime}`;
+  setTextWithUnits(byId("facts"), `${version} · ${workers} · up ${uptime}`);
   state.notReadyReason = now.notReadyReason;
   showBanner();
 }

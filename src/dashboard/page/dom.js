@@ -13,3 +13,16 @@ export function element(tag, properties = {}, ...children) {
 export function setText(node, text) {
   if (node.textContent !== text) node.textContent = text;
 }
+
+/** A figure as `number_texts.js` formats it, with one or two units. */
+const QUANTITY =
+  /((?:≈ )?\d[\d.,]*(?:[kMGT]\b|(?: (?:[KMGT]iB|B|[µm]?s|min|h|d)\b| %)(?: \d+ (?:s|min|h)\b)?))/;
+
+/** Like `setText()`, but no line breaks between a number and its units. */
+export function setTextWithUnits(node, text) {
+  if (node.textContent === text) return;
+  const parts = text.split(QUANTITY);
+  node.replaceChildren(
+    ...parts.map((part, i) => i % 2 === 0 ? part : element("span", { className: "whole" }, part)),
+  );
+}

@@ -1,7 +1,7 @@
 // The selected key: its content, and forms to edit it, set its TTL and delete it.
 import { COLLECTIONS } from "./collection_pages.js";
 import { CollectionView } from "./collection_view.js";
-import { setText } from "./dom.js";
+import { setTextWithUnits } from "./dom.js";
 import { ExactText } from "./exact_text.js";
 import { JSON_TYPE, KEY_GONE } from "./key_api.js";
 import { bytesText, durationText, wholeText } from "./number_texts.js";
@@ -77,7 +77,7 @@ export class KeyPanel {
     this.#part("empty").hidden = true;
     this.#part("open").hidden = false;
     this.#part("name").textContent = keyText(this.#key);
-    this.#part("facts").textContent = facts === null ? "" : factsText(facts);
+    setTextWithUnits(this.#part("facts"), facts === null ? "" : factsText(facts));
     this.#part("collection").replaceChildren();
     for (const name of ["editor", "preview", "formats"]) this.#part(name).hidden = true;
     this.#showTtl();
@@ -167,7 +167,8 @@ export class KeyPanel {
   }
 
   #showTtl() {
-    setText(this.#part("left"), this.#facts === null ? "" : expiryText(this.#facts.expiresAtMs));
+    const text = this.#facts === null ? "" : expiryText(this.#facts.expiresAtMs);
+    setTextWithUnits(this.#part("left"), text);
   }
 
   #on(name, type, handle) {

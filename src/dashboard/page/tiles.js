@@ -1,5 +1,5 @@
 // The headline figures at the top of a page.
-import { setText } from "./dom.js";
+import { setText, setTextWithUnits } from "./dom.js";
 import { bytesText, countText, partText, timeText } from "./number_texts.js";
 
 export const OVERVIEW_TILES = [
@@ -157,8 +157,10 @@ export class Tiles {
 
   show(data) {
     for (const { figure, detail, part, elements } of this.#tiles) {
-      setText(elements.figure, figure(data));
-      setText(elements.detail, detail(data));
+      const text = figure(data);
+      setText(elements.figure, text);
+      elements.figure.style.setProperty("--characters", String(text.length));
+      setTextWithUnits(elements.detail, detail(data));
       if (part !== undefined) elements.bar.value = part(data);
     }
   }
