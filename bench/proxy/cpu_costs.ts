@@ -1,5 +1,6 @@
 // The CPU time and memory of hits, misses and tokens in mayfly's proxy and in its peers.
 import { setTimeout as sleep } from "node:timers/promises";
+import { answerInDecimals } from "../../tests/support/proxy/decimal_vectors.ts";
 import type { MockModel } from "../../tests/support/proxy/mock_model.ts";
 import {
   CHAT,
@@ -23,24 +24,54 @@ type Workload = readonly [name: string, kind: "hit" | "call", request: object, c
 const WORKLOADS: readonly Workload[] = [
   ["a hit of 2 KB", "hit", chat("Question"), 32],
   ["a hit with a prompt of 50 KB", "hit", chat('a "quoted" line of text\n'.repeat(1850)), 32],
-  ["100 cached embeddings", "hit", batchOf(100), 8],
+  ["100 cached embeddings in base64", "hit", batchOf(100), 8],
   ["a request that passes through", "call", chat("Question", { temperature: 1 }), 32],
   ["a miss that is stored", "call", chat(UNIQUE), 32],
   ["a token that passes through", "call", chat("Question", { temperature: 1, stream: true }), 100],
   ["a token of a miss", "call", chat(UNIQUE, { stream: true }), 100],
 ];
 
+/** The proxy stores base64 as it arrives. It packs decimals, and prints them again for each hit. */
+const VECTOR_WORKLOADS: readonly Workload[] = [
+  ["100 vectors in base64", "hit", batchOf(100), 8],
+  ["100 vectors in decimals", "hit", { ...batchOf(100), encoding_format: "float" }, 8],
+];
+
+interface Plan {
+  readonly folder: string;
+  readonly rounds: number;
+  readonly seconds: number;
+}
+
+/** Compares the hits on packed vectors with those on base64. */
+export async function measureVectors(
+  model: MockModel,
+  proxy: ProxyClient,
+  peers: readonly Target[],
+  plan: Plan,
+): Promise<void> {
+  const { behave } = model;
+  // nginx adds a prefix to the path.
+  model.behave = (call) =>
+    call.json.encoding_format === "float"
+      ? answerInDecimals({ ...call, url: EMBEDDINGS })
+      : behave(call);
+  await measureCpu(model, proxy, peers, plan, VECTOR_WORKLOADS);
+  model.behave = behave;
+}
+
 export async function measureCpu(
   model: MockModel,
   proxy: ProxyClient,
   peers: readonly Target[],
-  { folder, rounds, seconds }: { folder: string; rounds: number; seconds: number },
+  { folder, rounds, seconds }: Plan,
+  workloads: readonly Workload[] = WORKLOADS,
 ): Promise<void> {
   const all = [mayflyTarget(proxy.url, proxy.server.pid), ...peers];
   model.eventMs = TOKEN_MS;
   model.recordsCalls = false;
   for (const { name, pid } of all) console.log(`At the start, ${name}: ${memoryOf(pid)}`);
-  for (const [name, kind, request, clients] of WORKLOADS) {
+  for (const [name, kind, request, clients] of workloads) {
     const path = "input" in request ? EMBEDDINGS : CHAT;
     const targets = all.filter(({ cachesEmbeddings }) => cachesEmbeddings || path === CHAT);
     const isStreamed = "stream" in request;

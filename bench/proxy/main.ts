@@ -9,7 +9,7 @@ import { useBundle } from "../../tests/support/servers/serve_task.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { killChildren } from "../peers/servers/children.ts";
 import { countCalls, measureDelays, measureGets } from "./call_costs.ts";
-import { measureCpu } from "./cpu_costs.ts";
+import { measureCpu, measureVectors } from "./cpu_costs.ts";
 import { measureFloods } from "./floods.ts";
 import { startNginx, startRelay } from "./peer_proxies.ts";
 import { measureRecordings } from "./recordings.ts";
@@ -19,7 +19,11 @@ const { rounds, seconds, workers, only } = new Command("bench:proxy")
   .option("--rounds <count>", "runs of each, alternating", integerParser(1, 99), 5)
   .option("--seconds <count>", "length of a run", integerParser(1, 60), 2)
   .option("--workers <count>", "mayfly's workers", integerParser(1, 64), 1)
-  .option("--only <parts>", "the parts to run", "calls,cpu,delays,gets,floods,recordings,uploads")
+  .option(
+    "--only <parts>",
+    "the parts to run",
+    "calls,cpu,vectors,delays,gets,floods,recordings,uploads",
+  )
   .parse(Deno.args, { from: "user" })
   .opts<{ rounds: number; seconds: number; workers: number; only: string }>();
 
@@ -44,6 +48,10 @@ try {
     if (relay === null) console.log("nemo-relay is not on PATH, and is left out");
     const peers = [nginx, relay].filter((peer) => peer !== null);
     await measureCpu(model, proxy, peers, { folder, rounds, seconds });
+  }
+  if (only.includes("vectors")) {
+    await using nginx = await startNginx(folder, model.url);
+    await measureVectors(model, proxy, nginx === null ? [] : [nginx], { folder, rounds, seconds });
   }
   if (only.includes("delays")) await measureDelays(model, proxy);
   if (only.includes("gets")) await measureGets(model, proxy, rounds);
