@@ -128,7 +128,7 @@ spec:
         - name: config
           configMap:
             name: mayfly-nats
-  # Three times the snapshots of all shard groups. With hashes, each can be four times maxmemory.
+  # Four times the snapshots of all shard groups. With hashes, each can be four times maxmemory.
   volumeClaimTemplates:
     - metadata:
         name: data
