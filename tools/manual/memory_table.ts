@@ -1,10 +1,10 @@
 // The manual's table of the memory plan, for containers in which the server runs at its defaults.
-import { parseConfig } from "../../src/config/config.ts";
-import { type MemoryPlan, memoryPlan, type MemoryUser } from "../../src/config/memory_plan.ts";
+import { type Config, parseConfig } from "../../src/config/config.ts";
+import { memoryPlan, type MemoryUser } from "../../src/config/memory_plan.ts";
 
 const MIB = 2 ** 20;
-/** The size in MiB and the worker count of each container. */
-const CONTAINERS = [[256, 1], [512, 1], [2048, 3], [16_384, 7]] as const;
+/** The size in MiB and the core count of each container. */
+const CONTAINERS = [[256, 2], [512, 2], [2048, 4], [16_384, 8]] as const;
 const LABELS: Readonly<Record<MemoryUser, string>> = {
   store: "`maxmemory`",
   runtime: "the runtime and socket buffers",
@@ -17,22 +17,27 @@ const LABELS: Readonly<Record<MemoryUser, string>> = {
 };
 
 export function memoryTable(): string {
-  const plans = CONTAINERS.map(([mib, workerCount]) => planFor(mib, workerCount));
+  const configs = CONTAINERS.map(([mib, coreCount]) => configFor(mib, coreCount));
+  const plans = configs.map((config) => memoryPlan({ ...config, proxyPort: 1 }));
   const row = (label: string, numbers: number[]): string =>
     `| ${label} | ${numbers.map((each) => Math.floor(each).toLocaleString("en")).join(" | ")} |`;
   return [
     row("container, in MiB", CONTAINERS.map(([mib]) => mib)),
     `|---|${"--:|".repeat(CONTAINERS.length)}`,
-    row("workers", CONTAINERS.map(([, workerCount]) => workerCount)),
+    row("cores", CONTAINERS.map(([, coreCount]) => coreCount)),
+    row("workers", configs.map(({ workerCount }) => workerCount)),
     ...Object.entries(LABELS).map(([user, label]) =>
       row(label, plans.map(({ bytesByUser }) => bytesByUser[user as MemoryUser] / MIB))
     ),
-    row("**excess if all are full**", plans.map(({ excessBytes }) => excessBytes / MIB)),
+    row(
+      "**the sum of these limits, minus the container**",
+      plans.map(({ excessBytes }) => excessBytes / MIB),
+    ),
   ].join("\n");
 }
 
-function planFor(mib: number, workerCount: number): MemoryPlan {
-  const parsed = parseConfig(new Map(), {}, { coreCount: workerCount + 1, memoryBytes: mib * MIB });
+function configFor(mib: number, coreCount: number): Config {
+  const parsed = parseConfig(new Map(), {}, { coreCount, memoryBytes: mib * MIB });
   if (!("ok" in parsed)) throw new Error("Cannot plan the memory: the defaults are refused");
-  return memoryPlan({ ...parsed.ok, proxyPort: 1 });
+  return parsed.ok;
 }
