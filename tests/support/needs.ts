@@ -90,13 +90,15 @@ export function needsPhpRedis(): Need {
 /** The system's packages belong to the system's Python, which may not be first on PATH. */
 const SYSTEM_PYTHON = "/usr/bin/python3";
 
-/** A Python 3 that has the module, or null. */
-export function pythonWith(name: string): string | null {
+/** A Python 3 that has the modules, or null. */
+export function pythonWith(...names: string[]): string | null {
   const onPath = (Deno.env.get("PATH") ?? "").split(delimiter).map((folder) =>
     findProgram("python3", folder)
   );
   // Importing some libraries takes seconds, and makes them contact other hosts.
-  const check = `import importlib.util as util; assert util.find_spec("${name}")`;
+  const check = `import importlib.util as util; assert all(map(util.find_spec, ${
+    JSON.stringify(names)
+  }))`;
   return [SYSTEM_PYTHON, ...onPath.filter((path) => path !== null)].find((path) =>
     succeeds(path, "-c", check)
   ) ?? null;

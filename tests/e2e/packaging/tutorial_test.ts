@@ -11,6 +11,11 @@ const NPX = "npx --yes deno@2.9.6";
 const SHELL = needsAll(needsUnix("a POSIX shell"), needs("curl"));
 const PYTHON = pythonWith("openai");
 const OPENAI = needsPlatform(PYTHON !== null, "the Python module openai (see .ci/run)");
+const NUMPY_PYTHON = pythonWith("redis", "numpy");
+const NUMPY = needsPlatform(
+  NUMPY_PYTHON !== null,
+  "the Python modules redis and numpy (see .ci/run)",
+);
 
 /** A reader's terminals, with their own ports and data directory. */
 class Terminals implements AsyncDisposable {
@@ -52,8 +57,18 @@ class Terminals implements AsyncDisposable {
   }
 }
 
-function codeBlock(page: string, language: string): string {
-  return readPage(page).split(`\`\`\`${language}\n`)[1].split("\n```")[0];
+function codeBlock(page: string, language: string, index: number = 0): string {
+  return readPage(page).split(`\`\`\`${language}\n`)[index + 1].split("\n```")[0];
+}
+
+/** Runs a Python program of the README, whose last comment has its lines of output. */
+async function runProgram(terminals: Terminals, python: string, index: number): Promise<void> {
+  const program = codeBlock("README.md", "python", index);
+  const output = program.split("  # ").at(-1)!.replaceAll(", then ", "\n");
+  await terminals.type(
+    { command: '"$PYTHON" -c "$PROGRAM"', output },
+    { PYTHON: python, PROGRAM: terminals.localize(program) },
+  );
 }
 
 /** A crash loses the last milliseconds of writes. No reader is that fast, but a test is. */
@@ -107,8 +122,11 @@ Deno.test("the README's model call has the printed output", needsAll(SHELL, OPEN
   const [model, serve] = codeBlock("README.md", "sh").split("\n");
   await terminals.type({ command: model, output: "Simulated model ..." });
   await terminals.type({ command: serve, output: "... ready: ..." });
-  await terminals.type(
-    { command: '"$PYTHON" -c "$PROGRAM"', output: codeBlock("README.md", "text") },
-    { PYTHON: PYTHON!, PROGRAM: terminals.localize(codeBlock("README.md", "python")) },
-  );
+  await runProgram(terminals, PYTHON!, 1);
+});
+
+Deno.test("the README's matrix has the printed output", needsAll(SHELL, NUMPY), async () => {
+  await using terminals = new Terminals();
+  await terminals.type({ command: `${NPX} task serve`, output: "... ready: ..." });
+  await runProgram(terminals, NUMPY_PYTHON!, 0);
 });
