@@ -77,7 +77,10 @@ interface TransactionLimits {
 }
 
 interface Limits extends RequestLimits, TransactionLimits {
-  /** A worker's unread replies from which clients that do not read are disconnected. */
+  /**
+   * A worker's unread replies from which clients that do not read are disconnected. Reserved replies
+   * wait at this size. See `reply_memory.ts`.
+   */
   readonly repliesBytesMax: number;
   /** Those from which it pauses all commands, and then also disconnects slow readers. */
   readonly repliesPauseBytes: number;

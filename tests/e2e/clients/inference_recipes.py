@@ -48,7 +48,15 @@ assert recipes["spend"](client, "a", 400, 1000) and client.ttl("budget:a") == 86
 # Rows share one list of names, whichever features the caller has, and in whichever order.
 names = ["clicks_7d", "country", "orders_7d", "refunds_7d"]
 recipes["store_rows"](client, {i: dict.fromkeys(reversed(names[i % 4:]), i) for i in range(1000, 3000)}, names)
-assert recipes["read_rows"](client, [1006, 5], ["orders_7d", "country"]) == [[b"1006", b""], [None] * 2]
+if numpy is not None:
+    matrix = recipes["read_matrix"](client, ["user:1006", "user:5"], ["orders_7d", "country"])
+    assert numpy.array_equal(matrix, [[1006, numpy.nan], [numpy.nan] * 2], equal_nan=True)
+    client.hset("user:1007", "country", "us")
+    try:
+        recipes["read_matrix"](client, ["user:1006", "user:1007"], ["country"])
+        raise AssertionError("text was taken for a number")
+    except ValueError as error:
+        assert "user:1007" in str(error)
 assert client.info()["hash_schemas"] == 1 and client.ttl("user:2999") > 86000
 client.delete(*(f"user:{i}" for i in range(1000, 3000)))
 
