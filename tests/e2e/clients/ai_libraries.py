@@ -1,35 +1,12 @@
 # Runs one library against the server, with its recipe from docs/ai-libraries.md. Prints "all passed" if all went well.
 import datetime
-import os
-import pathlib
-import re
-import socket
 import sys
 import tempfile
 
+from offline_recipes import recipe
+
 LIBRARY, PORT = sys.argv[1], int(sys.argv[2])
 URL = f"redis://127.0.0.1:{PORT}"
-PAGE = pathlib.Path(__file__).parents[3] / "docs" / "ai-libraries.md"
-
-# No telemetry, no price list from the internet, and no name lookups.
-os.environ.update(LITELLM_LOCAL_MODEL_COST_MAP="True", FEAST_USAGE="False", HF_HUB_OFFLINE="1")
-resolve = socket.getaddrinfo
-
-
-def resolve_loopback(host, *rest, **named):
-    if host != "127.0.0.1":
-        raise socket.gaierror(socket.EAI_NONAME, f"the test must not reach {host}")
-    return resolve(host, *rest, **named)
-
-
-socket.getaddrinfo = resolve_loopback
-
-
-def recipe(name):
-    blocks = re.findall(r"^```python\n(.*?)^```$", PAGE.read_text("utf-8"), re.M | re.S)
-    names = {}
-    exec(compile(next(block for block in blocks if f"def {name}(" in block), str(PAGE), "exec"), names)
-    return names[name]
 
 
 def embed(text, **_):
