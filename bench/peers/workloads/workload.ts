@@ -42,7 +42,7 @@ export interface Sample {
   readonly group: string;
   readonly workload: string;
   readonly server: string;
-  /** The load source: `redis-benchmark`, `wrk` or `generator`. */
+  /** The load source: `redis-benchmark`, `wrk`, `generator` or `python`. */
   readonly driver: string;
   readonly figures: Readonly<Partial<Record<Metric, number>>>;
 }
