@@ -66,6 +66,17 @@ function ratioToBaseline(command: string, older: string, atMost: number): Bar {
   };
 }
 
+/** Targets for HMATRIX: how many times faster it is than Redis's usual client, and a tuned one. */
+function matrixBars(shape: string, usualFactor: number, byHandFactor: number): Bar[] {
+  const factors = { "redis": usualFactor, "redis-by-hand": byHandFactor };
+  return Object.entries(factors).map(([against, factor]) => ({
+    group: "matrix",
+    workload: `matrix ${shape}`,
+    text: `time to that of ${against}`,
+    anyOf: [{ metric: "latencyUsP50", against, atMost: Number((1 / factor).toPrecision(3)) }],
+  }));
+}
+
 export const BARS: readonly Bar[] = [
   ...SCENARIOS.flatMap(({ name, cpuTarget, p99Target }) => [
     ...ratioToBest("headline", name, "cpuUsPerOp", cpuTarget),
@@ -141,6 +152,10 @@ export const BARS: readonly Bar[] = [
     "cpuUsPerOp",
     { atMost: 1 },
   ),
+  ...matrixBars("100x50", 7, 2.5),
+  ...matrixBars("1000x50", 11, 4),
+  ...matrixBars("1000x200", 15, 5),
+  ...matrixBars("feast 100x50", 60, 3),
   ratioToRedis(
     "hashes",
     "hashes memory",

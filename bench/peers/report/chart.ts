@@ -11,6 +11,7 @@ const FIGURES: Readonly<Record<string, { metric: Metric; title: string; unit: st
   memory: { metric: "bytesPerKey", title: "memory per key", unit: "bytes" },
   connections: { metric: "bytesPerConnection", title: "memory per idle connection", unit: "bytes" },
   large: { metric: "latencyUsP99", title: "p99 of GET beside 64 MiB values", unit: "µs" },
+  matrix: { metric: "latencyUsP50", title: "time from IDs to a matrix", unit: "µs" },
 };
 const CPU = { metric: "cpuUsPerOp" as Metric, title: "server CPU per operation", unit: "µs" };
 

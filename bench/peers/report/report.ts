@@ -34,6 +34,7 @@ const COLUMNS: readonly { title: string; metric: Metric; ratio: boolean; digits:
   { title: "CPU µs/op", metric: "cpuUsPerOp", ratio: false, digits: 2 },
   { title: "CPU to Redis", metric: "cpuUsPerOp", ratio: true, digits: 2 },
   { title: "ops/s to Redis", metric: "throughputPerS", ratio: true, digits: 2 },
+  { title: "p50 to Redis", metric: "latencyUsP50", ratio: true, digits: 3 },
   { title: "p99 to Redis", metric: "latencyUsP99", ratio: true, digits: 2 },
   { title: "GB/s", metric: "gigabytesPerS", ratio: false, digits: 2 },
   { title: "restart ms", metric: "restartMs", ratio: false, digits: 0 },

@@ -1,5 +1,6 @@
 // The table of workload groups, in the order in which they run.
 import { FEAST_GROUP } from "../serving/feast_workload.ts";
+import { MATRIX_GROUP } from "../serving/matrix_workload.ts";
 import { SERVING_GROUPS } from "../serving/serving_workloads.ts";
 import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload.ts";
 import { CONNECTION_GROUP } from "./connection_workload.ts";
@@ -23,6 +24,7 @@ export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   DEFAULTS_GROUP,
   ...SERVING_GROUPS,
   FEAST_GROUP,
+  MATRIX_GROUP,
   HEADLINE_GROUP,
   LIFECYCLE_GROUP,
   ...FRESH_SERVER_GROUPS,
