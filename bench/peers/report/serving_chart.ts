@@ -1,4 +1,4 @@
-// Draws the README's chart: capacity and CPU time on predictions, features and embeddings.
+// Draws the README's chart: the time to a matrix, and capacity and CPU time on inference workloads.
 import { figuresByRun } from "./bars.ts";
 import { escaped, FONT } from "./chart.ts";
 import type { Report } from "./report.ts";
@@ -7,15 +7,59 @@ import type { Metric } from "../workloads/workload.ts";
 
 type Row = readonly [label: string, workload: string, metric: Metric];
 
+/** The label and color of each bar in a row, by the server's name in the samples. */
+type Series = Readonly<Record<string, { label: string; fill: string }>>;
+
 interface Panel {
   readonly title: string;
+  readonly series: Series;
+  /** The space for the labels of the series, in pixels. */
+  readonly labelWidth: number;
   readonly rows: readonly Row[];
   format(value: number): string;
 }
 
+const SERVERS: Series = {
+  mayfly: { label: "mayfly", fill: "#16a06a" },
+  redis: { label: "Redis", fill: "#d9694c" },
+  valkey: { label: "Valkey", fill: "#6c7fd8" },
+  "redis-tuned": { label: "Redis, tuned", fill: "#e8b3a4" },
+  "valkey-tuned": { label: "Valkey, tuned", fill: "#b3bdeb" },
+};
+
+const HMATRIX = { ...SERVERS.mayfly, label: "mayfly, HMATRIX" };
+const BY_HAND = { ...SERVERS["redis-tuned"], label: "Redis, by hand" };
+
+/** The panels fill the chart's columns from left to right, and then from top to bottom. */
 const PANELS: readonly Panel[] = [
   {
+    title: "Time to a matrix in Python (less is better)",
+    series: {
+      mayfly: HMATRIX,
+      redis: { ...SERVERS.redis, label: "Redis, pipeline" },
+      "redis-by-hand": BY_HAND,
+      "redis-packed": { ...BY_HAND, label: "Redis, pre-packed" },
+    },
+    labelWidth: 116,
+    rows: [["1,000 entities of 50 features", "matrix 1000x50", "latencyUsP50"]],
+    format: milliseconds,
+  },
+  {
+    title: "The same from a Feast store (less is better)",
+    series: {
+      mayfly: HMATRIX,
+      "mayfly-example": { label: "mayfly, example", fill: "#8fd4b8" },
+      redis: { ...SERVERS.redis, label: "Redis, Feast's API" },
+      "redis-by-hand": BY_HAND,
+    },
+    labelWidth: 116,
+    rows: [["100 entities of 50 features", "matrix feast 100x50", "latencyUsP50"]],
+    format: milliseconds,
+  },
+  {
     title: "Items held in RSS (more is better)",
+    series: SERVERS,
+    labelWidth: 88,
     rows: [
       ["Rows of 50 features in 1 GiB", "features memory 50", "itemsIn1Gib"],
       ["Rows of 50 features in 256 MiB", "features memory 50", "itemsIn256Mib"],
@@ -28,6 +72,8 @@ const PANELS: readonly Panel[] = [
   },
   {
     title: "Server CPU per request (less is better)",
+    series: SERVERS,
+    labelWidth: 88,
     rows: [
       ["HSET of 50 features", "features hset 50", "cpuUsPerOp"],
       ["HMGET of 50 features", "features hmget 50", "cpuUsPerOp"],
@@ -40,14 +86,6 @@ const PANELS: readonly Panel[] = [
   },
 ];
 
-const SERVERS: Readonly<Record<string, { label: string; fill: string }>> = {
-  mayfly: { label: "mayfly", fill: "#16a06a" },
-  redis: { label: "Redis", fill: "#d9694c" },
-  valkey: { label: "Valkey", fill: "#6c7fd8" },
-  "redis-tuned": { label: "Redis, tuned", fill: "#e8b3a4" },
-  "valkey-tuned": { label: "Valkey, tuned", fill: "#b3bdeb" },
-};
-
 /** The chart has its own background, because a page's theme can differ from the browser's. */
 const STYLE = "<style>.card{fill:#fff;stroke:#d1d9e0}text{fill:#1f2328;font-size:12px}" +
   ".title{font-size:15px;font-weight:600}.row{font-size:13px;font-weight:600}" +
@@ -55,7 +93,7 @@ const STYLE = "<style>.card{fill:#fff;stroke:#d1d9e0}text{fill:#1f2328;font-size
 
 const MARGIN = 20;
 const PANEL_WIDTH = 400;
-const NAME_WIDTH = 88;
+const PANEL_COLUMNS = 2;
 const BAR_WIDTH_MAX = 220;
 const BAR_HEIGHT = 12;
 const LINE_HEIGHT = 16;
@@ -65,16 +103,28 @@ function rounded(value: number): string {
   return value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
 }
 
+function milliseconds(us: number): string {
+  return `${(us / 1000).toLocaleString("en-US", { maximumSignificantDigits: 2 })} ms`;
+}
+
 function text(x: number, y: number, content: string, className: string = "value"): string {
   return `<text x="${x}" y="${y}" class="${className}">${escaped(content)}</text>`;
 }
 
-/** Returns the elements of a panel and its height. Each row has its own scale, from zero. */
-function drawPanel(report: Report, panel: Panel, left: number): { parts: string[]; end: number } {
-  let y = MARGIN + 12;
+/**
+ * Returns the elements of a panel and its lower edge. A panel without figures is empty. Each row has
+ * its own scale, from zero.
+ */
+function drawPanel(
+  report: Report,
+  panel: Panel,
+  left: number,
+  top: number,
+): { parts: string[]; end: number } {
+  let y = top + MARGIN + 12;
   const parts = [text(left, y, panel.title, "title")];
   for (const [label, workload, metric] of panel.rows) {
-    const bars = Object.entries(SERVERS).map(([server, style]) => {
+    const bars = Object.entries(panel.series).map(([server, style]) => {
       const figures = figuresByRun(report.samples, server, workload, metric);
       return { ...style, value: median([...figures.values()]) };
     }).filter(({ value }) => value > 0 && value < Infinity);
@@ -84,7 +134,7 @@ function drawPanel(report: Report, panel: Panel, left: number): { parts: string[
     parts.push(text(left, y, label, "row"));
     for (const { label, fill, value } of bars) {
       y += LINE_HEIGHT;
-      const x = left + NAME_WIDTH;
+      const x = left + panel.labelWidth;
       const width = Math.max(1, Math.round(value / max * BAR_WIDTH_MAX));
       parts.push(
         text(left, y, label),
@@ -93,22 +143,29 @@ function drawPanel(report: Report, panel: Panel, left: number): { parts: string[
       );
     }
   }
-  return { parts, end: y };
+  return parts.length === 1 ? { parts: [], end: top } : { parts, end: y };
 }
 
 /** Returns the chart as SVG, or null if the report has none of its workloads. */
 export function servingChart(report: Report): string | null {
-  const panels = PANELS.map((panel, i) => drawPanel(report, panel, MARGIN + i * PANEL_WIDTH));
-  if (panels.every(({ parts }) => parts.length === 1)) return null;
-  const width = MARGIN + PANELS.length * PANEL_WIDTH;
-  const height = Math.max(...panels.map(({ end }) => end)) + MARGIN;
+  const parts: string[] = [];
+  let bottom = 0;
+  for (let first = 0; first < PANELS.length; first += PANEL_COLUMNS) {
+    const panels = PANELS.slice(first, first + PANEL_COLUMNS)
+      .map((panel, column) => drawPanel(report, panel, MARGIN + column * PANEL_WIDTH, bottom));
+    parts.push(...panels.flatMap((panel) => panel.parts));
+    bottom = Math.max(...panels.map(({ end }) => end));
+  }
+  if (parts.length === 0) return null;
+  const width = MARGIN + PANEL_COLUMNS * PANEL_WIDTH;
+  const height = bottom + MARGIN;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" ` +
     `viewBox="0 0 ${width} ${height}" role="img" font-family="${FONT}">`,
-    "<title>Capacity and CPU time of mayfly, Redis and Valkey on inference workloads</title>",
+    "<title>Time to a matrix, capacity and CPU time of mayfly, Redis and Valkey</title>",
     STYLE,
     `<rect class="card" x="0.5" y="0.5" width="${width - 1}" height="${height - 1}" rx="6"/>`,
-    ...panels.flatMap(({ parts }) => parts),
+    ...parts,
     "</svg>\n",
   ].join("\n");
 }

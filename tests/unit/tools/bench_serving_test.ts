@@ -70,3 +70,15 @@ Deno.test("servingChart() draws each row's medians to scale, on a background of 
   assert.doesNotMatch(chart, /NaN|256 MiB/);
   assert.equal(servingChart(reportOf(["get", "mayfly", { cpuUsPerOp: 1 }])), null);
 });
+
+Deno.test("servingChart() draws the time to a matrix above the other panels", () => {
+  const chart = servingChart(reportOf(
+    ["matrix 1000x50", "mayfly", { latencyUsP50: 2840 }],
+    ["matrix 1000x50", "redis", { latencyUsP50: 46_000 }],
+    ["features memory 50", "mayfly", { itemsIn1Gib: 2_000_000 }],
+  ))!;
+  const texts = [...chart.matchAll(/<text x="20" y="(\d+)"/g)].map(([, y]) => Number(y));
+  assert.deepEqual(texts, [32, 58, 74, 90, 122, 148, 164]);
+  assert.match(chart, />mayfly, HMATRIX<.*>2\.8 ms<.*>Redis, pipeline<.*>46 ms<.*>Items held/s);
+  assert.doesNotMatch(chart, /Feast|CPU per request/);
+});
