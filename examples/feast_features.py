@@ -11,7 +11,7 @@ from feast.feature_view import DUMMY_ENTITY_FIELD, DUMMY_ENTITY_ID, DUMMY_ENTITY
 from feast.infra.online_stores.helpers import _mmh3
 from feast.infra.online_stores.redis import _versioned_fv_name
 from feast.protos.feast.types.Value_pb2 import Value
-from feast.type_map import NULL_TIMESTAMP_INT_VALUE, feast_value_type_to_python_type
+from feast.type_map import feast_value_type_to_python_type
 from feast.utils import _get_cached_request_context
 from numpy.typing import DTypeLike, NDArray
 from redis import RedisCluster
@@ -46,8 +46,9 @@ def read_matrix(
     groups = find_features(store, references)
     matrix = numpy.empty((count_rows(entities), len(references)), dtype)
     for join_keys, features in groups.items():
-        others = [feature for feature in features if feature.value_type not in NUMBERS]
-        for _, reference, value_type, _ in others:
+        for _, reference, value_type, _ in features:
+            if value_type in NUMBERS:
+                continue
             if value_type != ValueType.UNIX_TIMESTAMP:
                 raise ValueError(f"Cannot read {reference} as a number: use read_values()")
             if precision == "FP32":
@@ -61,10 +62,6 @@ def read_matrix(
             raise ValueError(f"Cannot read row {row}: its key or one of its values has another type")
         columns = [feature.column for feature in features]
         matrix[:, columns] = numpy.frombuffer(data, dtype).reshape(len(keys), -1)
-        # Feast can store a missing time as the smallest int64.
-        for feature in others:
-            times = matrix[:, feature.column]
-            times[times == NULL_TIMESTAMP_INT_VALUE] = numpy.nan
     return matrix
 
 
