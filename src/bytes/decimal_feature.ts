@@ -13,10 +13,8 @@ const MINUS = 45;
 const LOWER_E = 101;
 const LOWER_CASE_BIT = 32;
 
-/** Below this, an integer is still exact after four more digits. */
-const HIGH_LIMIT = 1e11;
-/** Up to this scale, the further digits are exact too. */
-const LOW_SCALE_MAX = 1e15;
+/** Up to this value, the rounding errors in the digits add up to less than 2^31. */
+const PAIRED_DIGITS_MAX = 1e23;
 /** The largest power of ten that is exact as float64. */
 const EXACT_EXPONENT_MAX = 22;
 /** The range of the tables of powers, within which no intermediate product underflows. */
@@ -60,7 +58,6 @@ for (let exponent = 0; exponent <= EXPONENT_MAX; exponent++) {
 /**
  * Stores the value of the text `[start, end)` in `into[index]`, because V8 would allocate a returned
  * float. Returns false if the text as a whole is no number. It must not be empty, and may be torn.
- * `view` must be readable up to 3 bytes past `end`.
  */
 export function readDecimalFeature(
   view: DataView,
@@ -71,49 +68,53 @@ export function readDecimalFeature(
 ): boolean {
   const sign = view.getUint8(start);
   const first = sign === MINUS || sign === PLUS ? start + 1 : start;
-  // The number is (high * lowScale + low) * 10^exponent.
-  let high = 0;
-  let low = 0;
-  let lowScale = 1;
-  let point = -1;
+  // The number is digits * 10^exponent. `lowBits` has the digits modulo 2^32, without any rounding.
+  let digits = 0;
+  let lowBits = 0;
+  let exponent = 0;
   let at = first;
-  while (at < end) {
-    // Four characters at a time, which halves the time for 17 digits.
-    const word = view.getInt32(at, true) ^ 0x30303030;
-    const others = ((word & 0x7f7f7f7f) + 0x76767676 | word) & 0x80808080;
-    const count = Math.min(others === 0 ? 4 : 31 - Math.clz32(others & -others) >> 3, end - at);
-    if (count > 0) {
-      const aligned = word << 32 - 8 * count;
-      const pairs = Math.imul(aligned, 10) + (aligned >>> 8) & 0xff00ff;
-      const value = (pairs & 0xff) * 100 + (pairs >>> 16);
-      const scale = POWERS[EXPONENT_MAX + count];
-      if (high < HIGH_LIMIT) high = high * scale + value;
-      else {
-        low = low * scale + value;
-        lowScale *= scale;
-      }
-      at += count;
-    }
-    if (count === 4 || at === end) continue;
-    if (point >= 0 || view.getUint8(at) !== POINT) break;
-    point = at;
-    at++;
+  for (; at < end; at++) {
+    const digit = view.getUint8(at) - ZERO;
+    if (digit >>> 0 > 9) break;
+    digits = digits * 10 + digit;
+    lowBits = Math.imul(lowBits, 10) + digit | 0;
   }
-  if (at - first === (point < 0 ? 0 : 1)) return readWord(view, start, end, into, index);
-  const stated = at === end ? 0 : exponentAt(view, at, end);
-  if (stated === NOT_AN_EXPONENT) return false;
-  const exponent = stated - (point < 0 ? 0 : at - point - 1);
+  const wholeCount = at - first;
+  if (at < end && view.getUint8(at) === POINT) {
+    at++;
+    const fraction = at;
+    // Four digits at a time, which halves the time for a long fraction.
+    for (; at + 4 <= end; at += 4) {
+      const word = view.getInt32(at, true) ^ 0x30303030;
+      if (((word + 0x06060606 | word) & 0xf0f0f0f0) !== 0) break;
+      const pairs = Math.imul(word, 10) + (word >>> 8) & 0xff00ff;
+      const four = (pairs & 0xff) * 100 + (pairs >>> 16);
+      digits = digits * 10_000 + four;
+      lowBits = Math.imul(lowBits, 10_000) + four | 0;
+    }
+    for (; at < end; at++) {
+      const digit = view.getUint8(at) - ZERO;
+      if (digit >>> 0 > 9) break;
+      digits = digits * 10 + digit;
+      lowBits = Math.imul(lowBits, 10) + digit | 0;
+    }
+    exponent = fraction - at;
+  }
+  if (wholeCount === 0 && exponent === 0) return readWord(view, start, end, into, index);
+  if (at < end) {
+    const stated = exponentAt(view, at, end);
+    if (stated === NOT_AN_EXPONENT) return false;
+    exponent += stated;
+  }
   const size = Math.abs(exponent);
-  const scaled = high * lowScale;
-  const digits = scaled + low;
   if (digits <= Number.MAX_SAFE_INTEGER && size <= EXACT_EXPONENT_MAX) {
     const power = POWERS[EXPONENT_MAX + size];
     const value = exponent < 0 ? digits / power : digits * power;
     into[index] = sign === MINUS ? -value : value;
     return true;
   }
-  if (size <= EXPONENT_MAX && lowScale <= LOW_SCALE_MAX) {
-    const digitsRest = scaled - digits + low + productError(high, lowScale, scaled);
+  if (digits <= PAIRED_DIGITS_MAX && size <= EXPONENT_MAX) {
+    const digitsRest = lowBits - (digits | 0) | 0;
     const power = POWERS[EXPONENT_MAX + exponent];
     const product = digits * power;
     const rest = productError(digits, power, product) +

@@ -1,7 +1,6 @@
 // The reply of HMATRIX, in which each field is a little-endian float.
 import { readDecimalFeature } from "../../bytes/decimal_feature.ts";
 import { readFeastFeature } from "../../bytes/feast_feature.ts";
-import { paddedCopy } from "../../bytes/padded_copy.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { dataViewOf } from "../../bytes/pooled_arrays.ts";
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
@@ -95,7 +94,7 @@ export class NumberOutput extends MatrixReply implements RowOutput {
     // A value of this length is no block, unless it is torn.
     const value = hash.longValue();
     return value !== null &&
-      this.#decode(paddedCopy(joinPieces(value, 0, valueBytes)), 0, valueBytes);
+      this.#decode(dataViewOf(joinPieces(value, 0, valueBytes)), 0, valueBytes);
   }
 
   #decode(view: DataView, start: number, end: number): boolean {
