@@ -13,7 +13,6 @@ import type { ServerFacts } from "../telemetry/server_facts.ts";
 import type { SlowLog } from "../telemetry/slow_log.ts";
 import type { DenialLog } from "../acl/denial_log.ts";
 import type { Users } from "../acl/users.ts";
-import type { CommandContext } from "./context/context.ts";
 import type { Wait } from "./context/wait.ts";
 
 /** The ACL file. Errors are returned as one-line messages. */
@@ -47,8 +46,8 @@ export interface KeyOwners {
 
 /** Sends commands to the shard groups of a cluster. */
 export interface ShardGroups {
-  /** Returns null if the running command must not be forwarded. */
-  ownersFor(c: CommandContext): KeyOwners | null;
+  /** For a running command with `readFromOwners`. Returns null if it must not be forwarded. */
+  ownersFor(session: Session): KeyOwners | null;
   /**
    * Runs a command on a shard group. Returns its RESP3 reply, or an error reply if the group is
    * unavailable.

@@ -65,7 +65,7 @@ function run(c: CommandContext, read: RowRead | string): void {
 /** Reads local keys, and asks their owners instead if a slot has moved meanwhile. */
 function* readRows(c: CommandContext, { call, output }: RowRead): WaitingWork<string | null> {
   const { services, session, isInTransaction } = c;
-  const owners = isInTransaction ? null : services.shardGroups?.ownersFor(c) ?? null;
+  const owners = services.shardGroups?.ownersFor(session) ?? null;
   const error = yield* readLocalRows(c, call, output);
   if (error !== null || isInTransaction) return error;
   // Check the slots after reading. A migrated slot's keys are deleted only after it has moved.

@@ -47,7 +47,10 @@ async function readDuring(
       assert.ok(String(plain(rows)) === EXPECTED, String(plain(rows)).slice(0, 200));
     }
   });
-  await Promise.all([change.finally(() => isOver = true), ...readers]);
+  const changed = change.finally(() => {
+    isOver = true;
+  });
+  await Promise.all([changed, ...readers]);
 }
 
 Deno.test(

@@ -125,7 +125,9 @@ for (const [name, call] of Object.entries(LONG_CALLS)) {
     const [, , executed] = await client.pipeline([["MULTI"], call, ["EXEC"]]);
     assert.match(String(plain(executed)), /^-OOM .* cannot wait/);
     let isAnswered = false;
-    const reply = client.command(...call).finally(() => isAnswered = true);
+    const reply = client.command(...call).finally(() => {
+      isAnswered = true;
+    });
     const left = leaver.pipeline([call]);
     await sleep(50);
     assert.equal(isAnswered, false);
