@@ -8,7 +8,7 @@ import type { ValueSource } from "../../protocol/reply_buffer.ts";
 import type { Turns } from "../loop_turns.ts";
 import { ReplyBudget } from "./reply_budget.ts";
 
-/** A consumer that stops early must call `return()`. */
+/** Each piece has a buffer of its own. A consumer that stops early must call `return()`. */
 export type Pieces = AsyncGenerator<Uint8Array<ArrayBuffer>, void, void>;
 
 interface Download {
@@ -45,6 +45,7 @@ export class Downloads {
     heldBytes = 0,
   ): ReadableStream<Uint8Array<ArrayBuffer>> {
     const open = this.#open, counters = this.#counters, turns = this.#turns;
+    const sent = this.isSentAtOnce ? freeingPieces(pieces) : pieces;
     const endHold = heldBytes > 0 ? this.budget.hold(heldBytes) : null;
     counters[COUNTER.outputBytesNow] += heldBytes;
     const finish = () => {
@@ -64,7 +65,7 @@ export class Downloads {
       },
       async pull(controller) {
         download.takenAtMs = performance.now();
-        const { done, value } = await pieces.next();
+        const { done, value } = await sent.next();
         if (!open.has(download)) return;
         if (done) {
           finish();
@@ -90,20 +91,23 @@ export class Downloads {
   }
 }
 
-/**
- * Yields copies of a source's pieces, because a stream cannot take shared memory. With
- * `isSentAtOnce`, each copy is freed explicitly, since the garbage collector would let most of the
- * value accumulate.
- */
-export async function* sourcePieces(source: ValueSource, isSentAtOnce = false): Pieces {
-  let previous: Uint8Array<ArrayBuffer> | null = null;
+/** Yields copies of a source's pieces, because a stream cannot take shared memory. */
+export async function* sourcePieces(source: ValueSource): Pieces {
   for (let at = 0; at < source.lengthBytes;) {
     const piece = source.piece(at, LARGE_PIECE_BYTES).slice() as Uint8Array<ArrayBuffer>;
     at += piece.length;
     yield piece;
+  }
+}
+
+/** Frees each piece after its use, since the garbage collector would let most of them accumulate. */
+async function* freeingPieces(pieces: Pieces): Pieces {
+  let previous: Uint8Array<ArrayBuffer> | null = null;
+  for await (const piece of pieces) {
+    yield piece;
     // The reader has finished with the previous piece. The runtime has its own copy of any unsent
     // part.
-    if (isSentAtOnce) previous?.buffer.transfer(0);
+    previous?.buffer.transfer(0);
     previous = piece;
   }
 }

@@ -158,8 +158,7 @@ async function largeResponse(
   const headers = valueHeaders(tag, leftMs);
   headers.push(["content-length", String(source.lengthBytes)]);
   if (!isHead) {
-    const { downloads } = c.tools, pieces = sourcePieces(source, downloads.isSentAtOnce);
-    const body = downloads.stream(pieces, () => source.release());
+    const body = c.tools.downloads.stream(sourcePieces(source), () => source.release());
     return new Response(body, { headers });
   }
   source.release();

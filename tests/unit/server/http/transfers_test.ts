@@ -123,7 +123,10 @@ Deno.test("pieces of large bodies are freed once they were copied or sent", asyn
 
   const lengths = async (isSentAtOnce: boolean) => {
     const given: Uint8Array[] = [];
-    for await (const piece of sourcePieces(new TestSource(4000), isSentAtOnce)) given.push(piece);
+    const downloads = new Downloads(counters(), new CountedTurns());
+    downloads.isSentAtOnce = isSentAtOnce;
+    const body = downloads.stream(sourcePieces(new TestSource(4000)), () => {});
+    for await (const piece of body) given.push(piece);
     return given.map((piece) => piece.length);
   };
   // The last one may still be on its way to the runtime.
