@@ -6,6 +6,7 @@ import { hmatrix, hrows, numbered } from "../../support/data/row_commands.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { withClients } from "../../support/servers/envelope_loads.ts";
 import { anonymousPeakMib, resetPeak } from "../../support/servers/process_memory.ts";
+import { useBundle } from "../../support/servers/serve_task.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
 
@@ -24,17 +25,16 @@ const LOADS: readonly [string[], number, number][] = [
 ];
 
 async function startFull(workers: number): Promise<RunningServer> {
+  useBundle();
   const server = await startServer({ workers, flags: ["--memory-limit", `${CONTAINER_MIB}mb`] });
   using client = await connect(server.port, { timeoutMs: 60_000 });
   const filler = crypto.getRandomValues(new Uint8Array(60_000));
-  for (let i = 0; await infoNumber(client, "evicted_keys") === 0; i++) {
-    await client.pipeline(numbered(`filler:${i}:`, 200).map((key) => ["SET", key, filler]));
-  }
-  await client.command("CONFIG", "SET", "maxmemory-policy", "noeviction");
-  await client.command("DELPREFIX", "filler:1");
   const pairs = FIELDS.flatMap((name) => [name, "12345678"]);
-  for (const key of KEYS) assert.equal(await client.command("HSET", key, ...pairs), FIELDS.length);
+  for (const key of KEYS) await client.command("HSET", key, ...pairs);
   await client.command("SET", "vector:0", filler.subarray(0, 4000));
+  await client.command("CONFIG", "SET", "maxmemory-policy", "noeviction");
+  let count = 0;
+  while (plain(await client.command("SET", `filler:${count}`, filler)) === "+OK") count++;
   return server;
 }
 
@@ -50,18 +50,41 @@ async function readReply(port: number, request: Uint8Array, lengthBytes: number)
   }
 }
 
+/** Reads a reply over HTTP, without keeping it. */
+async function fetchReply(port: number, call: string[]): Promise<void> {
+  const response = await fetch(`http://127.0.0.1:${port}/v1/command`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify(call),
+  });
+  let total = 0;
+  for await (const piece of response.body!) total += piece.length;
+  assert.ok(total > VALUES * 8, `status ${response.status} with ${total} bytes`);
+}
+
+async function expectFit(
+  server: RunningServer,
+  name: string,
+  count: number,
+  read: () => Promise<void>,
+): Promise<void> {
+  resetPeak(server);
+
+  await Promise.all(Array.from({ length: count }, read));
+  const mib = Math.ceil(anonymousPeakMib(server));
+  console.log(`${name}: ${mib} of ${CONTAINER_MIB} MiB`);
+  assert.ok(mib < CONTAINER_MIB * 15 / 16, `${name}: ${mib} MiB`);
+}
+
 for (const workers of [1, 4]) {
   Deno.test(`long replies fit 1 GiB with --workers ${workers}`, needsLinux("/proc"), async () => {
     await using server = await startFull(workers);
     for (const [call, count, lengthBytes] of LOADS) {
       const request = encodeCommand(call);
-      resetPeak(server);
-      await Promise.all(
-        Array.from({ length: count }, () => readReply(server.port, request, lengthBytes)),
-      );
-      const mib = Math.ceil(anonymousPeakMib(server));
-      console.log(`${call[0]}: ${mib} of ${CONTAINER_MIB} MiB`);
-      assert.ok(mib < CONTAINER_MIB * 15 / 16, `${call[0]}: ${mib} MiB`);
+      await expectFit(server, call[0], count, () => readReply(server.port, request, lengthBytes));
+    }
+    for (const call of [MATRIX, hrows(KEYS, FIELDS)]) {
+      await expectFit(server, `${call[0]} over HTTP`, 16, () => fetchReply(server.httpPort, call));
     }
   });
 }

@@ -50,7 +50,7 @@ Deno.test("readDecimalFeature() reads what Python, Java and Go print", () => {
 });
 
 Deno.test("readDecimalFeature() never reads part of a text", () => {
-  const texts = "1x 0x10 1,5 1_000 1.2.3 1e 1e+ 1e5.0 e5 . - + -. --1 in infinityx +true None ¹";
+  const texts = "1x 0x10 1,5 1_000 1.2.3 1e 1e+ 1e5.0 e5 . - + -. --1 in +infinityx +true None ¹";
   for (const text of [...texts.split(" "), " 1", "1 ", "1\n", "1\0", "12\xb3\xb4"]) {
     assert.equal(read(text), null, text);
   }

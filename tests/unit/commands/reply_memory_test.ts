@@ -124,6 +124,7 @@ for (const [name, call] of Object.entries(LONG_CALLS)) {
     const taken = fill();
     const [, , executed] = await client.pipeline([["MULTI"], call, ["EXEC"]]);
     assert.match(String(plain(executed)), /^-OOM .* cannot wait/);
+    assert.deepEqual(plain(await client.command(...hrows(["none"], ["f"]))), [null]);
     let isAnswered = false;
     const reply = client.command(...call).finally(() => {
       isAnswered = true;

@@ -76,8 +76,11 @@ Deno.test("a long call is forwarded in rounds of bounded size", UNSANITIZED, asy
   assert.deepEqual(texts.filter((_, i) => i % 200 === 0), keys.map((_, i) => `${i % 40}`));
   assert.equal(texts.length, values.length);
   assert.ok(requests() >= 2);
+  // The asked node limits the whole reply, also if all keys have one slot.
   nodes[0].path.engine.services.settings.clientOutputBytesMax = 1_500_000;
-  assert.match(String(await ask(hrows(keys, fields))), /^-TOOLARGE /);
+  assert.match(String(await ask(hrows(keys.fill(KEYS[1]), fields))), /^-TOOLARGE /);
+  nodes[1].path.engine.services.settings.clientOutputBytesMax = 1000;
+  assert.match(String(await ask(hmatrix(KEYS, fields))), /^-TOOLARGE .* 1000 bytes/);
 });
 
 Deno.test(

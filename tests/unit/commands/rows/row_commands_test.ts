@@ -59,6 +59,14 @@ Deno.test("HMATRIX rounds FP32 from the float64, and reads only its encoding", a
   assert.deepEqual(await read("FP32 FEAST"), { values: [NaN, -2.5], statuses: [2, 1] });
 });
 
+Deno.test("HMATRIX reads decimals of up to 5,120 characters", async () => {
+  const { client, ask } = startTable();
+  const keys = ["5120", "5121"];
+  for (const key of keys) await ask("HSET", key, "f", "7".padStart(Number(key), "0"));
+  const reply = await client.command(...hmatrix(keys, ["f"]));
+  assert.deepEqual(matrixOf(reply), { values: [7, NaN], statuses: [1, 2] });
+});
+
 Deno.test("HROWS replies in each protocol, also inside a transaction", async () => {
   const { client, ask } = await startMixed();
   const call = hrows(["row:bad", "row:string"], ["a", "c"]);
