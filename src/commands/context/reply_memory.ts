@@ -11,6 +11,9 @@
 //
 // Otherwise it waits. The share is the limit above which clients that do not read are disconnected,
 // so such a client cannot keep the others waiting.
+//
+// Replies to other nodes have a second share, which the oldest of them may exceed. The calls that
+// have asked for them hold memory until they arrive, so they must not depend on that memory.
 import type { Config } from "../../config/config.ts";
 import { runtimeBytes } from "../../config/memory_budget.ts";
 import type { Settings } from "../../config/settings.ts";
@@ -51,6 +54,10 @@ export interface Reservation {
   isReleased: boolean;
 }
 
+interface Share {
+  usedBytes: number;
+}
+
 interface Waiter extends PromiseWithResolvers<void> {
   readonly bytes: number;
   readonly ticket: number;
@@ -60,8 +67,11 @@ interface Waiter extends PromiseWithResolvers<void> {
 export class ReplyMemory {
   readonly #host: ReplyMemoryHost;
   readonly #storeBytes: () => number;
-  /** The part of the share that is in use. */
-  #sharedBytes: number = 0;
+  /** The part of each share that is in use. */
+  readonly #clientShare: Share = { usedBytes: 0 };
+  readonly #nodeShare: Share = { usedBytes: 0 };
+  /** The counted reservations for other nodes, oldest first. */
+  readonly #forNodes = new Set<Reservation>();
   /** The reservations in the overdraft, which all belong to one client. */
   readonly #overdrawn = new Set<Reservation>();
   /** The counted reservation of each client whose reply has not been written yet. */
@@ -81,6 +91,11 @@ export class ReplyMemory {
     const { settings, config: { grantedBytes, workerCount } } = this.#host;
     const freeBytes = grantedBytes - runtimeBytes(workerCount) - this.#storeBytes();
     return Math.min(settings.clientOutputBytesMax, Math.max(REPLY_BYTES_MIN, freeBytes));
+  }
+
+  /** Whether several counted replies are being built, or wait for that. */
+  get isContended(): boolean {
+    return this.#unwritten.size > 1;
   }
 
   /** Returns an empty reservation, which must be released. */
@@ -109,6 +124,7 @@ export class ReplyMemory {
     const { replyBytesMax } = this;
     if (replyBytes > replyBytesMax) return errors.replyExceedsMemory(replyBytesMax);
     this.#unwritten.set(reservation.session, reservation);
+    if (reservation.session.isNode === true) this.#forNodes.add(reservation);
     if (this.#grantAtOnce(reservation, bytes, replyBytesMax)) return null;
     if (!reservation.mayWait) return errors.REPLY_CANNOT_WAIT;
     if (this.#waitingArgumentBytes > settings.memoryPlan(config).requestsBytesMax) {
@@ -138,6 +154,7 @@ export class ReplyMemory {
     const { session } = reservation;
     if (this.#unwritten.get(session) === reservation) this.#unwritten.delete(session);
     else if (reservation.bytes === 0) return;
+    this.#forNodes.delete(reservation);
     this.#endWait(reservation);
     this.#resize(reservation, 0);
     this.#leaveOverdraft(reservation);
@@ -168,15 +185,21 @@ export class ReplyMemory {
   }
 
   #fits(reservation: Reservation, bytes: number): boolean {
+    if (this.#forNodes.values().next().value === reservation) return true;
     const { settings, config } = this.#host;
     const shareBytes = settings.memoryPlan(config).repliesBytesMax;
     const isShort = bytes <= shareBytes * SHORT_FRACTION;
-    const othersBytes = this.#sharedBytes - (reservation.isOverdrawn ? 0 : reservation.bytes);
+    const { usedBytes } = this.#shareOf(reservation);
+    const othersBytes = usedBytes - (reservation.isOverdrawn ? 0 : reservation.bytes);
     return othersBytes + bytes <= shareBytes * (isShort ? 1 + SHORT_EXCESS_FRACTION : 1);
   }
 
+  #shareOf({ session }: Reservation): Share {
+    return session.isNode === true ? this.#nodeShare : this.#clientShare;
+  }
+
   #resize(reservation: Reservation, bytes: number): void {
-    if (!reservation.isOverdrawn) this.#sharedBytes += bytes - reservation.bytes;
+    if (!reservation.isOverdrawn) this.#shareOf(reservation).usedBytes += bytes - reservation.bytes;
     reservation.bytes = bytes;
   }
 
@@ -191,7 +214,7 @@ export class ReplyMemory {
   #leaveOverdraft(reservation: Reservation): void {
     if (!this.#overdrawn.delete(reservation)) return;
     reservation.isOverdrawn = false;
-    this.#sharedBytes += reservation.bytes;
+    this.#shareOf(reservation).usedBytes += reservation.bytes;
     if (this.#overdrawn.size === 0) this.#host.settings.returnReplyOverdraft();
   }
 

@@ -100,6 +100,15 @@ Deno.test(
   },
 );
 
+Deno.test("calls that take all reply memory still get their parts", UNSANITIZED, async () => {
+  const { nodes } = await startPair("--maxmemory", "16mb");
+  const call = hmatrix(Array(10).fill(KEYS).flat(), ["n", ...numbered("f", 79)]);
+  const replies = nodes.flatMap(({ path }) =>
+    Array.from({ length: 30 }, () => new EngineClient(path.engine).command(...call))
+  );
+  for (const reply of await Promise.all(replies)) assert.equal(matrixOf(reply).values[80], 1);
+});
+
 Deno.test("tracking, MULTI and scripts route the commands as MGET", UNSANITIZED, async () => {
   const { nodes: [{ path }], clients: [client], ask } = await startPair("--cluster-forward", "yes");
   const mixed = hrows([KEYS[0], KEYS[2]], ["n"]);
