@@ -151,7 +151,8 @@ function forwarded(path: EntryPath): EntryPath {
       // The proxy is not paused, and runs its own part of a command for all groups.
       !(state.name === "paused" && command.has("all_groups")),
     override(command, state, outcome) {
-      if (outcome === "cross-slot" && command.definition.mergeReplies) return "runs";
+      const { mergeReplies, readFromOwners } = command.definition;
+      if (outcome === "cross-slot" && (mergeReplies || readFromOwners)) return "runs";
       const isForOwner = outcome === "runs" || outcome === "out of memory";
       if (!isForOwner || command.has("any_slot") || command.has("all_groups")) {
         return outcome;

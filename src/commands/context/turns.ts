@@ -5,7 +5,7 @@ import type { Session } from "../../session.ts";
 import type { Services } from "../services.ts";
 import type { CommandContext, Finish } from "./context.ts";
 
-const SLICE_MS = 2;
+export const SLICE_MS = 2;
 /**
  * If other commands are queued for time slices, a new command's first slice is only this fraction
  * of a normal one, because many commands may arrive at once.
@@ -22,23 +22,18 @@ let isServingQueue = false;
  * is cancelled if the client disconnects. In a transaction it runs without yielding.
  */
 export function runInTimeSlices(c: CommandContext, work: WaitingWork<Finish>): void {
-  if (!finishInFirstSlice(c, work)) c.park(finishInTimeSlices(c, work));
-}
-
-/** Runs the rest of `work` for a command that is about to be suspended. Resolves to its reply. */
-export async function finishInTimeSlices(
-  { services, session }: CommandContext,
-  work: WaitingWork<Finish>,
-): Promise<Finish> {
-  return await continueInTimeSlices(services, session, work, SLICE_MS) ??
-    ((reply) => reply.error(DISCONNECTED));
+  if (finishInFirstSlice(c, work, SLICE_MS)) return;
+  c.park(
+    continueInTimeSlices(c.services, c.session, work, SLICE_MS)
+      .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
+  );
 }
 
 /** Runs the first time slice of `work`. If the work finishes in it, replies and returns true. */
 export function finishInFirstSlice(
   c: CommandContext,
   work: WaitingWork<Finish>,
-  sliceMs: number = SLICE_MS,
+  sliceMs: number,
 ): boolean {
   const first = runFirstSlice(c, work, isServingQueue ? sliceMs * FIRST_SLICE_FRACTION : sliceMs);
   if (first.done) first.value(c.reply);

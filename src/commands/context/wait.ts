@@ -45,7 +45,7 @@ export interface WaitKind {
 export const WORK: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "unwatched" };
 /** A wait for a forwarded command that has taken the next commands of its pipeline along. */
 export const PIPELINE: WaitKind = { ...WORK };
-/** A wait for a search query's time slices. `query_turns.ts` cancels those of clients that left. */
+/** A wait for the time slices of a search or a read of rows, which ends if its client has left. */
 export const QUERY: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "continue" };
 /** A wait for values from the disk cache, whose reads wake the native event loop themselves. */
 export const DISK: WaitKind = { isBlocked: false, needsRuntime: false, atInputEnd: "unwatched" };

@@ -11,7 +11,7 @@ const FIRST_KEY = 2;
 /** FIELDS and `numfields`. */
 const FIELD_HEADER_COUNT = 2;
 const BAD_KEY_COUNT = "ERR numkeys must be a positive integer that matches the number of keys";
-const NO_FIELDS = "ERR Mandatory argument FIELDS is missing or not at the right position";
+const NO_FIELDS = "ERR FIELDS is missing, or numkeys does not match the number of keys";
 const BAD_FIELD_COUNT = "ERR The `numfields` parameter must match the number of arguments";
 const encoder = new TextEncoder();
 

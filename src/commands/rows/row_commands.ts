@@ -1,11 +1,13 @@
 // HMATRIX and HROWS, which read the same fields of many hashes.
 import { slotOf } from "../../bytes/slots.ts";
+import { HALF_CLOSED_WAIT_MS } from "../../limits.ts";
 import { CROSS_SLOT, TRY_AGAIN } from "../../protocol/error_replies.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { Client } from "../cluster/client_view.ts";
 import { movedAwayError } from "../cluster/slot_owner.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { finishInFirstSlice, finishInTimeSlices } from "../context/turns.ts";
+import { continueInTimeSlices, finishInFirstSlice, SLICE_MS } from "../context/turns.ts";
+import { QUERY, Wait } from "../context/wait.ts";
 import { type CommandRow, countedKeys, defineCommands, OWN_SINCE } from "../define_command.ts";
 import type { KeyOwners } from "../services.ts";
 import { readLocalRows } from "./local_rows.ts";
@@ -17,6 +19,8 @@ import { ValueOutput } from "./value_output.ts";
 
 /** The type and the encoding. */
 const MATRIX_OPTION_COUNT = 2;
+const ABANDONED = "ERR the read was cancelled, because its client has stopped sending and other " +
+  "reads are waiting";
 
 interface RowRead {
   readonly call: RowCall;
@@ -49,17 +53,29 @@ function parseValues(c: CommandContext): RowRead | string {
 function run(c: CommandContext, read: RowRead | string): void {
   if (typeof read === "string") return c.reply.error(read);
   const work = read.output.build(readRows(c, read));
-  if (finishInFirstSlice(c, work)) return;
+  if (finishInFirstSlice(c, work, SLICE_MS)) return;
   const { session, services: { messages: { tracking } } } = c;
   const isCached = session.tracking?.notesReads || session.tracking?.isBroadcast;
-  const finished = finishInTimeSlices(c, work);
-  if (!isCached) return c.park(finished);
-  // The invalidation for a key that has changed meanwhile precedes the reply, so it is sent again.
-  c.park(finished.then((finish): Finish => (reply) => {
-    const { view, starts, ends } = read.call.keys;
+  const finished = finishRead(c, work).then((finish): Finish => (reply) => {
     finish(reply);
+    if (!isCached) return;
+    // The invalidation for a key that has changed meanwhile precedes the reply, so it is sent again.
+    const { view, starts, ends } = read.call.keys;
     for (let i = 0; i < starts.length; i++) tracking.confirmRead(session, view, starts[i], ends[i]);
-  }));
+  });
+  c.wait = Wait.forReply(QUERY, finished);
+}
+
+/** Runs the rest of a read. One whose client may have left is cancelled as in `query_turns.ts`. */
+async function finishRead(
+  { services, session, runners: { replyMemory } }: CommandContext,
+  work: WaitingWork<Finish>,
+): Promise<Finish> {
+  const graceEndsAtMs = performance.now() + HALF_CLOSED_WAIT_MS;
+  const isAbandoned = (): boolean =>
+    session.hasInputEnded && replyMemory.isContended && performance.now() >= graceEndsAtMs;
+  return await continueInTimeSlices(services, session, work, SLICE_MS, isAbandoned) ??
+    ((reply) => reply.error(ABANDONED));
 }
 
 /** Reads local keys, and asks their owners instead if a slot has moved meanwhile. */
@@ -92,7 +108,7 @@ function movedError(client: Client, { text, keys: { starts, ends } }: RowCall): 
 
 function forward(c: CommandContext, read: RowRead | string, owners: KeyOwners): Promise<Finish> {
   if (typeof read === "string") return Promise.resolve((reply) => reply.error(read));
-  return finishInTimeSlices(c, read.output.build(readRemoteRows(owners, read.call, read.output)));
+  return finishRead(c, read.output.build(readRemoteRows(owners, read.call, read.output)));
 }
 
 function readingRows(

@@ -10,7 +10,7 @@
 // If a client has many unread replies, its next commands are delayed, which bounds its memory.
 // Reading never waits for writing, or a client that sends everything before it reads would
 // deadlock. Engine errors are not caught here, because a broken invariant must end the process.
-import { KEYS, RESOURCE, type Wait, WORK } from "../../commands/context/wait.ts";
+import { KEYS, QUERY, RESOURCE, type Wait, WORK } from "../../commands/context/wait.ts";
 import { DONE, FULL, WAIT } from "../../engine/run_result.ts";
 import {
   LARGE_PIECE_BYTES,
@@ -317,9 +317,8 @@ export class Connection extends ClientSession
    * again. Coalesced reads and disk reads look ahead in their batch, so they need all of it.
    */
   #shortenBatches({ kind, isRetry }: Wait, commandsRun: number): void {
-    if (kind !== WORK || isRetry || this.#host.engine.services.settings.cacheRules.affectsReads) {
-      return;
-    }
+    const { affectsReads } = this.#host.engine.services.settings.cacheRules;
+    if (kind !== WORK && kind !== QUERY || isRetry || affectsReads) return;
     this.#commandsMax = commandsRun + 1;
   }
 

@@ -51,6 +51,7 @@ recipes["store_rows"](client, {i: dict.fromkeys(reversed(names[i % 4:]), i) for 
 if numpy is not None:
     matrix = recipes["read_matrix"](client, ["user:1006", "user:5"], ["orders_7d", "country"])
     assert numpy.array_equal(matrix, [[1006, numpy.nan], [numpy.nan] * 2], equal_nan=True)
+    assert recipes["read_matrix"](client, [], ["country"]).shape == (0, 1)
     client.hset("user:1007", "country", "us")
     try:
         recipes["read_matrix"](client, ["user:1006", "user:1007"], ["country"])

@@ -1,6 +1,7 @@
 // The reservation of long replies: which wait, in what order, and which get an error.
 import assert from "node:assert/strict";
 import { ReplyMemory, type Reservation } from "../../../src/commands/context/reply_memory.ts";
+import { HALF_CLOSED_WAIT_MS } from "../../../src/limits.ts";
 import { runPaced } from "../../../src/runtime/pacing.ts";
 import { sleep } from "../../../src/runtime/sleep.ts";
 import type { Session } from "../../../src/session.ts";
@@ -96,6 +97,19 @@ Deno.test("transactions and HTTP requests never wait for their own replies", () 
   );
 });
 
+Deno.test("replies to other nodes do not wait for the memory of clients", async () => {
+  const [memory] = createWorkers();
+  const askers = [16, 1, 1, 40].map((mib) => request(memory, mib));
+  const parts = [40, 10, 10].map((mib) =>
+    request(memory, mib, { session: { isNode: true } as Session })
+  );
+  assert.equal(states(...parts), "granted waits waits");
+  parts[0].release();
+  await sleep(0);
+  assert.equal(states(...parts.slice(1)), "granted waits");
+  for (const each of [...askers, ...parts]) each.release();
+});
+
 Deno.test("a reply that can never fit, or finds too many waiting, gets an error", () => {
   const [memory] = createWorkers(200 * MIB);
   assert.match(states(request(memory, 257)), /^TOOLARGE .* client-output-bytes-max/);
@@ -144,3 +158,16 @@ for (const [name, call] of Object.entries(LONG_CALLS)) {
     assert.equal(states(...fill()), "granted granted granted granted");
   });
 }
+
+Deno.test("a read whose client has stopped sending is cancelled only if others wait", async () => {
+  const { engine } = new EnginePath(null, FLAGS);
+  const clients = [0, 1, 2].map(() => new EngineClient(engine));
+  const taken = [16, 1, 1, 40].map((mib) => request(engine.replyMemory, mib, { mayWait: false }));
+  const replies = clients.map((client) => client.command(...LONG_CALLS.HMATRIX));
+  engine.endInput(clients[0].session);
+  await sleep(HALF_CLOSED_WAIT_MS + 10);
+  for (const each of taken) each.release();
+  const errors = (await Promise.all(replies)).map(errorOf);
+  assert.match(String(errors), /^ERR the read was cancelled, .* waiting,,$/);
+  assert.equal(errorOf(await clients[0].command(...LONG_CALLS.HMATRIX)), null);
+});
