@@ -5,7 +5,8 @@
 //
 // 1. It is so short that it is not counted.
 // 2. It fits in its worker's share of the unread replies. Short replies may take a little more, so
-//    that they need not wait behind long ones.
+//    that they need not wait behind long ones. Only a few large replies are built at once, because
+//    more would all end later, and would take the time slices of the others.
 // 3. It gets the overdraft, which one client of the whole process has at a time, in order of
 //    arrival. A reply that is larger than the share, or is still growing, can thus always end.
 //
@@ -27,6 +28,9 @@ export const UNCOUNTED_REPLY_BYTES_MAX: number = REPLY_CHUNK_BYTES;
 const SHORT_FRACTION = 1 / 16;
 /** The fraction of the share by which short replies may exceed it. */
 const SHORT_EXCESS_FRACTION = 1 / 8;
+/** A worker builds at most `BUILDING_COUNT_MAX` replies above this size at once in each share. */
+const LARGE_BYTES = 2 ** 20;
+const BUILDING_COUNT_MAX = 4;
 /** One reply may be this long even if the keys seem to leave no memory. */
 const REPLY_BYTES_MIN = 32 * 2 ** 20;
 /** How often waiting replies check whether another worker has returned the overdraft. */
@@ -56,6 +60,8 @@ export interface Reservation {
 
 interface Share {
   usedBytes: number;
+  /** The large replies that are being built. */
+  readonly building: Set<Reservation>;
 }
 
 interface Waiter extends PromiseWithResolvers<void> {
@@ -68,8 +74,8 @@ export class ReplyMemory {
   readonly #host: ReplyMemoryHost;
   readonly #storeBytes: () => number;
   /** The part of each share that is in use. */
-  readonly #clientShare: Share = { usedBytes: 0 };
-  readonly #nodeShare: Share = { usedBytes: 0 };
+  readonly #clientShare: Share = { usedBytes: 0, building: new Set() };
+  readonly #nodeShare: Share = { usedBytes: 0, building: new Set() };
   /** The counted reservations for other nodes, oldest first. */
   readonly #forNodes = new Set<Reservation>();
   /** The reservations in the overdraft, which all belong to one client. */
@@ -189,9 +195,16 @@ export class ReplyMemory {
     const { settings, config } = this.#host;
     const shareBytes = settings.memoryPlan(config).repliesBytesMax;
     const isShort = bytes <= shareBytes * SHORT_FRACTION;
-    const { usedBytes } = this.#shareOf(reservation);
+    const { usedBytes, building } = this.#shareOf(reservation);
+    const hasTurn = building.size < BUILDING_COUNT_MAX || building.has(reservation);
+    if (!hasTurn && this.#needsTurn(reservation, bytes)) return false;
     const othersBytes = usedBytes - (reservation.isOverdrawn ? 0 : reservation.bytes);
     return othersBytes + bytes <= shareBytes * (isShort ? 1 + SHORT_EXCESS_FRACTION : 1);
+  }
+
+  #needsTurn(reservation: Reservation, bytes: number): boolean {
+    const isUnwritten = this.#unwritten.get(reservation.session) === reservation;
+    return bytes > LARGE_BYTES && reservation.mayWait && isUnwritten;
   }
 
   #shareOf({ session }: Reservation): Share {
@@ -199,7 +212,12 @@ export class ReplyMemory {
   }
 
   #resize(reservation: Reservation, bytes: number): void {
-    if (!reservation.isOverdrawn) this.#shareOf(reservation).usedBytes += bytes - reservation.bytes;
+    if (!reservation.isOverdrawn) {
+      const share = this.#shareOf(reservation);
+      share.usedBytes += bytes - reservation.bytes;
+      if (this.#needsTurn(reservation, bytes)) share.building.add(reservation);
+      else share.building.delete(reservation);
+    }
     reservation.bytes = bytes;
   }
 
@@ -213,8 +231,10 @@ export class ReplyMemory {
   /** Moves a reservation from the overdraft to the share. */
   #leaveOverdraft(reservation: Reservation): void {
     if (!this.#overdrawn.delete(reservation)) return;
+    const { bytes } = reservation;
+    this.#resize(reservation, 0);
     reservation.isOverdrawn = false;
-    this.#shareOf(reservation).usedBytes += reservation.bytes;
+    this.#resize(reservation, bytes);
     if (this.#overdrawn.size === 0) this.#host.settings.returnReplyOverdraft();
   }
 

@@ -60,6 +60,25 @@ Deno.test("replies take the share, then the overdraft, and then wait in order", 
   assert.equal(states(all[4]), "granted");
 });
 
+Deno.test("only a few large replies are built at once, however much memory is free", async () => {
+  const [memory] = createWorkers();
+  const large = Array.from({ length: 8 }, () => request(memory, 1.25));
+  const others = [request(memory, 1), request(memory, 2, { mayWait: false })];
+  const countGranted = (): number => large.filter(({ result }) => result === null).length;
+  assert.equal(states(...others), "granted granted");
+  assert.equal(countGranted(), 5);
+  assert.ok(memory.reserve(large[0].reservation, 2 * MIB).next().done, "a started reply grows");
+  // A written reply passes on its turn, even if its client is slow to read it.
+  for (const [i, each] of large.slice(0, 2).entries()) {
+    memory.handOver(each.reservation, 1.25 * MIB);
+    await sleep(0);
+    assert.equal(countGranted(), 6 + i);
+  }
+  large[2].release();
+  await sleep(0);
+  assert.equal(countGranted(), 8);
+});
+
 Deno.test("one reply of the process exceeds its share at a time, the oldest first", async () => {
   const [first, second] = createWorkers();
   const all = [first, second, first, second].map((memory) => request(memory, 40));
