@@ -30,6 +30,9 @@ const SPLITTER = 2 ** 27 + 1;
 const WORD_BYTES_MAX = "+infinity".length;
 const WORDS: ReadonlyMap<string, number> = new Map([
   ["nan", NaN],
+  ["+nan", NaN],
+  // C's printf() writes this for 0.0 / 0.0 on x86.
+  ["-nan", NaN],
   ["true", 1],
   ["false", 0],
   ...["inf", "infinity"].flatMap((word): [string, number][] => [
@@ -57,7 +60,8 @@ for (let exponent = 0; exponent <= EXPONENT_MAX; exponent++) {
 
 /**
  * Stores the value of the text `[start, end)` in `into[index]`, because V8 would allocate a returned
- * float. Returns false if the text as a whole is no number. It must not be empty, and may be torn.
+ * float. Returns false if the text as a whole is no number, or is too large for float64. It must not
+ * be empty, and may be torn.
  */
 export function readDecimalFeature(
   view: DataView,
@@ -126,7 +130,7 @@ export function readDecimalFeature(
     }
   }
   into[index] = Number(textOf(view, start, end));
-  return true;
+  return Number.isFinite(into[index]);
 }
 
 /** Returns exactly what the rounded `product` of `a` and `b` lacks. */

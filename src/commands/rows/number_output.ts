@@ -12,6 +12,8 @@ import { FOUND, MatrixReply, UNREADABLE } from "../context/matrix_reply.ts";
 import type { RowCall } from "./row_call.ts";
 import type { RowOutput, RowPart } from "./row_output.ts";
 
+/** The lowest number that FP32 rounds to infinity: its maximum plus half of its last digit. */
+const FP32_OVERFLOW_MIN = 2 ** 128 - 2 ** 103;
 /** The value that was read last. */
 const number = new Float64Array(1);
 const NO_CELLS = new DataView(new ArrayBuffer(0));
@@ -51,7 +53,7 @@ export class NumberOutput extends MatrixReply implements RowOutput {
     let status = FOUND;
     for (let i = 0; i < count; i++) {
       if (!fields.seek(i) || fields.valueBytes === 0) number[0] = NaN;
-      else if (!this.#readNumber(fields)) {
+      else if (!this.#readNumber(fields) || this.#overflows()) {
         number[0] = NaN;
         status = UNREADABLE;
       }
@@ -101,6 +103,12 @@ export class NumberOutput extends MatrixReply implements RowOutput {
     return this.#isFeast
       ? readFeastFeature(view, start, end, number, 0)
       : readDecimalFeature(view, start, end, number, 0);
+  }
+
+  /** Whether `number` is finite, but would become infinite in the matrix. */
+  #overflows(): boolean {
+    const size = Math.abs(number[0]);
+    return size >= FP32_OVERFLOW_MIN && size < Infinity && this.#isSingle;
   }
 
   #storeNumber(cell: number): void {

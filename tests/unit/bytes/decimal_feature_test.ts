@@ -14,9 +14,11 @@ function read(text: string): number | null {
 }
 
 function expected(text: string): number | null {
-  if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) return Number(text);
+  if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
+    return Number.isFinite(Number(text)) ? Number(text) : null;
+  }
   if (/^[+-]?inf(inity)?$/i.test(text)) return text[0] === "-" ? -Infinity : Infinity;
-  if (/^nan$/i.test(text)) return NaN;
+  if (/^[+-]?nan$/i.test(text)) return NaN;
   return /^(true|false)$/i.test(text) ? Number(text.length === 4) : null;
 }
 
@@ -36,11 +38,12 @@ Deno.test("readDecimalFeature() reads what Python, Java and Go print", () => {
     "-0": -0,
     "+3": 3,
     "9007199254740993": 2 ** 53,
-    "1e400": Infinity,
     "1e-400": 0,
     "5e-324": Number.MIN_VALUE,
     "0e99999999999": 0,
     "NaN": NaN,
+    "-nan": NaN,
+    "+NAN": NaN,
     "+Inf": Infinity,
     "-INFINITY": -Infinity,
     "True": 1,

@@ -48,6 +48,21 @@ Deno.test("HMATRIX returns NaN and a status for whatever is no number", async ()
   );
 });
 
+Deno.test("HMATRIX gives status 2 to a finite value that its type cannot hold", async () => {
+  const { client, ask } = startTable();
+  const limit = 2n ** 128n - 2n ** 103n;
+  const texts = [`${limit - 2n ** 75n}`, `${limit}`, "-1e39", "1e400", "-inf", "-nan", "1e-60"];
+  for (const text of texts) await ask("HSET", text, "f", text);
+  await ask("HSET", "feast", "f", "\x29\0\0\0\0\0\0\xe0\x7f");
+  const read = (keys: string[], format: string) => client.command(...hmatrix(keys, ["f"], format));
+  assert.deepEqual(matrixOf(await read(texts, "FP32 TEXT"), Float32Array), {
+    values: [2 ** 128 - 2 ** 104, NaN, NaN, NaN, -Infinity, NaN, 0],
+    statuses: [1, 2, 2, 2, 1, 1, 1],
+  });
+  assert.deepEqual(matrixOf(await read(texts, "FP64 TEXT")).statuses, [1, 1, 1, 2, 1, 1, 1]);
+  assert.deepEqual(matrixOf(await read(["feast"], "FP32 FEAST"), Float32Array).statuses, [2]);
+});
+
 Deno.test("HMATRIX rounds FP32 from the float64, and reads only its encoding", async () => {
   const { client, ask } = startTable();
   // Just above a tie of float32, but exactly on it as float64.
