@@ -491,6 +491,8 @@ export class Admission implements Pipeline {
 
   #unknownCommand(): string {
     const c = this.#context, container = COMMANDS.resolve(c.batch, c.first, 1);
+    const refusal = c.batch.refusals.get(c.first);
+    if (refusal !== undefined) return refusal;
     if (container?.isProtected && !this.#isDebugEnabled()) return errors.DEBUG_REFUSED;
     if (container !== null) {
       return errors.unknownSubcommand(c.argExcerpt(1), container.name.toUpperCase());

@@ -83,6 +83,9 @@ export class RequestBatch {
    */
   readonly #savedLines: { readonly at: number; readonly line: Uint8Array }[] = [];
 
+  /** The error of each refused line, by the index of its only argument. */
+  readonly refusals = new Map<number, string>();
+
   /** Empties the batch and points it at a read buffer. */
   reset(bytes: Uint8Array, view: DataView): void {
     this.bytes = bytes;
@@ -96,6 +99,18 @@ export class RequestBatch {
     this.openBulkArgument = -1;
     this.stagedArg = -1;
     if (this.#savedLines.length > 0) this.#savedLines.length = 0;
+    if (this.refusals.size > 0) this.refusals.clear();
+  }
+
+  /**
+   * Appends the line at offset `at` as a command without a name, so that it gets `error` in its turn
+   * and aborts an open transaction. Returns its argument count.
+   */
+  refuseLine(at: number, error: string): number {
+    this.argStart[this.argCount] = at;
+    this.argEnd[this.argCount] = at;
+    this.refusals.set(this.argCount, error);
+    return 1;
   }
 
   /** Saves `bytes[start..end)`, a line or part of one. Call this before modifying it in place. */
@@ -105,7 +120,11 @@ export class RequestBatch {
 
   /** Restores the saved lines from offset `from` on. */
   restoreLines(from: number): void {
-    for (const { at, line } of this.#savedLines) if (at >= from) this.bytes.set(line, at);
+    // A line may have been modified twice, so its oldest copy comes last.
+    for (let i = this.#savedLines.length - 1; i >= 0; i--) {
+      const { at, line } = this.#savedLines[i];
+      if (at >= from) this.bytes.set(line, at);
+    }
   }
 
   /** Grows the argument arrays to at least `count` elements, keeping their contents. */

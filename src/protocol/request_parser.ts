@@ -11,6 +11,7 @@ import {
 } from "./request_batch.ts";
 import { parseResp } from "./resp_parser.ts";
 import { splitText } from "./text_parser.ts";
+import { isBlank } from "./text_words.ts";
 
 /**
  * How to treat a line that is not RESP. With AUTO, a line that ends in CRLF is an inline command,
@@ -56,6 +57,20 @@ export function parseRequests(
     if (batch.commandCount > 0) batch.commandEnd[batch.commandCount - 1] = next;
   }
   return position;
+}
+
+/**
+ * Call with the unconsumed `batch.bytes[0..to)` once the input has ended. Sets `batch.error` if it is
+ * a line without a line break. Such a line does not run, because it may have been cut off.
+ */
+export function parseInputEnd(batch: RequestBatch, to: number, inlineReply: number): void {
+  const rest = batch.bytes.subarray(0, to);
+  if (rest[0] === STAR || rest.every((byte) => isBlank(byte) || byte === CR)) return;
+  batch.error = "the last line has no line break, and was not run";
+  const isInline = inlineReply === INLINE_REPLY_AUTO
+    ? rest[to - 1] === CR
+    : inlineReply === INLINE_REPLY_RESP;
+  batch.errorStyle = isInline ? STYLE_INLINE : STYLE_TEXT;
 }
 
 /**

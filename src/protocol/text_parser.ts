@@ -1,53 +1,87 @@
-// The tokenizer for the plain text protocol, as typed into nc. It has no quoting, but the values of
-// SET and PUT may contain spaces.
+// The tokenizer for the plain text protocol, as typed into nc.
+//
+// The value of SET and PUT is the rest of the line, and quotes are plain bytes. Redis's quoting
+// applies to two kinds of lines, which would otherwise store what nobody meant: a SET with NX or XX,
+// and any other command with a quoted phrase.
+import { TEXT_CONDITION_AMBIGUOUS, TEXT_QUOTES_UNBALANCED } from "./error_replies.ts";
+import { splitInline } from "./inline_parser.ts";
 import type { RequestBatch } from "./request_batch.ts";
+import { EXPIRY, findConditionalOptions, optionKind } from "./text_options.ts";
+import { endOfWord, isBlank, isWord, quoting, skipBlanks, splitWords } from "./text_words.ts";
 
-const SPACE = 32;
-const TAB = 9;
 const MINUS = 45;
 const ZERO = 48;
-/** Lower-case letters. Comparing them with `byte | 32` ignores case. */
-const [A, E, L, P, S, T, U, X] = [97, 101, 108, 112, 115, 116, 117, 120];
+const LOWER_E = 101;
+const LOWER_X = 120;
+/** These names in lower case, as little-endian numbers. */
+const SET = 0x746573;
+const PUT = 0x747570;
+/** The positions of SET's arguments. */
+const VALUE = 2;
+const FIRST_OPTION = 3;
 
 /**
- * Splits the line `bytes[start..end)` at spaces and tabs. Appends the arguments to the batch
- * without updating `argCount`, and returns their number.
- *
- * For SET and PUT, the value is the rest of the line after the key and one blank. SET splits off a
- * trailing `EX|PX|EXAT|PXAT|TTL <integer>` with one blank before it and any after it, unless that
- * would leave the value empty. TTL is rewritten to EX in place.
+ * Splits the line `bytes[start..end)`. Appends the arguments to the batch without updating
+ * `argCount`, and returns their number.
  */
 export function splitText(batch: RequestBatch, start: number, end: number): number {
   batch.reserveArguments(batch.argCount + ((end - start) >> 1) + 1);
-  const { bytes, argStart, argEnd } = batch;
-  const first = batch.argCount;
-  let count = 0;
-  let position = start;
-  let takesRest = false;
-  let takesExpiry = false;
-  while (true) {
-    while (position < end && isBlank(bytes[position])) position++;
-    if (position === end) return count;
-    const word = position;
-    while (position < end && !isBlank(bytes[position])) position++;
-    argStart[first + count] = word;
-    argEnd[first + count] = position;
-    count++;
-    if (count === 1 && position - word === 3) {
-      takesExpiry = isWord(bytes, word, S, E, T);
-      takesRest = takesExpiry || isWord(bytes, word, P, U, T);
-    } else if (count === 2 && takesRest && position < end) {
-      break;
-    }
+  const { bytes, argStart, argEnd, argCount: first } = batch;
+  const name = skipBlanks(bytes, start, end);
+  const nameEnd = name + 3;
+  const letters = batch.view.getInt32(name, true) & 0xffffff | 0x202020;
+  const isSet = letters === SET;
+  if (!isSet && letters !== PUT || nameEnd >= end || !isBlank(bytes[nameEnd])) {
+    const count = splitWords(batch, name, end);
+    return quoting.hasPhrase ? unquote(batch, name, end) : count;
   }
-  argStart[first + 2] = position + 1;
-  argEnd[first + 2] = end;
-  return takesExpiry ? splitExpiry(batch, first + 2) : 3;
+  const key = skipBlanks(bytes, nameEnd, end);
+  const keyEnd = endOfWord(bytes, key, end);
+  if (isSet && findConditionalOptions(batch, keyEnd, end) >= 0) {
+    const count = splitConditionalSet(batch, name, end);
+    if (count > 0) return count;
+  }
+  argStart[first] = name;
+  argEnd[first] = nameEnd;
+  if (key === end) return 1;
+  argStart[first + 1] = key;
+  argEnd[first + 1] = keyEnd;
+  if (keyEnd === end) return 2;
+  argStart[first + VALUE] = keyEnd + 1;
+  argEnd[first + VALUE] = end;
+  return isSet ? splitExpiry(batch, first + VALUE) : 3;
+}
+
+/** Splits the line again, as Redis does. */
+function unquote(batch: RequestBatch, start: number, end: number): number {
+  const count = splitInline(batch, start, end);
+  return count < 0 ? batch.refuseLine(start, TEXT_QUOTES_UNBALANCED) : count;
+}
+
+/** Splits a SET whose trailing options seem to include NX or XX. Returns 0 if they do not. */
+function splitConditionalSet(
+  batch: RequestBatch,
+  start: number,
+  end: number,
+): number {
+  const { argStart, argEnd, argCount: first } = batch;
+  let count = splitWords(batch, start, end);
+  if (count <= FIRST_OPTION) return 0;
+  // Look again after the value, because the words that were found may be part of a quoted phrase.
+  const optionsAt = findConditionalOptions(batch, argEnd[first + VALUE] - 1, end);
+  if (optionsAt < 0) return 0;
+  if (optionsAt !== argStart[first + FIRST_OPTION]) {
+    return batch.refuseLine(start, TEXT_CONDITION_AMBIGUOUS);
+  }
+  // A word such as {"a":1}, which Redis would reject, stays as it is.
+  if (quoting.hasPhrase || !quoting.hasStrayQuote) count = unquote(batch, start, end);
+  for (let i = FIRST_OPTION; i < count; i++) rewriteTtl(batch, first + i);
+  return count;
 }
 
 /**
- * Splits a trailing expiry off argument `value` into two more arguments. Returns the argument
- * count.
+ * Splits a trailing `EX|PX|EXAT|PXAT|TTL <integer>` off argument `value`, with one blank before it
+ * and any after it, unless that would leave the value empty. Returns the argument count.
  */
 function splitExpiry(batch: RequestBatch, value: number): number {
   const { bytes, argStart, argEnd } = batch;
@@ -64,39 +98,23 @@ function splitExpiry(batch: RequestBatch, value: number): number {
   let option = optionEnd;
   while (option > start && !isBlank(bytes[option - 1])) option--;
   // The option must be preceded by a blank and at least one byte of value.
-  if (option - 1 <= start) return 3;
-  const bytesOfOption = expiryWordBytes(batch, option, optionEnd);
-  if (bytesOfOption === 0) return 3;
+  if (option - 1 <= start || optionKind(bytes, option, optionEnd) !== EXPIRY) return 3;
   argEnd[value] = option - 1;
   argStart[value + 1] = option;
-  argEnd[value + 1] = option + bytesOfOption;
+  argEnd[value + 1] = optionEnd;
   argStart[value + 2] = number;
   argEnd[value + 2] = end;
+  rewriteTtl(batch, value + 1);
   return 5;
 }
 
-/** Returns the length of the expiry option, or 0 if it is not one. Overwrites TTL with EX. */
-function expiryWordBytes(batch: RequestBatch, start: number, end: number): number {
-  const { bytes } = batch, length = end - start;
-  if (length === 3) {
-    if (!isWord(bytes, start, T, T, L)) return 0;
-    batch.saveLine(start, end);
-    bytes[start] = E;
-    bytes[start + 1] = X;
-    return 2;
-  }
-  if (length !== 2 && length !== 4) return 0;
-  const unit = bytes[start] | 32;
-  if ((unit !== E && unit !== P) || (bytes[start + 1] | 32) !== X) return 0;
-  if (length === 4 && ((bytes[start + 2] | 32) !== A || (bytes[start + 3] | 32) !== T)) return 0;
-  return length;
-}
-
-function isBlank(byte: number): boolean {
-  return byte === SPACE || byte === TAB;
-}
-
-function isWord(bytes: Uint8Array, start: number, a: number, b: number, c: number): boolean {
-  return (bytes[start] | 32) === a && (bytes[start + 1] | 32) === b &&
-    (bytes[start + 2] | 32) === c;
+/** Overwrites the argument with EX if it is TTL. */
+function rewriteTtl(batch: RequestBatch, index: number): void {
+  const { bytes, argStart, argEnd } = batch;
+  const start = argStart[index];
+  if (!isWord(bytes, start, argEnd[index], "ttl")) return;
+  batch.saveLine(start, argEnd[index]);
+  bytes[start] = LOWER_E;
+  bytes[start + 1] = LOWER_X;
+  argEnd[index] = start + 2;
 }

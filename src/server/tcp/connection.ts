@@ -22,7 +22,7 @@ import { COUNTER } from "../../telemetry/metrics.ts";
 import type { RemainingKeys } from "../../engine/remaining_keys.ts";
 import { isLongReply } from "../../engine/blocking/equal_replies.ts";
 import { BATCH_COMMANDS_MAX, type RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
-import { parseRequests } from "../../protocol/request_parser.ts";
+import { parseInputEnd, parseRequests } from "../../protocol/request_parser.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { InputHandler, Socket } from "../../runtime/socket.ts";
 import { ClientSession, type SessionStart } from "../../engine/client_session.ts";
@@ -155,6 +155,7 @@ export class Connection extends ClientSession
       }
       if (count === 0) {
         this.#hasReadToEnd = true;
+        this.#rejectUnfinishedLine();
         break;
       }
       if (!this.#isHandled && !this.#receiveRequests(count)) continue;
@@ -372,6 +373,17 @@ export class Connection extends ClientSession
     if (kind.atInputEnd !== "retry" || !this.#ahead?.filled) return false;
     this.#neededBytes = this.#input.filled + 1;
     return true;
+  }
+
+  #rejectUnfinishedLine(): void {
+    const { batch, engine, gate } = this.#host, input = this.#input;
+    if (input.filled === 0 || this.#isClosed) return;
+    batch.reset(input.bytes, input.view);
+    parseInputEnd(batch, input.filled, engine.services.settings.inlineReply);
+    if (batch.error === null) return;
+    gate?.begin();
+    this.#protocolError(batch);
+    this.#flush();
   }
 
   #protocolError(batch: RequestBatch): void {

@@ -156,3 +156,31 @@ Deno.test("server answers lines as CONFIG SET inline-reply says, also on existin
     await other.command("CONFIG", "SET", "inline-reply", "auto");
   }
 });
+
+async function repliesUntilEnd(input: string): Promise<string> {
+  using client = await connect(server.port);
+  await client.send(input);
+  await client.closeWrite();
+  return LATIN1.decode(await client.readToEnd());
+}
+
+Deno.test("server refuses an ambiguous text line, aborts its transaction, and runs the next lines", async () => {
+  const lines = ["SET note old", "SET note love you xx", 'RPUSH note "a b" it\'s', "MULTI"];
+  lines.push("DEL note", "SET note love you nx", "EXEC", "GET note");
+  const replies = (await repliesUntilEnd(`${lines.join("\n")}\n`)).split("\n");
+  assert.match(replies[1], /^ERROR: NX or XX after several words .* PUT /);
+  assert.equal(replies[2], "ERROR: unbalanced quotes in request");
+  assert.equal(replies[5], replies[1]);
+  assert.match(replies[6], /EXECABORT/);
+  assert.equal(replies[7], "old");
+});
+
+Deno.test("server answers a last line without a line break with an error, and does not run it", async () => {
+  const error = "Protocol error: the last line has no line break, and was not run";
+  assert.equal(await repliesUntilEnd("SET last 1\nSET last 2"), `OK\nERROR: ${error}\n`);
+  assert.equal(await repliesUntilEnd("SET last 3\r"), `-ERR ${error}\r\n`);
+  assert.equal(await repliesUntilEnd("DELPREFIX none\nX"), `0\nERROR: ${error}\n`);
+  for (const rest of [" \t", "\r", "*1\r\n$4\r\nPI"]) {
+    assert.equal(await repliesUntilEnd(`GET last\n${rest}`), "1\n");
+  }
+});

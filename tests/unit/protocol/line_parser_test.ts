@@ -137,10 +137,13 @@ Deno.test("parseRequests() closes the connection without a reply on an HTTP requ
   }
 });
 
-Deno.test("parseRequests() splits text at blanks and ignores quotes", () => {
+Deno.test("parseRequests() splits text at blanks, and keeps quotes that enclose no blank", () => {
   assert.deepEqual(text("GET a"), ["GET", "a"]);
   assert.deepEqual(text("  MGET \t a  b\tc "), ["MGET", "a", "b", "c"]);
   assert.deepEqual(text(`GET "a`), ["GET", `"a`]);
+  for (const words of [[`"a"`, `''`], ["it's", "Bob's"], [`{"a":`, `"b`, `c"}`], [`"a`, "b"]]) {
+    assert.deepEqual(text(`RPUSH k ${words.join(" ")}`), ["RPUSH", "k", ...words]);
+  }
   assert.deepEqual(text("GET \0\xff\x80\rx"), ["GET", "\0\xff\x80\rx"]);
   assert.deepEqual(text("SETEX k 5 v w"), ["SETEX", "k", "5", "v", "w"]);
 });
@@ -199,7 +202,8 @@ Deno.test("parseRequests() ignores blanks after SET's expiry, and keeps those af
 });
 
 Deno.test("restoreLines() undoes changes in place, so that a waiting command parses the same", () => {
-  for (const line of ["SET k v TTL 5\n", "set k v ttl 5\n", 'SET k "a\\tb" EX 5\r\n']) {
+  const quoted = ['SET k "a\\tb" EX 5\r\n', 'RPUSH k "a b" c d\n'];
+  for (const line of ["SET k v TTL 5\n", "set k v ttl 5\n", 'SET k "a b" NX TTL\n', ...quoted]) {
     const input = `PING\n${line}`, bytes = new Uint8Array(input.length + 8);
     bytes.set(latin1(input));
     const batch = new RequestBatch();
@@ -215,7 +219,7 @@ Deno.test("parseRequests() leaves a suffix that is not an expiry in SET's value"
   const values = [
     ...["EX 5", "TTL 5", " EX 5", "EX", "5", "v EX", "v EX 5x", "v EX x5", "v EX5", "vEX 5"],
     ...["v EX 5 x", "v EX +5", "v EX -", "v EX 5.0", "v EXX 5", "v PTTL 5", "v TT 5", "v E 5"],
-    ...["v EXAX 5", "v KEEPTTL", "v NX", "-5", " 5", "v 5", "v -5", ""],
+    ...["v EXAX 5", "v KEEPTTL", "NX", "-5", " 5", "v 5", "v -5", ""],
   ];
   for (const value of values) {
     assert.deepEqual(text(`SET k ${value}`), ["SET", "k", value]);
@@ -252,4 +256,66 @@ Deno.test("parseRequests() parses all lines in the configured style", () => {
   const long = latin1("x".repeat(65_537));
   assert.equal(parseInPieces(long, [], asText).errorStyle, STYLE_TEXT);
   assert.equal(parseInPieces(long, [], asResp).errorStyle, STYLE_INLINE);
+});
+
+Deno.test("parseRequests() unquotes a text line with a quoted phrase, except for SET and PUT", () => {
+  assert.deepEqual(text(`RPUSH jobs "send mail"`), ["RPUSH", "jobs", "send mail"]);
+  assert.deepEqual(text(`HSET u a 'b c' d "e"`), ["HSET", "u", "a", "b c", "d", "e"]);
+  assert.deepEqual(text(`SET k "b c"`), ["SET", "k", `"b c"`]);
+  assert.deepEqual(text(`PUT k "b c" NX`), ["PUT", "k", `"b c" NX`]);
+});
+
+Deno.test("parseRequests() splits SET's options if they include NX or XX after one word or phrase", () => {
+  const cases: Readonly<Record<string, string[]>> = {
+    "k mine NX EX 60": ["k", "mine", "NX", "EX", "60"],
+    "k  mine\tttl 60  xx ": ["k", "mine", "ex", "60", "xx"],
+    "k v NX SOFTEX 5 LEASE 7 GET": ["k", "v", "NX", "SOFTEX", "5", "LEASE", "7", "GET"],
+    "k v NX EX": ["k", "v", "NX", "EX"],
+    'k "a EX b" NX': ["k", "a EX b", "NX"],
+    '"a key" v NX': ["a key", "v", "NX"],
+    'k {"a":1} NX': ["k", '{"a":1}', "NX"],
+    "k it's NX": ["k", "it's", "NX"],
+    [`k ${"v".repeat(100)} NX`]: ["k", "v".repeat(100), "NX"],
+  };
+  for (const [line, args] of Object.entries(cases)) {
+    assert.deepEqual(text(`SET ${line}`), ["SET", ...args]);
+  }
+  for (const value of ["size xx large", '"a NX"', '"a NX EX b"', "xx", "v GET", "a xx b c"]) {
+    assert.deepEqual(text(`SET k ${value}`), ["SET", "k", value]);
+  }
+  assert.deepEqual(text("SET k NX EX 5"), ["SET", "k", "NX", "EX", "5"]);
+});
+
+Deno.test("parseRequests() turns a refused text line into a command without a name", () => {
+  const values = ["love you xx", "a b NX EX 5", '{"a": 1} NX', '"a b" c NX', '"a b NX'];
+  for (const value of values) assert.deepEqual(text(`SET k ${value}`), [""], value);
+  assert.deepEqual(text(`RPUSH k "a b" "c`), [""]);
+});
+
+Deno.test("parseRequests() parses any text line the same again, and changes no value without a reason", () => {
+  const unit = fc.constantFrom(...`"'\\ \ta5`, " ", " NX", " xx", " EX 5", " TTL", " GET");
+  const line = fc.tuple(
+    fc.constantFrom("SET k ", "PUT k ", "RPUSH k ", "SET "),
+    fc.string({ unit }),
+  );
+  fc.assert(
+    fc.property(line, ([start, rest]) => {
+      const input = `${start}${rest}\n`;
+      const bytes = latin1(input + "\0".repeat(8));
+      const batch = new RequestBatch();
+      batch.reset(bytes, new DataView(bytes.buffer));
+      assert.equal(parseRequests(batch, 0, input.length, LIMITS), input.length);
+      batch.restoreLines(0);
+      assert.equal(fromLatin1(bytes.subarray(0, input.length)), input);
+      const args = text(start + rest);
+      if (start === "PUT k " || start === "SET k " && !/NX|xx|EX|TTL/.test(rest)) {
+        assert.equal(args[2], rest);
+      } else if (start === "RPUSH k " && !/["']/.test(rest)) {
+        assert.deepEqual(args.slice(2), rest.match(/\S+/g) ?? []);
+      } else if (start === "SET k " && /\S\s+(NX|xx)( EX 5)?\s*$/.test(rest)) {
+        assert.ok(args[0] === "" || args.slice(3).some((arg) => /^(NX|xx)$/.test(arg)));
+      }
+    }),
+    { numRuns: 5000 },
+  );
 });

@@ -1,0 +1,69 @@
+// The options at the end of a SET line in the text protocol.
+import type { RequestBatch } from "./request_batch.ts";
+import { isBlank, isWord } from "./text_words.ts";
+
+/** The kinds of words, in an order in which the last two take an operand. */
+export const NO_OPTION = 0;
+const CONDITION = 1;
+const FLAG = 2;
+const WITH_OPERAND = 3;
+export const EXPIRY = 4;
+
+const OPTIONS: readonly { readonly name: string; readonly kind: number }[] = [
+  ...["ex", "px", "exat", "pxat", "ttl"].map((name) => ({ name, kind: EXPIRY })),
+  ...["nx", "xx"].map((name) => ({ name, kind: CONDITION })),
+  ...["get", "keepttl"].map((name) => ({ name, kind: FLAG })),
+  ...["softex", "softpx", "lease"].map((name) => ({ name, kind: WITH_OPERAND })),
+];
+/** The options by their first letter, in lower case. */
+const OPTIONS_BY_INITIAL = Array.from(
+  { length: 256 },
+  (_, byte) => OPTIONS.filter(({ name }) => name.charCodeAt(0) === byte),
+);
+/** No option or valid operand is longer, so that a long value need not be scanned. */
+const WORD_BYTES_MAX = 24;
+
+export function optionKind(bytes: Uint8Array, start: number, end: number): number {
+  const options = OPTIONS_BY_INITIAL[bytes[start] | 32];
+  for (let i = 0; i < options.length; i++) {
+    if (isWord(bytes, start, end, options[i].name)) return options[i].kind;
+  }
+  return NO_OPTION;
+}
+
+/**
+ * Returns the offset of the options at the end of `bytes[start..end)` if they include NX or XX, and
+ * otherwise −1. The first word is always the value. An operand may be invalid or missing, so that
+ * SET rejects a mistyped option instead of storing it.
+ */
+export function findConditionalOptions(
+  { bytes, view }: RequestBatch,
+  start: number,
+  end: number,
+): number {
+  let optionsAt = -1;
+  let hasCondition = false;
+  let needsOption = false;
+  while (start < end && isBlank(bytes[start])) start++;
+  for (let wordEnd = end; wordEnd > start;) {
+    while (isBlank(bytes[wordEnd - 1])) wordEnd--;
+    const wordMin = Math.max(start, wordEnd - WORD_BYTES_MAX);
+    let word = wordEnd;
+    // Four bytes at a time, which saves about 30 ns for a long value.
+    while (word - 4 >= wordMin && !mayHaveBlank(view.getInt32(word - 4, true))) word -= 4;
+    while (word > wordMin && !isBlank(bytes[word - 1])) word--;
+    if (word === wordMin) break;
+    const kind = optionKind(bytes, word, wordEnd);
+    if (needsOption && kind < WITH_OPERAND) break;
+    needsOption = kind === NO_OPTION;
+    if (!needsOption) optionsAt = word;
+    hasCondition ||= kind === CONDITION;
+    wordEnd = word;
+  }
+  return hasCondition ? optionsAt : -1;
+}
+
+/** Whether one of the four bytes is a space or lower. */
+function mayHaveBlank(bytes: number): boolean {
+  return ((bytes - 0x21212121 | 0) & ~bytes & 0x80808080) !== 0;
+}
