@@ -46,6 +46,12 @@ export function selectDatabase(session: Session, settings: Settings, number: num
   session.database = settings.databaseAt(number);
 }
 
+/** Looks up the session's database again if databases have been swapped since the last time. */
+export function followSwaps(session: Session, settings: Settings): void {
+  if (session.databaseVersion === settings.databaseVersion) return;
+  selectDatabase(session, settings, session.databaseNumber);
+}
+
 /**
  * Deletes all keys of a database, or of all databases for −1. With `isLazy` their memory may be
  * freed later.

@@ -25,7 +25,7 @@ import { CommandContext, type Runners } from "../commands/context/context.ts";
 import { ReplyMemory } from "../commands/context/reply_memory.ts";
 import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
 import type { UnblockRequest } from "../commands/connection/client_modes.ts";
-import { selectDatabase } from "../commands/databases.ts";
+import { followSwaps } from "../commands/databases.ts";
 import { execAborted, INTERNAL_ERROR, isRoutingError, NO_AUTH } from "../protocol/error_replies.ts";
 import type { Services } from "../commands/services.ts";
 import { DiskTier } from "./disk/disk_tier.ts";
@@ -40,7 +40,7 @@ import { ScriptRunner } from "./scripts/script_runner.ts";
 import { TransactionRunner } from "./transactions/runner.ts";
 import { notifyMisses } from "./miss_events.ts";
 import { endCaching, noteReads } from "./read_notes.ts";
-import { ReadRunner } from "./read_runner.ts";
+import { ReadRunner, WHOLE_NEEDS_DISK, WHOLE_READ, WHOLE_TOO_LONG } from "./read_runner.ts";
 import { SingleReader } from "./single_read.ts";
 import { SwapBarrier } from "./swap_barrier.ts";
 import { Unblocker } from "./blocking/unblocker.ts";
@@ -318,6 +318,7 @@ export class Engine implements Runners {
    */
   resume(session: Session, left: RemainingKeys, reply: ReplyWriter): Wait | null {
     let wait: Wait | null = null;
+    this.swapBarrier.beginBatch();
     this.disk?.begin(0);
     const c = this.#context,
       batch = this.#remainingKeysBatch ??= new RequestBatch(),
@@ -346,6 +347,7 @@ export class Engine implements Runners {
       // Part of the reply has been sent, so an error reply can no longer replace it.
       session.kill();
     }
+    this.swapBarrier.endBatch();
     reply.continueArray?.(0);
     if (!session.isBrowsing) this.countLookups(c.hits, c.misses);
     if (out.errors.length > 0) this.countErrors(reply);
@@ -362,9 +364,6 @@ export class Engine implements Runners {
     this.#enter(session, batch, resp, nowMs);
     session.lastCommandAtMs = nowMs;
     this.#result.outcome = DONE;
-    if (session.databaseVersion !== settings.databaseVersion) {
-      selectDatabase(session, settings, session.databaseNumber);
-    }
     const { users } = this.services;
     if (session.permissionsVersion < users.version) {
       session.permissions = users.permissionsOf(session.user);
@@ -379,6 +378,7 @@ export class Engine implements Runners {
 
   #enter(session: Session, batch: RequestBatch, reply: ReplyWriter, nowMs: number): void {
     const c = this.#context;
+    followSwaps(session, this.services.settings);
     reply.useVersion(session.protocolVersion);
     c.session = session;
     c.loudReply = reply;
@@ -408,7 +408,7 @@ export class Engine implements Runners {
   ): void {
     const c = this.#context, accounts = this.#accounts, { counters } = this.metrics;
     this.#admission.end();
-    this.services.settings.setRunning(this.services.workerIndex, false);
+    this.swapBarrier.endBatch();
     c.forgetPins();
     if (this.disk !== null) {
       this.disk.end(session, this.#result.outcome === WAIT ? this.#result.wait : null, next > from);
@@ -783,21 +783,26 @@ export class Engine implements Runners {
   }
 
   /**
-   * Runs a multi-key string read with the disk cache on. Returns false if the command has yet to
-   * run.
-   *
-   * If the keys fit one group, the read waits for the disk and then restarts. A longer read waits
-   * between its groups. If its client's replies cannot be paused, it waits for all values first.
+   * Runs a READ_EACH command atomically, or makes it wait for the disk. Returns false if its reply is
+   * too long for that, so that it has yet to run in groups.
    */
-  #runWithDisk(command: Command, last: number): boolean {
-    const c = this.#context, disk = this.disk!;
-    if (last < command.firstKey + KEYS_PER_GROUP * command.keyStep) {
-      if (this.#reads.runWhole(command, last)) command.run(c);
-      else c.wait = disk.wait();
+  #runWhole(command: Command, last: number, readsDisk: boolean): boolean {
+    const c = this.#context;
+    let outcome = this.#reads.runWhole(command, last);
+    // EXISTS has found keys that are about to be evicted.
+    while (outcome === WHOLE_NEEDS_DISK && !readsDisk) {
+      this.disk!.evictRequested();
+      outcome = this.#reads.runWhole(command, last);
+    }
+    if (outcome === WHOLE_READ) {
+      command.run(c);
       return true;
     }
-    if (c.reply.out.fullBytes === Infinity) disk.requestValues(command, false);
-    if (c.diskValues.isRequested) c.wait = disk.wait();
+    // Groups wait for the disk one by one, unless the client's replies cannot be paused.
+    if (outcome === WHOLE_TOO_LONG && readsDisk && c.reply.out.fullBytes === Infinity) {
+      this.disk!.requestValues(command, false);
+    }
+    if (c.diskValues.isRequested) c.wait = this.disk!.wait();
     return c.wait !== null;
   }
 
@@ -806,9 +811,9 @@ export class Engine implements Runners {
     const c = this.#context;
     const last = command.lastKeyIn(c.argCount), { repliesPerKey } = command;
     c.count = 0;
-    const readsDisk = this.disk !== null && command.kind === READ_EACH &&
-      command.definition.group === "string";
-    if (readsDisk && this.#runWithDisk(command, last)) return;
+    const isRead = command.kind === READ_EACH;
+    const readsDisk = this.disk !== null && isRead && command.definition.group === "string";
+    if (isRead && this.#runWhole(command, last, readsDisk)) return;
     if (command.begin!(c, Math.floor((last - command.firstKey) / command.keyStep) + 1) === false) {
       return;
     }
@@ -816,16 +821,12 @@ export class Engine implements Runners {
     for (let from = command.firstKey; from <= last; from += step) {
       const to = Math.min(last, from + step - 1);
       this.#repliesOwed = (Math.floor((last - from) / command.keyStep) + 1) * repliesPerKey;
-      if (command.kind !== READ_EACH) this.#changes.runGroup(command, from, to);
+      if (!isRead) this.#changes.runGroup(command, from, to);
       else {
         while (!this.#reads.runGroup(command, from, to)) {
-          if (readsDisk && c.reply.out.fullBytes !== Infinity) {
-            return this.#pause(command, from, last);
-          }
-          // The command cannot wait for the disk: part of its reply has been written, or it is
-          // EXISTS and has found a key that is about to be evicted.
-          if (readsDisk) this.disk!.loadRequested();
-          else this.disk!.evictRequested();
+          if (c.reply.out.fullBytes !== Infinity) return this.#pause(command, from, last);
+          // The command cannot wait for the disk, because part of its reply has been written.
+          this.disk!.loadRequested();
         }
       }
       // Only MGET replies before its last key, so only it can fill the output buffer here.

@@ -8,18 +8,23 @@ import type { CommandContext } from "../commands/context/context.ts";
 import { COMMANDS } from "../commands/table.ts";
 
 /** Two counts are packed into one number, as `hits + misses * MISS_FACTOR`. */
-const MISS_FACTOR = 2 ** 20;
+const MISS_FACTOR = 2 ** 26;
 
 export class GroupLookups {
   readonly #accounts: BatchAccounts;
   /** The cumulative hits and misses after each lookup of the group. */
-  readonly #totalsAfter = new Float64Array(KEYS_PER_GROUP);
+  #totalsAfter = new Float64Array(KEYS_PER_GROUP);
   /** The running totals of hits and misses before the lookup that `#count()` handles next. */
   #hits = 0;
   #misses = 0;
 
   constructor(accounts: BatchAccounts) {
     this.#accounts = accounts;
+  }
+
+  /** Prepares for a group of `count` lookups. The memory for a long one is kept until it is counted. */
+  reserve(count: number): void {
+    if (count > this.#totalsAfter.length) this.#totalsAfter = new Float64Array(count);
   }
 
   /** Records the counts after the group's lookup number `index`. */
@@ -57,6 +62,9 @@ export class GroupLookups {
     this.#misses = misses;
     for (let key = from; key <= to; key += command.keyStep) {
       this.#count(batch, first + key, Math.floor((key - from) / command.keyStep));
+    }
+    if (this.#totalsAfter.length > KEYS_PER_GROUP) {
+      this.#totalsAfter = new Float64Array(KEYS_PER_GROUP);
     }
   }
 

@@ -118,6 +118,11 @@ export class HeldShards {
     return (all & 1) === 0;
   }
 
+  /** Whether `validateRead()` is already certain to fail. The set must not be empty. */
+  get hasChanged(): boolean {
+    return !this.#store.validateReads(this.#numbers, this.#begun, this.#list());
+  }
+
   /** Returns whether no shard has changed since `beginRead()`. Counts a retry for each that has. */
   validateRead(): boolean {
     const store = this.#store, begun = this.#begun, count = this.#list();

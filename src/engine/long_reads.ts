@@ -6,6 +6,7 @@ import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish, LongRead, LongReads } from "../commands/context/context.ts";
 import { readWhole } from "../commands/context/long_read.ts";
 import { continueInTimeSlices } from "../commands/context/turns.ts";
+import { followSwaps } from "../commands/databases.ts";
 import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { LONG_READ_TRIES_MAX, LONG_READ_TURN_MS } from "../limits.ts";
@@ -131,6 +132,7 @@ export class LongReader implements LongReads {
     const c = this.#context, { store, services } = c, { session, command } = reader;
     await services.yieldToClients();
     for (let wait = session.outputWait; wait; wait = session.outputWait) await wait;
+    followSwaps(session, services.settings);
     this.#load(reader, reply);
     const watch = store.watch(c.key(command.firstKey), c.nowMs);
     const attempt: Attempt = { read: null, at: 0, changes: 0, isChanged: false };
@@ -176,7 +178,10 @@ export class LongReader implements LongReads {
     const c = this.#context, { store } = c;
     const shard = this.#lock(c.key(command.firstKey).hash);
     try {
-      if (attempt.read === null) {
+      // A swap needs this lock, so the database stays the client's until it is released.
+      if (c.session.databaseVersion !== c.services.settings.databaseVersion) {
+        attempt.isChanged = true;
+      } else if (attempt.read === null) {
         attempt.read = this.#runHandler(command);
         attempt.changes = store.changeCountOf(shard);
       } else {

@@ -8,11 +8,12 @@ import type { CommandContext } from "../commands/context/context.ts";
 import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { get } from "../commands/strings/strings.ts";
 import { COMMANDS } from "../commands/table.ts";
-import { READ_TRIES_MAX } from "../limits.ts";
+import { KEYS_PER_GROUP, READ_TRIES_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
 import type { Admission } from "./admission.ts";
+import { AtomicReplyLimit } from "./atomic_reply_limit.ts";
 import type { DiskTier } from "./disk/disk_tier.ts";
 import { GroupLookups } from "./group_lookups.ts";
 import type { HeldShards } from "./held_shards.ts";
@@ -21,7 +22,7 @@ import { keysOf } from "./command_keys.ts";
 
 /**
  * The lock-free attempts to read a group of keys. There are fewer than for one key, because each
- * attempt takes longer.
+ * attempt takes longer. A read of more than KEYS_PER_GROUP keys gets only one.
  */
 const READ_GROUP_TRIES_MAX = 4;
 /** Attempts to read a compressed value that keeps changing, before it is read under the lock. */
@@ -33,6 +34,12 @@ const PLAIN_ROUNDS_MAX = 8;
  */
 const READS_PER_GROUP = Int32Array.BYTES_PER_ELEMENT * 8;
 
+/** The outcomes of `runWhole()`: it has replied, has requested values on disk, or must be streamed. */
+export const WHOLE_READ = 0;
+export const WHOLE_NEEDS_DISK = 1;
+export const WHOLE_TOO_LONG = 2;
+type WholeOutcome = typeof WHOLE_READ | typeof WHOLE_NEEDS_DISK | typeof WHOLE_TOO_LONG;
+
 const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {});
 
 /** Runs read commands, if possible without a lock. One per worker. */
@@ -40,6 +47,9 @@ export class ReadRunner {
   /** The disk cache, or null if it is off. Set by the engine. */
   disk: DiskTier | null = null;
   #includesBegin = false;
+  /** Whether the last attempt has stopped at `#limit`. */
+  #isTooLong = false;
+  readonly #limit: AtomicReplyLimit;
   readonly #context: CommandContext;
   readonly #store: Store;
   readonly #ahead: LookAhead;
@@ -69,6 +79,7 @@ export class ReadRunner {
     this.#metrics = metrics;
     this.#shards = shards;
     this.#lookups = new GroupLookups(accounts);
+    this.#limit = new AtomicReplyLimit(context);
   }
 
   /**
@@ -174,19 +185,20 @@ export class ReadRunner {
   /**
    * Runs the read, and repeats it after decompressing any values that the handler has requested.
    * `from` and `to` are the keys of a READ_EACH command. Returns false, without a reply, if the
-   * handler has requested values on disk.
+   * handler has requested values on disk, or the reply is too long.
    */
   #readDecompressing(command: Command, from: number, to: number, needsLock = false): boolean {
     const c = this.#context, values = c.decompressedValues, { hits, misses, count } = c;
     for (let rounds = 1;; rounds++) {
       if (command.kind === READ) this.#readOnce(command, needsLock ? 0 : READ_TRIES_MAX);
       else this.#readShards(command, from, to);
-      if (!values.isRequested && !c.diskValues.isRequested) break;
+      if (!values.isRequested && !c.diskValues.isRequested && !this.#isTooLong) break;
       c.reply.rewind();
       c.hits = hits;
       c.misses = misses;
       c.count = count;
-      if (c.diskValues.isRequested) {
+      if (c.diskValues.isRequested || this.#isTooLong) {
+        if (this.#isTooLong) c.diskValues.takeRequests();
         c.releasePins();
         c.retry.clear();
         values.clear();
@@ -287,15 +299,17 @@ export class ReadRunner {
   }
 
   /**
-   * Runs a READ_EACH command atomically for all its keys, including its `begin()`. Returns false,
-   * leaving no part of the reply, if it has requested values on disk.
+   * Runs a READ_EACH command atomically for all its keys, including its `begin()`. Unless it returns
+   * WHOLE_READ, it leaves no part of the reply.
    */
-  runWhole(command: Command, last: number): boolean {
+  runWhole(command: Command, last: number): WholeOutcome {
     this.#includesBegin = true;
     try {
-      return this.runGroup(command, command.firstKey, last);
+      if (this.runGroup(command, command.firstKey, last)) return WHOLE_READ;
+      return this.#isTooLong ? WHOLE_TOO_LONG : WHOLE_NEEDS_DISK;
     } finally {
       this.#includesBegin = false;
+      this.#isTooLong = false;
     }
   }
 
@@ -305,10 +319,8 @@ export class ReadRunner {
    */
   runGroup(command: Command, from: number, to: number): boolean {
     const c = this.#context, values = c.decompressedValues, hits = c.hits, misses = c.misses;
-    // Only the first keys of the batch were prefetched. Later groups are prefetched as they run.
-    if (c.first + to > this.#ahead.loadedTo) {
-      this.#ahead.loadGroup(c.batch, command, c.first, from, to);
-    }
+    if (!isLong(command, from, to)) this.#prefetch(command, from, to);
+    else if (this.#notesLookups()) this.#lookups.reserve(keyCountOf(command, from, to));
     this.#shards.setRange(c, command, from, to);
     if (!this.#readDecompressing(command, from, to)) return false;
     if (this.#notesLookups()) this.#lookups.countKeys(c, command, from, to, hits, misses);
@@ -316,12 +328,19 @@ export class ReadRunner {
     return true;
   }
 
+  /** Only the first keys of the batch were prefetched. Later ones are prefetched as they are read. */
+  #prefetch(command: Command, from: number, to: number): void {
+    const { batch, first } = this.#context;
+    if (first + to > this.#ahead.loadedTo) this.#ahead.loadGroup(batch, command, first, from, to);
+  }
+
   /** Reads from all of `#shards` atomically: first without their locks, and then with them. */
   #readShards(command: Command, from: number, to: number): void {
     const c = this.#context, shards = this.#shards, { hits, misses, count } = c;
     c.reply.mark();
     c.needsLock = false;
-    for (let tries = 0; tries < READ_GROUP_TRIES_MAX; tries++) {
+    const triesMax = isLong(command, from, to) ? 1 : READ_GROUP_TRIES_MAX;
+    for (let tries = 0; tries < triesMax; tries++) {
       if (shards.beginRead()) {
         try {
           this.#runKeys(command, from, to);
@@ -366,13 +385,51 @@ export class ReadRunner {
   }
 
   #runKeys(command: Command, from: number, to: number): void {
-    const c = this.#context, notesLookups = this.#notesLookups();
+    const c = this.#context;
+    this.#isTooLong = false;
     if (command.kind === READ_ALL) return command.run(c);
-    if (this.#includesBegin) command.begin!(c, Math.floor((to - from) / command.keyStep) + 1);
-    let keys = 0;
-    for (let key = from; key <= to && !c.needsLock; key += command.keyStep) {
-      command.each!(c, key);
-      if (notesLookups) this.#lookups.note(keys++, c);
+    const count = keyCountOf(command, from, to);
+    if (this.#includesBegin && command.begin!(c, count) === false) return;
+    if (count > KEYS_PER_GROUP) this.#runManyKeys(command, to);
+    else this.#runRange(command, from, to, 0);
+  }
+
+  /**
+   * Reads all keys, KEYS_PER_GROUP at a time. Stops early if the reply is too long, or if a lock-free
+   * attempt has already failed.
+   */
+  #runManyKeys(command: Command, last: number): void {
+    const c = this.#context, values = c.decompressedValues, { firstKey, keyStep } = command;
+    const step = KEYS_PER_GROUP * keyStep;
+    this.#limit.begin();
+    for (let from = firstKey; from <= last; from += step) {
+      const to = Math.min(last, from + step - 1);
+      this.#prefetch(command, from, to);
+      // Decompressing all values ahead of the lock would hold a second copy of the reply.
+      values.isImmediate = true;
+      this.#runRange(command, from, to, (from - firstKey) / keyStep);
+      values.clear();
+      c.services.reportAlive();
+      if (!c.isLocked && (c.needsLock || this.#shards.hasChanged)) return;
+      this.#isTooLong = this.#limit.isExceeded(command, last);
+      if (this.#isTooLong) return;
     }
   }
+
+  /** `lookupIndex` is the number of the group's keys before `from`. */
+  #runRange(command: Command, from: number, to: number, lookupIndex: number): void {
+    const c = this.#context, notesLookups = this.#notesLookups();
+    for (let key = from; key <= to && !c.needsLock; key += command.keyStep) {
+      command.each!(c, key);
+      if (notesLookups) this.#lookups.note(lookupIndex++, c);
+    }
+  }
+}
+
+function keyCountOf({ keyStep }: Command, from: number, to: number): number {
+  return Math.floor((to - from) / keyStep) + 1;
+}
+
+function isLong({ keyStep }: Command, from: number, to: number): boolean {
+  return to - from >= KEYS_PER_GROUP * keyStep;
 }

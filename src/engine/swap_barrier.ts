@@ -2,7 +2,8 @@
 //
 // A batch looks up its database once, before it takes any lock. If a swap ran meanwhile, the batch
 // would go on in the database that was swapped out, and see it being flushed, for example. So the
-// swapping worker raises the barrier, which delays new batches, and lets the running ones end.
+// swapping worker raises the barrier, which delays new batches, and lets the running ones end. It
+// does not wait for reads that have yielded, which start again instead; see `current_database.ts`.
 import { RESOURCE, Wait } from "../commands/context/wait.ts";
 import type { Services } from "../commands/services.ts";
 
@@ -28,6 +29,10 @@ export class SwapBarrier {
       isLate = !settings.waitForSwap(DELAY_MS_MAX);
       settings.setRunning(workerIndex, true);
     }
+  }
+
+  endBatch(): void {
+    this.services.settings.setRunning(this.services.workerIndex, false);
   }
 
   /**

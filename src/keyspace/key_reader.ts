@@ -186,6 +186,11 @@ export class KeyReader extends CommandArguments {
     return record.valueBytesOf(this.shard, this.ref);
   }
 
+  /** Whether a long reply sends the value found from the store, without copying it. */
+  get isSentInPlace(): boolean {
+    return !record.isEncoded(this.shard, this.ref) && record.isBlock(this.shard, this.ref);
+  }
+
   get isOnDisk(): boolean {
     return record.isOnDisk(this.shard, this.ref);
   }

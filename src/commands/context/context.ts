@@ -174,7 +174,7 @@ export interface Runners {
   readonly scripts: Scripts;
   readonly longReads: LongReads;
   readonly waits: Waits;
-  readonly swapBarrier: { raise(): Wait | null };
+  readonly swapBarrier: { raise(): Wait | null; beginBatch(): void; endBatch(): void };
   readonly replyMemory: ReplyMemory;
   readonly clock: Clock;
   readonly metrics: WorkerMetrics;

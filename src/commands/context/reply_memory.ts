@@ -94,9 +94,14 @@ export class ReplyMemory {
 
   /** The size above which a reply can never be built. */
   get replyBytesMax(): number {
-    const { settings, config: { grantedBytes, workerCount } } = this.#host;
+    return Math.min(this.#host.settings.clientOutputBytesMax, this.spareBytesFor(1));
+  }
+
+  /** The memory that the keys and the runtime leave for each of `replyCount` replies. */
+  spareBytesFor(replyCount: number): number {
+    const { grantedBytes, workerCount } = this.#host.config;
     const freeBytes = grantedBytes - runtimeBytes(workerCount) - this.#storeBytes();
-    return Math.min(settings.clientOutputBytesMax, Math.max(REPLY_BYTES_MIN, freeBytes));
+    return Math.max(REPLY_BYTES_MIN, freeBytes / replyCount);
   }
 
   /** Whether several counted replies are being built, or wait for that. */

@@ -7,6 +7,7 @@ import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import type { NameList } from "../../keyspace/name_list.ts";
 import { KeyScan } from "./key_scan.ts";
+import { inCurrentDatabase } from "../context/current_database.ts";
 import { listedSlots } from "../context/listed_slots.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { VALUE_KINDS } from "../value_kinds.ts";
@@ -52,20 +53,17 @@ function scan(c: CommandContext): void {
     } else if (c.argIs(i, "TYPE")) type = typeNamed(c.argText(i + 1).toLowerCase());
     else return c.reply.error(SYNTAX);
   }
-  const { database } = c.session, slots = listedSlots(c);
-  // As in Redis, the scan of an empty database ends at once. So does a scan with an unknown type,
-  // or with a cursor that this server cannot have issued.
-  const isOver = type < 0 || cursor > Number.MAX_SAFE_INTEGER ||
-    c.store.entryCounts(database, slots).entries === 0;
-  const keyScan = new KeyScan(
-    c.store,
-    database,
-    c.nowMs,
-    { pattern, type, slots },
-    isOver ? 0 : cursor,
-  );
-  keyScan.isOver = isOver;
-  runInTimeSlices(c, scanPage(keyScan, count));
+  const { store, nowMs } = c, filter = { pattern, type, slots: listedSlots(c) };
+  const work = inCurrentDatabase(c, (database) => {
+    // As in Redis, the scan of an empty database ends at once. So does a scan with an unknown type,
+    // or with a cursor that this server cannot have issued.
+    const isOver = type < 0 || cursor > Number.MAX_SAFE_INTEGER ||
+      store.entryCounts(database, filter.slots).entries === 0;
+    const keyScan = new KeyScan(store, database, nowMs, filter, isOver ? 0 : cursor);
+    keyScan.isOver = isOver;
+    return scanPage(keyScan, count);
+  });
+  runInTimeSlices(c, work);
 }
 
 function* scanPage(keyScan: KeyScan, count: number): Work<Finish> {
@@ -99,10 +97,12 @@ function keys(c: CommandContext): void {
     type: 0,
     slots: listedSlots(c),
   };
-  runInTimeSlices(
+  const { store, nowMs } = c;
+  const work = inCurrentDatabase(
     c,
-    listKeys(new KeyScan(c.store, c.session.database, c.nowMs, filter, 0), clientOutputBytesMax),
+    (database) => listKeys(new KeyScan(store, database, nowMs, filter, 0), clientOutputBytesMax),
   );
+  runInTimeSlices(c, work);
 }
 
 function* listKeys(keyScan: KeyScan, bytesMax: number): Work<Finish> {

@@ -3,7 +3,7 @@
 import { dataViewOf, pooledBytes, pooledWords } from "../../bytes/pooled_arrays.ts";
 import { copyShort } from "../../bytes/short_copy.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
-import type { Names } from "../../store/store.ts";
+import type { Names, Store } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 
 /** The position of the first key, after the name and `numkeys`. */
@@ -73,6 +73,14 @@ export class RowCall {
 
   get fieldCount(): number {
     return this.fields.starts.length;
+  }
+
+  /** Computes `hashes` for another database. */
+  hashKeys(store: Store, database: number): void {
+    const { hashes, keys: { view, starts, ends } } = this;
+    for (let i = 0; i < hashes.length; i++) {
+      hashes[i] = store.hash(view, starts[i], ends[i], database);
+    }
   }
 
   keyAt(index: number): Uint8Array {

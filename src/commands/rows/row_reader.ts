@@ -46,12 +46,12 @@ export class RowReader {
   readonly #triesMax: number;
   #nowMs: number = 0;
 
-  /** `onRow` receives each key's index and status. */
+  /** `onRow` receives each key's index, status and database. */
   constructor(
-    { store, session, readClock, isInTransaction }: CommandContext,
+    { store, readClock, isInTransaction }: CommandContext,
     call: RowCall,
     output: RowOutput,
-    readonly onRow: (index: number, status: number) => void,
+    readonly onRow: (index: number, status: number, database: number) => void,
   ) {
     const { hash, prefetcher } = cursors.getOrInsertComputed(store, createCursors);
     const { view } = call.keys;
@@ -60,13 +60,19 @@ export class RowReader {
     this.#output = output;
     this.#prefetcher = prefetcher;
     this.#fields = new FieldSelection(hash, call.fields);
-    this.#key = { hash: 0, database: session.database, view, start: 0, end: 0, slotHint: 0 };
+    this.#key = { hash: 0, database: 0, view, start: 0, end: 0, slotHint: 0 };
     this.#stamp = readClock;
     this.#triesMax = isInTransaction ? 0 : READ_TRIES_MAX;
   }
 
-  /** Reads the next rows, as far as the output has memory for them. */
-  step(nowMs: number): void {
+  /** Starts at the first row. The call's keys must be hashed for `database`. */
+  start(database: number): void {
+    this.rowCount = 0;
+    this.#key.database = database;
+  }
+
+  /** Reads the next rows, as far as the output has memory for them. Returns true after the last. */
+  step(nowMs: number): boolean {
     const { keys: { starts, ends }, hashes, fieldCount, keyCount } = this.#call;
     const output = this.#output;
     const key = this.#key;
@@ -84,9 +90,13 @@ export class RowReader {
       key.end = ends[first + i];
       output.beginRow();
       const status = this.#readAtomically();
-      if (status === NEEDS_MEMORY) return output.undoRow();
-      this.onRow(this.rowCount++, status);
+      if (status === NEEDS_MEMORY) {
+        output.undoRow();
+        break;
+      }
+      this.onRow(this.rowCount++, status, key.database);
     }
+    return this.rowCount === keyCount;
   }
 
   /** Reads the current key: first without a lock, and then with it. */

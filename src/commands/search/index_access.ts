@@ -20,9 +20,22 @@ export function noSuchIndex(name: string): string {
 
 /** Returns the index with that name or alias. Throws unless the user has `access` to its keys. */
 export function openIndex(c: CommandContext, name: string, access: KeyAccess): SearchIndex {
-  const index = c.services.searches.find(c.session.database, name) ?? fail(noSuchIndex(name));
-  checkPermissions(c, index.definition, access);
-  return index;
+  return indexOpener(c, name, access)(c.session.database);
+}
+
+/** Returns `openIndex()` as a function of the database, which stays valid while the command waits. */
+export function indexOpener(
+  c: CommandContext,
+  name: string,
+  access: KeyAccess,
+): (database: number) => SearchIndex {
+  const { searches } = c.services;
+  const isAllowed = c.session.permissions === null ? null : mayAccess(c, access);
+  return (database) => {
+    const index = searches.find(database, name) ?? fail(noSuchIndex(name));
+    if (isAllowed?.(index.definition) === false) fail(INDEX_DENIED);
+    return index;
+  };
 }
 
 export function checkPermissions(

@@ -1,18 +1,19 @@
 // Runs a query plan on this node's index: the whole query, or one shard group's part of it.
 import { rangesOf, SLOTS } from "../../bytes/slots.ts";
-import type { WaitingWork, Work } from "../../runtime/pacing.ts";
+import { resultOf, type WaitingWork, type Work } from "../../runtime/pacing.ts";
 import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
 import { BudgetBusy, checkQueryBytes, QueryBudget } from "../../search/query/query_budget.ts";
 import { SearchRun } from "../../search/query/search_run.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { inCurrentDatabase } from "../context/current_database.ts";
 import { finishInFirstSlice } from "../context/turns.ts";
 import { QUERY, Wait } from "../context/wait.ts";
 import type { Services } from "../services.ts";
 import { planAggregate } from "./aggregate_plan.ts";
 import { planHybrid } from "./hybrid_plan.ts";
-import { errorReply } from "./index_access.ts";
+import { errorReply, orErrorReply } from "./index_access.ts";
 import { planAliasList, planInfo, planTagValues } from "./info_plans.ts";
 import {
   forEach,
@@ -70,6 +71,8 @@ export interface QueryTask {
   start(context: QueryContext, timer: QueryTimer): Work<Finish>;
   /** Called after the work. If its result is invalid, returns the reply that replaces it. */
   readonly replacement?: (() => Promise<Finish> | null) | undefined;
+  /** Returns the index in the database that SWAPDB has put in its place, or throws. */
+  readonly reopen?: ((database: number) => SearchIndex) | undefined;
 }
 
 /** A shard group's part of a query. */
@@ -81,6 +84,10 @@ export interface ShardPart {
   readonly mayReduce: boolean;
 }
 
+interface QueryOptions extends Pick<QueryTask, "replacement" | "reopen"> {
+  readonly part?: ShardPart;
+}
+
 /**
  * Plans and runs a query. With `part`, the query covers only the hash slots that this shard group
  * owns, and the reply is a ShardResult.
@@ -90,7 +97,7 @@ export function planAndRunQuery(
   index: SearchIndex,
   planner: Planner,
   args: readonly Uint8Array[],
-  { part, replacement }: Pick<QueryTask, "replacement"> & { readonly part?: ShardPart } = {},
+  { part, replacement, reopen }: QueryOptions = {},
 ): void {
   const { services } = c;
   runTask(c, {
@@ -98,8 +105,9 @@ export function planAndRunQuery(
     heldBytes: args.reduce((sum, { length }) => sum + ARGUMENT_BYTES + length, 0),
     isInfo: INFO_PLANNERS.has(planner),
     replacement,
+    reopen,
     start(context, timer) {
-      const plan = planner(args, index.definition, part !== undefined);
+      const plan = planner(args, context.index.definition, part !== undefined);
       timer.timeoutMs = plan.timeoutMs;
       return part ? shardQuery(services, context, plan, part) : wholeQuery(context, plan);
     },
@@ -160,13 +168,27 @@ function* shardQuery(
 /** Runs a task in time slices, between other clients' commands. Must be the handler's last call. */
 export function runTask(c: CommandContext, task: QueryTask): void {
   const { services, session } = c, { searches } = services, { index, isInfo } = task;
-  const query = checkedAnswer(clientOf(c), task);
+  const client = clientOf(c);
+  const query = task.reopen === undefined ? checkedAnswer(client, task) : inCurrentDatabase(
+    c,
+    (database, isRestart) =>
+      isRestart ? answerAgain(client, task, database) : checkedAnswer(client, task),
+  );
   searches.applyRemovals();
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.reportAlive);
   // Wait for the initial scan, because a result from a partly built index would look complete.
   const filling = isInfo || index.isFilled || c.isInTransaction ? undefined : searches.fill(index);
   if (filling === undefined && finishInFirstSlice(c, query, QUERY_SLICE_MS)) return;
   c.wait = Wait.forReply(QUERY, finishQuery(services, session, query, filling));
+}
+
+function* answerAgain(client: QueryClient, task: QueryTask, database: number): WaitingWork<Finish> {
+  const { searches } = client.services;
+  const index = orErrorReply(() => task.reopen!(database));
+  if (typeof index === "function") return index;
+  searches.applyRemovals();
+  if (!task.isInfo && !index.isFilled) yield* resultOf(searches.fill(index));
+  return yield* checkedAnswer(client, { ...task, index });
 }
 
 function* checkedAnswer(client: QueryClient, task: QueryTask): WaitingWork<Finish> {

@@ -25,6 +25,7 @@ import { deleteDocuments } from "./document_deletion.ts";
 import {
   checkPermissions,
   errorReply,
+  indexOpener,
   isBeforeExec,
   mayAccess,
   openIndex,
@@ -96,13 +97,16 @@ export const handlers = {
     }
     const cluster = ClusterSearch.of(c);
     if (cluster === null) {
-      const index = openIndex(c, c.argText(1), READS);
+      const reopen = indexOpener(c, c.argText(1), READS);
+      const index = reopen(c.session.database);
       const slots = c.services.cluster?.slots;
-      if (slots === undefined || c.isInTransaction) return planAndRunQuery(c, index, planner, args);
+      if (slots === undefined || c.isInTransaction) {
+        return planAndRunQuery(c, index, planner, args, { reopen });
+      }
       // If the first slots leave during the query, it may miss their documents.
       const again = new ClusterQuery(c);
       const replacement = () => slots.isShared ? again.run(args, planner, index) : null;
-      return planAndRunQuery(c, index, planner, args, { replacement });
+      return planAndRunQuery(c, index, planner, args, { replacement, reopen });
     }
     const index = c.services.searches.find(c.session.database, c.argText(1));
     if (index !== null) checkPermissions(c, index.definition, READS);

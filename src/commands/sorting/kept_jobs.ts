@@ -39,7 +39,7 @@ function drop(session: Session): void {
 /** Returns and removes the job saved for this command, or null on its first run. */
 export function takeSavedJob(c: CommandContext): SortJob | null {
   const found = savedJobs.get(c.session);
-  if (found === undefined || found.call !== commandSignature(c)) {
+  if (found?.job.lookup.database !== c.session.database || found.call !== commandSignature(c)) {
     drop(c.session);
     return null;
   }
@@ -48,9 +48,9 @@ export function takeSavedJob(c: CommandContext): SortJob | null {
   return found.job;
 }
 
-/** Returns a string that identifies the command by its database and arguments. */
+/** Returns a string that identifies the command by its arguments. */
 function commandSignature(c: CommandContext): string {
-  const words = [String(c.session.database)];
+  const words: string[] = [];
   for (let i = 1; i < c.argCount; i++) words.push(`${c.argLength(i)}:${latin1(c.argBytes(i))}`);
   return words.join(" ");
 }

@@ -6,6 +6,7 @@ import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
 import { DISK_UNAVAILABLE, NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { CommandContext } from "../context/context.ts";
+import { inCurrentDatabase } from "../context/current_database.ts";
 import type { KeyPattern } from "./key_pattern.ts";
 import { sortedIndexes } from "./merge_sort.ts";
 import { SortReader, type SortSource } from "./sort_reader.ts";
@@ -28,7 +29,7 @@ export interface Sorted {
 export class SortJob {
   /** The result or an error reply, once `work` has ended. */
   result: Sorted | string = "";
-  readonly work: WaitingWork = this.#run();
+  readonly work: WaitingWork;
   readonly reader: SortReader;
   readonly lookup: ValueLookup;
   readonly #valuesBytesMax: number;
@@ -49,9 +50,17 @@ export class SortJob {
       c.services.diskReader,
       mayWait && !c.isInTransaction,
     );
+    this.work = mayWait
+      ? inCurrentDatabase(c, (database, isRestart) => this.#run(isRestart ? database : null))
+      : this.#run(null);
   }
 
-  *#run(): WaitingWork {
+  /** `newDatabase` is the client's database if it has been swapped. */
+  *#run(newDatabase: number | null): WaitingWork {
+    if (newDatabase !== null) {
+      this.reader.restartIn(newDatabase);
+      this.lookup.database = newDatabase;
+    }
     const source = yield* this.reader.read();
     this.result = typeof source === "string" ? source : yield* this.#sort(source);
     if (this.lookup.hasDiskStalled) this.result = DISK_UNAVAILABLE;

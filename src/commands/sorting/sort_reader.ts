@@ -139,12 +139,20 @@ export class SortReader {
       if (result !== null) return result;
       if (isUnchanged && this.#watch !== null) continue;
       // The key has changed, or needs several slices but was not watched. Watch it and start again.
-      this.release();
       tries++;
-      this.#elements = new ValueTexts();
-      this.#cursor = 0;
-      this.watch();
+      this.restartIn(this.#key.database);
     }
+  }
+
+  /** Discards the copy, and watches the key in `database` from now on. No lock may be held. */
+  restartIn(database: number): void {
+    const key = this.#key;
+    this.release();
+    key.database = database;
+    key.hash = this.#store.hash(key.view, key.start, key.end, database);
+    this.#elements = new ValueTexts();
+    this.#cursor = 0;
+    this.watch();
   }
 
   #readSlice(): Outcome {

@@ -33,7 +33,7 @@ export class ValueLookup {
   /** `stamp` is the access stamp to record, for eviction, on the keys that are read. */
   constructor(
     readonly store: Store,
-    readonly database: number,
+    public database: number,
     readonly nowMs: number,
     readonly stamp: number,
     readonly diskReader: ValueReader | undefined,

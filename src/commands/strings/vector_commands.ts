@@ -9,6 +9,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { defineCommands, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
+import { inCurrentDatabase } from "../context/current_database.ts";
 import { MatrixReply } from "../context/matrix_reply.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { movedAwayError, slotOfPrefix } from "../cluster/slot_owner.ts";
@@ -16,6 +17,9 @@ import { ID_BYTES, VectorReader } from "./vector_reader.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 
 const FLOAT_BYTES = 4;
+
+/** The parts of the context that stay valid while the command yields. */
+type Caller = Pick<CommandContext, "runners" | "services" | "session" | "isInTransaction">;
 
 /** VECGET FP32 dimensions PREFIX prefix IDS ids */
 function vecget(c: CommandContext): void {
@@ -29,21 +33,27 @@ function vecget(c: CommandContext): void {
     return c.reply.error(VECTOR_DIMENSIONS);
   }
   if (ids.length % ID_BYTES !== 0) return c.reply.error(VECTOR_IDS);
-  const prefix = c.argBytes(4), { database } = c.session;
+  const prefix = c.argBytes(4);
   if (prefix.length > config.keyBytesMax) return c.reply.error(SYNTAX);
   const matrix = new MatrixReply(c, ids.length / ID_BYTES, vectorBytes, ids.length);
-  const reader = new VectorReader(c.store, prefix, ids, matrix, database, c.nowMs, c.readClock);
-  runInTimeSlices(c, matrix.build(readVectors(c, reader, slotOfPrefix(prefix))));
+  const reader = new VectorReader(c.store, prefix, ids, matrix, c.nowMs, c.readClock);
+  const { runners, services, session, isInTransaction } = c;
+  const slot = slotOfPrefix(prefix);
+  const caller = { runners, services, session, isInTransaction };
+  const work = inCurrentDatabase(c, (database) => readVectors(caller, reader, slot, database));
+  runInTimeSlices(c, matrix.build(work));
 }
 
 function* readVectors(
-  { runners, services, session, isInTransaction }: CommandContext,
+  { runners, services, session, isInTransaction }: Caller,
   reader: VectorReader,
   slot: number,
+  database: number,
 ): WaitingWork<string | null> {
-  for (;; yield null) {
+  for (let isFirst = true;; isFirst = false) {
     const error = yield* reader.matrix.allocate();
     if (error !== null) return error;
+    if (isFirst) reader.start(database);
     const isDone = reader.step();
     if (services.diskReader !== undefined) {
       const isComplete = yield* reader.readFromDisk(services.diskReader, !isInTransaction);
@@ -54,6 +64,7 @@ function* readVectors(
     const rejection = movedAwayError({ services, session }, slot);
     if (rejection !== null) return rejection;
     if (isDone) break;
+    yield null;
   }
   runners.countLookups(reader.hits, reader.matrix.rowCount - reader.hits);
   return null;

@@ -35,7 +35,6 @@ export class VectorReader {
   readonly #prefetcher: KeyPrefetcher;
   readonly #ids: DataView;
   readonly #vectorBytes: number;
-  readonly #database: number;
   readonly #nowMs: number;
   readonly #stamp: number;
   readonly #count: number;
@@ -57,7 +56,6 @@ export class VectorReader {
     prefix: Uint8Array,
     ids: Uint8Array,
     matrix: MatrixReply,
-    database: number,
     nowMs: number,
     stamp: number,
   ) {
@@ -66,7 +64,6 @@ export class VectorReader {
     this.#ids = new DataView(ids.slice().buffer);
     this.matrix = matrix;
     this.#vectorBytes = matrix.rowBytes;
-    this.#database = database;
     this.#nowMs = nowMs;
     this.#stamp = stamp;
     this.#count = ids.length / ID_BYTES;
@@ -74,7 +71,15 @@ export class VectorReader {
     this.#keys = new Uint8Array(this.#keyStride * GROUP_KEYS);
     for (let i = 0; i < GROUP_KEYS; i++) this.#keys.set(prefix, i * this.#keyStride);
     const view = new DataView(this.#keys.buffer);
-    this.#key = { hash: 0, database, view, start: prefix.length, end: 0, slotHint: 0 };
+    this.#key = { hash: 0, database: 0, view, start: prefix.length, end: 0, slotHint: 0 };
+  }
+
+  /** Starts at the first key, and discards the vectors that have been read. */
+  start(database: number): void {
+    this.matrix.rows.fill(0, 0, this.#next * this.#vectorBytes);
+    this.#next = 0;
+    this.hits = 0;
+    this.#key.database = database;
   }
 
   /** Reads the next group of keys. Returns true once all have been read. */
@@ -86,7 +91,7 @@ export class VectorReader {
     for (let i = 0; i < count; i++) {
       const id = this.#ids.getBigInt64((this.#next + i) * ID_BYTES, true), start = i * step;
       const end = this.#ends[i] = writeBigInteger(keys, start + prefixBytes, id);
-      this.#hashes[i] = this.#store.hash(key.view, start, end, this.#database);
+      this.#hashes[i] = this.#store.hash(key.view, start, end, key.database);
     }
     this.#prefetcher.prefetchRecords(this.#hashes, this.#slots, GROUP_INDEXES, count);
     for (let i = 0; i < count; i++) {

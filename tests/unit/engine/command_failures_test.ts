@@ -117,7 +117,7 @@ Deno.test("an exception in a deferred command becomes its error reply", async ()
   }
 });
 
-Deno.test("an exception among the keys of MGET leaves a well-formed array", async () => {
+Deno.test("an exception among the keys of MGET leaves a well-formed reply", async () => {
   const { run, assertRecovered } = await createServer(), mget = COMMANDS.get("mget");
   const { each } = mget, keys = Array.from({ length: 3000 }, (_, i) => i === 2999 ? "last" : "a");
   {
@@ -127,8 +127,7 @@ Deno.test("an exception among the keys of MGET leaves a well-formed array", asyn
         each!(c, index);
       },
     });
-    const [values, pong] = await run(`MGET ${keys.join(" ")}`, "PING") as [unknown[], unknown];
-    assert.deepEqual([values.length, values[0], values.at(-1), pong], [3000, "1", FAILED, "+PONG"]);
+    assert.deepEqual(await run(`MGET ${keys.join(" ")}`, "PING"), [FAILED, "+PONG"]);
   }
   await assertRecovered();
 });
