@@ -98,6 +98,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Over 5 % of the responses of {{ $labels.instance }} are 5xx. Its Inference page has the reasons."
+      - alert: MayflyWritesRejected
+        expr: increase(mayfly_out_of_memory_replies_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes with OOM. Give cached keys a TTL, raise maxmemory, or choose another eviction policy."
       - alert: MayflyDiskFailing
         expr: mayfly_log_failed == 1 or mayfly_disk_cache_failed == 1
         for: 1m

@@ -253,6 +253,19 @@ tests:
               summary: "a:7171 cannot write to its disk, which may be full. The log has the cause."
   - interval: 1m
     input_series:
+      - series: mayfly_out_of_memory_replies_total{job="mayfly",instance="a:7171"}
+        values: 0x10 3x19
+    alert_rule_test:
+      - { alertname: MayflyWritesRejected, eval_time: 10m }
+      - alertname: MayflyWritesRejected
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", instance: "a:7171" }
+            exp_annotations:
+              summary: "a:7171 rejects writes with OOM. Give cached keys a TTL, raise maxmemory, or choose another eviction policy."
+      - { alertname: MayflyWritesRejected, eval_time: 25m }
+  - interval: 1m
+    input_series:
       - series: mayfly_cluster_problem{job="mayfly",instance="a:7171"}
         values: 0x10 1x19
     alert_rule_test:

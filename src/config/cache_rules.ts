@@ -19,7 +19,8 @@ export interface CacheRule {
   maxAgeMs: number;
   fieldTtlMs: number;
   persists: boolean;
-  evicts: boolean;
+  /** Whether the keys are evicted even without a TTL, or never. Null leaves that to the policy. */
+  evicts: boolean | null;
   /**
    * Whether clients share pooled connections. If so, a read waits for a lease even on the
    * connection that holds the lease, because it may come from another client.
@@ -29,6 +30,7 @@ export interface CacheRule {
   cachesSampled: boolean | null;
 }
 
+const FNV_PRIME = 0x01000193;
 const CACHE_RULES_MAX = 256;
 /**
  * The maximum length of the setting, enough for CACHE_RULES_MAX rules with the longest prefixes.
@@ -65,12 +67,18 @@ export class CacheRules extends PrefixTable<CacheRule> {
   readonly affectsReads: boolean;
   readonly affectsWrites: boolean;
   readonly affectsEviction: boolean;
+  /** Whether any rule says `evict=no`. */
+  readonly protectsKeys: boolean;
+  /** The same in all threads for rules that evict the same keys. It is 0 if they affect none. */
+  readonly evictionId: number;
 
   constructor(readonly all: readonly CacheRule[]) {
     super(all);
     this.affectsReads = all.some(affectsReads);
     this.affectsWrites = all.some(affectsWrites);
-    this.affectsEviction = all.some((rule) => !rule.evicts);
+    this.affectsEviction = all.some((rule) => rule.evicts !== null);
+    this.protectsKeys = all.some((rule) => rule.evicts === false);
+    this.evictionId = this.affectsEviction ? evictionIdOf(all) : 0;
   }
 
   get text(): string {
@@ -88,6 +96,17 @@ export class CacheRules extends PrefixTable<CacheRule> {
     const specific = this.all.filter((rule) => rule !== general && rule.prefix.startsWith(start));
     return general === null ? specific : [general, ...specific];
   }
+}
+
+/** Returns a positive hash. A rule without `evict` counts too, because it hides shorter prefixes. */
+function evictionIdOf(rules: readonly CacheRule[]): number {
+  let id = 1;
+  for (const { prefix, evicts } of rules) {
+    for (const character of `${prefix} ${evicts} `) {
+      id = Math.imul(id ^ character.codePointAt(0)!, FNV_PRIME);
+    }
+  }
+  return (id >>> 1) || 1;
 }
 
 export function affectsReads(rule: CacheRule): boolean {
@@ -146,7 +165,7 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
     maxAgeMs: 0,
     fieldTtlMs: 0,
     persists: true,
-    evicts: true,
+    evicts: null,
     isPooled: false,
     cachesSampled: null,
   };
@@ -159,6 +178,7 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
     const problem = setOption(rule, name, option.slice(at + 1));
     if (problem !== null) return problem;
   }
+  if (!rule.persists) rule.evicts ??= true;
   if (rule.isPooled && rule.coalesceMs === 0) return "pooled=yes needs coalesce";
   const isOfModels = "proxy:".startsWith(prefix) ||
     MODEL_PREFIX.test(encodedPrefix(prefix) ?? prefix);

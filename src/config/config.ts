@@ -3,6 +3,7 @@
 
 import { type Platform, platform } from "../runtime/platform.ts";
 import { diskCacheConflict } from "./eviction_policies.ts";
+import { defaultPolicy } from "./default_policy.ts";
 import { counted } from "./counted.ts";
 import {
   environmentName,
@@ -66,6 +67,8 @@ const ALL_PORTS_OFF = "all ports are off: no client could connect";
 export interface Config extends Omit<ResolvedFlags, "workerCount"> {
   readonly workerCount: number;
   readonly recordings: Recordings | null;
+  /** Why `evictionPolicy` applies, for the server log. */
+  readonly policyReason: string;
   /** The memory of the machine or container, or `--memory-limit` if that is less. */
   readonly grantedBytes: number;
   /** Whether each worker loads Lua as soon as the server is ready. */
@@ -118,13 +121,14 @@ export function parseConfig(
   const path = line.get("config") ?? own[environmentName("config")] ?? "";
   let file: FileSettings = new Map(), fileParameters: readonly FileParameter[] = [];
   let fileUsers: readonly FileUser[] = [];
+  let redisDirective: string | null = null;
   const warnings: string[] = [];
   if (path !== "") {
     const read = readFile(path);
     if ("error" in read) return read;
     const parsed = parseConfigFile(read.ok);
     if ("error" in parsed) return { error: `${quoted(path)}, ${parsed.error}` };
-    ({ ok: file, parameters: fileParameters, users: fileUsers } = parsed);
+    ({ ok: file, parameters: fileParameters, users: fileUsers, redisDirective } = parsed);
     warnings.push(...parsed.notices.map((notice) => `${quoted(path)}, ${notice}`));
   }
 
@@ -183,14 +187,10 @@ export function parseConfig(
       }: user lines cannot be combined with an ACL file`,
     };
   }
-  if (path !== "" && !explicit.has("maxmemory-policy")) {
-    warnings.push(
-      `${
-        quoted(path)
-      } sets no maxmemory-policy: keys are evicted when memory is full (allkeys-lru), where Redis ` +
-        "would reject writes; set noeviction for queues and other data that must not be lost",
-    );
-  }
+  const { policy, reason: policyReason } = explicit.has("maxmemory-policy")
+    ? { policy: values.evictionPolicy, reason: "as configured" }
+    : defaultPolicy(values as FlagValues, redisDirective);
+  values.evictionPolicy = policy;
   const isPasswordOverriding = explicit.has("requirepass-file") ||
     Boolean(own[environmentName("requirepass")]);
   const defaultUser = fileUsers.find(({ words }) => words[0] === "default");
@@ -261,6 +261,7 @@ export function parseConfig(
       ...settings,
       ...sizes,
       recordings,
+      policyReason,
       isPersistent,
       listensBeyondLoopback,
       notices,

@@ -1,7 +1,13 @@
 // The config file's parser. Each line is `name value`, and `#` starts a comment.
 import { type Flag, type FlagName, FLAGS, joinedTexts } from "./flags.ts";
 import { likelyFlag } from "./likely_flag.ts";
-import { type FileParameter, impliedSettings, meaningOf, nearestValue } from "./redis_file.ts";
+import {
+  type FileParameter,
+  impliedSettings,
+  isRedisOnly,
+  meaningOf,
+  nearestValue,
+} from "./redis_file.ts";
 import { hasOnlyPathEscapes, QUOTED_VALUE, splitWords, unquote } from "./quoted_words.ts";
 import { flagNamed } from "./setting_names.ts";
 import { invisibleCharacter, invisibleTextError, quoted } from "./typed_text.ts";
@@ -27,6 +33,8 @@ interface FileTexts {
   readonly ok: FileSettings;
   readonly parameters: readonly FileParameter[];
   readonly users: readonly FileUser[];
+  /** The first directive that only Redis has, or null. */
+  readonly redisDirective: string | null;
   /** Server log messages about values that were replaced with the nearest supported ones. */
   readonly notices: readonly string[];
 }
@@ -48,7 +56,8 @@ export function parseConfigFile(
 ): FileTexts | { readonly error: string } {
   const settings = new Map<FlagName, FileSetting>(), parameters: FileParameter[] = [];
   const users: FileUser[] = [], notices: string[] = [];
-  let isRedisFile = false;
+  let hasRenamedFlag = false;
+  let redisDirective: string | null = null;
   const parts = text.split(LINE_END);
   for (let i = 0; i < parts.length; i += 2) {
     const number = i / 2 + 1, read = readLine(parts[i]);
@@ -60,9 +69,11 @@ export function parseConfigFile(
     }
     if ("parameter" in read) {
       parameters.push({ name: read.parameter, text: read.value, line: number });
+      if (isRedisOnly(read.parameter)) redisDirective ??= read.parameter;
       continue;
     }
-    isRedisFile ||= read.isRenamed;
+    hasRenamedFlag ||= read.redisName !== null;
+    redisDirective ??= read.redisName;
     const { name } = read, value = nearestValue(name, read.value);
     if (value !== read.value) {
       notices.push(`line ${number}: ${name} ${read.value} is not supported; using ${value}`);
@@ -80,19 +91,19 @@ export function parseConfigFile(
       : { text: value };
     settings.set(name, { ...joined, line: number });
   }
-  isRedisFile ||= parameters.some(({ name }) => name === "save" || name === "appendonly");
-  if (isRedisFile) {
+  // CONFIG REWRITE adds tuning parameters such as `hz` to any file, which must not change its ports.
+  if (hasRenamedFlag || parameters.some(({ name }) => name === "save" || name === "appendonly")) {
     const implied = impliedSettings(parameters, (name) => settings.get(name));
     for (const [name, setting] of implied) settings.set(name, setting);
   }
-  return { ok: settings, parameters, users, notices };
+  return { ok: settings, parameters, users, redisDirective, notices };
 }
 
 /** A line that sets a flag. The value, without quotes, is at `[start, end)`. */
 interface SettingLine {
   readonly name: FlagName;
-  /** Whether the line uses Redis's name for the setting. */
-  readonly isRenamed: boolean;
+  /** Redis's name for the setting, if the line uses it instead of the flag's. */
+  readonly redisName: string | null;
   readonly value: string;
   readonly start: number;
   readonly end: number;
@@ -154,7 +165,7 @@ export function readLine(
       : { parameter: meaning.parameter, value, start: head.length + found!.start };
   }
   const name = meaning.flag;
-  const isRenamed = own === null;
+  const redisName = own === null ? typed.toLowerCase() : null;
   const isFree = (FLAGS[name] as Flag<unknown>).isFree === true, rest = trimmed.slice(head.length);
   if (isFree && (/^\s+[=:]/.test(separator) || /^\s/.test(separator) && rest.startsWith("="))) {
     return { error: `${name}: remove the character before its value, or put the value in quotes` };
@@ -171,7 +182,7 @@ export function readLine(
     const { empty = isFree ? "" : undefined, isEmptyRefused } = FLAGS[name] as Flag<unknown>;
     const isQuoted = found.start === 1;
     return isQuoted && empty !== undefined && isEmptyRefused !== true
-      ? { name, isRenamed, value: empty, start, end }
+      ? { name, redisName, value: empty, start, end }
       : { error: `${name} has no value` };
   }
   const inQuotes = trimmed.slice(start - 1, end + 1);
@@ -179,7 +190,7 @@ export function readLine(
     (FLAGS[name].placeholder === "<password>" || hasOnlyPathEscapes(inQuotes));
   const value = hasEscapes ? unquote(inQuotes) : trimmed.slice(start, end);
   if (value === null) return { error: `${name}: its escapes are not valid UTF-8` };
-  return { name, isRenamed, value, start, end };
+  return { name, redisName, value, start, end };
 }
 
 /**

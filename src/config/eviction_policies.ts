@@ -49,7 +49,7 @@ export const BY_SEGMENT = 3;
 
 /** Returns the kind of access data that a policy needs. `isAdmitting` is `usesAdmission()`. */
 export function clockKindOf(policy: number, isAdmitting: boolean): number {
-  if (isAdmitting && (policy === ALLKEYS_LRU || policy === VOLATILE_LRU)) return BY_SEGMENT;
+  if (isAdmitting && isLru(policy)) return BY_SEGMENT;
   if (policy === ALLKEYS_LFU || policy === VOLATILE_LFU) return BY_FREQUENCY;
   return policy === ALLKEYS_SIEVE ? BY_VISITS : BY_RECENCY;
 }
@@ -61,7 +61,11 @@ export function usesAdmission(policy: number, admission: number): boolean {
   return admission !== 0 && policy !== NO_EVICTION && policy !== VOLATILE_TTL;
 }
 
-/** Returns whether a policy evicts only keys with a TTL. */
+export function isLru(policy: number): boolean {
+  return policy === ALLKEYS_LRU || policy === VOLATILE_LRU;
+}
+
+/** Returns whether a policy evicts only keys with a TTL, and those of declared caches. */
 export function isVolatile(policy: number): boolean {
   return policy === VOLATILE_LRU || policy === VOLATILE_LFU || policy === VOLATILE_RANDOM ||
     policy === VOLATILE_TTL;

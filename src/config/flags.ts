@@ -612,7 +612,9 @@ export const FLAGS = {
     field: "evictionPolicy",
     parameter: "maxmemory-policy",
     group: "Memory",
-    fallback: "allkeys-lru",
+    fallback: null,
+    absent: "volatile-lru",
+    byDefault: "volatile-lru, unless other settings imply one",
     help: `eviction policy: ${EVICTION_POLICIES.slice(1).join(", ")}; ` +
       "noeviction rejects writes",
   },
@@ -772,7 +774,7 @@ export const FLAGS = {
     absent: "",
     isRepeatable: true,
     help:
-      "options for keys with a prefix: coalesce, soft-ttl, max-age, field-ttl (times such as 3s), pooled=yes, persist=no, evict=no, sampled=yes; repeatable",
+      "options for keys with a prefix: coalesce, soft-ttl, max-age, field-ttl (times such as 3s), pooled=yes, persist=no, evict=no, evict=yes, sampled=yes; repeatable",
   },
   "ttl-jitter": {
     ...wholeNumber("<percent>", 0, 100),

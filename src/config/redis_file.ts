@@ -36,10 +36,23 @@ const VALKEY_ALIASES: ReadonlyMap<string, string> = new Map([
   ["commandlog-slow-execution-max-len", "slowlog-max-len"],
 ]);
 
+/** The parameters without a flag that take effect in mayfly, and so may be in its own files. */
+const OWN_PARAMETERS: ReadonlySet<string> = new Set([
+  ...Object.values(WITHOUT_FLAG).flatMap<string>(({ names }) => names),
+  "auto-aof-rewrite-min-size",
+  "auto-aof-rewrite-percentage",
+  "client-output-buffer-limit",
+]);
+
+/** Returns whether a parameter is accepted only for the sake of Redis's files. */
+export function isRedisOnly(parameter: string): boolean {
+  return !OWN_PARAMETERS.has(parameter);
+}
+
 /** The other directives of Redis up to 8.8 and Valkey up to 9.1. */
 const OTHER_PARAMETERS: readonly string[] = [
-  "appendfilename appendonly auto-aof-rewrite-min-size auto-aof-rewrite-percentage databases",
-  "client-output-buffer-limit dbfilename latency-tracking latency-tracking-info-percentiles",
+  "appendfilename appendonly databases dbfilename",
+  "latency-tracking latency-tracking-info-percentiles",
   "loadmodule save user",
   "active-defrag-cycle-us availability-zone cluster-announce-client-ipv4 cluster-announce-client-ipv6",
   "cluster-announce-client-port cluster-announce-client-tls-port cluster-blacklist-ttl",
@@ -74,7 +87,7 @@ let known: ReadonlySet<string> | null = null;
 function parameterNames(): ReadonlySet<string> {
   const nothing = { remembered: () => 0n, remember: () => {} };
   return new Set([
-    ...Object.values(WITHOUT_FLAG).flatMap<string>(({ names }) => names),
+    ...OWN_PARAMETERS,
     ...redisParameters(nothing).map(({ name }) => name),
     ...OTHER_PARAMETERS,
   ]);

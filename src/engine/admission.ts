@@ -32,7 +32,6 @@ import { MemoryAdmission } from "./memory_admission.ts";
 import { ClientPause } from "./waits/client_pause.ts";
 import { isBlockingPop } from "./waits/waiting_sessions.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import type { WorkerMetrics } from "../telemetry/metrics.ts";
 
 const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
 const FLUSHALL = COMMANDS.get("flushall"), FLUSHDB = COMMANDS.get("flushdb");
@@ -83,13 +82,12 @@ export class Admission implements Pipeline {
     effects: EffectLog | null,
     reservation: MemoryReservation,
     router: Router | null,
-    metrics: WorkerMetrics,
   ) {
     const { config } = context.services;
     this.#context = context;
     this.#effects = effects;
     this.#reservation = reservation;
-    this.memory = new MemoryAdmission(context, reservation, metrics);
+    this.memory = new MemoryAdmission(context, reservation);
     this.pause = new ClientPause(context);
     this.#router = router;
     this.#hasDiskCache = context.store.disk.isOn;

@@ -127,7 +127,7 @@ export class Engine implements Runners {
     this.#context = new CommandContext(store, services, effects, this);
     this.#reservation = new MemoryReservation(this.#context, effects, metrics);
     this.#router = router;
-    this.#admission = new Admission(this.#context, effects, this.#reservation, router, metrics);
+    this.#admission = new Admission(this.#context, effects, this.#reservation, router);
     this.single = new SingleReader(store, services, this, metrics, this.#accounts, this.#admission);
     this.#failures = new CommandFailures(this.#context, metrics);
     const shards = new HeldShards(store);

@@ -7,9 +7,7 @@
 // evicted, so are a transaction that contains such a command, a script without a `#!lua` line whose
 // first write is one, and a function or `#!lua` script without the flag `allow-oom` or `no-writes`.
 import type { CommandContext } from "../commands/context/context.ts";
-import { OUT_OF_MEMORY } from "../protocol/error_replies.ts";
 import type { Store } from "../store/store.ts";
-import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { MemoryReservation } from "./memory_reservation.ts";
 
 /** Eviction works off an overdraft for this long at a time. Other clients are served in between. */
@@ -28,7 +26,6 @@ export class MemoryAdmission {
   readonly #context: CommandContext;
   readonly #account: Store["account"];
   readonly #reservation: MemoryReservation;
-  readonly #metrics: WorkerMetrics;
   /**
    * Whether memory was over the limit, with nothing to evict, when the script or transaction began.
    * This field and the next two are reset by its first write.
@@ -37,21 +34,20 @@ export class MemoryAdmission {
   #hasHeadroom = true;
   #storageError: string | null = null;
 
-  constructor(context: CommandContext, reservation: MemoryReservation, metrics: WorkerMetrics) {
+  constructor(context: CommandContext, reservation: MemoryReservation) {
     this.#context = context;
     this.#account = context.store.account;
     this.#reservation = reservation;
-    this.#metrics = metrics;
   }
 
   /**
-   * Returns the error for a single `denyoom` command, or null. With an eviction policy, the command
+   * Returns the error for a single `denyoom` command, or null. If keys may be evicted, the command
    * frees memory itself.
    */
   checkCommand(): string | null {
-    if (!this.#account.isOverdrawn || this.#reservation.evictor.isOn) return null;
+    if (!this.#account.isOverdrawn || this.#reservation.evictor.hasVictims) return null;
     this.#context.staging.reclaim(this.#context.nowMs, 0);
-    return this.#account.isOverdrawn ? this.#reject() : null;
+    return this.#account.isOverdrawn ? this.#reservation.reject() : null;
   }
 
   /**
@@ -113,10 +109,18 @@ export class MemoryAdmission {
   /** Returns the error for a transaction whose `denyoom` commands store about `bytes`, or null. */
   checkTransaction(bytes: number): string | null {
     if (bytes > 0 && this.#storageError !== null) return this.#storageError;
+    const fits = bytes === 0 || !this.#isFull && this.#canHold(bytes);
+    return fits && this.#hasHeadroom ? null : this.#reservation.reject();
+  }
+
+  /** Whether the overdraft or eviction suffices for `bytes`, so that no write fails midway. */
+  #canHold(bytes: number): boolean {
+    const account = this.#account;
     const { evictor } = this.#reservation;
-    if (!evictor.isOn && !this.#account.hasHeadroom(bytes)) evictor.reclaimPending(bytes);
-    const fits = bytes === 0 || !this.#isFull && (evictor.isOn || this.#account.hasHeadroom(bytes));
-    return fits && this.#hasHeadroom ? null : this.#reject();
+    if (account.hasHeadroom(bytes)) return true;
+    if (evictor.isOn && evictor.canFree(Math.min(bytes, account.limitBytes))) return true;
+    evictor.reclaimPending(bytes);
+    return account.hasHeadroom(bytes);
   }
 
   /**
@@ -125,7 +129,7 @@ export class MemoryAdmission {
    */
   checkWrite(deniesOom: boolean): string | null {
     if (deniesOom && this.#storageError !== null) return this.#storageError;
-    if (deniesOom && this.#isFull || !this.#hasHeadroom) return this.#reject();
+    if (deniesOom && this.#isFull || !this.#hasHeadroom) return this.#reservation.reject();
     this.noteWrite();
     return null;
   }
@@ -135,10 +139,5 @@ export class MemoryAdmission {
     this.#storageError = null;
     this.#isFull = false;
     this.#hasHeadroom = true;
-  }
-
-  #reject(): string {
-    this.#metrics.counters[COUNTER.outOfMemory]++;
-    return OUT_OF_MEMORY;
   }
 }

@@ -7,7 +7,7 @@
 // versions. RENAME and MOVE evict nothing.
 import { copiedBytes } from "../commands/keys/value_move.ts";
 import * as errors from "../protocol/error_replies.ts";
-import { BY_FREQUENCY, clockKindOf } from "../config/eviction_policies.ts";
+import { BY_FREQUENCY, clockKindOf, isVolatile } from "../config/eviction_policies.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { RECORDER_CREDIT_BYTES, WAL_RECORD_BYTES_MAX } from "../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
@@ -334,8 +334,14 @@ export class MemoryReservation {
     const { reply, retry } = this.#context;
     const isTooLarge = retry.needsLogSpace && retry.bytes + this.logBytes > WAL_RECORD_BYTES_MAX;
     reply.rewind();
-    reply.error(isTooLarge ? errors.walRecordTooLarge(WAL_RECORD_BYTES_MAX) : errors.OUT_OF_MEMORY);
+    const error = this.reject();
+    reply.error(isTooLarge ? errors.walRecordTooLarge(WAL_RECORD_BYTES_MAX) : error);
+  }
+
+  /** Counts a write that does not fit, and returns its error. */
+  reject(): string {
     this.#metrics.counters[COUNTER.outOfMemory]++;
+    return errors.memoryFull(isVolatile(this.#context.services.settings.evictionPolicy));
   }
 }
 

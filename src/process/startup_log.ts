@@ -43,7 +43,9 @@ export function startupLines(config: Config, facts: StartupFacts): string[] {
   return [
     `mayfly ${version} (${runtime}), pid ${processId}`,
     persistenceLine(config, facts),
-    `eviction policy ${evictionPolicy}: at maxmemory, ${EVICTION[evictionPolicy]}`,
+    `eviction policy ${evictionPolicy}, ${config.policyReason}: at maxmemory, ${
+      EVICTION[evictionPolicy]
+    }`,
     ...degradations(config, facts),
   ];
 }

@@ -9,6 +9,14 @@ export const NO_OVERFLOW = "ERR increment or decrement would overflow";
 export const SYNTAX = "ERR syntax error";
 export const VALUE_CORRUPT = "ERR the compressed value of this key is corrupt";
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
+const OUT_OF_EVICTABLE_MEMORY =
+  `${OUT_OF_MEMORY} Keys without a TTL are not evicted: give cached ` +
+  "keys a TTL, raise --maxmemory, or use --maxmemory-policy allkeys-lru";
+
+/** Returns the error for a write that does not fit. `keepsLastingKeys` is for a volatile policy. */
+export function memoryFull(keepsLastingKeys: boolean): string {
+  return keepsLastingKeys ? OUT_OF_EVICTABLE_MEMORY : OUT_OF_MEMORY;
+}
 /** The error for a WAL that cannot be written, in Redis's wording for an AOF failure. */
 export function walFailed(reason: string): string {
   // The reason may already be a complete error, because a cluster node chooses its own error code.

@@ -10,7 +10,7 @@
 // `shard.slot`, so no other lookup in that shard may come in between. Keys are passed as ranges of
 // a view that is readable for 3 bytes past the end, and are not retained.
 import { noteAccess } from "./eviction/access.ts";
-import { countProtected } from "./eviction/protected_keys.ts";
+import { countEvictable } from "./eviction/evictable_keys.ts";
 import {
   allocateSlot,
   classOfUnits,
@@ -501,7 +501,7 @@ function addExpiryField(shard: Shard, ref: number): number {
 function writeExpiry(shard: Shard, ref: number, expiresAtMs: number): void {
   const before = shard.f64[ref + 1];
   if ((before !== 0) !== (expiresAtMs !== 0)) {
-    adjustKeyCounts(shard, ref, 0, expiresAtMs !== 0 ? 1 : -1);
+    adjustKeyCounts(shard, shard.buckets[shard.slot], ref, 0, expiresAtMs !== 0 ? 1 : -1);
   }
   shard.f64[ref + 1] = expiresAtMs;
   if (expiresAtMs !== 0) noteExpiry(shard, shard.buckets[shard.slot], expiresAtMs);
@@ -552,8 +552,9 @@ export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: numb
 
 /** Deletes the key at index `slot`, whose record is `ref`. */
 export function removeAt(shard: Shard, slot: number, ref: number): void {
-  if (isFlushed(shard, shard.buckets[slot], ref)) uncountFlushed(shard, ref);
-  else adjustKeyCounts(shard, ref, -1, expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
+  const hash = shard.buckets[slot];
+  if (isFlushed(shard, hash, ref)) uncountFlushed(shard, hash, ref);
+  else adjustKeyCounts(shard, hash, ref, -1, expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
   removeEntry(shard, slot);
   freeRecord(shard, ref);
 }
@@ -562,12 +563,18 @@ export function removeAt(shard: Shard, slot: number, ref: number): void {
  * Adds `keys` to the key count of the record's database, and `expiring` to its count of keys with a
  * TTL.
  */
-export function adjustKeyCounts(shard: Shard, ref: number, keys: number, expiring: number): void {
+export function adjustKeyCounts(
+  shard: Shard,
+  hash: number,
+  ref: number,
+  keys: number,
+  expiring: number,
+): void {
   assertWriteLocked(shard);
   const words = shard.words, database = databaseOf(shard, ref);
   words[L.DB_ENTRIES + database] += keys;
   if (expiring !== 0) words[L.DB_EXPIRING + database] += expiring;
-  if (words[L.PROTECTION_ID] !== 0) countProtected(shard, ref, keys, expiring);
+  countEvictable(shard, hash, ref, keys, expiring);
   if (shard.slotCounts !== null) countInSlot(shard, ref, keys, expiring);
 }
 
@@ -576,7 +583,7 @@ export function insertRecord(shard: Shard, key: KeyRange, created: number, stamp
   assertKeyLocked(shard, key.hash);
   const expiresAtMs = expiresAtMsOf(shard, created);
   if (hasFlushedKeys(shard)) prepareStripe(shard, key);
-  adjustKeyCounts(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
+  adjustKeyCounts(shard, key.hash, created, 1, expiresAtMs !== 0 ? 1 : 0);
   setDatabaseBit(shard, key.hash >>> shard.addressShift, key.database);
   insertEntry(shard, key.hash, created, stamp);
   if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);
@@ -599,7 +606,7 @@ function linkRecord(
     return;
   }
   if ((expiresAtMsOf(shard, old) !== 0) !== (expiresAtMs !== 0)) {
-    adjustKeyCounts(shard, created, 0, expiresAtMs !== 0 ? 1 : -1);
+    adjustKeyCounts(shard, key.hash, created, 0, expiresAtMs !== 0 ? 1 : -1);
   }
   shard.buckets[shard.slot + L.BUCKET_REFS] = created;
   noteAccess(shard, shard.slot, stamp);

@@ -6,7 +6,7 @@
 import { bucketNumber, slotOfRef, visitChain } from "./buckets/bucket_index.ts";
 import { clearDatabaseBit } from "./buckets/database_groups.ts";
 import { markStripes, stripeOf } from "./buckets/flush_stripes.ts";
-import { countProtected } from "./eviction/protected_keys.ts";
+import { countEvictable } from "./eviction/evictable_keys.ts";
 import * as L from "./layout.ts";
 import { assertWriteLocked } from "./lock_checks.ts";
 import { databaseOf, expiresAtMsOf } from "./record.ts";
@@ -27,7 +27,6 @@ export function hideDatabase(shard: Shard, database: number): void {
   markStripes(shard, database);
   clearDatabaseBit(shard, database);
   words[L.FLUSHED_KEYS] += words[L.DB_ENTRIES + database];
-  words[L.FLUSHED_EXPIRING] += words[L.DB_EXPIRING + database];
   words[L.DB_ENTRIES + database] = 0;
   words[L.DB_EXPIRING + database] = 0;
 }
@@ -38,11 +37,9 @@ export function hasFlushedKeys(shard: Shard): boolean {
 }
 
 /** Adjusts the counts for a flushed key that is being freed. */
-export function uncountFlushed(shard: Shard, ref: number): void {
+export function uncountFlushed(shard: Shard, hash: number, ref: number): void {
   const { words } = shard;
-  const expiring = expiresAtMsOf(shard, ref) !== 0 ? -1 : 0;
-  if (words[L.PROTECTION_ID] !== 0) countProtected(shard, ref, -1, expiring);
-  words[L.FLUSHED_EXPIRING] += expiring;
+  countEvictable(shard, hash, ref, -1, expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
   words[L.FLUSHED_KEYS]--;
   words[L.COMPACTION_DUE] = 1;
   if (words[L.FLUSHED_KEYS] === 0) words[L.FLUSHED_DATABASES] = 0;
@@ -52,7 +49,6 @@ export function uncountFlushed(shard: Shard, ref: number): void {
 export function forgetFlushed({ words }: Shard): void {
   words[L.FLUSHED_DATABASES] = 0;
   words[L.FLUSHED_KEYS] = 0;
-  words[L.FLUSHED_EXPIRING] = 0;
 }
 
 /** Frees up to about `keysMax` flushed keys, and fewer if they are large or rare. */

@@ -72,6 +72,8 @@ export const PINNED = 25;
 /** Counts of lock waits and of retried lock-free reads, two words each. See `atomic_count.ts`. */
 export const LOCK_WAITS = 26;
 export const READ_RETRIES = 28;
+/** The number of keys that the volatile policies do not evict. See `evictable_keys.ts`. */
+export const LASTING_KEYS = 30;
 /** Wrapping count of insertions, which advances the access clock in batches. */
 export const ADDED = 31;
 export const DB_ENTRIES = 32;
@@ -97,24 +99,17 @@ export const DISK_VALUE_REST = WATCHED_KEYS + 4;
 export const PACKED_ROWS = WATCHED_KEYS + 5;
 /** The number of flushed keys that are not freed yet. See `flushed_keys.ts`. */
 export const FLUSHED_KEYS = WATCHED_KEYS + 13;
-/** The number of flushed keys that have a TTL. */
-export const FLUSHED_EXPIRING = WATCHED_KEYS + 14;
 /** The stripe at which the freeing of flushed keys continues. */
 export const NEXT_STRIPE = WATCHED_KEYS + 15;
-/**
- * The ID of the cache rules for which the next two counts are valid, or 0 if no rule protects keys
- * from eviction. See `protected_keys.ts`.
- */
-export const PROTECTION_ID = WATCHED_KEYS + 16;
+/** The ID of the cache rules for which LASTING_KEYS and PROTECTED_KEYS are valid. */
+export const RULES_ID = WATCHED_KEYS + 16;
 /** The number of keys that cache rules protect from eviction. */
-export const PROTECTED_KEYS = PROTECTION_ID + 1;
-/** The number of protected keys that have a TTL. */
-export const PROTECTED_EXPIRING = PROTECTION_ID + 2;
+export const PROTECTED_KEYS = RULES_ID + 1;
 /**
  * The number of primary buckets. Every lookup reads it and the next word, so they are in a cache
  * line of their own, which other workers' writes rarely invalidate.
  */
-export const BUCKETS = PROTECTION_ID + 12;
+export const BUCKETS = RULES_ID + 12;
 /** The lowest power of two above the number of primary buckets, minus one. */
 export const HIGH_MASK = BUCKETS + 1;
 /**
@@ -126,7 +121,7 @@ export const FLUSHED_DATABASES = BUCKETS + 14;
 export const STRIPE_MASK = BUCKETS + 15;
 /** The first word of the counts. */
 export const COUNTS = BUCKETS + 16;
-export const HEADER_WORDS = PROTECTION_ID + 64;
+export const HEADER_WORDS = RULES_ID + 64;
 
 // ---- counts: indexes of float64s, which do not wrap. They change under the write lock -----------
 export const EXPIRED_COUNT = 0;

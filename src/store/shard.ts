@@ -1,5 +1,6 @@
 // One thread's view of a shard: typed arrays over its memory, and the results of the last lookup.
 import { MAPPED_BYTES_MIN } from "../bytes/mapped_bytes.ts";
+import { CacheRules } from "../config/cache_rules.ts";
 import { type AccessClock, ADDED_PER_REPORT } from "./eviction/access_clock.ts";
 import type { Account } from "./memory/account.ts";
 import { windowWords } from "./eviction/admission_window.ts";
@@ -37,7 +38,7 @@ export interface ShardMemory {
 
 /**
  * Returns the byte offsets of a shard's regions. They are, in order: header and buckets, expiry
- * index, watch table, flush stripes, admission sketch and window.
+ * index, watch table, flush stripes, marks of volatile buckets, admission sketch and window.
  */
 function regionsOf(bucketCount: number) {
   const align = (bytes: number) => Math.ceil(bytes / REGION_ALIGN_BYTES) * REGION_ALIGN_BYTES;
@@ -45,9 +46,10 @@ function regionsOf(bucketCount: number) {
   const bounds = align((L.BUCKET_BASE + bucketCount * L.BUCKET_WORDS) * 4);
   const watches = bounds + align(L.ALIGN_BYTES + L.boundLevels(bucketCount)[3] * 8);
   const stripes = watches + align(L.WATCH_TABLE_BYTES);
-  const admission = stripes + align(bucketCount / BUCKETS_PER_STRIPE * 2);
+  const marks = stripes + align(bucketCount / BUCKETS_PER_STRIPE * 2);
+  const admission = marks + align(bucketCount / 8);
   const end = admission + align((sketchEnd(reachBytes) + windowWords(reachBytes)) * 4);
-  return { bounds, watches, stripes, admission, end };
+  return { bounds, watches, stripes, marks, admission, end };
 }
 
 /** Returns the address space of one shard whose index is sized for `reachBytes` of records. */
@@ -89,15 +91,6 @@ export interface ShardBank {
   readonly firstPage: number;
 }
 
-/** The keys that one version of the cache rules protects from eviction. */
-export interface Protection {
-  /**
-   * Identifies the rules. All threads compute the same ID for the same rules, and it is never 0.
-   */
-  readonly id: number;
-  covers(shard: Shard, ref: number): boolean;
-}
-
 export class Shard {
   /** The header. It is the same view as `buckets`, so that a lookup touches one object fewer. */
   readonly words: Int32Array<SharedArrayBuffer>;
@@ -124,6 +117,8 @@ export class Shard {
   readonly watches: Int32Array<SharedArrayBuffer>;
   /** The flushed databases of each stripe. See `flush_stripes.ts`. */
   readonly stripes: Uint16Array<SharedArrayBuffer>;
+  /** One bit per primary bucket. See `volatile_buckets.ts`. */
+  readonly volatileBuckets: Int32Array<SharedArrayBuffer>;
   /** The admission filter's estimates of how often keys are accessed. See `frequency_sketch.ts`. */
   readonly sketch: Int32Array<SharedArrayBuffer>;
   /** The most blocks of counters that `sketch` may grow to. */
@@ -151,11 +146,8 @@ export class Shard {
   lastBucket = 0;
   /** Set by `sweepExpired()`: how overdue the oldest deleted key was, in ms. */
   lateMs = 0;
-  /**
-   * Tests which keys the cache rules protect from eviction, according to this thread's version of
-   * the rules. Null if no rule protects keys.
-   */
-  protection: Protection | null = null;
+  /** This thread's version of the cache rules, which decide what may be evicted. */
+  rules: CacheRules = CacheRules.NONE;
   /** Whether this thread has write-locked the shard through the `Store`. */
   isWriteLocked = false;
   /** Set by `hintedRecord()`: the byte offset of the value. */
@@ -208,6 +200,7 @@ export class Shard {
       start + regions.stripes,
       bucketCount / BUCKETS_PER_STRIPE,
     );
+    this.volatileBuckets = new Int32Array(buffer, start + regions.marks, bucketCount / 32);
     this.bucketMask = bucketCount - 1;
     [this.boundsFirst, this.boundsSecond, this.boundsThird] = levels;
     this.sketch = new Int32Array(buffer, start + regions.admission, sketchEnd(reachBytes));

@@ -108,7 +108,8 @@ function copyRecord(shard: Shard, ref: number, key: KeyRange): number {
 
 /** Deletes the key found last, but frees only its record. */
 function removeWithoutValue(shard: Shard, ref: number): void {
-  entries.adjustKeyCounts(shard, ref, -1, record.expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
+  const expiring = record.expiresAtMsOf(shard, ref) !== 0 ? -1 : 0;
+  entries.adjustKeyCounts(shard, shard.buckets[shard.slot], ref, -1, expiring);
   removeEntry(shard, shard.slot);
   freeSlot(shard, ref);
 }

@@ -1,6 +1,5 @@
 // A worker thread's entry point: builds the store, engine and servers on the shared memory, and
 // serves until it is stopped. Uncaught errors go to the main thread, which ends the process.
-import { EVICTION_POLICIES } from "../config/eviction_policies.ts";
 import { Bus } from "../process/bus.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
 import { readUserFile, writeUserFile } from "../startup/user_file.ts";
@@ -172,7 +171,6 @@ async function start(message: StartMessage): Promise<void> {
     };
     scope.postMessage(await importDump(host, path));
   };
-  warnOfEviction(parts);
   const sweeper = createSweeper(parts, services);
   const servers = await createServers(message, parts, services, log, engine, sweeper);
   const { tcp, http, proxy } = servers;
@@ -210,27 +208,6 @@ async function start(message: StartMessage): Promise<void> {
   log.lease?.measure();
   if (log.ring !== null) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, Date.now());
   log.helpLoading();
-}
-
-/**
- * Logs the server's first eviction of a key without a TTL. Under a policy other than the default,
- * the operator expects that, so only a key that may be a job queue counts.
- */
-function warnOfEviction({ store, settings, logger }: Parts): void {
-  store.onPersistentKeyEvicted = (mayBeQueue) => {
-    if (!mayBeQueue && EVICTION_POLICIES[settings.evictionPolicy] !== "allkeys-lru") return;
-    store.onPersistentKeyEvicted = null;
-    if (settings.hasWarnedOfEviction !== 0) return;
-    settings.hasWarnedOfEviction = 1;
-    const key = mayBeQueue ? "a list, stream or sorted set" : "a key";
-    // Log later, when the shard is no longer locked.
-    queueMicrotask(() =>
-      logger.warning(
-        `evicted ${key} that has no TTL, because memory is full; if such keys must not be ` +
-          "lost, set --maxmemory-policy to noeviction or a volatile-* policy, or raise --maxmemory",
-      )
-    );
-  };
 }
 
 /** Asks the main thread to exit, and blocks, so that nothing is served from a corrupt store. */

@@ -16,6 +16,7 @@ import {
 import { until } from "../support/polling.ts";
 import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
 import { infoNumber, readInfo } from "../support/servers/server_numbers.ts";
+import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
 const TMPFS = needsTmpfs();
 const DISK_MIB = 48;
@@ -272,7 +273,7 @@ Deno.test(
       // The disk is full. The space freed below holds a segment header and little more.
     }
     file.truncateSync(bytes - 4 * piece.length);
-    const small = [...flags, "--maxmemory", "16mb", "--http-port", "off"];
+    const small = [...flags, ...EVICT_ANY_KEY, "--maxmemory", "16mb", "--http-port", "off"];
     const { code, stderr } = await runMayfly(["serve", "--port", String(freePort()), ...small]);
     assert.equal(code, 1, stderr);
     assert.match(stderr, new RegExp(`--data-dir ${dataDir} cannot be written: No space left`));

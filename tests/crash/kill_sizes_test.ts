@@ -9,6 +9,7 @@ import { anySize, checkSizedValue, sizedValue } from "../support/data/sized_valu
 import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 import { until } from "../support/polling.ts";
+import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
 const WRITERS = 4, ROUNDS = 2, ROUND_MS = 1_200, KEYS = 60;
 const MAXMEMORY_MIB = 48;
@@ -64,7 +65,7 @@ async function checkAll(client: RespClient): Promise<number> {
 
 Deno.test("values and fields of any size are intact after kills of a full server, with snapshots between", async () => {
   using data = new DataDirectory();
-  const flags = [...data.flags("interval"), "--maxmemory", `${MAXMEMORY_MIB}mb`];
+  const flags = [...data.flags("interval"), ...EVICT_ANY_KEY, "--maxmemory", `${MAXMEMORY_MIB}mb`];
   let server = await startServer({ workers: 2, flags });
   try {
     for (let round = 0; round < ROUNDS; round++) {

@@ -12,6 +12,7 @@ import { anonymousPeakMib } from "../support/servers/process_memory.ts";
 import { startServer } from "../support/servers/server.ts";
 import { ServerClock } from "../support/servers/server_clock.ts";
 import { readInfo } from "../support/servers/server_numbers.ts";
+import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
 const MAXMEMORY = 64 * 2 ** 20, FULL = 0.9;
 const EVICTIONS = "__keyevent@0__:evicted";
@@ -119,7 +120,12 @@ for (const [workers, hasDisk] of [[1, false], [4, false], [4, true]] as const) {
       using directory = new DataDirectory();
       using clock = new ServerClock();
       const traffic = new CacheTraffic(SEED + workers, clock), audit = new Audit(traffic, hasDisk);
-      const flags = [...directory.flags("interval"), "--maxmemory", `${MAXMEMORY}`];
+      const flags = [
+        ...directory.flags("interval"),
+        ...EVICT_ANY_KEY,
+        "--maxmemory",
+        `${MAXMEMORY}`,
+      ];
       if (hasDisk) flags.push(...DISK_FLAGS);
       let carriedBytes = 0;
       const peakMib = { loading: 0, serving: 0 };

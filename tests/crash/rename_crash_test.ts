@@ -16,12 +16,14 @@ import { SEED } from "../support/seed.ts";
 import { type Random, randomFrom, StoreAccess } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
 import { stateOf } from "../support/store/store_state.ts";
+import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
 const RUNS = Number(Deno.env.get("MAYFLY_RENAME_RUNS") ?? 3);
 const ROUNDS = 12;
 const KEYS = ["a", "b", "c", "doc:1", "doc:2", "aged:1", "scratch:1"];
 const SIZES = [5000, 100_000, 600_000, 600_000, 700_000];
 const FLAGS = [
+  ...EVICT_ANY_KEY,
   "--maxmemory",
   "32mb",
   "--cache-rule",

@@ -6,6 +6,7 @@ import { EngineClient, errorOf } from "../support/engine/engine_client.ts";
 import { EnginePath } from "../support/engine/engine_path.ts";
 import { largeKey, SMALL_BANK_BYTES, useSmallBanks, WRITES } from "../support/store/large_keys.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
+import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
 const OTHER_KEYS = 1000;
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };
@@ -23,6 +24,7 @@ const REMOVALS: Record<string, string[][]> = {
 async function startWithOtherKeys(maxmemory: string) {
   using _ = useSmallBanks();
   const { engine } = new EnginePath(null, [
+    ...EVICT_ANY_KEY,
     "--maxmemory",
     maxmemory,
     "--client-output-bytes-max",

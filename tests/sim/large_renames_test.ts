@@ -10,6 +10,7 @@ import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
 import { StoreAccess } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
 import { restart } from "../unit/persistence/restarts.ts";
+import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
 const MIB = 2 ** 20;
 
@@ -23,7 +24,7 @@ class Server extends ReplayedPath {
   readonly client = this.connect();
 
   constructor(...flags: string[]) {
-    super(["--maxmemory", "128mb", ...flags], 2 ** 25);
+    super([...EVICT_ANY_KEY, "--maxmemory", "128mb", ...flags], 2 ** 25);
   }
 
   connect(): EngineClient {

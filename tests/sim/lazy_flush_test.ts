@@ -12,6 +12,7 @@ import { type Random, randomFrom } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
 import { listen } from "../support/store/store_listeners.ts";
 import { EnginePath } from "../support/engine/engine_path.ts";
+import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
 const STEPS = 300;
 const NAMES = 6000;
@@ -145,7 +146,12 @@ const VARIANTS: string[][] = [
 
 for (const [index, flags] of VARIANTS.entries()) {
   Deno.test(`lazy flushes agree with a model and with the WAL: ${flags.join(" ")}`, async () => {
-    const world = new World(randomFrom(SEED + index), ["--maxmemory", "64mb", ...flags]);
+    const world = new World(randomFrom(SEED + index), [
+      ...EVICT_ANY_KEY,
+      "--maxmemory",
+      "64mb",
+      ...flags,
+    ]);
     const { logged, store } = world;
     for (let database = 0; database < DATABASE_COUNT; database++) {
       await world.select(database);

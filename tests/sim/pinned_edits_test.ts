@@ -11,6 +11,7 @@ import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
 import { SEED } from "../support/seed.ts";
 import { randomFrom, StoreAccess } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
+import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
 const MIB = 2 ** 20;
 
@@ -119,7 +120,7 @@ for (const policy of ["allkeys-lru", "noeviction"]) {
 }
 
 Deno.test("replaced pages beyond half of maxmemory count as client memory", () => {
-  const server = new ReplayedPath(["--maxmemory", "16mb"]);
+  const server = new ReplayedPath([...EVICT_ANY_KEY, "--maxmemory", "16mb"]);
   const { store } = server.path.engine;
   server.run(command("SETBIT", "k", MIB * 8, 1));
   for (let i = 0; i < 200; i++) {

@@ -5,7 +5,7 @@
 // known before the key changes again. The rest of a key that is evicted halfway is skipped.
 import { latin1 } from "../../bytes/latin1.ts";
 import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
-import { isVolatile, NO_EVICTION } from "../../config/eviction_policies.ts";
+import { evictionClassOf, mayEvict } from "../../config/eviction_classes.ts";
 import type { Settings } from "../../config/settings.ts";
 import type { ReplicaLoader } from "../../persistence/replica_loader.ts";
 import * as effects from "../../wal/effect_kinds.ts";
@@ -197,7 +197,9 @@ export class SlotImport {
   }
 
   #apply({ effects: { buffer, byteOffset: start, length } }: WrappedEffects): string | null {
-    const { loader } = this.#options;
+    const { loader, store, settings } = this.#options;
+    // With other rules than the workers, this thread would invalidate their counts of evictable keys.
+    store.useRules(settings.cacheRules);
     return loader.take(new Uint8Array(buffer), new DataView(buffer), start, start + length) ??
       loader.endFrame();
   }
@@ -210,7 +212,7 @@ export class SlotImport {
     const bytes = record.effects;
     const evicted = this.#evicted;
     const kept: Uint8Array[] = [];
-    const { evictionPolicy: policy } = this.#options.settings;
+    const { evictionPolicy, cacheRules } = this.#options.settings;
     let from = 0;
     visitEffects(bytes, (reader, start, end) => {
       const { kind, expiresAtMs } = reader, database = this.#databases[reader.database]!;
@@ -218,8 +220,8 @@ export class SlotImport {
       const name = evicted.size === 0 ? "" : nameOf(database, bytes, reader);
       if (!evicted.has(name)) return;
       if (kind === effects.PUT || kind === effects.PUT_SOFT) return void evicted.delete(name);
-      const isEvictable = policy !== NO_EVICTION && (!isVolatile(policy) || expiresAtMs !== 0);
-      if (kind === effects.EXPIRE && !isEvictable) {
+      const keyClass = evictionClassOf(cacheRules, bytes, reader.keyStart, reader.keyEnd);
+      if (kind === effects.EXPIRE && !mayEvict(evictionPolicy, keyClass, expiresAtMs !== 0)) {
         this.error = "a key was evicted here before the source changed its TTL";
       }
       kept.push(bytes.subarray(from, start));

@@ -1,6 +1,6 @@
 // OBJECT and MEMORY: a key's encoding, access statistics and size, and overall memory use.
 import { listedSlots } from "../context/listed_slots.ts";
-import { BY_FREQUENCY, NO_EVICTION } from "../../config/eviction_policies.ts";
+import { BY_FREQUENCY } from "../../config/eviction_policies.ts";
 import { NO_LFU, NO_LRU, SYNTAX } from "../../protocol/error_replies.ts";
 import { writeValue } from "../context/reply_value.ts";
 import { type CommandRow, defineCommands, keyAt, READ } from "../define_command.ts";
@@ -52,7 +52,7 @@ function usage(c: CommandContext): void {
 function doctor(c: CommandContext): void {
   const { usedBytes, limitBytes, freePageBytes, freeSlotBytes } = c.store.totals();
   const found: string[] = [];
-  if (usedBytes > limitBytes * 0.95 && c.services.settings.evictionPolicy === NO_EVICTION) {
+  if (usedBytes > limitBytes * 0.95 && !c.staging.evictor?.hasVictims) {
     found.push(
       `${percent(usedBytes, limitBytes)} of maxmemory is in use: writes will soon be rejected.`,
     );

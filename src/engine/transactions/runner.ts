@@ -114,10 +114,7 @@ export class TransactionRunner implements Transactions {
       this.#plan.hold(c, transaction);
       if (this.#waitsForDisk(c, transaction)) return;
       this.#runHeld(c, transaction);
-    } else {
-      c.reply.error(errors.execAborted(errors.OUT_OF_MEMORY));
-      this.metrics.counters[COUNTER.outOfMemory]++;
-    }
+    } else c.reply.error(errors.execAborted(this.reservation.reject()));
     this.#outer.restore(c);
     c.staging.discard();
     this.queue.end(session);

@@ -9,6 +9,7 @@ import { grown } from "../../bytes/grown_array.ts";
 import { ADDED_PER_REPORT } from "../eviction/access_clock.ts";
 import { enterWindow } from "../eviction/admission_window.ts";
 import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
+import { copyVolatileMark, unmarkVolatile } from "./volatile_buckets.ts";
 import { clearWords } from "../memory/word_ranges.ts";
 import * as L from "../layout.ts";
 import { assertWriteLocked } from "../lock_checks.ts";
@@ -156,6 +157,7 @@ export function clearIndex(shard: Shard): void {
   assertWriteLocked(shard);
   const words = shard.words, buckets = shard.buckets;
   clearBounds(shard);
+  clearWords(shard.volatileBuckets, 0, Math.ceil(words[L.BUCKETS] / 32));
   clearWords(buckets, L.BUCKET_BASE, L.BUCKET_BASE + words[L.BUCKETS] * L.BUCKET_WORDS);
   clearWords(buckets, L.BUCKET_BASE + words[L.OVERFLOW_LOW] * L.BUCKET_WORDS, buckets.length);
   words[L.BUCKETS] = L.INITIAL_BUCKETS;
@@ -276,6 +278,7 @@ function split(shard: Shard): void {
   if (added === words[L.HIGH_MASK]) words[L.HIGH_MASK] = added * 2 + 1;
   reinsertDrained(shard, count);
   splitBound(shard, from, added);
+  copyVolatileMark(shard, from, added);
   if (added % BUCKETS_PER_STEP === 0) chargeIndex(shard);
 }
 
@@ -286,7 +289,10 @@ function merge(shard: Shard): void {
   const count = drainChain(shard, removed);
   words[L.BUCKETS] = removed;
   reinsertDrained(shard, count);
-  mergeBound(shard, removed, removed & (words[L.HIGH_MASK] >>> 1));
+  const into = removed & (words[L.HIGH_MASK] >>> 1);
+  mergeBound(shard, removed, into);
+  copyVolatileMark(shard, removed, into);
+  unmarkVolatile(shard, removed);
   if (removed % BUCKETS_PER_STEP === 0) chargeIndex(shard);
 }
 

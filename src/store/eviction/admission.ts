@@ -4,7 +4,7 @@
 // a small window. A key that leaves the window stays only if its estimated frequency exceeds the
 // victim's, and is otherwise evicted instead. Keys that are used once thus pass through 1 % of the
 // memory and leave the rest alone. Differences from the paper:
-//   - The main region is managed by the configured policy, by sampling. Under `allkeys-lru` the
+//   - The main region is managed by the configured policy, by sampling. Under LRU the
 //     victim is the least recently used unprotected key among 16, which approximates segmented LRU.
 //   - The window is a FIFO queue. Accesses within it are counted, so a reused key is admitted.
 //   - A key's first use is counted when it leaves the window, so a SET costs nothing extra.
@@ -23,10 +23,9 @@ import {
   isSketchDue,
 } from "./frequency_sketch.ts";
 import * as L from "../layout.ts";
-import { expiresAtMsOf, isExpired } from "../record.ts";
+import { isExpired } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import type { EvictionState } from "./eviction_state.ts";
-import { isVolatile } from "../../config/eviction_policies.ts";
 import type { Choice } from "./victim_choice.ts";
 
 /**
@@ -68,9 +67,8 @@ export function contest(
   shard: Shard,
   state: EvictionState,
   victim: number,
-  { policy, nowMs, isExempt }: Choice,
+  { nowMs, isExempt }: Choice,
 ): number {
-  const onlyExpiring = isVolatile(policy);
   const { buckets } = shard, entries = shard.words[L.ENTRIES];
   if (isExpired(shard, buckets[victim + L.BUCKET_REFS], nowMs)) return victim;
   for (let tries = 0; tries < CANDIDATES_TRIED_MAX && isWindowFull(shard, entries); tries++) {
@@ -79,7 +77,6 @@ export function contest(
     const slot = slotOfHash(shard, hash);
     if (slot === 0 || isExempt?.(shard, buckets[slot + L.BUCKET_REFS])) continue;
     if (slot === victim) return victim;
-    if (onlyExpiring && expiresAtMsOf(shard, buckets[slot + L.BUCKET_REFS]) === 0) continue;
     if (estimateUses(shard, hash) > estimateUses(shard, buckets[victim])) {
       state.noteAdmitted();
       return victim;

@@ -4,7 +4,7 @@ import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { isAdmissionDue, isAdmitting, maintainSketch, setAdmitting } from "./admission.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
-import { needsRecount, recountProtected } from "./protected_keys.ts";
+import { needsRecount, recountEvictable } from "./evictable_keys.ts";
 import type { Choice } from "./victim_choice.ts";
 import { hasFewCandidates, isBelowShare } from "./victim_pool.ts";
 import { mutating } from "../mutation.ts";
@@ -82,7 +82,7 @@ export class BackgroundEviction {
     convertClocks(this.#store, this.#choice, shard);
     if (needsRecount(shard)) {
       this.#locks.withLock(shard, false, () => {
-        recountProtected(shard);
+        recountEvictable(shard);
         return true;
       });
     }

@@ -10,18 +10,15 @@ import {
   ALLKEYS_RANDOM,
   BY_VISITS,
   clockKindOf,
-  isVolatile,
   VOLATILE_RANDOM,
   VOLATILE_TTL,
 } from "../../config/eviction_policies.ts";
 import { bucketNumber, clockOf } from "../buckets/bucket_index.ts";
-import { nextBucketUntil } from "../buckets/expiry_index.ts";
 import * as L from "../layout.ts";
-import { expiresAtMsOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { accessStamp, nextRandom, staleness } from "./access.ts";
-import { candidateCount, visitBucket } from "./protected_keys.ts";
-import type { Choice } from "./victim_choice.ts";
+import { candidateCount, nextCandidateBucket, visitBucket } from "./evictable_keys.ts";
+import { type Choice, rankByExpiry } from "./victim_choice.ts";
 
 /** A shard is crowded from this many placed keys on. Fewer large values gather by chance too. */
 const PLACED_KEYS_MIN = 4;
@@ -108,7 +105,7 @@ export class CrowdedShards {
     const count = shard.words[L.BUCKETS];
     let bucket = nextRandom() % count;
     for (let read = 0; read < SAMPLE_BUCKETS_MAX && sample.size < SAMPLE_KEYS; read++) {
-      if (isVolatile(this.#choice.policy)) bucket = nextBucketUntil(shard, bucket, count, Infinity);
+      bucket = nextCandidateBucket(shard, this.#choice.policy, bucket);
       if (bucket < count) {
         visitBucket(shard, bucket, (ref, _hash, slot) => this.#add(sample, shard, ref, slot));
       }
@@ -118,10 +115,8 @@ export class CrowdedShards {
   }
 
   #add(sample: Sample, shard: Shard, ref: number, slot: number): void {
-    const { policy, isExempt } = this.#choice;
-    const expiresAtMs = isVolatile(policy) ? expiresAtMsOf(shard, ref) : Infinity;
-    if (expiresAtMs === 0 || isExempt?.(shard, ref)) return;
-    const rank = this.#rankOf(shard.clocks[clockOf(slot)], expiresAtMs);
+    if (this.#choice.isExempt?.(shard, ref)) return;
+    const rank = this.#rankOf(shard, ref, shard.clocks[clockOf(slot)]);
     sample.size++;
     if (rank === sample.rank) sample.ties++;
     else if (rank > sample.rank) {
@@ -130,9 +125,9 @@ export class CrowdedShards {
     }
   }
 
-  #rankOf(clock: number, expiresAtMs: number): number {
+  #rankOf(shard: Shard, ref: number, clock: number): number {
     const { policy } = this.#choice;
-    if (policy === VOLATILE_TTL) return -expiresAtMs;
+    if (policy === VOLATILE_TTL) return rankByExpiry(shard, ref);
     if (policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM) return 0;
     // Each shard has its own hand under SIEVE, so only the visited bits are comparable.
     return this.#kind === BY_VISITS ? 1 - (clock & 1) : staleness(clock, this.#stamp);

@@ -20,7 +20,7 @@ import {
   ONLY_CANDIDATES,
 } from "../tables/disk_state.ts";
 import { staleness } from "./access.ts";
-import type { ExemptionTest } from "./sieve_hand.ts";
+import { type ExemptionTest, isProtected } from "./evictable_keys.ts";
 import { moveToDisk } from "../entries.ts";
 import { positionOf, referenceOf } from "../string/disk_reference.ts";
 import { lockKeyRead } from "../placed_keys.ts";
@@ -174,7 +174,7 @@ export class CandidateSampler {
       const clock = shard.clocks[clockOf(slot)];
       const isOther = !isCandidate(disk, shard, ref);
       if (isOther && (others.length === OTHERS_SAMPLED_MAX || isOnDisk(shard, ref))) return;
-      if (shard.protection?.covers(shard, ref)) return;
+      if (isProtected(shard, ref)) return;
       if (isOther) return void others.push(staleness(clock, stamp));
       const lengthBytes = stringLength(shard, ref);
       candidates.push({ shard, hash, clock, lengthBytes, staleness: staleness(clock, stamp) });

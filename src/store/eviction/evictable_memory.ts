@@ -5,13 +5,16 @@
 // only if they do not suffice. That result is cached, so that further writes that cannot fit are
 // rejected in constant time. The scan takes no lock: a torn record can only make the estimate
 // wrong.
-import { isVolatile } from "../../config/eviction_policies.ts";
-import { nextBucketUntil } from "../buckets/expiry_index.ts";
 import * as L from "../layout.ts";
 import { entryBytes } from "../memory/value_memory.ts";
-import { expiresAtMsOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
-import { candidateCount, needsRecount, visitBucket } from "./protected_keys.ts";
+import {
+  candidateCount,
+  exemptionOf,
+  mayHaveExemptKeys,
+  nextCandidateBucket,
+  visitBucket,
+} from "./evictable_keys.ts";
 
 /**
  * A cached sum stays valid for this many times the duration of its scan, which limits the scans to
@@ -46,25 +49,30 @@ export class EvictableMemory {
     this.#shards = shards;
   }
 
+  /** Whether the policy may evict any key. */
+  hasCandidates(policy: number): boolean {
+    const shards = this.#shards;
+    for (let i = 0; i < shards.length; i++) if (candidateCount(shards[i], policy) > 0) return true;
+    return false;
+  }
+
   /**
    * Whether a write of `bytes` can be made to fit by eviction. Keys whose hashes are in `kept` must
    * not be evicted.
    */
   covers(bytes: number, policy: number, kept: readonly number[]): boolean {
-    const shards = this.#shards, { account, protection } = shards[0];
+    const shards = this.#shards, { account, rules } = shards[0];
     if (bytes > account.ceilingBytes) return false;
-    if (protection === null && !isVolatile(policy)) return true;
-    let candidates = 0, keys = 0;
-    for (const shard of shards) {
-      candidates += candidateCount(shard, policy);
-      keys += shard.words[L.ENTRIES];
-    }
-    if (candidates === keys && !shards.some(needsRecount)) return true;
+    if (exemptionOf(policy, rules) === null) return true;
     // A short value can reuse the slot of any evicted key of its size.
-    if (bytes <= L.PLAIN_VALUE_BYTES_MAX) return candidates > 0;
+    const isShort = bytes <= L.PLAIN_VALUE_BYTES_MAX;
+    if (isShort && this.hasCandidates(policy)) return true;
+    if (!shards.some((shard) => mayHaveExemptKeys(shard, policy))) return true;
+    if (isShort) return false;
+    const candidates = shards.reduce((sum, shard) => sum + candidateCount(shard, policy), 0);
     const missingBytes = bytes - Math.max(0, account.ceilingBytes - account.usedBytes);
     if (missingBytes <= 0 || candidates === 0) return missingBytes <= 0;
-    const basis = `${policy} ${protection?.id}`, cached = this.#shortfall;
+    const basis = `${policy} ${rules.evictionId}`, cached = this.#shortfall;
     if (
       cached?.basis === basis && performance.now() < cached.validUntilMs &&
       candidates <= cached.candidates * KEYS_GROWTH_MAX &&
@@ -89,21 +97,20 @@ export class EvictableMemory {
     policy: number,
     kept: ReadonlySet<number>,
   ): Pick<Shortfall, "evictableBytes" | "keptBytes"> | null {
-    const onlyExpiring = isVolatile(policy);
+    const isExempt = exemptionOf(policy, this.#shards[0].rules)!;
     let evictableBytes = 0, keptBytes = 0;
     for (const shard of this.#shards) {
       const count = shard.words[L.BUCKETS];
       let left = candidateCount(shard, policy);
       const add = (ref: number, hash: number) => {
-        if (onlyExpiring && expiresAtMsOf(shard, ref) === 0) return;
-        if (shard.protection?.covers(shard, ref)) return;
+        if (isExempt(shard, ref)) return;
         const bytes = Math.max(0, entryBytes(shard, ref)) || 0;
         evictableBytes += bytes;
         if (kept.has(hash)) keptBytes += bytes;
         left--;
       };
       for (let bucket = 0; bucket < count && left > 0; bucket++) {
-        if (onlyExpiring) bucket = nextBucketUntil(shard, bucket, count, Infinity);
+        bucket = nextCandidateBucket(shard, policy, bucket);
         if (bucket < count) visitBucket(shard, bucket, add);
         if (evictableBytes - keptBytes >= enoughBytes) return null;
       }

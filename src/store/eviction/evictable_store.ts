@@ -25,7 +25,6 @@ export interface VictimSink {
 
 /** The part of `Store` that the evictor uses. */
 export interface EvictableStore {
-  readonly onPersistentKeyEvicted?: ((mayBeQueue: boolean) => void) | null;
   readonly shards: readonly Shard[];
   readonly shardMask: number;
   readonly account: Account;

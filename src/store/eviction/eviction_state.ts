@@ -10,7 +10,7 @@
 //   12, 13   float64: keys admitted in place of a victim
 //   14, 15   the bucket and tick that the scan of `clock_walk.ts` has reached
 //   16       first shard only: SIEVE's hand across shards, as a tick plus 1; 0 is the oldest key
-//   17       under plain LRU, the access clock of the last victim
+//   17       the access clock of the last victim
 //   18, 19   float64: the count of evicted keys when loading ended
 //   20       the keys that were loaded, or 0 if they did not fill the store
 import { SIEVE_WORDS } from "./sieve_hand.ts";

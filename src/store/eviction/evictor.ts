@@ -18,6 +18,7 @@ import * as L from "../layout.ts";
 import { isOnDisk } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { isHolding } from "../shard_lock.ts";
+import { exemptionOf } from "./evictable_keys.ts";
 import { EvictableMemory } from "./evictable_memory.ts";
 import type { Choice } from "./victim_choice.ts";
 import { hasFewCandidates } from "./victim_pool.ts";
@@ -92,15 +93,24 @@ export class Evictor {
     return this.#choice.policy !== NO_EVICTION;
   }
 
+  /** Whether the policy may evict any of the keys that exist. */
+  get hasVictims(): boolean {
+    return this.isOn &&
+      (!this.#victims.hasUnevictableKeys || this.evictable.hasCandidates(this.#choice.policy));
+  }
+
   /** Sets the policy, the time and the admission setting for the calls that follow. */
   begin(policy: number, nowMs: number, isAdmitting: boolean): void {
-    this.#choice.policy = policy;
+    if (policy !== this.#choice.policy) {
+      this.#choice.policy = policy;
+      this.#victims.resetExemption();
+    }
     this.#choice.nowMs = nowMs;
     this.#choice.isAdmitting = isAdmitting;
     this.#awaitsExpiry = false;
   }
 
-  /** Sets the cache rules. Keys under a rule with `evict=no` are then exempt from eviction. */
+  /** Sets the cache rules, which exempt keys from eviction or declare them a cache. */
   useRules(rules: CacheRules): void {
     if (rules === this.#rules) return;
     this.#rules = rules;
@@ -298,7 +308,7 @@ export class Evictor {
    */
   #lastResortExemption(missingBytes: number): Choice["isExempt"] {
     const { shards, account } = this.#store;
-    const covers = shards[0].protection?.covers ?? null;
+    const covers = exemptionOf(this.#choice.policy, shards[0].rules);
     const { keyBytes } = this.#store.diskTotals();
     const usefulBytes = Math.min(missingBytes, account.limitBytes * DISK_KEYS_FRACTION_MAX);
     if (keyBytes === 0 || keyBytes >= usefulBytes) return covers;

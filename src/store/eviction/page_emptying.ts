@@ -18,6 +18,7 @@ import { hasLazyFreeWork } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { freePending } from "../pending_frees.ts";
+import { candidateCount, mayHaveExemptKeys } from "./evictable_keys.ts";
 import type { EvictableStore } from "./evictable_store.ts";
 import { PARTS_PER_LOCK, type ShardEvictor } from "./shard_evictor.ts";
 
@@ -59,7 +60,7 @@ export function evictForPage(store: EvictableStore, victims: ShardEvictor, shard
       if (compact(store, shard, L.PAGE_UNITS) === 0) break;
     }
     if (words[L.PAGES_USED] < pagesBefore) return removed + 1;
-    if (words[L.FREE_SLOT_UNITS] >= freeUnitsMax || victims.hasUnevictableKeys) break;
+    if (words[L.FREE_SLOT_UNITS] >= freeUnitsMax || !victims.isMostlyEvictable(shard)) break;
     const count = victims.evict(shard, VICTIMS_PER_COMPACTION, L.PAGE_UNITS);
     if (count === 0) break;
     removed += count;
@@ -68,37 +69,50 @@ export function evictForPage(store: EvictableStore, victims: ShardEvictor, shard
 }
 
 /**
- * Evicts all keys of the emptiest slab page, and returns their number. This is the last resort of
+ * Evicts all keys of the emptiest slab page that has no exempt key, and returns their number. This is the last resort of
  * a shard whose free slots are all of other size classes.
  */
 export function emptyPage(store: EvictableStore, victims: ShardEvictor, shard: Shard): number {
-  // If some keys are not evictable, the page may have such a key, and could not be emptied.
-  if (victims.hasUnevictableKeys || victims.isStarved) return 0;
+  if (victims.isStarved) return 0;
   // Parts of deleted values may be on any page, and no key refers to them.
   if (freePending(shard, PARTS_PER_LOCK)) return 1;
-  const { pages, i32 } = shard;
-  const page = choosePageToEmpty(shard);
+  const { isExempt, policy } = victims.choice;
+  // The disk cache's exemptions change from one moment to the next.
+  if (isExempt !== null && (store.disk.isOn || candidateCount(shard, policy) === 0)) return 0;
+  const isKept = (slot: number): boolean => isExempt!(shard, shard.buckets[slot + L.BUCKET_REFS]);
+  const hasExemptKeys = isExempt !== null && mayHaveExemptKeys(shard, policy);
+  const page = choosePageToEmpty(
+    shard,
+    (page) => hasExemptKeys && keySlotsOf(store, shard, page).some(isKept),
+  );
   if (page < 0) return 0;
-  const meta = page * L.PAGE_WORDS;
-  const size = CLASS_UNITS[pages[meta + L.PAGE_KIND] - 1];
-  const filled = pages[meta + L.PAGE_FILLED];
-  const start = startOfPage(shard, page);
   let removed = 0;
-  for (let at = 0; at + size <= filled; at += size) {
-    const ref = start + at;
-    // The last removal freed the page, and another shard may own it by now.
-    if (pages[meta + L.PAGE_OWNER] !== shard.number + 1) break;
-    if (i32[ref * 2] === 0) continue;
-    const slot = typeOf(shard, ref) === L.TYPE_PART
-      ? ownerSlot(shard, ref, ref)
-      : slotOfRef(shard, store.hashOfRecord(shard, ref) >>> shard.addressShift, ref);
-    // An unreferenced record belongs to a write in progress.
-    if (slot === 0) continue;
+  for (const slot of keySlotsOf(store, shard, page)) {
     if (victims.remove(shard, slot)) removed++;
     else if (victims.isStarved) break;
     if (hasLazyFreeWork(shard)) break;
   }
   return removed;
+}
+
+/** Yields the index slot of the key of each record or part in a slab page. Each may be removed. */
+function* keySlotsOf(store: EvictableStore, shard: Shard, page: number): Generator<number> {
+  const { pages, i32 } = shard;
+  const meta = page * L.PAGE_WORDS;
+  const size = CLASS_UNITS[pages[meta + L.PAGE_KIND] - 1];
+  const filled = pages[meta + L.PAGE_FILLED];
+  const start = startOfPage(shard, page);
+  for (let at = 0; at + size <= filled; at += size) {
+    const ref = start + at;
+    // The last removal freed the page, and another shard may own it by now.
+    if (pages[meta + L.PAGE_OWNER] !== shard.number + 1) return;
+    if (i32[ref * 2] === 0) continue;
+    const slot = typeOf(shard, ref) === L.TYPE_PART
+      ? ownerSlot(shard, ref, ref)
+      : slotOfRef(shard, store.hashOfRecord(shard, ref) >>> shard.addressShift, ref);
+    // An unreferenced record belongs to a write in progress.
+    if (slot !== 0) yield slot;
+  }
 }
 
 /**
@@ -107,17 +121,16 @@ export function emptyPage(store: EvictableStore, victims: ShardEvictor, shard: S
  * Evicting such a slot evicts its whole value, and a nearly empty page may hold part of the newest
  * large value.
  */
-function choosePageToEmpty(shard: Shard): number {
+function choosePageToEmpty(shard: Shard, mustStay: (page: number) => boolean): number {
   let best = -1;
   let least = Infinity;
   for (const choose of [emptiestPages, oldestPages]) {
     for (const page of choose(shard, PAGES_RANKED)) {
       const count = countLargeValueSlots(shard, page);
+      if (count >= least || mustStay(page)) continue;
       if (count === 0) return page;
-      if (count < least) {
-        best = page;
-        least = count;
-      }
+      best = page;
+      least = count;
     }
   }
   return best;

@@ -5,7 +5,7 @@ import { isHolding } from "../shard_lock.ts";
 import { lazyFreeStep } from "../memory/value_memory.ts";
 import { CrowdedShards } from "./crowded_shards.ts";
 import { hasFewLargeValues, ShardAges } from "./shard_ages.ts";
-import { candidateCount } from "./protected_keys.ts";
+import { candidateCount } from "./evictable_keys.ts";
 import type { Choice } from "./victim_choice.ts";
 import { hasFewCandidates, VictimPool } from "./victim_pool.ts";
 import { mutating } from "../mutation.ts";
@@ -59,7 +59,7 @@ export class PageReclaimer {
     this.#locks = locks;
     this.#pending = pending;
     this.#choice = victims.choice;
-    this.ages = new ShardAges(store.shards, store.eviction);
+    this.ages = new ShardAges(store.shards, store.eviction, victims.choice);
     this.#crowded = new CrowdedShards(store.shards, victims.choice);
   }
 
@@ -111,7 +111,8 @@ export class PageReclaimer {
    * values are large, which is judged from `shard` alone.
    */
   prefersOldestShard(shard: Shard): boolean {
-    return hasFewLargeValues(shard) && this.#victims.isPlainLru && this.#store.shards.length > 1 &&
+    return hasFewLargeValues(shard) && this.#victims.isPlainLru(shard) &&
+      this.#store.shards.length > 1 &&
       !isHolding();
   }
 

@@ -5,6 +5,7 @@
 // without locks, so the answer may be slightly out of date.
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
+import { candidateCount } from "./evictable_keys.ts";
 import { type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
 
 /**
@@ -26,7 +27,11 @@ export function hasFewLargeValues({ words }: Shard): boolean {
 }
 
 export class ShardAges {
-  constructor(readonly shards: readonly Shard[], readonly states: readonly EvictionState[]) {}
+  constructor(
+    readonly shards: readonly Shard[],
+    readonly states: readonly EvictionState[],
+    readonly choice: { readonly policy: number },
+  ) {}
 
   /** Returns the shard whose last victim has the oldest access time. */
   oldest(tick: number): Shard {
@@ -38,7 +43,8 @@ export class ShardAges {
     return this.#ageOf(shard, tick) < this.#ageOf(this.oldest(tick), tick) * (1 - AGE_TOLERANCE);
   }
 
-  #ageOf({ number, words }: Shard, tick: number): number {
-    return words[L.ENTRIES] === 0 ? -1 : (tick - this.states[number].words[VICTIM_TICK]) & 0xffff;
+  #ageOf(shard: Shard, tick: number): number {
+    if (candidateCount(shard, this.choice.policy) === 0) return -1;
+    return (tick - this.states[shard.number].words[VICTIM_TICK]) & 0xffff;
   }
 }

@@ -1,25 +1,25 @@
 // Eviction within one write-locked shard: chooses victims by the policy, logs and removes them.
-import {
-  ALLKEYS_LRU,
-  ALLKEYS_SIEVE,
-  clockKindOf,
-  isVolatile,
-  NO_EVICTION,
-} from "../../config/eviction_policies.ts";
+import { ALLKEYS_SIEVE, clockKindOf, isLru, NO_EVICTION } from "../../config/eviction_policies.ts";
 import { windowSizeMin } from "./admission_window.ts";
 import { accessStamp } from "./access.ts";
 import { clockOf, slotOfHash } from "../buckets/bucket_index.ts";
 import { notifyRecordChange } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import * as L from "../layout.ts";
-import { expiresAtMsOf, isExpired, isFlushed, isTransient, keyBytesOf, typeOf } from "../record.ts";
+import { isExpired, isFlushed, isTransient, keyBytesOf } from "../record.ts";
 import { hasLazyFreeWork } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import { isHolding } from "../shard_lock.ts";
 import { contest, isAdmitting, maintainSketch, setAdmitting } from "./admission.ts";
 import { lazyFreeStep } from "../memory/value_memory.ts";
 import { VICTIM_TICK } from "./eviction_state.ts";
-import { needsRecount, recountProtected } from "./protected_keys.ts";
+import {
+  candidateCount,
+  exemptionOf,
+  mayHaveExemptKeys,
+  needsRecount,
+  recountEvictable,
+} from "./evictable_keys.ts";
 import { type Choice, chooseStalest, chooseVictim, sampleKeysOf } from "./victim_choice.ts";
 import { type Candidate, KEYS_PER_SHARD_MAX } from "./victim_pool.ts";
 import type { DiskEvictionCause } from "../tables/disk_state.ts";
@@ -40,6 +40,9 @@ export const PARTS_PER_LOCK = 512;
  * too slowly for SIEVE to distinguish new keys from old ones.
  */
 const COARSE_CLOCK_KEYS_MAX = 8192;
+
+/** With a smaller share of evictable keys, too many keys of a sample would be of no use. */
+const MOSTLY_EVICTABLE_SHARE_MIN = 3 / 4;
 
 export const NONE_SPARED: readonly number[] = [];
 
@@ -70,16 +73,27 @@ export class ShardEvictor {
     this.resetExemption();
   }
 
-  /** Exempts the keys that the cache rules protect, and those that the disk cache should keep. */
+  /** Exempts the keys that the policy or the cache rules keep, and those that the disk cache should keep. */
   resetExemption(): void {
     const { shards, disk } = this.#store;
-    const covers = shards[0].protection?.covers ?? null;
+    const covers = exemptionOf(this.choice.policy, shards[0].rules);
     this.choice.isExempt = disk.isOn ? exemptionWithDisk(disk, covers) : covers;
   }
 
-  /** Whether the policy or a cache rule forbids evicting some keys. */
+  /** Whether the policy, a cache rule or the disk cache may forbid evicting some keys. */
   get hasUnevictableKeys(): boolean {
-    return this.choice.isExempt !== null || isVolatile(this.choice.policy);
+    const { shards, disk } = this.#store;
+    const { isExempt, policy } = this.choice;
+    return isExempt !== null &&
+      (disk.isOn || shards.some((shard) => mayHaveExemptKeys(shard, policy)));
+  }
+
+  /** Whether nearly any key of the shard may be evicted. The disk cache's exemptions have no count. */
+  isMostlyEvictable(shard: Shard): boolean {
+    const { isExempt, policy } = this.choice;
+    if (isExempt === null) return true;
+    return !this.#store.disk.isOn &&
+      candidateCount(shard, policy) >= shard.words[L.ENTRIES] * MOSTLY_EVICTABLE_SHARE_MIN;
   }
 
   /** Whether the disk thread frees memory, by moving values instead of evicting them. */
@@ -87,9 +101,10 @@ export class ShardEvictor {
     return this.#store.disk.readyUntilMs > this.choice.nowMs;
   }
 
-  get isPlainLru(): boolean {
-    const { policy, isAdmitting, isExempt } = this.choice;
-    return policy === ALLKEYS_LRU && !isAdmitting && isExempt === null;
+  /** Whether the shard's victims can be chosen by their access clocks alone. */
+  isPlainLru(shard: Shard): boolean {
+    const { policy, isAdmitting } = this.choice;
+    return isLru(policy) && !isAdmitting && this.isMostlyEvictable(shard);
   }
 
   /**
@@ -130,7 +145,7 @@ export class ShardEvictor {
     const kind = clockKindOf(this.choice.policy, this.choice.isAdmitting);
     this.choice.tick = this.#store.accessClock.tick;
     this.choice.stamp = accessStamp(kind, this.choice.tick, false);
-    if (this.isPlainLru) {
+    if (this.isPlainLru(shard)) {
       return expired + this.#evictStalest(shard, state.words, count, usedMin);
     }
     let removed = expired;
@@ -142,6 +157,7 @@ export class ShardEvictor {
       if (this.choice.isAdmitting) {
         slot = contest(shard, state, slot, this.choice);
       }
+      state.words[VICTIM_TICK] = shard.clocks[clockOf(slot)];
       if (this.remove(shard, slot)) removed++;
       else if (this.isStarved) break;
     }
@@ -165,7 +181,7 @@ export class ShardEvictor {
   applyPolicy(shard: Shard): void {
     this.#store.account.isAsLoaded = false;
     convertClocks(this.#store, this.choice, shard);
-    if (needsRecount(shard)) recountProtected(shard);
+    if (needsRecount(shard)) recountEvictable(shard);
     if (this.choice.isAdmitting !== isAdmitting(shard)) {
       setAdmitting(shard, this.choice.isAdmitting);
     }
@@ -180,13 +196,14 @@ export class ShardEvictor {
     const { words, buckets, i32 } = shard;
     const stamp = this.choice.stamp;
     const sampleKeys = sampleKeysOf(shard);
-    let slot = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys) : 0;
+    const isExempt = mayHaveExemptKeys(shard, this.choice.policy) ? this.choice.isExempt : null;
+    let slot = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys, isExempt) : 0;
     let removed = 0;
     for (let tries = 1; slot !== 0; tries++) {
       let next = 0;
       let nextRef = 0;
       if (tries < count && words[L.ENTRIES] > 1) {
-        next = chooseStalest(shard, state, stamp, sampleKeys);
+        next = chooseStalest(shard, state, stamp, sampleKeys, isExempt);
         nextRef = buckets[next + L.BUCKET_REFS];
         this.loaded = i32[nextRef * 2];
       }
@@ -196,7 +213,7 @@ export class ShardEvictor {
       if (usedUnits(words) <= usedMin || hasLazyFreeWork(shard)) break;
       // The next victim may have been the removed key, or may have moved into its slot.
       if (next !== 0 && buckets[next + L.BUCKET_REFS] !== nextRef) {
-        next = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys) : 0;
+        next = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys, isExempt) : 0;
       }
       slot = next;
     }
@@ -205,12 +222,8 @@ export class ShardEvictor {
 
   /** Evicts a candidate from the pool. Returns false if the key no longer exists or must stay. */
   removeCandidate({ shard, hash }: Candidate): boolean {
-    const onlyExpiring = isVolatile(this.choice.policy);
     let slot = slotOfHash(shard, hash);
     if (slot === 0) return false;
-    if (onlyExpiring && expiresAtMsOf(shard, shard.buckets[slot + L.BUCKET_REFS]) === 0) {
-      return false;
-    }
     if (this.choice.isAdmitting && isAdmitting(shard)) {
       slot = contest(shard, this.#store.eviction[shard.number], slot, this.choice);
     }
@@ -256,10 +269,6 @@ export class ShardEvictor {
       this.#store.eviction[shard.number].noteEvicted();
       if (disk.isOn) cause ??= evictionCause(disk, shard, ref);
       if (cause !== null) disk.countEviction(cause, shard.buckets[slot]);
-      const type = typeOf(shard, ref);
-      const mayBeQueue = type === L.TYPE_LIST || type === L.TYPE_STREAM ||
-        type === L.TYPE_SORTED_SET;
-      if (expiresAtMsOf(shard, ref) === 0) this.#store.onPersistentKeyEvicted?.(mayBeQueue);
     }
     if (shard.words[L.INTERESTS] !== 0) {
       notifyRecordChange(shard, hasExpired ? "expired" : "evicted", ref);

@@ -11,6 +11,7 @@
 import { nextBucketWord } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
+import type { ExemptionTest } from "./evictable_keys.ts";
 
 // Word offsets in a shard's state. A stamp here is half a tick, in 15 bits.
 /** Where the sweep resumes: a bucket, and the number of keys already seen in its chain. */
@@ -47,8 +48,6 @@ const AGE_MAX = STAMP_RANGE / 2;
 const FUTURE_AGE_MIN = STAMP_RANGE - STAMP_RANGE / 8;
 /** Buckets scanned per victim: several sweeps of a small shard, or part of one of a large shard. */
 const BUCKETS_MAX = 65_536;
-
-export type ExemptionTest = (shard: Shard, ref: number) => boolean;
 
 /**
  * Returns the victim's slot, or 0 if a bounded search finds none. `state` has SIEVE_WORDS words.

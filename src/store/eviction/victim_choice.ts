@@ -19,20 +19,16 @@ import {
 } from "../../config/eviction_policies.ts";
 import { nextRandom, staleness, unprotect, UNPROTECTED } from "./access.ts";
 import { nextBucketWord } from "../buckets/bucket_index.ts";
-import {
-  earliestExpiryMs,
-  lowerBound,
-  nextBucketUntil,
-  takeDueBucket,
-} from "../buckets/expiry_index.ts";
+import { earliestExpiryMs, lowerBound, takeDueBucket } from "../buckets/expiry_index.ts";
+import { nextVolatileBucket, unmarkVolatile } from "../buckets/volatile_buckets.ts";
 import * as L from "../layout.ts";
-import { expiresAtMsOf } from "../record.ts";
+import { expiresAtMsOf, isExpired } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { HAND } from "./eviction_state.ts";
 import { LARGE_VALUE_BYTES } from "./shard_ages.ts";
-import { candidateCount } from "./protected_keys.ts";
-import { chooseBySieve, type ExemptionTest } from "./sieve_hand.ts";
+import { candidateCount, type ExemptionTest, mayHaveExemptKeys } from "./evictable_keys.ts";
+import { chooseBySieve } from "./sieve_hand.ts";
 
 /** Keys sampled per victim. */
 const SAMPLE_KEYS = 16;
@@ -53,11 +49,6 @@ const CHAINS_MAX = 256;
  * exempts keys from eviction.
  */
 const CHAINS_WITH_DISK_MAX = 1024;
-/**
- * The most buckets skipped per victim because they have no expiring key. Skipping is cheap, because
- * the expiry bounds of eight buckets share a cache line.
- */
-const CHAINS_SKIPPED_MAX = 65_536;
 /** Attempts to find the key that expires next. Each corrects a bound that was too early. */
 const SOONEST_TRIES_MAX = 64;
 
@@ -75,7 +66,15 @@ export interface Choice {
   isExempt: ExemptionTest | null;
 }
 
-/** Returns the victim's slot, or 0 if a bounded search finds none. `spared` are hashes. */
+/** Returns a key's rank under `volatile-ttl`. The highest rank is evicted first. */
+export function rankByExpiry(shard: Shard, ref: number): number {
+  return -(expiresAtMsOf(shard, ref) || Number.MAX_VALUE);
+}
+
+/**
+ * Returns the victim's slot, or 0 if a bounded search finds none. `spared` are hashes. The shard's
+ * counts must be valid.
+ */
 export function chooseVictim(
   shard: Shard,
   state: Int32Array,
@@ -83,8 +82,7 @@ export function chooseVictim(
   spared: readonly number[] = [],
 ): number {
   const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = choice;
-  const onlyExpiring = isVolatile(policy);
-  if (onlyExpiring && earliestExpiryMs(shard) === 0) return 0;
+  const isByMarks = isVolatile(policy);
   if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
@@ -102,8 +100,8 @@ export function chooseVictim(
     // SIEVE's hand may have passed only exempt keys. In that case, fall back to sampling.
     if (slot !== 0 || isExempt === null) return slot;
   }
-  // The shard has an evictable key, so keep searching past any number of protected keys.
-  const chainsUntilFirst = shard.protection !== null
+  // The shard has an evictable key, so keep searching past any number of exempt keys.
+  const chainsUntilFirst = mayHaveExemptKeys(shard, policy) && isExempt !== null
     ? count
     : isExempt === null
     ? CHAINS_MAX
@@ -114,20 +112,16 @@ export function chooseVictim(
   for (let chains = 0, skipped = 0; seen < SAMPLE_KEYS; bucket++) {
     if (chains >= (seen === 0 ? chainsUntilFirst : CHAINS_MAX)) break;
     if (bucket >= count) bucket = 0;
-    if (onlyExpiring) {
-      // Skip buckets without expiring keys, so that their records are not read.
-      const end = Math.min(count, bucket + CHAINS_SKIPPED_MAX - skipped);
-      const next = nextBucketUntil(shard, bucket, end, Infinity);
+    if (isByMarks) {
+      // Skip buckets of lasting keys, so that their records are not read.
+      const next = nextVolatileBucket(shard, bucket);
       skipped += next - bucket;
       bucket = next;
-      if (skipped >= CHAINS_SKIPPED_MAX) break;
-      if (bucket >= count) {
-        bucket = -1;
-        skipped++;
-        continue;
-      }
+      if (skipped >= count) break;
+      if (bucket >= count) continue;
     }
     chains++;
+    const seenBefore = seen;
     let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
     for (; base !== 0; base = nextBucketWord(shard, base)) {
       for (let position = 0; position < L.BUCKET_SLOTS; position++) {
@@ -135,14 +129,9 @@ export function chooseVictim(
         if (ref === 0) break;
         if (isExempt !== null && isExempt(shard, ref)) continue;
         let score: number;
-        if (onlyExpiring) {
-          const expiresAtMs = expiresAtMsOf(shard, ref);
-          if (expiresAtMs === 0) continue;
-          if (expiresAtMs <= nowMs) score = Infinity;
-          else if (isRandom) score = nextRandom();
-          else if (policy === VOLATILE_TTL) score = -expiresAtMs;
-          else score = staleness(clocks[base * 2 + L.BUCKET_CLOCKS + position], stamp);
-        } else if (isRandom) score = nextRandom();
+        if (isByMarks && isExpired(shard, ref, nowMs)) score = Infinity;
+        else if (isRandom) score = nextRandom();
+        else if (policy === VOLATILE_TTL) score = rankByExpiry(shard, ref);
         else score = staleness(clocks[base * 2 + L.BUCKET_CLOCKS + position], stamp);
         seen++;
         if (isSegmented && score < UNPROTECTED) {
@@ -154,6 +143,7 @@ export function chooseVictim(
         }
       }
     }
+    if (isByMarks && seen === seenBefore) unmarkVolatile(shard, bucket);
   }
   if (!isRandom) state[HAND] = bucket;
   if (stalest !== 0 && seen - protectedCount < UNPROTECTED_MIN) unprotect(shard, stalest, stamp);
@@ -175,12 +165,16 @@ export function sampleKeysOf({ words }: Shard): number {
   );
 }
 
-/** Returns the slot of the least recently used key of the next sample, or 0 if it is empty. */
+/**
+ * Returns the slot of the least recently used key of the next sample, or 0 if it has none that may be
+ * evicted. Only a key that is older than all before it is tested, because that reads its record.
+ */
 export function chooseStalest(
   shard: Shard,
   state: Int32Array,
   tick: number,
   sampleKeys: number,
+  isExempt: ExemptionTest | null,
 ): number {
   const { words, buckets, clocks } = shard, count = words[L.BUCKETS];
   let bucket = state[HAND], best = 0, bestAge = -1;
@@ -190,9 +184,14 @@ export function chooseStalest(
     for (; base !== 0; base = nextBucketWord(shard, base)) {
       const first = base * 2 + L.BUCKET_CLOCKS;
       for (let position = 0; position < L.BUCKET_SLOTS; position++) {
-        if (buckets[base + position + L.BUCKET_REFS] === 0) break;
+        const ref = buckets[base + position + L.BUCKET_REFS];
+        if (ref === 0) break;
         const age = (tick - clocks[first + position]) & 0xffff;
-        if (age > bestAge) best = base + position, bestAge = age;
+        if (age > bestAge) {
+          if (isExempt !== null && isExempt(shard, ref)) continue;
+          best = base + position;
+          bestAge = age;
+        }
         seen++;
       }
     }

@@ -13,15 +13,15 @@ import {
   VOLATILE_RANDOM,
   VOLATILE_TTL,
 } from "../../config/eviction_policies.ts";
-import { clockOf, nextBucketWord } from "../buckets/bucket_index.ts";
-import { nextBucketUntil } from "../buckets/expiry_index.ts";
+import { clockOf } from "../buckets/bucket_index.ts";
+import { unmarkVolatile } from "../buckets/volatile_buckets.ts";
 import * as L from "../layout.ts";
-import { expiresAtMsOf } from "../record.ts";
+import { isExpired } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { accessStamp, nextRandom, staleness, unprotect } from "./access.ts";
 import { POOL_HAND } from "./eviction_state.ts";
-import { candidateCount, policyKeyCount } from "./protected_keys.ts";
-import type { Choice } from "./victim_choice.ts";
+import { candidateCount, nextCandidateBucket, visitBucket } from "./evictable_keys.ts";
+import { type Choice, rankByExpiry } from "./victim_choice.ts";
 
 /** The pool is used only while the shards average at most this many evictable keys. */
 export const KEYS_PER_SHARD_MAX = 64;
@@ -62,13 +62,16 @@ export interface Candidate {
 }
 
 /**
- * Whether the policy has so few keys to choose from that they must be ranked across shards. Keys
- * that a cache rule protects are counted too, because the pool has to read them. Takes no lock.
+ * Whether the policy has so few keys to choose from that they must be ranked across shards. Under
+ * an `allkeys` policy, protected keys are counted too, because the pool has to read them. Takes no
+ * lock.
  */
 export function hasFewCandidates(shards: readonly Shard[], policy: number): boolean {
   if (shards.length === 1) return false;
   let left = shards.length * KEYS_PER_SHARD_MAX;
-  for (let i = 0; i < shards.length && left >= 0; i++) left -= policyKeyCount(shards[i], policy);
+  for (let i = 0; i < shards.length && left >= 0; i++) {
+    left -= isVolatile(policy) ? candidateCount(shards[i], policy) : shards[i].words[L.ENTRIES];
+  }
   return left >= 0;
 }
 
@@ -104,25 +107,24 @@ export class VictimPool {
     return this.#candidates.length;
   }
 
-  /** Lists the evictable keys of a shard, whose lock is held. */
+  /** Lists the evictable keys of a shard, whose write lock is held and whose counts are valid. */
   add(shard: Shard): void {
-    const { buckets, clocks } = shard, count = shard.words[L.BUCKETS];
-    const onlyExpiring = isVolatile(this.#choice.policy);
-    for (let bucket = 0, read = 0; read < BUCKETS_MAX; bucket++, read++) {
-      if (onlyExpiring && bucket < count) bucket = nextBucketUntil(shard, bucket, count, Infinity);
-      if (bucket >= count) return;
-      let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
-      for (; base !== 0; base = nextBucketWord(shard, base)) {
-        for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
-          const ref = buckets[slot + L.BUCKET_REFS];
-          if (ref === 0) break;
-          const expiresAtMs = onlyExpiring ? expiresAtMsOf(shard, ref) : Infinity;
-          if (expiresAtMs === 0 || this.#choice.isExempt?.(shard, ref)) continue;
-          const clock = clocks[clockOf(slot)], age = this.#ageOf(clock);
-          const rank = this.#rankOf(clock, age, expiresAtMs);
-          this.#candidates.push({ shard, hash: buckets[slot], slot, clock, age, rank });
-        }
-      }
+    const { policy, isExempt } = this.#choice;
+    const sizeMax = this.size + candidateCount(shard, policy);
+    const list = (ref: number, hash: number, slot: number): void => {
+      if (isExempt?.(shard, ref)) return;
+      const clock = shard.clocks[clockOf(slot)];
+      const age = this.#ageOf(clock);
+      const rank = this.#rankOf(shard, ref, clock, age);
+      this.#candidates.push({ shard, hash, slot, clock, age, rank });
+    };
+    for (let bucket = 0, read = 0; read < BUCKETS_MAX && this.size < sizeMax; bucket++) {
+      bucket = nextCandidateBucket(shard, policy, bucket);
+      if (bucket >= shard.words[L.BUCKETS]) return;
+      const sizeBefore = this.size;
+      visitBucket(shard, bucket, list);
+      if (isVolatile(policy) && this.size === sizeBefore) unmarkVolatile(shard, bucket);
+      else read++;
     }
   }
 
@@ -148,10 +150,10 @@ export class VictimPool {
     return ((this.#choice.tick - tick + TICKS_AHEAD_MAX) & TICK_MASK) - TICKS_AHEAD_MAX;
   }
 
-  #rankOf(clock: number, age: number, expiresAtMs: number): number {
+  #rankOf(shard: Shard, ref: number, clock: number, age: number): number {
     const { policy, nowMs, stamp } = this.#choice;
-    if (expiresAtMs <= nowMs) return Infinity;
-    if (policy === VOLATILE_TTL) return -expiresAtMs;
+    if (isVolatile(policy) && isExpired(shard, ref, nowMs)) return Infinity;
+    if (policy === VOLATILE_TTL) return rankByExpiry(shard, ref);
     if (policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM) return nextRandom();
     switch (this.#kind) {
       case BY_FREQUENCY: {

@@ -74,6 +74,11 @@ def litellm():
     assert answer("What is the capital of France?", "Paris") == "Paris"
     assert answer("France's capital?", "not from the cache") == "Paris"
     assert answer("How is the weather?", "Sunny") == "Sunny"
+    # Only answers with a TTL can be evicted.
+    from redis import Redis
+
+    client = Redis.from_url(URL)
+    assert {client.ttl(key) > 0 for key in client.scan_iter("litellm*")} == {True}
 
 
 def feast():

@@ -20,11 +20,12 @@ import { extractCommit, needsCommit } from "../../support/servers/released_sourc
 import type { RunningServer } from "../../support/servers/server.ts";
 import { ServerInfo } from "../../support/servers/server_numbers.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const RELEASE_0_8_0 = "a66d654";
 const RELEASE_0_9_0 = "c6f425b";
 const LIMIT_BYTES = 16 * 2 ** 20;
-const FLAGS = ["--maxmemory", `${LIMIT_BYTES}`];
+const FLAGS = [...EVICT_ANY_KEY, "--maxmemory", `${LIMIT_BYTES}`];
 /** Four snapshots, each of three to four times the limit. */
 const OUTGROWING = /snapshots are outgrowing maxmemory.* needs (19|2[0-5])\d(\.\d+)? ?MiB/;
 

@@ -6,10 +6,11 @@ import { connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
 import { each, HOT, MIB, present, VALUE } from "./admission_setup.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 Deno.test("--admission tinylfu answers every SET, keeps hot keys, and logs rejected ones", async () => {
   using data = new DataDirectory();
-  const flags = [...data.flags("always"), "--maxmemory", String(16 * MIB)];
+  const flags = [...data.flags("always"), ...EVICT_ANY_KEY, "--maxmemory", String(16 * MIB)];
   const server = await startServer({ workers: 2, flags: [...flags, "--admission", "tinylfu"] });
   let left = 0;
   try {

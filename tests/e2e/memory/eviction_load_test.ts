@@ -12,6 +12,7 @@ import {
 import { startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
 import { fill, MIB, VALUE } from "./eviction_setup.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const LEAST = ["--maxmemory", String(16 * MIB)];
 
@@ -100,7 +101,10 @@ Deno.test("eviction frees memory for other value sizes, large values, MSET and A
 Deno.test("a kill brings no evicted key back, and a smaller maxmemory evicts while loading", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always"), keys = 45_000;
-  const server = await startServer({ workers: 2, flags: [...flags, "--maxmemory", "32mb"] });
+  const server = await startServer({
+    workers: 2,
+    flags: [...flags, ...EVICT_ANY_KEY, "--maxmemory", "32mb"],
+  });
   let before: number[];
   try {
     using client = await connect(server.port, { timeoutMs: 30_000 });
@@ -113,7 +117,10 @@ Deno.test("a kill brings no evicted key back, and a smaller maxmemory evicts whi
     await server.kill();
   }
   {
-    await using again = await startServer({ workers: 1, flags: [...flags, "--maxmemory", "64mb"] });
+    await using again = await startServer({
+      workers: 1,
+      flags: [...flags, ...EVICT_ANY_KEY, "--maxmemory", "64mb"],
+    });
     using client = await connect(again.port, { timeoutMs: 30_000 });
     const after = new Set(await presentKeys(client, keys)), known = new Set(before);
     const back = [...after].filter((key) => !known.has(key));
@@ -132,7 +139,10 @@ Deno.test("a kill brings no evicted key back, and a smaller maxmemory evicts whi
     assert.ok(left.filter((key) => key > keys * 0.6).length > left.length * 0.8);
     await fill(client, "new", 0, 2000);
   }
-  await using last = await startServer({ workers: 1, flags: [...flags, "--maxmemory", "64mb"] });
+  await using last = await startServer({
+    workers: 1,
+    flags: [...flags, ...EVICT_ANY_KEY, "--maxmemory", "64mb"],
+  });
   using client = await connect(last.port, { timeoutMs: 30_000 });
   assert.ok((await presentKeys(client, keys)).length < before.length * 0.6, "loaded whole again");
 });
@@ -154,7 +164,7 @@ Deno.test("a burst of large values from many clients is accepted, and leaves a f
   using data = new DataDirectory();
   await using server = await startServer({
     workers: 2,
-    flags: ["--maxmemory", "64mb", ...data.flags("interval")],
+    flags: [...EVICT_ANY_KEY, "--maxmemory", "64mb", ...data.flags("interval")],
   });
   using client = await connect(server.port, { timeoutMs: 60_000 });
   await fill(client, "k", 0, 60_000);

@@ -15,9 +15,10 @@ import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { resetPeak, statusMib } from "../../support/servers/process_memory.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const OPTIONS = { timeoutMs: 120_000 };
-const MEMORY = ["--maxmemory", "512mb", "--memory-limit", "4gb"];
+const MEMORY = [...EVICT_ANY_KEY, "--maxmemory", "512mb", "--memory-limit", "4gb"];
 /** This many embeddings nearly fill the 128 MiB that MEMORY allows. */
 const EMBEDDING_COUNT = 21_000;
 const VECTOR = "0123456789abcdef".repeat(384);

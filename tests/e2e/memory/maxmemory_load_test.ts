@@ -9,6 +9,7 @@ import { startServer } from "../../support/servers/server.ts";
 import { readInfo } from "../../support/servers/server_numbers.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const CLIENTS = 4, KEYS = 6000, PIPELINE = 16;
 /** Each is set as the one before is kept to. */
@@ -44,7 +45,14 @@ function assertWhole(key: string, value: string): void {
 
 Deno.test("lowering maxmemory under load, with compression and a WAL, keeps values intact and fits", async () => {
   using data = new DataDirectory();
-  const flags = [...data.flags("interval"), "--maxmemory", "32mb", "--compress-min-bytes", "512"];
+  const flags = [
+    ...data.flags("interval"),
+    ...EVICT_ANY_KEY,
+    "--maxmemory",
+    "32mb",
+    "--compress-min-bytes",
+    "512",
+  ];
   let writes = 0, found = 0, isOver = false;
   const client = async (number: number) => {
     using connection = await connect(server.port);

@@ -21,6 +21,7 @@ import { NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { resetPeak, statusMib } from "../../support/servers/process_memory.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const LINUX = needsLinux("/proc");
 const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400, QUERIES_MIB = 128;
@@ -62,7 +63,7 @@ async function runLoads(
 
 Deno.test("peak RSS stays within its bound, and falls back", LINUX, async (t) => {
   using data = new DataDirectory();
-  const flags = [...data.flags("interval"), "--maxmemory", `${MAXMEMORY_MIB}mb`];
+  const flags = [...data.flags("interval"), ...EVICT_ANY_KEY, "--maxmemory", `${MAXMEMORY_MIB}mb`];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port, { timeoutMs: 60_000 });
   // The code for snapshots, Lua, JSON and HTTP is loaded on first use, and stays.

@@ -18,6 +18,7 @@ import { extractCommit, needsCommit } from "../../support/servers/released_sourc
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const RELEASE_0_9_0 = "c6f425b";
 const LIMIT_BYTES = 16 * 2 ** 20;
@@ -70,7 +71,7 @@ for (const history of ["four jobs", "four jobs and deletions"] as const) {
   Deno.test(`a full snapshot of 0.9.0 fits: ${history}`, needsCommit(RELEASE_0_9_0), async () => {
     using data = new DataDirectory();
     using source = new DataDirectory();
-    const flags = [...data.flags("interval"), "--maxmemory", `${LIMIT_BYTES}`];
+    const flags = [...data.flags("interval"), ...EVICT_ANY_KEY, "--maxmemory", `${LIMIT_BYTES}`];
     const mainPath = extractCommit(RELEASE_0_9_0, source.path);
     await using old = await startServer({ workers: 1, flags, mainPath });
     using writer = await connect(old.port, { timeoutMs: 60_000 });

@@ -7,6 +7,7 @@ import { connect, ErrorReply, plain, type RespClient } from "../../support/clien
 import { startServer } from "../../support/servers/server.ts";
 import { anonymousPeakMib, statusMib } from "../../support/servers/process_memory.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const CONTAINER_MIB = 256;
 const KEYS = 400_000;
@@ -23,7 +24,10 @@ async function fitsSmallContainer(): Promise<void> {
   const dataDir = await Deno.makeTempDir();
   try {
     const log = ["--persistence", "on", "--data-dir", dataDir];
-    await using server = await startServer({ workers: 1, flags: ["--maxmemory", "128mb", ...log] });
+    await using server = await startServer({
+      workers: 1,
+      flags: [...EVICT_ANY_KEY, "--maxmemory", "128mb", ...log],
+    });
     const client = await connect(server.port, { timeoutMs: 60_000 });
     const value = "v".repeat(400);
     for (let from = 0; from < KEYS; from += BATCH) {
@@ -51,7 +55,12 @@ Deno.test(
   needsLinux("/proc"),
   async () => {
     using directory = new DataDirectory();
-    const flags = ["--memory-limit", `${CONTAINER_MIB}mb`, ...directory.flags("interval")];
+    const flags = [
+      ...EVICT_ANY_KEY,
+      "--memory-limit",
+      `${CONTAINER_MIB}mb`,
+      ...directory.flags("interval"),
+    ];
     await using server = await startServer({ workers: 1, flags });
     const vector = new Uint8Array(6144), block = new Uint8Array(4_000_000);
     const json = JSON.stringify(["SET", "json", "v".repeat(2_000_000)]);
@@ -114,7 +123,7 @@ Deno.test(
   needsLinux("/proc"),
   async () => {
     using directory = new DataDirectory();
-    const flags = ["--memory-limit", "512mb", ...directory.flags("interval")];
+    const flags = [...EVICT_ANY_KEY, "--memory-limit", "512mb", ...directory.flags("interval")];
     await using server = await startServer({ workers: 1, flags });
     using first = await connect(server.port, { timeoutMs: 60_000 });
     using second = await connect(server.port, { timeoutMs: 60_000 });

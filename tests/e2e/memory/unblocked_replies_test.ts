@@ -8,6 +8,7 @@ import { withClients } from "../../support/servers/envelope_loads.ts";
 import { statusMib } from "../../support/servers/process_memory.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const LINUX = needsLinux("/proc");
 const CLIENTS = 400, VALUE = "0123456789".repeat(100_000);
@@ -35,7 +36,14 @@ for (const workers of [1, 2]) {
   for (const { block, wake, expected } of CASES) {
     Deno.test(`clients in ${block[0]} share a reply with --workers ${workers}`, LINUX, async () => {
       using data = new DataDirectory();
-      const flags = [...data.flags("interval"), "--maxmemory", "64mb", "--write-timeout", "600"];
+      const flags = [
+        ...data.flags("interval"),
+        ...EVICT_ANY_KEY,
+        "--maxmemory",
+        "64mb",
+        "--write-timeout",
+        "600",
+      ];
       await using server = await startServer({ workers, flags });
       using writer = await connect(server.port, { timeoutMs: 120_000 });
       await writer.command("GETLEASE", "leased", "LEASE", "120000");

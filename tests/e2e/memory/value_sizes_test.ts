@@ -10,6 +10,7 @@ import { anySize, checkSizedValue, sizedValue } from "../../support/data/sized_v
 import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
 import { anonymousPeakMib, resetPeak, statusMib } from "../../support/servers/process_memory.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const MIB = 2 ** 20, MAXMEMORY_MIB = 128;
 /** With and without the log, what each phase stores; 0: values of any size. */
@@ -34,6 +35,7 @@ async function changeSizes(log: keyof typeof PHASES): Promise<void> {
   const part = () => random.below(2 ** 30) / 2 ** 30;
   using data = new DataDirectory();
   const flags = [
+    ...EVICT_ANY_KEY,
     "--maxmemory",
     `${MAXMEMORY_MIB}mb`,
     ...data.flags("interval"),

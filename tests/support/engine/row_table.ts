@@ -8,7 +8,7 @@ import { EnginePath } from "./engine_path.ts";
 
 /** A row of `feature_rows.ts` takes about 950 bytes with its names. */
 export const PACKED_BYTES_MAX = 260;
-export const SMALL = ["--maxmemory", "4mb"];
+export const SMALL = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
 export const NO_EVICTION = [...SMALL, "--maxmemory-policy", "noeviction"];
 
 export interface RowTable {

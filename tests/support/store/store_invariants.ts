@@ -6,6 +6,14 @@ import { Buffer } from "node:buffer";
 import { DATABASE_COUNT } from "../../../src/limits.ts";
 import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import { DISK_REFERENCE_BYTES } from "../../../src/store/string/disk_reference.ts";
+import {
+  evictionClassOf,
+  isLastingClass,
+  PROTECTED_KEY,
+} from "../../../src/config/eviction_classes.ts";
+import { nextVolatileBucket } from "../../../src/store/buckets/volatile_buckets.ts";
+import { needsRecount } from "../../../src/store/eviction/evictable_keys.ts";
+import { keyBytesOf, keyStartOf } from "../../../src/store/record.ts";
 import * as L from "../../../src/store/layout.ts";
 import type { Banks } from "../../../src/store/memory/bank.ts";
 import type { Shard, ShardBank, Store } from "../../../src/store/store.ts";
@@ -209,7 +217,8 @@ class ShardCheck {
   readonly #blocks = new Map<number, boolean>();
   #anchors = 0;
   #flushed = 0;
-  #flushedExpiring = 0;
+  #lasting = 0;
+  #protected = 0;
   #remoteSlots = 0;
   #onDisk = 0;
   #onDiskBytes = 0;
@@ -642,10 +651,9 @@ class ShardCheck {
     if ((noted & (1 << database)) === 0) this.#fail(`${where}: not noted for ${database}`);
     let expiresAtMs = expires ? this.shard.f64[ref + 1] : 0;
     const bound = this.shard.bounds[bucket];
-    if (isFlushed) {
-      this.#flushed++;
-      if (expiresAtMs !== 0) this.#flushedExpiring++;
-    } else {
+    if (!needsRecount(this.shard)) this.#checkEvictable(ref, bucket, expiresAtMs !== 0, where);
+    if (isFlushed) this.#flushed++;
+    else {
       entries[database]++;
       if (expiresAtMs !== 0) expiring[database]++;
     }
@@ -691,6 +699,15 @@ class ShardCheck {
     }
   }
 
+  #checkEvictable(ref: number, bucket: number, hasTtl: boolean, where: string): void {
+    const { shard } = this;
+    const start = keyStartOf(shard, ref);
+    const keyClass = evictionClassOf(shard.rules, shard.u8, start, start + keyBytesOf(shard, ref));
+    if (keyClass === PROTECTED_KEY) this.#protected++;
+    if (isLastingClass(keyClass, hasTtl)) this.#lasting++;
+    else this.#same(`${where}: next volatile bucket`, nextVolatileBucket(shard, bucket), bucket);
+  }
+
   #checkCounts(entries: number[], expiring: number[]): void {
     let total = 0;
     for (let database = 0; database < DATABASE_COUNT; database++) {
@@ -701,7 +718,10 @@ class ShardCheck {
     }
     this.#same("entries", this.#words[L.ENTRIES], total + this.#flushed);
     this.#same("flushed keys", this.#words[L.FLUSHED_KEYS], this.#flushed);
-    this.#same("flushed keys with a TTL", this.#words[L.FLUSHED_EXPIRING], this.#flushedExpiring);
+    if (!needsRecount(this.shard)) {
+      this.#same("lasting keys", this.#words[L.LASTING_KEYS], this.#lasting);
+      this.#same("protected keys", this.#words[L.PROTECTED_KEYS], this.#protected);
+    }
     if (this.#flushed === 0) this.#same("flushed databases", this.#words[L.FLUSHED_DATABASES], 0);
     this.census.entries += total;
   }

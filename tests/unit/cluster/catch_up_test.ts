@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { LocalCluster } from "../../support/engine/local_node.ts";
 import { until } from "../../support/polling.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const MAXMEMORY = 2 * 2 ** 20, VALUE = "v".repeat(6000);
 
@@ -12,7 +13,7 @@ Deno.test("a replica and a starting node expire keys without the help of their w
 }, async () => {
   await using cluster = new LocalCluster();
   const add = async () => {
-    const node = cluster.add(1, "--maxmemory", `${MAXMEMORY}`);
+    const node = cluster.add(1, ...EVICT_ANY_KEY, "--maxmemory", `${MAXMEMORY}`);
     await until("the node is ready", () => node.isReady);
     return node;
   };

@@ -129,7 +129,22 @@ Deno.test("rewriteParameters() changes a line in place, and adds none for a defa
     "slave-priority",
     "4",
   ]]);
-  assert.equal(server.rewrite(), "lua-time-limit 12 # short\nreplica-priority 4\n");
+  assert.equal(
+    server.rewrite(),
+    "lua-time-limit 12 # short\nmaxmemory-policy volatile-lru\nreplica-priority 4\n",
+  );
+});
+
+Deno.test("a rewritten file keeps its eviction policy, even if a line of Redis's is added", () => {
+  for (const text of ["", "persistence off\n", "daemonize no\n", "disk-cache 1gb\n"]) {
+    const server = start(text);
+    setParameters(server.parameters, [["hz", "20"]]);
+    const { evictionPolicy, policyReason } = start(server.rewrite()).config;
+    assert.deepEqual([evictionPolicy, policyReason], [
+      server.config.evictionPolicy,
+      "as configured",
+    ]);
+  }
 });
 
 Deno.test("rewriteUsers() saves the default user only if it has changed", () => {

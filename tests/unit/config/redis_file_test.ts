@@ -67,11 +67,6 @@ Deno.test("parseConfig() reads port 0 as off, and requires client certificates, 
   assert.equal(configOf(files).tlsAuthClients, "no");
 });
 
-Deno.test("parseConfig() warns that it evicts where Redis's default would not", () => {
-  assert.match(configOf("timeout 0").warnings.join(), /sets no maxmemory-policy/);
-  assert.deepEqual(configOf("maxmemory-policy allkeys-lru").warnings, []);
-});
-
 Deno.test("parseConfig() rejects Redis directives that cannot be ignored", () => {
   for (const name of ["include", "rename-command", "replicaof", "slaveof"]) {
     const parsed = parse(`port 1\n${name} a b`);

@@ -63,7 +63,7 @@ class Gate {
     const { store, services, metrics } = engine;
     const c = new CommandContext(store, services, null, engine);
     this.#context = c;
-    this.admission = new Admission(c, null, new MemoryReservation(c, null, metrics), null, metrics);
+    this.admission = new Admission(c, null, new MemoryReservation(c, null, metrics), null);
     this.ahead = new LookAhead(store);
     c.session = session;
     c.batch = new RequestBatch();

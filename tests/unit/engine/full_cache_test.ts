@@ -5,11 +5,13 @@ import { EffectLines } from "../../support/engine/effect_lines.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { encodeCommand } from "../../support/clients/resp_client.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const KEYS = 60, BATCHES = 1_200, COMMANDS = 5;
 
 Deno.test("GETSET and SET GET of large values rewind their replies when they have to evict", () => {
-  const path = new EnginePath(null, ["--maxmemory", "16mb"]), random = randomFrom(7);
+  const path = new EnginePath(null, [...EVICT_ANY_KEY, "--maxmemory", "16mb"]),
+    random = randomFrom(7);
   const model = new Map<string, string>();
   let met = 0;
   for (let batch = 0; batch < BATCHES; batch++) {
@@ -36,7 +38,7 @@ Deno.test("GETSET and SET GET of large values rewind their replies when they hav
 });
 
 Deno.test("MSET finds memory for values of many sizes in a cache that is full of one size", () => {
-  const path = new EnginePath(null, ["--maxmemory", "16mb"]);
+  const path = new EnginePath(null, [...EVICT_ANY_KEY, "--maxmemory", "16mb"]);
   for (let round = 0; round < 4; round++) {
     const value = "v".repeat(6000);
     for (let i = 0; i < 3000; i++) path.run(encodeCommand(["SET", `${round}:${i}`, value]), 5);
@@ -49,7 +51,8 @@ Deno.test("MSET finds memory for values of many sizes in a cache that is full of
 });
 
 Deno.test("EXEC over a full cache finds memory in all shards that it holds", () => {
-  const path = new EnginePath(null, ["--maxmemory", "16mb"]), encoder = new TextEncoder();
+  const path = new EnginePath(null, [...EVICT_ANY_KEY, "--maxmemory", "16mb"]),
+    encoder = new TextEncoder();
   // Values of other sizes need whole pages, and some shards have none left.
   for (let round = 0; round < 160; round++) {
     const value = "v".repeat([100, 3000, 12_000, 40_000][Math.floor(round / 4) % 4]);
@@ -62,7 +65,8 @@ Deno.test("EXEC over a full cache finds memory in all shards that it holds", () 
 });
 
 Deno.test("EXEC finds memory when a few large values in other shards use all of it", () => {
-  const path = new EnginePath(null, ["--maxmemory", "16mb"]), { account } = path.engine.store;
+  const path = new EnginePath(null, [...EVICT_ANY_KEY, "--maxmemory", "16mb"]),
+    { account } = path.engine.store;
   const part = "v".repeat(60_000),
     run = (...words: string[]) => {
       return path.longReplies(encodeCommand(words));
@@ -82,7 +86,8 @@ Deno.test("EXEC finds memory when a few large values in other shards use all of 
 
 Deno.test("fields and elements of megabytes stay in a cache that was full of short values", () => {
   for (const command of [["HSET", "f"], ["RPUSH"]]) {
-    const path = new EnginePath(null, ["--maxmemory", "32mb"]), large = "v".repeat(4_000_000);
+    const path = new EnginePath(null, [...EVICT_ANY_KEY, "--maxmemory", "32mb"]),
+      large = "v".repeat(4_000_000);
     for (let i = 0; i < 60_000; i++) {
       path.run(encodeCommand(["SET", `s:${i}`, "v".repeat(500)]), 5);
     }
@@ -105,7 +110,7 @@ class QuietLog extends EffectLines {
 }
 
 Deno.test("EXEC and scripts store fields and elements of megabytes in a cache that is full of short values", async () => {
-  const path = new EnginePath(new QuietLog(), ["--maxmemory", "16mb"]);
+  const path = new EnginePath(new QuietLog(), [...EVICT_ANY_KEY, "--maxmemory", "16mb"]);
   const large = "v".repeat(3_000_000), short = "v".repeat(500), long = "v".repeat(10_000);
   await path.lateReplies('EVAL "return 1" 0\r\n');
   const script = "return redis.call('hset', KEYS[1], 'f', ARGV[1])";
@@ -142,7 +147,7 @@ class FullLog extends EffectLines {
 }
 
 Deno.test("large values wait without blocking other clients while the WAL has no space for evictions", () => {
-  const log = new FullLog(), path = new EnginePath(log, ["--maxmemory", "16mb"]);
+  const log = new FullLog(), path = new EnginePath(log, [...EVICT_ANY_KEY, "--maxmemory", "16mb"]);
   const value = "v".repeat(30_000),
     run = (line: string) => {
       return path.longReplies(new TextEncoder().encode(`${line}\r\n`));

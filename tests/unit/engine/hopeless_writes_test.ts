@@ -2,20 +2,24 @@
 // Writes that cannot fit even after all evictable keys are gone. They evict nothing, and scan
 // nothing twice.
 import assert from "node:assert/strict";
-import { candidateCount, needsRecount } from "../../../src/store/eviction/protected_keys.ts";
+import { candidateCount, needsRecount } from "../../../src/store/eviction/evictable_keys.ts";
 import { ALLKEYS_LRU, VOLATILE_TTL } from "../../../src/config/eviction_policies.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { command } from "../../support/engine/replayed_path.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const MB = 1_000_000, RULE = ["--cache-rule", "job:* evict=no"];
 const text = (bytes: number) => "x".repeat(bytes);
 
 /** In each, `job:` keys must stay, and keys that are written with `ttl` may be evicted. */
 const SETUPS: Readonly<Record<string, { flags: string[]; jobTtl: string[] }>> = {
-  "allkeys-lru with evict=no": { flags: RULE, jobTtl: [] },
+  "allkeys-lru with evict=no": {
+    flags: RULE,
+    jobTtl: [],
+  },
   "allkeys-sieve with evict=no": {
     flags: [...RULE, "--maxmemory-policy", "allkeys-sieve"],
     jobTtl: [],
@@ -35,7 +39,14 @@ class Cache {
   readonly path: EnginePath;
 
   constructor(flags: readonly string[]) {
-    this.path = new EnginePath(null, ["--maxmemory", "16mb", "--workers", "2", ...flags]);
+    this.path = new EnginePath(null, [
+      ...EVICT_ANY_KEY,
+      "--maxmemory",
+      "16mb",
+      "--workers",
+      "2",
+      ...flags,
+    ]);
   }
 
   run(...requests: string[]): Promise<string> {

@@ -8,6 +8,7 @@ import { LoggedPath } from "../../support/engine/logged_path.ts";
 import { ReplayedPath } from "../../support/engine/replayed_path.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const LONG = 1_200_000, RING_BYTES = 2 ** 23;
 const long = "v".repeat(LONG),
@@ -90,7 +91,7 @@ class FullCache {
   #filled = 0;
 
   constructor(isLogged: boolean) {
-    const flags = ["--maxmemory", "8mb"];
+    const flags = [...EVICT_ANY_KEY, "--maxmemory", "8mb"];
     this.#log = isLogged ? new LoggedPath(flags, RING_BYTES, new ForgetfulDisk()) : null;
     this.#path = this.#log?.path ?? new EnginePath(null, flags);
     this.fill(16_000);

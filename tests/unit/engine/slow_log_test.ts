@@ -6,6 +6,7 @@ import { encodeCommand } from "../../support/clients/resp_client.ts";
 import { LoggedPath } from "../../support/engine/logged_path.ts";
 import { StoreAccess } from "../../support/store/store_access.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 const MIB = 2 ** 20, MAXMEMORY = 32 * MIB;
 const SMALL_KEYS = 50_000;
@@ -24,7 +25,11 @@ const WAYS: readonly ((i: number, value: string) => string[])[] = [
 
 /** A path whose cache is full of small entries, and all of these in the log. */
 function fullPath(): LoggedPath {
-  const logged = new LoggedPath(["--maxmemory", String(MAXMEMORY)], 2 ** 24, new ForgetfulDisk());
+  const logged = new LoggedPath(
+    [...EVICT_ANY_KEY, "--maxmemory", String(MAXMEMORY)],
+    2 ** 24,
+    new ForgetfulDisk(),
+  );
   for (let from = 0; from < SMALL_KEYS; from += 100) {
     const lines = Array.from(
       { length: 100 },
@@ -93,7 +98,11 @@ Deno.test("writes that wait for a slow WAL continue once it is written, and are 
 });
 
 Deno.test("a client that slowly reads every large value of a full cache does not empty it", () => {
-  const logged = new LoggedPath(["--maxmemory", String(MAXMEMORY)], 2 ** 24, new ForgetfulDisk());
+  const logged = new LoggedPath(
+    [...EVICT_ANY_KEY, "--maxmemory", String(MAXMEMORY)],
+    2 ** 24,
+    new ForgetfulDisk(),
+  );
   const { store } = logged.path.engine, access = new StoreAccess(logged.path.memory);
   const set = (key: string) => {
     assert.equal(tryRun(logged, "SET", key, LARGE), "+OK\r\n", key);

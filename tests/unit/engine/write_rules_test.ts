@@ -5,6 +5,7 @@ import { EngineClient } from "../../support/engine/engine_client.ts";
 import { ReplayedPath } from "../../support/engine/replayed_path.ts";
 import { plain } from "../../support/clients/reply_parser.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
 class Server {
   readonly logged: ReplayedPath;
@@ -161,7 +162,7 @@ for (const policy of POLICIES) {
 }
 
 Deno.test("a write is rejected when only keys with evict=no are left", async () => {
-  const server = new Server("db:* evict=no", "--maxmemory", "8mb");
+  const server = new Server("db:* evict=no", ...EVICT_ANY_KEY, "--maxmemory", "8mb");
   let stored = 0;
   while (await server.run("SET", `db:${stored}`, "v".repeat(6000)) === "+OK") stored++;
   assert.match(String(await server.run("SET", "db:more", "v".repeat(100_000))), /OOM/);

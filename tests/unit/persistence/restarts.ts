@@ -6,8 +6,9 @@ import { Store } from "../../../src/store/store.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import type { LoggedPath } from "../../support/engine/logged_path.ts";
 import { command } from "../../support/engine/replayed_path.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
-export const FLAGS = ["--maxmemory", "16mb"];
+export const FLAGS = [...EVICT_ANY_KEY, "--maxmemory", "16mb"];
 export const RING_BYTES = 2 ** 20;
 
 /** Returns a new server that has loaded the WAL. Calls `onWrite` whenever its store may have grown. */

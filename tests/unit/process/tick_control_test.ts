@@ -14,7 +14,7 @@ const AWAKE = [false, false];
 
 /** Two sleeping tickers on one store. The commands run on the first one's worker. */
 class Workers implements Disposable {
-  readonly path = new EnginePath(null, ["--maxmemory", "4mb"]);
+  readonly path = new EnginePath(null, ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"]);
   readonly client = new EngineClient(this.path.engine);
   readonly timers = new SimulatedTimers();
   readonly #buses = [createInboxMemory(), createInboxMemory()]

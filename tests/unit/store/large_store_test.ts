@@ -11,7 +11,7 @@ import { largeKey, SMALL_BANK_BYTES, useSmallBanks } from "../../support/store/l
 
 async function start(keyCount: number) {
   using _ = useSmallBanks();
-  const path = new EnginePath(null, ["--maxmemory", "15mb"]),
+  const path = new EnginePath(null, ["--maxmemory-policy", "allkeys-lru", "--maxmemory", "15mb"]),
     client = new EngineClient(path.engine);
   for (let first = 0; first < keyCount; first += 100) {
     const pairs = Array.from({ length: 100 }, (_, i) => [`key:${first + i}`, "x".repeat(400)]);

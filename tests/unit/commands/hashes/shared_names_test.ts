@@ -137,7 +137,7 @@ Deno.test("a full cache evicts only for what a change of schema adds", async () 
 });
 
 Deno.test("a pass over a full cache evicts nothing", async () => {
-  const { path, client, store } = startTable(["--maxmemory", "16mb"]);
+  const { path, client, store } = startTable([...SMALL, "--maxmemory", "16mb"]);
   const evictAhead = (): void => {
     for (const shard of store.shards) path.engine.makeRoomAhead(shard);
   };

@@ -227,15 +227,6 @@ Deno.test("the eviction of a large hash ends a batch of victims, although it is 
   assert.ok(cache.freeBytes >= PAGE_BYTES);
 });
 
-Deno.test("the operator is told when a key without a TTL is evicted", () => {
-  const cache = new FullStore("allkeys-lru", { shardCount: 1 });
-  const reports: boolean[] = [];
-  cache.store.onPersistentKeyEvicted = (mayBeQueue) => void reports.push(mayBeQueue);
-  cache.fill("lasting", 1, 10, 0);
-  cache.fill("key", 1, 10);
-  assert.deepEqual([cache.evict(2), reports], [2, [false]]);
-});
-
 Deno.test("background eviction takes the flushed keys of another shard first", () => {
   const cache = new FullStore("allkeys-lfu");
   const live = cache.fill("live", 2000, 500);

@@ -27,6 +27,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
     const victims = new ShardEvictor(store, log);
     victims.choice.policy = name === "loses its TTL" ? VOLATILE_TTL : ALLKEYS_LRU;
     victims.choice.nowMs = NOW_MS;
+    victims.resetExemption();
     const shard = store.lockKeyWrite(hash);
     victims.removeCandidate({ shard, hash, slot: 0, clock: 0, age: 0, rank: 0 });
     log.publish();
