@@ -61,6 +61,6 @@ function replyBytesMax({ reply, session, services, runners }: CommandContext): n
     settings.atomicReplyBytesMax,
     runners.replyMemory.spareBytesFor(REPLIES_PER_WORKER * config.workerCount),
     // A message disconnects a subscriber whose unread output is above its limit.
-    session.subscriptions === null ? Infinity : (settings.subscriberOutputBytesMax || Infinity) / 2,
+    session.subscriptions === null ? Infinity : settings.subscriberOutputBytesMax / 2,
   );
 }

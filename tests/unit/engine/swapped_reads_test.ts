@@ -110,6 +110,7 @@ for (const words of READS) {
       return job.command("SWAPDB", "0", "1");
     });
     assert.ok(swaps > 1 && (swaps < 10 || words[0] === "DUMP"), `${swaps} swaps`);
+    assert.ok(!engine.services.settings.isRunning(0), "other workers can swap again");
     assert.ok(tables.some((table) => textOf(words, table) === textOf(words, reply)));
   });
 }

@@ -292,6 +292,14 @@ Deno.test("parseRequests() turns a refused text line into a command without a na
   assert.deepEqual(text(`RPUSH k "a b" "c`), [""]);
 });
 
+Deno.test("a batch forgets its refused lines when it is reset", () => {
+  const connection = new ParsingConnection();
+  connection.feed(latin1("PING\nSET k a b NX\n"));
+  assert.deepEqual([...connection.batch.refusals.keys()], [1]);
+  connection.feed(latin1("PING\nFOO\n"));
+  assert.equal(connection.batch.refusals.size, 0);
+});
+
 Deno.test("parseRequests() parses any text line the same again, and changes no value without a reason", () => {
   const unit = fc.constantFrom(...`"'\\ \ta5`, " ", " NX", " xx", " EX 5", " TTL", " GET");
   const line = fc.tuple(
