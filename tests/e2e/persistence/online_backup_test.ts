@@ -1,5 +1,5 @@
 // suite: long
-// The manual's online backup: BGSAVE, copy, verify, and start a server from the copy.
+// The manual's online backup: BGSAVE, copy, verify, and restore.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
@@ -20,6 +20,22 @@ async function copyFiles(from: string, to: string): Promise<void> {
   for (const name of names) {
     if (/\.(?:mfs|log)$/.test(name)) await Deno.copyFile(`${from}/${name}`, `${to}/${name}`);
   }
+}
+
+function filesOf(path: string): Map<string, Uint8Array> {
+  const names = Array.from(Deno.readDirSync(path), ({ name }) => name);
+  return new Map(names.map((name) => [name, Deno.readFileSync(`${path}/${name}`)]));
+}
+
+/** Runs the manual's recipe for a restore in `folder`, and returns the data directory that it serves. */
+function restore(folder: string, backup: string): string {
+  const manual = Deno.readTextFileSync(new URL("../../../docs/durability.md", import.meta.url));
+  const recipe = /### Restoring\n[^]*?```\n([^]*?)mayfly serve --data-dir (\S+)/.exec(manual)!;
+  Deno.renameSync(backup, `${folder}/backup`);
+  const shell = new Deno.Command("sh", { args: ["-ec", recipe[1]], cwd: folder });
+  assert.ok(shell.outputSync().success);
+  Deno.renameSync(`${folder}/backup`, backup);
+  return `${folder}/${recipe[2]}`;
 }
 
 function hasSnapshot(path: string): boolean {
@@ -60,14 +76,17 @@ Deno.test("a copy of a running server's directory has all earlier writes, and a 
     await writing;
     assert.ok(hasSnapshot(copy));
   }
+  const saved = filesOf(copy);
   {
-    await using server = await startServer(persistent(copy));
+    await using server = await startServer(persistent(restore(folder, copy)));
     using client = await connect(server.port);
     const count = Number(plain(await client.command("DBSIZE")));
     assert.ok(count >= before, `${count} of ${before} entries`);
     for (let i = 0; i < count; i++) {
       assert.equal(plain(await client.command("GET", `k${i}`)), `value ${i}`);
     }
+    await client.pipeline([["FLUSHALL"], ["SAVE"]]);
   }
+  assert.deepEqual(filesOf(copy), saved, "the restored server leaves the backup as it was");
   await Deno.remove(folder, { recursive: true });
 });
