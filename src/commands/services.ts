@@ -70,10 +70,13 @@ export interface ShardGroups {
   waitForReplicas(session: Session, wanted: number, timeoutMs: number): Wait;
 }
 
-/** Runs commands without restrictions, and returns their replies in RESP2. */
-export type InternalClient = (
-  commands: readonly (readonly (string | Uint8Array)[])[],
-) => Promise<Uint8Array>;
+/** A temporary file. Its methods throw errors that name the cause and the remedy. */
+export interface ScratchFile {
+  write(bytes: Uint8Array, offset: number): void;
+  /** Fills `into`. */
+  read(into: Uint8Array, offset: number): void;
+  close(): void;
+}
 
 export interface Services extends ServerFacts {
   readonly config: Config;
@@ -117,8 +120,8 @@ export interface Services extends ServerFacts {
   readonly denials: DenialLog;
   /** The ACL file, or null without --aclfile. */
   readonly userFile: UserFile | null;
-  /** Creates an in-process client. Set once the worker has an engine. */
-  openClient?: () => InternalClient;
+  /** Resolves to a function that opens the temporary file of a backup. Set in a server. */
+  prepareScratchFile?: () => Promise<() => ScratchFile>;
   /** Set by the proxy, for MODELVERSION. Resolves to an error reply, or null. */
   declareVersion?: (url: string, version: string) => Promise<string | null>;
   /** Records a failed authentication. Resolves when the throttle allows the reply. */

@@ -1,6 +1,13 @@
 // The operations that generic key commands need from each value type.
 import type { RestoredValue } from "../rdb/payload.ts";
 import type { CommandContext } from "./context/context.ts";
+import type { LongDump } from "./context/long_dump.ts";
+
+/**
+ * A DUMP payload or its pieces, or null if all elements have expired. It is undefined if the handler
+ * will be retried or has replied with an error, and the caller must then not reply.
+ */
+export type Dump = Uint8Array | LongDump | null | undefined;
 
 /** The operations of one value type. They act on the value that the context looked up last. */
 export interface ValueKind {
@@ -12,11 +19,7 @@ export interface ValueKind {
   exists(c: CommandContext): boolean;
   /** Returns the name that OBJECT ENCODING reports. */
   encoding(c: CommandContext): string;
-  /**
-   * Returns the DUMP payload, or null if all elements have expired. Returns undefined if the
-   * handler will be retried or the reply is deferred, and the caller must then not reply.
-   */
-  dump(c: CommandContext): Uint8Array | null | undefined;
+  dump(c: CommandContext): Dump;
   /** Whether a decoded RESTORE payload is of this type. */
   restores(value: RestoredValue): boolean;
   /** Returns the number of unexpired elements, or 1 for a type without elements. */

@@ -167,6 +167,8 @@ export class KeyAccess extends KeyReader {
   /** Like `findOfType()`, but based on `findForWrite()`. */
   findOfTypeForWrite(index: number, type: number): number {
     const ref = this.findForWrite(index);
+    // Some changes raise no event, such as XACK and the removal of expired members.
+    if (this.store.isObserved(this.shard)) this.store.changeMarks.mark(this.key(index).hash);
     return ref === 0 || this.type === type ? ref : this.fail(WRONG_TYPE, -1);
   }
 

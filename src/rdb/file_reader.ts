@@ -5,6 +5,7 @@
 import { GATHERED_VALUE_BYTES_MIN } from "../limits.ts";
 import { Crc64 } from "./crc64.ts";
 import { ENCODED_LZF } from "./encoding.ts";
+import { FOOTER_BYTES, writeFooter } from "./footer.ts";
 import { foreignTypeName, VALKEY_TYPE_MAX, VERSION_VALKEY } from "./foreign_types.ts";
 import { unpack } from "./lzf.ts";
 import { KEY_METADATA } from "./module.ts";
@@ -277,6 +278,17 @@ export class RdbFileReader {
   /** The encoded value, without its type byte. */
   get value(): Uint8Array {
     return this.bytes.subarray(this.#valueStart, this.#at);
+  }
+
+  /** The size of the value as a DUMP payload. */
+  get payloadBytes(): number {
+    return 1 + this.#at - this.#valueStart + FOOTER_BYTES;
+  }
+
+  writePayload(into: Uint8Array, at: number): void {
+    into[at] = this.type;
+    into.set(this.value, at + 1);
+    writeFooter(into, at, at + this.payloadBytes - FOOTER_BYTES, this.version);
   }
 
   /**

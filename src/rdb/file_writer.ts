@@ -26,11 +26,17 @@ export class RdbFileWriter {
   /** `write` must consume its bytes before it returns, because the buffer is reused. */
   constructor(write: (bytes: Uint8Array) => void, header = "REDIS0010") {
     this.#write = write;
-    this.#append(encoder.encode(header));
+    this.append(encoder.encode(header));
   }
 
   /** Writes a key with its DUMP payload. An `expiresAtMs` of 0 means no expiry. */
   entry(database: number, key: Uint8Array, payload: Uint8Array, expiresAtMs: number): void {
+    this.beginEntry(database, key, payload[0], expiresAtMs);
+    this.append(payload, 1, payload.byteLength - FOOTER_BYTES);
+  }
+
+  /** Writes everything before a key's encoded value, which the caller then appends. */
+  beginEntry(database: number, key: Uint8Array, type: number, expiresAtMs: number): void {
     const bytes = this.#buffer, view = this.#view;
     if (this.#filled + HEADER_BYTES_MAX > BUFFER_BYTES) this.#flush();
     let at = this.#filled;
@@ -46,7 +52,7 @@ export class RdbFileWriter {
       view.setUint32(at + 4, Math.floor(expiresAtMs / 2 ** 32), true);
       at += 8;
     }
-    bytes[at++] = payload[0];
+    bytes[at++] = type;
     const keyBytes = key.length;
     if (keyBytes < 64) bytes[at++] = keyBytes;
     else if (keyBytes < 16_384) {
@@ -58,8 +64,7 @@ export class RdbFileWriter {
       at += 4;
     }
     this.#filled = at;
-    this.#append(key);
-    this.#append(payload, 1, payload.byteLength - FOOTER_BYTES);
+    this.append(key);
   }
 
   /**
@@ -99,19 +104,19 @@ export class RdbFileWriter {
     const head = new RdbWriter();
     head.byte(LIBRARY);
     head.length(code.length);
-    this.#append(head.finish(0));
-    this.#append(code);
+    this.append(head.finish(0));
+    this.append(code);
   }
 
   finish(): void {
-    this.#append(Uint8Array.of(EOF));
+    this.append(Uint8Array.of(EOF));
     this.#flush();
     const checksum = new Uint8Array(8);
     this.#checksum.write(checksum, 0);
     this.#write(checksum);
   }
 
-  #append(from: Uint8Array, start = 0, end = from.byteLength): void {
+  append(from: Uint8Array, start = 0, end = from.byteLength): void {
     const count = end - start;
     if (this.#filled + count > BUFFER_BYTES) this.#flush();
     if (count > BUFFER_BYTES) return this.#emit(from.subarray(start, end));

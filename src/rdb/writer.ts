@@ -27,10 +27,27 @@ const encoded = new DataView(new ArrayBuffer(8));
 export class RdbWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #filled = 0;
+  readonly #drain: ((bytes: Uint8Array) => void) | undefined;
 
-  /** `initial` is the expected size, if known, or a buffer to use until it is full. */
-  constructor(initial: number | Uint8Array<ArrayBuffer> = INITIAL_BYTES) {
+  /**
+   * `initial` is the expected size, if known, or a buffer to use until it is full. If `drain` is
+   * given, it consumes the written bytes whenever the next ones do not fit.
+   */
+  constructor(
+    initial: number | Uint8Array<ArrayBuffer> = INITIAL_BYTES,
+    drain?: (bytes: Uint8Array) => void,
+  ) {
+    this.#drain = drain;
     this.#bytes = typeof initial === "number" ? pooledBytes(initial) : initial;
+  }
+
+  get filledBytes(): number {
+    return this.#filled;
+  }
+
+  /** Replaces written bytes. */
+  overwrite(at: number, bytes: Uint8Array): void {
+    this.#bytes.set(bytes, at);
   }
 
   /** Empties the writer, and reuses its buffer. */
@@ -149,11 +166,16 @@ export class RdbWriter {
   }
 
   #reserve(count: number): void {
-    const needed = this.#filled + count;
-    if (needed > this.#bytes.byteLength) this.#grow(needed);
+    if (this.#filled + count > this.#bytes.byteLength) this.#makeSpace(count);
   }
 
-  #grow(needed: number): void {
+  #makeSpace(count: number): void {
+    if (this.#drain !== undefined) {
+      this.#drain(this.#bytes.subarray(0, this.#filled));
+      this.#filled = 0;
+    }
+    const needed = this.#filled + count;
+    if (needed <= this.#bytes.byteLength) return;
     this.#bytes = grown(this.#bytes.subarray(0, this.#filled), needed * 2, pooledBytes);
   }
 }

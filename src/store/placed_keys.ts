@@ -6,6 +6,7 @@ import { visitKeys } from "./buckets/key_visits.ts";
 import { scanDatabase } from "./scans.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
+import { STRIPE_COUNT, stripeOfHash } from "./tables/change_marks.ts";
 
 type Visitor = (shard: Shard, ref: number) => void;
 
@@ -56,13 +57,43 @@ export function scanInHashOrder(
   for (const hash of away) {
     const address = hash >>> addressShift;
     if (hasPassed(cursor, address) || next !== 0 && !hasPassed(next, address)) continue;
-    const host = lockKeyRead(shards, hash);
-    visitKeys(host, bucketNumber(host, address), (ref, found) => {
-      if (found === hash) visit(host, ref);
-    });
-    lock.unlockRead(host.words);
+    visitPlaced(shards, hash, visit);
   }
   return next;
+}
+
+/** Visits the keys of a stripe, including those that RENAME has placed in another shard. */
+export function visitStripe(
+  shards: readonly Shard[],
+  stripe: number,
+  visit: (shard: Shard, ref: number, hash: number) => void,
+): void {
+  const shard = shards[stripe & (shards.length - 1)];
+  const { words, placements, number, addressShift } = shard;
+  lock.lockRead(words);
+  const first = bucketNumber(shard, stripe >>> addressShift);
+  for (let bucket = first; bucket < words[L.BUCKETS]; bucket += STRIPE_COUNT >>> addressShift) {
+    visitKeys(shard, bucket, (ref, hash) => {
+      if (stripeOfHash(hash) === stripe) visit(shard, ref, hash);
+    });
+  }
+  const { away } = placements.of(number);
+  lock.unlockRead(words);
+  for (const hash of away) {
+    if (stripeOfHash(hash) === stripe) visitPlaced(shards, hash, visit);
+  }
+}
+
+function visitPlaced(
+  shards: readonly Shard[],
+  hash: number,
+  visit: (shard: Shard, ref: number, hash: number) => void,
+): void {
+  const host = lockKeyRead(shards, hash);
+  visitKeys(host, bucketNumber(host, hash >>> host.addressShift), (ref, found) => {
+    if (found === hash) visit(host, ref, hash);
+  });
+  lock.unlockRead(host.words);
 }
 
 /** Returns a visitor that skips the keys which belong to other shards' scans. Requires the lock. */

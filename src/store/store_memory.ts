@@ -24,6 +24,7 @@ import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
 import { createDiskMemory, type DiskOptions } from "./tables/disk_state.ts";
 import { createRuleStateMemory } from "./tables/rule_state.ts";
 import { createPlacementMemory, PlacementTable } from "./tables/placement_table.ts";
+import { createChangeMarkMemory } from "./tables/change_marks.ts";
 import { createRenameGateMemory } from "./tables/rename_gate.ts";
 
 /** The buffers that are posted to each thread that uses the store. */
@@ -45,6 +46,7 @@ export interface StoreMemory {
   readonly leases: SharedArrayBuffer;
   readonly placements: SharedArrayBuffer;
   readonly renameGate: SharedArrayBuffer;
+  readonly changeMarks: SharedArrayBuffer;
   readonly ruleState: SharedArrayBuffer;
   readonly disk: SharedArrayBuffer;
   /** The number of keys in each hash slot (see `slot_counts.ts`), or null outside a cluster. */
@@ -117,6 +119,7 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
     leases: createLeaseMemory(isKeysOnly ? shardCount * EMPTY_PARTITION_BYTES : LEASE_TABLE_BYTES),
     placements: createPlacementMemory(),
     renameGate: createRenameGateMemory(),
+    changeMarks: createChangeMarkMemory(!isKeysOnly),
     ruleState: createRuleStateMemory(),
     disk: createDiskMemory(shardCount, options.disk),
     slotCounts: options.countsSlots ? createSlotCountMemory() : null,

@@ -157,7 +157,10 @@ async function start(message: StartMessage): Promise<void> {
   const services = createServices(message, parts, log, nodes, await openDiskReader(message, parts));
   const silent = new SilentWriter(inProcessChunks);
   const engine = new Engine(store, services, clock, metrics, log.recorder, silent, nodes?.router);
-  const openClient = services.openClient = () => createLoaderClient(engine, reportError);
+  services.prepareScratchFile = async () => {
+    const { BackupFile } = await import("../startup/backup_file.ts");
+    return () => BackupFile.open(config, store);
+  };
   importFile = async (path) => {
     const { importDump } = await import(
       "../cli/transfer/dump_import.ts"
@@ -167,7 +170,7 @@ async function start(message: StartMessage): Promise<void> {
       settings,
       reportAlive,
       yieldToClients,
-      run: openClient(),
+      run: createLoaderClient(engine, reportError),
     };
     scope.postMessage(await importDump(host, path));
   };

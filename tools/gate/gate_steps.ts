@@ -77,6 +77,7 @@ const BENCHMARKS = [
   plainStep("bench:growth", ["run", "-A", CONFIG, "bench/growth/main.ts"], TOY_ENV),
   plainStep("bench:commands", ["run", "-A", CONFIG, "bench/commands/main.ts"], TOY_ENV),
   plainStep("bench:large", ["run", "-A", CONFIG, "bench/large/main.ts"], TOY_ENV),
+  plainStep("bench:backup", ["run", "-A", CONFIG, "bench/backup/main.ts"], TOY_ENV),
   plainStep("bench:writes", ["run", "-A", CONFIG, "bench/writes/main.ts"], TOY_ENV),
   plainStep("bench:restart", ["run", "-A", CONFIG, "bench/restart/main.ts"], TOY_ENV),
   plainStep("bench:threads", ["run", "-A", CONFIG, "bench/threads/main.ts"], TOY_ENV),

@@ -1,4 +1,5 @@
 // `mayfly export`: writes the keys of a running server to an RDB file that Redis can load.
+import { dirname } from "node:path";
 import { Command, Option } from "commander";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
@@ -10,13 +11,15 @@ import {
   payloadFor,
 } from "../../rdb/file_formats.ts";
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
+import type { Endpoint } from "../client/connection.ts";
 import { endpointOf } from "../client/client_options.ts";
 import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
-import { type LargeKey, SOURCE_PARTS } from "./import_source.ts";
+import { EXPORTED_PARTS, type LargeKey } from "./import_source.ts";
 import { LiveSource } from "./live_source.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
-import type { KeyConsumer, SourceReader } from "./server_source.ts";
+import { BackupDenied, ServerBackup } from "./server_backup.ts";
+import type { KeyConsumer, ServerSource, SourceReader } from "./server_source.ts";
 import { findSourceNodes, singleNode } from "./source_nodes.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { addTransferOptions, type TransferOptions } from "./transfer_options.ts";
@@ -32,7 +35,10 @@ interface ExportOptions extends TransferOptions {
  * replies.
  */
 const CONNECTIONS = 8;
+const KEYS_PER_REPORT = 500;
 const NO_PRODUCERS = "the stream was written, but its IDMP records need --format redis-8.8";
+const NO_POINT_IN_TIME = "keys that changed meanwhile may be missing or repeated: give the user " +
+  "+sync +replconf %R~*, or pass --skip point-in-time";
 const NO_INDEX = "is not exported: create it again after an import (see --skip indexes)";
 /** The servers that load a format, but abort on its form of a length. See `back_lengths.ts`. */
 const ABORTS: Readonly<Partial<Record<FileFormat, string>>> = {
@@ -48,7 +54,7 @@ const decoder = new TextDecoder();
  * search indexes cause only warnings, because a healthy cache has both.
  */
 export function exportCommand(output: ToolOutput): Command {
-  return addTransferOptions(new Command("export"), SOURCE_PARTS)
+  return addTransferOptions(new Command("export"), EXPORTED_PARTS)
     .description(SUBCOMMANDS.export)
     .argument("<file>", "the file to write, such as dump.rdb")
     .addOption(
@@ -65,7 +71,7 @@ export function exportCommand(output: ToolOutput): Command {
       const strays = strayKeys &&
         {
           filter: await strayKeyFilter(endpoint),
-          skip: [...skip, "stray-keys", "indexes"] as const,
+          skip: [...skip, "stray-keys", "indexes", "point-in-time"] as const,
         };
       const source = new LiveSource(servers, { database: db, match, skip, ...strays });
       source.onIndex = (name) =>
@@ -75,7 +81,6 @@ export function exportCommand(output: ToolOutput): Command {
       } finally {
         source.close();
       }
-      if (source.loss !== null) output.warn(source.loss.message);
       const { count } = source.skipped;
       if (count > 0) throw new Error(`${path} is incomplete: ${count} skipped`);
     });
@@ -105,7 +110,7 @@ export async function exportTo(
     const payload = payloadFor(format, dumped, listenerFor(key, database));
     if (payload === null) return skipped.add(unsupported, decoder.decode(key), database);
     writer.entry(database, key, payload, expiresAtMs);
-    count++;
+    if (++count % KEYS_PER_REPORT === 0) line.report(count);
   };
   const takeLarge = async (
     { key, collection, expiresAtMs }: LargeKey,
@@ -122,12 +127,15 @@ export async function exportTo(
     if (result === "written") line.report(++count);
   };
   const transfer = async (reader: SourceReader): Promise<void> => {
-    while (await reader.find() !== null) {
-      await reader.read(take);
-      line.report(count);
-    }
+    while (await reader.find() !== null) await reader.read(take);
   };
+  const libraries = new Map<Endpoint, readonly Uint8Array[]>();
   for (const server of source.sources) {
+    using backup = await receiveBackup(source, server, dirname(path));
+    if (backup !== null) {
+      libraries.set(server.node, await backup.read(take, takeLarge, server.valueBytesMax));
+      continue;
+    }
     const readers = Array.from({ length: CONNECTIONS }, () => server.reader());
     await Promise.all(readers.map(async (reader) => transfer(await reader)));
     await (await readers[0]).readLarge(takeLarge, take);
@@ -138,7 +146,11 @@ export async function exportTo(
     output.warn(`${key} has an element of a length at which ${ABORTS[format]}`);
   }
   await source.verify();
-  const { codes } = await source.definitions();
+  // Only a scan can miss keys because of an eviction.
+  if (source.loss !== null && libraries.size < source.sources.length) {
+    output.warn(source.loss.message);
+  }
+  const { codes } = await source.definitions(libraries);
   for (const code of codes) writer.library(code);
   writer.finish();
   file.keep();
@@ -147,4 +159,20 @@ export async function exportTo(
     lines.push(`  ${counted(codes.length, "function library", "function libraries")}`);
   }
   return `${[...lines, ...skipped.lines()].join("\n")}\n`;
+}
+
+/** Returns the server's keys at one point in time, or null if they have to be scanned instead. */
+async function receiveBackup(
+  { options, skipped }: LiveSource,
+  { node }: ServerSource,
+  folder: string,
+): Promise<ServerBackup | null> {
+  if (options.skip?.includes("point-in-time")) return null;
+  try {
+    return await ServerBackup.receive(node, options, folder);
+  } catch (error) {
+    if (!(error instanceof BackupDenied)) throw error;
+    skipped.add(`one point in time (${error.message}), so ${NO_POINT_IN_TIME}`, node.name);
+    return null;
+  }
 }

@@ -2,7 +2,6 @@
 import { UnreadableValue } from "../../rdb/collection.ts";
 import { fileCollection, type ReadRange } from "../../rdb/file_collection.ts";
 import { RdbFileReader } from "../../rdb/file_reader.ts";
-import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
 import { readModuleData } from "../../rdb/search_indexes.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { readRange } from "./file_range.ts";
@@ -201,12 +200,8 @@ export class FileSource implements ImportSource {
   #add(batch: CommandBatch): void {
     const reader = this.#reader, { replaces } = this.#options;
     if (reader.type !== STRING) {
-      const { type, value, version } = reader, valueBytes = value.length;
-      return addRestore(batch, reader, 1 + valueBytes + FOOTER_BYTES, (into, at) => {
-        into[at] = type;
-        into.set(value, at + 1);
-        writeFooter(into, at, at + 1 + valueBytes, version);
-      }, replaces);
+      const write = (into: Uint8Array, at: number) => reader.writePayload(into, at);
+      return addRestore(batch, reader, reader.payloadBytes, write, replaces);
     }
     reader.openText();
     addSet(batch, reader, reader.textIn, reader.textStart, reader.textEnd, replaces);

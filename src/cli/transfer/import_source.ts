@@ -4,9 +4,10 @@ import type { ModuleData } from "../../rdb/search_indexes.ts";
 import type { CommandBatch } from "./command_batch.ts";
 
 /** What the user can exclude with `--skip`. */
-export const SOURCE_PARTS = ["evicted", "functions", "indexes", "stray-keys"] as const;
+const SOURCE_PARTS = ["evicted", "functions", "indexes", "stray-keys"] as const;
 export const SKIPPED_PARTS = [...SOURCE_PARTS, "existing", "truncated"] as const;
-export type SkippedPart = typeof SKIPPED_PARTS[number];
+export const EXPORTED_PARTS = [...SOURCE_PARTS, "point-in-time"] as const;
+export type SkippedPart = typeof SKIPPED_PARTS[number] | typeof EXPORTED_PARTS[number];
 
 /** Reported with a source's search indexes, whose definitions do not include the dialect. */
 export const DIALECT_NOTE =

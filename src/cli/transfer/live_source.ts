@@ -92,11 +92,12 @@ export class LiveSource implements ImportSource {
     }
   }
 
-  async definitions(): Promise<Definitions> {
+  /** `known` has the libraries of the nodes that need not be asked for them. */
+  async definitions(known?: ReadonlyMap<Endpoint, readonly Uint8Array[]>): Promise<Definitions> {
     const { skip = [], match } = this.options, byName = new Map<string, Uint8Array>();
     if (!skip.includes("indexes") && match === null) await this.#reportIndexes();
     for (const node of skip.includes("functions") ? [] : this.servers.nodes) {
-      const codes = await librariesOf(node), decoder = new TextDecoder();
+      const codes = known?.get(node) ?? await librariesOf(node), decoder = new TextDecoder();
       if (typeof codes === "string") this.skipped.add(`${codes} (see --skip)`, "functions");
       for (const code of typeof codes === "string" ? [] : codes) {
         // The first line has the library's name.

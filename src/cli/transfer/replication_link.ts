@@ -82,12 +82,24 @@ export class ReplicationLink implements Disposable {
     }
     const created = this.created = new History(id, Number(offset), sourceMs);
     try {
-      await this.#receiveSnapshot(created.snapshot);
+      await this.#receiveSnapshot(await this.#readLine(), created.snapshot);
     } catch (error) {
       created[Symbol.dispose]();
       throw error;
     }
     return created;
+  }
+
+  /** Receives only a snapshot, with these options of REPLCONF. The mark at its end is kept. */
+  async receiveFile(options: readonly string[], into: Spool): Promise<void> {
+    const connection = this.#connection;
+    await connection.open();
+    await connection.ask(["REPLCONF", ...options]);
+    await connection.write(encodeRequest(["SYNC"]));
+    this.#socket = connection.detach();
+    const line = await this.#readLine();
+    if (line.startsWith("-")) throw new ErrorReply(connection.name, "SYNC", line.slice(1));
+    await this.#receiveSnapshot(line, into);
   }
 
   /** Appends to the history's stream until the connection ends. */
@@ -125,10 +137,9 @@ export class ReplicationLink implements Disposable {
     this.#socket = null;
   }
 
-  async #receiveSnapshot(into: Spool): Promise<void> {
-    const line = await this.#readLine(),
-      [, mark, length] = /^\$(?:EOF:(.{40})|(\d+))$/.exec(line) ??
-        this.#fail(`no snapshot was sent: ${line}`);
+  async #receiveSnapshot(line: string, into: Spool): Promise<void> {
+    const [, mark, length] = /^\$(?:EOF:(.{40})|(\d+))$/.exec(line) ??
+      this.#fail(`no snapshot was sent: ${line}`);
     const totalBytes = mark === undefined ? Number(length) : Infinity;
     for (let tail = ""; this.snapshotBytes < totalBytes && tail !== mark;) {
       const bytes = await this.#read(Math.min(READ_BYTES, totalBytes - this.snapshotBytes));

@@ -1,27 +1,22 @@
 // A queue of bytes in a temporary file. It takes a primary's data as fast as it arrives, so that a
 // slow target neither fills this process's memory nor the primary's output buffer.
-import { readRange } from "./file_range.ts";
+import { UnlinkedFile } from "../../startup/unlinked_file.ts";
 
 /** An empty queue frees its disk space if it has used this much. */
 const TRUNCATE_BYTES_MIN = 1 << 24;
 
-function unwritable(error: unknown): Error {
-  return new Error(`cannot write a temporary file (see TMPDIR): ${(error as Error).message}`);
-}
-
 export class Spool implements Disposable {
-  readonly #file: Deno.FsFile;
+  readonly #folder: string | undefined;
+  readonly #file: UnlinkedFile;
   #readAt = 0;
   #writeAt = 0;
 
-  constructor() {
+  constructor(folder?: string) {
+    this.#folder = folder;
     try {
-      const path = Deno.makeTempFileSync({ prefix: "mayfly-import-" });
-      this.#file = Deno.openSync(path, { read: true, write: true });
-      // Unlink the open file at once, so that nothing is left behind however the process ends.
-      Deno.removeSync(path);
+      this.#file = new UnlinkedFile(folder);
     } catch (error) {
-      throw unwritable(error);
+      throw this.#unwritable(error);
     }
   }
 
@@ -31,10 +26,9 @@ export class Spool implements Disposable {
 
   write(bytes: Uint8Array): void {
     try {
-      this.#file.seekSync(this.#writeAt, Deno.SeekMode.Start);
-      for (let at = 0; at < bytes.length;) at += this.#file.writeSync(bytes.subarray(at));
+      this.#file.write(bytes, this.#writeAt);
     } catch (error) {
-      throw unwritable(error);
+      throw this.#unwritable(error);
     }
     this.#writeAt += bytes.length;
   }
@@ -42,23 +36,37 @@ export class Spool implements Disposable {
   /** Returns the number of bytes read, or null if the queue is empty. */
   readonly read = (into: Uint8Array): number | null => {
     if (this.unreadBytes === 0) return null;
-    this.#file.seekSync(this.#readAt, Deno.SeekMode.Start);
-    const count = this.#file.readSync(into);
-    this.#readAt += count ?? 0;
+    const count = this.peekInto(into, 0);
+    this.#readAt += count;
     if (this.unreadBytes === 0 && this.#writeAt >= TRUNCATE_BYTES_MIN) {
-      this.#file.truncateSync(this.#readAt = this.#writeAt = 0);
+      this.#file.clear();
+      this.#readAt = this.#writeAt = 0;
     }
     return count;
   };
 
   /** Returns the unread bytes `[start, end)` without consuming them. */
   peek(start: number, end: number): Uint8Array {
-    return readRange(this.#file, this.#readAt + start, this.#readAt + end);
+    const bytes = new Uint8Array(end - start);
+    this.#file.read(bytes, this.#readAt + start);
+    return bytes;
+  }
+
+  /** Copies unread bytes from `start` on without consuming them. Returns their number. */
+  peekInto(into: Uint8Array, start: number): number {
+    const count = Math.min(into.length, this.unreadBytes - start);
+    this.#file.read(into.subarray(0, count), this.#readAt + start);
+    return count;
   }
 
   /** Closes the file, and discards the unread bytes. */
   [Symbol.dispose](): void {
     this.#readAt = this.#writeAt;
-    this.#file[Symbol.dispose]();
+    this.#file.close();
+  }
+
+  #unwritable(error: unknown): Error {
+    const where = this.#folder === undefined ? "(see TMPDIR)" : `in ${this.#folder}`;
+    return new Error(`cannot write a temporary file ${where}: ${(error as Error).message}`);
   }
 }

@@ -20,16 +20,20 @@ export function replyPayload(reply: ReplyWriter, payload: Uint8Array): void {
   reply.bulkSource({ lengthBytes: payload.byteLength, piece, release: () => {} });
 }
 
-/**
- * Replies with a DUMP payload of about `bytes` bytes, as a long read of `pieces` pieces. `write`
- * serializes a range of pieces. Each attempt gets a new writer.
- */
-export function dumpLong(
-  c: CommandContext,
-  bytes: number,
-  pieces: number,
-  write: (writer: RdbWriter, from: number, end: number) => boolean | void,
-): void {
+/** The payload of a large value, which is serialized in pieces. */
+export interface LongDump {
+  /** An estimate of its size. */
+  readonly bytes: number;
+  readonly count: number;
+  /**
+   * Serializes the pieces `[from, end)` of the value that the context looked up last. Returns false
+   * if elements have expired, so that the dump must restart.
+   */
+  write(writer: RdbWriter, from: number, end: number): boolean | void;
+}
+
+/** Replies with the payload, as a long read. Each attempt gets a new writer. */
+export function replyLongDump(c: CommandContext, { bytes, count: pieces, write }: LongDump): void {
   let writer: RdbWriter | null = null, footer: LongFooter | null = null;
   let buffer: typeof spare = null;
   const read = (from: number, end: number) => {
@@ -53,16 +57,13 @@ export function dumpLong(
 }
 
 /**
- * Replies with the DUMP payload of a collection of `count` elements, which must exceed
- * LONG_READ_ELEMENTS. `write` serializes the elements `[from, end)`.
+ * Returns the dump of a collection of `count` elements, which must exceed LONG_READ_ELEMENTS. `write`
+ * serializes the elements `[from, end)`.
  */
-export function dumpElements(
-  c: CommandContext,
-  bytes: number,
-  count: number,
-  write: (writer: RdbWriter, from: number, end: number) => void,
-): void {
-  dumpLong(c, bytes, piecesOf(count), (writer, from, end) => {
-    write(writer, elementOf(from, count), elementOf(end, count));
-  });
+export function dumpOfElements(bytes: number, count: number, write: LongDump["write"]): LongDump {
+  return {
+    bytes,
+    count: piecesOf(count),
+    write: (writer, from, end) => write(writer, elementOf(from, count), elementOf(end, count)),
+  };
 }

@@ -4,8 +4,7 @@ import { beginHash, type HashFields, isHashFields, writeFields } from "../../rdb
 import { hashPayload, type RestoredValue } from "../../rdb/payload.ts";
 import type { RdbWriter } from "../../rdb/writer.ts";
 import type { CommandContext } from "../context/context.ts";
-import { dumpLong } from "../context/long_dump.ts";
-import type { ValueKind } from "../value_kind.ts";
+import type { Dump, ValueKind } from "../value_kind.ts";
 
 /**
  * Estimated overhead of a DUMP payload: two lengths per field, usually short, plus the header and
@@ -53,7 +52,7 @@ function encoding({ hash, services: { settings } }: CommandContext): string {
   return isListpack ? "listpack" : "hashtable";
 }
 
-function dump(c: CommandContext): Uint8Array | null | undefined {
+function dump(c: CommandContext): Dump {
   const { hash } = c;
   hash.openPeeked();
   // Estimate the size only under the lock, because a lock-free read of it may be torn.
@@ -62,8 +61,11 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   // most of the time, and a long read computes that in steps.
   const pieces = hash.pieces || (bytes !== undefined && bytes > LONG_READ_BYTES ? 1 : 0);
   if (pieces > 0 && hash.persistentCount >= 0) {
-    dumpLong(c, bytes!, pieces, (writer, from, end) => writePieces(c, writer, from, end));
-    return undefined;
+    return {
+      bytes: bytes!,
+      count: pieces,
+      write: (to, from, end) => writePieces(c, to, from, end),
+    };
   }
   const payload = hashPayload(hash, bytes);
   return c.needsLock ? undefined : payload;

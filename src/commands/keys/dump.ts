@@ -13,7 +13,7 @@ import { UnknownType } from "../../rdb/module.ts";
 import { readPayloadAt, TOO_LONG, WRONG_FORMAT, WRONG_PAYLOAD } from "../../rdb/payload.ts";
 import { CHANGE, defineCommands, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { replyPayload } from "../context/long_dump.ts";
+import { replyLongDump, replyPayload } from "../context/long_dump.ts";
 import { accessStampFor } from "./key_access.ts";
 import { kindOf, VALUE_KINDS } from "../value_kinds.ts";
 import { PayloadOverLimit } from "../../rdb/reader.ts";
@@ -34,7 +34,8 @@ function dump(c: CommandContext): void {
   const payload = kindOf(c).dump(c);
   if (payload === undefined) return;
   if (payload === null) return c.reply.nil();
-  replyPayload(c.reply, payload);
+  if (payload instanceof Uint8Array) replyPayload(c.reply, payload);
+  else replyLongDump(c, payload);
 }
 
 /** RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency] */

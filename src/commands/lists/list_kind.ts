@@ -5,8 +5,8 @@ import { payloadWriter, RDB_VERSION, withFooter } from "../../rdb/payload.ts";
 import type { RdbWriter } from "../../rdb/writer.ts";
 import type { List } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { dumpElements } from "../context/long_dump.ts";
-import type { ValueKind } from "../value_kind.ts";
+import { dumpOfElements } from "../context/long_dump.ts";
+import type { Dump, ValueKind } from "../value_kind.ts";
 
 export const LIST_KIND: ValueKind = {
   name: "list",
@@ -25,18 +25,17 @@ export const LIST_KIND: ValueKind = {
   logBytes: (c) => c.list.logBytes(),
 };
 
-function dump(c: CommandContext): Uint8Array | null | undefined {
+function dump(c: CommandContext): Dump {
   const access = c.list;
   access.openFound();
   const { list } = access, { count } = list;
   // Elements of a large list may be stored in blocks, which can only be read under the lock.
   if (!c.mayIterate(c.isLocked || !list.isLarge ? count : Infinity)) return undefined;
   if (count > LONG_READ_ELEMENTS && c.isLocked) {
-    dumpElements(c, list.bytesBound(0), count, (writer, from, end) => {
-      if (from > 0) access.openFound();
+    return dumpOfElements(list.bytesBound(0), count, (writer, from, end) => {
+      access.openFound();
       writeElements(writer, list, from, end);
     });
-    return undefined;
   }
   const writer = payloadWriter();
   writeElements(writer, list, 0, count);

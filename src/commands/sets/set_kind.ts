@@ -3,8 +3,7 @@ import { setPayload } from "../../rdb/payload.ts";
 import { beginSet, SetMembers, writeMembers } from "../../rdb/set.ts";
 import type { RdbWriter } from "../../rdb/writer.ts";
 import type { CommandContext } from "../context/context.ts";
-import { dumpLong } from "../context/long_dump.ts";
-import type { ValueKind } from "../value_kind.ts";
+import type { Dump, ValueKind } from "../value_kind.ts";
 
 export const SET_KIND: ValueKind = {
   name: "set",
@@ -39,20 +38,15 @@ function encoding({ members, services: { settings } }: CommandContext): string {
   return "listpack";
 }
 
-function dump(c: CommandContext): Uint8Array | null | undefined {
+function dump(c: CommandContext): Dump {
   const { members } = c;
   members.openPeeked();
   if (members.set.isAllExpired) return null;
   if (!members.mayIterate()) return undefined;
   const { pieces } = members;
   if (pieces === 0) return setPayload(members.set, members.set.count);
-  dumpLong(
-    c,
-    members.set.bytesBound(0),
-    pieces,
-    (writer, from, end) => writePieces(c, writer, from, end),
-  );
-  return undefined;
+  const bytes = members.set.bytesBound(0);
+  return { bytes, count: pieces, write: (to, from, end) => writePieces(c, to, from, end) };
 }
 
 /** Writes the pieces `[from, end)` of a large set. Returns false if the read must restart. */

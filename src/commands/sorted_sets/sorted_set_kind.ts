@@ -5,8 +5,8 @@ import { beginSortedSet, RestoredScores, writeScored } from "../../rdb/sorted_se
 import type { RdbWriter } from "../../rdb/writer.ts";
 import { NameReader, type SortedSet } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { dumpElements } from "../context/long_dump.ts";
-import type { ValueKind } from "../value_kind.ts";
+import { dumpOfElements } from "../context/long_dump.ts";
+import type { Dump, ValueKind } from "../value_kind.ts";
 import { reuseScoredMembers, takeScoredMembers } from "../../keyspace/scored_members.ts";
 
 const names = new NameReader();
@@ -39,17 +39,16 @@ function encoding(c: CommandContext): string {
   return "listpack";
 }
 
-function dump(c: CommandContext): Uint8Array | null | undefined {
+function dump(c: CommandContext): Dump {
   const { sortedSet } = c;
   sortedSet.openFound();
   const { set } = sortedSet, { count } = set;
   if (!c.mayIterate(count)) return undefined;
   if (count > LONG_READ_ELEMENTS) {
-    dumpElements(c, set.bytesBound(0), count, (writer, from, end) => {
-      if (from > 0) sortedSet.openFound();
+    return dumpOfElements(set.bytesBound(0), count, (writer, from, end) => {
+      sortedSet.openFound();
       writeMembers(writer, set, from, end);
     });
-    return undefined;
   }
   const writer = payloadWriter();
   writeMembers(writer, set, 0, count);

@@ -1,8 +1,18 @@
 // The stream type's implementation of generic key commands such as DUMP, RESTORE and COPY.
+import { dataViewOf } from "../../bytes/pooled_arrays.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
 import { RDB_VERSION, withFooter } from "../../rdb/payload.ts";
-import { RELEASED, RestoredStream, writeStream } from "../../rdb/stream.ts";
+import {
+  packNodes,
+  RELEASED,
+  RestoredStream,
+  streamTypeOf,
+  writeNode,
+  writeStream,
+  writeStreamState,
+} from "../../rdb/stream.ts";
+import { LENGTH_64_BITS } from "../../rdb/encoding.ts";
 import { EntryCursor } from "../../rdb/entry_cursor.ts";
 import type { PackedEntries } from "../../rdb/stream_nodes.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
@@ -13,6 +23,7 @@ import {
   STREAM_NAME_BYTES_MAX,
 } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
+import type { LongDump } from "../context/long_dump.ts";
 import type { ValueKind } from "../value_kind.ts";
 import { StreamEntryReader } from "../../keyspace/stream_entry.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
@@ -20,6 +31,8 @@ import { dumpProducers, restoreProducers } from "./deduplication.ts";
 import { nameTooLong } from "../../protocol/error_replies.ts";
 
 const START = new StreamId();
+/** A multiple of the most entries in a node. */
+const ENTRIES_PER_PIECE = 100;
 
 export const STREAM_KIND: ValueKind = {
   name: "stream",
@@ -43,23 +56,69 @@ function dump(c: CommandContext): Uint8Array | undefined {
   return withFooter(writer, writeStream(writer, recordOf(c, access.stream)) || RDB_VERSION);
 }
 
-/** The entries of a stream in the store. Nothing else may move its cursor during an iteration. */
+/** A file whose written bytes can be replaced. */
+interface PatchedFile {
+  readonly length: number;
+  overwrite(at: number, bytes: Uint8Array): void;
+}
+
+/**
+ * Like `dump()`, for a writer that appends to `file`. The number of nodes precedes them but is known
+ * only at the end, so it is filled in afterwards.
+ */
+export function streamInPieces(c: CommandContext, file: PatchedFile): Omit<LongDump, "bytes"> {
+  const access = c.stream;
+  access.openFound();
+  const entryCount = access.stream.length;
+  const count = Math.max(1, Math.ceil(entryCount / ENTRIES_PER_PIECE));
+  const nextId = new StreamId();
+  const countBytes = new Uint8Array(8);
+  let countAt = 0;
+  let nodeCount = 0;
+  let firstId: StreamId | undefined;
+  const write = (writer: RdbWriter, from: number, end: number): void => {
+    access.openFound();
+    if (from === 0) {
+      writer.byte(streamTypeOf(recordOf(c, access.stream)));
+      writer.byte(LENGTH_64_BITS);
+      countAt = file.length;
+      writer.raw(countBytes);
+    }
+    const entries = new StoredEntries(access.stream, nextId, (end - from) * ENTRIES_PER_PIECE);
+    const { nodes } = packNodes(entries);
+    for (const { id, bytes } of nodes) writeNode(writer, id, bytes);
+    nodeCount += nodes.length;
+    firstId ??= nodes[0]?.id;
+    nextId.copy(entries.id).increment();
+    if (end < count) return;
+    writeStreamState(writer, recordOf(c, access.stream), entryCount, firstId);
+    dataViewOf(countBytes).setBigUint64(0, BigInt(nodeCount));
+    file.overwrite(countAt, countBytes);
+  };
+  return { count, write };
+}
+
+/**
+ * Up to `countMax` entries of a stream in the store, from `first` on. Nothing else may move the
+ * stream's cursor during an iteration.
+ */
 class StoredEntries extends EntryCursor {
   readonly #reader = new StreamEntryReader();
-  #hasStarted = false;
+  #count = 0;
 
-  constructor(readonly stream: Stream) {
+  constructor(readonly stream: Stream, readonly first = START, readonly countMax = Infinity) {
     super();
   }
 
   rewind(): void {
-    this.#hasStarted = false;
+    this.#count = 0;
   }
 
   next(): boolean {
     const { stream } = this, reader = this.#reader;
-    if (!(this.#hasStarted ? stream.next() : stream.seek(START))) return false;
-    this.#hasStarted = true;
+    if (this.#count === this.countMax) return false;
+    if (!(this.#count > 0 ? stream.next() : stream.seek(this.first))) return false;
+    this.#count++;
     this.id.copy(stream.id);
     stream.readEntry();
     const { bytes, strings } = reader.begin(stream.bytes, stream.start, stream.end);

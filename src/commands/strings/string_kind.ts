@@ -5,8 +5,7 @@ import { LONG_READ_BYTES } from "../../limits.ts";
 import { beginString, STRING_OVERHEAD_BYTES, stringPayload } from "../../rdb/payload.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX, TYPE_STRING } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { dumpLong } from "../context/long_dump.ts";
-import type { ValueKind } from "../value_kind.ts";
+import type { Dump, ValueKind } from "../value_kind.ts";
 
 /** The longest string that Redis reports as `embstr`. */
 const EMBEDDED_BYTES_MAX = 44;
@@ -37,7 +36,7 @@ function logBytes({ valueBytes }: CommandContext): number {
   return isShort || valueBytes > LONG_VALUE_BYTES_MAX ? 0 : valueBytes;
 }
 
-function dump(c: CommandContext): Uint8Array | undefined {
+function dump(c: CommandContext): Dump {
   if (c.isOnDisk) {
     // DUMP does not count as a read of the disk cache. Otherwise an export would move values into
     // memory, and so evict values that it has yet to read.
@@ -46,19 +45,22 @@ function dump(c: CommandContext): Uint8Array | undefined {
   }
   if (c.valueBytes > LONG_READ_BYTES) {
     // `openRead()` requires the lock here, because a lock-free read of the length may be torn.
-    if (c.openRead() >= 0) dumpPieces(c);
-    return undefined;
+    return c.openRead() < 0 ? undefined : dumpPieces(c);
   }
   const value = readWholeString(c);
   return value === undefined ? undefined : stringPayload(value);
 }
 
-function dumpPieces(c: CommandContext): void {
+function dumpPieces(c: CommandContext): Dump {
   const { lengthBytes } = c.value, pieces = Math.ceil(lengthBytes / PIECE_BYTES);
-  dumpLong(c, lengthBytes + STRING_OVERHEAD_BYTES, pieces, (writer, from, end) => {
-    if (from === 0) beginString(writer, lengthBytes);
-    writer.part(c.value, from * PIECE_BYTES, Math.min(lengthBytes, end * PIECE_BYTES));
-  });
+  return {
+    bytes: lengthBytes + STRING_OVERHEAD_BYTES,
+    count: pieces,
+    write(writer, from, end) {
+      if (from === 0) beginString(writer, lengthBytes);
+      writer.part(c.value, from * PIECE_BYTES, Math.min(lengthBytes, end * PIECE_BYTES));
+    },
+  };
 }
 
 /**

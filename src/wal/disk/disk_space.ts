@@ -2,6 +2,9 @@
 import { statfsSync } from "node:fs";
 import type { DiskSpace } from "./space_policy.ts";
 
+/** The type of a file system in memory, on Linux. */
+const TMPFS = 0x01021994;
+
 /** Returns the space of the file system that holds `path`, or Infinity if it is unknown. */
 export function diskSpaceOf(path: string): DiskSpace {
   try {
@@ -11,4 +14,13 @@ export function diskSpaceOf(path: string): DiskSpace {
     // Some shared folders do not support statfs, and the server may lack the permission.
   }
   return { freeBytes: Infinity, totalBytes: Infinity };
+}
+
+/** Returns whether files in `path` take memory, as far as that is known. */
+export function isInMemory(path: string): boolean {
+  try {
+    return statfsSync(path).type === TMPFS;
+  } catch {
+    return false;
+  }
 }

@@ -32,6 +32,7 @@ Deno.test("gateSteps() gives each task its suites", () => {
     "bench:growth",
     "bench:commands",
     "bench:large",
+    "bench:backup",
     "bench:writes",
     "bench:restart",
     "bench:threads",

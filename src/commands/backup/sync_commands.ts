@@ -1,39 +1,51 @@
-// SYNC and REPLCONF, as far as `redis-cli --rdb` and `--functions-rdb` need them.
+// SYNC and REPLCONF, as far as `redis-cli --rdb`, `--functions-rdb` and `mayfly export` need them.
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext } from "../context/context.ts";
+import { readDatabase } from "../databases.ts";
 import { defineCommands } from "../define_command.ts";
 import { EVERY_KEY, mayUsePrefixes, READS } from "../prefix_permissions.ts";
 import { lateImport } from "../../runtime/late_import.ts";
+import type { KeySelection } from "./point_in_time_copy.ts";
 
 const NO_REPLICAS = "ERR Redis replication is not supported; SYNC only serves redis-cli --rdb";
 const NEEDS_ALL_KEYS = "NOPERM SYNC needs read access to all keys";
 /** Options that do not change what is sent. */
 const IGNORED_OPTIONS = /^(?:capa|rdb-only|ip-address|version|rdb-no-compress|rdb-no-checksum)$/;
 
-/** What each client has declared with REPLCONF: that it is a replica, or wants only functions. */
-const declaredRoles = new WeakMap<Session, "replica" | "functions">();
-/**
- * The end of this worker's queue of transfers. They run one at a time, because each buffers a whole
- * value.
- */
+/** What a client has declared with REPLCONF. */
+interface Declarations extends Partial<KeySelection> {
+  readonly isReplica?: true;
+}
+
+const declarations = new WeakMap<Session, Declarations>();
+/** The end of this worker's queue of transfers. They run one at a time, because each has a file. */
 let lastTransfer: Promise<unknown> = Promise.resolve();
 
 /** REPLCONF option value [option value ...] */
 function replconf(c: CommandContext): void {
   if (c.argCount % 2 === 0) return c.reply.error(SYNTAX);
+  const declare = (more: Declarations) =>
+    declarations.set(c.session, { ...declarations.get(c.session), ...more });
   for (let i = 1; i < c.argCount; i += 2) {
     const option = c.argExcerpt(i).toLowerCase();
     if (option === "listening-port") {
       // Reject replicas, which would load the file and then wait for changes that never come.
-      declaredRoles.set(c.session, "replica");
+      declare({ isReplica: true });
       return c.reply.error(NO_REPLICAS);
     }
     if (option === "rdb-filter-only") {
       if (!c.argIs(i + 1, "FUNCTIONS")) {
         return c.reply.error(`ERR Unsupported rdb-filter-only option: ${c.argExcerpt(i + 1)}`);
       }
-      declaredRoles.set(c.session, "functions");
+      declare({ databases: [] });
+    } else if (option === "rdb-match") {
+      // As in KEYS, a lone star also matches the empty key.
+      declare({ pattern: c.argIs(i + 1, "*") ? null : c.argBytes(i + 1).slice() });
+    } else if (option === "rdb-database") {
+      const number = readDatabase(c, i + 1);
+      if (number < 0) return;
+      declare({ databases: [number] });
     } else if (!IGNORED_OPTIONS.test(option)) {
       return c.reply.error(`ERR Unrecognized REPLCONF option: ${c.argExcerpt(i)}`);
     }
@@ -45,17 +57,20 @@ const importTransfer = lateImport("SYNC", () => import("./rdb_transfer.ts"));
 
 /** SYNC. Sends an RDB file, and closes the connection. */
 function sync(c: CommandContext): void {
-  const { session, services, store } = c, role = declaredRoles.get(session);
+  const { session, services, store, runners } = c;
+  const { isReplica, ...selection } = declarations.get(session) ?? {};
   if (!mayUsePrefixes(c, EVERY_KEY, READS, NEEDS_ALL_KEYS)) return;
   const isPlainTcp = session.traffic !== undefined && !c.isText && !session.speaksJson;
-  if (role === "replica" || !isPlainTcp || services.openClient === undefined) {
+  if (isReplica || !isPlainTcp || services.prepareScratchFile === undefined) {
     return c.reply.error(NO_REPLICAS);
   }
   const transfer = lastTransfer.then(async () => {
     const { RdbTransfer } = await importTransfer();
-    await new RdbTransfer(store, services, session).send(role !== "functions");
+    await new RdbTransfer({ store, services, runners }, session).send(selection);
     return () => {};
-  }).finally(() => session.isClosing = true);
+  }).finally(() => {
+    session.isClosing = true;
+  });
   lastTransfer = transfer.catch(() => {});
   c.park(transfer);
 }
