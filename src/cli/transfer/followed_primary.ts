@@ -11,12 +11,27 @@ const REPLY_MS_MAX = 5000;
  */
 export interface Position {
   readonly id: string;
+  /** The stream that this one continues, as after a failover. */
+  readonly previousId: string | undefined;
+  /** The server's address, and the ID of its process. */
+  readonly name: string;
+  readonly runId: string | undefined;
   readonly offset: number;
   readonly sourceMs: number;
   /** When the position was requested, by `performance.now()`. */
   readonly askedAtMs: number;
   /** If the source is itself a replica, the state of the link to its primary. */
   readonly primaryLink: "up" | "down" | undefined;
+}
+
+/** Returns false if the source may have lost data between two positions, as by a restart. */
+export function keepsData(before: Position, after: Position): boolean {
+  if (after.id === before.id) return true;
+  const isSameProcess = after.runId === before.runId;
+  // A primary may start a new stream by itself, but a replica then has another server's data.
+  if (isSameProcess && after.primaryLink === undefined) return true;
+  // A server that restarts from an old dump also names its previous stream.
+  return after.previousId === before.id && (isSameProcess || after.name !== before.name);
 }
 
 /**
@@ -104,6 +119,9 @@ export class FollowedPrimary implements Disposable {
         field("master_last_io_seconds_ago");
       return {
         id: field("master_replid") ?? "",
+        previousId: field("master_replid2"),
+        name: connection.name,
+        runId: field("run_id"),
         offset: Number(field("master_repl_offset") ?? 0),
         sourceMs: nowMs - (silentS === undefined ? 1 : (Math.abs(Number(silentS)) + 1) * 1000),
         askedAtMs,

@@ -6,7 +6,8 @@
 //
 // A new snapshot is also needed if the primary's `repl-backlog-size` no longer covers the gap. That
 // primary's keys are then deleted from the target and copied again. Expiry follows the primary, so
-// a lagging target loses no key whose TTL was extended.
+// a lagging target loses no key whose TTL was extended. After a restart of the primary, the target may
+// have the only copy, so the follower applies what it has received and fails instead.
 //
 // The primary must allow PSYNC, REPLCONF and INFO, and in a cluster also CLUSTER SLOTS, MYID and
 // NODES. The follower never reports the primary's full offset (see `replication_link.ts`). So
@@ -15,7 +16,7 @@
 import { formatMemorySize } from "../../config/memory_size.ts";
 import { ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
 import { FileSource } from "./file_source.ts";
-import type { FollowedPrimary, Position } from "./followed_primary.ts";
+import { type FollowedPrimary, keepsData, type Position } from "./followed_primary.ts";
 import { DIALECT_NOTE } from "./import_source.ts";
 import { CONNECTIONS, ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
 import { LogReader, textOf } from "./log_reader.ts";
@@ -33,6 +34,9 @@ const NEEDS_PSYNC =
 /** A replayed script would count relative TTLs from the wrong time. */
 const NEEDS_EFFECTS =
   "replicates whole scripts: set lua-replicate-commands to yes, and start again";
+const SOURCE_LOST =
+  "has restarted or was reloaded, and may have lost data. The target keeps its keys: switch to it, " +
+  "or, if the source is complete, run FLUSHALL on the target and start again";
 /** After a stop signal, the longest wait for the next bytes that the primary has written. */
 const LAST_BYTES_WAIT_MS = 3000;
 /** The target has caught up if it has applied all writes that the primary had this long ago. */
@@ -54,6 +58,9 @@ export class Follower implements Disposable {
   #awaitedPosition: Position | null = null;
   /** The newest polled position that the target has reached. */
   #reachedPosition: Position | null = null;
+  /** The newest polled position in the stream that the target's keys come from. */
+  #copiedPosition: Position | null = null;
+  #hasSourceLostData = false;
   #isStopping = false;
   #isReceiving = true;
   #isClosed = false;
@@ -78,6 +85,7 @@ export class Follower implements Disposable {
   async run(): Promise<void> {
     this.#latestPosition = await this.primary.position();
     await Promise.all([this.#receive(), this.#poll(), this.#apply()]);
+    if (this.#hasSourceLostData) throw new Error(`${this.name} ${SOURCE_LOST}`);
   }
 
   /** Makes `run()` end when everything that the primary has written until now is applied. */
@@ -138,6 +146,10 @@ export class Follower implements Disposable {
         using link = this.#link = new ReplicationLink(this.primary.endpoint);
         const old = this.#history,
           history = await link.synchronize(old, this.#latestPosition!.sourceMs);
+        if (history !== old && !await this.#mayLoad(history)) {
+          history[Symbol.dispose]();
+          continue;
+        }
         if (history !== old) this.#replaceHistory(history);
         // The primary agreed to resume, but we have discarded that history meanwhile. Start again.
         else if (history !== this.#history) continue;
@@ -175,8 +187,27 @@ export class Follower implements Disposable {
     }
   }
 
+  /** Returns whether a new snapshot may replace the target's keys. Stops the follower if none may. */
+  async #mayLoad({ id }: History): Promise<boolean> {
+    const copied = this.#copiedPosition;
+    if (copied === null) {
+      this.#copiedPosition = { ...this.#latestPosition!, id };
+      return true;
+    }
+    const receivedAtMs = performance.now();
+    while (this.#isReceiving && this.#latestPosition!.askedAtMs < receivedAtMs) {
+      await sleep(POLL_MS / 4);
+    }
+    const position = this.#latestPosition!;
+    if (!this.#isReceiving || position.id !== id) return false;
+    this.#hasSourceLostData = !keepsData(copied, position);
+    if (this.#hasSourceLostData) this.#stopReceiving();
+    else this.#copiedPosition = position;
+    return !this.#hasSourceLostData;
+  }
+
   async #poll(): Promise<void> {
-    while (!this.#isClosed) {
+    while (!this.#isClosed && !this.#hasSourceLostData) {
       const isLast = this.#isStopping, { endpoint } = this.primary;
       const position = await this.primary.position().catch((error) => {
         if (!isTemporary(error)) throw error;
@@ -184,6 +215,7 @@ export class Follower implements Disposable {
       });
       if (this.primary.endpoint.name !== endpoint.name) this.#link?.[Symbol.dispose]();
       this.#latestPosition = position ?? this.#latestPosition;
+      if (position !== null && position.id === this.#history?.id) this.#copiedPosition = position;
       // Writes arrive late during a snapshot or on a broken link, but the position still dates them.
       const history = this.#link?.created ?? this.#history;
       if (position?.id === history?.id) history?.times.note(position!.offset, this.primary.nowMs);

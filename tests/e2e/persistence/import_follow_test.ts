@@ -147,6 +147,42 @@ test("keys outlive their TTL while the target lags, and a new snapshot replaces 
   await untilReply(target, /expired_keys:[1-9]/, "INFO", "stats");
 });
 
+test("the target keeps its keys if the source has lost them in a restart", async () => {
+  await using target = await startServer({ workers: 1 });
+  // The application may write before the follower is back, and an old dump may bring other values.
+  for (const [before, after] of [["PING", "PING"], ["PING", "SET new 1"], ["SAVE", "PING"]]) {
+    await using source = await startReference({ config });
+    await run(target, "FLUSHALL");
+    await run(source, "DEBUG POPULATE 1000; SET counter 1");
+    await using follower = new ImportFollower(source.port, target.port);
+    await follower.untilPrinted(/^caught up/);
+    await run(source, `${before}; INCR counter; WAIT 1 0`);
+    follower.signal("SIGSTOP");
+    await assert.rejects(run(source, "DEBUG CRASH-AND-RECOVER"));
+    await until(
+      "the source is back",
+      () => run(source, "DBSIZE").then(Number.isInteger, () => false),
+    );
+    await run(source, after);
+    follower.signal("SIGCONT");
+    const { code, stderr } = await follower.ended();
+    assert.deepEqual([code, /has restarted .* keeps its keys/.test(stderr)], [1, true], stderr);
+    assert.deepEqual([await run(target, "DBSIZE"), await run(target, "GET counter")], [1001, "2"]);
+  }
+});
+
+test("the target keeps its keys if the source, a replica, is emptied by a new primary", async () => {
+  await using source = await startReference({ config });
+  await using empty = await startReference({ config });
+  await using target = await startServer({ workers: 1 });
+  await run(source, "DEBUG POPULATE 1000");
+  await using follower = new ImportFollower(source.port, target.port);
+  await follower.untilPrinted(/^caught up/);
+  await run(source, `REPLICAOF 127.0.0.1 ${empty.port}`);
+  assert.match((await follower.ended()).stderr, /keeps its keys/);
+  assert.equal(await run(target, "DBSIZE"), 1000);
+});
+
 test("every primary of a cluster is followed, through a flush, a new snapshot and a failover", async () => {
   await using cluster = await startRedisCluster(2, 1, locate("redis")!);
   await using target = await startServer({ workers: 1 });
