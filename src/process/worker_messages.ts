@@ -72,7 +72,7 @@ export interface ImportedMessage {
   readonly keys: number;
   /** Lines for the server log, such as the reasons for which keys were skipped. */
   readonly warnings: readonly string[];
-  /** Why nothing was imported, or null. */
+  /** Why the import is incomplete, or null. */
   readonly error: string | null;
 }
 

@@ -1,49 +1,103 @@
-// Imports the RDB file that a server finds in its data directory at startup.
+// Imports the RDB file that a server finds in its data directory at startup. A server that cannot load
+// the data of Redis there refuses to start, because its first write would make it ignore that data.
+import { resolve } from "node:path";
 import { type Config } from "../config/config.ts";
 import { LogThreads } from "../process/wal_threads.ts";
 import { Logger } from "../process/logger.ts";
 import { EXIT_ENVIRONMENT, Supervisor } from "../process/supervisor.ts";
-import { beginImport, endImport, type ImportPlan, notImportedWarning } from "./startup_import.ts";
+import { beginImport, discardImport, endImport, hasOwnData } from "./startup_import.ts";
 import { counted } from "../config/counted.ts";
 import { refuse } from "./process_exit.ts";
+import { findRedisData, namesIn, type RedisData } from "./redis_data.ts";
 
-/** Returns the RDB file to import if the data directory has one and no data of its own, or null. */
-export function planImport({ dataDir, fileParameters }: Config, logger: Logger): string | null {
-  const named = (name: string, usual: string) =>
+/** Returns the RDB file to import, or null. Exits if the directory has other data of Redis. */
+export function planImport(config: Config): string | null {
+  const { dataDir, isPersistent, cluster, fileParameters } = config;
+  const named = (name: string, usual: string): string =>
     fileParameters.findLast((each) => each.name === name)?.text ?? usual;
-  const appendOnly = [
-    named("appenddirname", "appendonlydir"),
-    named("appendfilename", "appendonly.aof"),
-  ];
-  let plan: ImportPlan;
+  const dump = named("dbfilename", "dump.rdb");
+  const appendOnlyFile = named("appendfilename", "appendonly.aof");
+  const ownsDirectory = isPersistent || cluster !== null;
   try {
-    plan = beginImport(dataDir, { dump: named("dbfilename", "dump.rdb"), appendOnly });
+    if (ownsDirectory) discardImport(dataDir);
+    // A node that has run before gets its data from its shard group.
+    if (cluster !== null && namesIn(dataDir).includes("cluster")) return null;
+    if (hasOwnData(dataDir)) return null;
+    const found = findRedisData(resolve(dataDir), { dump, appendOnlyFile });
+    if (found === null) return null;
+    if (found.kind !== "dump" || cluster !== null) {
+      refuse(refusalOf(found, config), EXIT_ENVIRONMENT);
+    }
+    if (isPersistent) beginImport(dataDir, found.path);
+    return found.path;
   } catch (error) {
     refuse(`--data-dir ${dataDir} cannot be used: ${(error as Error).message}`, EXIT_ENVIRONMENT);
   }
-  if (plan === null || plan.obstacle === null) return plan?.path ?? null;
-  logger.warning(notImportedWarning(plan.path, plan.obstacle));
-  return null;
 }
 
-/** Imports the file and writes the first snapshot. Only then is the server ready. */
+/** Imports the file, and with a `log` writes the first snapshot. Only then is the server ready. */
 export async function runImport(
   path: string,
-  { dataDir }: Config,
+  config: Config,
   supervisor: Supervisor,
-  log: LogThreads,
+  log: LogThreads | null,
   logger: Logger,
 ): Promise<void> {
   logger.info(`importing ${path}`);
-  const { keys, warnings, error } = await supervisor.importFile(path),
-    failure = await log.snapshot();
+  const { keys, warnings, error } = await supervisor.importFile(path);
+  // The marker stays, so the next start discards the keys that were stored.
+  if (error !== null) return supervisor.fail(failureOf(path, error, config), EXIT_ENVIRONMENT);
+  const failure = await log?.snapshot() ?? null;
   if (failure !== null) {
     return supervisor.fail(`cannot write a snapshot of ${path}: ${failure}`, EXIT_ENVIRONMENT);
   }
-  endImport(dataDir);
-  if (error === null) {
-    logger.info(`imported ${counted(keys, "key")} from ${path}, which is no longer used`);
-    for (const line of warnings) logger.warning(`${path}: ${line.trim()}`);
-  } else logger.warning(notImportedWarning(path, error));
+  if (log !== null) endImport(config.dataDir);
+  const future = log === null ? "each start without persistence loads" : "is no longer used";
+  logger.info(`imported ${counted(keys, "key")} from ${path}, which ${future}`);
+  for (const line of warnings) logger.warning(`${path}: ${line.trim()}`);
   supervisor.loaded();
+}
+
+function refusalOf({ path, kind }: RedisData, config: Config): string {
+  if (kind === "dump" || kind === "other dump") {
+    const reason = kind === "dump"
+      ? "a cluster node loads no dump at startup"
+      : "it does not have the name of dbfilename";
+    return notImported(path, reason, `start mayfly with ${importSteps(path, config)}`);
+  }
+  // `mayfly import` knows a single append-only file by its extension.
+  const source = kind === "append-only file" && !path.endsWith(".aof") ? `${path}.aof` : path;
+  const link = source === path ? "" : `link ${source} to it, `;
+  const steps = `${link}start a standalone mayfly with ${importSteps(source, config)}`;
+  return notImported(path, "append-only files are not loaded at startup", steps);
+}
+
+function failureOf(path: string, error: string, config: Config): string {
+  const unreadable = `${path} cannot be read: `;
+  if (error.startsWith(unreadable)) {
+    const steps = "replace it with a sound copy, or move it away and copy the keys of a running " +
+      "Redis with: mayfly import redis://HOST:PORT";
+    return notImported(path, error.slice(unreadable.length), steps);
+  }
+  const steps = `start mayfly with ${importSteps(path, config)}`;
+  // The reply's own remedies include eviction, which an import never uses.
+  return /": OOM /.test(error)
+    ? notImported(
+      path,
+      "it does not fit in memory (OOM)",
+      "raise --maxmemory and start again, or " +
+        `start mayfly with enough memory and ${importSteps(path, config)}`,
+    )
+    : notImported(path, error, steps);
+}
+
+function notImported(path: string, reason: string, steps: string): string {
+  return `${path} was not imported: ${reason}. To start without it, move it away. To import it, ${steps}`;
+}
+
+function importSteps(path: string, { port }: Config): string {
+  const word = /^[\w./:@%+=,\\-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  return `an empty --data-dir, and run: mayfly import ${word}${
+    port === null ? "" : ` --port ${port}`
+  }`;
 }

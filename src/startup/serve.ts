@@ -80,7 +80,7 @@ export async function serve(
       rules !== null && settings.newUsersHaveChannels !== 0 ? withAllChannels(rules) : rules,
     ),
   );
-  const dump = ring !== null && config.cluster === null ? planImport(config, logger) : null;
+  const dump = planImport(config);
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
   // Until the node serves, its -LOADING replies must not wait for the replication log.
   if (clusterMemory !== null) new SharedClusterState(clusterMemory).isPaused = true;
@@ -121,7 +121,7 @@ export async function serve(
     writeRecord,
     flushLog: () => logStream.flush(),
     end: exit,
-    waitsForLoad: ring !== null,
+    waitsForLoad: ring !== null || dump !== null,
     beforeEnd: () => log?.stop() ?? Promise.resolve(true),
     onListening: () => {
       claims.release();
@@ -156,7 +156,7 @@ export async function serve(
     supervisor.fail(text, isEnvironment ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT);
   const finishLoading = (): void => {
     if (dump === null) supervisor.loaded();
-    else void runImport(dump, config, supervisor, log!, logger);
+    else void runImport(dump, config, supervisor, log, logger);
   };
   const startDiskThread = diskCache.file === undefined ? null : superviseDiskThread(
     spawnThread("disk_thread", "disk"),
@@ -170,8 +170,10 @@ export async function serve(
     logger,
     fail,
   );
-  if (ring === null) startDiskThread?.();
-  else {
+  if (ring === null) {
+    startDiskThread?.();
+    if (dump !== null) finishLoading();
+  } else {
     log = new LogThreads({
       hasDiskValues: diskCache.file?.isNew === false,
       config,

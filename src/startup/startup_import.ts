@@ -1,46 +1,36 @@
-// Decides whether a server imports the RDB file in its data directory, and makes that import
-// atomic.
+// Decides whether a data directory has data of its own, and makes the import of an RDB file atomic.
 //
 // A marker file exists from before the first key is stored until the first snapshot is complete. A
 // startup that finds it discards the WAL and the snapshots, and imports again.
 import { join } from "node:path";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
-import { sequenceOfName } from "../wal/files/segment.ts";
+import { FRAME_HEADER_BYTES, readFrameHeader } from "../wal/files/frame.ts";
+import { FILE_HEADER_BYTES, filesOf, segmentName } from "../wal/files/segment.ts";
+import { namesIn } from "./redis_data.ts";
 
 const MARKER = "IMPORTING";
+/** A longer segment is not searched for records. Each clean shutdown adds only a frame header. */
+const UNWRITTEN_BYTES_MAX = 65_536;
 
-export interface RedisFileNames {
-  readonly dump: string;
-  readonly appendOnly: readonly string[];
+/** Returns false if no server has stored anything here, except by an import that has not ended. */
+export function hasOwnData(directory: string): boolean {
+  if (namesIn(directory).includes(MARKER)) return false;
+  return ownFiles(directory).some((name) =>
+    name !== segmentName(1) || !isUnwritten(join(directory, name))
+  );
 }
 
-/**
- * The Redis data file found in the directory, or null if there is none. If `obstacle` is set, it
- * says why the file is not imported.
- */
-export type ImportPlan = { readonly path: string; readonly obstacle: string | null } | null;
+/** Deletes what an unfinished import has left. The caller must hold the directory's lock. */
+export function discardImport(directory: string): void {
+  if (!namesIn(directory).includes(MARKER)) return;
+  for (const name of ownFiles(directory)) Deno.removeSync(join(directory, name));
+  new DirectoryDisk(directory).syncDirectory();
+  endImport(directory);
+}
 
-/** Decides what to import and creates the marker. The caller must hold the directory's lock. */
-export function beginImport(directory: string, { dump, appendOnly }: RedisFileNames): ImportPlan {
-  const disk = new DirectoryDisk(directory), names = disk.list();
-  const own = names.filter((name) =>
-    sequenceOfName(name, "wal") !== null || sequenceOfName(name, "snapshot") !== null
-  );
-  if (names.includes(MARKER)) {
-    for (const name of own) Deno.removeSync(join(directory, name));
-    disk.syncDirectory();
-  } else if (own.length > 0) return null;
-  const present = [...Deno.readDirSync(directory)].map(({ name }) => name);
-  const log = appendOnly.find((name) => present.includes(name));
-  if (log !== undefined || !present.includes(dump)) {
-    if (names.includes(MARKER)) endImport(directory);
-    return log === undefined
-      ? null
-      : { path: join(directory, log), obstacle: "append-only files are not imported at startup" };
-  }
-  Deno.writeTextFileSync(join(directory, MARKER), `${dump} is being imported\n`);
-  disk.syncDirectory();
-  return { path: join(directory, dump), obstacle: null };
+export function beginImport(directory: string, path: string): void {
+  Deno.writeTextFileSync(join(directory, MARKER), `${path} is being imported\n`);
+  new DirectoryDisk(directory).syncDirectory();
 }
 
 export function endImport(directory: string): void {
@@ -48,6 +38,19 @@ export function endImport(directory: string): void {
   new DirectoryDisk(directory).syncDirectory();
 }
 
-export function notImportedWarning(path: string, reason: string): string {
-  return `${path} was not imported: ${reason}; starting empty. To import it, run: mayfly import ${path}`;
+function ownFiles(directory: string): string[] {
+  const names = namesIn(directory);
+  return [...filesOf(names, "wal"), ...filesOf(names, "snapshot")];
+}
+
+/** Returns whether a segment has only frames without records. */
+function isUnwritten(path: string): boolean {
+  if (Deno.statSync(path).size > UNWRITTEN_BYTES_MAX) return false;
+  const bytes = Deno.readFileSync(path);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let at = FILE_HEADER_BYTES; at < bytes.length; at += FRAME_HEADER_BYTES) {
+    if (at + FRAME_HEADER_BYTES > bytes.length) return false;
+    if (readFrameHeader(view, at)?.payloadBytes !== 0) return false;
+  }
+  return true;
 }

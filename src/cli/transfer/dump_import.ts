@@ -12,6 +12,8 @@ import type { Settings } from "../../config/settings.ts";
 import type { ImportedMessage } from "../../process/worker_messages.ts";
 
 const UNSUPPORTED_TYPE = /^ERR DUMP payload contains .* not supported$/;
+/** A longer key would push the reason and the remedy out of the log line. */
+const SHOWN_KEY_LENGTH_MAX = 100;
 const decoder = new TextDecoder();
 
 /** The worker that imports. */
@@ -24,8 +26,8 @@ export interface ImportHost {
 }
 
 /**
- * Stores all keys and function libraries of the file, or none. Only values of unsupported types and
- * unsupported search indexes are skipped.
+ * Stores all keys and function libraries of the file, or returns an error, after which the server must
+ * not serve. Only values of unsupported types and unsupported search indexes are skipped.
  */
 export async function importDump(host: ImportHost, path: string): Promise<ImportedMessage> {
   const { settings, reportAlive, yieldToClients } = host;
@@ -38,7 +40,7 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     for (const [entry, reply] of replies.entries()) {
       if (reply[0] !== "-") continue;
       const key = batch.keyTextOf(entry), reason = reply.slice(1);
-      if (!maySkip.test(reason)) throw new Error(`${JSON.stringify(key)}: ${reason}`);
+      if (!maySkip.test(reason)) throw keyError(key, reason);
       skipped.add(reason, key);
     }
     return batch.count - (skipped.count - before);
@@ -71,13 +73,15 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     }
     return { type: "imported", keys, warnings: [...skipped.lines(), ...notes], error: null };
   } catch (error) {
-    await command("FLUSHALL");
-    await command("FUNCTION", "FLUSH");
     return { type: "imported", keys: 0, warnings: [], error: (error as Error).message };
   } finally {
     settings.evictionPolicy = evictionPolicy;
     await command("CLIENT", "REPLAY", "OFF");
   }
+}
+
+function keyError(key: string, reason: string): Error {
+  return new Error(`${JSON.stringify(key.slice(0, SHOWN_KEY_LENGTH_MAX))}: ${reason}`);
 }
 
 /** Builds a large key with ordinary commands. Returns 1, or throws the first error. */
@@ -89,7 +93,7 @@ async function storeLarge(
   const flush = async (): Promise<void> => {
     const errors = decoder.decode(await host.run(batch.commands())).match(/(?<=^-).*/gm);
     const error = errors?.find((text) => !HARMLESS.test(text));
-    if (error !== undefined) throw new Error(`${JSON.stringify(decoder.decode(key))}: ${error}`);
+    if (error !== undefined) throw keyError(decoder.decode(key), error);
     batch.clear();
     await host.yieldToClients();
   };

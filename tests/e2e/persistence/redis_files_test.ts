@@ -202,38 +202,6 @@ withEach("dump.rdb in an empty data directory is imported once", async (referenc
   assert.deepEqual(Deno.readFileSync(`${other.directory}/dump.rdb`), dump);
 });
 
-Deno.test({
-  name: "a dump.rdb that cannot be imported completely is not imported at all",
-  ...needsReference(),
-  async fn() {
-    const cases: [write: string, cause: RegExp][] = [
-      [`SET ${"k".repeat(70_000)} 1`, /key/],
-      [Array.from({ length: 40 }, (_, i) => `SETRANGE large${i} 1000000 x`).join(";"), /OOM/],
-    ];
-    for (const [write, cause] of cases) {
-      await using other = await startReference();
-      using theirs = await connect(other.port);
-      await fill(theirs);
-      await run(theirs, `${write}; SAVE`);
-      await using server = await startServer({
-        workers: 1,
-        flags: [...persistent(other.directory), "--maxmemory", "16mb"],
-      });
-      using client = await connect(server.port);
-      assert.doesNotMatch(await run(client, "INFO keyspace") as string, /db\d/);
-      assert.deepEqual(await run(client, "CONFIG GET maxmemory-policy"), [
-        "maxmemory-policy",
-        "allkeys-lru",
-      ]);
-      await server.stop();
-      const warning = /was not imported: (.*) mayfly import .*dump\.rdb/.exec(
-        server.output().stderr,
-      );
-      assert.match(warning?.[1] ?? server.output().stderr, cause);
-    }
-  },
-});
-
 withEach("import replays an appendonlydir, also given one of its files", async (reference) => {
   await using other = await startReference({
     reference,

@@ -1,0 +1,151 @@
+// suite: long
+// A server that is started on Redis's folder loads the data, or refuses to start and says how to.
+import assert from "node:assert/strict";
+import { needs } from "../../support/needs.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
+import { needsReference, startReference } from "../../support/servers/redis_server.ts";
+import { runMayfly, startServer } from "../../support/servers/server.ts";
+import { runHere } from "../../support/servers/tool_run.ts";
+
+const OLD_LOG = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*3\r\n$3\r\nSET\r\n$1\r\nn\r\n$1\r\n2\r\n";
+
+function test(name: string, fn: () => Promise<void>): void {
+  Deno.test({ name, ...needsReference(), fn });
+}
+
+/** Returns a dump in which the key `n` is 1, after a script has run. */
+async function createDump(script: string = ""): Promise<Uint8Array> {
+  await using redis = await startReference();
+  await ask(redis, "EVAL", `redis.call('SET', 'n', 1) ${script}`, "0");
+  await ask(redis, "SAVE");
+  return Deno.readFileSync(`${redis.directory}/dump.rdb`);
+}
+
+/** Returns the log of a server that must refuse to start. */
+async function refusalOf(directory: string, ...flags: string[]): Promise<string> {
+  const args = ["serve", "--port", "0", "--http-port", "0", "--workers", "1"];
+  const { code, stderr } = await runMayfly([...args, "--data-dir", directory, ...flags]);
+  assert.equal(code, 1, stderr);
+  assert.doesNotMatch(stderr, /ready:/);
+  return stderr;
+}
+
+/** Runs the command that a refusal names, and returns the value of `n` that it has imported. */
+async function importAsAdvised(refusal: string): Promise<unknown> {
+  const [, source] = /run: mayfly import '?(.*?)'? --port \d+$/m.exec(refusal) ??
+    assert.fail(refusal);
+  const [, link] = /link (\S+) to it/.exec(refusal) ?? [];
+  if (link !== undefined) Deno.linkSync(link.replace(/\.aof$/, ""), link);
+  await using target = await startServer({ workers: 1 });
+  const { code, stdout, error } = await runHere("import", source, "--port", `${target.port}`);
+  assert.equal(code, 0, stdout + error);
+  return await ask(target, "GET", "n");
+}
+
+async function valueAfterStart(flags: readonly string[]): Promise<unknown> {
+  await using server = await startServer({ workers: 1, flags });
+  const value = await ask(server, "GET", "n");
+  await server.stop();
+  return value;
+}
+
+test("append-only files of any name stop every start, also beside an older dump", async () => {
+  await using redis = await startReference({
+    isLogged: true,
+    flags: ["--appendfsync", "always", "--appenddirname", "the log", "--appendfilename", "a"],
+  });
+  for (const words of [["INCR", "n"], ["SAVE"], ["INCR", "n"]]) await ask(redis, ...words);
+  await refusalOf(redis.directory);
+  await refusalOf(redis.directory, "--persistence", "off");
+  assert.equal(await importAsAdvised(await refusalOf(redis.directory)), "2");
+  assert.equal(await importAsAdvised(await refusalOf(`${redis.directory}/the log`)), "2");
+});
+
+test("a single append-only file, or a dump with another name, stops the start", async () => {
+  const dump = await createDump();
+  for (const name of ["appendonly.aof", "journal", "dump-6379.rdb", "saved"]) {
+    using directory = new DataDirectory();
+    const isLog = /^[aj]/.test(name);
+    Deno.writeFileSync(`${directory.path}/${isLog ? "dump.rdb" : name}`, dump);
+    if (isLog) Deno.writeTextFileSync(`${directory.path}/${name}`, OLD_LOG);
+    assert.equal(await importAsAdvised(await refusalOf(directory.path)), isLog ? "2" : "1", name);
+  }
+});
+
+test("a dump that is cut, corrupt or too large stops the start until that is corrected", async () => {
+  const dump = await createDump("for i = 1, 40 do redis.call('SETRANGE', 'k' .. i, 1e6, 'x') end");
+  using directory = new DataDirectory();
+  const path = `${directory.path}/dump.rdb`;
+  for (const bytes of [dump.subarray(0, 0), dump.subarray(0, -999), dump.with(-1, ~dump.at(-1)!)]) {
+    Deno.writeFileSync(path, bytes);
+    assert.match(await refusalOf(directory.path), /dump\.rdb was not imported: .* a sound copy/);
+  }
+  Deno.writeFileSync(path, dump);
+  for (const persistence of ["on", "on", "off"]) {
+    const log = await refusalOf(
+      directory.path,
+      "--maxmemory",
+      "16mb",
+      "--persistence",
+      persistence,
+    );
+    assert.match(log, /does not fit in memory.* raise --maxmemory/);
+  }
+  // The keys of the failed import must not remain.
+  Deno.renameSync(path, `${directory.path}/temp-1.rdb`);
+  {
+    await using server = await startServer({ workers: 1, flags: directory.flags("always") });
+    assert.equal(await ask(server, "DBSIZE"), 0);
+    await server.stop();
+  }
+  // Nothing has been written, so a dump that arrives later is still imported.
+  Deno.writeFileSync(path, dump);
+  assert.equal(await valueAfterStart(directory.flags("always")), "1");
+});
+
+test("a key that cannot be stored stops the start", async () => {
+  using directory = new DataDirectory();
+  const dump = await createDump("redis.call('SET', string.rep('k', 70000), 1)");
+  Deno.writeFileSync(`${directory.path}/dump.rdb`, dump);
+  assert.match(await refusalOf(directory.path), /was not imported: .*key.* run: mayfly import/);
+});
+
+test("without persistence, each start loads the dump that the config file names", async () => {
+  using directory = new DataDirectory();
+  const { path } = directory;
+  Deno.writeFileSync(`${path}/other.rdb`, await createDump());
+  Deno.mkdirSync(`${path}/appendonlydir`);
+  Deno.writeTextFileSync(`${path}/appendonly.aof`, "");
+  Deno.writeTextFileSync(`${path}/redis.conf`, `dir ${path}\nsave ""\ndbfilename other.rdb\n`);
+  for (let i = 0; i < 2; i++) {
+    assert.equal(await valueAfterStart(["--config", `${path}/redis.conf`]), "1");
+  }
+  assert.equal([...Deno.readDirSync(path)].length, 4);
+});
+
+test("a server that has stored anything ignores the files of Redis", async () => {
+  using directory = new DataDirectory();
+  await using server = await startServer({ workers: 1, flags: directory.flags("always") });
+  await ask(server, "SET", "n", "own");
+  await server.stop();
+  Deno.writeFileSync(`${directory.path}/dump.rdb`, await createDump());
+  Deno.writeTextFileSync(`${directory.path}/appendonly.aof`, OLD_LOG);
+  assert.equal(await valueAfterStart(directory.flags("always")), "own");
+});
+
+Deno.test({
+  name: "a new cluster node refuses a dump, and one that has run before ignores it",
+  ...needsReference().ignore ? needsReference() : needs("nats-server"),
+  async fn() {
+    const dump = await createDump();
+    using directory = new DataDirectory();
+    Deno.writeFileSync(`${directory.path}/dump.rdb`, dump);
+    await using cluster = await NodeGroup.start();
+    const log = await refusalOf(directory.path, "--cluster", cluster.urls);
+    assert.equal(await importAsAdvised(log), "1");
+    Deno.mkdirSync(`${directory.path}/cluster`);
+    const node = await cluster.primary([await cluster.add("--data-dir", directory.path)]);
+    await untilReply(node, /^0$/, "DBSIZE");
+  },
+});
