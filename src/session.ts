@@ -189,6 +189,8 @@ export interface Session {
   tracking: SessionTracking | null;
   /** Whether its replies are lines of JSON, exactly one per command. */
   readonly speaksJson: boolean;
+  /** Set only for a WebSocket: its part of `Settings.socketBytes`. */
+  socketBytes?: number;
   /** True if another node or the proxy has routed the commands. Their keys may span slots. */
   readonly isNode?: boolean;
   /** True if the session lasts for only one request, as with HTTP. */

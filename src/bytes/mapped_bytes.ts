@@ -47,6 +47,7 @@ export function freeBuffer(buffer: ArrayBuffer): void {
 
 /** Shorter buffers are left to the garbage collector. */
 const FREED_BYTES_MIN = 4 * 2 ** 20;
+const FREED_MESSAGE_BYTES_MIN = 4096;
 
 /**
  * Frees the whole buffer of `bytes` if it is large. The garbage collector cannot be relied on for a
@@ -54,6 +55,15 @@ const FREED_BYTES_MIN = 4 * 2 ** 20;
  */
 export function freeIfLarge(bytes: Uint8Array): void {
   if (bytes.length >= FREED_BYTES_MIN) freeBuffer(bytes.buffer as ArrayBuffer);
+}
+
+/**
+ * Frees the whole buffer of a long message between nodes, which must not be used again. Under load,
+ * messages live long enough to reach the old generation, where they would pile up. Detaching lets the
+ * next message reuse the memory without page faults.
+ */
+export function freeMessage({ buffer }: Uint8Array): void {
+  if (buffer.byteLength >= FREED_MESSAGE_BYTES_MIN) (buffer as ArrayBuffer).transfer(0);
 }
 
 /** On Linux, returns the pages of `bytes` to the system. Their contents are then undefined. */

@@ -18,7 +18,6 @@ const DATABASE_AT = 56;
 const COUNT_AT = 60;
 const ARGUMENTS_AT = 64;
 const REPLY_AT = 48;
-const FREED_BYTES_MIN = 4096;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -88,14 +87,6 @@ export function returnAddressOf(message: Uint8Array): Uint8Array {
 
 export function replyOf(message: Uint8Array): Uint8Array {
   return message.subarray(REPLY_AT);
-}
-
-/**
- * Frees the whole buffer of a long message, which must not be used again. Under load, messages live
- * long enough to reach the old generation, where they would pile up to some 30 MB.
- */
-export function freeMessage({ buffer }: Uint8Array): void {
-  if (buffer.byteLength >= FREED_BYTES_MIN) (buffer as ArrayBuffer).transfer(0);
 }
 
 export function setNode(bytes: Uint8Array, node: string): void {

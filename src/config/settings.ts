@@ -32,7 +32,7 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   wide        float64 requested maxmemory, then a cell for each of WIDE_SETTINGS
 //   counts      int64 last client ID, int32 connected clients, int32 pending log lines,
 //               int32 KiB of large transactions, int32 last ticket of a reply that waits for memory,
-//               int32 1 while a reply has the overdraft
+//               int32 1 while a reply has the overdraft, int32 KiB that WebSockets keep
 //   databases   int32 version, the database table (a byte each), int32 1 if a ticker sleeps,
 //               int32 1 during SWAPDB, int32 hold of a switch-over,
 //               int32 clients in CLIENT REPLAY mode, int32 active expiry flag,
@@ -58,6 +58,7 @@ const LOG_LINES_PENDING = CONNECTED_CLIENTS + 1;
 const SHARED_QUEUE_KIB = CONNECTED_CLIENTS + 2;
 const LAST_REPLY_TICKET = CONNECTED_CLIENTS + 3;
 const IS_REPLY_OVERDRAWN = CONNECTED_CLIENTS + 4;
+const SOCKET_KIB = CONNECTED_CLIENTS + 5;
 const DATABASES_BYTES_AT = COUNTS_BYTES_AT + LINE_BYTES;
 const DATABASE_VERSION = DATABASES_BYTES_AT / 4;
 const DATABASE_TABLE = DATABASES_BYTES_AT + 4;
@@ -489,6 +490,14 @@ export class Settings {
   }
   returnReplyOverdraft(): void {
     Atomics.store(this.#int32, IS_REPLY_OVERDRAWN, 0);
+  }
+
+  /** The memory that the runtime keeps for the replies of all WebSockets. See `socket_memory.ts`. */
+  get socketBytes(): number {
+    return Atomics.load(this.#int32, SOCKET_KIB) * 1024;
+  }
+  resizeSocketBytes(oldBytes: number, bytes: number): void {
+    Atomics.add(this.#int32, SOCKET_KIB, kibOf(bytes) - kibOf(oldBytes));
   }
 
   /**

@@ -24,6 +24,7 @@ interface Waiter {
 export class InboxReader {
   readonly #inbox: Inbox;
   readonly #yieldToEventLoop: () => Promise<void>;
+  readonly #free: (copy: Uint8Array) => void;
   readonly #listeners: (MessageListener | undefined)[] = [];
   /** Frames not yet dispatched, from `#at` to `#end`. Allocated on first use. */
   #frames: Uint8Array<ArrayBuffer> | null = null;
@@ -38,8 +39,16 @@ export class InboxReader {
   #hasBacklog = false;
   #isClosed = false;
 
-  /** `yieldToEventLoop` resolves once the worker's ready sockets have been served. */
-  constructor(inbox: Inbox, yieldToEventLoop: () => Promise<void>) {
+  /**
+   * `yieldToEventLoop` resolves once the worker's ready sockets have been served. `free` receives the
+   * copies of a long message after their use.
+   */
+  constructor(
+    inbox: Inbox,
+    yieldToEventLoop: () => Promise<void>,
+    free: (copy: Uint8Array) => void = () => {},
+  ) {
+    this.#free = free;
     this.#inbox = inbox;
     this.#yieldToEventLoop = yieldToEventLoop;
   }
@@ -131,9 +140,12 @@ export class InboxReader {
       else parts.push(part);
     } else if (form === WITHDRAWN) this.#parts.delete(sender);
     else if (form === LAST_PART) {
-      const whole = joinBytes([...this.#parts.get(sender)!, this.#frames!.subarray(start, end)]);
+      const parts = this.#parts.get(sender)!;
+      const whole = joinBytes([...parts, this.#frames!.subarray(start, end)]);
       this.#parts.delete(sender);
+      parts.forEach(this.#free);
       this.#listeners[topic]?.(whole, 0, whole.length, sender);
+      this.#free(whole);
     } else this.#listeners[topic]?.(this.#frames!, start, end, sender);
   }
 }

@@ -1,4 +1,5 @@
 // The inboxes between a node's workers and its cluster thread, for traffic with other nodes.
+import { freeMessage } from "../bytes/mapped_bytes.ts";
 import { createInboxMemory, Inbox } from "./inbox.ts";
 import { InboxReader } from "./inbox_reader.ts";
 import { Outbox } from "./outbox.ts";
@@ -61,7 +62,7 @@ export class NodeInboxes {
   ) {
     const inboxes = memories.map((memory) => new Inbox(memory));
     this.cluster = inboxes.length - 1;
-    this.reader = new InboxReader(inboxes[own ?? this.cluster]!, yieldToEventLoop);
+    this.reader = new InboxReader(inboxes[own ?? this.cluster]!, yieldToEventLoop, freeMessage);
     this.#outbox = new Outbox(inboxes, own ?? this.cluster);
   }
 

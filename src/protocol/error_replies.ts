@@ -308,6 +308,11 @@ export function replyExceedsMemory(bytesMax: number): string {
   return `TOOLARGE the reply exceeds the free memory, which is ${bytesMax} bytes: read fewer keys`;
 }
 
+export function replyExceedsSocketMemory(bytesMax: number): string {
+  return `TOOLARGE the free memory allows ${bytesMax} bytes for this reply over WebSocket: read ` +
+    "fewer keys, use TCP or HTTP, or close other WebSockets that have received long replies";
+}
+
 export const REPLY_CANNOT_WAIT =
   "OOM other replies take the memory for this one, and a transaction or script cannot wait for it";
 export const TOO_MANY_REPLIES_WAIT =

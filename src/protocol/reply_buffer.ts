@@ -55,6 +55,8 @@ export interface ValueSource extends PiecewiseBytes {
   readonly lengthBytes: number;
   /** Set if only this reply holds the value's memory, which then counts like a buffer's. */
   readonly isOwned?: true;
+  /** Set for an owned value in one piece that is no text. Frees its bytes ahead of `release()`. */
+  readonly freeBinary?: () => void;
   /** Called exactly once, when the last byte has been sent or the reply is dropped. */
   release(): void;
 }

@@ -1,13 +1,14 @@
-// Forced closing of a WebSocket whose client does not respond.
-//
-// The runtime waits indefinitely for the reply to a close frame, and has no public way to stop.
+// The differences between the WebSockets of the runtimes.
 import { adapter } from "./adapter.ts";
 import { runtimeCore } from "./core.ts";
 import { noteFallback } from "./fallbacks.ts";
 
 type Opaque = Record<symbol, unknown>;
 
-/** Drops the connection. If Deno's internals differ, it stays open until the client closes it. */
+/**
+ * Drops the connection, because the runtime waits indefinitely for the reply to a close frame. If
+ * Deno's internals differ, it stays open until the client closes it.
+ */
 export function forceClose(socket: WebSocket): void {
   if (adapter !== null) return adapter.dropWebSocket(socket);
   const inner = socket as unknown as Opaque;
@@ -17,3 +18,6 @@ export function forceClose(socket: WebSocket): void {
   if (typeof resource === "number" && runtimeCore !== null) runtimeCore.tryClose(resource);
   else noteFallback("websocket-close");
 }
+
+/** Deno copies each message into a buffer of the connection, which never shrinks. */
+export const keepsLongestMessage: boolean = adapter === null;

@@ -86,6 +86,7 @@ import { MemoryAdvice } from "../runtime/memory_advice.ts";
 import { createLoaderClient } from "../server/loader_client.ts";
 import { transactionBuffers } from "../engine/transactions/queued_commands.ts";
 import { trimMapped } from "../bytes/mapped_bytes.ts";
+import { trimRecycled } from "../bytes/recycled_bytes.ts";
 import { InputBudget } from "../server/input_budget.ts";
 
 const HEARTBEAT_MS = 1000;
@@ -603,6 +604,7 @@ function startPeriodicTasks(
     inProcessChunks.trim();
     transactionBuffers.trim();
     trimMapped();
+    trimRecycled();
     if (settings.state === ProcessState.READY) {
       searches.tend();
       if (workerIndex === 0) store.account.lowerOverdraftBase();

@@ -1,5 +1,6 @@
 // Relays Pub/Sub messages and forwarded commands between this node's workers and other nodes.
 import { latin1 } from "../../bytes/latin1.ts";
+import { freeMessage } from "../../bytes/mapped_bytes.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import {
   FORWARD_WRITE_MS,
@@ -82,7 +83,7 @@ export class MessageRelay {
     switch (topic) {
       case NODE_TOPIC.answer:
       case NODE_TOPIC.stillRunning:
-        return void this.#deliver(workerOf(bytes), topic, bytes);
+        return void this.#deliver(workerOf(bytes), topic, bytes).then(() => freeMessage(bytes));
       case NODE_TOPIC.command:
         // The whole group receives the command, and only the primary runs it.
         if (isPrimary()) void this.#deliverCommand(bytes);

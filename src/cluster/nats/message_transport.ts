@@ -2,7 +2,9 @@
 // is dropped.
 //
 //   chunk   int32 topic · index · number of chunks that follow | bytes
+import { freeMessage } from "../../bytes/mapped_bytes.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { noteSent } from "./buffer_garbage.ts";
 
 const HEADER_BYTES = 12;
 
@@ -28,7 +30,6 @@ export interface TransportOptions {
 
 export class MessageTransport {
   readonly #options: TransportOptions;
-  /** Incomplete messages by subject, which includes the sender. */
   /** The chunks that have arrived of each incomplete message, by subject. */
   readonly #partial = new Map<string, Uint8Array[]>();
 
@@ -57,25 +58,30 @@ export class MessageTransport {
       chunk.set(part, HEADER_BYTES);
       pubSub.publish(subject, chunk);
     }
+    noteSent(bytes.length);
   }
 
   #onMessage(subject: string, chunk: Uint8Array): void {
+    noteSent(chunk.length);
     const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
     const topic = view.getInt32(0, true), index = view.getInt32(4, true);
-    const left = view.getInt32(8, true), bytes = chunk.subarray(HEADER_BYTES);
+    const left = view.getInt32(8, true);
+    // The chunk may be a Buffer, whose `slice()` would share its memory with other messages.
+    const bytes = new Uint8Array(chunk.subarray(HEADER_BYTES));
     const from = subject.slice(subject.lastIndexOf(".") + 1);
-    if (index === 0 && left === 0) return this.#options.onMessage(topic, bytes.slice(), from);
+    if (index === 0 && left === 0) return this.#options.onMessage(topic, bytes, from);
     const partial = index === 0 ? [] : this.#partial.get(subject);
     if (partial?.length !== index) {
       this.#partial.delete(subject);
       return;
     }
-    partial.push(bytes.slice());
+    partial.push(bytes);
     if (left > 0) {
       this.#partial.set(subject, partial);
       return;
     }
     this.#partial.delete(subject);
     this.#options.onMessage(topic, joinBytes(partial), from);
+    partial.forEach(freeMessage);
   }
 }

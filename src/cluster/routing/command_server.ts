@@ -1,4 +1,5 @@
 // Answers the requests that other nodes send to this one: commands, batches and the proxy's tasks.
+import { freeMessage } from "../../bytes/mapped_bytes.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { NODE_DELIVERY_MS } from "../../limits.ts";
@@ -6,7 +7,7 @@ import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 import type { AnswerGate } from "../../server/command_runner.ts";
 import { isEntryRequest } from "../../server/entries/entry_messages.ts";
 import { decodeBatch, encodeBatchReply, NO_EPOCH } from "../command_batch.ts";
-import { decodeCommand, freeMessage, type NodeCommand, returnAddressOf } from "../node_command.ts";
+import { decodeCommand, type NodeCommand, returnAddressOf } from "../node_command.ts";
 import { BatchRunner } from "./batch_runner.ts";
 import { EntryServer } from "./entry_server.ts";
 
@@ -46,7 +47,11 @@ export class CommandServer {
         .then((reply) => this.#answer(request, [reply]));
       return;
     }
-    const answered = this.#run(command).then((parts) => this.#answer(request, parts));
+    const answered = this.#run(command).then((parts) => {
+      const sent = this.#answer(request, parts);
+      parts.forEach(freeMessage);
+      return sent;
+    });
     this.#unanswered.add(answered);
     void answered.then(() => this.#unanswered.delete(answered));
   }

@@ -9,11 +9,11 @@ import type { RequestBatch } from "../../protocol/request_batch.ts";
 
 /** By command number: whether the command sees no data except the keys among its arguments. */
 const READS_ONLY_ITS_KEYS = COMMANDS.all.map((command) => {
-  const { kind, name, definition: { group, readFromOwners } } = command;
+  const { kind, name, definition: { group, takesAnyKeys } } = command;
   if (kind === READ || kind === READ_EACH || kind === READ_ALL) {
     return !command.has("undeclared_keys");
   }
-  return readFromOwners !== undefined || group === "connection" || name === "cluster|slots";
+  return takesAnyKeys === true || group === "connection" || name === "cluster|slots";
 });
 
 /** Marks a session whose last batch has left a reply to be written later, outside any batch. */

@@ -1,8 +1,11 @@
 // The reply of VECGET and HMATRIX: rows of equal length in one string, and a status byte for each.
-import { freeIfLarge } from "../../bytes/mapped_bytes.ts";
+import { freeBuffer } from "../../bytes/mapped_bytes.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
+import { recycle, recycledBytes } from "../../bytes/recycled_bytes.ts";
+import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
+import type { RowPart } from "../rows/row_output.ts";
 import type { CommandContext } from "./context.ts";
 import { UNCOUNTED_REPLY_BYTES_MAX } from "./reply_memory.ts";
 import { ReservedReply } from "./reserved_reply.ts";
@@ -15,9 +18,10 @@ export const UNREADABLE = 2;
 const NO_BYTES = new Uint8Array(0);
 
 export class MatrixReply extends ReservedReply {
-  /** Both are empty until `allocate()` has succeeded, and then zero. */
+  /** Both are empty until `prepare()` has succeeded, and then zero. */
   rows: Uint8Array<ArrayBuffer> = NO_BYTES;
   statuses: Uint8Array<ArrayBuffer> = NO_BYTES;
+  #state: "building" | "written" | "freed" = "building";
 
   constructor(
     c: CommandContext,
@@ -28,26 +32,56 @@ export class MatrixReply extends ReservedReply {
     super(c, argumentBytes);
   }
 
+  expectedRowBytes(): number {
+    return this.rowBytes;
+  }
+
   /** Waits for the reply's memory, and allocates it once. Returns null, or the error to reply with. */
-  *allocate(): WaitingWork<string | null> {
+  *prepare(): WaitingWork<string | null> {
     const error = yield* this.reserve(this.rowCount * (this.rowBytes + 1));
     if (error !== null || this.statuses !== NO_BYTES) return error;
-    this.rows = pooledBytes(this.rowCount * this.rowBytes);
+    const length = this.rowCount * this.rowBytes;
+    this.rows = length > UNCOUNTED_REPLY_BYTES_MAX ? recycledBytes(length) : pooledBytes(length);
     this.statuses = pooledBytes(this.rowCount);
+    return null;
+  }
+
+  /** Copies the rows that other nodes have sent. */
+  *addParts(parts: readonly RowPart[]): WaitingWork<null> {
+    const { rowBytes } = this;
+    for (const { reply, indexes } of parts) {
+      const cursor = new ReplyCursor(reply);
+      cursor.skipLine();
+      cursor.type();
+      const rowsStart = cursor.skip(cursor.number());
+      cursor.skipLine();
+      for (const [i, index] of indexes.entries()) {
+        const start = rowsStart + i * rowBytes;
+        this.rows.set(reply.subarray(start, start + rowBytes), index * rowBytes);
+        this.statuses[index] = reply[cursor.at + i];
+      }
+      yield null;
+    }
     return null;
   }
 
   protected write(reply: ReplyWriter): void {
     const { rows, statuses } = this;
     const isCopied = rows.length <= UNCOUNTED_REPLY_BYTES_MAX;
+    this.#state = "written";
     reply.array(2);
     if (isCopied) reply.bulk(rows, 0, rows.length);
-    else reply.bulkSource(this.source(rows, rows.length));
+    else reply.bulkSource({ ...this.source(rows, rows.length), freeBinary: () => this.free() });
     reply.bulk(statuses, 0, statuses.length);
     if (isCopied) this.release();
   }
 
   protected free(): void {
-    freeIfLarge(this.rows);
+    const state = this.#state;
+    this.#state = "freed";
+    if (state === "freed" || this.rows.length <= UNCOUNTED_REPLY_BYTES_MAX) return;
+    // A cancelled read may still write to its rows, as from the disk cache.
+    if (state === "building") freeBuffer(this.rows.buffer);
+    else recycle(this.rows.buffer);
   }
 }

@@ -13,10 +13,12 @@
 // Otherwise it waits. The share is the limit above which clients that do not read are disconnected,
 // so such a client cannot keep the others waiting.
 //
+// A WebSocket sends each reply as one message, so its reservation also covers the message's copies.
+//
 // Replies to other nodes have a second share, which the oldest of them may exceed. The calls that
 // have asked for them hold memory until they arrive, so they must not depend on that memory.
 import type { Config } from "../../config/config.ts";
-import { runtimeBytes } from "../../config/memory_budget.ts";
+import { runtimeBytes, usableBytes } from "../../config/memory_budget.ts";
 import type { Settings } from "../../config/settings.ts";
 import { REPLY_CHUNK_BYTES } from "../../limits.ts";
 import * as errors from "../../protocol/error_replies.ts";
@@ -33,6 +35,8 @@ const LARGE_BYTES = 2 ** 20;
 const BUILDING_COUNT_MAX = 4;
 /** One reply may be this long even if the keys seem to leave no memory. */
 const REPLY_BYTES_MIN = 32 * 2 ** 20;
+/** A message is a third longer than its matrix, and the runtime makes two copies of it. */
+const SOCKET_COPIES = 4;
 /** How often waiting replies check whether another worker has returned the overdraft. */
 const POLL_MS = 2;
 
@@ -92,16 +96,20 @@ export class ReplyMemory {
     this.#storeBytes = storeBytes;
   }
 
-  /** The size above which a reply can never be built. */
-  get replyBytesMax(): number {
-    return Math.min(this.#host.settings.clientOutputBytesMax, this.spareBytesFor(1));
+  /** Returns the size above which a client's reply cannot be built, however long it waits. */
+  replyBytesMaxOf(session: Session): number {
+    const { settings } = this.#host;
+    return Math.min(
+      settings.clientOutputBytesMax,
+      Math.floor(this.#freeBytes(session) / copiesOf(session)),
+    );
   }
 
-  /** The memory that the keys and the runtime leave for each of `replyCount` replies. */
+  /** The memory that the keys, the runtime and WebSockets leave for each of `replyCount` replies. */
   spareBytesFor(replyCount: number): number {
     const { grantedBytes, workerCount } = this.#host.config;
     const freeBytes = grantedBytes - runtimeBytes(workerCount) - this.#storeBytes();
-    return Math.max(REPLY_BYTES_MIN, freeBytes / replyCount);
+    return Math.max(REPLY_BYTES_MIN, (freeBytes - this.#host.settings.socketBytes) / replyCount);
   }
 
   /** Whether several counted replies are being built, or wait for that. */
@@ -125,35 +133,37 @@ export class ReplyMemory {
   /** Raises a reservation to a reply of `replyBytes`. Returns null, or the error to reply with. */
   *reserve(reservation: Reservation, replyBytes: number): WaitingWork<string | null> {
     const { settings, config } = this.#host;
-    const bytes = replyBytes + reservation.argumentBytes;
+    const { session, argumentBytes } = reservation;
+    const bytes = replyBytes * copiesOf(session) + argumentBytes;
     if (reservation.isReleased) return errors.DISCONNECTED;
     if (bytes <= reservation.bytes) return null;
     if (replyBytes > settings.clientOutputBytesMax) {
       return errors.replyTooLarge(settings.clientOutputBytesMax);
     }
-    if (bytes <= UNCOUNTED_REPLY_BYTES_MAX) return null;
-    const { replyBytesMax } = this;
-    if (replyBytes > replyBytesMax) return errors.replyExceedsMemory(replyBytesMax);
-    this.#unwritten.set(reservation.session, reservation);
-    if (reservation.session.isNode === true) this.#forNodes.add(reservation);
-    if (this.#grantAtOnce(reservation, bytes, replyBytesMax)) return null;
+    if (replyBytes + argumentBytes <= UNCOUNTED_REPLY_BYTES_MAX) return null;
+    const refusal = this.#sizeError(session, replyBytes);
+    if (refusal !== null) return refusal;
+    this.#unwritten.set(session, reservation);
+    if (session.isNode === true) this.#forNodes.add(reservation);
+    if (this.#grantAtOnce(reservation, bytes)) return null;
     if (!reservation.mayWait) return errors.REPLY_CANNOT_WAIT;
     if (this.#waitingArgumentBytes > settings.memoryPlan(config).requestsBytesMax) {
       return errors.TOO_MANY_REPLIES_WAIT;
     }
     const waiter = { ...Promise.withResolvers<void>(), bytes, ticket: settings.takeReplyTicket() };
     this.#waiters.set(reservation, waiter);
-    this.#waitingArgumentBytes += reservation.argumentBytes;
+    this.#waitingArgumentBytes += argumentBytes;
     this.#serveOldest();
     while (this.#waiters.has(reservation)) yield waiter.promise;
-    return reservation.isReleased ? errors.DISCONNECTED : null;
+    // The WebSockets that were served meanwhile may have kept memory.
+    return reservation.isReleased ? errors.DISCONNECTED : this.#sizeError(session, replyBytes);
   }
 
   /** Notes that the reply has been written with a size of `bytes`. Its sender now releases it. */
   handOver(reservation: Reservation, bytes: number): void {
     if (reservation.bytes === 0) return;
     this.#unwritten.delete(reservation.session);
-    this.#resize(reservation, bytes);
+    this.#resize(reservation, bytes * copiesOf(reservation.session));
     this.#serve();
   }
 
@@ -178,7 +188,27 @@ export class ReplyMemory {
     if (reservation !== undefined) this.release(reservation);
   }
 
-  #grantAtOnce(reservation: Reservation, bytes: number, replyBytesMax: number): boolean {
+  /** Returns the memory that the keys, the runtime and other clients' WebSockets leave. */
+  #freeBytes({ socketBytes }: Session): number {
+    const { settings, config: { grantedBytes, workerCount } } = this.#host;
+    if (socketBytes === undefined) return this.spareBytesFor(1);
+    // WebSockets share the minimum and leave the kernel's part, because they keep what they take.
+    const leftBytes = Math.max(
+      REPLY_BYTES_MIN,
+      usableBytes(grantedBytes, workerCount) - this.#storeBytes(),
+    );
+    return Math.max(0, leftBytes - (settings.socketBytes - socketBytes));
+  }
+
+  #sizeError(session: Session, replyBytes: number): string | null {
+    const bytesMax = this.replyBytesMaxOf(session);
+    if (replyBytes <= bytesMax) return null;
+    return session.socketBytes === undefined
+      ? errors.replyExceedsMemory(bytesMax)
+      : errors.replyExceedsSocketMemory(bytesMax);
+  }
+
+  #grantAtOnce(reservation: Reservation, bytes: number): boolean {
     if (reservation.isOverdrawn || this.#fits(reservation, bytes)) {
       this.#resize(reservation, bytes);
       return true;
@@ -190,7 +220,7 @@ export class ReplyMemory {
     const ownBytes = own.reduce((sum, each) => sum + each.bytes, 0);
     const isGranted = own.length === 0
       ? !mayWait && this.#host.settings.takeReplyOverdraft()
-      : mayWait || ownBytes + bytes <= replyBytesMax;
+      : mayWait || ownBytes + bytes <= this.replyBytesMaxOf(session) * copiesOf(session);
     if (isGranted) this.#overdraw(reservation, bytes);
     return isGranted;
   }
@@ -282,4 +312,8 @@ export class ReplyMemory {
     this.#waitingArgumentBytes -= reservation.argumentBytes;
     waiter.resolve();
   }
+}
+
+function copiesOf({ socketBytes }: Session): number {
+  return socketBytes === undefined ? 1 : SOCKET_COPIES;
 }

@@ -38,7 +38,7 @@ export abstract class ReservedReply {
   protected abstract free(): void;
 
   protected get replyBytesMax(): number {
-    return this.#memory.replyBytesMax;
+    return this.#memory.replyBytesMaxOf(this.#reservation.session);
   }
 
   protected get mayWait(): boolean {

@@ -3,14 +3,13 @@ import { readDecimalFeature } from "../../bytes/decimal_feature.ts";
 import { readFeastFeature } from "../../bytes/feast_feature.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { dataViewOf } from "../../bytes/pooled_arrays.ts";
-import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import { NUMBER_TEXT_BYTES_MAX } from "../../limits.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { FieldSelection } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { FOUND, MatrixReply, UNREADABLE } from "../context/matrix_reply.ts";
 import type { RowCall } from "./row_call.ts";
-import type { RowOutput, RowPart } from "./row_output.ts";
+import type { RowOutput } from "./row_output.ts";
 
 /** The lowest number that FP32 rounds to infinity: its maximum plus half of its last digit. */
 const FP32_OVERFLOW_MIN = 2 ** 128 - 2 ** 103;
@@ -33,12 +32,8 @@ export class NumberOutput extends MatrixReply implements RowOutput {
     this.#isFeast = isFeast;
   }
 
-  expectedRowBytes(): number {
-    return this.rowBytes;
-  }
-
-  *prepare(): WaitingWork<string | null> {
-    const error = yield* this.allocate();
+  override *prepare(): WaitingWork<string | null> {
+    const error = yield* super.prepare();
     if (this.#cells === NO_CELLS) this.#cells = dataViewOf(this.rows);
     return error;
   }
@@ -69,24 +64,6 @@ export class NumberOutput extends MatrixReply implements RowOutput {
     for (let i = 0; i < count; i++) this.#storeNumber(index * count + i);
     this.statuses[index] = status;
     return status;
-  }
-
-  *addParts(parts: readonly RowPart[]): WaitingWork<null> {
-    const { rowBytes } = this;
-    for (const { reply, indexes } of parts) {
-      const cursor = new ReplyCursor(reply);
-      cursor.skipLine();
-      cursor.type();
-      const rowsStart = cursor.skip(cursor.number());
-      cursor.skipLine();
-      for (const [i, index] of indexes.entries()) {
-        const start = rowsStart + i * rowBytes;
-        this.rows.set(reply.subarray(start, start + rowBytes), index * rowBytes);
-        this.statuses[index] = reply[cursor.at + i];
-      }
-      yield null;
-    }
-    return null;
   }
 
   /** Reads the current value into `number`. Returns false if the encoding cannot read it. */

@@ -1,6 +1,7 @@
 // The arguments of HMATRIX and HROWS. They are copied, because the read buffer serves other clients
 // between time slices.
 import { dataViewOf, pooledBytes, pooledWords } from "../../bytes/pooled_arrays.ts";
+import { slotOf } from "../../bytes/slots.ts";
 import { copyShort } from "../../bytes/short_copy.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { Names, Store } from "../../store/store.ts";
@@ -85,6 +86,10 @@ export class RowCall {
 
   keyAt(index: number): Uint8Array {
     return this.#argumentAt(FIRST_KEY + index);
+  }
+
+  slotAt(index: number): number {
+    return slotOf(this.text, this.keys.starts[index], this.keys.ends[index]);
   }
 
   /** Returns the same command for only the keys with these indexes. */

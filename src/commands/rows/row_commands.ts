@@ -1,5 +1,4 @@
 // HMATRIX and HROWS, which read the same fields of many hashes.
-import { slotOf } from "../../bytes/slots.ts";
 import { HALF_CLOSED_WAIT_MS } from "../../limits.ts";
 import { CROSS_SLOT, TRY_AGAIN } from "../../protocol/error_replies.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
@@ -67,7 +66,7 @@ function run(c: CommandContext, read: RowRead | string): void {
 }
 
 /** Runs the rest of a read. One whose client may have left is cancelled as in `query_turns.ts`. */
-async function finishRead(
+export async function finishRead(
   { services, session, runners: { replyMemory } }: CommandContext,
   work: WaitingWork<Finish>,
 ): Promise<Finish> {
@@ -92,13 +91,13 @@ function* readRows(c: CommandContext, { call, output }: RowRead): WaitingWork<st
 }
 
 /** Returns the error that the call would get now if one of its keys is no longer local, or null. */
-function movedError(client: Client, { text, keys: { starts, ends } }: RowCall): string | null {
+function movedError(client: Client, call: RowCall): string | null {
   if (client.services.cluster?.slots.isShared !== true) return null;
-  const firstSlot = slotOf(text, starts[0], ends[0]);
+  const firstSlot = call.slotAt(0);
   let error: string | null = null;
   let hasOneSlot = true;
-  for (let i = 0; i < starts.length; i++) {
-    const slot = slotOf(text, starts[i], ends[i]);
+  for (let i = 0; i < call.keyCount; i++) {
+    const slot = call.slotAt(i);
     error ??= movedAwayError(client, slot);
     hasOneSlot &&= slot === firstSlot;
   }
@@ -113,13 +112,17 @@ function forward(c: CommandContext, read: RowRead | string, owners: KeyOwners): 
 
 function readingRows(
   parse: Parser,
-): Pick<CommandRow, "keys" | "flags" | "since" | "complexity" | "run" | "readFromOwners"> {
+): Pick<
+  CommandRow,
+  "keys" | "flags" | "since" | "complexity" | "run" | "takesAnyKeys" | "readFromOwners"
+> {
   return {
     keys: [countedKeys(1, "RO access")],
     flags: ["readonly", "slow"],
     since: OWN_SINCE,
     complexity: "O(N*M)",
     run: (c) => run(c, parse(c)),
+    takesAnyKeys: true,
     readFromOwners: (c, owners) => forward(c, parse(c), owners),
   };
 }

@@ -8,40 +8,65 @@ import {
   VECTOR_IDS,
 } from "../../protocol/error_replies.ts";
 import { defineCommands, keyPrefixes, OWN_SINCE } from "../define_command.ts";
-import type { CommandContext } from "../context/context.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
 import { inCurrentDatabase } from "../context/current_database.ts";
 import { MatrixReply } from "../context/matrix_reply.ts";
 import { runInTimeSlices } from "../context/turns.ts";
-import { movedAwayError, slotOfPrefix } from "../cluster/slot_owner.ts";
+import { movedAwayError, SEVERAL_SLOTS, slotOfPrefix } from "../cluster/slot_owner.ts";
+import { readRemoteRows, type SplittableCall } from "../rows/remote_rows.ts";
+import { finishRead } from "../rows/row_commands.ts";
+import type { KeyOwners } from "../services.ts";
 import { ID_BYTES, VectorReader } from "./vector_reader.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 
 const FLOAT_BYTES = 4;
+const PREFIX_AT = 4;
+const IDS_AT = 6;
 
 /** The parts of the context that stay valid while the command yields. */
 type Caller = Pick<CommandContext, "runners" | "services" | "session" | "isInTransaction">;
 
-/** VECGET FP32 dimensions PREFIX prefix IDS ids */
-function vecget(c: CommandContext): void {
-  if (!c.argIs(1, "FP32") || !c.argIs(3, "PREFIX") || !c.argIs(5, "IDS")) {
-    return c.reply.error(SYNTAX);
-  }
-  const dimensions = c.argInteger(2), ids = c.argBytes(6), { settings, config } = c.services;
-  if (dimensions !== dimensions) return c.reply.error(NOT_AN_INTEGER);
+/** VECGET FP32 dimensions PREFIX prefix IDS ids. Returns the empty reply, or an error. */
+function parseVecget(c: CommandContext): MatrixReply | string {
+  if (!c.argIs(1, "FP32") || !c.argIs(3, "PREFIX") || !c.argIs(5, "IDS")) return SYNTAX;
+  const dimensions = c.argInteger(2), ids = c.argBytes(IDS_AT), { settings, config } = c.services;
+  if (dimensions !== dimensions) return NOT_AN_INTEGER;
   const vectorBytes = dimensions * FLOAT_BYTES;
-  if (dimensions < 1 || vectorBytes > settings.valueBytesMax) {
-    return c.reply.error(VECTOR_DIMENSIONS);
-  }
-  if (ids.length % ID_BYTES !== 0) return c.reply.error(VECTOR_IDS);
-  const prefix = c.argBytes(4);
-  if (prefix.length > config.keyBytesMax) return c.reply.error(SYNTAX);
-  const matrix = new MatrixReply(c, ids.length / ID_BYTES, vectorBytes, ids.length);
+  if (dimensions < 1 || vectorBytes > settings.valueBytesMax) return VECTOR_DIMENSIONS;
+  if (ids.length % ID_BYTES !== 0) return VECTOR_IDS;
+  if (c.argBytes(PREFIX_AT).length > config.keyBytesMax) return SYNTAX;
+  return new MatrixReply(c, ids.length / ID_BYTES, vectorBytes, ids.length);
+}
+
+function vecget(c: CommandContext): void {
+  const matrix = parseVecget(c);
+  if (typeof matrix === "string") return c.reply.error(matrix);
+  const prefix = c.argBytes(PREFIX_AT), ids = c.argBytes(IDS_AT);
   const reader = new VectorReader(c.store, prefix, ids, matrix, c.nowMs, c.readClock);
   const { runners, services, session, isInTransaction } = c;
   const slot = slotOfPrefix(prefix);
   const caller = { runners, services, session, isInTransaction };
   const work = inCurrentDatabase(c, (database) => readVectors(caller, reader, slot, database));
   runInTimeSlices(c, matrix.build(work));
+}
+
+async function forwardVecget(c: CommandContext, owners: KeyOwners): Promise<Finish> {
+  const slot = slotOfPrefix(c.argBytes(PREFIX_AT));
+  const refusal = slot === SEVERAL_SLOTS ? movedAwayError(c, slot) : null;
+  const matrix = refusal ?? parseVecget(c);
+  if (typeof matrix === "string") return (reply) => reply.error(matrix);
+  const head = Array.from({ length: IDS_AT }, (_, i) => c.argBytes(i).slice());
+  const ids = new BigInt64Array(c.argBytes(IDS_AT).slice().buffer);
+  const call: SplittableCall = {
+    keyCount: ids.length,
+    // A prefix without a hash tag has one owner only while that group has all slots.
+    slotAt: () => slot === SEVERAL_SLOTS ? 0 : slot,
+    argumentsFor: (indexes) => {
+      const part = BigInt64Array.from(indexes, (index) => ids[index]);
+      return [...head, new Uint8Array(part.buffer)];
+    },
+  };
+  return await finishRead(c, matrix.build(readRemoteRows(owners, call, matrix)));
 }
 
 function* readVectors(
@@ -51,7 +76,7 @@ function* readVectors(
   database: number,
 ): WaitingWork<string | null> {
   for (let isFirst = true;; isFirst = false) {
-    const error = yield* reader.matrix.allocate();
+    const error = yield* reader.matrix.prepare();
     if (error !== null) return error;
     if (isFirst) reader.start(database);
     const isDone = reader.step();
@@ -79,4 +104,5 @@ export const VECTOR_COMMANDS = defineCommands("string", [{
   complexity: "O(N)",
   summary: "Return the vectors of many numbered keys as one string",
   run: vecget,
+  readFromOwners: forwardVecget,
 }]);

@@ -15,6 +15,7 @@ export class HttpSession extends ClientSession {
    * Whether `kill()` was called. For an HTTP request, this means that its replies were too large.
    */
   isKilled = false;
+  declare socketBytes?: number;
   override readonly speaksJson: boolean = true;
   #id = 0;
 

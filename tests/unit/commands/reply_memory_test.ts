@@ -60,6 +60,24 @@ Deno.test("replies take the share, then the overdraft, and then wait in order", 
   assert.equal(states(all[4]), "granted");
 });
 
+Deno.test("a WebSocket reserves its copies, and fails if others have kept the memory", async () => {
+  const { settings, config } = new EnginePath(null, FLAGS).engine.services;
+  const memory = new ReplyMemory({ settings, config, workerIndex: 0 }, () => 212 * MIB);
+  const overSocket = (mib: number, keptMib: number = 0): Request =>
+    request(memory, mib, { session: { socketBytes: keptMib * MIB } as Session });
+  const all = [4, 4, 20, 20].map((mib, i) => overSocket(mib, i === 3 ? 21 : 0));
+  assert.equal(states(...all), "granted granted waits waits");
+  assert.match(states(overSocket(26)), /^TOOLARGE .* 26214400 bytes .* WebSocket/);
+  settings.resizeSocketBytes(0, 21 * MIB);
+  for (const each of all.slice(0, 3)) {
+    await sleep(0);
+    each.release();
+  }
+  await sleep(0);
+  assert.match(states(...all.slice(2)), /^TOOLARGE .* granted$/);
+  assert.match(states(request(memory, 112)), new RegExp(`^TOOLARGE .* ${111 * MIB} bytes`));
+});
+
 Deno.test("only a few large replies are built at once, however much memory is free", async () => {
   const [memory] = createWorkers();
   const large = Array.from({ length: 8 }, () => request(memory, 1.25));

@@ -96,7 +96,14 @@ Deno.test("a WebSocket client gets a backlog of messages before its later replie
     { input: { bytes: 0, deferredBytesMax: () => Infinity }, backlog: { bytes: 0 } },
     socket,
     new HttpSession(services.settings, READ_PLAIN, true, "", "", 0),
-    { onMessage() {}, onSubscribed() {}, onOverrun() {}, onDropped() {}, onClosed() {} },
+    {
+      onMessage() {},
+      onSubscribed() {},
+      onLongReply: () => {},
+      onOverrun() {},
+      onDropped() {},
+      onClosed() {},
+    },
   );
   const request = (verb: string): void =>
     socket.onmessage!(new MessageEvent("message", { data: `{"${verb}":{"channels":["news"]}}` }));

@@ -2,7 +2,8 @@
 // stored in blocks.
 import { encodeLossless } from "../../../bytes/lossless_utf8.ts";
 import { COMPARE_BYTES_MAX, LARGE_PIECE_BYTES } from "../../../limits.ts";
-import { joinBytes, joinPieces } from "../../../bytes/piecewise_bytes.ts";
+import { recycle, recycledBytes } from "../../../bytes/recycled_bytes.ts";
+import { joinPieces } from "../../../bytes/piecewise_bytes.ts";
 import { quotedBytes } from "../../../bytes/json_text.ts";
 import type { JsonWriter } from "../../../protocol/json_writer.ts";
 import type { ReplyBuffer, Segment, ValueSource } from "../../../protocol/reply_buffer.ts";
@@ -20,7 +21,15 @@ const HTTP_WHOLE_BYTES_MAX = 1_048_576;
 const BYTES_PER_TURN = 1_048_576;
 /** Pieces of a multiple of this size need no base64 padding. */
 const BASE64_GROUP_BYTES = 3;
+const BASE64_GROUP_CHARACTERS = 4;
+const BASE64_START = '{"base64":"';
+const BASE64_END = '"}';
+/** Pieces of this size become strings that are short enough for the young generation. */
+const BASE64_PIECE_BYTES = 16_384 * BASE64_GROUP_BYTES;
+const encoder = new TextEncoder();
 const decoder = new TextDecoder();
+
+type SourceHolder = (source: ValueSource) => void;
 
 /** Returns the length of the output, or NaN if a value has yet to be quoted. */
 export function jsonLength({ out }: JsonWriter): number {
@@ -44,13 +53,18 @@ export function takeJsonBody(
     const release = () => releaseAll(segments);
     return downloads.stream(jsonPieces(segments, out), release, heldBytes);
   }
-  return joined(segments, out);
+  return joined(segments, out, (length) => new Uint8Array(length), releaseSource);
 }
 
-/** Takes the output as one string. */
-export function takeJsonText(writer: JsonWriter): string {
+/** Takes the output as one string. `hold` takes over the sources that have reserved its memory. */
+export function takeJsonText(writer: JsonWriter, hold: SourceHolder = releaseSource): string {
   const { out } = writer;
-  if (out.segments.length > 0) return decoder.decode(joined(out.takeSegments(), out));
+  if (out.segments.length > 0) {
+    const bytes = joined(out.takeSegments(), out, recycledBytes, hold);
+    const text = decoder.decode(bytes);
+    recycle(bytes.buffer);
+    return text;
+  }
   const text = writer.isAscii
     ? asciiText(out.bytes, 0, out.position)
     : utf8Text(out.bytes, 0, out.position);
@@ -87,23 +101,68 @@ export function quotedSource(
   return downloads.stream(pieces(), () => source.release());
 }
 
-function joined(segments: readonly Segment[], out: ReplyBuffer): Uint8Array<ArrayBuffer> {
-  const parts: Uint8Array[] = segments.map(({ chunk, endBytes, source }) =>
-    chunk === null ? quotedCopy(source) : chunk.bytes.subarray(0, endBytes)
+/** Copies the segments into one array, and frees each as soon as it is copied. */
+function joined(
+  segments: readonly Segment[],
+  { pool }: ReplyBuffer,
+  allocate: (length: number) => Uint8Array<ArrayBuffer>,
+  hold: SourceHolder,
+): Uint8Array<ArrayBuffer> {
+  const parts = segments.map(({ chunk, endBytes, source }) =>
+    chunk === null ? partOf(source) : chunk.bytes.subarray(0, endBytes)
   );
-  const bytes = joinBytes(parts);
-  for (const { chunk } of segments) if (chunk !== null) out.pool.release(chunk);
+  const isBinary = (i: number): boolean => segments[i].source?.freeBinary !== undefined;
+  const bytes = allocate(
+    parts.reduce((sum, { length }, i) => sum + (isBinary(i) ? base64Length(length) : length), 0),
+  );
+  let at = 0;
+  for (const [i, { chunk, source }] of segments.entries()) {
+    if (isBinary(i)) {
+      at = writeBase64(parts[i], bytes, at);
+      source!.freeBinary!();
+    } else {
+      bytes.set(parts[i], at);
+      at += parts[i].length;
+    }
+    if (chunk !== null) pool.release(chunk);
+    else if (source.isOwned) hold(source);
+    else source.release();
+  }
   return bytes;
 }
 
-/** Returns a source's bytes as JSON, and releases it. */
-function quotedCopy(source: ValueSource): Uint8Array {
-  const bytes = sourceBytes(source);
+/** Returns a source's bytes as JSON, or as they are if they are binary. */
+function partOf(source: ValueSource): Uint8Array {
+  if (source.freeBinary !== undefined) return source.piece(0, source.lengthBytes);
+  const bytes = joinPieces(source, 0, source.lengthBytes);
   return bytes.length === 0 ? bytes : encodeLossless(quotedBytes(bytes, false));
+}
+
+function base64Length(lengthBytes: number): number {
+  const groupCount = Math.ceil(lengthBytes / BASE64_GROUP_BYTES);
+  return BASE64_START.length + groupCount * BASE64_GROUP_CHARACTERS + BASE64_END.length;
+}
+
+/** Writes `bytes` as a base64 object at `start`. Returns the end offset. */
+function writeBase64(bytes: Uint8Array, into: Uint8Array, start: number): number {
+  let at = start;
+  const write = (text: string): void => {
+    at += encoder.encodeInto(text, into.subarray(at)).written;
+  };
+  write(BASE64_START);
+  for (let from = 0; from < bytes.length; from += BASE64_PIECE_BYTES) {
+    write(bytes.subarray(from, from + BASE64_PIECE_BYTES).toBase64());
+  }
+  write(BASE64_END);
+  return at;
 }
 
 function releaseAll(segments: readonly Segment[]): void {
   for (const { source } of segments) source?.release();
+}
+
+function releaseSource(source: ValueSource): void {
+  source.release();
 }
 
 async function* jsonPieces(segments: readonly Segment[], out: ReplyBuffer): Pieces {
@@ -118,14 +177,16 @@ async function* jsonPieces(segments: readonly Segment[], out: ReplyBuffer): Piec
 
 /** Quotes as JsonWriter does, without holding the whole value in memory. */
 async function* quotedPieces(source: ValueSource): Pieces {
-  if (!await isUtf8(source)) {
-    yield encodeLossless('{"base64":"');
+  const isBinary = source.freeBinary !== undefined;
+  if (isBinary || !await isUtf8(source)) {
+    yield encodeLossless(BASE64_START);
     const pieceBytes = LARGE_PIECE_BYTES - LARGE_PIECE_BYTES % BASE64_GROUP_BYTES;
     for (let at = 0; at < source.lengthBytes; at += pieceBytes) {
       const count = Math.min(pieceBytes, source.lengthBytes - at);
-      yield encodeLossless(joinPieces(source, at, count).toBase64());
+      const bytes = isBinary ? source.piece(at, count) : joinPieces(source, at, count);
+      yield encodeLossless(bytes.toBase64());
     }
-    yield encodeLossless('"}');
+    yield encodeLossless(BASE64_END);
     return;
   }
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });

@@ -28,6 +28,7 @@ import type { ChannelNames, SocketRequest } from "../json/json_schemas.ts";
 import { parsedBytes } from "../json/json_outline.ts";
 import { type BacklogTotal, ReplyBacklog } from "./reply_backlog.ts";
 import { type InputTotal, SocketInput } from "./socket_input.ts";
+import { SocketMemory } from "./socket_memory.ts";
 import { SocketOutput } from "./socket_output.ts";
 import { commandOf, namesIn, requestIssue, takePrefix } from "./socket_request.ts";
 
@@ -68,6 +69,8 @@ interface SocketListener {
   onMessage(text: string): void;
   /** `after` is the time of the client's last sample, or 0. `dayFrom` asks for the day too. */
   onSubscribed(feed: Feed, isOn: boolean, after: number, dayFrom?: number): void;
+  /** A long text has been passed to the runtime, and is garbage now. */
+  onLongReply(bytes: number): void;
   /** The worker's unsent replies may be far above their limit. */
   onOverrun(): void;
   /** The server has disconnected the client, for this reason. */
@@ -84,6 +87,7 @@ export class SocketClient {
   readonly #listener: SocketListener;
   readonly #input: SocketInput;
   readonly #backlog: ReplyBacklog;
+  readonly #memory: SocketMemory;
   /** The memory of the message whose command is waiting, charged to the worker's budget. */
   readonly #runningMemory = { heldBytes: 0 };
   #isWaiting = false;
@@ -116,6 +120,7 @@ export class SocketClient {
     this.#output = new SocketOutput(socket, () => this.#resume());
     this.#input = new SocketInput(tools.bodies, totals.input);
     this.#backlog = new ReplyBacklog(tools, totals.backlog);
+    this.#memory = new SocketMemory(session);
     this.#listener = listener;
     session.onKill = () => this.close(CLOSE_POLICY, "killed");
     session.unreadBytes = () => this.waitingBytes;
@@ -147,6 +152,7 @@ export class SocketClient {
   }
 
   send(text: string): void {
+    this.#memory.noteMessage(text.length);
     this.#output.send(text);
     const { clientOutputBytesMax } = this.#tools.services.settings;
     if (this.waitingBytes > clientOutputBytesMax) this.dropUnread();
@@ -190,6 +196,7 @@ export class SocketClient {
   sweep(): void {
     const nowMs = performance.now(), isKnown = this.session.isAuthenticated;
     this.#checkProgress(nowMs);
+    this.#memory.sweep(this.waitingBytes);
     // A command may block only when it is retried.
     if (this.#hasLeft) this.#resume();
     // The runtime does not report a client that disconnects during the handshake.
@@ -229,6 +236,7 @@ export class SocketClient {
     this.session.isClosing = true;
     this.#input.clear();
     this.#backlog.limitTo(0);
+    this.#memory.close();
     this.#tools.bodies.release(this.#runningMemory);
     this.#output.closed();
     this.#listener.onClosed();
@@ -240,6 +248,7 @@ export class SocketClient {
       return this.close(CLOSE_UNSUPPORTED, "messages must be JSON text");
     }
     this.#listener.onMessage(data);
+    this.#releaseSent();
     const isKnown = this.session.isAuthenticated;
     if (data.length > (isKnown ? HTTP_JSON_BYTES_MAX : HTTP_SOCKET_BYTES_UNAUTHENTICATED)) {
       return this.close(CLOSE_TOO_LARGE, "the message is too large");
@@ -407,7 +416,9 @@ export class SocketClient {
 
   /** Takes the reply, which is empty after CLIENT REPLY OFF, and returns the writer to its pool. */
   #takeText(writer: JsonWriter): string {
-    const text = writer.count > 0 && writer.isComplete ? takeJsonText(writer) : "";
+    const text = writer.count > 0 && writer.isComplete
+      ? takeJsonText(writer, this.#memory.hold)
+      : "";
     this.#tools.writers.releaseJson(writer);
     if (!this.session.isClosing) this.#countReply(text.length);
     return text;
@@ -427,6 +438,8 @@ export class SocketClient {
     // Feeds are not counted, so that watching the metrics does not change them.
     this.#tools.counters[COUNTER.bytesOut] += text.length;
     if (text !== "") this.send(text);
+    if (text.length > LARGE_PIECE_BYTES) this.#listener.onLongReply(text.length);
+    this.#releaseSent();
     if (this.session.isClosing && this.#unsentCount === 0) this.close(CLOSE_NORMAL, "");
   }
 
@@ -453,9 +466,18 @@ export class SocketClient {
     }
   }
 
+  /** Releases the memory of long replies once they are sent, which the runtime does not report. */
+  #releaseSent(): void {
+    if (!this.#memory.isHolding) return;
+    const isSent = this.waitingBytes + this.#unsentBytes === 0;
+    if (isSent || this.#hasLeft || this.#isDropped) this.#memory.noteDrained();
+    else this.#output.poll();
+  }
+
   /** Handles queued messages until one has to wait, or the client has to read. */
   #resume(): void {
     const input = this.#input;
+    this.#releaseSent();
     while (!this.#isWaiting && !input.isEmpty) {
       if (this.#isYielding || this.#isBacklogFull()) {
         input.hasDeferred = true;

@@ -26,6 +26,11 @@ import { UnfinishedMessages } from "./unfinished_messages.ts";
 
 /** The WebSocket protocol version of RFC 6455. */
 const SOCKET_VERSION = "13";
+/**
+ * The texts of long replies reach the old generation, and are reported in steps of this size. A
+ * collection after each 14 MB took a third of the CPU time of VECGET.
+ */
+const GARBAGE_STEP_BYTES = 24 * 2 ** 20;
 
 export class SocketClients {
   readonly #tools: HttpTools;
@@ -35,6 +40,7 @@ export class SocketClients {
   readonly #dashboards: DashboardSubscribers;
   readonly #unfinished: UnfinishedMessages<SocketClient>;
   readonly #totals: SocketTotals;
+  #garbageBytes: number = 0;
   #statsTimer: ReturnType<typeof setInterval> | undefined;
 
   constructor(tools: HttpTools, log: (text: string) => void) {
@@ -98,6 +104,7 @@ export class SocketClients {
     const client = new SocketClient(tools, this.#totals, upgraded.socket, session, {
       onMessage: (text) => this.#unfinished.noteDelivered(client, text),
       onSubscribed: (...request) => this.#subscribe(client, ...request),
+      onLongReply: (bytes) => this.#noteGarbage(bytes),
       onOverrun: () => this.#dropClientsOverShare(),
       onDropped: (reason) => this.#log(`WebSocket client ${address} dropped: ${reason}`),
       onClosed: () => {
@@ -118,6 +125,13 @@ export class SocketClients {
     if (client.fd >= 0) this.#unfinished.add(client, client.fd);
     sessions.set(session.id, session);
     return upgraded.response;
+  }
+
+  #noteGarbage(bytes: number): void {
+    this.#garbageBytes += bytes;
+    if (this.#garbageBytes < GARBAGE_STEP_BYTES) return;
+    this.#tools.downloads.budget.onSent(this.#garbageBytes);
+    this.#garbageBytes = 0;
   }
 
   /**

@@ -49,7 +49,8 @@ export class SocketOutput {
 
   send(text: string): void {
     if (this.#end !== null || this.#socket.readyState !== WebSocket.OPEN) return;
-    if (this.#timer === undefined && this.#socket.bufferedAmount < HTTP_SOCKET_HANDED_BYTES_MAX) {
+    const isNext = this.#next === this.#texts.length;
+    if (isNext && this.#socket.bufferedAmount < HTTP_SOCKET_HANDED_BYTES_MAX) {
       noteRuntimeWork();
       this.hasProgressed = true;
       this.#socket.send(text);

@@ -64,6 +64,29 @@ Deno.test("any node joins the rows of all groups in order, by default", UNSANITI
   assert.equal(requests(), 0);
 });
 
+Deno.test("a forwarded VECGET is read in rounds, and is limited", UNSANITIZED, async () => {
+  const { nodes, clients, ask } = await startPair("--cluster-forward", "yes");
+  const requests = countRequests(nodes[0]);
+  const prefix = `{${KEYS[1]}}`;
+  const vector = "v".repeat(4000);
+  await clients[1].command("MSET", `${prefix}1`, vector, `${prefix}2`, "short");
+  const ids = Array.from(
+    { length: 1000 },
+    (_, i) => `${String.fromCharCode(i % 3)}${"\0".repeat(7)}`,
+  );
+  const call = ["VECGET", "FP32", "1000", "PREFIX", prefix, "IDS", ids.join("")];
+  const [rows, statuses] = await ask(call) as string[];
+  assert.equal(statuses, ids.map((id) => id[0]).join(""));
+  assert.ok(rows === ids.map((_, i) => i % 3 === 1 ? vector : "\0".repeat(4000)).join(""));
+  assert.equal(requests(), 4);
+  assert.deepEqual(await ask(call.with(6, "")), ["", ""]);
+  assert.match(String(await ask(call.with(6, "odd"))), /^-ERR IDS must/);
+  assert.match(String(await ask(call.with(4, "untagged"))), /^-CROSSSLOT/);
+  nodes[0].path.engine.services.settings.clientOutputBytesMax = 1_500_000;
+  assert.match(String(await ask(call)), /^-TOOLARGE /);
+  assert.match(String(await (await startPair()).ask(call)), /^-MOVED /);
+});
+
 Deno.test("a long call is forwarded in rounds of bounded size", UNSANITIZED, async () => {
   const { nodes, clients, ask } = await startPair();
   const requests = countRequests(nodes[0]);
