@@ -131,6 +131,21 @@ Deno.test("an export fails for a user without SYNC, unless it may skip the point
   assert.match(await saveWithExport(server, file, "--match", "answer:*"), /access to all keys/);
 });
 
+Deno.test("both tools save the values of the disk cache", needs("redis-cli"), async () => {
+  using folder = new DataDirectory();
+  const flags = ["--maxmemory", "32mb", "--disk-cache", "256mb", "--data-dir", folder.path];
+  await using server = await startServer({ workers: 2, flags });
+  using client = await connect(server.port, { timeoutMs: 60_000 });
+  for (let i = 0; i < 600; i++) await client.command("SET", `k${i}`, `${i} `.padEnd(100_000, "x"));
+  assert.equal(await ask(server, "DBSIZE"), 600);
+  for (const save of [saveWithRedisCli, saveWithExport]) {
+    const file = `${folder.path}/backup`;
+    assert.equal(await save(server, file), "");
+    const { stdout, error } = await runHere("import", file, "--verify", "--port", `${server.port}`);
+    assert.match(stdout + error, / 600 keys equal/);
+  }
+});
+
 Deno.test("an export selects keys by database and pattern", async () => {
   await using server = await startServer({ workers: 1 });
   using folder = new DataDirectory();
