@@ -2,6 +2,7 @@
 // A backup in single steps, between which clients write. Its file must equal the data at its end.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { slotMask, slotOf } from "../../../../src/bytes/slots.ts";
 import { KeySpool, type ServerState } from "../../../../src/commands/backup/key_spool.ts";
 import {
   ALL_KEYS,
@@ -262,6 +263,23 @@ Deno.test("a backup has the plain bytes of compressed values", async () => {
   await server.repeat(50, (i) => `SET k${i} ${`text${i}`.repeat(2000)}`);
   assert.ok(server.path.engine.store.totals().compressedValues > 0);
   await new Backup(server).assertCurrent();
+});
+
+Deno.test("a backup omits expired keys and emptied hashes that are still stored", async () => {
+  const server = new Server();
+  await server.run("SET brief 1 PX 5; HSETEX hash PX 5 FIELDS 1 a 1; SET kept 1");
+  server.path.clock.advance(10);
+  assert.deepEqual([...(await new Backup(server).contents()).keys()], ["0 kept"]);
+});
+
+Deno.test("a backup has only the slots that its node serves at the point in time", async () => {
+  const server = new Server();
+  await server.run("SET given 1; SET kept 1");
+  const backup = new Backup(server);
+  while (backup.state === null) await backup.step();
+  const slot = slotOf(Buffer.from("kept"));
+  backup.state = { ...backup.state, slots: slotMask([[slot, slot]]) };
+  assert.deepEqual([...(await backup.contents()).keys()], ["0 kept"]);
 });
 
 Deno.test("a backup of one database and a pattern follows SWAPDB", async () => {

@@ -21,7 +21,7 @@ async function startServer() {
   await client.pipeline(Array.from({ length: 3000 }, (_, i) => ["SET", `k${i}`, "v".repeat(1000)]));
   const receive = async (): Promise<string> => {
     const pushed: Uint8Array[] = [];
-    client.session.push = (bytes: Uint8Array) => void pushed.push(bytes);
+    Object.assign(client.session, { push: (bytes: Uint8Array) => pushed.push(bytes) });
     await new RdbTransfer({ store, services, runners: engine }, client.session).send({});
     return Buffer.concat(pushed).toString("latin1").trimStart();
   };
