@@ -1,14 +1,8 @@
 // The initial ACL rules, built from the password, the ACL file, or the `user` lines of the config
 // file.
-import { sha256Hex } from "../bytes/digest.ts";
+import { DEFAULT_LINE, digestOf } from "./configured_password.ts";
 import { SPACE } from "./user.ts";
 import { DEFAULT_USER } from "./users.ts";
-
-const DEFAULT_LINE = /^[ \t]*user[ \t]+default(?:[ \t].*)?$/m;
-
-export function digestOf(password: string): string {
-  return sha256Hex(new TextEncoder().encode(password));
-}
 
 /**
  * Returns `rules` with a line for the default user appended, unless they already define it.
@@ -20,11 +14,6 @@ export function usersText(requirepass: string, rules: string | null): string {
   return `${
     rules === null ? "" : `${rules}\n`
   }user ${DEFAULT_USER} on ${password} resetchannels ~* &* +@all`;
-}
-
-/** Makes `password` the default user's only password. */
-export function withDefaultPassword(rules: string, password: string): string {
-  return rules.replace(DEFAULT_LINE, (line) => `${line} resetpass #${digestOf(password)}`);
 }
 
 /** Converts the `user` lines of a config file to an ACL file with the same line numbers. */

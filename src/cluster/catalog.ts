@@ -10,6 +10,8 @@
 //
 // A node ignores the parts of an update that it does not know, so these records are safe while a
 // cluster runs several versions.
+import { recordOf, withNewerPassword } from "../acl/configured_password.ts";
+import { DEFAULT_USER } from "../acl/users.ts";
 import { FIRST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import type { SharedVersions } from "../process/shared_versions.ts";
 import type { Store } from "../store/store.ts";
@@ -19,6 +21,8 @@ import { BATCH_CATALOG } from "./replication/batch.ts";
 
 /** A node's users as lines of an ACL file, in canonical form and with hashed passwords. */
 export interface UserText {
+  /** The configured password of the default user, or empty. */
+  readonly password: string;
   read(): string;
   /** Changes the text atomically. */
   change(edit: (text: string) => string): void;
@@ -42,6 +46,8 @@ export class Catalog {
   #lines: Map<string, string>;
   /** The users that differ from the configuration: their lines, or null if deleted. */
   readonly #overrides = new Map<string, string | null>();
+  /** The record that was logged with the default user's override. */
+  #passwordRecord: string | undefined;
   /** The SHA-1 of each replicated script. */
   readonly #scripts = new Set<string>();
   /** When each model version that this node has logged was saved, by its ID. */
@@ -65,6 +71,7 @@ export class Catalog {
     const { formatLevel } = this.#options.clusterState;
     return {
       users: [...this.#overrides],
+      passwordRecord: this.#passwordRecord,
       scripts: scripts.filter(([, text]) => text !== null),
       versions: [...this.#options.versions.byId.values()],
       ...formatLevel > FIRST_FORMAT_LEVEL && { formatLevel },
@@ -79,19 +86,24 @@ export class Catalog {
   /** Returns the records for what has changed on this node since the last call. */
   takeChanges(): ControlRecord[] {
     const before = this.#lines, lines = this.#lines = linesOf(this.#options.users.read());
+    // Without a record, no later change of the configured password could take effect.
+    const lacksRecord = this.#overrides.has(DEFAULT_USER) && this.#passwordRecord === undefined;
+    const passwordRecord = recordOf(this.#options.users.password);
     const users = [...new Set([...before.keys(), ...lines.keys()])]
-      .filter((name) => before.get(name) !== lines.get(name))
+      .filter((name) =>
+        before.get(name) !== lines.get(name) || name === DEFAULT_USER && lacksRecord
+      )
       .map((name) => [name, lines.get(name) ?? null] as const);
     const loaded = new Set(this.#options.store.scripts.pinnedNames);
     const scripts = [...loaded.symmetricDifference(this.#scripts)]
       .map((sha1) => [sha1, loaded.has(sha1) ? this.#scriptText(sha1) : null] as const);
     const level = this.#options.clusterState.formatLevel;
     const formatLevel = level === this.#loggedFormatLevel ? undefined : level;
-    this.#remember({ users, scripts, formatLevel });
+    this.#remember({ users, passwordRecord, scripts, formatLevel });
     const all = [...this.#options.versions.byId.values()];
     const versions = all.filter(({ id, savedAtMs }) => this.#loggedVersions.get(id) !== savedAtMs);
     this.#loggedVersions = new Map(all.map(({ id, savedAtMs }) => [id, savedAtMs]));
-    return this.encode({ users, scripts, versions, formatLevel });
+    return this.encode({ users, passwordRecord, scripts, versions, formatLevel });
   }
 
   /** Splits an update into control records. An empty update needs none. */
@@ -124,7 +136,9 @@ export class Catalog {
   }
 
   /** Changes this node's catalog as a client would. */
-  install({ users, scripts, versions = [], formatLevel }: CatalogUpdate): void {
+  install(changes: CatalogUpdate): void {
+    const { scripts, versions = [], formatLevel } = changes;
+    const users = this.#usersInForce(changes);
     if (formatLevel !== undefined) this.#options.clusterState.formatLevel = formatLevel;
     const { store, users: userText, onUsersChanged, onVersionChanged } = this.#options;
     for (const line of this.#options.versions.merge(versions) ?? []) onVersionChanged(line);
@@ -139,9 +153,19 @@ export class Catalog {
     onUsersChanged();
   }
 
-  #remember({ users, scripts, formatLevel }: CatalogUpdate): void {
+  /** Returns an update's users as they apply under this node's configured password. */
+  #usersInForce({ users, passwordRecord }: CatalogUpdate): CatalogUpdate["users"] {
+    const { password } = this.#options.users;
+    return users.map((
+      [name, line],
+    ) => [name, line && withNewerPassword(line, passwordRecord ?? null, password)]);
+  }
+
+  #remember(changes: CatalogUpdate): void {
+    const { users, passwordRecord, scripts, formatLevel } = changes;
+    if (users.some(([name]) => name === DEFAULT_USER)) this.#passwordRecord = passwordRecord;
     this.#loggedFormatLevel = formatLevel ?? this.#loggedFormatLevel;
-    update(this.#lines, users);
+    update(this.#lines, this.#usersInForce(changes));
     for (const [name, line] of users) this.#overrides.set(name, line);
     for (const [sha1, text] of scripts) {
       if (text === null) this.#scripts.delete(sha1);
@@ -156,8 +180,9 @@ export class Catalog {
 
 /** Returns the lines of an ACL file by user name. */
 function linesOf(text: string): Map<string, string> {
-  const lines = text.split("\n").filter((line) => line !== "");
-  return new Map(lines.map((line) => [line.split(" ", 2)[1]!, line]));
+  const lines = text.split(/[\r\n]+/).map((line) => line.trim());
+  const ofUsers = lines.filter((line) => line !== "" && !line.startsWith("#"));
+  return new Map(ofUsers.map((line) => [line.split(/\s+/, 2)[1]!, line]));
 }
 
 function update(lines: Map<string, string>, users: CatalogUpdate["users"]): Map<string, string> {

@@ -141,6 +141,9 @@ export function parseCacheRules(text: string): CacheRules | string {
       return `${quoted(pattern)} is neither a prefix followed by *, such as llm:*, ` +
         "nor an option after one, such as coalesce=3s";
     }
+    if (hasWrongSeparator(prefix)) {
+      return `${quoted(pattern)} is not one prefix: separate rules and options with spaces alone`;
+    }
     if (prefix.length > PREFIX_CHARACTERS_MAX) {
       return `a prefix is longer than ${PREFIX_CHARACTERS_MAX} characters`;
     }
@@ -154,6 +157,17 @@ export function parseCacheRules(text: string): CacheRules | string {
   const bare = groups.find((words) => words.length === 1);
   if (bare === undefined) return new CacheRules(rules);
   return `${quoted(bare[0])} has no option: the options are ${OPTION_NAMES}`;
+}
+
+/** Whether a prefix has swallowed an option, another prefix or a separator before it. */
+function hasWrongSeparator(prefix: string): boolean {
+  const startsWithOption = prefix.includes("=") &&
+    optionNamed(prefix.split("=", 1)[0]) !== undefined;
+  return startsWithOption || /^[,;|]|:[,;]/.test(prefix);
+}
+
+function optionNamed(typed: string): string | undefined {
+  return OPTIONS.find((each) => spellingKey(each) === spellingKey(typed));
 }
 
 function parseRule(prefix: string, options: readonly string[]): CacheRule | string {
@@ -172,7 +186,7 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
   const seen = new Set<string>();
   for (const option of options) {
     const at = option.indexOf("="), typed = option.slice(0, at).toLowerCase();
-    const name = OPTIONS.find((each) => spellingKey(each) === spellingKey(typed)) ?? typed;
+    const name = optionNamed(typed) ?? typed;
     if (seen.has(name)) return `${name} is given twice`;
     seen.add(name);
     const problem = setOption(rule, name, option.slice(at + 1));

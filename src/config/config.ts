@@ -15,6 +15,7 @@ import {
   MAXMEMORY_BYTES_MAX,
 } from "./flags.ts";
 import { type FileSettings, type FileUser, parseConfigFile } from "./config_file.ts";
+import { lostProtectionError, lostRuleError } from "./lost_protection.ts";
 import { isLoopback } from "./loopback.ts";
 import type { LineTexts } from "./plain_line.ts";
 import type { FileParameter } from "./redis_file.ts";
@@ -85,7 +86,8 @@ export interface Config extends Omit<ResolvedFlags, "workerCount"> {
   readonly warnings: readonly string[];
   readonly fileUsers: readonly FileUser[];
   /**
-   * True if the password comes from a flag or a variable, and so overrides a `user default` line.
+   * True if the password comes from a flag or a variable, and so overrides a `user default` line
+   * that CONFIG REWRITE has not saved.
    */
   readonly isPasswordOverriding: boolean;
   /** `dataDir` as an absolute path, set by the main thread. */
@@ -109,7 +111,7 @@ type ReadFile = (
 
 /**
  * Merges the settings. Flags override variables, which override the file, which overrides the
- * defaults. An empty variable counts as unset, unless it is the proxy's only password.
+ * defaults. An empty variable counts as unset, unless it is the only source of a password.
  */
 export function parseConfig(
   line: LineTexts,
@@ -168,6 +170,8 @@ export function parseConfig(
     if ("error" in read) return { error: `${source} ${read.error}` };
     values[flag.field] = read.ok;
     if (flag.isRepeatable === true && fromFile !== undefined && (fromLine ?? fromEnvironment)) {
+      const lost = name === "cache-rule" ? lostRuleError(fromFile.text, text) : null;
+      if (lost !== null) return { error: `${source} ${lost}` };
       warnings.push(`${source} replaces all ${name} lines of ${quoted(path)}`);
     }
     if (name === "proxy-password" && fromLine !== undefined) warnings.push(PROXY_PASSWORD_WARNING);
@@ -187,20 +191,18 @@ export function parseConfig(
       }: user lines cannot be combined with an ACL file`,
     };
   }
+  // Port 0 turns the listener off in Redis, but picks a free port here.
+  const isPortZero = explicit.get("port") === "file" && values.port === 0;
+  if (isPortZero && (redisDirective ?? values.unixSocket ?? values.tlsPort) !== null) {
+    values.port = null;
+    if (!explicit.has("http-port")) values.httpPort = null;
+  }
   const { policy, reason: policyReason } = explicit.has("maxmemory-policy")
     ? { policy: values.evictionPolicy, reason: "as configured" }
     : defaultPolicy(values as FlagValues, redisDirective);
   values.evictionPolicy = policy;
   const isPasswordOverriding = explicit.has("requirepass-file") ||
     Boolean(own[environmentName("requirepass")]);
-  const defaultUser = fileUsers.find(({ words }) => words[0] === "default");
-  if (file.has("requirepass") && !isPasswordOverriding && defaultUser?.words.includes("nopass")) {
-    warnings.push(
-      `${
-        quoted(path)
-      }, line ${defaultUser.line}: the default user has nopass, so requirepass has no effect`,
-    );
-  }
   const { memoryLimitBytes, proxyRecordDir, proxyRerecordDir, proxyReplayDir, ...settings } =
     values as FlagValues;
   const [recordings = null, rival] = [
@@ -251,7 +253,7 @@ export function parseConfig(
     notices.push(`${unsupported} and is ignored`);
   }
   const conflictError = portError(settings) ?? tlsError(settings) ?? clusterError(settings) ??
-    diskCacheError(settings);
+    diskCacheError(settings) ?? lostProtectionError(values as FlagValues, explicit, own);
   if (conflictError !== null) return { error: conflictError };
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
   // A cluster node persists to the replication log instead of a local WAL.

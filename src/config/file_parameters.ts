@@ -8,32 +8,59 @@ import {
   PERSISTENCE_OFF,
   withRedisParameters,
 } from "./parameters.ts";
+import { ANY_REPLICA, BY_CONSISTENCY } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
 import { normalizeWord } from "./typed_text.ts";
 
-/** Settings that stop startup unless their value matches `harmless`, with the reason. */
-const UNSUPPORTED: ReadonlyMap<string, { readonly harmless: RegExp; readonly reason: string }> =
-  new Map(
-    [
-      ["cluster-enabled", {
-        harmless: /^no$/i,
-        reason: "Redis Cluster's config does not apply; start cluster nodes with --cluster",
-      }],
-      ["loadmodule", {
-        harmless: /(?:^|\/)(?:redisbloom|redisearch|redistimeseries|rejson)\.so\b/,
-        reason: "modules cannot be loaded; remove the line (search and JSON are built in)",
-      }],
-      ["tls-auth-clients-user", {
-        harmless: /^off$/i,
-        reason:
-          "authenticating users by certificate is not supported; remove the line and use passwords",
-      }],
-      ["unixsocketgroup", {
-        harmless: /^$/,
-        reason: "not supported; remove the line and set the group of the socket's directory",
-      }],
-    ],
-  );
+interface Unsupported {
+  /** The values that may be ignored. */
+  readonly harmless: RegExp;
+  readonly reason: string;
+  /** Set if a standalone server, which has no replicas, may ignore any value. */
+  readonly isOfReplicas?: true;
+}
+
+const WRITE_QUORUM: Unsupported = {
+  harmless: /^0$/,
+  reason: `${BY_CONSISTENCY}, and remove the line`,
+};
+const STALE_READS: Unsupported = { ...WRITE_QUORUM, harmless: /^yes$/i, isOfReplicas: true };
+const NO_FAILOVER: Unsupported = {
+  harmless: /^no$/i,
+  reason: `${ANY_REPLICA}, so remove the line`,
+  isOfReplicas: true,
+};
+
+/** Settings that stop startup unless their value is harmless. */
+const UNSUPPORTED: ReadonlyMap<string, Unsupported> = new Map([
+  ["cluster-enabled", {
+    harmless: /^no$/i,
+    reason: "Redis Cluster's config does not apply; start cluster nodes with --cluster",
+  }],
+  ["loadmodule", {
+    harmless: /(?:^|\/)(?:redisbloom|redisearch|redistimeseries|rejson)\.so\b/,
+    reason: "modules cannot be loaded; remove the line (search and JSON are built in)",
+  }],
+  ["tls-auth-clients-user", {
+    harmless: /^off$/i,
+    reason:
+      "authenticating users by certificate is not supported; remove the line and use passwords",
+  }],
+  ["tls-protocols", {
+    harmless: /TLSv1\.2/i,
+    reason: "TLS 1.2 cannot be turned off; remove the line, or end TLS in a reverse proxy",
+  }],
+  ["unixsocketgroup", {
+    harmless: /^$/,
+    reason: "not supported; remove the line and set the group of the socket's directory",
+  }],
+  ["min-replicas-to-write", WRITE_QUORUM],
+  ["min-slaves-to-write", WRITE_QUORUM],
+  ["replica-serve-stale-data", STALE_READS],
+  ["slave-serve-stale-data", STALE_READS],
+  ["cluster-replica-no-failover", NO_FAILOVER],
+  ["cluster-slave-no-failover", NO_FAILOVER],
+]);
 
 /**
  * Applies the parameters. Returns the names of those that have no effect, or an error with its line
@@ -51,16 +78,18 @@ export function applyFileParameters(
     if (isIgnoredLine(name, value)) continue;
     const parameter = parameters.find((each) => each.name === name);
     const outcome = parameter === undefined ? false : apply(parameter, value);
-    const unsupported = UNSUPPORTED.get(name);
-    const problem = outcome !== false
-      ? outcome
-      : unsupported?.harmless.test(value) === false
-      ? unsupported.reason
-      : null;
+    const problem = outcome === false ? refusalOf(name, value, config) : outcome;
     if (problem !== null) return { error: `line ${line}: ${name}: ${problem}` };
     if (outcome === false) idle.add(name);
   }
   return { idle: [...idle] };
+}
+
+/** Returns why a line that has no effect must not be ignored, or null. */
+function refusalOf(name: string, value: string, { cluster }: Config): string | null {
+  const unsupported = UNSUPPORTED.get(name);
+  if (unsupported === undefined || unsupported.isOfReplicas && cluster === null) return null;
+  return unsupported.harmless.test(value) ? null : unsupported.reason;
 }
 
 /**

@@ -56,6 +56,8 @@ import { formatTtlRules, parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./tt
 import { REDIS_VERSION } from "../version.ts";
 
 const MIB = 1024 ** 2;
+/** The hash table and the first page of keys need this much. */
+const MAXMEMORY_BYTES_MIN = 100 * 1024;
 export const MAXMEMORY_BYTES_MAX = 1024 ** 4;
 const DISK_CACHE_BYTES_MAX = 64 * 1024 ** 4;
 const CLIENTS_MAX_BOUND = 1_000_000;
@@ -591,7 +593,12 @@ export const FLAGS = {
     help: "status of a request that has no usable recording",
   },
   maxmemory: {
-    ...memorySize(1, MAXMEMORY_BYTES_MAX, "from 1 to 1024gb", true),
+    ...memorySize(1, MAXMEMORY_BYTES_MAX, "from 100kb to 1024gb", true),
+    refusal: (bytes: number) =>
+      bytes === 0 || bytes >= MAXMEMORY_BYTES_MIN
+        ? null
+        : `must be at least 100kb to hold a key: a size without a unit is in bytes, so for ` +
+          `megabytes write ${bytes}mb`,
     field: "maxmemoryBytes",
     parameter: "maxmemory",
     group: "Memory",

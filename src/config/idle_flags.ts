@@ -48,7 +48,6 @@ function rulesFor(values: FlagValues): Rule[] {
   const hasRecordings = isReplaying || (values.proxyRecordDir ?? values.proxyRerecordDir) !== null;
   const hasHttp = (values.httpPort ?? values.httpsPort) !== null;
   const hasTcp = (values.port ?? values.tlsPort) !== null;
-  const hasTls = (values.tlsPort ?? values.httpsPort) !== null || hasProxy && values.isProxyTls;
   const hasCacheFile = values.diskCacheBytes > 0 && values.diskCacheDir === null;
   // deno-fmt-ignore
   return [
@@ -58,7 +57,6 @@ function rulesFor(values: FlagValues): Rule[] {
     [/^http-cors$/, !hasHttp && !hasProxy, "with --http-port off"],
     [/^proxy-/, values.proxyRoutes.length === 0, "without --proxy"],
     [/^proxy(?!-port)/, values.proxyRoutes.length > 0 && !hasProxy, "with --proxy-port off"],
-    [/^proxy-allow-path$/, values.proxyPassesOtherPaths, "without --proxy-other-paths no"],
     [/^proxy-(?:ignore-text|miss-status|record-header)$/, !hasRecordings, "without --proxy-record or --proxy-replay"],
     [OF_PROXY_CACHE, hasRecordings, "on recordings"],
     [OF_UPSTREAM_CALLS, isReplaying, "with --proxy-replay"],
@@ -71,7 +69,6 @@ function rulesFor(values: FlagValues): Rule[] {
     [/^fsync-interval-ms$/, values.fsync !== "interval", `with --fsync ${values.fsync}`],
     [/^(?:cluster-|consistency$)/, !isNode, "without --cluster"],
     [/^cluster-announce-tls$/, values.tlsPort === null, "without --tls-port"],
-    [/^tls-(?:cert|key)-file$/, !hasTls, "without --tls-port, --https-port or --proxy-tls"],
     [/^tls-(?:auth-clients|ca-cert-file)$/, values.tlsPort === null, "without --tls-port"],
     [/^tls-ca-cert-file$/, values.tlsAuthClients === "no", "without --tls-auth-clients"],
   ];

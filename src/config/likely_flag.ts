@@ -11,6 +11,7 @@ const SYNONYMS: readonly (readonly [string, FlagName])[] = [
   ["auth", "requirepass"],
   ["passwordfile", "requirepass-file"],
   ["proxypass", "proxy-password"],
+  ["proxybypass", "proxy-bypass-path"],
   ["configfile", "config"],
   ["memory", "maxmemory"],
   ["threads", "workers"],

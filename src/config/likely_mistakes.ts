@@ -1,10 +1,7 @@
 // Startup warnings about settings that are valid, but are almost certainly not what was meant.
 import type { Config } from "./config.ts";
-import { counted } from "./counted.ts";
 import type { ProxyRoute } from "./proxy_settings.ts";
 
-/** A maxmemory below this holds next to no keys, so its number was meant in a larger unit. */
-const USEFUL_MAXMEMORY_BYTES_MIN = 100_000;
 /** The end of a URL that an SDK adds to its base URL. Names that also suit a gateway are left out. */
 const ENDPOINT = new RegExp(
   "(?:/v\\d\\w*)?/(?:(?:chat/)?completions|api/(?:chat|generate|embed|embeddings)|invocations|" +
@@ -13,16 +10,8 @@ const ENDPOINT = new RegExp(
 /** Azure's SDK adds the deployment too. */
 const AZURE_ENDPOINT = /\/openai\/deployments\/[^/]+\/(?:(?:chat\/)?completions|embeddings)$/;
 
-export function likelyMistakes(config: Pick<Config, "maxmemoryBytes" | "proxyRoutes">): string[] {
-  return [...missingUnit(config.maxmemoryBytes), ...config.proxyRoutes.flatMap(wholeEndpoint)];
-}
-
-function missingUnit(bytes: number): string[] {
-  if (bytes >= USEFUL_MAXMEMORY_BYTES_MIN) return [];
-  return [
-    `maxmemory is only ${counted(bytes, "byte")}, so writes will fail: a size without a unit ` +
-    `is in bytes. For megabytes, pass --maxmemory ${bytes}mb`,
-  ];
+export function likelyMistakes(config: Pick<Config, "proxyRoutes">): string[] {
+  return config.proxyRoutes.flatMap(wholeEndpoint);
 }
 
 function wholeEndpoint({ prefix, url }: ProxyRoute): string[] {

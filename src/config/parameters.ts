@@ -40,7 +40,7 @@ const FSYNC_NEVER = 2;
 
 /**
  * Returns mayfly's parameters, in no particular order. A maxmemory above `maxmemoryBytesCeiling`,
- * which is what the memory reserved at startup can hold, is clamped to it. `log` is null without
+ * which is what the memory reserved at startup can hold, is rejected. `log` is null without
  * persistence. `clientsAllowed` clamps a client count to the limit of open files.
  */
 export function listParameters(
@@ -153,7 +153,11 @@ function fitDiskCache(parameter: Parameter): Parameter {
 function maxmemory(settings: Settings, config: Config, ceilingBytes: number): Parameter {
   // Even a server started with a tiny maxmemory has reserved CACHE_BYTES_MIN.
   const bytesMax = Math.min(MAXMEMORY_BYTES_MAX, Math.max(ceilingBytes, CACHE_BYTES_MIN));
-  const set = (requestedBytes: number) => {
+  const set = (requestedBytes: number): string | undefined => {
+    if (requestedBytes > bytesMax) {
+      return `the server has reserved memory for at most ${bytesMax} bytes: restart it with a ` +
+        "higher --maxmemory";
+    }
     // In Redis 0 means no limit. Here it means the default, as on the command line.
     const bytes = Math.min(
       requestedBytes === 0 ? config.maxmemoryDefaultBytes : requestedBytes,

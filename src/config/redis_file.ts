@@ -115,12 +115,8 @@ export function impliedSettings(
   textOf: (name: FlagName) => { readonly text: string; readonly line: number } | undefined,
 ): ReadonlyMap<FlagName, { readonly text: string; readonly line: number }> {
   const implied = new Map<FlagName, { readonly text: string; readonly line: number }>();
-  // Port 0 disables the listener in Redis, but picks a free port here.
-  for (const name of ["port", "tls-port"] as const) {
-    const setting = textOf(name);
-    if (setting?.text === "0") implied.set(name, { ...setting, text: "off" });
-  }
   const tls = textOf("tls-port");
+  if (tls?.text === "0") implied.set("tls-port", { ...tls, text: "off" });
   if (tls !== undefined && tls.text !== "0" && textOf("tls-auth-clients") === undefined) {
     implied.set("tls-auth-clients", { text: "yes", line: tls.line });
   }

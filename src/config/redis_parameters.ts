@@ -105,7 +105,6 @@ const ROWS: readonly Row[] = [
   number("replica-announce-port slave-announce-port", 0, 0, 65_535),
   yes("replica-announced"),
   yes("replica-read-only slave-read-only"),
-  yes("replica-serve-stale-data slave-serve-stale-data"),
   yes("replica-ignore-maxmemory slave-ignore-maxmemory"),
   no("replica-lazy-flush slave-lazy-flush"),
   no("replica-ignore-disk-write-errors"),
@@ -122,7 +121,6 @@ const ROWS: readonly Row[] = [
   yes("cluster-allow-replica-migration"),
   yes("cluster-allow-pubsubshard-when-down"),
   no("cluster-allow-reads-when-down"),
-  no("cluster-replica-no-failover cluster-slave-no-failover"),
   number("cluster-compatibility-sample-ratio", 0, 0, 100),
   memory("cluster-slot-migration-handoff-max-lag-bytes", 1024 ** 2),
   number("cluster-slot-migration-write-pause-timeout", 10_000, 0, LONG_MAX),
@@ -157,6 +155,9 @@ export const REMEMBERED_START: readonly bigint[] = [
 
 const NO_REPLICATION = "Redis replication is not supported";
 const NO_CLUSTER = "the Redis Cluster bus is not supported";
+export const BY_CONSISTENCY =
+  "it is not supported; in a cluster, choose a level with --consistency";
+export const ANY_REPLICA = "it is not supported; any replica of a cluster may become primary";
 const NO_TLS = "these TLS settings are not supported";
 const NO_ARRAYS = "arrays are not supported";
 const FIXED_SLOW_LOG = "the size of slow log entries is fixed";
@@ -179,6 +180,10 @@ const EMPTY_ONLY: readonly (readonly [refusal: string, names: string])[] = [
 const SINGLE_VALUES: readonly (readonly [name: string, value: string, refusal: string])[] = [
   ["min-replicas-to-write", "0", NO_REPLICATION],
   ["min-slaves-to-write", "0", NO_REPLICATION],
+  ["replica-serve-stale-data", "yes", BY_CONSISTENCY],
+  ["slave-serve-stale-data", "yes", BY_CONSISTENCY],
+  ["cluster-replica-no-failover", "no", ANY_REPLICA],
+  ["cluster-slave-no-failover", "no", ANY_REPLICA],
   ["cluster-slot-stats-enabled", "no", "per-slot statistics are not supported"],
   ["key-memory-histograms", "no", "key size histograms are not supported"],
   ["tls-auth-clients-user", "off", NO_TLS],

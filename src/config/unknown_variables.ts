@@ -1,4 +1,5 @@
-// Warnings about `MAYFLY_` variables that nothing reads, each with the name that was likely meant.
+// Reports of `MAYFLY_` variables that nothing reads, each with the name that was likely meant.
+import type { Config } from "./config.ts";
 import { environmentName, environmentSpellings, FLAG_NAMES } from "./flags.ts";
 import { likelyFlag } from "./likely_flag.ts";
 import { meaningOf } from "./redis_file.ts";
@@ -17,19 +18,62 @@ const OTHER_VARIABLES: readonly RegExp[] = [
   /^MAYFLY_(?:TEST|SIM|FUZZ|BENCH)_|_(?:RUNS|ROUNDS|SEEDS|CRASHES)$/,
   /^MAYFLY_(?:MODEL_SERVERS|PROXY_BATCHES|SWITCH_OVERS|TRAFFIC_SCALE|URL)$/,
 ];
+/** A name that suggests a password, even if it resembles no flag. */
+const SECRET_NAME = /PASS(?:WORD|WD|PHRASE)|(?:_|REQUIRE)(?:PASS|PWD|AUTH|SECRET|TOKEN)(?:_|$)/i;
+/** A shorter name, such as MAYFLY_AUTHOR, may resemble a password's by chance. */
+const MISSPELLING_LENGTH_MIN = 7;
+
+type Logins = Pick<
+  Config,
+  | "requirepass"
+  | "requirepassFile"
+  | "userFile"
+  | "proxyPort"
+  | "proxyPassword"
+  | "proxyPasswordFile"
+>;
 
 /** Returns a warning for each unknown variable. None shows a value, which may be a password. */
 export function unknownVariableWarnings(environment: Readonly<Record<string, string>>): string[] {
+  return unknownNames(environment).map((name) => reportOf(name, "is ignored"));
+}
+
+/**
+ * Returns an error if an unknown variable seems to hold a password or an ACL file that the server
+ * lacks, or else null. Beside the real setting, such a variable may be meant for clients.
+ */
+export function misnamedPasswordError(
+  environment: Readonly<Record<string, string>>,
+  config: Logins,
+): string | null {
+  const misnamed = unknownNames(environment).find((name) => {
+    const flag = name.length >= PREFIX.length + MISSPELLING_LENGTH_MIN
+      ? likelyFlag(name) ?? ""
+      : "";
+    if (flag === "aclfile" || name === "MAYFLY_ACL") return config.userFile === null;
+    if (!SECRET_NAME.test(name) && !/^(?:requirepass|proxy-password)/.test(flag)) return false;
+    return /PROXY/i.test(name) || flag.startsWith("proxy")
+      ? config.proxyPort !== null && !config.proxyPassword && config.proxyPasswordFile === null
+      : config.requirepass === "" && config.requirepassFile === null;
+  });
+  return misnamed === undefined
+    ? null
+    : reportOf(misnamed, "would protect nothing, so rename or remove it");
+}
+
+function unknownNames(environment: Readonly<Record<string, string>>): string[] {
   const known = new Set(FLAG_NAMES.flatMap(environmentSpellings));
   const isUnknown = (name: string): boolean =>
     name.startsWith(PREFIX) && !known.has(name) && !isServiceLink(name, environment[name]) &&
     !OTHER_VARIABLES.some((pattern) => pattern.test(name));
-  return Object.keys(environment).filter(isUnknown).sort().map((name) => {
-    // After a mistyped `=`, the name includes the value.
-    const [word] = name.split(/[^\w-]/, 1);
-    const hint = hintFor(word.slice(PREFIX.length));
-    return `${word}${word === name ? "" : "..."} is not a setting, and is ignored: ${hint}`;
-  });
+  return Object.keys(environment).filter(isUnknown).sort();
+}
+
+function reportOf(name: string, outcome: string): string {
+  // After a mistyped `=`, the name includes the value.
+  const [word] = name.split(/[^\w-]/, 1);
+  const hint = hintFor(word.slice(PREFIX.length));
+  return `${word}${word === name ? "" : "..."} is not a setting, and ${outcome}: ${hint}`;
 }
 
 function hintFor(typed: string): string {
@@ -40,6 +84,7 @@ function hintFor(typed: string): string {
       ? meaning.refusal
       : `set ${directive} in the config file (--config)`;
   }
-  const flag = likelyFlag(typed);
+  const ofPassword = /PROXY/i.test(typed) ? "proxy-password" : "requirepass";
+  const flag = likelyFlag(typed) ?? (SECRET_NAME.test(`_${typed}`) ? ofPassword : null);
   return flag === null ? "see mayfly --help" : `did you mean ${environmentName(flag)}?`;
 }

@@ -3,30 +3,49 @@ import { readPasswordFile } from "./password_file.ts";
 import { readConfigText, writeConfigText } from "./config_store.ts";
 import { readUserFile } from "./user_file.ts";
 import { SharedUsers } from "../acl/shared_users.ts";
-import { configuredRules, digestOf, withDefaultPassword } from "../acl/initial_rules.ts";
+import {
+  digestOf,
+  recordIn,
+  withDefaultPassword,
+  withNewerPassword,
+  withRecord,
+} from "../acl/configured_password.ts";
+import { configuredRules } from "../acl/initial_rules.ts";
 import { terminalColumns } from "./terminal.ts";
 import { type Config, parseConfig } from "../config/config.ts";
 import { rewriteConfigFile, rewriteParameters, rewriteUsers } from "../config/config_rewrite.ts";
 import type { FlagName } from "../config/flags.ts";
 import { type LineTexts, readPlainLine } from "../config/plain_line.ts";
 import { headerRefusal } from "../config/proxy_settings.ts";
-import { readEnvironment, readHostFacts, writeStdout } from "../process/host.ts";
+import { listEnvironment, readEnvironment, readHostFacts, writeStdout } from "../process/host.ts";
+import { misnamedPasswordError } from "../config/unknown_variables.ts";
 import { Ring } from "../wal/ring.ts";
 import { Logger } from "../process/logger.ts";
 import { Settings } from "../config/settings.ts";
 import { EXIT_ENVIRONMENT } from "../process/supervisor.ts";
 import { EXIT_USAGE, refuse, setFatalLogFormat } from "./process_exit.ts";
 
+/** The flags of this process. */
+let texts: LineTexts = new Map();
+/** The config file as it was at the start. */
+let fileText = "";
+
 /** Returns the configuration, including the passwords from their files. Exits on an error. */
 export async function readConfig(): Promise<Config> {
-  const texts = readPlainLine(Deno.args) ?? await readFullCommandLine();
+  texts = readPlainLine(Deno.args) ?? await readFullCommandLine();
   const environment = readEnvironment();
   setFatalLogFormat(texts.get("log-format") ?? environment.MAYFLY_LOG_FORMAT);
-  const parsed = parseConfig(texts, environment, readHostFacts(), readConfigText);
+  const parsed = parseConfig(texts, environment, readHostFacts(), (path) => {
+    const read = readConfigText(path);
+    if ("ok" in read) fileText = read.ok;
+    return read;
+  });
   if ("error" in parsed) {
     refuse(parsed.error, parsed.isHostError === true ? EXIT_ENVIRONMENT : EXIT_USAGE);
   }
   setFatalLogFormat(parsed.ok.logFormat);
+  const misnamed = misnamedPasswordError(listEnvironment(), parsed.ok);
+  if (misnamed !== null) refuse(misnamed, EXIT_USAGE);
   const { requirepass, requirepassFile, proxyPassword, proxyPasswordFile } = parsed.ok;
   return {
     ...parsed.ok,
@@ -84,10 +103,13 @@ export function readUsers(
 ): string | null {
   if (fileUsers.length > 0) {
     const rules = configuredRules(fileUsers);
-    return isPasswordOverriding ? withDefaultPassword(rules, requirepass) : rules;
+    const record = recordIn(fileText);
+    return isPasswordOverriding && record === null
+      ? withDefaultPassword(rules, requirepass)
+      : withNewerPassword(rules, record, requirepass);
   }
   if (path === null) return null;
-  const read = readUserFile(path);
+  const read = readUserFile(path, requirepass);
   if ("error" in read) refuse(read.error, EXIT_ENVIRONMENT);
   return read.ok;
 }
@@ -107,12 +129,19 @@ export function rewriteConfig(
   const read = readConfigText(config.configPath);
   if ("error" in read) throw new Error(`Rewriting config file: ${read.error}`);
   const withFlags = rewriteConfigFile(read.ok, values, String(config.maxmemoryDefaultBytes));
-  const text = rewriteParameters(withFlags, config, settings, log);
+  const withParameters = rewriteParameters(withFlags, config, settings, log);
   const passwordHash = config.requirepass === "" ? null : digestOf(config.requirepass);
   const hasUsers = config.userFile === null && users.isChanged;
-  writeConfigText(
-    config.configPath,
-    hasUsers ? rewriteUsers(text, users.read().text.split("\n"), passwordHash) : text,
-  );
+  const text = hasUsers
+    ? withRecord(
+      rewriteUsers(withParameters, users.read().text.split("\n"), passwordHash),
+      config.requirepass,
+    )
+    : withParameters;
+  const restarted = parseConfig(texts, readEnvironment(), readHostFacts(), () => ({ ok: text }));
+  if ("error" in restarted) {
+    throw new Error(`Rewriting config file: the next start would fail: ${restarted.error}`);
+  }
+  writeConfigText(config.configPath, text);
   logger.info("the config file was rewritten");
 }

@@ -6,6 +6,7 @@ import { PortClaims } from "./port_claims.ts";
 import { proxyLines, readyLine } from "./ready_line.ts";
 import { fitReservation } from "./startup_reservation.ts";
 import { createUsersMemory, SharedUsers } from "../acl/shared_users.ts";
+import { unusedPasswordWarning } from "../acl/configured_password.ts";
 import { usersText, withAllChannels } from "../acl/initial_rules.ts";
 import { type Config } from "../config/config.ts";
 import { TlsFiles } from "../server/tls/tls_files.ts";
@@ -94,6 +95,8 @@ export async function serve(
   for (const warning of config.warnings) logger.warning(warning);
   for (const warning of unknownVariableWarnings(listEnvironment())) logger.warning(warning);
   for (const warning of likelyMistakes(config)) logger.warning(warning);
+  const unusedPassword = unusedPasswordWarning(rules ?? "", config.requirepass);
+  if (unusedPassword !== null) logger.warning(unusedPassword);
   for (const host of skipped) {
     logger.info(`not listening on ${host}: the machine lacks this address family`);
   }

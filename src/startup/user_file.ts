@@ -1,12 +1,16 @@
 // Reads and writes the --aclfile.
+import { recordIn, withNewerPassword, withRecord } from "../acl/configured_password.ts";
 import { decodeText, invisibleTextError } from "../config/typed_text.ts";
 import { writeConfigText } from "./config_store.ts";
 import { reasonAt } from "../runtime/file_errors.ts";
 
 const FILE_BYTES_MAX = 67_108_864;
 
-/** Returns the file's text, or a one-line error that names the file. */
-export function readUserFile(path: string): { readonly ok: string } | { readonly error: string } {
+/** Returns the file's rules under the configured `password`, or a one-line error that names the file. */
+export function readUserFile(
+  path: string,
+  password: string,
+): { readonly ok: string } | { readonly error: string } {
   const cannot = `cannot read --aclfile ${JSON.stringify(path)}`;
   try {
     const { size } = Deno.statSync(path);
@@ -16,7 +20,8 @@ export function readUserFile(path: string): { readonly ok: string } | { readonly
     const text = decodeText(Deno.readFileSync(path));
     if ("error" in text) return { error: `${cannot}: ${text.error}` };
     const problem = invisibleCharacterError(text.ok);
-    return problem === null ? text : { error: `${cannot}: ${problem}` };
+    if (problem !== null) return { error: `${cannot}: ${problem}` };
+    return { ok: withNewerPassword(text.ok, recordIn(text.ok), password) };
   } catch (error) {
     return { error: `${cannot}: ${reasonAt(path, error)}` };
   }
@@ -39,10 +44,13 @@ function invisibleCharacterError(text: string): string | null {
   return null;
 }
 
-/** Replaces the file's text, atomically if possible. Returns an error, or null on success. */
-export function writeUserFile(path: string, text: string): string | null {
+/**
+ * Replaces the file's rules, atomically if possible. `password` is the configured one. Returns an
+ * error, or null on success.
+ */
+export function writeUserFile(path: string, rules: string, password: string): string | null {
   try {
-    writeConfigText(path, text);
+    writeConfigText(path, withRecord(rules, password));
     return null;
   } catch (error) {
     return (error as Error).message.replace(/^Rewriting config file: /, "");

@@ -48,6 +48,7 @@ import type {
 import { indexReplicatedChanges } from "../search/replica_indexer.ts";
 import { forbidBlocking, LockQueue, setCounting, Store, type StoreMemory } from "../store/store.ts";
 import { SharedVersions } from "../process/shared_versions.ts";
+import { unusedPasswordWarning } from "../acl/configured_password.ts";
 import { SharedUsers } from "../acl/shared_users.ts";
 import { DirectoryDisk, logBytesOf } from "../wal/disk/disk.ts";
 import { REQUEST_STOP } from "../wal/wal_state.ts";
@@ -222,7 +223,11 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     clock,
     clusterState,
     versions: new SharedVersions(start.versionsMemory!),
-    users: { read: () => users.read().text, change: (edit) => void users.change(edit) },
+    users: {
+      password: start.config.requirepass,
+      read: () => users.read().text,
+      change: (edit) => void users.change(edit),
+    },
     onUsersChanged: () => notifyUsersChanged(false),
     onUsersLoaded: (names) => {
       if (names.length === 0) return;
@@ -230,6 +235,8 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
         "info",
         `the shard group's runtime changes override these users: ${names.join(", ")}`,
       );
+      const unused = unusedPasswordWarning(users.read().text, start.config.requirepass);
+      if (unused !== null) serverLog("warning", unused);
       // The connected clients were authenticated against the configured users, which have now been
       // overridden.
       notifyUsersChanged(true);

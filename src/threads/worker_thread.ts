@@ -421,8 +421,8 @@ function createServices(
       (reason) => countDenial(metrics.counters, reason),
     ),
     userFile: config.userFile === null ? null : {
-      read: () => readUserFile(config.userFile!),
-      write: (text) => writeUserFile(config.userFile!, text),
+      read: () => readUserFile(config.userFile!, config.requirepass),
+      write: (text) => writeUserFile(config.userFile!, text, config.requirepass),
     },
     yieldToClients: () => {
       // A long command changes keys outside of any batch.

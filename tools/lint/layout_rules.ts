@@ -91,7 +91,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "bytes",
     "runtime",
   ],
-  cluster: ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
+  cluster: ["cluster/migration", "cluster/replication", "acl", ...REPLICATION_IMPORTS],
   "cluster/nats": ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
   "cluster/migration": ["cluster/replication", "keyspace", ...REPLICATION_IMPORTS],
   "cluster/replication": REPLICATION_IMPORTS,

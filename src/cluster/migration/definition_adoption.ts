@@ -66,10 +66,10 @@ export class DefinitionAdoption {
     }
     const scripts = changes.filter(({ kind }) => kind === "script")
       .map(({ name }) => [name, offered.get(`script 0 ${name}`)?.text ?? null] as const);
-    const { users, versions } = source.catalog;
+    const { users, passwordRecord, versions } = source.catalog;
     const offeredLevel = source.catalog.formatLevel ?? FIRST_FORMAT_LEVEL;
     const formatLevel = mirrors ? offeredLevel : Math.max(offeredLevel, catalog().formatLevel ?? 0);
-    installCatalog({ users: mirrors ? users : [], scripts, versions, formatLevel });
+    installCatalog({ users: mirrors ? users : [], passwordRecord, scripts, versions, formatLevel });
     return effectsOf(changes.filter(({ kind }) => kind !== "script"));
   }
 

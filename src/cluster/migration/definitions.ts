@@ -6,6 +6,8 @@ import type { Store } from "../../store/store.ts";
 export interface CatalogUpdate {
   /** Each user's name and line of an ACL file. */
   readonly users: readonly (readonly [name: string, line: string | null])[];
+  /** The record for the default user's line; see `configured_password.ts`. 0.10.0 omits it. */
+  readonly passwordRecord?: string | undefined;
   /** Each script's SHA-1 and text in Base64. */
   readonly scripts: readonly (readonly [sha1: string, text: string | null])[];
   /** Releases up to 0.4.0 omit and ignore them. */

@@ -49,7 +49,7 @@ const WRONG: readonly [args: readonly string[], line: RegExp][] = [
   [["serve", "--port"], /--port needs a value: an integer from 0 to 65535/],
   [["destroy"], /"destroy" is neither a command/],
   [["--port", "x"], /--port must be an integer from 0 to 65535, or off: received "x"/],
-  [["--maxmemory", "1025gb"], /--maxmemory must be a size from 1 to 1024gb/],
+  [["--maxmemory", "1025gb"], /--maxmemory must be a size from 100kb to 1024gb/],
   [["--host", ""], /--host must be one to 16 addresses/],
   [["--log-level", "loud"], /--log-level must be one of debug, info, warning, error/],
   [["--log-level", "\x1b[31m\n\tat x.ts"], /--log-level contains U\+001B/],

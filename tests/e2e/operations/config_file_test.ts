@@ -39,7 +39,8 @@ Deno.test("variables and flags override --config, and CONFIG REWRITE updates the
     const rewritten = await Deno.readTextFile(path);
     assert.equal(
       rewritten,
-      "# limits\nmax-clients 60\n\nidle-timeout 200\nlog-level warning\nsearch-default-dialect 1\n",
+      "# limits\nmax-clients 60\n\nidle-timeout 200\nmaxmemory-policy allkeys-lru\n" +
+        "log-level warning\nsearch-default-dialect 1\n",
     );
     await using server = await startServer({ isQuiet: true, flags: ["--config", path] });
     using client = await connect(server.port);
@@ -55,7 +56,9 @@ Deno.test(
   "CONFIG REWRITE keeps unchanged lines, follows a symlink, and keeps the file's permissions",
   needsUnix("file modes"),
   async () => {
-    const text = '# sizes\nmaxmemory  64mb\nttl-rule "a:*=5"\nttl-rule b:*=6\nrequirepass secret\n';
+    const text =
+      '# sizes\nmaxmemory  64mb\nttl-rule "a:*=5"\nttl-rule b:*=6\nrequirepass secret\n' +
+      "maxmemory-policy allkeys-lru\n";
     await withFile(text, async (path) => {
       const link = `${path}.link`;
       await Deno.chmod(path, 0o600);
@@ -90,7 +93,10 @@ Deno.test("the password is read, and CONFIG REWRITE preserves the file, whicheve
       assert.equal(plain(await client.command("CONFIG", "REWRITE")), "+OK");
       const rewritten = new TextDecoder(bytes === utf16 ? "utf-16le" : "utf-8", { ignoreBOM: true })
         .decode(await Deno.readFile(path));
-      assert.equal(rewritten, `${marked.replace("50", "60")}default-ttl 9\r\n`);
+      assert.equal(
+        rewritten,
+        `${marked.replace("50", "60")}maxmemory-policy allkeys-lru\r\ndefault-ttl 9\r\n`,
+      );
     });
   }
 });
@@ -116,14 +122,18 @@ Deno.test("an invalid config file stops startup, and the error names its line", 
   assert.match(stderr, /cannot read --config "\/nonexistent\/mayfly.conf": no such file/);
 });
 
-Deno.test("a server with a tiny maxmemory starts, and is full until the limit is raised", async () => {
-  await withFile("maxmemory 1kb\n", async (path) => {
-    await using server = await startServer({ flags: ["--config", path] });
+Deno.test("CONFIG REWRITE writes no file that the next start would refuse", async () => {
+  await withFile("maxmemory 8mb\n", async (path) => {
+    await using server = await startServer({ workers: 1, flags: ["--config", path] });
     using client = await connect(server.port);
-    await server.untilLogged(/WARNING .* maxmemory is only 1024 bytes/);
-    assert.match(String(plain(await client.command("SET", "a", "b"))), /^-OOM /);
-    assert.equal(plain(await client.command("CONFIG", "SET", "maxmemory", "10mb")), "+OK");
-    assert.equal(plain(await client.command("SET", "a", "b")), "+OK");
+    const config = async (...words: string[]) =>
+      `${plain(await client.command("CONFIG", ...words))}`;
+    assert.equal(await config("SET", "maxmemory", "4096"), "+OK");
+    assert.match(await config("REWRITE"), /^-ERR .*the next start would fail: .* at least 100kb/);
+    assert.equal(await Deno.readTextFile(path), "maxmemory 8mb\n");
+    assert.match(await config("SET", "maxmemory", "1gb"), /^-ERR .* at most 16777216 bytes/);
+    assert.equal(await config("SET", "maxmemory", "10mb"), "+OK");
+    assert.equal(await config("REWRITE"), "+OK");
   });
 });
 

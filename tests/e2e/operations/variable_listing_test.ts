@@ -12,6 +12,7 @@ const SERVE = "serve --port 0 --http-port 0 --persistence off --workers 1";
 async function startupLog(args: readonly string[]): Promise<string> {
   await using server = new ShellProcess(`exec "$DENO" ${shellLine(args)} ${SERVE}`, {
     MAYFLY_PASSWORD: "hunter2",
+    MAYFLY_REQUIREPASS: "hunter2",
   });
   await server.untilPrinted(/ready: /);
   return server.output;

@@ -244,7 +244,11 @@ export class LocalNode {
         }
       },
       versions: new SharedVersions(this.path.engine.services.metrics.memory.versions.text),
-      users: { read: () => users.text, change: (edit) => void users.load(edit(users.text)) },
+      users: {
+        password: "",
+        read: () => users.text,
+        change: (edit) => void users.load(edit(users.text)),
+      },
       onUsersChanged: () => {},
       onUsersLoaded: () => {},
       onPrimary: () => {},

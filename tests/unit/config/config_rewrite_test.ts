@@ -106,6 +106,9 @@ Deno.test("every setting has the same value after CONFIG SET, CONFIG REWRITE and
             ? [rules, ""]
             : name.endsWith("output-buffer-limit")
             ? [limits]
+            // CONFIG REWRITE refuses a limit that holds no key.
+            : name === "maxmemory"
+            ? words.filter((word) => !/^"?\d{1,5}"?$/.test(word))
             : words;
           const isSet = values.some((value) =>
             setParameters(server.parameters, [[name, value]]) === null
@@ -168,7 +171,7 @@ Deno.test("cache rules accept the spellings of other settings", () => {
 Deno.test("a flag that replaces the config file's rules causes a warning", () => {
   const warnings = (text: string, ...flags: string[]) =>
     start(text, ...flags).config.warnings.filter((line) => line.includes("replaces"));
-  const flag = ["--cache-rule", "b* evict=no"], file = "cache-rule a* evict=no\n";
+  const flag = ["--cache-rule", "b* evict=no"], file = "cache-rule a* coalesce=1s\n";
   assert.deepEqual(warnings(file, ...flag), [
     '--cache-rule replaces all cache-rule lines of "a.conf"',
   ]);

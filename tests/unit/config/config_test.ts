@@ -175,14 +175,15 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
   });
 });
 
-Deno.test("parseConfig() accepts any maxmemory, and 0 for the default", () => {
+Deno.test("parseConfig() accepts a maxmemory that holds a key, and 0 for the default", () => {
   assert.equal(accepted(["--maxmemory", "0"]).maxmemoryBytes, 4 * GIB);
   assert.equal(accepted(["--maxmemory", "100mb"]).maxmemoryBytes, 100 * MIB);
-  assert.equal(accepted(["--maxmemory", "1"]).maxmemoryBytes, 1);
-  assert.equal(accepted([], { MAYFLY_MAXMEMORY: "1" }).maxmemoryBytes, 1);
-  const parsed = parseConfig(["--config", "x"], {}, FACTS, () => ({ ok: "maxmemory 1\n" }));
-  assert.ok("ok" in parsed);
-  assert.equal(parsed.ok.maxmemoryBytes, 1);
+  assert.equal(accepted(["--maxmemory", "100kb"]).maxmemoryBytes, 102_400);
+  assert.match(refused(["--maxmemory", "4096"]), /^--maxmemory must be at least 100kb .* 4096mb$/);
+  assert.match(refused([], { MAYFLY_MAXMEMORY: "1" }), /^MAYFLY_MAXMEMORY must be at least/);
+  const parsed = parseConfig(["--config", "x"], {}, FACTS, () => ({ ok: "maxmemory 65536\n" }));
+  assert.ok("error" in parsed);
+  assert.match(parsed.error, /line 1: maxmemory must be at least/);
 });
 
 Deno.test("parseConfig() defaults maxmemory so that the process fits, and to at most half of memory", () => {

@@ -37,6 +37,7 @@ Deno.test("listParameters() shows the values of flags in the flags' syntax", () 
     ["proxy", "/a=https://example.org/v1 http://127.0.0.1:8000"],
     ["proxy-port", "9000"],
     ["proxy-allow-path", "GET /metrics POST /a"],
+    ["proxy-other-paths", "no"],
     ["proxy-cache-rows", "/predict in=out"],
     ["proxy-model-version", "/a=7 8"],
     ["proxy-ollama", "/ /a"],

@@ -37,9 +37,8 @@ Deno.test("a flag gets a warning only where it has no effect", () => {
       ["--persistence off", CLUSTER, ""],
       ["--fsync-interval-ms 5", "--fsync never", ""],
       ["--data-dir d", "--persistence off", "--persistence off --disk-cache 1gb"],
-      ["--tls-cert-file c", "", `${PROXY} --proxy-tls --tls-key-file k`],
-      ["--tls-auth-clients yes", "", `${TLS} --tls-ca-cert-file a`],
-      ["--tls-ca-cert-file a", TLS, `${TLS} --tls-auth-clients yes`],
+      ["--tls-auth-clients no", "", TLS],
+      ["--tls-ca-cert-file a", `${TLS} --tls-auth-clients no`, `${TLS} --tls-auth-clients yes`],
     ]
   ) {
     const warning = RegExp(`^${flag.split(" ")[0]} has no effect .+$`);

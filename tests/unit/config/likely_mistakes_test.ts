@@ -4,16 +4,8 @@ import { likelyMistakes } from "../../../src/config/likely_mistakes.ts";
 import { proxyRoutes } from "../../../src/config/proxy_settings.ts";
 
 function proxyWarnings(text: string): string[] {
-  return likelyMistakes({ maxmemoryBytes: 2 ** 20, proxyRoutes: proxyRoutes.parse(text)! });
+  return likelyMistakes({ proxyRoutes: proxyRoutes.parse(text)! });
 }
-
-Deno.test("likelyMistakes() suggests a unit for a maxmemory that holds nothing", () => {
-  const warningsAt = (maxmemoryBytes: number) =>
-    likelyMistakes({ maxmemoryBytes, proxyRoutes: [] });
-  assert.match(warningsAt(512).join(), /^maxmemory is only 512 bytes.* --maxmemory 512mb$/);
-  assert.match(warningsAt(65_536).join(), /--maxmemory 65536mb$/);
-  assert.deepEqual(warningsAt(512 * 1024), []);
-});
 
 Deno.test("likelyMistakes() names the base URL of an endpoint that is given to --proxy", () => {
   const endpointsByBase = {

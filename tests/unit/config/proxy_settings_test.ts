@@ -195,7 +195,8 @@ Deno.test("a row rule may name a bare list, and an allowed path needs its method
   ]);
   assert.match(refused({ argv: ["--proxy-cache-rows", "/a x="] }), /bare list/);
   assert.deepEqual(
-    accepted({ file: "proxy-allow-path get /a/*\nproxy-allow-path POST /" }).proxyAllowedPaths,
+    accepted({ file: "proxy-allow-path get /a/*\nproxy-allow-path POST /\nproxy-other-paths no" })
+      .proxyAllowedPaths,
     [
       { method: "GET", path: "/a/*" },
       { method: "POST", path: "/" },
@@ -207,7 +208,10 @@ Deno.test("a row rule may name a bare list, and an allowed path needs its method
       /a method and the end of a path/,
     );
   }
-  assert.match(JSON.stringify(parsed({ argv: ["--proxy-allow-path", "GET /a"] })), /has no effect/);
+  assert.match(
+    JSON.stringify(parsed({ argv: ["--proxy-allow-path", "GET /a"] })),
+    /passes all paths/,
+  );
 });
 
 Deno.test("free hits turn the grace time off, unless it is set or a recording needs it", () => {

@@ -64,7 +64,7 @@ Deno.test("parseConfig() reads port 0 as off, and requires client certificates, 
   const files = "tls-port 6380\ntls-cert-file a\ntls-key-file b\ntls-ca-cert-file c";
   assert.equal(configOf(`timeout 0\n${files}`).tlsAuthClients, "yes");
   assert.equal(configOf(`timeout 0\n${files}\ntls-auth-clients no`).tlsAuthClients, "no");
-  assert.equal(configOf(files).tlsAuthClients, "no");
+  assert.match(JSON.stringify(parse(files)), /clients need no certificate/);
 });
 
 Deno.test("parseConfig() rejects Redis directives that cannot be ignored", () => {

@@ -184,15 +184,17 @@ Deno.test("setParameters() normalizes spaces, typographic quotes and dashes as f
   assert.equal(second.maxmemoryBytes, 64 * 1024 ** 2);
 });
 
-Deno.test("setParameters() accepts any maxmemory, and clamps it to the reserved memory", () => {
+Deno.test("setParameters() rejects a maxmemory above the reserved memory, and names the ceiling", () => {
   const { config, parameters, second } = open();
-  for (const [text, asked, bytes] of [["1", 1, 1], ["9gb", 9 * GIB, CEILING_BYTES]] as const) {
-    assert.equal(setParameters(parameters, [["maxmemory", text]]), null);
-    assert.equal(get(parameters, "maxmemory"), String(asked));
+  for (const bytes of [1, CEILING_BYTES]) {
+    assert.equal(setParameters(parameters, [["maxmemory", String(bytes)]]), null);
     assert.equal(second.maxmemoryBytes, bytes);
   }
-  assert.equal(setParameters(parameters, [["maxmemory", "9223372036854775807"]]), null);
-  assert.equal(get(parameters, "maxmemory"), "9223372036854775807");
+  for (const text of [String(CEILING_BYTES + 1), "9223372036854775807"]) {
+    const error = setParameters(parameters, [["maxmemory", text]]);
+    assert.match(error!, new RegExp(`at most ${CEILING_BYTES} bytes: restart it`));
+    assert.equal(get(parameters, "maxmemory"), String(CEILING_BYTES));
+  }
   assert.ok(second.memoryPlan(config).repliesBytesMax * config.workerCount <= CEILING_BYTES / 4);
   setParameters(parameters, [["maxmemory", "1"]]);
   assert.equal(second.memoryPlan(config).repliesBytesMax * config.workerCount, 4 * 1024 ** 2);

@@ -26,6 +26,6 @@ Deno.test("readyLine() lists every address, and ends with a dashboard URL that a
 });
 
 Deno.test("readyLine() names no dashboard without HTTP", () => {
-  const line = lineFor("--http-port", "off", "--workers", "2", "--maxmemory", "1");
-  assert.equal(line, "ready: 127.0.0.1:6379, [::1]:6379, 2 workers, maxmemory 1 byte");
+  const line = lineFor("--http-port", "off", "--workers", "2", "--maxmemory", "1mb");
+  assert.equal(line, "ready: 127.0.0.1:6379, [::1]:6379, 2 workers, maxmemory 1 MiB");
 });
