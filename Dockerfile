@@ -5,7 +5,7 @@
 #
 # It listens on all addresses of the container. Without a password protected mode refuses every client that is not in
 # the container itself, as the clients of a published port are not: set MAYFLY_REQUIREPASS, or, in a network that
-# only trusted clients reach, MAYFLY_PROTECTED_MODE=no.
+# only trusted clients reach, MAYFLY_PROTECTED_MODE=no with MAYFLY_HTTP_PORT=off, which keeps web pages out.
 #
 # For the model proxy and a disk cache on the volume, add the following. Docker's default of 10 s to stop would cut answers.
 #

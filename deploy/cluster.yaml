@@ -21,11 +21,13 @@ x-settings: &settings
   MAYFLY_CLUSTER: nats://127.0.0.1:4222,nats://127.0.0.1:4223,nats://127.0.0.1:4224
   # The ports are published for this machine alone.
   MAYFLY_PROTECTED_MODE: "no"
+  # With neither protected mode nor a password, a web page could reach the keys over HTTP. For the HTTP API and the
+  # dashboard, set MAYFLY_REQUIREPASS here and for `share-out`, and give each node a published HTTP port of its own.
+  MAYFLY_HTTP_PORT: "off"
   MAYFLY_CLUSTER_FORWARD: "yes"
 
 # Durability needs NATS 2.12 or later, and `sync_interval: always` below.
-x-nats: &nats
-  # Upgrade from, and downgrade to, 2.14.7 or later.
+x-nats: &nats # Upgrade from, and downgrade to, 2.14.7 or later.
   image: nats:2.15
   network_mode: service:network
   depends_on: [network]
@@ -43,7 +45,6 @@ services:
     healthcheck: { disable: true }
     ports:
       - "127.0.0.1:7001-7006:7001-7006"
-      - "127.0.0.1:7101-7106:7101-7106"
   nats-1:
     <<: *nats
     environment: { NAME: n1, PORT: 4222, ROUTES_PORT: 6222 }
@@ -63,7 +64,6 @@ services:
       MAYFLY_CLUSTER_GROUP: 1
       MAYFLY_CLUSTER_ANNOUNCE: 127.0.0.1:7001
       MAYFLY_PORT: 7001
-      MAYFLY_HTTP_PORT: 7101
     healthcheck: {
       test: ["CMD", "mayfly", "ping", "--port", "7001"],
       interval: 5s,
@@ -76,7 +76,6 @@ services:
       MAYFLY_CLUSTER_GROUP: 1
       MAYFLY_CLUSTER_ANNOUNCE: 127.0.0.1:7002
       MAYFLY_PORT: 7002
-      MAYFLY_HTTP_PORT: 7102
     healthcheck: {
       test: ["CMD", "mayfly", "ping", "--port", "7002"],
       interval: 5s,
@@ -89,7 +88,6 @@ services:
       MAYFLY_CLUSTER_GROUP: 2
       MAYFLY_CLUSTER_ANNOUNCE: 127.0.0.1:7003
       MAYFLY_PORT: 7003
-      MAYFLY_HTTP_PORT: 7103
     healthcheck: {
       test: ["CMD", "mayfly", "ping", "--port", "7003"],
       interval: 5s,
@@ -102,7 +100,6 @@ services:
       MAYFLY_CLUSTER_GROUP: 2
       MAYFLY_CLUSTER_ANNOUNCE: 127.0.0.1:7004
       MAYFLY_PORT: 7004
-      MAYFLY_HTTP_PORT: 7104
     healthcheck: {
       test: ["CMD", "mayfly", "ping", "--port", "7004"],
       interval: 5s,
@@ -115,7 +112,6 @@ services:
       MAYFLY_CLUSTER_GROUP: 3
       MAYFLY_CLUSTER_ANNOUNCE: 127.0.0.1:7005
       MAYFLY_PORT: 7005
-      MAYFLY_HTTP_PORT: 7105
     healthcheck: {
       test: ["CMD", "mayfly", "ping", "--port", "7005"],
       interval: 5s,
@@ -128,7 +124,6 @@ services:
       MAYFLY_CLUSTER_GROUP: 3
       MAYFLY_CLUSTER_ANNOUNCE: 127.0.0.1:7006
       MAYFLY_PORT: 7006
-      MAYFLY_HTTP_PORT: 7106
     healthcheck: {
       test: ["CMD", "mayfly", "ping", "--port", "7006"],
       interval: 5s,

@@ -153,7 +153,7 @@ Deno.test("compose.yaml names variables, secrets and volumes that exist", () => 
 Deno.test("cluster.yaml has three groups of two nodes that peers and clients can reach", () => {
   const { services, volumes, configs } = parse(read("deploy/cluster.yaml"), { merge: true });
   const nodes = Object.entries<Manifest>(services).filter(([name]) => name.startsWith("node-"));
-  const ports = (offset: number) => nodes.map((_, i) => 7001 + offset + i);
+  const ports = nodes.map((_, i) => 7001 + i);
   assert.deepEqual(nodes.map(([, { environment }]) => environment.MAYFLY_CLUSTER_GROUP), [
     1,
     1,
@@ -162,8 +162,10 @@ Deno.test("cluster.yaml has three groups of two nodes that peers and clients can
     3,
     3,
   ]);
-  assert.deepEqual(nodes.map(([, { environment }]) => environment.MAYFLY_PORT), ports(0));
-  assert.deepEqual(nodes.map(([, { environment }]) => environment.MAYFLY_HTTP_PORT), ports(100));
+  assert.deepEqual(nodes.map(([, { environment }]) => environment.MAYFLY_PORT), ports);
+  // Without a password or protected mode, a web page could use an HTTP port.
+  for (const [, { environment }] of nodes) assert.equal(environment.MAYFLY_HTTP_PORT, "off");
+  assert.deepEqual(services.network.ports, ["127.0.0.1:7001-7006:7001-7006"]);
   const servers = ["nats-1", "nats-2", "nats-3"].map((name) => services[name]);
   const urls = servers.map(({ environment }) => `nats://127.0.0.1:${environment.PORT}`).join();
   for (const [, { environment, network_mode }] of nodes) {
