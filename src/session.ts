@@ -211,6 +211,10 @@ export interface Session {
    * Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node.
    */
   readsStrayKeys?: boolean;
+  /** Set by READONLY: a replica serves reads even while it is cut off from its log. */
+  acceptsOldData?: boolean;
+  /** The client's latest change of users, while it is on its way to the shard groups. */
+  userChange?: Promise<unknown> | null;
   /**
    * Set by CLIENT REPLAY: an upper bound, possibly Infinity, on the current time that the client's
    * commands see. 0 or absent for an ordinary client.

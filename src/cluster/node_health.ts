@@ -79,10 +79,9 @@ export class NodeHealth {
     const isPrimary = member.role === "primary", isFull = member.isLogFull(nowMs);
     const silentMs = nowMs - this.committedAtMs;
     // A replica gets no records while the group has no primary, so any answer from the log counts
-    // as contact.
-    const isSilent = isPrimary
-      ? silentMs >= DOWN_MS
-      : member.role === "replica" && nowMs - member.contactAtMs >= DOWN_MS;
+    // as contact. After an outage, its data is old until it has read what it has missed.
+    const isSilent = isPrimary ? silentMs >= DOWN_MS : member.role === "replica" &&
+      (nowMs - member.contactAtMs >= DOWN_MS || this.isDown && member.hasBacklog);
     this.#obstacleSinceMs = obstacle === null ? Infinity : Math.min(this.#obstacleSinceMs, nowMs);
     if (obstacle?.kind === "gap") heartbeats.needsSnapshotAfter = obstacle.sequence - 1;
     if (isFull) this.#freeSpace(nowMs);

@@ -74,6 +74,8 @@ export class Admission implements Pipeline {
   readonly #defaultLevel: number;
   #isLoading = false;
   #isReplica = false;
+  /** Whether this is a replica that has lost its log for long, so its data may be old. */
+  #isCutOff = false;
   #logState = LOG_OK;
   #isPaused = false;
 
@@ -101,6 +103,7 @@ export class Admission implements Pipeline {
     const { settings, cluster } = this.#context.services;
     this.#isLoading = settings.state === ProcessState.STARTING;
     this.#isReplica = this.#router !== null && this.#router.isReplica;
+    this.#isCutOff = this.#isReplica && cluster?.facts?.isDown === true;
     if (cluster !== null) this.#logState = cluster.logState;
     this.readPause();
     if (this.#router !== null) this.#router.enter();
@@ -175,6 +178,9 @@ export class Admission implements Pipeline {
       if (decision !== null) return decision;
     }
     if (!mayRead) return errors.ONLY_PRIMARY;
+    if (this.#isCutOff && isFromClient && this.#needsCurrentData(command)) {
+      return router!.turnAway(c, command, this.#clusterDownError());
+    }
     if (command.load !== undefined) {
       const loading = command.load(c);
       if (loading !== null) return isFromClient ? Wait.toRetry(WORK, loading) : SCRIPT_NOT_LOADED;
@@ -350,16 +356,28 @@ export class Admission implements Pipeline {
 
   /** Rejects what a primary cannot serve while its replication log is full or unavailable. */
   #checkLog(command: Command): string | null {
-    const { session, services } = this.#context, state = this.#logState;
+    const { session } = this.#context, state = this.#logState;
     if (state === LOG_NEARLY_FULL) return command.deniesOom ? this.#storageError() : null;
-    const problem = services.cluster!.facts?.problem ?? "the replication log is unavailable";
     const level = session.consistency?.upcoming ?? this.#defaultLevel;
     const isAllowed = level <= (state === LOG_FULL ? CONSISTENCY_QUORUM : CONSISTENCY_ONE) ||
-      command !== EXEC && (command.runsWhileLoading || command.definition.group === "connection");
-    const error = `CLUSTERDOWN ${problem}`;
+      needsNoData(command);
+    const error = this.#clusterDownError();
     if (state === LOG_FULL) return isAllowed ? null : error;
     if (isAllowed && !this.#needsLog(command)) return null;
     return this.#router?.turnAway(this.#context, command, error) ?? error;
+  }
+
+  #clusterDownError(): string {
+    const problem = this.#context.services.cluster!.facts?.problem;
+    return `CLUSTERDOWN ${problem ?? "the replication log is unavailable"}`;
+  }
+
+  /** Whether a replica that is cut off must reject the command. It rejects writes in any case. */
+  #needsCurrentData(command: Command): boolean {
+    const { session } = this.#context;
+    if (session.acceptsOldData === true || session.proxyVerb !== undefined) return false;
+    const level = session.consistency?.upcoming ?? this.#defaultLevel;
+    return level !== CONSISTENCY_ONE && !command.isWrite && !needsNoData(command);
   }
 
   /** The error for writes that add data while the replication log is nearly full, or null. */
@@ -499,4 +517,9 @@ export class Admission implements Pipeline {
     for (let i = 1; i < Math.min(c.argCount, QUOTED_ARGUMENTS_MAX); i++) args.push(c.argExcerpt(i));
     return errors.unknownCommand(c.argExcerpt(0), args);
   }
+}
+
+function needsNoData(command: Command): boolean {
+  return command !== EXEC &&
+    (command.runsWhileLoading || command.definition.group === "connection");
 }

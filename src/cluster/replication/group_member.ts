@@ -221,6 +221,11 @@ export class GroupMember {
     return this.#endReachedAtMs !== Infinity;
   }
 
+  /** Whether the log had records at the last check that this node has not read yet. */
+  get hasBacklog(): boolean {
+    return this.#readTo < this.#logEnd;
+  }
+
   /** The latest time that any primary of the group may have used for expiry. */
   get clockMs(): number {
     return this.#clockMs;

@@ -34,6 +34,12 @@ function acknowledge(c: CommandContext): void {
   else c.reply.ok();
 }
 
+/** READONLY and READWRITE */
+function acceptOldData(c: CommandContext, isAccepted: boolean): void {
+  if (c.services.cluster !== null) c.session.acceptsOldData = isAccepted;
+  acknowledge(c);
+}
+
 function subcommand(definition: CommandRow): CommandRow {
   return { ...definition, unlistedFlags: ["loading"] };
 }
@@ -324,8 +330,6 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
 const ACKNOWLEDGED = {
   categories: ["connection"],
   complexity: "O(1)",
-  summary: "Accepted by cluster nodes, whose replicas always serve reads",
-  run: acknowledge,
 } as const;
 
 export const CLUSTER_COMMANDS = defineCommands("cluster", [
@@ -338,15 +342,21 @@ export const CLUSTER_COMMANDS = defineCommands("cluster", [
     ...ACKNOWLEDGED,
     name: "readonly",
     flags: ["loading", "stale", "fast"],
+    summary: "Let a replica serve reads even while it is cut off from the cluster",
+    run: (c) => acceptOldData(c, true),
   },
   {
     ...ACKNOWLEDGED,
     name: "readwrite",
     flags: ["loading", "stale", "fast"],
+    summary: "Undo READONLY",
+    run: (c) => acceptOldData(c, false),
   },
   {
     ...ACKNOWLEDGED,
     name: "asking",
+    summary: "Accepted by cluster nodes, which never reply with ASK",
+    run: acknowledge,
     flags: ["fast"],
     unlistedFlags: ["loading"],
   },

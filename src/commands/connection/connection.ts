@@ -151,6 +151,7 @@ function reset(c: CommandContext): void {
   session.isNoEvict = false;
   c.services.settings.setReplay(session, 0);
   if (session.readsStrayKeys === true) session.readsStrayKeys = false;
+  if (session.acceptsOldData === true) session.acceptsOldData = false;
   c.services.monitor.end(session);
   c.services.messages.end(session);
   c.runners.transactions.end(session);
