@@ -16,6 +16,11 @@ export const DEFAULT_USER = "default";
 const CACHED_PASSWORDS_MAX = 256;
 const CACHED_PASSWORD_BYTES_MAX = 1024;
 
+/** Shared by all workers, and accessed only under the lock of the users. */
+interface UserHistory {
+  lastUserChange: number;
+}
+
 export class Users {
   readonly #shared: SharedUsers;
   readonly #commands: () => AclCommands;
@@ -176,14 +181,25 @@ export class Users {
   /**
    * Creates or changes a user, as ACL SETUSER does. Applies all the rules, or returns an error and
    * applies none. With `hasChannels`, new users, new selectors and `reset` start with all channels.
+   *
+   * With `history`, a direct repetition of the last change succeeds and has no effect. It would
+   * otherwise add its selectors again, or fail to remove its password.
    */
-  set(name: string, words: readonly string[], hasChannels = false): string | null {
+  set(
+    name: string,
+    words: readonly string[],
+    hasChannels = false,
+    history: UserHistory | null = null,
+  ): string | null {
     if (name === "") return "ERR Usernames can't be empty";
     if (SPACE.test(name)) return "ERR Usernames can't contain spaces or null characters";
     const rules = joinSelectors(words);
     if (typeof rules === "string") return `ERR ${rules}`;
     return this.#change((users) => {
       const user = users.get(name)?.copy() ?? createUser(name, hasChannels);
+      const isRepeated = history !== null && users.has(name) &&
+        history.lastUserChange === changeDigest(rules, users.get(name)!);
+      if (isRepeated) return null;
       const added = rules.filter((rule) => rule[0] === "(").length;
       const isCleared = rules.some((rule) => /^(?:reset|clearselectors)$/i.test(rule));
       if (added > 0 && added + (isCleared ? 0 : user.selectors.length - 1) > ACL_SELECTORS_MAX) {
@@ -194,6 +210,7 @@ export class Users {
         return `ERR Error in ACL SETUSER modifier '${oneLine(invalid.rule)}': ${invalid.problem}`;
       }
       users.set(name, user);
+      if (history !== null) history.lastUserChange = changeDigest(rules, user);
       return null;
     });
   }
@@ -249,6 +266,12 @@ export class Users {
     this.refresh();
     return problem;
   }
+}
+
+/** Identifies a change by its rules and its result, in the 52 bits that a double holds. */
+function changeDigest(rules: readonly string[], result: User): number {
+  const text = JSON.stringify([rules, result.line]);
+  return parseInt(sha256Hex(new TextEncoder().encode(text)).slice(0, 13), 16);
 }
 
 function byName(lines: ReadonlyMap<string, User>): Map<string, User> {

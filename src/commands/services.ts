@@ -63,6 +63,15 @@ export interface ShardGroups {
    * their counts, or an error.
    */
   askAll(session: Session, args: readonly Uint8Array[]): Promise<Uint8Array>;
+  /**
+   * Runs a command on a shard group at the level ALL. Returns null if the group is unavailable, or
+   * the outcome is unknown.
+   */
+  askForAllReplicas(
+    session: Session,
+    group: number,
+    args: readonly Uint8Array[],
+  ): Promise<Uint8Array | null>;
   /** Sends a request for database 0 to a group's primary. Returns null on a timeout. */
   send(group: number, args: readonly Uint8Array[], how: SendOptions): Promise<Uint8Array | null>;
   hasForwardedWrites(session: Session): boolean;

@@ -34,6 +34,7 @@ const REDIRECTS_WRITES = 7;
 const LEASE_ENDS_AT = 4;
 const EXPIRY_BOUND = 5;
 const CLOCK = 6;
+const LAST_USER_CHANGE = 7;
 // Indexes in the Int32Array. Ring positions wrap as int32.
 const EVERYWHERE = 16;
 const IS_EVERYWHERE_WANTED = 17;
@@ -228,6 +229,14 @@ export class SharedClusterState {
   }
   set formatLevel(level: number) {
     Atomics.store(this.#words, FORMAT_STEPS, level - FIRST_FORMAT_LEVEL);
+  }
+
+  /** A digest of the last ACL SETUSER that a node has sent to this one. */
+  get lastUserChange(): number {
+    return loadFloat(this.#numbers, LAST_USER_CHANGE);
+  }
+  set lastUserChange(digest: number) {
+    storeFloat(this.#numbers, LAST_USER_CHANGE, digest);
   }
 
   get catalogVersion(): number {

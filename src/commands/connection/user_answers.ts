@@ -28,7 +28,8 @@ export function renewSessions(services: Services, callerId: number): boolean {
       (permissions === null || mayKeepSubscriptions(services, session, permissions));
     if (mayStay) continue;
     if (session.id === callerId) mustCloseCaller = true;
-    else session.kill();
+    // A client that is changing users becomes the caller once its change is complete.
+    else if (session.userChange == null) session.kill();
   }
   return mustCloseCaller;
 }

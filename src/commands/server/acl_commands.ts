@@ -11,6 +11,14 @@ import { DEFAULT_USER } from "../../acl/users.ts";
 import { ACL_RULES_BYTES_MAX } from "../../limits.ts";
 import { askWorkers } from "../context/worker_answers.ts";
 import { type ReplyMap, writeValue } from "../context/reply_value.ts";
+import {
+  copyingUsers,
+  deletingUsers,
+  replyAfterUsersChange,
+  sendsToGroups,
+  settingUser,
+  userChangeRefusal,
+} from "./user_changes.ts";
 
 const DEFAULT_ENTRY_COUNT = 10;
 const PASSWORD_BITS = 256;
@@ -38,20 +46,13 @@ function decodeArguments(c: CommandContext, from: number): string[] | null {
   return texts;
 }
 
-/**
- * Replies once every worker has applied the change of users. Then closes the connection if its own
- * user was deleted.
- */
-export function replyAfterUsersChange(
-  c: CommandContext,
-  reply: (reply: ReplyWriter) => void,
-): void {
-  const { services, session } = c;
-  services.cluster?.noteCatalogChange();
-  askWorkers<boolean>(c, "users-changed", session.id, (writer, answers) => {
-    reply(writer);
-    if (answers.includes(true)) session.isClosing = true;
-  });
+/** Wraps a handler so that it runs only if its change can be replicated. */
+function changingUsers(run: (c: CommandContext) => void): (c: CommandContext) => void {
+  return (c) => {
+    const refusal = userChangeRefusal(c);
+    if (refusal === null) run(c);
+    else c.reply.error(refusal);
+  };
 }
 
 /** Whether acl-pubsub-default gives new users all channels. */
@@ -68,9 +69,11 @@ function setUser(c: CommandContext): void {
   }
   const texts = decodeArguments(c, 2);
   if (texts === null) return;
-  const problem = c.services.users.set(texts[0], texts.slice(1), hasChannels(c));
+  const [name, ...rules] = texts;
+  const { users, cluster } = c.services;
+  const problem = sendsToGroups(c) ? null : users.set(name, rules, hasChannels(c), cluster);
   if (problem !== null) c.reply.error(problem);
-  else replyAfterUsersChange(c, (reply) => reply.ok());
+  else replyAfterUsersChange(c, settingUser(name, rules));
 }
 
 /** ACL DELUSER username [username ...] */
@@ -82,7 +85,9 @@ function deleteUsers(c: CommandContext): void {
   }
   const count = c.services.users.delete(names);
   if (typeof count === "string") return c.reply.error(count);
-  replyAfterUsersChange(c, (reply) => reply.integer(count));
+  replyAfterUsersChange(c, deletingUsers(names), (reply, countInGroup) => {
+    reply.integer(Math.max(count, countInGroup));
+  });
 }
 
 /** ACL GETUSER username */
@@ -170,9 +175,10 @@ function load(c: CommandContext): void {
   const { userFile, users } = c.services;
   if (userFile === null) return c.reply.error(NO_FILE);
   const read = userFile.read();
-  const problem = "error" in read ? `ERR ${read.error}` : users.load(read.ok, hasChannels(c));
+  if ("error" in read) return c.reply.error(`ERR ${read.error}`);
+  const problem = users.load(read.ok, hasChannels(c));
   if (problem !== null) c.reply.error(problem);
-  else replyAfterUsersChange(c, (reply) => reply.ok());
+  else replyAfterUsersChange(c, copyingUsers(users, read.ok));
 }
 
 /** ACL SAVE */
@@ -200,7 +206,7 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     complexity: "O(1) amortized time considering the typical user.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Delete users and close their connections",
-    run: deleteUsers,
+    run: changingUsers(deleteUsers),
   },
   {
     name: "acl|dryrun",
@@ -242,7 +248,7 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
     complexity: "O(N). Where N is the number of configured users.",
     summary: "Reload the ACL file",
-    run: load,
+    run: changingUsers(load),
   },
   {
     name: "acl|log",
@@ -268,7 +274,7 @@ const ACL_SUBCOMMANDS: readonly CommandRow[] = [
     complexity: "O(N). Where N is the number of rules provided.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Create or modify a user",
-    run: setUser,
+    run: changingUsers(setUser),
   },
   {
     name: "acl|users",

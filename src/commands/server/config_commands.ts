@@ -1,5 +1,4 @@
 // CONFIG and its subcommands, which use Redis's parameter names.
-import { sha256Hex } from "../../bytes/digest.ts";
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { CACHE_RULES_BYTES_MAX } from "../../config/cache_rules.ts";
 import { isPassword } from "../../config/flags.ts";
@@ -17,7 +16,7 @@ import { DEFAULT_USER } from "../../acl/users.ts";
 import { type CommandRow, defineCommands, type Invocation, isWord } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
-import { replyAfterUsersChange } from "./acl_commands.ts";
+import { replyAfterUsersChange, settingUser, userChangeRefusal } from "./user_changes.ts";
 import { askWorkers } from "../context/worker_answers.ts";
 
 const PASSWORD_PARAMETER = "requirepass";
@@ -25,6 +24,9 @@ const PASSWORD_PARAMETER = "requirepass";
 const NOT_PERSISTED_WARNING =
   "the password was changed by CONFIG SET, which lasts until the next restart: put it in " +
   "--requirepass-file or MAYFLY_REQUIREPASS, or run ACL SAVE or CONFIG REWRITE";
+
+const PASSWORD_IN_TRANSACTION =
+  "ERR no user was changed: in a cluster, set requirepass outside MULTI, or use ACL SETUSER default";
 
 const SECRET_PARAMETERS = [
   "REQUIREPASS",
@@ -90,6 +92,11 @@ function set(c: CommandContext): void {
     setsMaxmemory ||= name === "maxmemory";
     setsEvents ||= name === "notify-keyspace-events";
   }
+  const refusal = setsPassword ? userChangeRefusal(c) : null;
+  if (refusal !== null) return c.reply.error(refusal);
+  if (setsPassword && c.isInTransaction && c.services.cluster !== null) {
+    return c.reply.error(PASSWORD_IN_TRANSACTION);
+  }
   // The password is set last, because it could not be restored if a later pair were rejected.
   if (setsPassword) pairs.sort((a, b) => Number(isPasswordPair(a)) - Number(isPasswordPair(b)));
   const { parameters, settings, cluster } = c.services;
@@ -112,11 +119,17 @@ function set(c: CommandContext): void {
   if (setsEvents) c.services.messages.countInterest();
   c.runners.announceSettings();
   if (!setsPassword) return c.reply.ok();
-  if (c.session.transaction === null) return replyAfterUsersChange(c, (reply) => reply.ok());
-  c.services.cluster?.noteCatalogChange();
+  if (!c.isInTransaction) {
+    const [, password] = pairs.at(-1)!;
+    return replyAfterUsersChange(c, settingUser(DEFAULT_USER, passwordRules(password)));
+  }
   // EXEC cannot wait, so other workers apply the new password a few milliseconds later.
   void c.services.bus.ask("users-changed", c.session.id).catch(() => {});
   c.reply.ok();
+}
+
+function passwordRules(password: string): string[] {
+  return password === "" ? ["nopass"] : ["resetpass", `>${password}`];
 }
 
 function isPasswordPair([name]: [string, string]): boolean {
@@ -137,12 +150,10 @@ function passwordParameter({ services }: CommandContext): Parameter {
       if (text !== "" && (!isPassword(text) || text.includes("\ufffd"))) {
         return "the password must be 1 to 512 characters of UTF-8 on one line";
       }
-      const hash = sha256Hex(new TextEncoder().encode(text));
-      const problem = services.users.set(
-        DEFAULT_USER,
-        text === "" ? ["nopass"] : ["resetpass", `#${hash}`],
-      );
-      if (problem === null) services.log("warning", NOT_PERSISTED_WARNING);
+      const problem = services.users.set(DEFAULT_USER, passwordRules(text));
+      if (problem === null && services.cluster === null) {
+        services.log("warning", NOT_PERSISTED_WARNING);
+      }
       return problem;
     },
   };
