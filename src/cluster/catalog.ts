@@ -3,8 +3,8 @@
 //
 // Workers change these on their own node. The primary compares them with what it has logged, and
 // appends the difference. Snapshots do not contain the catalog; all of it is logged again after each
-// snapshot's position instead. A change that a client makes on a replica stays local until that
-// node becomes primary.
+// snapshot's position instead. A replica forwards changes of users to the primaries, but its loaded
+// scripts stay local until it becomes primary.
 //
 //   record   index of the piece, number of pieces, piece of the update's JSON in Base64
 //

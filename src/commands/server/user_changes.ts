@@ -6,6 +6,7 @@
 //
 // A change that is harmless to repeat is first made on that node too, because a replica's
 // configuration may have users that its primary's lacks.
+import { DEFAULT_LINE } from "../../acl/configured_password.ts";
 import { DEFAULT_USER, type Users } from "../../acl/users.ts";
 import { sha256Hex } from "../../bytes/digest.ts";
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
@@ -152,7 +153,7 @@ export function deletingUsers(names: readonly string[]): GroupChange {
  * files, which may be outdated.
  */
 export function copyingUsers(users: Users, fileText: string): GroupChange {
-  const hasDefault = /^\s*user\s+default(?!\S)/m.test(fileText);
+  const hasDefault = DEFAULT_LINE.test(fileText);
   const wanted = new Map(users.all.map(({ name, line }) => [name, line]));
   return async (ask) => {
     const lines = new Set(stringsOf(await ask(["LIST"])));

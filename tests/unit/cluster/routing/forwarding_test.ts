@@ -175,14 +175,17 @@ Deno.test("a message published on one node reaches subscribers on another", asyn
   assert.deepEqual(pushed.join("").match(/hello|again/g), ["hello", "again"]);
 });
 
-/** Returns a client of a replica, and one of the primary of the only group. */
+/** Returns a client of a replica, and one of the primary of the only group. Only the replica has the user `app`. */
 function createGroup(takesUsers = true): ((...words: string[]) => Promise<unknown>)[] {
   return createPair("--cluster-forward", "yes").map(({ path, clusterState }, i) => {
     const facts = clusterState.facts!, client = new EngineClient(path.engine);
     const members = [{ ...facts.groups[1].members[0], takesUsers }];
     clusterState.slots.setOwners(2, new Uint16Array(SLOTS).fill(2));
     clusterState.setFacts({ ...facts, groups: [{ number: 2, slots: [[0, SLOTS - 1]], members }] });
-    if (i === 0) clusterState.role = NODE_REPLICA;
+    if (i === 0) {
+      clusterState.role = NODE_REPLICA;
+      path.engine.services.users.set("app", ["on", "nopass", "~a", "+@all", "-del", "(~b +incr)"]);
+    }
     return async (...words) => plain(await client.command(...words));
   });
 }
@@ -211,7 +214,6 @@ Deno.test("a replica forwards the scripts that may write, once", async () => {
 Deno.test("a forwarded script keeps its user's permissions, or stays on the replica", async () => {
   for (const takesUsers of [true, false]) {
     const [replica, primary] = createGroup(takesUsers);
-    await replica("ACL", "SETUSER", "app", "on", "nopass", "~a", "+@all", "-del", "(~b +incr)");
     await replica("AUTH", "app", "any");
     for (const key of ["a", "b", "c"]) await replica("EVAL", INCREMENT, "0", key);
     assert.match(`${await replica("EVAL", "redis.call('DEL', 'a')", "0")}`, /app has no perm/);
