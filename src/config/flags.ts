@@ -1081,7 +1081,7 @@ export const FLAGS = {
     group: "Other",
     fallback: "0",
     help:
-      "dialect of search queries without DIALECT, 1 to 4; 0 is dialect 2, with a warning if Redis's default of 1 would differ",
+      "dialect of search queries without DIALECT, 1 to 4; with 0, a query that dialects 1 and 2 read differently gets an error",
   },
   "redis-version": {
     placeholder: "<x.y.z>",

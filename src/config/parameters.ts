@@ -1,11 +1,6 @@
 // The parameters of CONFIG GET and CONFIG SET, with Redis's names and error texts.
 
-import {
-  COMPACT_BYTES_MIN,
-  COMPACT_PERCENT,
-  DATABASE_COUNT,
-  SEARCH_DIALECT_DEFAULT,
-} from "../limits.ts";
+import { COMPACT_BYTES_MIN, COMPACT_PERCENT, DATABASE_COUNT } from "../limits.ts";
 import { clientBufferLimits } from "./client_buffer_limits.ts";
 import type { Config } from "./config.ts";
 import { diskCacheConflict } from "./eviction_policies.ts";
@@ -62,17 +57,6 @@ export function listParameters(
     "maxclients": maxclients(settings, clientsAllowed),
     "notify-keyspace-events": {
       flagText: () => EVENT_CLASSES.write(settings.eventClasses) || "none",
-    },
-    "search-default-dialect": {
-      ...changeable(
-        "search-default-dialect",
-        liveNumber(1, 4),
-        () => settings.searchDialect || SEARCH_DIALECT_DEFAULT,
-        (dialect) => {
-          settings.searchDialect = dialect;
-        },
-      ),
-      flagText: () => String(settings.searchDialect),
     },
     // The store is sized for the limit at startup, so the limit cannot be raised above that.
     "proto-max-bulk-len": changeable(

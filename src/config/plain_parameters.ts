@@ -91,8 +91,6 @@ export const WITHOUT_FLAG = {
   // The defaults of XCFGSET.
   dedupDurationS: { names: ["stream-idmp-duration"], live: liveTime("s", 1, 86_400), start: 100 },
   dedupRecordsMax: { names: ["stream-idmp-maxsize"], live: liveNumber(1, 10_000), start: 100 },
-  /** Not a setting: 1 once a query that depends on the default dialect has been reported. */
-  hasWarnedOfDialect: { names: [], live: liveNumber(0, 1), start: 0 },
   /** Not a setting: 1 once all workers listen, which may be long before the data is loaded. */
   isListening: { names: [], live: liveNumber(0, 1), start: 0 },
   /** Not a setting: 1 once the server waits for the proxy's answers in order to stop. */

@@ -11,7 +11,7 @@ export type SkippedPart = typeof SKIPPED_PARTS[number] | typeof EXPORTED_PARTS[n
 
 /** Reported with a source's search indexes, whose definitions do not include the dialect. */
 export const DIALECT_NOTE =
-  "set search-default-dialect to the source's value: its default is 1 in Redis, and 2 in mayfly";
+  "set search-default-dialect to the source's value (1 by default), or queries that depend on it fail";
 
 /** What a source has besides keys. */
 export interface Definitions extends Partial<ModuleData> {

@@ -25,6 +25,8 @@ interface FusedHit extends Hit {
 }
 
 class HybridArguments extends QueryArguments {
+  /** FT.HYBRID never uses dialect 1 in Redis. */
+  override hasDialect = true;
   readonly pipeline: Pipeline;
   readonly text: string;
   readonly vectorField: string;

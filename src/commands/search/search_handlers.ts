@@ -8,12 +8,11 @@ import { repliesToGlide } from "../connection/glide_clients.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { QUERY, Wait } from "../context/wait.ts";
 import { CHANGES, READS } from "../prefix_permissions.ts";
-import type { Services } from "../services.ts";
 import { distributedPage, readCursor } from "./aggregate_plan.ts";
 import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.ts";
 import { ClusterQuery } from "./cluster_query.ts";
 import { ClusterSearch } from "./cluster_search.ts";
-import { insertDefaultDialect, warnOfDialect } from "./default_dialect.ts";
+import { insertDefaultDialect } from "./default_dialect.ts";
 import {
   changesOf,
   checksumOf,
@@ -33,7 +32,7 @@ import {
 import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
 import { planAndRunQuery, PLANNERS, runTask, type ShardPart } from "./query_execution.ts";
-import type { Planner, QueryContext } from "./query_plan.ts";
+import type { QueryContext } from "./query_plan.ts";
 import {
   type DefinitionList,
   DEFINITIONS_CHANGING,
@@ -76,25 +75,13 @@ function isAuthoritative({ services }: CommandContext): boolean {
   return services.cluster?.slots.isFirstOwner() ?? true;
 }
 
-function withDialectWarning(planner: Planner, services: Services): Planner {
-  return (args, definition, isDistributed) => {
-    const plan = planner(args, definition, isDistributed);
-    if (plan.requests[0].query.needsDialect) warnOfDialect(services);
-    return plan;
-  };
-}
-
 export const handlers = {
   /** Runs one of the query commands in PLANNERS. */
   query(c: CommandContext): void {
     const args = copyArguments(c);
     const name = commandName(args);
-    let planner = PLANNERS[name];
-    // FT.HYBRID never uses dialect 1 in Redis.
-    if (name === "ft.search" || name === "ft.aggregate") {
-      insertDefaultDialect(args, c.services);
-      planner = withDialectWarning(planner, c.services);
-    }
+    const planner = PLANNERS[name];
+    if (name === "ft.search" || name === "ft.aggregate") insertDefaultDialect(args, c);
     const cluster = ClusterSearch.of(c);
     if (cluster === null) {
       const reopen = indexOpener(c, c.argText(1), READS);

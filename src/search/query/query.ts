@@ -60,14 +60,13 @@ export interface Query {
    * The KNN clause, if any, followed by the range filters. A hit's `distances` are in this order.
    */
   readonly vectors: readonly VectorQuery[];
-  /** Whether it has no DIALECT, and Redis's default dialect would group its filters differently. */
-  readonly needsDialect?: boolean;
 }
 
 /** The arguments of a command that change how its query is read. */
 export class QueryOptions {
   readonly parameters = new Map<string, Uint8Array>();
   dialect: number = SEARCH_DIALECT_DEFAULT;
+  /** Whether the dialect was chosen. Otherwise, a query that depends on it is rejected. */
   hasDialect = false;
   language: string | undefined;
   isVerbatim = false;

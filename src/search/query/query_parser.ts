@@ -7,7 +7,9 @@
 //            filter filter · filter | filter · filter=>{$attribute: value; ...}
 //   words    word · "a phrase" · prefix* · *suffix · *infix* · %fuzzy% · w'wild?ard*' · $parameter
 //
-// In dialect 1 a run of plain words is one operand, and `|` binds tighter than juxtaposition.
+// From dialect 2 on, a field, `-` and `~` apply to one operand, and juxtaposition binds tighter than
+// `|`. In dialect 1, a run of plain words is one operand, `|` binds tighter than juxtaposition, a
+// field extends over `|`, and a sign extends over both.
 // Unlike Redis's dialect 1, it accepts the syntax of later dialects, such as KNN and parameters,
 // and rejects unknown fields as they do.
 import {
@@ -19,12 +21,14 @@ import {
   type TagField,
 } from "../definition.ts";
 import { foldCase, numberOf } from "../text/tokenizer.ts";
+import { isSameReading } from "./readings.ts";
 import {
   ALL,
   allOf,
   anyOf,
   type Filter,
   NOTHING,
+  partsOf,
   type Query,
   type QueryOptions,
   type VectorQuery,
@@ -45,8 +49,11 @@ const TAGS_MAX = 200_000;
 const PARAMETER_BYTES_MAX = 8_000_000;
 const PATTERN_CHARS_MAX = 256;
 const WORD = /\$?(?:\\.|[^\s\\(){}[\]|@:;"'~=<>,$%*-]|(?<=[^\s(|:~-])['-])+/sy;
-const PLAIN_WORD_START = /^[\p{L}\p{N}_\\]/u;
+const WORD_CHARACTER = /[\p{L}\p{N}_]/u;
+const IS_MISSING = /ismissing\s*\(\s*@/iy;
 const INTERSECTION_END = /^[)|=\]}]?$/;
+/** The characters at which the operand of each sign ends in dialect 1. */
+const SIGN_ENDS = { "-": /^[)=\]}~"-]?$/, "~": /^[)=\]}~]?$/ };
 const WILDCARD = /w'(?:\\.|[^'\\])*'/sy;
 const TAG = /(?:\\.|[^\\|}])+/sy;
 const QUOTED_TAG = new RegExp(`\\*?(?:${QUOTED.source})\\*?(?=\\s*[|}])`, "sy");
@@ -55,15 +62,32 @@ const TAG_PARAMETER = /(?<=^\*?|\s)\$(\w+)(?=\s|\*?$)/g;
 const ATTRIBUTES = /=>\s*\{/y;
 const PHONETIC_AHEAD = /\$phonetic\s*:/i;
 const COMPARISONS = ["==", "!=", ">=", "<=", ">", "<"];
+const NEEDS_DIALECT = "ERR dialects 1 and 2 read this query differently: add DIALECT 1 (Redis's " +
+  "default) or DIALECT 2 to the command, or set search-default-dialect on the server";
 const decoder = new TextDecoder();
 
-/** Parses a query. Throws a SearchError if it is invalid. */
+type Operator = "and" | "or" | "-" | "~" | "field" | "attributes";
+
+/**
+ * Parses a query. Throws a SearchError if it is invalid, or if its meaning depends on a dialect
+ * that `options` does not name.
+ */
 export function parseQuery(
   text: string,
   definition: IndexDefinition,
   options: QueryOptions,
 ): Query {
-  return new QueryParser(text, definition, options).parse();
+  const parser = new QueryParser(text, definition, options, options.dialect);
+  const query = parser.parse();
+  if (options.hasDialect || !parser.mayDependOnDialect) return query;
+  try {
+    const other = new QueryParser(text, definition, options, 1).parse();
+    if (isSameReading(query.filter, other.filter)) return query;
+  } catch (error) {
+    // A query that only one dialect rejects is read differently too.
+    if (!(error instanceof SearchError)) throw error;
+  }
+  throw new SearchError(NEEDS_DIALECT);
 }
 
 class QueryParser extends SyntaxCursor {
@@ -83,13 +107,18 @@ class QueryParser extends SyntaxCursor {
   readonly #phonetics: Map<number, boolean> | null;
   #isPhonetic: boolean | undefined;
   readonly #stray: StrayPunctuation;
-  /** Whether the last operand ends in a plain word, which dialect 1 joins with the next one. */
-  #endsInWord = false;
-  #operandEnd = 0;
-  /** Whether Redis's dialect 1 groups the filters differently from dialect 2. */
-  #isAmbiguous = false;
+  /** The intersections that dialect 1 has made of runs of words. */
+  #wordRuns: Set<Filter> | null = null;
+  /** The last operator within the current parentheses. */
+  #operator: Operator | null = null;
+  #mixesOperators = false;
 
-  constructor(text: string, readonly definition: IndexDefinition, readonly options: QueryOptions) {
+  constructor(
+    text: string,
+    readonly definition: IndexDefinition,
+    readonly options: QueryOptions,
+    readonly dialect: number,
+  ) {
     super(text);
     this.#stray = new StrayPunctuation(text, definition, options);
     this.#terms = new TermFilters(definition, options);
@@ -98,6 +127,15 @@ class QueryParser extends SyntaxCursor {
         options.textFields?.map((name) => this.#textField(name)) ??
           definition.fields.flatMap(({ type }, number) => type === "TEXT" ? [number] : []);
     this.#phonetics = PHONETIC_AHEAD.test(text) ? new Map() : null;
+  }
+
+  /**
+   * Whether dialect 1 could read the parsed query differently. The dialects differ in precedence,
+   * which matters only where different operators meet. A query with parameters, such as any vector
+   * query, has one meaning, because Redis's dialect 1 rejects it.
+   */
+  get mayDependOnDialect(): boolean {
+    return this.#mixesOperators && this.#parameterBytes === 0;
   }
 
   parse(): Query {
@@ -121,46 +159,44 @@ class QueryParser extends SyntaxCursor {
       filter,
       nearest,
       vectors: nearest === null ? this.#ranges : [nearest, ...this.#ranges],
-      // Redis rejects parameters in dialect 1, and so all vector queries.
-      needsDialect: this.#isAmbiguous && !this.options.hasDialect && this.#parameterBytes === 0,
     };
   }
 
+  #noteOperator(operator: Operator): void {
+    this.#mixesOperators ||= this.#operator !== null && this.#operator !== operator;
+    this.#operator = operator;
+  }
+
   #expression(): Filter {
-    if (this.options.dialect === 1) {
-      return this.#intersection(() => this.#union(() => this.#operand()));
-    }
-    let branchCount = 0;
-    let hasCompoundBranch = false;
-    const filter = this.#union(() => {
-      let operandCount = 0;
-      let hasOnlyWords = true;
-      const branch = this.#intersection(() => {
-        this.#skipStray();
-        const startsWithWord = PLAIN_WORD_START.test(this.next());
-        const operand = this.#operand();
-        operandCount++;
-        hasOnlyWords &&= startsWithWord && this.#endsInWord || operand === NOTHING;
-        return operand;
-      });
-      branchCount++;
-      hasCompoundBranch ||= operandCount > 1 && !hasOnlyWords;
-      return branch;
+    if (this.dialect === 1) return this.#intersectionOfUnions(INTERSECTION_END);
+    return this.#union(() => {
+      const of = [this.#operand()];
+      while (!INTERSECTION_END.test(this.next())) {
+        this.#noteOperator("and");
+        of.push(this.#operand());
+      }
+      if (this.next() === "|") this.#noteOperator("or");
+      return allOf(of);
     });
-    this.#isAmbiguous ||= branchCount > 1 && hasCompoundBranch;
-    return filter;
+  }
+
+  /** Parses an expression of dialect 1, up to a character that matches `end`. */
+  #intersectionOfUnions(end: RegExp): Filter {
+    const fields = this.#textFields;
+    const of: Filter[] = [];
+    do {
+      const filter = this.#union(() => this.#operand());
+      this.#textFields = fields;
+      // SLOP and INORDER apply to the direct parts of an intersection.
+      of.push(...this.#wordRuns?.has(filter) ? partsOf(filter) : [filter]);
+    } while (!end.test(this.next()));
+    return allOf(of);
   }
 
   #union(read: () => Filter): Filter {
     const of = [read()];
     while (this.accept("|")) of.push(read());
     return anyOf(of);
-  }
-
-  #intersection(read: () => Filter): Filter {
-    const of = [read()];
-    while (!INTERSECTION_END.test(this.next())) of.push(read());
-    return allOf(of);
   }
 
   #operand(): Filter {
@@ -171,49 +207,40 @@ class QueryParser extends SyntaxCursor {
       this.fail(`The query has more than ${FILTERS_MAX} terms`);
     }
     this.#skipStray();
-    const followsWord = this.#endsInWord && this.#operandEnd === this.at;
-    this.#endsInWord = false;
     const start = this.at, outer = this.#isPhonetic;
     this.#isPhonetic = this.#phonetics?.get(start) ?? outer;
     const filter = this.#primary();
     this.#isPhonetic = outer;
     this.#depth--;
     this.#skipStray();
-    this.#operandEnd = this.at;
     if (this.match(ATTRIBUTES) === null) return filter;
-    this.#isAmbiguous ||= followsWord && this.#endsInWord;
-    this.#endsInWord = false;
+    this.#noteOperator("attributes");
     const attributed = this.#withAttributes(filter, start);
     this.#skipStray();
     return attributed;
   }
 
-  /** Parses the operand of `-` or `~`. In Redis's dialect 1, it extends to one of the `ends`. */
-  #signedOperand(ends: RegExp): Filter {
-    const filter = this.#operand();
-    this.#isAmbiguous ||= !ends.test(this.next());
-    return filter;
+  #signedOperand(sign: "-" | "~"): Filter {
+    this.#noteOperator(sign);
+    return this.dialect === 1 ? this.#intersectionOfUnions(SIGN_ENDS[sign]) : this.#operand();
   }
 
   #primary(): Filter {
     if (this.match(/\*(?![^\s)=|,<>])/y) !== null) return ALL;
-    if (this.accept("-")) return { kind: "not", of: this.#signedOperand(/^[)=~"-]?$/) };
-    if (this.accept("~")) return { kind: "optional", of: this.#signedOperand(/^[)=~]?$/) };
+    if (this.accept("-")) return { kind: "not", of: this.#signedOperand("-") };
+    if (this.accept("~")) return { kind: "optional", of: this.#signedOperand("~") };
     if (this.accept("@")) return this.#fieldFilter();
     if (this.accept("(")) {
+      const outer = this.#operator;
+      this.#operator = null;
       const filter = this.#expression();
-      this.#endsInWord = false;
+      this.#operator = outer;
       return this.#expectAfter(filter, ")");
     }
-    if (this.match(/ismissing\s*\(\s*@/iy) !== null) {
+    if (this.match(IS_MISSING) !== null) {
       return this.#expectAfter({ kind: "missing", field: this.#field() }, ")");
     }
-    const of = [this.#words()];
-    while (this.options.dialect === 1 && PLAIN_WORD_START.test(this.next())) {
-      if (this.#stray.isAt(this.at)) break;
-      of.push(this.#words());
-    }
-    return allOf(of);
+    return this.dialect === 1 ? this.#wordRun() : this.#words();
   }
 
   #expectAfter<Result>(result: Result, sign: string): Result {
@@ -306,12 +333,10 @@ class QueryParser extends SyntaxCursor {
     while (this.accept("|")) fields.push(this.#textField((this.accept("@"), this.#name())));
     this.expect(":");
     this.#textFields = fields.filter((field) => outer.includes(field));
+    this.#noteOperator("field");
     const filter = this.#operand();
-    this.#textFields = outer;
-    const next = this.next();
-    // The reach of a field's name matters only if other fields are searched without it.
-    this.#isAmbiguous ||= outer.length > fields.length &&
-      (next === "|" || this.#endsInWord && PLAIN_WORD_START.test(next));
+    // In dialect 1, the fields apply until the union ends.
+    if (this.dialect !== 1) this.#textFields = outer;
     return filter;
   }
 
@@ -373,6 +398,41 @@ class QueryParser extends SyntaxCursor {
 
   // ---- words ------------------------------------------------------------------------------------
 
+  /**
+   * Parses an operand of dialect 1. As in RediSearch, a run of plain words ends before a stop word,
+   * and before a number that is not its second word.
+   */
+  #wordRun(): Filter {
+    const of: Filter[] = [];
+    for (let word = this.#nextPlainWord(); word !== null; word = this.#nextPlainWord()) {
+      if (of.length > 1 && !Number.isNaN(numberOf(word))) break;
+      const filter = this.#words();
+      if (filter !== NOTHING) of.push(filter);
+      else if (of.length === 0) return NOTHING;
+      else if (WORD_CHARACTER.test(word)) {
+        // Unlike mere punctuation, a stop word is the next operand.
+        this.at -= word.length;
+        break;
+      }
+      this.#skipStray();
+    }
+    if (of.length < 2) return of[0] ?? this.#words();
+    const run = allOf(of);
+    this.#wordRuns ??= new Set();
+    this.#wordRuns.add(run);
+    return run;
+  }
+
+  /** Returns the next word without consuming it. Null for anything else, such as a prefix. */
+  #nextPlainWord(): string | null {
+    const { at } = this;
+    const other = this.match(WILDCARD) ?? this.match(QUOTED) ?? this.match(IS_MISSING);
+    const word = other === null ? this.match(WORD) : null;
+    const isPrefix = this.text[this.at] === "*";
+    this.at = at;
+    return isPrefix ? null : word;
+  }
+
   #words(): Filter {
     const fields = this.#textFields, terms = this.#terms, pattern = this.#wildcard();
     if (++this.#filterCount > FILTERS_MAX * 2) {
@@ -402,7 +462,6 @@ class QueryParser extends SyntaxCursor {
     if (hasLeadingStar || hasTrailingStar) {
       return terms.affix(fields, source, hasLeadingStar, hasTrailingStar);
     }
-    this.#endsInWord = true;
     return parameter === null
       ? terms.word(fields, word, this.#isPhonetic)
       : terms.parameter(fields, parameter, this.#isPhonetic);

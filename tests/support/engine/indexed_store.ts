@@ -152,6 +152,8 @@ export class IndexedStore {
       "i",
       query,
       "NOCONTENT",
+      "DIALECT",
+      "2",
       ...options.split(" ").filter(Boolean),
       "PARAMS",
       "2",

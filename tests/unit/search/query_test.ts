@@ -148,6 +148,32 @@ Deno.test("words match by stem, in any order unless they are quoted", () => {
   ]);
 });
 
+Deno.test("dialect 1 extends fields and signs as RediSearch's grammar does", () => {
+  const inFirst = (texts: string[]) => texts.map((text) => `${text} # DIALECT 1`);
+  const hits = [
+    ...["@text:x|red", "@text:x|@t:{a}", "@text:x|red @other:john", "(@text:x)|john"],
+    ...[
+      "-red x",
+      "-red @t:{b}",
+      "-(red) (x)",
+      "~red x",
+      "~red -fox",
+      '~red "x"',
+      "-x|y",
+      "x|-red y",
+    ],
+    ...["@text:red jo*", "@text:red of john", "@text:red fox 7", "@text:red ismissing(@n) john"],
+    `${"@text:x|".repeat(200)}red`,
+  ];
+  const misses = [
+    ...["@text:x|john", "@text:(x)|john", "@text:x|@other:john", "x|@text:y|john", "-red|fox"],
+    ...["-x|red", "-red -x", '-red "x"', "-red ~x", "@text:red, john", "@text:red ! john"],
+    ...["@text:red 7", "x fo*|red", "x of y|red"],
+  ];
+  check({ text: "red fox", other: "john 7", t: "a" }, inFirst(hits), inFirst(misses));
+  check({ text: "red big fox runs" }, [], ["red fox of runs # SLOP 0 DIALECT 1"]);
+});
+
 Deno.test("punctuation between filters is skipped", () => {
   const hits = [
     ...["@text:(Java, | please!)", "Java, please,", ", java", "<java> = please", "'java", "java\\"],

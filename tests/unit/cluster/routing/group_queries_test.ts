@@ -62,14 +62,15 @@ Deno.test("all groups use the default dialect of the node that receives a query"
   const [own, other] = groups.map(({ path }) => path.engine.services.settings);
   const query = "FT.SEARCH i @t:{t0}@t:{t0}|@t:{t1} LIMIT 0 0";
   other.searchDialect = 1;
-  assert.deepEqual(await first.ask(query), [200]);
+  assert.match(String(await first.ask(query)), /ERR dialects 1 and 2 read this query differently/);
   other.searchDialect = 0;
+  own.searchDialect = 2;
+  assert.deepEqual(await first.ask(query), [200]);
   own.searchDialect = 1;
   assert.deepEqual(await first.ask(query), [100]);
   assert.deepEqual(await first.ask(`${query} DIALECT 2`), [200]);
   assert.match(String(await first.ask(`${query} WRONG`)), /at position 6$/);
   own.searchDialect = 0;
-  assert.deepEqual([own.hasWarnedOfDialect, other.hasWarnedOfDialect], [1, 0]);
 });
 
 Deno.test("groups sort, limit and reduce their own rows, with the results of one server", async () => {
