@@ -6,8 +6,8 @@ import { counted } from "../config/counted.ts";
 import { clockKindOf } from "../config/eviction_policies.ts";
 import type { Settings } from "../config/settings.ts";
 import {
-  deferReserve,
   fitIndex,
+  limitLoadedStore,
   presizeIndex,
   setCounting,
   type Shard,
@@ -98,10 +98,7 @@ export function load(options: LoadingOptions): RecoveryResult {
   const expired = replay.finish(clock.nowMs());
   if (keysPerShard > 0) changeShards(store, fitIndex);
   restore();
-  store.account.isAsLoaded = true;
-  // Only now, because workers evict as soon as the limit is exceeded.
-  store.account.limitBytes = settings.maxmemoryBytes;
-  deferReserve(store);
+  limitLoadedStore(store, settings.maxmemoryBytes);
   if (loader.table !== null) settings.setDatabaseTable(loader.table);
   const { ok } = result, tookMs = performance.now() - startMs, entries = countEntries(store);
   walState.setNumber("loadedEntries", entries);

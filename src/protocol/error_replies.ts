@@ -10,8 +10,8 @@ export const SYNTAX = "ERR syntax error";
 export const VALUE_CORRUPT = "ERR the compressed value of this key is corrupt";
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
 const OUT_OF_EVICTABLE_MEMORY =
-  `${OUT_OF_MEMORY} Keys without a TTL are not evicted: give cached ` +
-  "keys a TTL, raise --maxmemory, or use --maxmemory-policy allkeys-lru";
+  `${OUT_OF_MEMORY} Keys without a TTL are not evicted: give the stored ` +
+  "cache keys a TTL, raise --maxmemory, or use --maxmemory-policy allkeys-lru";
 
 /** Returns the error for a write that does not fit. `keepsLastingKeys` is for a volatile policy. */
 export function memoryFull(keepsLastingKeys: boolean): string {

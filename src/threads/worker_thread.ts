@@ -169,6 +169,7 @@ async function start(message: StartMessage): Promise<void> {
     const { reportAlive, yieldToClients } = services;
     const host = {
       settings,
+      store,
       reportAlive,
       yieldToClients,
       run: createLoaderClient(engine, reportError),

@@ -9,16 +9,20 @@ import { ProgressLine } from "./progress_line.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
 import { EVICTION_POLICIES } from "../../config/eviction_policies.ts";
 import type { Settings } from "../../config/settings.ts";
+import { limitLoadedStore, type Store } from "../../store/store.ts";
 import type { ImportedMessage } from "../../process/worker_messages.ts";
 
 const UNSUPPORTED_TYPE = /^ERR DUMP payload contains .* not supported$/;
 /** A longer key would push the reason and the remedy out of the log line. */
 const SHOWN_KEY_LENGTH_MAX = 100;
+/** The keys of a full server fall into other shards and pages here, so they can take a little more. */
+const EXCESS_FRACTION_MAX = 1 / 16;
 const decoder = new TextDecoder();
 
 /** The worker that imports. */
 export interface ImportHost {
   readonly settings: Settings;
+  readonly store: Store;
   /** Runs commands and returns their replies in RESP2. */
   run(commands: readonly Uint8Array[][]): Promise<Uint8Array>;
   reportAlive(): void;
@@ -30,7 +34,7 @@ export interface ImportHost {
  * not serve. Only values of unsupported types and unsupported search indexes are skipped.
  */
 export async function importDump(host: ImportHost, path: string): Promise<ImportedMessage> {
-  const { settings, reportAlive, yieldToClients } = host;
+  const { settings, store, reportAlive, yieldToClients } = host;
   const { evictionPolicy } = settings;
   const skipped = new SkippedKeys();
   /** Returns the number of commands that succeeded. Each has one line as its reply. */
@@ -48,6 +52,7 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
   const command = (...words: (string | Uint8Array)[]) => run(addCommand(new CommandBatch(), words));
   // Disable eviction during the import, because it would drop keys silently.
   settings.evictionPolicy = EVICTION_POLICIES.indexOf("noeviction");
+  store.account.limitBytes = settings.maxmemoryBytes * (1 + EXCESS_FRACTION_MAX);
   let keys = 0;
   const notes: string[] = [];
   try {
@@ -75,6 +80,7 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
   } catch (error) {
     return { type: "imported", keys: 0, warnings: [], error: (error as Error).message };
   } finally {
+    limitLoadedStore(store, settings.maxmemoryBytes);
     settings.evictionPolicy = evictionPolicy;
     await command("CLIENT", "REPLAY", "OFF");
   }

@@ -35,6 +35,14 @@ const FREED_PER_LOCK_UNITS = 2 * L.PAGE_UNITS;
 /** A store counts as full if loading leaves less than this fraction of the limit free. */
 const FULL_FREE_FRACTION_MAX = 1 / 16;
 
+/** Sets the limit of a store that has just been loaded, and may exceed it slightly. */
+export function limitLoadedStore(store: EvictableStore, limitBytes: number): void {
+  store.account.isAsLoaded = true;
+  // Only now, because workers evict as soon as the limit is exceeded.
+  store.account.limitBytes = limitBytes;
+  deferReserve(store);
+}
+
 /**
  * Call this when loading has ended and the limit is set. A loaded store has no free slots, so if it
  * is full, the first write that takes a page would cost it 1/64 of its keys. Its shards therefore

@@ -1,12 +1,16 @@
 // suite: long
 // A server that is started on Redis's folder loads the data, or refuses to start and says how to.
 import assert from "node:assert/strict";
+import { connect } from "../../support/clients/resp_client.ts";
 import { needs } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { needsReference, startReference } from "../../support/servers/redis_server.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
+import { infoNumber } from "../../support/servers/server_numbers.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
+import { fill } from "../memory/eviction_setup.ts";
 
 const OLD_LOG = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*3\r\n$3\r\nSET\r\n$1\r\nn\r\n$1\r\n2\r\n";
 
@@ -149,3 +153,27 @@ Deno.test({
     await untilReply(node, /^0$/, "DBSIZE");
   },
 });
+
+Deno.test(
+  "the backup of a full server loads with as much memory, or a little less",
+  needs("redis-cli"),
+  async () => {
+    using directory = new DataDirectory();
+    await using source = await startServer({ workers: 1, flags: ["--maxmemory", "32mb"] });
+    using client = await connect(source.port);
+    await fill(client, "answer", 0, 40_000, "EX", "3600");
+    await ask(source, "CONFIG", "SET", "maxmemory-policy", "noeviction");
+    const args = ["-p", String(source.port), "--rdb", `${directory.path}/dump.rdb`];
+    assert.ok((await new Deno.Command("redis-cli", { args }).output()).success);
+    const flags = [...directory.flags("interval"), "--maxmemory", "31mb"];
+    await using target = await startServer({ workers: 1, flags });
+    assert.equal(await ask(target, "DBSIZE"), await ask(source, "DBSIZE"));
+    using writer = await connect(target.port);
+    await fill(writer, "new", 0, 5000, "EX", "3600");
+    await until(
+      "the excess is evicted",
+      () => infoNumber(writer, "used_memory"),
+      (bytes) => bytes <= 31 * 2 ** 20,
+    );
+  },
+);
