@@ -89,7 +89,7 @@ Deno.test("a directory that cannot be used is one warning, and the server runs f
   await fill(client);
   assert.ok(await countMisses(client) > 0);
   assert.equal((await readInfo(client)).text("disk_cache_status"), "failed");
-  assert.equal(server.output().stderr.match(/disk cache/g)!.length, 1);
+  assert.equal(server.output().stderr.match(/WARNING .*disk cache/g)!.length, 1);
 });
 
 Deno.test("a file that is too large for its disk is refused before any space is taken", async () => {

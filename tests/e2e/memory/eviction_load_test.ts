@@ -14,7 +14,7 @@ import { infoNumber } from "../../support/servers/server_numbers.ts";
 import { fill, MIB, VALUE } from "./eviction_setup.ts";
 import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
-const LEAST = ["--maxmemory", String(16 * MIB)];
+const LEAST = [...EVICT_ANY_KEY, "--maxmemory", String(16 * MIB)];
 
 async function present(client: RespClient, prefix: string, count: number): Promise<number> {
   const keys = Array.from({ length: count }, (_, i) => `${prefix}:${i}`);

@@ -105,7 +105,7 @@ Deno.test(
   "a cluster node takes at most four large values more than a standalone server",
   needsAll(LINUX, needs("nats-server")),
   async () => {
-    const flags = ["--maxmemory", "256mb"],
+    const flags = [...EVICT_ANY_KEY, "--maxmemory", "256mb"],
       valueMib = 32,
       value = new Uint8Array(valueMib * 2 ** 20).fill(1);
     const write = async (server: RunningServer) => {

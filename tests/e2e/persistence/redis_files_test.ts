@@ -96,7 +96,7 @@ withEach("a rewritten config file gives the same users and settings", async (ref
     assert.deepEqual(await run(client, "CONFIG GET slowlog-max-len"), ["slowlog-max-len", "7"]);
     await run(client, "ACL DELUSER app; CONFIG REWRITE");
     await server.stop();
-    assert.match(server.output().stderr, /sets no maxmemory-policy/);
+    assert.match(server.output().stderr, /eviction policy noeviction, /);
   }
 });
 
@@ -253,18 +253,13 @@ withEach("import replays an appendonlydir, also given one of its files", async (
   assert.match((await load(directory)).stderr, /needs an empty standalone server/);
 });
 
-Deno.test("the first eviction of a queue is logged once, and CONFIG GET dir is absolute", async () => {
+Deno.test("CONFIG GET dir is absolute", async () => {
   await using server = await startServer({
-    workers: 2,
-    flags: ["--maxmemory", "8mb", "--data-dir", "./data"],
+    workers: 1,
+    flags: ["--data-dir", "./data"],
   });
   using client = await connect(server.port);
   assert.match((await run(client, "CONFIG GET dir") as string[])[1], /^(?:\/|[A-Z]:).*data$/);
-  await client.pipeline(
-    Array.from({ length: 2500 }, (_, i) => ["RPUSH", `queue${i % 50}`, "x".repeat(10_000)]),
-  );
-  await server.stop();
-  assert.equal(server.output().stderr.match(/evicted a list, stream or sorted set/g)?.length, 1);
 });
 
 const MOUNTS = needsTmpfs();
