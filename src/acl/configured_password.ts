@@ -68,7 +68,13 @@ export function unusedPasswordWarning(rules: string, password: string): string |
   if (rulesOf(line).some((rule) => accepted.includes(rule))) return null;
   const saved = needsNoPassword(line) ? "none" : "another one";
   return `the configured password is not in force, because the user default was saved with ${saved}: ` +
-    "to change that, run CONFIG SET requirepass, and save the users again";
+    "configure the password that is in force, or change it with CONFIG SET requirepass";
+}
+
+/** Returns the rules of a user's line that concern passwords, for comparison. */
+export function passwordRulesOf(line: string): string {
+  const rules = rulesOf(line).filter((rule) => PASSWORD_RULE.test(rule));
+  return rules.map((rule) => rule[0] === ">" ? `#${digestOf(rule.slice(1))}` : rule).join(" ");
 }
 
 function rulesOf(line: string): string[] {

@@ -10,14 +10,22 @@
 //
 // A node ignores the parts of an update that it does not know, so these records are safe while a
 // cluster runs several versions.
-import { recordOf, withNewerPassword } from "../acl/configured_password.ts";
+import {
+  passwordRulesOf,
+  recordOf,
+  withDefaultPassword,
+  withNewerPassword,
+} from "../acl/configured_password.ts";
 import { DEFAULT_USER } from "../acl/users.ts";
 import { FIRST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import type { SharedVersions } from "../process/shared_versions.ts";
 import type { Store } from "../store/store.ts";
 import type { ControlRecord } from "./batch_sender.ts";
-import type { CatalogUpdate } from "./migration/definitions.ts";
+import type { CatalogUpdate, PasswordRecord } from "./migration/definitions.ts";
 import { BATCH_CATALOG } from "./replication/batch.ts";
+
+/** The most configured passwords that a `PasswordRecord` remembers. */
+const REPLACED_PASSWORDS_MAX = 64;
 
 /** A node's users as lines of an ACL file, in canonical form and with hashed passwords. */
 export interface UserText {
@@ -31,6 +39,7 @@ export interface UserText {
 export interface CatalogOptions {
   readonly store: Store;
   readonly users: UserText;
+  readonly clock: { readWallMs(): number };
   readonly versions: SharedVersions;
   readonly clusterState: { formatLevel: number };
   readonly recordBytesMax: number;
@@ -47,7 +56,9 @@ export class Catalog {
   /** The users that differ from the configuration: their lines, or null if deleted. */
   readonly #overrides = new Map<string, string | null>();
   /** The record that was logged with the default user's override. */
-  #passwordRecord: string | undefined;
+  #passwordRecord: PasswordRecord | undefined;
+  /** The configured password is at least this old. */
+  readonly #startedAtMs: number;
   /** The SHA-1 of each replicated script. */
   readonly #scripts = new Set<string>();
   /** When each model version that this node has logged was saved, by its ID. */
@@ -57,6 +68,7 @@ export class Catalog {
 
   constructor(options: CatalogOptions) {
     this.#options = options;
+    this.#startedAtMs = options.clock.readWallMs();
     this.#lines = linesOf(options.users.read());
   }
 
@@ -86,9 +98,8 @@ export class Catalog {
   /** Returns the records for what has changed on this node since the last call. */
   takeChanges(): ControlRecord[] {
     const before = this.#lines, lines = this.#lines = linesOf(this.#options.users.read());
-    // Without a record, no later change of the configured password could take effect.
-    const lacksRecord = this.#overrides.has(DEFAULT_USER) && this.#passwordRecord === undefined;
-    const passwordRecord = recordOf(this.#options.users.password);
+    const lacksRecord = this.#overrides.has(DEFAULT_USER) && !this.#isRecordComplete;
+    const passwordRecord = this.#nextRecord(before.get(DEFAULT_USER)!, lines.get(DEFAULT_USER)!);
     const users = [...new Set([...before.keys(), ...lines.keys()])]
       .filter((name) =>
         before.get(name) !== lines.get(name) || name === DEFAULT_USER && lacksRecord
@@ -154,11 +165,36 @@ export class Catalog {
   }
 
   /** Returns an update's users as they apply under this node's configured password. */
-  #usersInForce({ users, passwordRecord }: CatalogUpdate): CatalogUpdate["users"] {
+  #usersInForce({ users, passwordRecord: record }: CatalogUpdate): CatalogUpdate["users"] {
     const { password } = this.#options.users;
-    return users.map((
-      [name, line],
-    ) => [name, line && withNewerPassword(line, passwordRecord ?? null, password)]);
+    const inForce = (line: string): string => {
+      if (record === undefined || password === "") return withNewerPassword(line, null, password);
+      const isLineNewer = record.changedAtMs > this.#startedAtMs ||
+        record.replaced.includes(recordOf(password));
+      return isLineNewer ? line : withDefaultPassword(line, password);
+    };
+    return users.map(([name, line]) => [name, line && inForce(line)]);
+  }
+
+  /** Whether the record would lead this node to the same password after a restart. */
+  get #isRecordComplete(): boolean {
+    const record = this.#passwordRecord;
+    if (record === undefined) return false;
+    return record.changedAtMs <= this.#startedAtMs ||
+      record.replaced.includes(recordOf(this.#options.users.password));
+  }
+
+  /** Returns the record to log with the default user's `line`, which was `before`. */
+  #nextRecord(before: string, line: string): PasswordRecord {
+    const { users, clock } = this.#options;
+    const { replaced, changedAtMs } = this.#passwordRecord ?? { replaced: [], changedAtMs: 0 };
+    const isChanged = passwordRulesOf(before) !== passwordRulesOf(line);
+    return {
+      replaced: [...new Set([...replaced, recordOf(users.password)])].slice(
+        -REPLACED_PASSWORDS_MAX,
+      ),
+      changedAtMs: isChanged ? clock.readWallMs() : changedAtMs,
+    };
   }
 
   #remember(changes: CatalogUpdate): void {

@@ -37,6 +37,7 @@ const CACHE_RULES_MAX = 256;
  */
 export const CACHE_RULES_BYTES_MAX = 262_144;
 
+const SEPARATOR_REMEDY = "separate rules and options with spaces alone";
 const SWITCH = either(["yes", "no"], "yes");
 const PREFIX = new RegExp(`^${PREFIX_PATTERN}$`);
 /** The option `sampled` is looked up before a key has its hash. */
@@ -142,7 +143,7 @@ export function parseCacheRules(text: string): CacheRules | string {
         "nor an option after one, such as coalesce=3s";
     }
     if (hasWrongSeparator(prefix)) {
-      return `${quoted(pattern)} is not one prefix: separate rules and options with spaces alone`;
+      return `${quoted(pattern)} is not one prefix: ${SEPARATOR_REMEDY}`;
     }
     if (prefix.length > PREFIX_CHARACTERS_MAX) {
       return `a prefix is longer than ${PREFIX_CHARACTERS_MAX} characters`;
@@ -185,6 +186,7 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
   };
   const seen = new Set<string>();
   for (const option of options) {
+    if (/[,;]/.test(option)) return `${quoted(option)} is not one option: ${SEPARATOR_REMEDY}`;
     const at = option.indexOf("="), typed = option.slice(0, at).toLowerCase();
     const name = optionNamed(typed) ?? typed;
     if (seen.has(name)) return `${name} is given twice`;

@@ -40,7 +40,8 @@ function idleTlsError(values: FlagValues, given: ReadonlyMap<FlagName, FlagOrigi
     return `${keyFlag} is set, but no port uses TLS: set --tls-port, --https-port or --proxy-tls, ` +
       "or remove it";
   }
-  if (!hasTls && tlsAuthClients !== "no") {
+  // `yes` is the default of Redis, which its files may spell out.
+  if (!hasTls && tlsAuthClients !== "no" && given.get("tls-auth-clients") !== "file") {
     return "tls-auth-clients is set, but no port checks certificates: set --tls-port, or remove it";
   }
   // The variable also tells `mayfly ping` and the other tools whom to trust.

@@ -138,6 +138,9 @@ function maxmemory(settings: Settings, config: Config, ceilingBytes: number): Pa
   // Even a server started with a tiny maxmemory has reserved CACHE_BYTES_MIN.
   const bytesMax = Math.min(MAXMEMORY_BYTES_MAX, Math.max(ceilingBytes, CACHE_BYTES_MIN));
   const set = (requestedBytes: number): string | undefined => {
+    // By convention, tests of Redis's clients set 1 to make all writes fail.
+    const tooSmall = requestedBytes === 1 ? null : FLAGS.maxmemory.refusal(requestedBytes);
+    if (tooSmall !== null) return `argument ${tooSmall}`;
     if (requestedBytes > bytesMax) {
       return `the server has reserved memory for at most ${bytesMax} bytes: restart it with a ` +
         "higher --maxmemory";

@@ -131,10 +131,14 @@ export function rewriteConfig(
   const withFlags = rewriteConfigFile(read.ok, values, String(config.maxmemoryDefaultBytes));
   const withParameters = rewriteParameters(withFlags, config, settings, log);
   const passwordHash = config.requirepass === "" ? null : digestOf(config.requirepass);
-  const hasUsers = config.userFile === null && users.isChanged;
+  // The file may still have a password that the configured one has replaced.
+  const isOutdated = config.fileUsers.length > 0 &&
+    readUsers(config) !== configuredRules(config.fileUsers);
+  const hasUsers = config.userFile === null && (users.isChanged || isOutdated);
+  const lines = users.read().text.split("\n").filter((line) => line !== "");
   const text = hasUsers
     ? withRecord(
-      rewriteUsers(withParameters, users.read().text.split("\n"), passwordHash),
+      rewriteUsers(withParameters, lines, passwordHash),
       config.requirepass,
     )
     : withParameters;

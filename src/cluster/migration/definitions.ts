@@ -2,12 +2,23 @@
 import type { VersionRecord } from "../../process/shared_versions.ts";
 import type { Store } from "../../store/store.ts";
 
+/**
+ * Tells a node whether the default user's line is newer than its configured password. Nodes may be
+ * configured differently, so one hash would not do, as it does in `configured_password.ts`.
+ */
+export interface PasswordRecord {
+  /** The hashes of the configured passwords that the line has replaced, oldest first. */
+  readonly replaced: readonly string[];
+  /** When a command last changed the line's passwords, or 0. */
+  readonly changedAtMs: number;
+}
+
 /** Changes of ACL users, loaded scripts and model versions. A null line or text is a deletion. */
 export interface CatalogUpdate {
   /** Each user's name and line of an ACL file. */
   readonly users: readonly (readonly [name: string, line: string | null])[];
-  /** The record for the default user's line; see `configured_password.ts`. 0.10.0 omits it. */
-  readonly passwordRecord?: string | undefined;
+  /** Belongs to the default user's line. 0.10.0 omits it. */
+  readonly passwordRecord?: PasswordRecord | undefined;
   /** Each script's SHA-1 and text in Base64. */
   readonly scripts: readonly (readonly [sha1: string, text: string | null])[];
   /** Releases up to 0.4.0 omit and ignore them. */

@@ -128,7 +128,8 @@ Deno.test("CONFIG REWRITE writes no file that the next start would refuse", asyn
     using client = await connect(server.port);
     const config = async (...words: string[]) =>
       `${plain(await client.command("CONFIG", ...words))}`;
-    assert.equal(await config("SET", "maxmemory", "4096"), "+OK");
+    assert.match(await config("SET", "maxmemory", "4096"), /^-ERR .* write 4096mb$/);
+    assert.equal(await config("SET", "maxmemory", "1"), "+OK");
     assert.match(await config("REWRITE"), /^-ERR .*the next start would fail: .* at least 100kb/);
     assert.equal(await Deno.readTextFile(path), "maxmemory 8mb\n");
     assert.match(await config("SET", "maxmemory", "1gb"), /^-ERR .* at most 16777216 bytes/);

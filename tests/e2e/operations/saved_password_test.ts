@@ -1,6 +1,7 @@
 // suite: long
 // A password that is configured after the users were saved is in force, and a rotated one stays so.
 import assert from "node:assert/strict";
+import { digestOf } from "../../../src/acl/configured_password.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
@@ -53,6 +54,8 @@ for (const [flag, save] of [["--aclfile", "ACL SAVE"], ["--config", "CONFIG REWR
     if (flag === "--aclfile") await run(server, "second", "ACL LOAD");
     assert.equal(await accepted(server), "second");
     await run(server, "app pass");
+    await run(server, "second", save);
+    assert.ok(!(await Deno.readTextFile(path)).includes(digestOf("rotated")));
   });
 }
 

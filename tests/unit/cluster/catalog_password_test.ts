@@ -8,6 +8,8 @@ import { createUsers, EnginePath } from "../../support/engine/engine_path.ts";
 
 const { store, services } = new EnginePath(null, ["--maxmemory", "16mb"]).engine;
 
+let nowMs = 0;
+
 class Node {
   readonly users: Users;
   readonly catalog: Catalog;
@@ -17,6 +19,7 @@ class Node {
     this.users = users;
     this.catalog = new Catalog({
       store,
+      clock: { readWallMs: () => ++nowMs },
       users: {
         password,
         read: () => users.text,
@@ -36,6 +39,12 @@ class Node {
       .filter((each) => this.users.isPassword("default", encoder.encode(each))).join();
   }
 
+  /** Changes the password by a command, and replicates the change. */
+  rotate(password: string, replica: Node): void {
+    this.users.set("default", ["resetpass", `>${password}`]);
+    for (const { text } of this.catalog.takeChanges()) replica.catalog.applyRecord(text);
+  }
+
   /** Returns a node that starts with `password`, and reads this node's catalog. */
   restarted(password: string): Node {
     const node = new Node(password);
@@ -49,8 +58,7 @@ class Node {
 Deno.test("a rotated password stays until the configured one changes", () => {
   const primary = new Node("old");
   const replica = new Node("old");
-  primary.users.set("default", ["resetpass", ">rotated"]);
-  for (const { text } of primary.catalog.takeChanges()) replica.catalog.applyRecord(text);
+  primary.rotate("rotated", replica);
   assert.equal(replica.accepted, "rotated");
   assert.equal(replica.restarted("old").accepted, "rotated");
   const renewed = replica.restarted("new");
@@ -60,6 +68,34 @@ Deno.test("a rotated password stays until the configured one changes", () => {
   renewed.catalog.takeChanges();
   assert.equal(renewed.restarted("old").accepted, "rotated");
   assert.equal(renewed.restarted("new").accepted, "new");
+});
+
+Deno.test("a command changes the password on a node that is configured with another one", () => {
+  const primary = new Node("new");
+  const replica = new Node("old");
+  primary.rotate("rotated", replica);
+  assert.equal(replica.accepted, "rotated");
+  // As the next primary, it records that its own password was replaced too.
+  replica.catalog.takeChanges();
+  assert.equal(replica.restarted("old").accepted, "rotated");
+  assert.equal(replica.restarted("new").accepted, "rotated");
+});
+
+Deno.test("a retired password does not return on a node whose configuration is outdated", () => {
+  const replica = new Node("old");
+  new Node("old").rotate("new", replica);
+  const primary = replica.restarted("new");
+  primary.rotate("rotated", replica);
+  assert.equal(primary.restarted("old").accepted, "rotated");
+});
+
+Deno.test("another change of the default user keeps a node's newly configured password", () => {
+  const primary = new Node("old");
+  const replica = new Node("new");
+  primary.users.set("default", ["-flushall"]);
+  for (const { text } of primary.catalog.takeChanges()) replica.catalog.applyRecord(text);
+  assert.equal(replica.accepted, "new");
+  assert.match(replica.users.text, /-flushall/);
 });
 
 Deno.test("a primary adds the record to a default user that 0.10.0 has logged", () => {

@@ -95,7 +95,8 @@ Deno.test("port 0 beside a socket or a TLS port closes HTTP too, unless it is na
 
 Deno.test("TLS settings that would have no effect stop the start", () => {
   assert.match(errorOf("tls-cert-file c\ntls-key-file k"), /no port uses TLS: set --tls-port/);
-  assert.match(errorOf("tls-auth-clients yes"), /no port checks certificates/);
+  assert.match(errorOf("", { MAYFLY_TLS_AUTH_CLIENTS: "yes" }), /no port checks certificates/);
+  assert.equal(errorOf("tls-auth-clients yes"), "");
   assert.match(errorOf(`${TLS}tls-ca-cert-file a`), /clients need no certificate/);
   assert.equal(errorOf(`${TLS}tls-ca-cert-file a\ntls-auth-clients no`), "");
   assert.equal(errorOf(TLS, { MAYFLY_TLS_CA_CERT_FILE: "a" }), "");
