@@ -69,8 +69,8 @@ export function evictForPage(store: EvictableStore, victims: ShardEvictor, shard
 }
 
 /**
- * Evicts all keys of the emptiest slab page that has no exempt key, and returns their number. This is the last resort of
- * a shard whose free slots are all of other size classes.
+ * Evicts all keys of the emptiest slab page that has no exempt key, and returns their number. This
+ * is the last resort of a shard whose free slots are all of other size classes.
  */
 export function emptyPage(store: EvictableStore, victims: ShardEvictor, shard: Shard): number {
   if (victims.isStarved) return 0;

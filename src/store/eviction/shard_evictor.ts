@@ -1,5 +1,11 @@
 // Eviction within one write-locked shard: chooses victims by the policy, logs and removes them.
-import { ALLKEYS_SIEVE, clockKindOf, isLru, NO_EVICTION } from "../../config/eviction_policies.ts";
+import {
+  ALLKEYS_SIEVE,
+  clockKindOf,
+  isLru,
+  isVolatile,
+  NO_EVICTION,
+} from "../../config/eviction_policies.ts";
 import { windowSizeMin } from "./admission_window.ts";
 import { accessStamp } from "./access.ts";
 import { clockOf, slotOfHash } from "../buckets/bucket_index.ts";
@@ -145,7 +151,10 @@ export class ShardEvictor {
     const kind = clockKindOf(this.choice.policy, this.choice.isAdmitting);
     this.choice.tick = this.#store.accessClock.tick;
     this.choice.stamp = accessStamp(kind, this.choice.tick, false);
-    if (this.isPlainLru(shard)) {
+    // Sampling prefers the expired keys that `expire()` had to leave, which the clocks do not show.
+    const hasOverdueKeys = isVolatile(this.choice.policy) &&
+      this.expiryBoundMs < this.choice.nowMs && this.#store.isDue(shard, this.choice.nowMs);
+    if (this.isPlainLru(shard) && !hasOverdueKeys) {
       return expired + this.#evictStalest(shard, state.words, count, usedMin);
     }
     let removed = expired;
@@ -194,16 +203,19 @@ export class ShardEvictor {
    */
   #evictStalest(shard: Shard, state: Int32Array, count: number, usedMin: number): number {
     const { words, buckets, i32 } = shard;
+    const { spared } = this;
     const stamp = this.choice.stamp;
     const sampleKeys = sampleKeysOf(shard);
     const isExempt = mayHaveExemptKeys(shard, this.choice.policy) ? this.choice.isExempt : null;
-    let slot = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys, isExempt) : 0;
+    let slot = words[L.ENTRIES] > 0
+      ? chooseStalest(shard, state, stamp, sampleKeys, isExempt, spared)
+      : 0;
     let removed = 0;
     for (let tries = 1; slot !== 0; tries++) {
       let next = 0;
       let nextRef = 0;
       if (tries < count && words[L.ENTRIES] > 1) {
-        next = chooseStalest(shard, state, stamp, sampleKeys, isExempt);
+        next = chooseStalest(shard, state, stamp, sampleKeys, isExempt, spared);
         nextRef = buckets[next + L.BUCKET_REFS];
         this.loaded = i32[nextRef * 2];
       }
@@ -213,7 +225,9 @@ export class ShardEvictor {
       if (usedUnits(words) <= usedMin || hasLazyFreeWork(shard)) break;
       // The next victim may have been the removed key, or may have moved into its slot.
       if (next !== 0 && buckets[next + L.BUCKET_REFS] !== nextRef) {
-        next = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys, isExempt) : 0;
+        next = words[L.ENTRIES] > 0
+          ? chooseStalest(shard, state, stamp, sampleKeys, isExempt, spared)
+          : 0;
       }
       slot = next;
     }

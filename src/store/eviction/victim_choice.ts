@@ -175,6 +175,7 @@ export function chooseStalest(
   tick: number,
   sampleKeys: number,
   isExempt: ExemptionTest | null,
+  spared: readonly number[],
 ): number {
   const { words, buckets, clocks } = shard, count = words[L.BUCKETS];
   let bucket = state[HAND], best = 0, bestAge = -1;
@@ -189,6 +190,7 @@ export function chooseStalest(
         const age = (tick - clocks[first + position]) & 0xffff;
         if (age > bestAge) {
           if (isExempt !== null && isExempt(shard, ref)) continue;
+          if (isSpared(spared, buckets[base + position])) continue;
           best = base + position;
           bestAge = age;
         }
@@ -198,6 +200,12 @@ export function chooseStalest(
   }
   state[HAND] = bucket;
   return best;
+}
+
+/** Like `includes()`, whose call would cost more than the search of the usual single hash. */
+function isSpared(spared: readonly number[], hash: number): boolean {
+  for (let i = 0; i < spared.length; i++) if (spared[i] === hash) return true;
+  return false;
 }
 
 /**
