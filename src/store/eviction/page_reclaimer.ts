@@ -111,7 +111,8 @@ export class PageReclaimer {
    * values are large, which is judged from `shard` alone.
    */
   prefersOldestShard(shard: Shard): boolean {
-    return hasFewLargeValues(shard) && this.#victims.isPlainLru(shard) &&
+    return hasFewLargeValues(shard) && this.#victims.isPlainLru &&
+      this.#victims.isMostlyEvictable(shard) &&
       this.#store.shards.length > 1 &&
       !isHolding();
   }

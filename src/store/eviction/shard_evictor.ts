@@ -26,7 +26,13 @@ import {
   needsRecount,
   recountEvictable,
 } from "./evictable_keys.ts";
-import { type Choice, chooseStalest, chooseVictim, sampleKeysOf } from "./victim_choice.ts";
+import {
+  type Choice,
+  chooseStalest,
+  chooseVictim,
+  SAMPLE_KEYS,
+  sampleKeysOf,
+} from "./victim_choice.ts";
 import { type Candidate, KEYS_PER_SHARD_MAX } from "./victim_pool.ts";
 import type { DiskEvictionCause } from "../tables/disk_state.ts";
 import { evictionCause, exemptionWithDisk, releaseBacked } from "./disk_candidates.ts";
@@ -47,7 +53,9 @@ export const PARTS_PER_LOCK = 512;
  */
 const COARSE_CLOCK_KEYS_MAX = 8192;
 
-/** With a smaller share of evictable keys, too many keys of a sample would be of no use. */
+/** With a smaller share of evictable keys, it is faster to skip the buckets that have none. */
+const FAST_PATH_SHARE_MIN = 1 / 3;
+/** From this share of evictable keys on, large values are evicted as exactly as if no key were exempt. */
 const MOSTLY_EVICTABLE_SHARE_MIN = 3 / 4;
 
 export const NONE_SPARED: readonly number[] = [];
@@ -94,12 +102,18 @@ export class ShardEvictor {
       (disk.isOn || shards.some((shard) => mayHaveExemptKeys(shard, policy)));
   }
 
-  /** Whether nearly any key of the shard may be evicted. The disk cache's exemptions have no count. */
+  /** Whether nearly any key of the shard may be evicted. */
   isMostlyEvictable(shard: Shard): boolean {
+    return this.#evictableShare(shard) >= MOSTLY_EVICTABLE_SHARE_MIN;
+  }
+
+  /** Returns 0 with a disk cache, whose exemptions have no count. */
+  #evictableShare(shard: Shard): number {
     const { isExempt, policy } = this.choice;
-    if (isExempt === null) return true;
-    return !this.#store.disk.isOn &&
-      candidateCount(shard, policy) >= shard.words[L.ENTRIES] * MOSTLY_EVICTABLE_SHARE_MIN;
+    if (isExempt === null) return 1;
+    if (this.#store.disk.isOn) return 0;
+    const entries = shard.words[L.ENTRIES];
+    return entries === 0 ? 1 : candidateCount(shard, policy) / entries;
   }
 
   /** Whether the disk thread frees memory, by moving values instead of evicting them. */
@@ -107,10 +121,9 @@ export class ShardEvictor {
     return this.#store.disk.readyUntilMs > this.choice.nowMs;
   }
 
-  /** Whether the shard's victims can be chosen by their access clocks alone. */
-  isPlainLru(shard: Shard): boolean {
-    const { policy, isAdmitting } = this.choice;
-    return isLru(policy) && !isAdmitting && this.isMostlyEvictable(shard);
+  /** Whether the victims are the least recently used keys, with no admission filter. */
+  get isPlainLru(): boolean {
+    return isLru(this.choice.policy) && !this.choice.isAdmitting;
   }
 
   /**
@@ -154,7 +167,7 @@ export class ShardEvictor {
     // Sampling prefers the expired keys that `expire()` had to leave, which the clocks do not show.
     const hasOverdueKeys = isVolatile(this.choice.policy) &&
       this.expiryBoundMs < this.choice.nowMs && this.#store.isDue(shard, this.choice.nowMs);
-    if (this.isPlainLru(shard) && !hasOverdueKeys) {
+    if (this.isPlainLru && this.#evictableShare(shard) >= FAST_PATH_SHARE_MIN && !hasOverdueKeys) {
       return expired + this.#evictStalest(shard, state.words, count, usedMin);
     }
     let removed = expired;
@@ -205,7 +218,8 @@ export class ShardEvictor {
     const { words, buckets, i32 } = shard;
     const { spared } = this;
     const stamp = this.choice.stamp;
-    const sampleKeys = sampleKeysOf(shard);
+    const evictableKeys = this.isMostlyEvictable(shard) ? sampleKeysOf(shard) : SAMPLE_KEYS;
+    const sampleKeys = Math.ceil(evictableKeys / this.#evictableShare(shard));
     const isExempt = mayHaveExemptKeys(shard, this.choice.policy) ? this.choice.isExempt : null;
     let slot = words[L.ENTRIES] > 0
       ? chooseStalest(shard, state, stamp, sampleKeys, isExempt, spared)

@@ -31,7 +31,7 @@ import { candidateCount, type ExemptionTest, mayHaveExemptKeys } from "./evictab
 import { chooseBySieve } from "./sieve_hand.ts";
 
 /** Keys sampled per victim. */
-const SAMPLE_KEYS = 16;
+export const SAMPLE_KEYS = 16;
 /**
  * For large values, the sample size of plain LRU is the mean value size divided by
  * BYTES_PER_SAMPLED_KEY, and at most SAMPLE_KEYS_MAX.
@@ -179,7 +179,11 @@ export function chooseStalest(
 ): number {
   const { words, buckets, clocks } = shard, count = words[L.BUCKETS];
   let bucket = state[HAND], best = 0, bestAge = -1;
-  for (let chains = 0, seen = 0; chains < CHAINS_MAX && seen < sampleKeys; chains++, bucket++) {
+  for (
+    let chains = 0, seen = 0;
+    chains < CHAINS_MAX && (seen < sampleKeys || best === 0);
+    chains++, bucket++
+  ) {
     if (bucket >= count) bucket = 0;
     let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
     for (; base !== 0; base = nextBucketWord(shard, base)) {
@@ -188,13 +192,11 @@ export function chooseStalest(
         const ref = buckets[base + position + L.BUCKET_REFS];
         if (ref === 0) break;
         const age = (tick - clocks[first + position]) & 0xffff;
-        if (age > bestAge) {
-          if (isExempt !== null && isExempt(shard, ref)) continue;
-          if (isSpared(spared, buckets[base + position])) continue;
-          best = base + position;
-          bestAge = age;
-        }
         seen++;
+        if (age <= bestAge || isExempt !== null && isExempt(shard, ref)) continue;
+        if (isSpared(spared, buckets[base + position])) continue;
+        best = base + position;
+        bestAge = age;
       }
     }
   }

@@ -181,7 +181,7 @@ Deno.test("the startup log names version, data directory, fsync policy and evict
     assert.ok(stderr.includes(`data directory ${Deno.realPathSync(folder)}, ${policy}`), stderr);
     assert.match(
       stderr,
-      /eviction policy volatile-ttl: at maxmemory, the keys that expire soonest/,
+      /eviction policy volatile-ttl, as configured: at maxmemory, the keys that expire soonest/,
     );
   });
 });

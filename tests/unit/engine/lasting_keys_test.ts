@@ -224,7 +224,7 @@ Deno.test("values of changing sizes all fit beside a few lasting keys", async ()
 });
 
 Deno.test("volatile-lru keeps the keys in use, with few lasting keys and with many", async () => {
-  for (const lastingCount of [0, 500, 4000]) {
+  for (const lastingCount of [0, 500, 3000, 4500]) {
     const cache = new Cache();
     await cache.fill(named("kept"), lastingCount, 600);
     await cache.fill(named("hot"), 100, 600, TTL);
