@@ -20,6 +20,7 @@ type Variables = Record<string, string>;
 function parse(file: string, variables: Variables = {}): Config | string {
   const facts = { coreCount: 2, memoryBytes: 2 ** 33 };
   const parsed = parseConfig(["--config", "a.conf"], variables, facts, () => ({ ok: file }));
+  assert.ok(!("print" in parsed));
   return "ok" in parsed ? parsed.ok : parsed.error;
 }
 

@@ -10,7 +10,7 @@ import { readUserFile } from "../../../src/startup/user_file.ts";
 const READERS: Record<string, (path: string) => unknown> = {
   "--config": readConfigText,
   "--requirepass-file": readPasswordFile,
-  "--aclfile": readUserFile,
+  "--aclfile": (path) => readUserFile(path, ""),
   "--tls-cert-file": (path) =>
     new TlsFiles({ tlsCertFile: path, tlsKeyFile: path } as Config).read(),
 };

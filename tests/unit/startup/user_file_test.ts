@@ -6,7 +6,7 @@ Deno.test("readUserFile() rejects invisible characters in names and passwords, w
   const path = await Deno.makeTempFile({ prefix: "mayfly-users-" });
   const read = async (text: string) => {
     await Deno.writeTextFile(path, text);
-    return readUserFile(path);
+    return readUserFile(path, "");
   };
   try {
     const plain = "user app on >pass ~app:*\r\nuser b on nopass ~\u0001*\r\n";
