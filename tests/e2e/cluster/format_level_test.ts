@@ -2,7 +2,9 @@
 // The format level of a cluster, which allows search indexes and effects that 0.4.0 cannot serve.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { copyFixture } from "../../support/data/fixture_files.ts";
 import { needs, needsAll } from "../../support/needs.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply, WAIT_MS } from "../../support/servers/node_group.ts";
 import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import type { RunningServer } from "../../support/servers/server.ts";
@@ -123,15 +125,12 @@ Deno.test("a new cluster has the latest level, which replicas, new groups and ba
 });
 
 Deno.test("a cluster that starts from a backup of 0.4.0 keeps the first level", {
-  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_4_0)),
+  ...needs("nats-server"),
 }, async () => {
   await using group = await NodeGroup.start();
-  group.mainPath = extractCommit(RELEASE_0_4_0, group.nats.directory);
-  const old = await addPrimary(group);
-  assert.equal(await createIndexes(old, 0, 128), "+OK");
-  const backup = `${group.nats.directory}/backup`;
-  assert.equal((await cluster(old, "backup", backup)).error, "");
-  const flags = ["--cluster-name", "restored", "--data-dir", `${backup}/group-1`];
-  const restored = await replace(group, old, null, ...flags);
+  using backup = new DataDirectory();
+  copyFixture("backup-0.4.0", backup.path);
+  const restored = await addPrimary(group, "--data-dir", backup.path);
+  await untilReply(restored, /^1,\{b\}127:a$/, "FT.SEARCH", "i127", "*", "NOCONTENT");
   assert.match(await createIndexes(restored, 128, 129), /at most 128 .* set-format 2/);
 });

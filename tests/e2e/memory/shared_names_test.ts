@@ -14,13 +14,12 @@ import {
   writeRows,
 } from "../../support/data/feature_rows.ts";
 import { HISTORIES, setFields } from "../../support/data/row_histories.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
+import { copyFixture } from "../../support/data/fixture_files.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
 import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
-const RELEASE_0_9_0 = "c6f425b";
 const LIMIT_BYTES = 16 * 2 ** 20;
 const TABLES: Record<string, [policy: string, write: RowWriter]> = {
   "thousands of schemas": ["allkeys-lru", (n) => wholeRow(n, Math.floor(n / 20))],
@@ -67,26 +66,18 @@ for (const [name, [policy, write]] of Object.entries(TABLES)) {
   });
 }
 
-for (const history of ["four jobs", "four jobs and deletions"] as const) {
-  Deno.test(`a full snapshot of 0.9.0 fits: ${history}`, needsCommit(RELEASE_0_9_0), async () => {
+// 0.9.0 wrote these histories with a `maxmemory` of 8 MiB until it evicted, and kept 36,280 rows.
+for (const history of ["jobs", "deletions"]) {
+  Deno.test(`a full snapshot of 0.9.0 fits: ${history}`, async () => {
     using data = new DataDirectory();
-    using source = new DataDirectory();
-    const flags = [...data.flags("interval"), ...EVICT_ANY_KEY, "--maxmemory", `${LIMIT_BYTES}`];
-    const mainPath = extractCommit(RELEASE_0_9_0, source.path);
-    await using old = await startServer({ workers: 1, flags, mainPath });
-    using writer = await connect(old.port, { timeoutMs: 60_000 });
-    await writer.command("CONFIG", "SET", "auto-aof-rewrite-percentage", "0");
-    await writeRows(writer, 75_000, HISTORIES[history]);
-    assert.ok(await infoNumber(writer, "evicted_keys") > 0);
-    await writer.command("CONFIG", "SET", "maxmemory-policy", "noeviction");
-    const keyCount = await writer.command("DBSIZE") as number;
-    await writer.command("SAVE");
-    await old.stop();
-
+    copyFixture(`full-0.9.0-${history}`, data.path);
+    const limitBytes = 8 * 2 ** 20;
+    const keyCount = 36_280;
+    const flags = [...data.flags("interval"), ...EVICT_ANY_KEY, "--maxmemory", `${limitBytes}`];
     await using server = await startServer({ workers: 1, flags });
     using client = await connect(server.port, { timeoutMs: 60_000 });
     await writeRows(client, 50, (n) => [...wholeRow(-1 - n), ["DEL", rowKey(-1 - n)]]);
-    assert.ok(await infoNumber(client, "used_memory") < LIMIT_BYTES * 1.005);
+    assert.ok(await infoNumber(client, "used_memory") < limitBytes * 1.005);
     assert.ok(await client.command("DBSIZE") as number > keyCount * 0.99);
   });
 }

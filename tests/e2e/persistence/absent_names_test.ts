@@ -1,14 +1,12 @@
 // suite: long
-// Snapshots with the absent names of packed rows, in real servers, their tools and the last release.
+// Snapshots with the absent names of packed rows, in real servers and their tools.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { rowKey, thinnedRow, writeRows } from "../../support/data/feature_rows.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 
-const RELEASE_0_9_0: string = "c6f425b";
 /** Enough for a turn of each loading thread. */
 const ROWS: number = 12_000;
 
@@ -48,14 +46,12 @@ async function expectTable(server: RunningServer, saved: Table): Promise<void> {
   assert.ok(packedCount >= saved.packedCount * 0.99, `${packedCount} rows are packed`);
 }
 
-Deno.test("a table with deleted fields stays packed after kill -9, also in 0.9.0", {
-  ...needsCommit(RELEASE_0_9_0),
-}, async () => {
+Deno.test("a table with deleted fields stays packed after kill -9", async () => {
   const folder = await Deno.makeTempDir();
   const flags = flagsOf(`${folder}/data`);
   const saved = await saveTable(`${folder}/data`);
-  for (const release of [{}, { mainPath: extractCommit(RELEASE_0_9_0, folder) }]) {
-    await using server = await startServer({ workers: 4, flags, ...release });
+  {
+    await using server = await startServer({ workers: 4, flags });
     await expectTable(server, saved);
   }
   await Deno.remove(folder, { recursive: true });

@@ -2,12 +2,12 @@
 // Deno and Node.js share their files, their locks and their cluster.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { copyFixture } from "../../support/data/fixture_files.ts";
 import { checkDataset, RELEASES } from "../../support/data/release_dataset.ts";
 import { needs, needsAll, needsNodeRuntime } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, fill, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
-import { ROOT } from "../../support/servers/serve_task.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
 import { FLAGS, KEYS, PATIENT, valueOf } from "../memory/disk_cache_load.ts";
@@ -18,10 +18,7 @@ const SERVE = ["serve", "--port", "0", "--workers", "1"];
 
 Deno.test("a data directory moves between the runtimes after kill -9", NODE, async () => {
   using data = new DataDirectory();
-  const fixture = `${ROOT}tests/fixtures/release-${RELEASE}`;
-  for (const { name } of Deno.readDirSync(fixture)) {
-    Deno.copyFileSync(`${fixture}/${name}`, `${data.path}/${name}`);
-  }
+  copyFixture(`release-${RELEASE}`, data.path);
   for (const [round, runtime] of (["deno", "node", "deno"] as const).entries()) {
     await using server = await startServer({ runtime, workers: 2, flags: data.flags("always") });
     using client = await connect(server.port);

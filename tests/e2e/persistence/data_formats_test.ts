@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { DirectoryDisk } from "../../../src/wal/disk/disk.ts";
 import { recover } from "../../../src/wal/recovery/recovery.ts";
 import { RELATIVE_VERSION } from "../../../src/wal/files/segment.ts";
+import { copyFixture } from "../../support/data/fixture_files.ts";
 import { StateModel } from "../../support/engine/log_maker.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
@@ -58,13 +59,9 @@ Deno.test("recover() reads the directory of format version 1, whole", () => {
 });
 
 for (const version of VERSIONS) {
-  const fixture = `${FIXTURES}/data-v${version}`;
-
   Deno.test(`a server starts from the directory of format version ${version}`, async () => {
     const dataDir = await Deno.makeTempDir();
-    for (const { name } of Deno.readDirSync(fixture)) {
-      await Deno.copyFile(`${fixture}/${name}`, `${dataDir}/${name}`);
-    }
+    copyFixture(`data-v${version}`, dataDir);
     {
       await using server = await startServer({
         workers: 1,

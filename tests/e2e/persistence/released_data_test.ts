@@ -3,18 +3,17 @@
 // search indexes and soft TTLs in both the snapshot and the WAL. tests/release/release_fixture.ts adds one.
 
 import assert from "node:assert/strict";
-import { EFFECT_KINDS, isRelative } from "../../../src/wal/effect_kinds.ts";
+import { EFFECT_KINDS } from "../../../src/wal/effect_kinds.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { copyFixture } from "../../support/data/fixture_files.ts";
 import { checkDataset, RELEASES } from "../../support/data/release_dataset.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import { ROOT } from "../../support/servers/serve_task.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
+import { infoNumber } from "../../support/servers/server_numbers.ts";
 
 function copyOf(release: string): DataDirectory {
-  const fixture = `${ROOT}tests/fixtures/release-${release}`, directory = new DataDirectory();
-  for (const { name } of Deno.readDirSync(fixture)) {
-    Deno.copyFileSync(`${fixture}/${name}`, `${directory.path}/${name}`);
-  }
+  const directory = new DataDirectory();
+  copyFixture(`release-${release}`, directory.path);
   return directory;
 }
 
@@ -37,12 +36,20 @@ for (const release of RELEASES) {
   });
 }
 
-Deno.test("the latest release's data has every effect of version 1, and deadlines in both of its files", async () => {
+Deno.test("the rows that 0.10.0 has packed stay packed", async () => {
+  using directory = copyOf("0.10.0");
+  await using server = await startServer({ workers: 1, flags: directory.flags("interval") });
+  using client = await connect(server.port);
+  // There are 30 rows of each of six forms. The first few precede the sharing of their names.
+  const packedCount = await infoNumber(client, "packed_hashes");
+  assert.ok(packedCount > 5 * 30, `${packedCount} rows are packed`);
+});
+
+Deno.test("the latest release's data has every effect, and deadlines in both of its files", async () => {
   using directory = copyOf(RELEASES.at(-1)!);
   const { stdout } = await runMayfly(["wal", "dump", directory.path], { outputCharsMax: 1 << 24 });
   const lines = stdout.trimEnd().split("\n").map((line) => JSON.parse(line));
-  const missing = Object.entries(EFFECT_KINDS).filter(([number]) => !isRelative(Number(number)))
-    .map(([, kind]) => kind!.name)
+  const missing = Object.values(EFFECT_KINDS).map((kind) => kind!.name)
     .filter((name) => !lines.some(({ effect }) => effect === name));
   assert.deepEqual(missing, []);
   const deadlines = lines.filter(({ effect }) => effect === "deadlines");

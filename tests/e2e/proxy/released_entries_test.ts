@@ -144,17 +144,19 @@ Deno.test("the entries and checks of b65f0be still apply, and a change stays not
   assert.equal(await statusOf("steady", "abcd"), 200);
 });
 
-Deno.test("the decimal vectors of a66d654 still hit with the same bytes", async () => {
-  using data = new DataDirectory();
-  using clock = new ServerClock();
-  await using server = await startOnFixture("a66d654", data, [], { clock });
-  const proxy = await ProxyClient.of(server);
-  const answers = JSON.parse(Deno.readTextFileSync(`${data.path}/answers.json`));
-  for (const [i, [path, body]] of DECIMAL_REQUESTS.entries()) {
-    const { cache, text } = await proxy.post(path, body, HEADERS);
-    assert.deepEqual([cache, text], ["hit", answers[i]], path);
-  }
-});
+for (const commit of ["a66d654", "215bb6a"]) {
+  Deno.test(`the decimal vectors of ${commit} still hit with the same bytes`, async () => {
+    using data = new DataDirectory();
+    using clock = new ServerClock();
+    await using server = await startOnFixture(commit, data, [], { clock });
+    const proxy = await ProxyClient.of(server);
+    const answers = JSON.parse(Deno.readTextFileSync(`${data.path}/answers.json`));
+    for (const [i, [path, body]] of DECIMAL_REQUESTS.entries()) {
+      const { cache, text } = await proxy.post(path, body, HEADERS);
+      assert.deepEqual([cache, text], ["hit", answers[i]], path);
+    }
+  });
+}
 
 Deno.test("a fresh answer replaces an unsafe entry", async () => {
   const flags = ["--proxy-cache-rows", "/own rows=results", "--proxy-cache-path", "/own"];

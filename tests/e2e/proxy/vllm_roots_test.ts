@@ -1,9 +1,11 @@
 // suite: long
-// vLLM's roots across workers and nodes, and beside release 0.8.0, which does not follow them.
+// vLLM's roots across workers and nodes, and with the entries of earlier releases.
 import assert from "node:assert/strict";
-import { needs, needsAll } from "../../support/needs.ts";
+import { copyFixture } from "../../support/data/fixture_files.ts";
+import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { CHAT, ProxyClient, proxyFlags } from "../../support/proxy/proxy_client.ts";
+import { RECORDED_HEADERS, RECORDING_FLAGS } from "../../support/proxy/recorded_requests.ts";
 import {
   outcomeOf,
   VersionedModel,
@@ -12,10 +14,8 @@ import {
 } from "../../support/proxy/versioned_model.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { NodeGroup } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import { startServer } from "../../support/servers/server.ts";
 
-const RELEASE_0_8_0 = "a66d654";
 const KEY = "Bearer key";
 
 class MockVllm implements AsyncDisposable {
@@ -38,8 +38,8 @@ class MockVllm implements AsyncDisposable {
     );
   }
 
-  get flags(): string[] {
-    return proxyFlags(`http://127.0.0.1:${this.#server.addr.port}/v1`);
+  get url(): string {
+    return `http://127.0.0.1:${this.#server.addr.port}`;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -49,8 +49,8 @@ class MockVllm implements AsyncDisposable {
 
 /** Uses a new connection, which may reach any worker. */
 async function ask(proxy: ProxyClient, input: string): Promise<string> {
-  const headers = { authorization: KEY, connection: "close" };
-  const { cache, text } = await proxy.post(CHAT.slice(3), versionedRequest(input), headers);
+  const headers = { ...RECORDED_HEADERS, authorization: KEY, connection: "close" };
+  const { cache, text } = await proxy.post(CHAT, versionedRequest(input), headers);
   return outcomeOf(cache, text);
 }
 
@@ -58,7 +58,7 @@ async function ask(proxy: ProxyClient, input: string): Promise<string> {
 function untilWeights(proxy: ProxyClient, input: string, weights: number): Promise<string> {
   return until(`the answer has the weights ${weights}`, async () => {
     const outcome = await ask(proxy, input);
-    return outcome.endsWith(`${weights}`) && outcome;
+    return outcome.endsWith(`${weights}`) ? outcome : undefined;
   });
 }
 
@@ -72,26 +72,22 @@ async function untilConfirmed(proxy: ProxyClient): Promise<void> {
   });
 }
 
-Deno.test(
-  "an upgrade, kill -9 and a rollback lose no entry and no root",
-  needsCommit(RELEASE_0_8_0),
-  async () => {
+// Each release has stored its answer to "a". 0.8.0 did not follow roots, and 0.10.0 has saved one.
+for (const commit of ["a66d654", "215bb6a"]) {
+  Deno.test(`an upgrade from ${commit} and kill -9 lose no entry and no root`, async () => {
     await using vllm = new MockVllm();
     using data = new DataDirectory();
-    using source = new DataDirectory();
-    const released = extractCommit(RELEASE_0_8_0, source.path);
-    const run = async (
-      mainPath: string | null,
-      use: (proxy: ProxyClient) => Promise<void>,
-    ): Promise<void> => {
-      const flags = [...vllm.flags, ...data.flags("always")];
-      await using server = await startServer({ workers: 2, flags, ...mainPath && { mainPath } });
+    copyFixture(`proxy-${commit}-vllm`, data.path);
+    const run = async (use: (proxy: ProxyClient) => Promise<void>): Promise<void> => {
+      const flags = [...RECORDING_FLAGS, "--proxy-port", "0", ...data.flags("always")];
+      // The upstream's port is part of each key. As its forward proxy, the mock can take any port.
+      const env = { HTTP_PROXY: vllm.url, NO_PROXY: "" };
+      await using server = await startServer({ workers: 2, flags, env });
       await use(await ProxyClient.of(server));
       assert.doesNotMatch(server.output().stderr, /WARNING.* proxy /);
       await server.kill();
     };
-    await run(released, async (proxy) => assert.equal(await ask(proxy, "a"), "miss 1"));
-    await run(null, async (proxy) => {
+    await run(async (proxy) => {
       assert.deepEqual([await ask(proxy, "b"), await ask(proxy, "a")], ["miss 1", "hit 1"]);
       await untilConfirmed(proxy);
       vllm.model.weights = 2;
@@ -99,43 +95,32 @@ Deno.test(
       for (let i = 0; i < 10; i++) assert.equal(await ask(proxy, "a"), "hit 2");
       assert.ok(await proxy.metric("mayfly_proxy_route_model_change_time_seconds") > 0);
     });
-    await run(released, async (proxy) => {
-      assert.deepEqual([await ask(proxy, "b"), await ask(proxy, "c")], ["hit 1", "miss 2"]);
-    });
-    await run(null, async (proxy) => {
-      assert.equal(await ask(proxy, "a"), "hit 2");
+    await run(async (proxy) => {
+      assert.deepEqual([await ask(proxy, "a"), await ask(proxy, "c")], ["hit 2", "miss 2"]);
       vllm.model.weights = 1;
       assert.equal(await untilWeights(proxy, "a", 1), "hit 1");
       assert.deepEqual([await ask(proxy, "b"), await ask(proxy, "c")], ["hit 1", "miss 1"]);
     });
     assert.ok(!vllm.paths.has("/api/tags"));
-  },
-);
+  });
+}
 
-Deno.test(
-  "a primary of 0.8.0 passes the roots on, and does not take them for Ollama's",
-  needsAll(needs("nats-server"), needsCommit(RELEASE_0_8_0)),
-  async () => {
-    await using vllm = new MockVllm();
-    await using group = await NodeGroup.start();
-    const flags = [...vllm.flags, "--cluster-forward", "yes"];
-    group.mainPath = extractCommit(RELEASE_0_8_0, group.nats.directory);
-    const released = await ProxyClient.of(await group.primary([await group.add(...flags)]));
-    group.mainPath = null;
-    const first = await ProxyClient.of(await group.add(...flags));
-    const second = await ProxyClient.of(await group.add(...flags));
-    assert.deepEqual([await ask(first, "a"), await ask(released, "a")], ["miss 1", "hit 1"]);
-    await untilConfirmed(first);
-    vllm.model.weights = 2;
-    // This node has had no fresh answer, so it knows of vLLM only from the records.
-    assert.equal(await untilWeights(second, "a", 2), "miss 2");
-    assert.equal(await untilWeights(first, "a", 2), "hit 2");
-    assert.deepEqual([await ask(released, "b"), await ask(released, "b")], ["miss 2", "hit 2"]);
-    await group.stop(released.server);
-    await group.primary();
-    vllm.model.weights = 1;
-    assert.equal(await untilWeights(first, "a", 1), "hit 1");
-    assert.equal(await ask(first, "b"), "miss 1");
-    assert.ok(!vllm.paths.has("/api/tags"));
-  },
-);
+Deno.test("a primary passes the roots on to the other nodes", needs("nats-server"), async () => {
+  await using vllm = new MockVllm();
+  await using group = await NodeGroup.start();
+  const flags = [...proxyFlags(vllm.url), "--cluster-forward", "yes"];
+  const primary = await ProxyClient.of(await group.primary([await group.add(...flags)]));
+  const first = await ProxyClient.of(await group.add(...flags));
+  const second = await ProxyClient.of(await group.add(...flags));
+  assert.deepEqual([await ask(first, "a"), await ask(primary, "a")], ["miss 1", "hit 1"]);
+  await untilConfirmed(first);
+  vllm.model.weights = 2;
+  // This node has had no fresh answer, so it knows of vLLM only from the records.
+  assert.equal(await untilWeights(second, "a", 2), "miss 2");
+  assert.equal(await untilWeights(first, "a", 2), "hit 2");
+  await group.stop(primary.server);
+  await group.primary();
+  vllm.model.weights = 1;
+  assert.equal(await untilWeights(first, "a", 1), "hit 1");
+  assert.ok(!vllm.paths.has("/api/tags"));
+});

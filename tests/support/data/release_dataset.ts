@@ -6,12 +6,13 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { type Argument, plain, type RespClient } from "../clients/resp_client.ts";
+import { relativeCase, tableCase } from "./release_tables.ts";
 
 /**
  * The fixtures, oldest first. Each also holds the cases of those before it. The first two releases
  * both report version 0.1.0, so the second is named after its commit.
  */
-export const RELEASES = ["0.1.0", "0.1.0-6f1db59", "0.4.0", "0.9.0"] as const;
+export const RELEASES = ["0.1.0", "0.1.0-6f1db59", "0.4.0", "0.9.0", "0.10.0"] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** `split` is created before the snapshot and changed after it. */
@@ -59,6 +60,10 @@ export function storedCases(prefix: Placement, release: Release): Record<string,
       "idempotent and released stream entries": streamStateCase(key("jobs")),
       "JSON search": jsonSearchCase(key),
       databases: databaseCase(prefix),
+    },
+    ...RELEASES.indexOf(release) < RELEASES.indexOf("0.10.0") ? {} : {
+      table: tableCase(key),
+      "rename and patch": relativeCase(key),
     },
   };
 }

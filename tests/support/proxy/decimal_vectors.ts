@@ -13,6 +13,7 @@ export interface VectorStyle {
 /**
  * A server of a66d654 (0.8.0) stored the answers of `answerInDecimals()` to these requests in
  * tests/fixtures/proxy-a66d654. It ran with RECORDING_FLAGS, and `answers.json` has its hits.
+ * 215bb6a (0.10.0) did the same in tests/fixtures/proxy-215bb6a, where the vectors are packed.
  */
 export const DECIMAL_REQUESTS: readonly (readonly [path: string, body: object])[] = [
   ["/v1/embeddings", { model: "openai", input: ["a", "b"] }],
