@@ -20,11 +20,6 @@ const SEGMENT_OPEN = 54;
 const SEGMENT_ID = 56;
 /** The writes that have joined another write's record since the last frame. */
 export const JOINED_WRITES = 58;
-/** The numbers of records with a rename or a patch that threads have begun and ended to append. */
-const RELATIVE_BEGUN = 59;
-const RELATIVE_ENDED = 60;
-/** A lower bound of how many of those records have left the ring. */
-const RELATIVE_CONSUMED = 61;
 /** The size of the documents that were patched since the last snapshot, in PATCHED_UNIT_BYTES. */
 const PATCHED_UNITS = 62;
 const PATCHED_UNIT_BYTES = 4096;
@@ -140,8 +135,6 @@ const LOG_NUMBER = {
   syncedWritesAtReset: 39,
   framesAtReset: 40,
   syncsAtReset: 41,
-  /** The format version of the current segment. */
-  segmentVersion: 42,
 } as const;
 export type LogNumber = keyof typeof LOG_NUMBER;
 const RESETTABLE = ["writes", "syncedWrites", "frames", "syncs"] as const;
@@ -160,27 +153,6 @@ export class WalState {
       PARALLEL_LOAD_AT + PARALLEL_LOAD_WORDS,
     );
     this.#numbers = new Float64Array(memory, 0, CONTROL_BYTES / 8);
-  }
-
-  /** Call before a record with a rename or a patch is appended, and `endRelativeRecord()` after. */
-  beginRelativeRecord(): void {
-    Atomics.add(this.words, RELATIVE_BEGUN, 1);
-  }
-
-  endRelativeRecord(): void {
-    Atomics.add(this.words, RELATIVE_ENDED, 1);
-  }
-
-  /** Whether the ring may hold such a record. */
-  get mayHaveRelativeRecords(): boolean {
-    return Atomics.load(this.words, RELATIVE_BEGUN) !== this.words[RELATIVE_CONSUMED];
-  }
-
-  /** Updates `mayHaveRelativeRecords`. The caller holds the writer role. */
-  recountRelativeRecords(ring: { readonly isEmpty: boolean }): void {
-    if (this.words[RELATIVE_ENDED] === this.words[RELATIVE_CONSUMED]) return;
-    const ended = Atomics.load(this.words, RELATIVE_ENDED);
-    if (ring.isEmpty) this.words[RELATIVE_CONSUMED] = ended;
   }
 
   countPatched(documentBytes: number): void {

@@ -6,7 +6,7 @@ import { crc32 } from "node:zlib";
 import { DirectoryDisk } from "../../src/wal/disk/disk.ts";
 import { FRAME_HEADER_BYTES, readFrameHeader } from "../../src/wal/files/frame.ts";
 import { recover } from "../../src/wal/recovery/recovery.ts";
-import { FILE_HEADER_BYTES, RELATIVE_VERSION } from "../../src/wal/files/segment.ts";
+import { FILE_HEADER_BYTES, LATEST_FILE_VERSION } from "../../src/wal/files/segment.ts";
 import { LogMaker, put, StateModel } from "../support/engine/log_maker.ts";
 import { runHere } from "../support/servers/tool_run.ts";
 
@@ -201,7 +201,7 @@ Deno.test("mayfly wal rejects files from a newer mayfly, and says so", async () 
   // A valid header with another version.
   change(`${data}/${FIRST}`, (bytes) => {
     const view = new DataView(bytes.buffer);
-    view.setUint32(8, RELATIVE_VERSION + 1, true);
+    view.setUint32(8, LATEST_FILE_VERSION + 1, true);
     view.setUint32(60, crc32(bytes.subarray(0, 60)), true);
     return bytes;
   });

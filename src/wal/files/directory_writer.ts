@@ -23,15 +23,11 @@ import {
 import {
   encodeFileHeader,
   FILE_HEADER_BYTES,
-  FIRST_VERSION,
   randomId,
-  RELATIVE_VERSION,
   segmentName,
   snapshotName,
 } from "./segment.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
-import { isRelative } from "../effect_kinds.ts";
-import { EffectReader } from "../encoding/effect_reader.ts";
 
 export interface DirectoryWritten {
   readonly files: readonly string[];
@@ -58,7 +54,6 @@ class FramedFile {
   #length = 0;
   #pendingRecords = 0;
   records = 0;
-  version = FIRST_VERSION;
 
   constructor(
     file: DiskFile,
@@ -106,7 +101,7 @@ class FramedFile {
     else if (isLast) this.#frame(FRAME_CLOSED, new Uint8Array(0));
     const { isSnapshot } = this;
     const header = { isSnapshot, flags: 0, serverId: this.#serverId, firstSequence };
-    this.#file.write(encodeFileHeader({ ...header, segmentId: this.#segmentId }, this.version), 0);
+    this.#file.write(encodeFileHeader({ ...header, segmentId: this.#segmentId }), 0);
     this.#file.sync();
     this.#file.close();
   }
@@ -188,7 +183,6 @@ export class DirectoryWriter {
       this.#endSegment(false);
     }
     if (this.#segment === null) this.#beginSegment(this.#sequence);
-    if (hasRelativeEffect(effects)) this.#segment!.version = RELATIVE_VERSION;
     this.#segment!.add(effects);
     this.#sequence++;
   }
@@ -257,13 +251,4 @@ export class DirectoryWriter {
     this.#snapshot = null;
     return snapshot.records;
   }
-}
-
-function hasRelativeEffect(effects: Uint8Array): boolean {
-  const reader = new EffectReader(effects);
-  for (let at = 0; at >= 0 && at < effects.byteLength;) {
-    at = reader.next(at, effects.byteLength);
-    if (isRelative(reader.kind)) return true;
-  }
-  return false;
 }

@@ -12,10 +12,11 @@
 import { crc32 } from "node:zlib";
 
 export const FILE_HEADER_BYTES = 64;
-/** The version of snapshots, and of the segments that every release can read. */
-export const FIRST_VERSION = 1;
-/** The version of a segment that may have renames and patches. */
-export const RELATIVE_VERSION = 2;
+/** The versions that new files get. Segments of version 1 have no renames and patches. */
+const SNAPSHOT_VERSION = 1;
+const SEGMENT_VERSION = 2;
+/** The server reads all versions from 1 to this one. */
+export const LATEST_FILE_VERSION = SEGMENT_VERSION;
 /**
  * The flag of a segment that was started after a WAL failure. Such a segment is valid only together
  * with a snapshot whose sequence is at least the segment's first.
@@ -60,7 +61,7 @@ function hex(sequence: number): string {
 
 export function encodeFileHeader(
   header: FileHeader,
-  version: number = FIRST_VERSION,
+  version: number = header.isSnapshot ? SNAPSHOT_VERSION : SEGMENT_VERSION,
 ): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(FILE_HEADER_BYTES), view = new DataView(bytes.buffer);
   bytes.set(new TextEncoder().encode(header.isSnapshot ? MAGIC_SNAPSHOT : MAGIC_WAL));
@@ -85,8 +86,8 @@ export function decodeFileHeader(
     return { error: "header checksum mismatch" };
   }
   const version = view.getUint32(8, true);
-  if (version !== FIRST_VERSION && version !== RELATIVE_VERSION) {
-    return { error: `format version ${version}, this mayfly reads up to ${RELATIVE_VERSION}` };
+  if (version < 1 || version > LATEST_FILE_VERSION) {
+    return { error: `format version ${version}, this mayfly reads up to ${LATEST_FILE_VERSION}` };
   }
   return {
     ok: {

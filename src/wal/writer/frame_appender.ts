@@ -16,7 +16,6 @@ import {
 } from "../record.ts";
 import { JOINED_WRITES, SYNC_MEAN_WEIGHT } from "../wal_state.ts";
 import { type Ring, unitsOf } from "../ring.ts";
-import { FIRST_VERSION } from "../files/segment.ts";
 
 /**
  * A payload up to this size is copied after its header, so that the frame takes one write. A longer
@@ -121,7 +120,6 @@ export class FrameAppender {
       }
       wrote = true;
     }
-    ring.recountRelativeRecords(ring);
     return wrote;
   }
 
@@ -204,12 +202,7 @@ export class FrameAppender {
 
   /** Returns whether a frame of `bytes` fits in the segment. A subclass may start a new segment. */
   protected ensureSegmentSpace(bytes: number): boolean {
-    return this.at + bytes <= this.segmentBytesMax && !this.needsNewerSegment;
-  }
-
-  /** Whether the ring may have a record that the segment's format version does not allow. */
-  protected get needsNewerSegment(): boolean {
-    return this.ring.mayHaveRelativeRecords && this.ring.number("segmentVersion") === FIRST_VERSION;
+    return this.at + bytes <= this.segmentBytesMax;
   }
 
   protected writeFrame(records: number, pieces: readonly Uint8Array[], kind = FRAME_RECORDS): void {

@@ -11,9 +11,7 @@ import {
   AFTER_FAILURE,
   encodeFileHeader,
   FILE_HEADER_BYTES,
-  FIRST_VERSION,
   randomId,
-  RELATIVE_VERSION,
   segmentName,
 } from "../files/segment.ts";
 import { writeZeros } from "../disk/zeros.ts";
@@ -39,9 +37,6 @@ export class LogWriter extends FrameAppender {
   readonly #disk: Disk;
   readonly #serverId: Uint8Array;
   #segmentFirstSequence = 0;
-  /** The format version of new segments. Once raised, it stays until the next snapshot. */
-  #version = FIRST_VERSION;
-  #isAfterFailure = false;
   #isPrefilled = false;
   #hasSpare = false;
   /** A second handle of the segment, because a background sync occupies one. */
@@ -140,7 +135,7 @@ export class LogWriter extends FrameAppender {
           serverId: this.#serverId,
           firstSequence: this.nextSequence,
           segmentId,
-        }, this.#version),
+        }),
         0,
       );
       const startMs = performance.now();
@@ -162,8 +157,6 @@ export class LogWriter extends FrameAppender {
     this.at = FILE_HEADER_BYTES;
     this.#segmentFirstSequence = this.nextSequence;
     this.#isPrefilled = isPrefilled;
-    this.#isAfterFailure = isAfterFailure;
-    this.ring.setNumber("segmentVersion", this.#version);
     this.ring.setNumber("segmentFirst", this.nextSequence);
     this.ring.setNumber("segmentBytes", this.at);
     this.ring.setNumber("sequence", this.nextSequence - 1);
@@ -175,17 +168,6 @@ export class LogWriter extends FrameAppender {
     if (this.nextSequence === this.#segmentFirstSequence) return;
     this.#endSegment();
     this.open();
-  }
-
-  /** Like `rotate()`, with the lowest format version that the ring's records allow. */
-  rotateToNeededVersion(): void {
-    const before = this.#version;
-    this.#version = this.ring.mayHaveRelativeRecords ? RELATIVE_VERSION : FIRST_VERSION;
-    if (this.#version === before || this.nextSequence !== this.#segmentFirstSequence) {
-      return this.rotate();
-    }
-    this.#detachFile()!.close();
-    this.open(this.#isAfterFailure);
   }
 
   /**
@@ -296,8 +278,7 @@ export class LogWriter extends FrameAppender {
 
   /** Starts a new segment if the frame does not fit in the current one. */
   protected override ensureSegmentSpace(bytes: number): boolean {
-    if (this.needsNewerSegment) this.rotateToNeededVersion();
-    else if (this.endsWithin(bytes) && this.at > FILE_HEADER_BYTES) this.rotate();
+    if (this.endsWithin(bytes) && this.at > FILE_HEADER_BYTES) this.rotate();
     return true;
   }
 }

@@ -192,7 +192,7 @@ export class WriterLoop {
     const rotate = ring.pendingRequest(REQUEST_ROTATE);
     if (rotate >= 0) {
       writer.drain();
-      writer.rotateToNeededVersion();
+      writer.rotate();
       ring.complete(REQUEST_ROTATE, rotate);
     }
     if (this.#syncRequest !== null) {

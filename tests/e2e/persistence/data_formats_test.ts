@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { DirectoryDisk } from "../../../src/wal/disk/disk.ts";
 import { recover } from "../../../src/wal/recovery/recovery.ts";
-import { RELATIVE_VERSION } from "../../../src/wal/files/segment.ts";
+import { LATEST_FILE_VERSION } from "../../../src/wal/files/segment.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
 import { StateModel } from "../../support/engine/log_maker.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
@@ -41,7 +41,7 @@ Deno.test("every format version has a fixture directory, including the current o
     found.map(({ name }) => name).sort(),
     VERSIONS.map((version) => `data-v${version}`),
   );
-  assert.ok(VERSIONS.includes(RELATIVE_VERSION));
+  assert.ok(VERSIONS.includes(LATEST_FILE_VERSION));
 });
 
 Deno.test("recover() reads the directory of format version 1, whole", () => {
@@ -77,7 +77,7 @@ for (const version of VERSIONS) {
         assert.equal(Number(moment), expiresAtMs === 0 ? -1 : expiresAtMs, name);
       }
       assert.equal(plain(await client.command("DBSIZE")), 1);
-      if (version >= RELATIVE_VERSION) {
+      if (version >= 2) {
         await client.command("SELECT", "9");
         assert.equal(plain(await client.command("JSON.GET", "document")), JSON.stringify(DOCUMENT));
       }

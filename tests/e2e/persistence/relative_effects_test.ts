@@ -1,11 +1,10 @@
 // suite: long
-// Renames and patches in the WAL of a real server: with several workers, kill -9, the tools, and 0.4.0.
+// Renames and patches in the WAL of a real server: with several workers, kill -9, and the tools.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { publish, publishedVersion } from "../../support/data/publisher.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, untilReply } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 
 /** Returns the highest format version of a directory's files. */
@@ -47,48 +46,24 @@ Deno.test("readers always find a key that is republished amid snapshots, also af
   }
 });
 
-Deno.test(
-  "only renames and patches need version 2, and 0.4.0 starts again after SHUTDOWN SAVE",
-  needsCommit("76a9a8f"),
-  async () => {
-    using directory = new DataDirectory();
-    using copy = new DataDirectory();
-    using source = new DataDirectory();
-    {
-      await using server = await startServer({ flags: directory.flags("interval") });
-      using client = await connect(server.port);
-      await client.pipeline([["JSON.SET", "a", "$", "[]"], ["JSON.ARRAPPEND", "a", "$", "1"], [
-        "RENAME",
-        "a",
-        "b",
-      ]]);
-      assert.equal(formatOf(directory), 1);
-      await publish(client, 1);
-      assert.equal(formatOf(directory), 2);
-    }
-    const { stdout } = await runMayfly(["wal", "dump", directory.path], {
-      outputCharsMax: 1 << 24,
-    });
-    assert.ok(stdout.includes('"key":"{p}draft:1","newDatabase":0,"newKey":"{p}items"}'));
-    Deno.writeTextFileSync(`${source.path}/lines`, stdout);
-    await runMayfly(["wal", "load", `${source.path}/lines`, copy.path]);
-    assert.equal(formatOf(copy), 2);
-    const flags = copy.flags("interval");
-    {
-      await using server = await startServer({ flags });
-      using client = await connect(server.port);
-      await publish(client, 2);
-      await assert.rejects(client.command("SHUTDOWN", "SAVE"));
-    }
-    assert.equal(formatOf(copy), 1);
-    await using released = await startServer({
-      flags,
-      mainPath: extractCommit("76a9a8f", source.path),
-    });
-    using client = await connect(released.port);
-    assert.equal(await publishedVersion(client), 2);
-  },
-);
+Deno.test("wal dump prints a rename, and wal load writes it into a segment of version 2", async () => {
+  using directory = new DataDirectory();
+  using copy = new DataDirectory();
+  using source = new DataDirectory();
+  {
+    await using server = await startServer({ flags: directory.flags("interval") });
+    using client = await connect(server.port);
+    await publish(client, 1);
+  }
+  const { stdout } = await runMayfly(["wal", "dump", directory.path], { outputCharsMax: 1 << 24 });
+  assert.ok(stdout.includes('"key":"{p}draft:1","newDatabase":0,"newKey":"{p}items"}'));
+  Deno.writeTextFileSync(`${source.path}/lines`, stdout);
+  await runMayfly(["wal", "load", `${source.path}/lines`, copy.path]);
+  assert.equal(formatOf(copy), 2);
+  await using server = await startServer({ flags: copy.flags("interval") });
+  using client = await connect(server.port);
+  assert.equal(await publishedVersion(client), 1);
+});
 
 Deno.test("patches that would take long to replay start a snapshot", async () => {
   using directory = new DataDirectory();

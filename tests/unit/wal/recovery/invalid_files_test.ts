@@ -162,7 +162,7 @@ Deno.test("DirectoryWriter writes any number of records so that all are recovere
   }
 });
 
-Deno.test("DirectoryWriter marks a segment with a rename, so that older releases refuse it", () => {
+Deno.test("DirectoryWriter writes segments of version 2, with or without a rename", () => {
   const rename = encode([RENAME, 0, Uint8Array.of(1), 0, Uint8Array.of(2)]);
   const versions = [recordOf("k"), rename].map((record) => {
     const disk = new ByteDisk();
@@ -171,7 +171,7 @@ Deno.test("DirectoryWriter marks a segment with a rename, so that older releases
     writer.record(record);
     return disk.bytesOf(writer.finish().files[0])[8];
   });
-  assert.deepEqual(versions, [1, 2]);
+  assert.deepEqual(versions, [2, 2]);
 });
 
 Deno.test("a parallel load refuses a corrupt or truncated snapshot", () => {

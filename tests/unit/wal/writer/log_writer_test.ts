@@ -140,7 +140,7 @@ Deno.test("drain() reports a record that no frame can hold like a disk error, an
 });
 
 Deno.test("a server starts after a crash between a WAL failure and the snapshot that repairs it", () => {
-  for (const step of ["close", "rotate", "rotateToNeededVersion", "adoptSpare"] as const) {
+  for (const step of ["close", "rotate", "adoptSpare"] as const) {
     const disk = new ByteDisk();
     const maker = new LogMaker(disk);
     maker.group(put("kept", "1"));
