@@ -90,11 +90,6 @@ export class Catalog {
     };
   }
 
-  /** Makes the next changes include all model versions, which a primary of 0.4.0 drops from the log. */
-  logVersionsAgain(): void {
-    this.#loggedVersions.clear();
-  }
-
   /** Returns the records for what has changed on this node since the last call. */
   takeChanges(): ControlRecord[] {
     const before = this.#lines, lines = this.#lines = linesOf(this.#options.users.read());

@@ -1,20 +1,27 @@
-// Raises a shard group's format level, but only while every node of the cluster supports the level.
-// The catalog replicates the level, and carries it in backups and slot migrations.
+// Keeps a shard group's format level and the releases of the cluster's nodes compatible. The catalog
+// replicates the level, and carries it in backups and slot migrations.
 //
 // Heartbeats carry the highest level that each node supports. The level is logged before the first
 // write that depends on it. The first primary of group 1 gives a new cluster the latest level, and
-// other groups take the level of their first slots. A node exits if it reads a level that it does
-// not know.
+// other groups take the level of their first slots.
 import { SUSPECT_MS } from "../limits.ts";
-import { FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../process/format_levels.ts";
+import {
+  FIRST_FORMAT_LEVEL,
+  LATEST_FORMAT_LEVEL,
+  PREVIOUS_FORMAT_LEVEL,
+  PREVIOUS_RELEASE,
+} from "../process/format_levels.ts";
 import { sleep } from "../runtime/sleep.ts";
+import type { ClientAccess } from "./client_access.ts";
 import { NOT_PRIMARY } from "./migration/slot_manager.ts";
 import type { NodeOptions } from "./node_options.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
 import type { Heartbeat } from "./replication/membership.ts";
 
-export interface GuardOptions extends Pick<NodeOptions, "clusterState" | "serverLog"> {
+export interface GuardOptions
+  extends Pick<NodeOptions, "clusterState" | "serverLog" | "onIncompatible"> {
   readonly heartbeats: Heartbeats;
+  readonly clients: ClientAccess;
   isPrimary(): boolean;
   /** Sets the level on this primary. The next record of its log has it. */
   install(level: number): void;
@@ -24,19 +31,30 @@ export interface GuardOptions extends Pick<NodeOptions, "clusterState" | "server
 
 export class FormatGuard {
   readonly #options: GuardOptions;
-  readonly #createdAtMs = performance.now();
-  /** The internal IDs of the nodes that have been warned of. */
-  readonly #warned = new Set<string>();
+  /** By this time, the heartbeats of all running nodes have arrived. */
+  readonly #heardAllAtMs = performance.now() + SUSPECT_MS;
+  /** The internal IDs of the nodes that are too old. */
+  readonly #outdated = new Set<string>();
+  #hasRefused = false;
 
   constructor(options: GuardOptions) {
     this.#options = options;
   }
 
+  /**
+   * Whether this node may serve clients or become primary. At a low level it first listens for
+   * outdated nodes, which would exit once it raised the level.
+   */
+  get mayJoin(): boolean {
+    if (this.#hasRefused) return false;
+    return this.#options.clusterState.formatLevel >= PREVIOUS_FORMAT_LEVEL ||
+      performance.now() >= this.#heardAllAtMs;
+  }
+
   /** Raises the level at an operator's request. Returns an error message, or null. */
   async raise(level: number): Promise<string | null> {
     const { clusterState, isPrimary, install, flush, serverLog } = this.#options;
-    // The other nodes' heartbeats need time to arrive.
-    await sleep(Math.max(0, this.#createdAtMs + SUSPECT_MS - performance.now()));
+    await sleep(Math.max(0, this.#heardAllAtMs - performance.now()));
     if (!isPrimary()) return NOT_PRIMARY;
     const current = clusterState.formatLevel;
     if (level < current) return `the format level is ${current}, and cannot be lowered`;
@@ -52,21 +70,36 @@ export class FormatGuard {
     return await flush() ? null : NOT_PRIMARY;
   }
 
-  /** Gives a new cluster the latest level, unless it is being started with an older node. */
-  startCluster(): void {
-    const level = LATEST_FORMAT_LEVEL;
-    if (this.#nodesBelow(level).length === 0) this.#options.install(level);
+  /** Sets the level that this primary writes. Call it before its first write. */
+  becomePrimary(isNewCluster: boolean): void {
+    const { clusterState, install } = this.#options;
+    if (isNewCluster && this.#nodesBelow(LATEST_FORMAT_LEVEL).length === 0) {
+      install(LATEST_FORMAT_LEVEL);
+    } else if (clusterState.formatLevel < PREVIOUS_FORMAT_LEVEL) install(PREVIOUS_FORMAT_LEVEL);
   }
 
-  /** Warns of an older node that has joined since. It does not know that levels exist. */
+  /** Stops a node that has been rolled back to a release before its group's level. */
+  checkLevel(): void {
+    const { clusterState: { formatLevel }, onIncompatible } = this.#options;
+    if (formatLevel <= LATEST_FORMAT_LEVEL) return;
+    onIncompatible(`the cluster has format level ${formatLevel}, which needs a newer release`);
+  }
+
+  /** Refuses to join an outdated node. If that one comes later, it must not stop the cluster. */
   onHeartbeat(heartbeat: Heartbeat): void {
-    const { clusterState: { formatLevel }, serverLog } = this.#options;
-    if (supports(heartbeat, formatLevel) || this.#warned.has(heartbeat.node)) return;
-    this.#warned.add(heartbeat.node);
-    serverLog(
-      "warning",
-      `${heartbeat.address} runs a release that does not support the cluster's format level ` +
-        `${formatLevel}, and may not serve all data: upgrade it`,
+    const { clients, serverLog, onIncompatible } = this.#options;
+    const { node, address, condition } = heartbeat;
+    if (supports(heartbeat, PREVIOUS_FORMAT_LEVEL) || condition === "gone") return;
+    if (this.#hasRefused || this.#outdated.has(node)) return;
+    this.#outdated.add(node);
+    const problem = `${address} runs a release older than ${PREVIOUS_RELEASE}`;
+    if (clients.isReady) {
+      return serverLog("warning", `${problem}, and may not serve all data: upgrade it`);
+    }
+    this.#hasRefused = true;
+    onIncompatible(
+      `cannot join the cluster: ${problem}. Upgrade all nodes to ${PREVIOUS_RELEASE} first, or ` +
+        "stop all nodes and then start them with this release",
     );
   }
 

@@ -15,7 +15,7 @@
 // returns.
 import { fromWallMs, toWallMs } from "../clock.ts";
 import { HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
-import { FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../process/format_levels.ts";
+import { FIRST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import * as states from "../process/shared_cluster_state.ts";
 import { BackupSource } from "./backup_source.ts";
 import { BatchSender, type ControlRecord } from "./batch_sender.ts";
@@ -107,6 +107,7 @@ export class Node implements StateActions {
       members: heartbeats.members,
       log: driver,
       state: this,
+      mayClaim: () => this.format.mayJoin,
       randomId: () => crypto.getRandomValues(new BigUint64Array(1))[0]!,
     });
     driver.attach(member);
@@ -262,7 +263,7 @@ export class Node implements StateActions {
     if (batch.kind === BATCH_SLOTS) this.#applySlots(decodeText(batch));
     else if (batch.kind === BATCH_CATALOG) {
       this.#catalog.applyRecord(decodeText(batch));
-      this.#checkFormatLevel();
+      this.format.checkLevel();
     } else {
       const error = this.#applier.apply(batch);
       // Skipping a change would make this node diverge for good.
@@ -307,10 +308,9 @@ export class Node implements StateActions {
     if (isRenewed) this.#sender.reset();
     this.#isClean = false;
     this.#catalogVersion = null;
-    catalog.logVersionsAgain();
     // Other groups take their level from the slots that they get.
     const isFirstPrimary = this.#options.group === 1 && this.member.last.epoch.number === 1;
-    if (isFirstPrimary && !this.#isFromBackup) this.format.startCluster();
+    this.format.becomePrimary(isFirstPrimary && !this.#isFromBackup);
     this.#health.committedAtMs = nowMs();
     // A key that the previous primary reported as expired must not reappear.
     const raisedMs = clock.raise(fromWallMs(this.member.clockMs));
@@ -433,7 +433,7 @@ export class Node implements StateActions {
     this.slots.load(slots ?? seed?.slots ?? null);
     this.#isFromBackup = seed?.catalog !== undefined;
     if (seed?.catalog !== undefined) this.#catalog.apply(seed.catalog);
-    this.#checkFormatLevel();
+    this.format.checkLevel();
     this.#isClean = seed === undefined;
     this.member.loaded(records, coveredBy, nowMs(), seed?.snapshot);
   }
@@ -490,15 +490,7 @@ export class Node implements StateActions {
 
   #installCatalog(update: CatalogUpdate): void {
     this.#catalog.install(update);
-    this.#packing.noteLevel();
     this.#catalogVersion = null;
-  }
-
-  /** Follows the format level, or stops a node that has been rolled back to a release before it. */
-  #checkFormatLevel(): void {
-    const { clusterState: { formatLevel }, onBroken } = this.#options;
-    if (formatLevel <= LATEST_FORMAT_LEVEL) return this.#packing.noteLevel();
-    onBroken(`the cluster has format level ${formatLevel}, which needs a newer release`);
   }
 
   #takeCatalogChanges(): ControlRecord[] {
@@ -552,6 +544,7 @@ export class Node implements StateActions {
     if (member.role === "loading") return this.#clients.pause();
     if (member.role === "primary") this.#compactor.tick();
     else if (!this.#isClean || !member.isCaughtUp || !this.#mayHaveAllData()) return;
+    if (!this.format.mayJoin) return;
     this.#loadedSequence = this.#health.loadError = this.#heartbeats.needsSnapshotAfter = null;
     if (!this.#clients.isReady) this.#options.onUsersLoaded(this.#catalog.overriddenUsers);
     this.#clients.serve(() => this.#beat());

@@ -67,6 +67,8 @@ export interface NodeOptions extends HeartbeatOptions {
   readonly onReady: () => void;
   /** Called when the process has to exit. */
   readonly onBroken: (why: string) => void;
+  /** Called when the process has to exit because its release does not suit the cluster. */
+  readonly onIncompatible: (why: string) => void;
   /** Writes to the server log. */
   readonly serverLog: (level: "info" | "warning" | "error", text: string) => void;
 }

@@ -1,8 +1,7 @@
-// Packs a node's hashes as its format level allows, in slices that never wait for a lock.
+// Packs a node's hashes in slices that never wait for a lock.
 //
 // All nodes of a group must hold the same keys in about the same memory, because a replica never
-// evicts. So only the level decides, and a node that is less dense than its source catches up.
-import { allowedAt, type FormatLevel } from "../process/format_levels.ts";
+// evicts. So all share names, and a node that is less dense than its source catches up.
 import { PackingSchedule } from "../store/store.ts";
 import type { NodeOptions } from "./node_options.ts";
 
@@ -20,35 +19,19 @@ export class RowPacking {
   readonly #schedule: PackingSchedule;
 
   constructor(
-    readonly options: Pick<NodeOptions, "store" | "locks" | "settings" | "clusterState">,
+    readonly options: Pick<NodeOptions, "store" | "locks" | "settings">,
   ) {
     this.#schedule = new PackingSchedule(options.store);
   }
 
-  /** Begins to pack all hashes if the level has come to allow a denser form. */
-  noteLevel(): void {
-    const { store } = this.options;
-    const { hasPackedValues, hasRowTrailers } = this.#level;
-    const gainsTrailers = hasRowTrailers && !store.allowsRowTrailers;
-    if (!hasPackedValues || store.sharesNames && !gainsTrailers) return;
-    store.sharesNames = true;
-    store.allowsRowTrailers = hasRowTrailers;
-    this.#schedule.begin();
-  }
-
-  /** Call it before loading. The snapshot then says how to pack, until the log has the level. */
+  /** Ends a running pass. Call it before loading. */
   stop(): void {
-    this.options.store.sharesNames = false;
-    this.options.store.allowsRowTrailers = false;
     this.#schedule.cancel();
   }
 
   /** Call it regularly once the node has caught up with the log. */
   tick(): void {
-    const { hasPackedValues, hasRowTrailers } = this.#level;
-    if (!hasRowTrailers) this.options.store.allowsRowTrailers = false;
-    if (hasPackedValues) this.#run(SLICE_MS);
-    else this.stop();
+    this.#run(SLICE_MS);
   }
 
   /**
@@ -76,10 +59,6 @@ export class RowPacking {
     this.#schedule.beginIfDue(this.options.settings.maxmemoryBytes * IMPORT_SHARE);
     this.#run(SLICE_MS);
     return this.#schedule.shard !== null;
-  }
-
-  get #level(): FormatLevel {
-    return allowedAt(this.options.clusterState.formatLevel);
   }
 
   #run(durationMs: number): void {

@@ -1,6 +1,5 @@
 // Creates and connects the objects that one worker's proxy shares.
 import type { Engine } from "../engine/engine.ts";
-import { allowedAt } from "../process/format_levels.ts";
 import type { Logger } from "../process/logger.ts";
 import type { SummaryMessage } from "../process/worker_messages.ts";
 import type { EventLoop } from "../runtime/io/event_loop.ts";
@@ -158,7 +157,6 @@ export function createParts(
     graceMs: config.proxyGraceMs,
     // The requests of other nodes cannot be seen.
     hasOtherWork: (url) => cluster !== null || upstream.isAwaited(url),
-    mayPackVectors: () => cluster === null || allowedAt(cluster.formatLevel).hasPackedValues,
     explain: (request) => explainer.explain(request, keys.headersOf(request)),
     log,
     logError,

@@ -45,7 +45,8 @@ export function storeOptions(
     workerCount,
     isServing: true,
     countsSlots: cluster !== null,
-    sharesNames: sharesHashNames && cluster === null,
+    // A replica never evicts, so it must be as dense as its primary.
+    sharesNames: sharesHashNames || cluster !== null,
   };
 }
 

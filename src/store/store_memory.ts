@@ -131,9 +131,7 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
   const { plannedBytes, capacityBytes } = keyCapacity(options);
   account.setCapacity(plannedBytes, capacityBytes);
   const shards = openShards(memory, new ChangeListeners());
-  const { schemas } = shards[0];
-  schemas.isOn = options.sharesNames ?? !isKeysOnly;
-  schemas.allowsTrailers = schemas.isOn;
+  shards[0].schemas.isOn = options.sharesNames ?? !isKeysOnly;
   for (const shard of shards) {
     shard.words[L.LOCK] = options.lockStart ?? 0;
     chargeIndex(shard);

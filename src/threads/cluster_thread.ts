@@ -34,7 +34,6 @@ import type { EntryLoader } from "../persistence/entry_loader.ts";
 import { ReplicaLoader } from "../persistence/replica_loader.ts";
 import { StoreParts } from "../persistence/ring_parts.ts";
 import { hostAndPort, SharedClusterState } from "../process/shared_cluster_state.ts";
-import { allowedAt, FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import type { WorkerScope } from "../process/worker_scope.ts";
 import { NODE_TOPIC, NodeInboxes } from "../process/node_inboxes.ts";
 import { hasFilesForThread } from "../process/open_files.ts";
@@ -280,6 +279,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
       scope.postMessage({ type: "loaded", serverId: NO_SERVER_ID });
     },
     onBroken: (why) => fail(why, false),
+    onIncompatible: (why) => fail(why, true),
     serverLog,
   });
   forbidBlocking(() => node.mustNotBlock);
@@ -387,12 +387,6 @@ function loadDirectory(
     throw new Error(`${dataDir} is a backup of group ${manifest.group}, not of group ${group}`);
   }
   if (!isBackup && (group !== 1 || logBytesOf(dataDir) === 0)) return null;
-  // A cluster that starts from a standalone server's data gets the latest level.
-  const level = isBackup
-    ? manifest.catalog?.formatLevel ?? FIRST_FORMAT_LEVEL
-    : LATEST_FORMAT_LEVEL;
-  store.sharesNames = allowedAt(level).hasPackedValues;
-  store.allowsRowTrailers = allowedAt(level).hasRowTrailers;
   const replay = new ExpiringReplay(disk, store, loader, maxmemoryBytes, Date.now());
   const result = recover(disk, replay);
   if ("error" in result) throw new Error(`${dataDir}: ${result.error}`);

@@ -2,7 +2,7 @@
 import { Command, CommanderError } from "commander";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
 import { GROUPS_MAX } from "../../limits.ts";
-import { FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../../process/format_levels.ts";
+import { LATEST_FORMAT_LEVEL, PREVIOUS_FORMAT_LEVEL } from "../../process/format_levels.ts";
 import {
   addClientOptions,
   type ClientOptions,
@@ -73,7 +73,7 @@ export function clusterCommand(output: ToolOutput): Command {
     .argument(
       "<level>",
       `at most ${LATEST_FORMAT_LEVEL}`,
-      integerParser(FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL),
+      integerParser(PREVIOUS_FORMAT_LEVEL, LATEST_FORMAT_LEVEL),
     )
     .action(async (level: number, options: ClientOptions) =>
       output.print(await setFormatLevel(endpointOf(options), level))

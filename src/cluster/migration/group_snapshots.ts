@@ -13,10 +13,6 @@ export interface SnapshotPosition {
   readonly slots?: readonly SlotTableEntry[];
   readonly records: readonly CommittedRecord[] | null;
   readonly coveredBy: number;
-  /** Set if its hashes shared their names. The format level follows only later, in the log. */
-  readonly sharesNames?: true;
-  /** Likewise, set if its packed rows could have trailers. */
-  readonly hasRowTrailers?: true;
 }
 
 /** The file `cluster.json` in the backup of a shard group. */

@@ -13,6 +13,9 @@ import type {
 } from "../migration/group_snapshots.ts";
 import type { SnapshotManifest, SnapshotStore } from "./snapshot_store.ts";
 
+/** Without these members of a manifest, 0.10.0 would load its hashes unpacked. */
+const ROW_FORM = { sharesNames: true, hasRowTrailers: true } as const;
+
 export interface SnapshotOptions {
   readonly snapshotStore: SnapshotStore;
   /** Holds temporary files. */
@@ -55,8 +58,6 @@ export class JetStreamSnapshots implements GroupSnapshots {
     const file = disk.create(manifest.name);
     try {
       await snapshotStore.download(manifest, file).finally(() => file.close());
-      store.sharesNames = manifest.sharesNames === true;
-      store.allowsRowTrailers = manifest.hasRowTrailers === true;
       const packing = new PackingSchedule(store);
       const result = recover(disk, this.#packingLoader(packing));
       if ("error" in result) throw new Error(result.error);
@@ -94,11 +95,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
     id: string,
     findPosition: () => Promise<SnapshotPosition | null>,
   ): Promise<number | null> {
-    const { snapshotStore, disk, store, walk } = this.#options, temporaryName = await walk();
-    const form = {
-      ...store.sharesNames && { sharesNames: true } as const,
-      ...store.allowsRowTrailers && { hasRowTrailers: true } as const,
-    };
+    const { snapshotStore, disk, walk } = this.#options, temporaryName = await walk();
     try {
       // Read the version before `findPosition` confirms that this node is still primary.
       const version = await snapshotStore.version(), position = await findPosition();
@@ -106,7 +103,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
       const file = disk.openToRead(temporaryName);
       try {
         const name = temporaryName.replace(/\.tmp$/, "");
-        return (await snapshotStore.upload(file, { id, name, ...position, ...form }, version))
+        return (await snapshotStore.upload(file, { id, name, ...position, ...ROW_FORM }, version))
           .bytes;
       } finally {
         file.close();

@@ -49,6 +49,8 @@ export interface MemberOptions {
   readonly members: Membership;
   readonly log: LogActions;
   readonly state: StateActions;
+  /** Returns whether the node may try to become primary. */
+  readonly mayClaim: () => boolean;
   /** Returns 64 random bits. */
   readonly randomId: () => bigint;
 }
@@ -684,6 +686,7 @@ export class GroupMember {
   #isTimeToClaim(nowMs: number): boolean {
     if (this.role !== "replica" || this.#isLeaving || this.#isElected) return false;
     if (this.#saving !== null || this.obstacle(nowMs) !== null) return false;
+    if (!this.#options.mayClaim()) return false;
     if (this.#isForced || this.#isOffered) return this.isCaughtUp;
     const { node, members } = this.#options;
     const view = {

@@ -2,7 +2,7 @@
 import { type SlotRange, SLOTS } from "../../bytes/slots.ts";
 import { GROUPS_MAX } from "../../limits.ts";
 import type { ClusterRequest, ClusterResponse, SlotState } from "../../process/cluster_requests.ts";
-import { FIRST_FORMAT_LEVEL, LATEST_FORMAT_LEVEL } from "../../process/format_levels.ts";
+import { LATEST_FORMAT_LEVEL, PREVIOUS_FORMAT_LEVEL } from "../../process/format_levels.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -12,7 +12,7 @@ import { writeValue } from "../context/reply_value.ts";
 const REQUEST_MS_MAX = 30_000;
 const INVALID_GROUP = `ERR the group must be a number from 1 to ${GROUPS_MAX}`;
 const INVALID_LEVEL =
-  `ERR this release supports the format levels from ${FIRST_FORMAT_LEVEL} to ${LATEST_FORMAT_LEVEL}`;
+  `ERR this release supports the format levels from ${PREVIOUS_FORMAT_LEVEL} to ${LATEST_FORMAT_LEVEL}`;
 
 export function askClusterThread(
   { bus }: CommandContext["services"],
@@ -76,7 +76,7 @@ export function recover(c: CommandContext): void {
 /** CLUSTER SETFORMAT level */
 export function setFormat(c: CommandContext): void {
   const level = c.argInteger(2);
-  const isKnown = level >= FIRST_FORMAT_LEVEL && level <= LATEST_FORMAT_LEVEL;
+  const isKnown = level >= PREVIOUS_FORMAT_LEVEL && level <= LATEST_FORMAT_LEVEL;
   if (isKnown) request(c, { type: "set-format", level });
   else c.reply.error(INVALID_LEVEL);
 }

@@ -13,7 +13,6 @@ import { orError, readDocument } from "./json_access.ts";
 import { StepCounter } from "../../json/path_selection.ts";
 import { JSON_COMMAND_STEPS_MAX, PATCHED_DOCUMENT_BYTES_MIN } from "../../limits.ts";
 import { createPatch } from "../../bytes/text_patch.ts";
-import { allowsRelativeEffects } from "../../process/format_levels.ts";
 
 export type Reply = (reply: ReplyWriter) => void;
 
@@ -154,9 +153,7 @@ function patchesOf(
   earlier: NewDocument | undefined,
 ): Uint8Array[] | null {
   if (c.effects === null || draft.whole !== undefined || earlier?.patches === null) return null;
-  if (lengthBytes < PATCHED_DOCUMENT_BYTES_MIN || !allowsRelativeEffects(c.services.cluster)) {
-    return null;
-  }
+  if (lengthBytes < PATCHED_DOCUMENT_BYTES_MIN) return null;
   const { text } = draft.edits;
   const patch = createPatch(text, earlier === undefined ? c.value : new FlatBytes(text), pieces);
   const patches = [...earlier?.patches ?? [], patch];

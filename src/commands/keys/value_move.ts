@@ -8,7 +8,6 @@ import {
   RENAME_WAIT_BYTES_MIN,
   RENAME_WAIT_MS_PER_MIB,
 } from "../../limits.ts";
-import { allowsRelativeEffects } from "../../process/format_levels.ts";
 import { type ChangeEvent, entries, record, transferValue } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { RESOURCE, Wait } from "../context/wait.ts";
@@ -89,10 +88,9 @@ function copyUnlogged(c: CommandContext, toIndex: number): boolean {
   return true;
 }
 
-/** Returns whether every reader of the log has the value found last, and knows the rename effect. */
-function canReplayRename({ shard, ref, services }: CommandContext): boolean {
-  return !record.isTransient(shard, ref) && !record.hasDiskReference(shard, ref) &&
-    allowsRelativeEffects(services.cluster);
+/** Returns whether every reader of the log has the value found last. */
+function canReplayRename({ shard, ref }: CommandContext): boolean {
+  return !record.isTransient(shard, ref) && !record.hasDiskReference(shard, ref);
 }
 
 /** Returns whether logging the value costs less than restarting the snapshot, and stalls nobody. */

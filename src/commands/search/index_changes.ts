@@ -1,6 +1,7 @@
 // The commands that create, change and drop indexes, as one shard group runs them.
 import { slotCount, SLOTS } from "../../bytes/slots.ts";
 import { settleChanges } from "../../keyspace/bulk_delete.ts";
+import { SEARCH_INDEXES_MAX } from "../../limits.ts";
 import { OUT_OF_MEMORY, SYNTAX, walFailed } from "../../protocol/error_replies.ts";
 import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
@@ -11,7 +12,6 @@ import { CHANGES, READS } from "../prefix_permissions.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { deleteDocuments } from "./document_deletion.ts";
 import { checkPermissions, mayAccess, noSuchIndex, openIndex } from "./index_access.ts";
-import { checkIndexCount } from "./index_limit.ts";
 import { readAlteration, readDefinition } from "./schema_arguments.ts";
 
 /**
@@ -44,8 +44,6 @@ export interface IndexChange {
   prepare?(): Promise<void>;
   /** Returns whether the index leaves out existing keys. */
   skipsScan?(name: string): boolean;
-  /** Whether another shard group has made the change, and so has checked the format level. */
-  readonly isCopy?: boolean;
   /** For FT.DROPINDEX DD: the index whose documents are deleted first. */
   readonly emptiedIndex?: SearchIndex;
 }
@@ -238,7 +236,7 @@ function encode(definitions: Definitions): { name: string; text: Uint8Array }[] 
  * shards, so that an index sees every later write.
  */
 function storeDefinitions(
-  { store, effects, services: { searches, cluster } }: CommandContext,
+  { store, effects, services: { searches } }: CommandContext,
   database: number,
   change: IndexChange,
   isInTransaction: boolean,
@@ -252,7 +250,9 @@ function storeDefinitions(
       );
       const dropped = changes.filter(({ text }) => text.length === 0);
       const growth = added.length - dropped.length;
-      if (growth > 0) checkIndexCount(searches.all.length + growth, change.isCopy ? null : cluster);
+      if (growth > 0 && searches.all.length + growth > SEARCH_INDEXES_MAX) {
+        fail(`ERR a server can have at most ${SEARCH_INDEXES_MAX} search indexes`);
+      }
       for (const { name, text } of changes) {
         if (text.length === 0) store.searches.remove(database, name);
         else if (!store.searches.put(database, name, text)) fail(OUT_OF_MEMORY);

@@ -232,7 +232,6 @@ function adoptDefinitions(c: CommandContext, checksum: string): Outcome {
   if (isAuthoritative(c)) fail(DEFINITIONS_CHANGING);
   let difference: Difference = { list: [], buckets: [] };
   return applyChange(c, {
-    isCopy: true,
     async prepare() {
       difference = await new ClusterSearch(c).difference(digestOf(own));
     },

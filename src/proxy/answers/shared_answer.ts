@@ -226,9 +226,7 @@ export class SharedAnswer implements CallOwner {
     const validMs = Math.floor(check.expiresAtMs - Date.now());
     // An entry without a TTL is kept for replays.
     if (ttlMs > 0 && validMs <= 0) return "single-use";
-    const encodeWhole = api.hasVectors && this.#parts.mayPackVectors()
-      ? encodeVectors
-      : encodeEntry;
+    const encodeWhole = api.hasVectors ? encodeVectors : encodeEntry;
     return {
       ttlMs: ttlMs === 0 ? 0 : Math.min(ttlMs, validMs),
       keptKeys: isConfirmed ? new Set([this.request.key]) : undefined,

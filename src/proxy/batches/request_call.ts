@@ -111,7 +111,7 @@ export abstract class RequestCall<Result> {
     }
     // The batch may replace its outputs while a slow store still reads these.
     const byKey = new Map(sent.map(({ key }, i) => [key, entries[i]]));
-    const encode = outputEncoder(embeds(api) && this.parts.mayPackVectors());
+    const encode = outputEncoder(embeds(api));
     return {
       ttlMs: retention.ttlMs(api, request.model),
       faultyKeys: new Set([...split.faulty].map((i) => sent[i].key)),

@@ -17,8 +17,6 @@ export interface ProxyParts extends CheckParts, StoringParts {
   readonly graceMs: number;
   /** Whether a request may be waiting for the model server of this URL to start its answer. */
   hasOtherWork(url: string): boolean;
-  /** Whether every node can read packed vectors. */
-  mayPackVectors(): boolean;
   /** Returns the reason why a request has found no entry. */
   explain(request: CacheableRequest): string;
 }

@@ -189,7 +189,7 @@ export class PackingHash extends Hash {
     if (!this.#isSegment) return;
     const count = this.fieldCount;
     // Keys try at different sizes, so that some are nearly complete, whatever a table's width.
-    const phase = this.shard.schemas.allowsTrailers ? this.ownerHash >>> 12 : 0;
+    const phase = this.ownerHash >>> 12;
     const isDue = this.#changeCount > 1
       ? this.#changeCount * FIELDS_PER_TRY >= count
       : count !== this.#openedCount &&

@@ -69,8 +69,7 @@ export class RowPacker {
     const choice = new SchemaChoice(sightings.fill(0));
     let hostedCount = 0;
     const packHosted: RowAction = (shard, ref, _saving, keyHash) => {
-      const isOffered = schemas.allowsTrailers && schemaAt(shard, ref) === 0;
-      const packed = isOffered ? packWith(choice, shard, ref, names, keyHash) : 0;
+      const packed = schemaAt(shard, ref) === 0 ? packWith(choice, shard, ref, names, keyHash) : 0;
       if (packed !== 0) hostedCount++;
       return packed;
     };
@@ -84,10 +83,7 @@ export class RowPacker {
   }
 
   #createSightings(): Int32Array {
-    let rowCount = 0;
-    for (const { words, schemas } of this.shards) {
-      rowCount += words[L.ENTRIES] - (schemas.allowsTrailers ? 0 : words[L.PACKED_ROWS]);
-    }
+    const rowCount = this.shards.reduce((sum, { words }) => sum + words[L.ENTRIES], 0);
     return new Int32Array(
       Math.min(SIGHTING_ENTRIES_MAX, powerOfTwo(2 * rowCount + SIGHTING_ENTRIES_MIN)),
     );
@@ -152,9 +148,7 @@ function listIfUnpacked(shard: Shard, ref: number): number {
 
 /** Lists an unpacked hash, or a row that needs a larger slot because of its order or absent names. */
 function listIfLoose(shard: Shard, ref: number): number {
-  if (schemaAt(shard, ref) === 0 || !shard.schemas.allowsTrailers) {
-    return listIfUnpacked(shard, ref);
-  }
+  if (schemaAt(shard, ref) === 0) return listIfUnpacked(shard, ref);
   const { i32 } = shard;
   const base = valueStartOf(shard, ref) >>> 2;
   const bytes = valueBytesOf(shard, ref);

@@ -61,7 +61,6 @@ export class SchemaChoice {
     this.#sightings = this.ownSightings ?? schemas.sightings;
     const rowCount = this.#count(names.hash);
     const isDue = isWorthSharing(rowCount, savingOf(names), schemas.bytesFor(names));
-    if (!schemas.allowsTrailers) return isDue ? this.#acquireOwn() : 0;
     // A job queue may free and create its schemas all the time, so it must not search first.
     const frequent = rowCount === SIGHTINGS_MAX ? this.#acquireOwn() : 0;
     if (frequent !== 0) return frequent;

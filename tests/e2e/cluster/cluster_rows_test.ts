@@ -1,19 +1,17 @@
 // suite: long
-// HMATRIX and HROWS in a real cluster at its defaults: while slots move, in a failover and an upgrade.
+// HMATRIX and HROWS in a real cluster at its defaults: while slots move and in a failover.
 import assert from "node:assert/strict";
 import { postCommand } from "../../support/clients/http_client.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { hmatrix, hrows, matrixOf, numbered } from "../../support/data/row_commands.ts";
-import { needs, needsAll } from "../../support/needs.ts";
+import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { ask, groupsOf, NodeGroup, WAIT_MS } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import type { RunningServer } from "../../support/servers/server.ts";
 
 const KEYS = numbered("row:", 3000);
 const FIELDS = numbered("f", 20);
 const EXPECTED = String(KEYS.flatMap((_, i) => FIELDS.map((_, j) => i + j / 32)));
-const RELEASE_0_9_0 = "c6f425b";
 
 async function fill(node: RunningServer): Promise<void> {
   using client = await connect(node.port, { timeoutMs: WAIT_MS });
@@ -87,22 +85,5 @@ Deno.test(
     await client.command("CLIENT", "CONSISTENCY", "STRONG");
     assert.deepEqual(plain(await client.command(...hrows(["row", "none"], ["f"]))), ["1", null]);
     assert.match(String(await ask(primary, "INFO", "commandstats")), /cmdstat_hrows:calls=1,/);
-  },
-);
-
-Deno.test(
-  "an owner of an older version gives a clear error",
-  needsAll(needs("nats-server"), needsCommit(RELEASE_0_9_0)),
-  async () => {
-    await using cluster = await NodeGroup.start();
-    cluster.mainPath = extractCommit(RELEASE_0_9_0, cluster.nats.directory);
-    const old = await cluster.primary([await cluster.add()]);
-    await fill(old);
-    cluster.mainPath = null;
-    const upgraded = await cluster.primary([await cluster.add("--cluster-group", "2")]);
-    await until("the groups know each other", async () => (await groupsOf(upgraded)).length === 2);
-    for (const call of [hmatrix(KEYS, FIELDS), hrows(KEYS.slice(0, 1), FIELDS)]) {
-      assert.match(String(await ask(upgraded, ...call)), /^-ERR .* without HMATRIX .* upgrade/);
-    }
   },
 );

@@ -1,11 +1,10 @@
 // suite: long
-// Shared field names in a cluster: the format level decides, and every node fits what its source holds.
+// Shared field names in a cluster: every node fits what its source holds.
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
 import {
   expireFields,
   featureNames,
-  featurePairs,
   rowKey,
   type RowWriter,
   thinnedRow,
@@ -13,21 +12,20 @@ import {
   writeRows,
 } from "../../support/data/feature_rows.ts";
 import { HISTORIES } from "../../support/data/row_histories.ts";
-import { needs, needsAll } from "../../support/needs.ts";
+import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { ask, NodeGroup, untilReply, WAIT_MS } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
 import type { RunningServer } from "../../support/servers/server.ts";
 import { ServerInfo } from "../../support/servers/server_numbers.ts";
+import { restoreStreams } from "../../support/servers/stream_archive.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 
-const RELEASE_0_8_0 = "a66d654";
-const RELEASE_0_9_0 = "c6f425b";
-const LIMIT_BYTES = 16 * 2 ** 20;
+const LIMIT_BYTES = 8 * 2 ** 20;
 const FLAGS = [...EVICT_ANY_KEY, "--maxmemory", `${LIMIT_BYTES}`];
 /** Four snapshots, each of three to four times the limit. */
-const OUTGROWING = /snapshots are outgrowing maxmemory.* needs (19|2[0-5])\d(\.\d+)? ?MiB/;
+const OUTGROWING = /snapshots are outgrowing maxmemory.* needs (9|1[0-2])\d(\.\d+)? ?MiB/;
 
 async function info(node: RunningServer, name: string): Promise<number> {
   return new ServerInfo(await ask(node, "INFO") as string).number(name);
@@ -49,98 +47,34 @@ async function expectFit(node: RunningServer, keyCount: unknown): Promise<void> 
   assert.ok(peakBytes < LIMIT_BYTES * 1.25, `${peakBytes} bytes`);
 }
 
-Deno.test("an upgraded cluster packs its rows at level 4, on every node", {
-  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_8_0)),
+Deno.test("every node packs rows with field TTLs or their own order, whatever its flag", {
+  ...needs("nats-server"),
 }, async () => {
   await using group = await NodeGroup.start();
   const flags = [...FLAGS, "--maxmemory-policy", "noeviction"];
-  group.mainPath = extractCommit(RELEASE_0_8_0, group.nats.directory);
-  const old = await group.primary([await group.add(...flags)]);
-  await fill(old, 0, 1000, wholeRow);
-  group.mainPath = null;
-  await group.stop(old);
+  const names = featureNames().slice(5, 15);
+  const write: RowWriter = (n) =>
+    n % 2 === 0 ? HISTORIES["random order"](n) : [...wholeRow(n), expireFields(n, names, 3600)];
   const primary = await group.primary([await group.add(...flags)]);
   const replica = await group.add(...flags, "--hash-share-names", "no");
-  await fill(primary, 1000, 20_000, wholeRow);
-  const unpackedCount = await ask(primary, "DBSIZE") as number;
-  await expectFit(replica, unpackedCount);
-  assert.equal(await ask(primary, "SAVE"), "+OK");
-  for (const node of group.nodes) assert.equal(await info(node, "packed_hashes"), 0);
-
-  assert.equal(await ask(primary, "CLUSTER", "SETFORMAT", "4"), "+OK");
-  for (const node of group.nodes) {
-    await until("packed rows", async () => await info(node, "packed_hashes") === unpackedCount);
-  }
+  await fill(primary, 0, 2000, write);
   assert.doesNotMatch(primary.output().stderr, OUTGROWING);
-  await fill(primary, 20_000, 50_000, wholeRow);
+  await fill(primary, 2000, 22_000, write);
   await until("a warning about storage", () => OUTGROWING.test(primary.output().stderr));
-  // This node loads the snapshot of level 3, and finds the new level in the log.
-  await group.kill(replica);
-  const restarted = await group.add(...flags);
-  await expectFit(restarted, unpackedCount + 30_000);
-  await group.stop(primary);
-  await fill(await group.primary(), 50_000, 90_000, wholeRow);
-  const fullCount = await ask(restarted, "DBSIZE") as number;
-  assert.ok(fullCount > 3 * unpackedCount && fullCount < 80_000, `${fullCount} rows`);
-  assert.deepEqual(await ask(restarted, "HGETALL", rowKey(5)), featurePairs(5));
-  assert.equal(await ask(restarted, "SAVE"), "+OK");
-  await expectFit(await group.add(...flags), fullCount);
+  await expectFit(replica, 22_000);
+  assert.equal(await ask(primary, "SAVE"), "+OK");
+  await expectFit(await group.add(...flags), 22_000);
+  await group.kill(primary);
+  const next = await group.primary();
+  const [ttl] = await ask(next, "HTTL", rowKey(5), "FIELDS", "1", names[0]) as number[];
+  assert.ok(ttl > 3000 && ttl <= 3600, `${ttl} s`);
 });
-
-Deno.test(
-  "an upgraded cluster packs rows with field TTLs or their own order only at level 5, on every node",
-  {
-    ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_9_0)),
-  },
-  async () => {
-    await using group = await NodeGroup.start();
-    const flags = [...FLAGS, "--maxmemory-policy", "noeviction"];
-    const names = featureNames().slice(5, 15);
-    const write: RowWriter = (n) =>
-      n % 2 === 0 ? HISTORIES["random order"](n) : [...wholeRow(n), expireFields(n, names, 3600)];
-    group.mainPath = extractCommit(RELEASE_0_9_0, group.nats.directory);
-    const old = await group.primary([await group.add(...flags)]);
-    await fill(old, 0, 5000, write);
-    group.mainPath = null;
-    const primary = await group.add(...flags);
-    await expectFit(primary, 5000);
-    await group.stop(old);
-    await group.primary([primary]);
-    const replica = await group.add(...flags);
-    await fill(primary, 5000, 10_000, write);
-    assert.equal(await ask(primary, "SAVE"), "+OK");
-    await expectFit(replica, 10_000);
-    // A pass counts lists by their tags, so it can take two for equal.
-    for (const node of group.nodes) assert.ok(await info(node, "packed_hashes") < 10);
-
-    assert.equal(await ask(primary, "CLUSTER", "SETFORMAT", "5"), "+OK");
-    for (const node of group.nodes) {
-      await until("packed rows", async () => await info(node, "packed_hashes") === 10_000);
-    }
-    await fill(primary, 10_000, 45_000, write);
-    // This node loads the snapshot of level 4, and finds the new level in the log.
-    await group.kill(replica);
-    await expectFit(await group.add(...flags), 45_000);
-    assert.equal(await ask(primary, "SAVE"), "+OK");
-    await expectFit(await group.add(...flags), 45_000);
-    await group.kill(primary);
-    const [ttl] = await ask(
-      await group.primary(),
-      "HTTL",
-      rowKey(5),
-      "FIELDS",
-      "1",
-      names[0],
-    ) as number[];
-    assert.ok(ttl > 3000 && ttl <= 3600, `${ttl} s`);
-  },
-);
 
 Deno.test("rows that have lost different fields fit in a replica, a backup and a new group", {
   ...needs("nats-server"),
 }, async () => {
   await using group = await NodeGroup.start();
-  const count = 55_000;
+  const count = 27_000;
   const primary = await group.primary([await group.add(...FLAGS)]);
   await fill(primary, 0, count, thinnedRow);
   assert.equal(await ask(primary, "SAVE"), "+OK");
@@ -169,7 +103,7 @@ async function fillUp(primary: RunningServer, write: RowWriter): Promise<number>
   assert.equal(await ask(primary, "CONFIG", "SET", "maxmemory-policy", "noeviction"), "+OK");
   assert.equal(await ask(primary, "SAVE"), "+OK");
   const keyCount = await ask(primary, "DBSIZE") as number;
-  assert.ok(keyCount > 50_000, `${keyCount} rows`);
+  assert.ok(keyCount > 25_000, `${keyCount} rows`);
   return keyCount;
 }
 
@@ -205,16 +139,16 @@ async function moveAll(group: NodeGroup, primary: RunningServer): Promise<void> 
   await expectKept(target, keyCount);
 }
 
-Deno.test("a full primary of 0.9.0 fits in a new replica, and at level 5 in a new group", {
-  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_9_0)),
+// 0.9.0 wrote "four jobs and deletions" with this `maxmemory` until it evicted.
+Deno.test("a full group of 0.9.0 fits in its new nodes, and in a new group", {
+  ...needs("nats-server"),
 }, async () => {
   await using group = await NodeGroup.start();
-  group.mainPath = extractCommit(RELEASE_0_9_0, group.nats.directory);
-  const old = await group.primary([await group.add(...FLAGS)]);
-  const keyCount = await fillUp(old, HISTORIES["four jobs and deletions"]);
-  group.mainPath = null;
-  const primary = await failOver(group, old, keyCount);
-  await untilReply(primary, /^\+OK/, "CLUSTER", "SETFORMAT", "5");
+  await restoreStreams(group.urls, `${ROOT}tests/fixtures/full-0.9.0-jetstream.json.gz`);
+  const keyCount = 35_992;
+  const first = await group.primary([await group.add(...FLAGS)]);
+  await expectFit(first, keyCount);
+  const primary = await failOver(group, first, keyCount);
   await moveAll(group, primary);
 });
 

@@ -1,6 +1,7 @@
 // suite: long
-// The JetStream data that a released version has written opens intact.
+// The JetStream data that a released version has written opens intact, and rises in its format level.
 import assert from "node:assert/strict";
+import { PREVIOUS_FORMAT_LEVEL } from "../../../src/process/format_levels.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { ask, groupsOf, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
@@ -39,6 +40,9 @@ for (const release of RELEASES) {
         "a",
         "1",
       );
+      // The replica has the level only if the primary has logged it.
+      const level = new RegExp(`cluster_format_level:${PREVIOUS_FORMAT_LEVEL}\r`);
+      for (const each of [replica, ...sharded]) await untilReply(each, level, "INFO");
       await group.stop(node);
       using next = await connect((await group.primary([replica])).port);
       await checkClusterDataset(next, release);

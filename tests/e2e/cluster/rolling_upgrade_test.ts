@@ -1,13 +1,22 @@
 // suite: long
-// Requests between two shard groups, of which one runs a released commit and the other is upgraded.
+// A cluster of the previous release is upgraded node by node.
 import assert from "node:assert/strict";
+import { PREVIOUS_FORMAT_LEVEL } from "../../../src/process/format_levels.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { needs, needsAll } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
-import { ask, groupsOf, NodeGroup, WAIT_MS } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
+import { ask, groupsOf, NodeGroup, untilReply, WAIT_MS } from "../../support/servers/node_group.ts";
+import {
+  extractCommit,
+  needsCommit,
+  PREVIOUS_COMMIT,
+} from "../../support/servers/released_source.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
 import type { RunningServer } from "../../support/servers/server.ts";
+import { restoreStreams } from "../../support/servers/stream_archive.ts";
+import { UpgradeLoad } from "../../support/servers/upgrade_load.ts";
 
+const NEEDS = needsAll(needs("nats-server"), needsCommit(PREVIOUS_COMMIT));
 const NUMBERS = Array.from({ length: 20 }, (_, n) => n);
 const SETUP = [
   "FT.CREATE i SCHEMA n NUMERIC t TAG v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2",
@@ -20,7 +29,7 @@ const SETUP = [
     ];
   }),
 ];
-/** Queries, and their flattened replies. The releases differ in the first number of an aggregation. */
+/** Queries, and their flattened replies. */
 const QUERIES: Readonly<Record<string, RegExp>> = {
   "FT.SEARCH i * SORTBY n LIMIT 1 2": /^20,h{b}1,n,1,t,t1,v,B,h{a}2,n,2,t,t2,v,C$/,
   "FT.SEARCH i * SORTBY n DESC RETURN 1 t LIMIT 0 2": /^20,h{b}19,t,t1,h{a}18,t,t0$/,
@@ -44,21 +53,19 @@ async function askAll(node: RunningServer, ...lines: string[]): Promise<string[]
   return (await client.pipeline(commands)).map((reply) => `${plain(reply)}`);
 }
 
-/** Starts two groups of the release, runs `setup`, and upgrades the first group. */
+/** Starts two groups of the release, runs SETUP, and upgrades the first group. */
 async function upgradeHalf(
   cluster: NodeGroup,
-  commit: string,
-  setup: readonly string[],
 ): Promise<RunningServer[]> {
   const add = async (group: string) =>
     cluster.primary([await cluster.add("--cluster-forward", "yes", "--cluster-group", group)]);
   const untilKnown = (node: RunningServer, group: string) =>
     until(`${group} is known`, async () => (await groupsOf(node)).includes(group));
-  cluster.mainPath = extractCommit(commit, cluster.nats.directory);
+  cluster.mainPath = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
   const [first, old] = await Promise.all(["1", "2"].map(add));
   await until("slots move", async () => await ask(first, "CLUSTER", "GIVE", "2", "3300") === "+OK");
   for (const node of [first, old]) await untilKnown(node, "2: 3300");
-  for (const reply of await askAll(first, ...setup)) assert.doesNotMatch(reply, /^-/);
+  for (const reply of await askAll(first, ...SETUP)) assert.doesNotMatch(reply, /^-/);
   await cluster.stop(first);
   cluster.mainPath = null;
   const upgraded = await add("1");
@@ -66,47 +73,79 @@ async function upgradeHalf(
   return [upgraded, old];
 }
 
-for (const commit of ["6f1db59", "1533e30", "1d10fb2"]) {
-  Deno.test(
-    `searches work in both directions during an upgrade from ${commit}`,
-    needsAll(needs("nats-server"), needsCommit(commit)),
-    async () => {
-      await using cluster = await NodeGroup.start();
-      const [upgraded, old] = await upgradeHalf(cluster, commit, SETUP);
-      assert.equal(await ask(old, "DBSIZE"), NUMBERS.length);
-      for (const node of [upgraded, old]) {
-        for (const [line, expected] of Object.entries(QUERIES)) {
-          assert.match(`${await askAll(node, line)}`, expected);
-        }
-        const [page] = await askAll(node, "FT.AGGREGATE i * SORTBY 1 @n MAX 6 WITHCURSOR COUNT 2");
-        const read = `FT.CURSOR READ i ${page.split(",").at(-1)}`;
-        assert.match(`${await askAll(node, read)}`, /^2,n,2,n,3,/);
-        if (node === upgraded) {
-          assert.equal((await askAll(node, "MULTI", read, "EXEC"))[2], "2,n,4,n,5,0");
-        }
-        const replies = await askAll(
-          node,
-          "FT.CREATE k PREFIX 1 k SCHEMA x TAG",
-          "HSET k{a} x 1",
-          "HSET k{b} x 1",
-          "FT.SEARCH k * LIMIT 0 0",
-          "FT.DROPINDEX k DD",
-          "EXISTS k{a} k{b}",
-        );
-        assert.equal(`${replies}`, "+OK,1,1,2,+OK,0");
-      }
-      const [repeated] = await askAll(upgraded, "FT.SEARCH i * SORTBY n RETURN 3 n n t LIMIT 0 2");
-      assert.equal(repeated, "20,h{a}0,n,0,t,t0,h{b}1,n,1,t,t1");
-    },
-  );
-}
-
 Deno.test(
-  "a search names a group that still runs the first release",
-  needsAll(needs("nats-server"), needsCommit("ee75bd9")),
+  "searches work in both directions during an upgrade",
+  NEEDS,
   async () => {
     await using cluster = await NodeGroup.start();
-    const nodes = await upgradeHalf(cluster, "ee75bd9", ["FT.CREATE i SCHEMA t TAG"]);
-    assert.match(`${await askAll(nodes[0], "FT.SEARCH i *")}`, /^-ERR shard group 2 .*upgrade/);
+    const [upgraded, old] = await upgradeHalf(cluster);
+    assert.equal(await ask(old, "DBSIZE"), NUMBERS.length);
+    for (const node of [upgraded, old]) {
+      for (const [line, expected] of Object.entries(QUERIES)) {
+        assert.match(`${await askAll(node, line)}`, expected);
+      }
+      const [page] = await askAll(node, "FT.AGGREGATE i * SORTBY 1 @n MAX 6 WITHCURSOR COUNT 2");
+      const read = `FT.CURSOR READ i ${page.split(",").at(-1)}`;
+      assert.match(`${await askAll(node, read)}`, /^2,n,2,n,3,/);
+      if (node === upgraded) {
+        assert.equal((await askAll(node, "MULTI", read, "EXEC"))[2], "2,n,4,n,5,0");
+      }
+      const replies = await askAll(
+        node,
+        "FT.CREATE k PREFIX 1 k SCHEMA x TAG",
+        "HSET k{a} x 1",
+        "HSET k{b} x 1",
+        "FT.SEARCH k * LIMIT 0 0",
+        "FT.DROPINDEX k DD",
+        "EXISTS k{a} k{b}",
+      );
+      assert.equal(`${replies}`, "+OK,1,1,2,+OK,0");
+    }
+    const [repeated] = await askAll(upgraded, "FT.SEARCH i * SORTBY n RETURN 3 n n t LIMIT 0 2");
+    assert.equal(repeated, "20,h{a}0,n,0,t,t0,h{b}1,n,1,t,t1");
   },
 );
+
+Deno.test("a cluster at level 4 is upgraded under load, and can go back", NEEDS, async () => {
+  await using cluster = await NodeGroup.start();
+  await restoreStreams(cluster.urls, `${ROOT}tests/fixtures/release-0.9.0-jetstream.json.gz`);
+  const released = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
+  const flagsOf = (group: number): string[] =>
+    `--cluster-name sharded --cluster-forward yes --cluster-group ${group + 1}`.split(" ");
+  const untilLevel = (node: RunningServer, level: number): Promise<unknown> =>
+    untilReply(node, new RegExp(`cluster_format_level:${level}\r`), "INFO", "replication");
+  cluster.mainPath = released;
+  const pairs = [await cluster.addPair(...flagsOf(0)), await cluster.addPair(...flagsOf(1))];
+  await using load = new UpgradeLoad(cluster);
+  await load.progress(40);
+
+  for (const [group, [primary, replica]] of pairs.entries()) {
+    cluster.mainPath = null;
+    const upgraded = await cluster.add(...flagsOf(group));
+    await untilLevel(upgraded, 4);
+    await load.progress(40);
+    // An upgraded primary raises the level, with a replica of the previous release behind it.
+    await untilReply(upgraded, /^\+OK$|send CLUSTER FAILOVER to a replica/, "CLUSTER", "FAILOVER");
+    for (const node of [upgraded, replica]) await untilLevel(node, PREVIOUS_FORMAT_LEVEL);
+    await cluster.stop(primary);
+    await load.progress(40);
+    assert.equal(await ask(upgraded, "SAVE"), "+OK");
+    await cluster.stop(replica);
+    pairs[group] = [upgraded, await cluster.add(...flagsOf(group))];
+    await load.progress(40);
+  }
+  await load[Symbol.asyncDispose]();
+  await load.check(pairs[0][1]);
+
+  for (const node of [...cluster.nodes]) await cluster.stop(node);
+  cluster.mainPath = released;
+  const back = await Promise.all([0, 1].map((group) => cluster.add(...flagsOf(group))));
+  for (const node of back) await cluster.primary([node]);
+  await untilReply(
+    back[0],
+    /^200$/,
+    "EXISTS",
+    ...Array.from({ length: 200 }, (_, n) => `key:${n}`),
+  );
+  await load.check(back[0]);
+});

@@ -4,11 +4,14 @@ import assert from "node:assert/strict";
 import { textExchange } from "../../support/clients/text_exchange.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
-import { ask, groupsOf, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
+import { ask, groupsOf, NodeGroup } from "../../support/servers/node_group.ts";
+import {
+  extractCommit,
+  needsCommit,
+  PREVIOUS_COMMIT,
+} from "../../support/servers/released_source.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
-const RELEASES: Readonly<Record<string, string>> = { "0.7.0": "a7e6480", "0.8.0": "a66d654" };
 /** The slot of `{b}`, which group 2 gets. The keys with `{a}` stay in group 1. */
 const SLOT = "3300";
 const COMMANDS: readonly string[] = [
@@ -98,36 +101,19 @@ Deno.test(
   },
 );
 
-for (const [release, commit] of Object.entries(RELEASES)) {
-  Deno.test(
-    `a group of release ${release} answers forwarded text commands`,
-    needsAll(needs("nats-server"), needsCommit(commit)),
-    async () => {
-      await using cluster = await NodeGroup.start();
-      cluster.mainPath = extractCommit(commit, cluster.nats.directory);
-      const first = await cluster.primary([await cluster.add()]);
-      await cluster.primary([await cluster.add("--cluster-group", "2")]);
-      cluster.mainPath = null;
-      const upgraded = await cluster.add();
-      await giveSlot(cluster, first);
-      await assertAsOneServer([upgraded]);
-      const waits = ["SET {a} 1", "WAIT 1 0", "SET {b} 1", "WAIT 1 50"];
-      assert.deepEqual(await textExchange(upgraded.port, waits), ["OK", "1", "OK", "0"]);
-    },
-  );
-}
-
 Deno.test(
-  "a primary answers the text commands that release 0.8.0 forwards",
-  needsAll(needs("nats-server"), needsCommit(RELEASES["0.8.0"])),
+  "upgraded nodes and those of the previous release answer each other's text commands",
+  needsAll(needs("nats-server"), needsCommit(PREVIOUS_COMMIT)),
   async () => {
     await using cluster = await NodeGroup.start();
-    cluster.mainPath = extractCommit(RELEASES["0.8.0"], cluster.nats.directory);
-    const [first, second] = await cluster.addPair();
+    cluster.mainPath = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
+    const old = await cluster.primary([await cluster.add()]);
     cluster.mainPath = null;
+    await cluster.primary([await cluster.add("--cluster-group", "2")]);
     const upgraded = await cluster.add();
-    await untilReply(upgraded, /^\+OK$|send CLUSTER FAILOVER to a replica/, "CLUSTER", "FAILOVER");
-    for (const node of [first, second]) await untilReply(node, /^slave/, "ROLE");
-    await assertAsOneServer([second]);
+    await giveSlot(cluster, old);
+    await assertAsOneServer([upgraded, old]);
+    const waits = ["SET {a} 1", "WAIT 1 0", "SET {b} 1", "WAIT 1 50"];
+    assert.deepEqual(await textExchange(upgraded.port, waits), ["OK", "1", "OK", "0"]);
   },
 );

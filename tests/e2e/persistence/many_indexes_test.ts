@@ -4,12 +4,10 @@ import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { bytesOf, seededRandom } from "../../support/data/synthetic_vectors.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
 type Command = (string | Uint8Array)[];
 
-const RELEASE_0_4_0 = "76a9a8f";
 const FILE_COUNT = 1000;
 const CHUNK_COUNT = 4;
 const DIMENSIONS = 384;
@@ -83,26 +81,5 @@ Deno.test("1,000 indexes fit in 64 MB, and survive a restart, kill -9, and being
     await run(client, files.map(createIndex));
     await assertSearchable(client, files);
     await server.kill();
-  }
-});
-
-Deno.test("0.4.0 serves the oldest 128 indexes of a directory, and keeps the others' data", {
-  ...needsCommit(RELEASE_0_4_0),
-}, async () => {
-  using directory = new DataDirectory();
-  using source = new DataDirectory();
-  const flags = directory.flags("always");
-  const files = numbers(130);
-  for (const release of ["before", "0.4.0", "after"]) {
-    const main = release === "0.4.0" && { mainPath: extractCommit(RELEASE_0_4_0, source.path) };
-    await using server = await startServer({ flags, workers: 1, ...main });
-    using client = await open(server);
-    if (release === "before") await run(client, files.map(createIndex));
-    else if (release === "after") await assertSearchable(client, files);
-    else {
-      await run(client, [...files.flatMap(addChunks), ["SAVE"]]);
-      await assertSearchable(client, files.slice(0, 128));
-      assert.match(String(plain(await client.command("FT.INFO", "idx:128"))), /no such index/);
-    }
   }
 });

@@ -1,8 +1,8 @@
 // suite: long
-// Decimal vectors are stored packed, and clients, checks and release 0.8.0 get the right answers.
+// Decimal vectors are stored packed, and clients and checks get the right answers.
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
-import { needs, needsAll } from "../../support/needs.ts";
+import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { answerInDecimals, DECIMAL_REQUESTS } from "../../support/proxy/decimal_vectors.ts";
 import { MockModel } from "../../support/proxy/mock_model.ts";
@@ -13,12 +13,9 @@ import {
   startProxy,
 } from "../../support/proxy/proxy_client.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
-import { startServer } from "../../support/servers/server.ts";
+import { ask, NodeGroup } from "../../support/servers/node_group.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
 
-const RELEASE_0_8_0 = "a66d654";
 const MISS = /^fwd=miss/;
 const HIT = /^hit$/;
 const LARGE: typeof DECIMAL_REQUESTS = [
@@ -102,59 +99,15 @@ Deno.test("old packed vectors pass their checks, until the model changes", async
   assert.match(server.output().stderr, /failed its check/);
 });
 
-Deno.test(
-  "after a rollback, 0.8.0 replaces packed vectors",
-  needsCommit(RELEASE_0_8_0),
-  async () => {
-    using source = new DataDirectory();
-    using data = new DataDirectory();
-    await using model = await MockModel.start();
-    model.behave = answerInDecimals;
-    const current = { workers: 1, flags: [...proxyFlags(model.url), ...data.flags("interval")] };
-    const released = { ...current, mainPath: extractCommit(RELEASE_0_8_0, source.path) };
-    const runs = [[current, MISS, "MFP2"], [current, HIT, "MFP2"], [released, MISS, "MFP1"], [
-      current,
-      HIT,
-      "MFP1",
-    ]] as const;
-    for (const [options, status, version] of runs) {
-      await using server = await startServer(options);
-      const proxy = await ProxyClient.of(server);
-      await assertAnswers(proxy, status);
-      await assertAnswers(proxy, HIT);
-      assert.equal(await storedVersions(proxy), version);
-      await server.stop();
-    }
-  },
-);
-
-Deno.test("a cluster packs vectors only from format level 4", {
-  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_8_0)),
-}, async () => {
+Deno.test("a cluster packs vectors, and all nodes hit", needs("nats-server"), async () => {
   await using model = await MockModel.start();
   model.behave = answerInDecimals;
   await using group = await NodeGroup.start();
-  const flags = [...proxyFlags(model.url), "--cluster-forward", "yes"];
-  group.mainPath = extractCommit(RELEASE_0_8_0, group.nats.directory);
-  const released = await group.primary([await group.add(...flags)]);
-  group.mainPath = null;
-  const upgraded = await ProxyClient.of(await group.add(...flags));
-  await assertAnswers(upgraded, MISS);
-  await assertAnswers(await ProxyClient.of(released), HIT);
-
-  await group.stop(released);
-  const primary = await group.primary([upgraded.server]);
-  const replica = await ProxyClient.of(await group.add(...flags));
-  await untilReply(primary, /^\+OK/, "CLUSTER", "SETFORMAT", "4");
-  await untilReply(replica.server, /cluster_format_level:4/, "INFO", "replication");
-  await assertAnswers(replica, HIT);
-  const untilKeys = (count: number): Promise<unknown> =>
-    until(`${count} keys exist`, async () => await ask(replica.server, "DBSIZE") === count);
-  await ask(primary, "FLUSHALL");
-  await untilKeys(0);
+  const nodes = await group.addPair(...proxyFlags(model.url), "--cluster-forward", "yes");
+  const [primary, replica] = await Promise.all(nodes.map(ProxyClient.of));
   const requests = [...DECIMAL_REQUESTS, ...LARGE];
   await assertAnswers(replica, MISS, requests);
-  await untilKeys(207);
-  assert.equal(await storedVersions(upgraded), "MFP2");
-  for (const proxy of [upgraded, replica]) await assertAnswers(proxy, HIT, requests);
+  await until("all keys exist", async () => await ask(replica.server, "DBSIZE") === 207);
+  assert.equal(await storedVersions(primary), "MFP2");
+  for (const proxy of [primary, replica]) await assertAnswers(proxy, HIT, requests);
 });

@@ -1,5 +1,5 @@
 // suite: long
-// The proxy's batches in a cluster: their cost, groups that are down, and nodes of 0.3.0.
+// The proxy's batches in a cluster: their cost, groups that are down, and an upgrade.
 import assert from "node:assert/strict";
 import { needs, needsAll } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
@@ -13,9 +13,13 @@ import {
   proxyFlags,
 } from "../../support/proxy/proxy_client.ts";
 import { ask, groupsOf, NodeGroup } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
+import {
+  extractCommit,
+  needsCommit,
+  PREVIOUS_COMMIT,
+} from "../../support/servers/released_source.ts";
 
-const STORED = "fwd=miss; stored", RELEASE = "1d10fb2";
+const STORED = "fwd=miss; stored";
 
 const flagsFor = ({ url }: MockModel) => [...proxyFlags(url), "--cluster-forward", "yes"];
 
@@ -140,8 +144,8 @@ Deno.test("a batch spans shard groups", needs("nats-server"), async (t) => {
 });
 
 Deno.test(
-  "proxies work during an upgrade from 0.3.0",
-  needsAll(needs("nats-server"), needsCommit(RELEASE)),
+  "proxies work during an upgrade from the previous release",
+  needsAll(needs("nats-server"), needsCommit(PREVIOUS_COMMIT)),
   async () => {
     await using model = await MockModel.start();
     await using group = await NodeGroup.start();
@@ -152,7 +156,7 @@ Deno.test(
     );
     // At this level a replica answers no read.
     const flags = [...flagsFor(model), "--consistency", "strong"];
-    const oldPath = group.mainPath = extractCommit(RELEASE, directory);
+    const oldPath = group.mainPath = extractCommit(PREVIOUS_COMMIT, directory);
     const old = await ProxyClient.of(await group.primary([await group.add(...flags)]));
     group.mainPath = null;
     const upgraded = await ProxyClient.of(await group.add(...flags));
@@ -161,7 +165,7 @@ Deno.test(
     assert.equal(await embed(upgraded, "old", 600), "hit");
     assert.equal((await upgraded.post(CHAT, chat("old"))).cache, "hit");
     await embed(upgraded, "old", 610);
-    assert.match((await upgraded.post(CHAT, chat("new"))).cache, /detail=store/);
+    assert.equal((await upgraded.post(CHAT, chat("upgraded"))).cache, STORED);
 
     await group.stop(old.server);
     await group.primary();

@@ -259,6 +259,7 @@ export class LocalNode {
         this.isReady = true;
       },
       onBroken: (why) => cluster.onBroken(why),
+      onIncompatible: (why) => cluster.onBroken(why),
       serverLog: (level, text) => void this.logLines.push(`${level}: ${text}`),
     });
   }

@@ -3,6 +3,9 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { type Need, needs, needsAll, needsPlatform } from "../needs.ts";
 import { ROOT } from "./serve_task.ts";
 
+/** The release from which a cluster can be upgraded node by node. */
+export const PREVIOUS_COMMIT = "215bb6ad";
+
 /** Requires a commit, which a shallow clone or an archive lacks. */
 export function needsCommit(commit: string): Need {
   const { status } = spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: ROOT });

@@ -174,6 +174,7 @@ export class SimulatedNode implements StateActions {
     this.link = log.connect();
     const link = new LogDriver(this.link, () => this.nowMs);
     this.member = new GroupMember({
+      mayClaim: () => true,
       node: this.node,
       group: GROUP,
       members: this.members,

@@ -2,7 +2,7 @@
 // The format level among nodes whose heartbeats or logs come from other releases.
 import assert from "node:assert/strict";
 import type { Heartbeat } from "../../../src/cluster/replication/membership.ts";
-import { LATEST_FORMAT_LEVEL } from "../../../src/process/format_levels.ts";
+import { LATEST_FORMAT_LEVEL, PREVIOUS_FORMAT_LEVEL } from "../../../src/process/format_levels.ts";
 import { LocalCluster, type LocalNode } from "../../support/engine/local_node.ts";
 import { until } from "../../support/polling.ts";
 
@@ -10,6 +10,7 @@ const OLD_NODE: Heartbeat = {
   node: "old",
   address: "10.0.0.9:7001",
   role: "loading",
+  formatLevelMax: PREVIOUS_FORMAT_LEVEL - 1,
   last: { sequence: 0, epoch: { number: 0, id: 0n }, number: 0 },
 };
 
@@ -18,29 +19,47 @@ async function untilPrimary(node: LocalNode): Promise<LocalNode> {
   return node;
 }
 
-/** Starts a cluster while an older node of another group is known. */
-function startMixed(cluster: LocalCluster): Promise<LocalNode> {
-  const first = cluster.add(1);
-  first.node.onHeartbeat(OLD_NODE, 3);
-  return untilPrimary(first);
-}
-
-Deno.test("an older node holds the level down, also in a new cluster, until it has left", async () => {
+Deno.test("a starting node refuses an outdated peer, and neither leads nor serves", async () => {
   await using cluster = new LocalCluster();
-  const { node, clusterState } = await startMixed(cluster);
-  assert.match((await node.format.raise(2))!, /needs a newer release on 10\.0\.0\.9:7001:/);
-  assert.equal(clusterState.formatLevel, 1);
-  node.onHeartbeat({ ...OLD_NODE, condition: "gone" }, 3);
-  assert.equal(await node.format.raise(2), null);
-  assert.equal(clusterState.formatLevel, 2);
+  const reasons: string[] = [];
+  cluster.onBroken = (why) => void reasons.push(why);
+  const refusing = cluster.add(1);
+  refusing.node.onHeartbeat({ ...OLD_NODE, condition: "gone" }, 3);
+  assert.deepEqual(reasons, []);
+  refusing.node.onHeartbeat(OLD_NODE, 3);
+  refusing.node.onHeartbeat({ ...OLD_NODE, node: "other" }, 3);
+  assert.equal(reasons.length, 1);
+  assert.match(reasons[0], /10\.0\.0\.9:7001 runs a release older than .* or stop all nodes/);
+  await untilPrimary(cluster.add(2));
+  assert.deepEqual([refusing.isReady, refusing.node.member.role], [false, "replica"]);
 });
 
-Deno.test("a group without slots takes the level of its first slots, even a lower one", async () => {
+Deno.test("an outdated node that comes later gets one warning, and stops nobody", async () => {
   await using cluster = new LocalCluster();
-  const [first, second] = await Promise.all([startMixed(cluster), untilPrimary(cluster.add(2))]);
-  assert.equal(await second.node.format.raise(2), null);
-  assert.equal(await first.node.slots.offer([[0, 99]], 2), null);
-  await until("the level has followed the slots", () => second.clusterState.formatLevel === 1);
+  const { node, logLines } = await untilPrimary(cluster.add(1));
+  for (const _ of [1, 2]) node.onHeartbeat(OLD_NODE, 3);
+  assert.equal(logLines.filter((line) => /^warning: .*older than/.test(line)).length, 1);
+});
+
+Deno.test("a group that takes slots from a lower level stays at a level that it writes", async () => {
+  await using cluster = new LocalCluster();
+  const [first, second] = await Promise.all([cluster.add(1), cluster.add(2)].map(untilPrimary));
+  first.clusterState.formatLevel = PREVIOUS_FORMAT_LEVEL - 1;
+  await first.give([[0, 99]], second);
+  assert.equal(second.clusterState.formatLevel, PREVIOUS_FORMAT_LEVEL);
+});
+
+Deno.test("the level rises only while no node lacks it, and never falls", async () => {
+  await using cluster = new LocalCluster();
+  const { node, clusterState } = await untilPrimary(cluster.add(1));
+  clusterState.formatLevel = LATEST_FORMAT_LEVEL - 1;
+  const older = { ...OLD_NODE, formatLevelMax: LATEST_FORMAT_LEVEL - 1 };
+  node.onHeartbeat(older, 3);
+  assert.match((await node.format.raise(LATEST_FORMAT_LEVEL))!, /newer release on 10\.0\.0\.9:/);
+  node.onHeartbeat({ ...older, condition: "gone" }, 3);
+  assert.equal(await node.format.raise(LATEST_FORMAT_LEVEL), null);
+  assert.equal(clusterState.formatLevel, LATEST_FORMAT_LEVEL);
+  assert.match((await node.format.raise(LATEST_FORMAT_LEVEL - 1))!, /cannot be lowered/);
 });
 
 Deno.test("a node stops when its log has the level of a later release", async () => {

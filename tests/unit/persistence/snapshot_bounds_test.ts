@@ -27,7 +27,6 @@ interface Table {
   readonly valueBytes: number;
   readonly keyBytes: number;
   /** False at a cluster's format level 4. */
-  readonly allowsTrailers: boolean;
 }
 
 type Change = (key: string, names: readonly string[], value: string) => string[][];
@@ -70,7 +69,6 @@ const TABLES: fc.Arbitrary<Table> = fc.record({
   nameBytes: fc.array(fc.constantFrom(4, 4, 8, 23, 24, 100), { minLength: 1, maxLength: 3 }),
   valueBytes: fc.constantFrom(0, 1, 4, 6),
   keyBytes: fc.constantFrom(4, 8, 400),
-  allowsTrailers: fc.constantFrom(true, true, true, false),
 });
 
 const STEPS: fc.Arbitrary<Step> = fc.record({
@@ -117,7 +115,6 @@ function unusedPageBytes(): number {
 
 async function checkHistory(table: Table, steps: readonly Step[], seed: number): Promise<void> {
   store.flush(-1);
-  store.allowsRowTrailers = table.allowsTrailers;
   loaded.engine.store.flush(-1);
   const random = randomFrom(seed);
   const names = namesOf(table);

@@ -62,12 +62,10 @@ Deno.test("without trailers no row stores an order, and a pass packs all once th
   ) {
     const table = startTable();
     const { store } = table;
-    store.allowsRowTrailers = false;
+    store.sharesNames = false;
     await writeRows(table.client, ROWS / 2, HISTORIES[history]);
     const before = await readRows(table, ROWS / 2);
-    runPass(store);
-    assert.equal(orderCount(store), 0);
-    store.allowsRowTrailers = true;
+    store.sharesNames = true;
     runPass(store);
     assert.equal(store.totals().packedRows, ROWS / 2, history);
     assert.deepEqual(await readRows(table, ROWS / 2), before);
@@ -91,23 +89,6 @@ Deno.test("an order that many rows share gets its own schema", async () => {
     const count = orderCount(store);
     await writeRows(client, 1000, write, 700);
     assert.equal(orderCount(store), count, way);
-  }
-});
-
-Deno.test("after loading, a pass leaves the rows of several jobs as dense as without trailers", async () => {
-  for (const history of ["four jobs", "four jobs and deletions"] as const) {
-    const [source, loaded] = [startTable(), startTable()];
-    source.store.allowsRowTrailers = false;
-    await writeRows(source.client, 3 * ROWS, HISTORIES[history]);
-    runPass(source.store);
-    const rows = await readRows(source, 3 * ROWS);
-    await writeRows(loaded.client, 3 * ROWS, (n) => [["HSET", rowKey(n), ...rows[n]]]);
-    assert.ok(loaded.rowBytes() > source.rowBytes() * 1.01, history);
-    assert.ok(
-      new PackingSchedule(loaded.store).packIfDue(loaded.store.account.usedBytes - 1, true),
-    );
-    loaded.expectDense(history, source.rowBytes() * 1.005);
-    assert.deepEqual(await readRows(loaded, 3 * ROWS), rows);
   }
 });
 

@@ -73,9 +73,9 @@ Deno.test("new rows are packed with their TTLs, which count as saved memory", as
   }
 });
 
-Deno.test("without trailers a TTL unpacks its row, and a pass packs it once they are allowed", async () => {
+Deno.test("a pass packs the hashes with TTLs that were stored unpacked", async () => {
   const { client, store, ask } = startTable();
-  store.allowsRowTrailers = false;
+  store.sharesNames = false;
   await writeRows(client, ROWS, (n) => [
     ...n % 3 === 0 ? [] : wholeRow(n),
     n % 3 === 1
@@ -83,12 +83,11 @@ Deno.test("without trailers a TTL unpacks its row, and a pass packs it once they
       : ["HSETEX", rowKey(n), "EX", "99", "FIELDS", "30", ...featurePairs(n)],
   ]);
   const schedule = new PackingSchedule(store);
-  for (const isAllowed of [false, true]) {
-    store.allowsRowTrailers = isAllowed;
-    schedule.begin();
-    while (schedule.shard !== null) schedule.step();
-    assert.equal(store.totals().packedRows, isAllowed ? ROWS : 0);
-  }
+  assert.equal(store.totals().packedRows, 0);
+  store.sharesNames = true;
+  schedule.begin();
+  while (schedule.shard !== null) schedule.step();
+  assert.equal(store.totals().packedRows, ROWS);
   assert.deepEqual(await ask(...ttlsOf(100, SOME)), SOME.map(() => 99));
   checkInvariants(store);
 });

@@ -120,10 +120,9 @@ function recordEvents({ listeners, shards }: Store): string[] {
   return events;
 }
 
-async function compareForms(allowsTrailers: boolean): Promise<void> {
+Deno.test("packed rows change no reply, no event, and nothing that files restore", async () => {
   const [packed, unpacked] = [new ReplayedPath(), new ReplayedPath()];
   const { store } = packed.path.engine;
-  store.allowsRowTrailers = allowsTrailers;
   unpacked.path.engine.store.sharesNames = false;
   const events = [packed, unpacked].map(({ path }) => recordEvents(path.engine.store));
   const advance = (ms: number, sweeps: boolean): void => {
@@ -164,7 +163,7 @@ async function compareForms(allowsTrailers: boolean): Promise<void> {
     checkInvariants(store);
   }
   assert.ok(
-    packedSum > 600 * (allowsTrailers ? 30 : 10),
+    packedSum > 600 * 30,
     `${packedSum / 600} rows were packed on average`,
   );
   assert.equal(unpacked.path.engine.store.totals().packedRows, 0);
@@ -173,9 +172,4 @@ async function compareForms(allowsTrailers: boolean): Promise<void> {
   assert.equal(packed.replayed(1, nowMs), unpacked.state);
   packed.snapshot(() => {});
   assert.equal(packed.replayed(1, nowMs), unpacked.state);
-}
-
-Deno.test("packed rows change no reply, no event, and nothing that files restore", () =>
-  compareForms(true));
-
-Deno.test("rows without trailers change none of those either", () => compareForms(false));
+});
