@@ -4,18 +4,27 @@ import { parseJson } from "../messages/json_spans.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 import type { VersionParts } from "./version_parts.ts";
 
-const TIMEOUT_MS = 3000;
+export const POLL_MS_MAX: number = 3000;
 const TEXT_LENGTH_MAX = 4 * 2 ** 20;
 
 export type PollParts = Pick<VersionParts, "upstream" | "sweep">;
 
-/** Returns the status, which is 0 without an answer, and the body's value if it is complete JSON. */
+export interface Polled {
+  /** It is 0 without a whole answer. */
+  readonly status: number;
+  /** The body, if it is JSON. */
+  readonly value: unknown;
+}
+
+const NO_ANSWER: Polled = { status: 0, value: null };
+
 export async function pollJson(
   { upstream, sweep }: PollParts,
   url: string,
   credentials: readonly Header[],
-): Promise<{ status: number; value: unknown }> {
-  const { promise, resolve } = Promise.withResolvers<unknown>();
+  timeoutMs: number = POLL_MS_MAX,
+): Promise<Polled> {
+  const { promise, resolve } = Promise.withResolvers<Polled>();
   const decoder = new TextDecoder();
   const headers: Header[] = [...credentials, ["user-agent", "mayfly-version-poll"]];
   let status = 0;
@@ -26,12 +35,12 @@ export async function pollJson(
     },
     onData(piece) {
       text += decoder.decode(piece, { stream: true });
-      if (text.length > TEXT_LENGTH_MAX) resolve(null);
+      if (text.length > TEXT_LENGTH_MAX) resolve({ status, value: null });
     },
-    onEnd: () => resolve(parseJson(text)),
-    onFailure: () => resolve(null),
+    onEnd: () => resolve({ status, value: parseJson(text) }),
+    onFailure: () => resolve(NO_ANSWER),
   });
-  const value = await sweep.limit(promise, TIMEOUT_MS);
+  const polled = await sweep.limit(promise, timeoutMs);
   exchange.cancel();
-  return { status, value };
+  return polled ?? NO_ANSWER;
 }

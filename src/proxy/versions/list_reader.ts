@@ -3,7 +3,7 @@
 // Those headers stay in this object, and go only to this server.
 import { shownUrl } from "../../config/proxy_settings.ts";
 import type { Header } from "../messages/proxy_headers.ts";
-import { pollJson } from "./json_poll.ts";
+import { type Polled, pollJson } from "./json_poll.ts";
 import type { ModelList } from "./model_lists.ts";
 import { type PollOutcome, WAIT_MS_MAX } from "./poll_rule.ts";
 import { mayIdentify } from "./scopes.ts";
@@ -48,43 +48,48 @@ export class ListReader {
   }
 
   /** Returns the versions by model, or why there are none. After a refusal, it uses `client`. */
-  async read(client: readonly Header[]): Promise<ReadonlyMap<string, string> | NoList> {
+  async read(
+    client: readonly Header[],
+    timeoutMs: number,
+  ): Promise<ReadonlyMap<string, string> | NoList> {
     const offered = client.filter((it) => mayIdentify(it) && !it[0].startsWith("content-"));
     let headers = this.#accepted;
-    let answer = await this.#ask(headers);
+    let answer = await this.#ask(headers, timeoutMs);
     if (outcomeOf(answer.status) === "refused" && `${offered}` !== `${headers}`) {
       headers = offered;
-      answer = await this.#ask(headers);
+      answer = await this.#ask(headers, timeoutMs);
     }
     const { status, value } = answer;
     const versions = status === 200 ? this.#list.versionsIn(value) : null;
     const result = versions ?? outcomeOf(status);
     this.#tried = result === "refused" ? this.#tried ?? new Set() : null;
     if (versions !== null) this.#accepted = headers;
-    if (result === "foreign") this.#warn(`: ${this.#shownUrl} has no root from vLLM`);
+    if (result === "foreign") this.#warn("has no root from vLLM");
     if (result === "refused" || result === "missing") {
-      this.#warn(`: ${this.#shownUrl} has no list (status ${status})`);
+      this.#warn(`has no list (status ${status})`);
     }
     return result;
   }
 
-  async #ask(headers: readonly Header[]): ReturnType<typeof pollJson> {
+  async #ask(headers: readonly Header[], timeoutMs: number): Promise<Polled> {
     const { sweep } = this.#parts;
     const startedAtMs = sweep.nowMs();
-    const answer = await pollJson(this.#parts, this.#url, headers);
+    const answer = await pollJson(this.#parts, this.#url, headers, timeoutMs);
     if (sweep.nowMs() - startedAtMs > WAIT_MS_MAX) {
-      this.#warn(` while ${this.#shownUrl} takes more than ${WAIT_MS_MAX} ms`);
+      this.#parts.log.warnOnce(
+        `the proxy notices changed models late while ${this.#shownUrl} takes more than ${WAIT_MS_MAX} ms`,
+      );
     }
     return answer;
   }
 
   #warn(cause: string): void {
-    this.#parts.log.warnOnce(`the proxy cannot notice changed models${cause}`);
+    this.#parts.log.warnOnce(`the proxy cannot notice changed models: ${this.#shownUrl} ${cause}`);
   }
 }
 
 /** Returns the outcome of an answer that has no list. */
 function outcomeOf(status: number): NoList {
-  if (status === 0 || status >= 500) return "failed";
+  if (status === 0 || status === 408 || status === 429 || status >= 500) return "failed";
   return status >= 300 && status <= 403 ? "refused" : "missing";
 }

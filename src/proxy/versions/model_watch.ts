@@ -5,6 +5,7 @@
 // its decisions. The versions come from polls, so a change that is undone between two goes unnoticed.
 import type { Header } from "../messages/proxy_headers.ts";
 import { DELETED } from "./digest_history.ts";
+import { POLL_MS_MAX } from "./json_poll.ts";
 import { type ListParts, ListReader } from "./list_reader.ts";
 import { ListedModels, type ListOptions } from "./listed_models.ts";
 import { UNNAMED } from "./model_lists.ts";
@@ -31,6 +32,8 @@ export interface WatchOptions extends ListOptions {
 /** A poll reads the list at most this often while the lists of other workers overtake it. */
 export const READS_MAX = 3;
 const SOUGHT_MAX = 64;
+/** How long one read at a time may go on after its poll has counted as failed. */
+const LATE_READ_MS_MAX: number = 60_000;
 
 export class ModelWatch {
   readonly root: string;
@@ -43,6 +46,7 @@ export class ModelWatch {
   readonly #sought: Set<number> = new Set();
   #state: WatchState = FIRST_STATE;
   #running: Promise<PollOutcome> | null = null;
+  #hasPatientRead: boolean = false;
 
   constructor(parts: ListParts, records: VersionRecords, options: WatchOptions) {
     this.root = options.root;
@@ -139,16 +143,28 @@ export class ModelWatch {
     return outcome;
   }
 
-  /** Reads the list once, and saves what has changed. */
+  /** Fails if the list is slow, so that a server that hangs delays no later poll. A late list counts. */
   async #read(): Promise<PollOutcome> {
+    if (this.#hasPatientRead) return await this.#readWithin(POLL_MS_MAX);
+    this.#hasPatientRead = true;
+    const reading = this.#readWithin(LATE_READ_MS_MAX).finally(() => {
+      this.#hasPatientRead = false;
+    });
+    return await this.#parts.sweep.limit(reading, POLL_MS_MAX) ?? "failed";
+  }
+
+  /** Reads the list once, and saves what has changed. */
+  async #readWithin(timeoutMs: number): Promise<PollOutcome> {
     const { records, models } = this;
     const { offered } = this.#reader;
     const startedAtMs = Date.now();
     await records.ensure();
     if (!records.isLoaded) return "failed";
     const before = models.byName;
-    const versions = await this.#reader.read(offered);
+    const versions = await this.#reader.read(offered, timeoutMs);
     if (typeof versions === "string") return versions;
+    const isLate = Date.now() - startedAtMs > POLL_MS_MAX;
+    if (isLate && this.#options.times.polledAtMs > startedAtMs) return "overtaken";
     if (!models.update(versions, before, this.#sought.has(checksumOf(UNNAMED)))) return "overtaken";
     this.#options.times.notePoll(startedAtMs);
     return "listed";

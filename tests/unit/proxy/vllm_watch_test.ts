@@ -131,6 +131,40 @@ Deno.test("hits go on while vLLM hangs, and the first one after its recovery is 
   assert.deepEqual(await Promise.all(burst), ["miss 2", "miss 2"]);
 });
 
+Deno.test("a first poll that is rate-limited or times out does not pause the watch", async () => {
+  for (const status of [429, 408]) {
+    using s = vllm();
+    const { cards } = s.model;
+    s.model.cards = () => status;
+    await s.expect("a", "miss 1");
+    s.model.cards = cards;
+    await s.wait(5);
+    await s.expect("a", "hit 1");
+    await serve(s, 2);
+    await s.expect("a", "miss 2");
+  }
+});
+
+Deno.test("a list that takes over 3 s is still read, unless a later one has arrived", async () => {
+  using s = vllm();
+  s.listDelayMs = 8000;
+  await s.expect("a", "miss 1");
+  await s.wait(10);
+  await serve(s, 2);
+  await s.expect("a", "hit 1");
+  await s.wait(10);
+  await s.expect("a", "miss 2");
+  await s.wait(20);
+  // This poll's list has the present root, and arrives after that of the next.
+  s.listDelayMs = 30_000;
+  await s.expect("a", "hit 2");
+  s.listDelayMs = 0;
+  await serve(s, 3);
+  await s.expect("a", "miss 3");
+  await s.wait(30);
+  await s.expect("a", "hit 3", { "cache-control": "only-if-cached" });
+});
+
 Deno.test("the watch ends with a list that is not vLLM's, and keeps the entries", async () => {
   const others = [[{ id: "m", owned_by: "other", root: "x" }], [{ id: "m", owned_by: "vllm" }]];
   for (const cards of [...others, [], 404, 403]) {
