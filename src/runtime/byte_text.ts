@@ -13,6 +13,7 @@ const { latin1Slice, utf8Slice } = Buffer.prototype as unknown as {
   latin1Slice?: Slice;
   utf8Slice?: Slice;
 };
+const WINDOW_BYTES: number = 32_768;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const hasFastPath = !isPublicOnly && typeof latin1Slice === "function" &&
   typeof utf8Slice === "function";
@@ -31,8 +32,18 @@ export const utf8Text: (bytes: Uint8Array, start: number, end: number) => string
 /** Whether `bytes` contain these ASCII bytes. Buffer's search is 30 times slower than a string's. */
 export function includesAscii(bytes: Uint8Array, ascii: Uint8Array): boolean {
   const libc = boundLibc();
-  if (libc !== null) return libc.memmem(bytes, bytes.length, ascii, ascii.length) !== null;
-  return asciiText(bytes, 0, bytes.length).includes(asciiText(ascii, 0, ascii.length));
+  if (libc === null) {
+    return asciiText(bytes, 0, bytes.length).includes(asciiText(ascii, 0, ascii.length));
+  }
+  const has = (part: Uint8Array, length: number): boolean =>
+    libc.memmem(part, part.length, ascii, length) !== null;
+  if (bytes.length <= WINDOW_BYTES) return has(bytes, ascii.length);
+  for (let at = 0; at < bytes.length; at += WINDOW_BYTES) {
+    const window = bytes.subarray(at, at + WINDOW_BYTES + ascii.length);
+    // One byte is found ten times faster, and base64 has no quote.
+    if (has(window, 1) && has(window, ascii.length)) return true;
+  }
+  return false;
 }
 
 /** The fallback that uses only public APIs. */
