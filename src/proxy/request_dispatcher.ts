@@ -67,7 +67,7 @@ export class RequestDispatcher {
     const turn = pacer.admit(kind.inputs?.length ?? 0, scannedBytes);
     if (turn !== null) await turn;
     report.model = kind.model;
-    const reason = this.#policy.bypassReason(kind, directives);
+    const reason = this.#policy.bypassReason(kind, parsed, directives);
     if (reason !== null) return await this.#passThrough(routed, body, reason, state);
     const isStateful = kind.bypass === "stateful";
     const version = versions.of(base, target, kind, !directives.onlyIfCached && !isStateful);

@@ -153,6 +153,7 @@ export function createParts(
     ),
     widths: new RecentWidths(shared.widths),
     ignoresNoStore: config.proxyIgnoresNoStore,
+    isRecording: config.proxyTtlMs === 0,
     zeroesHitUsage: config.proxyZeroesHitUsage,
     graceMs: config.proxyGraceMs,
     // The requests of other nodes cannot be seen.

@@ -9,6 +9,7 @@ import {
 import { STATEFUL_FIELDS } from "../../src/proxy/apis/request_kind.ts";
 import { IGNORED_FIELDS } from "../../src/proxy/keys/hashed_fields.ts";
 import { MODEL_DETAILS } from "../../src/proxy/outcomes/request_purpose.ts";
+import { SEARCH_FIELDS } from "../../src/proxy/policy/request_doubts.ts";
 import { FOLLOWED_FIELDS, FOLLOWED_HEADERS } from "../../src/proxy/recordings/answer_links.ts";
 import { ANSWER_HEADERS, REQUEST_HEADERS } from "../../src/proxy/recordings/request_matcher.ts";
 import { code } from "./markdown.ts";
@@ -38,7 +39,7 @@ function statefulFields(): string {
   const additions = APIS.flatMap(({ name, generation }) =>
     generation?.stateful ? [` For ${name}, also ${list(generation.stateful)}.`] : []
   );
-  return `${list(STATEFUL_FIELDS)}.${additions.join("")}`;
+  return `${list([...STATEFUL_FIELDS, ...SEARCH_FIELDS])}.${additions.join("")}`;
 }
 
 function ignoredFields(): string {

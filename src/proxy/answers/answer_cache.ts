@@ -3,7 +3,7 @@
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 import { pathReason } from "../apis/endpoints.ts";
-import { valueAt } from "../apis/request_kind.ts";
+import { expectedText, valueAt } from "../apis/request_kind.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
@@ -82,7 +82,7 @@ export class AnswerCache {
     const joined = await whilePresent(following.joined, following, request.client);
     if (joined.kind === "head") {
       const id = request.content?.requestId;
-      const isPrivate = joined.head.storing === "shape" ||
+      const isPrivate = joined.head.storing === "shape" || joined.head.storing === "vary" ||
         id !== undefined && QUOTING_STATUSES.includes(joined.head.status);
       if (joined.isCollapsed && isPrivate) {
         following.close();
@@ -170,6 +170,7 @@ function callOf(
     isListed,
     isProbe,
     choices: Math.max(1, ...counts),
+    text: expectedText(request, generation),
     isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
     streamEnd: streamEndOf(request),
     responseFormat: request.api.hasVectors

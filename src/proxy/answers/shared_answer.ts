@@ -25,7 +25,12 @@ import {
 import type { Storing } from "../outcomes/outcome.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
 import { isUntyped } from "../policy/listed_answers.ts";
-import { AnswerInspection, type ExpectedAnswer } from "../policy/storing_policy.ts";
+import {
+  AnswerInspection,
+  type ExpectedAnswer,
+  hitLimits,
+  limitedTtlMs,
+} from "../policy/storing_policy.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import {
   CACHED_BYTES_MAX,
@@ -173,7 +178,7 @@ export class SharedAnswer implements CallOwner {
       this.charge.becomeOutput();
     }
     if (check.hasEvents && call.isOpen) check.feed(piece);
-    if (check.hasFailed || check.isSingleUse && check.hasLastEvent) call.relay();
+    if (received.needsRetry) call.relay();
     // After an overflow, a reader that waited for this would hold up the buffer.
     if (check.isKept !== null || buffer.hasOverflowed) this.isKept.resolve(check.isKept);
     if (check.hasLastEvent && call.isOpen) call.holdBack();
@@ -208,7 +213,7 @@ export class SharedAnswer implements CallOwner {
       headers: storedHeaders(headers),
       named: check.named,
       ...check.isKept && { isKept: true },
-      ...check.expiresAtMs < Infinity && { expiresAtMs: check.expiresAtMs },
+      ...hitLimits(this.#parts, head, check.expiresAtMs),
       ...this.request.isListed && isUntyped(headers) && { hadLength: true },
     };
     this.#isTruncated = head.isCloseDelimited && wasMidway && flaw === "incomplete";
@@ -223,12 +228,11 @@ export class SharedAnswer implements CallOwner {
     }
     const api = apiNamed(apiName);
     const ttlMs = retention.ttlMs(api, model);
-    const validMs = Math.floor(check.expiresAtMs - Date.now());
     // An entry without a TTL is kept for replays.
-    if (ttlMs > 0 && validMs <= 0) return "single-use";
+    if (ttlMs > 0 && check.expiresAtMs <= Date.now()) return "single-use";
     const encodeWhole = api.hasVectors ? encodeVectors : encodeEntry;
     return {
-      ttlMs: ttlMs === 0 ? 0 : Math.min(ttlMs, validMs),
+      ttlMs: limitedTtlMs(ttlMs, description),
       keptKeys: isConfirmed ? new Set([this.request.key]) : undefined,
       formerKeys,
       encode: (_, memory) => (isLive ? encodeStream : encodeWhole)(entry, memory),

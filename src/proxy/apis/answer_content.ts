@@ -1,4 +1,4 @@
-// Finds the output and the reports of failure in a generated answer, in any provider's format.
+// Finds the reports of failures and of searches in a generated answer, in any provider's format.
 import {
   elementsOf,
   isObject,
@@ -13,44 +13,49 @@ import { FIELDS_MAX, INPUTS_MAX } from "../resources/proxy_limits.ts";
 import type { JsonObject } from "./api.ts";
 
 /** The fields that hold text, or lead to it. */
-const TEXT_FIELDS: ReadonlySet<string> = new Set(
+export const TEXT_FIELDS: ReadonlySet<string> = new Set(
   `choices candidates message delta content content_block parts output item response text refusal
    generation`.split(/\s+/),
 );
-/** The fields of tool calls and media, in which any value is output. */
-const OUTPUT_FIELDS: ReadonlySet<string> = new Set(
-  `tool_calls function_call functionCall toolUse audio image images image_url video inlineData
-   fileData executableCode search_queries`.split(/\s+/),
-);
-/** The fields that an outline keeps: they lead to text, to arguments, or to what expires. */
+/** The fields that an outline keeps: they lead to text, arguments, sources, or what expires. */
 const OUTLINED_FIELDS: ReadonlySet<string> = TEXT_FIELDS.union(
-  new Set(["tool_calls", "function", "function_call", "audio", "stop_details", "resumption"]),
+  new Set(
+    "tool_calls function function_call audio stop_details resumption annotations".split(" "),
+  ),
 );
-const OUTPUT_TYPE = /(?:tool_use|_call|_request|image|audio)$/;
-const REASONING_TYPE = /reasoning|thinking/;
+/** The fields that list searches or tools which the model server has run. */
+const TOOL_LISTS: readonly string[] = [
+  "search_results", // Perplexity
+  "executed_tools", // Groq
+  "search_info", // Qwen
+  "web_search", // Z.ai
+  ...["groundingMetadata", "codeExecutionResult"], // Gemini
+];
+/** The types of such items in OpenAI's and Anthropic's formats. A search for tools is none. */
+const TOOL_RESULT_TYPE: RegExp = new RegExp(
+  "^(?:(?:web_search|file_search|code_interpreter|image_generation|mcp)_call|" +
+    "(?:web_search|web_fetch|\\w*code_execution|mcp)_tool_result)$",
+);
 const FAILED_NATIVE_REASON =
   /error|fail|abort|cancel|timeout|overload|malformed|unexpected|^other$/i;
 /** Stands for a long value. */
 const LONG = "...";
-const OUTLINE_DEPTH_MAX = 7;
+export const OUTLINE_DEPTH_MAX = 7;
 
-/** Whether a choice or an event has text, a tool call, a refusal or media. */
-export function hasOutput(value: unknown, depth = 0): boolean {
-  if (typeof value === "string") return value !== "";
-  if (depth > OUTLINE_DEPTH_MAX) return false;
-  if (Array.isArray(value)) return value.some((each) => hasOutput(each, depth + 1));
-  if (!isObject(value)) return false;
-  if (value.thought === true || typeof value.type === "string" && REASONING_TYPE.test(value.type)) {
-    return false;
-  }
-  for (const name in value) {
-    const field = value[name];
-    if (TEXT_FIELDS.has(name) && hasOutput(field, depth + 1)) return true;
-    if (!field || !OUTPUT_FIELDS.has(name)) continue;
-    // Servers written in Go send such objects with empty values.
-    if (typeof field === "string" || Object.values(field).some(Boolean)) return true;
-  }
-  return typeof value.type === "string" && OUTPUT_TYPE.test(value.type);
+/** Whether a text, list or object has content. Servers written in Go send objects of empty values. */
+export function hasValue(field: unknown): boolean {
+  if (typeof field === "string") return field !== "";
+  return Boolean(field) && Object.values(field!).some(Boolean);
+}
+
+/** Whether an answer, or one object in its output, lists searches or tools that the server has run. */
+export function listsServerTools(holder: JsonObject): boolean {
+  const { type, annotations, citations, choices } = holder;
+  return TOOL_LISTS.some((name) => hasValue(holder[name])) ||
+    typeof type === "string" && TOOL_RESULT_TYPE.test(type) ||
+    Array.isArray(annotations) && annotations.some((each) => each?.type === "url_citation") ||
+    // In other formats, citations refer to the request's own documents.
+    choices !== undefined && hasValue(citations);
 }
 
 /** Whether an answer, event or choice reports an error, whatever its finish reason. */
@@ -76,26 +81,34 @@ export function audioExpiryMs({ message, delta }: JsonObject): number {
 }
 
 /**
- * Parses valid JSON, but of long values only those that the checks read. Parsing all of an answer
- * would take several times its size.
+ * Parses valid JSON, but of long values only those that the checks read, and long texts only if it
+ * `keepsText`. Parsing all of an answer would take several times its size.
  */
-export function outline(body: Uint8Array, span: Span, depth = 0): unknown {
+export function outline(body: Uint8Array, span: Span, keepsText: boolean, depth = 0): unknown {
   const short = shortValue(body, span);
   if (short !== undefined) return short;
   if (depth > OUTLINE_DEPTH_MAX) return LONG;
+  if (keepsText && typeOf(body, span) === "string") {
+    return parseJson(body.subarray(span.start, span.end));
+  }
   const entries = membersOf(body, span, FIELDS_MAX)?.map((
     member,
-  ) => [member.name, outlineMember(body, member, depth + 1)]);
+  ) => [member.name, outlineMember(body, member, keepsText, depth + 1)]);
   if (entries) return Object.fromEntries(entries);
   return elementsOf(body, span, depth === 0 ? INPUTS_MAX : FIELDS_MAX)?.map((each) =>
-    outline(body, each, depth + 1)
+    outline(body, each, keepsText, depth + 1)
   ) ?? LONG;
 }
 
-function outlineMember(body: Uint8Array, member: Member, depth: number): unknown {
-  const { name, start, end } = member;
+function outlineMember(
+  body: Uint8Array,
+  member: Member,
+  keepsText: boolean,
+  depth: number,
+): unknown {
+  const { name } = member;
   if (name !== "arguments") {
-    return outline(body, member, OUTLINED_FIELDS.has(name) ? depth : Infinity);
+    return outline(body, member, keepsText, OUTLINED_FIELDS.has(name) ? depth : Infinity);
   }
-  return typeOf(body, member) === "string" ? parseJson(body.subarray(start, end)) : {};
+  return typeOf(body, member) === "string" ? outline(body, member, true) : {};
 }

@@ -82,6 +82,10 @@ export interface Generation {
   /** The spellings of the request's temperature, and of its number of choices. */
   readonly temperature: readonly FieldPath[];
   readonly choiceCount?: readonly FieldPath[];
+  /** The spellings of its limit on tokens. */
+  readonly tokenLimit: readonly FieldPath[];
+  /** The fields that ask for JSON, with a schema or with a name such as `json_object`. */
+  readonly jsonFormat: readonly FieldPath[];
   /** Its fields that keep state or take actions, in addition to those of all APIs. */
   readonly stateful?: readonly string[];
   /** Set if the IDs of tool calls only pair calls with results. Cohere's answers cite them. */

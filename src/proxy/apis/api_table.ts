@@ -41,8 +41,17 @@ export const LIMIT_REASONS: readonly string[] = [
   ...["model_length", "model_context_window_exceeded"],
 ];
 
+/** The reasons of a filter or a refusal. Such an answer may be complete, but a retry may succeed. */
+export const REFUSED_REASONS: readonly string[] = [
+  ...["content_filter", "refusal"], // OpenAI and Anthropic
+  ...["guardrail_intervened", "content_filtered"], // Bedrock
+  ...["safety", "recitation", "prohibited_content", "blocklist", "spii"], // Gemini
+];
+
 const OLLAMA: Generation = {
   temperature: ["options.temperature"],
+  tokenLimit: ["options.num_predict"],
+  jsonFormat: ["format"],
   callFormat: "messages",
   streamsByDefault: true,
   reason: "done_reason",
@@ -50,6 +59,8 @@ const OLLAMA: Generation = {
 };
 const ANTHROPIC: Generation = {
   temperature: ["temperature"],
+  tokenLimit: ["max_tokens"],
+  jsonFormat: ["output_config.format.type", "output_format.type"],
   callFormat: "messages",
   addedTools: {
     types: ["tool_addition"],
@@ -62,9 +73,10 @@ const ANTHROPIC: Generation = {
   lastEvent: "message_stop",
 };
 const GEMINI: Generation = {
-  temperature: ["generationConfig.temperature", "generation_config.temperature"],
-  choiceCount: ["generationConfig", "generation_config"]
-    .flatMap((config) => [`${config}.candidateCount`, `${config}.candidate_count`]),
+  temperature: inGeminiConfig("temperature"),
+  choiceCount: inGeminiConfig("candidateCount", "candidate_count"),
+  tokenLimit: inGeminiConfig("maxOutputTokens", "max_output_tokens"),
+  jsonFormat: inGeminiConfig("responseMimeType", "response_mime_type"),
   callFormat: "gemini",
   toolFields: ["functionDeclarations", "function_declarations", "computerUse", "computer_use"],
   choices: "candidates",
@@ -87,6 +99,8 @@ export const LLAMA_COMPLETION: Api = {
   paths: ["/completion", "/infill"],
   generation: {
     temperature: ["temperature"],
+    tokenLimit: ["n_predict", "max_tokens"],
+    jsonFormat: ["json_schema"],
     reason: "stop_type",
     goodReasons: ["eos", "word"],
   },
@@ -151,6 +165,11 @@ export const APIS: readonly Api[] = [{
   generation: {
     temperature: ["temperature"],
     choiceCount: ["n"],
+    tokenLimit: ["max_tokens", "max_completion_tokens", "n_predict"],
+    jsonFormat: [
+      "response_format.type",
+      ...["guided_json", "structured_outputs.json", "json_schema"], // vLLM, SGLang and llama.cpp
+    ],
     callFormat: "messages",
     choices: "choices",
     reason: "finish_reason",
@@ -174,6 +193,8 @@ export const APIS: readonly Api[] = [{
   paths: ["/responses"],
   generation: {
     temperature: ["temperature"],
+    tokenLimit: ["max_output_tokens"],
+    jsonFormat: ["text.format.type"],
     callFormat: "responses",
     addedTools: { types: ["additional_tools", "tool_search_output"], paths: ["input.tools"] },
     mayBeKept: true,
@@ -230,6 +251,8 @@ export const APIS: readonly Api[] = [{
   requires: "messages",
   generation: {
     temperature: ["temperature"],
+    tokenLimit: ["max_tokens"],
+    jsonFormat: ["response_format.type"],
     streamsWithNoCache: true,
     reason: "finish_reason",
     goodReasons: ["complete", "stop_sequence", "tool_call"],
@@ -243,6 +266,8 @@ export const APIS: readonly Api[] = [{
   paths: ["/v1/chat"],
   generation: {
     temperature: ["temperature"],
+    tokenLimit: ["max_tokens"],
+    jsonFormat: ["response_format.type"],
     stateful: ["conversation_id", "connectors"],
     streamsWithNoCache: true,
     reason: "finish_reason",
@@ -265,6 +290,8 @@ export const APIS: readonly Api[] = [{
   requires: "messages",
   generation: {
     temperature: ["inferenceConfig.temperature"],
+    tokenLimit: ["inferenceConfig.maxTokens"],
+    jsonFormat: ["outputConfig.textFormat.type"],
     callFormat: "converse",
     tools: "toolConfig.tools",
     toolFields: ["toolSpec", "cachePoint"],
@@ -396,6 +423,10 @@ export const APIS: readonly Api[] = [{
   paths: ["/api/show"],
   isLive: true,
 }];
+
+function inGeminiConfig(...names: string[]): string[] {
+  return names.flatMap((name) => [`generationConfig.${name}`, `generation_config.${name}`]);
+}
 
 /** Returns the API that a value of `--proxy-cache-rows` declares. */
 export function rowsApi({ path, inputs, outputs }: RowRule): Api {

@@ -16,7 +16,7 @@ import type { Header } from "../messages/proxy_headers.ts";
 import type { Storing } from "../outcomes/outcome.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { isPermutation, rowIndexOf } from "../policy/row_index.ts";
-import { storingObstacle } from "../policy/storing_policy.ts";
+import { hitLimits, limitedTtlMs, storingObstacle } from "../policy/storing_policy.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import { outputEncoder } from "../store/cache_entry.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
@@ -98,6 +98,8 @@ export abstract class RequestCall<Result> {
     if (indexes.length > 0 && isPermutation(indexes)) return "index";
     const inputs = sent.map(({ position }) => request.inputs![position]);
     const entries = entriesOf(split, inputs, request, modelMs);
+    const limits = hitLimits(this.parts, this.head!);
+    for (const { description } of entries) Object.assign(description, limits);
     indexes.forEach((index, i) => {
       if (index !== null) entries[i].description.isIndexChecked = true;
     });
@@ -113,7 +115,7 @@ export abstract class RequestCall<Result> {
     const byKey = new Map(sent.map(({ key }, i) => [key, entries[i]]));
     const encode = outputEncoder(embeds(api));
     return {
-      ttlMs: retention.ttlMs(api, request.model),
+      ttlMs: limitedTtlMs(retention.ttlMs(api, request.model), limits),
       faultyKeys: new Set([...split.faulty].map((i) => sent[i].key)),
       keptKeys: replaces ? undefined : keptKeys,
       formerKeys: replaces ? (await slots.formerKeys(slots.distinct)).flat() : [],
@@ -140,7 +142,7 @@ export abstract class RequestCall<Result> {
   protected abstract respond(body: ProxyAnswer["body"], storing: Storing): void;
 
   protected get obstacle(): UnstoredReason | null {
-    return storingObstacle(this.head!, this.request.upstream.url, this.parts.ignoresNoStore);
+    return storingObstacle(this.parts, this.request.upstream, this.head!);
   }
 
   /** Takes the envelope of an answer in its API's shape, or null. A mere error is no sign of another API. */

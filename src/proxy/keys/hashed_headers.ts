@@ -18,8 +18,9 @@ export const INSPECT_HEADER: string = "x-irid";
 const FIRST_IGNORED = `baggage cache-control sentry-trace traceparent tracestate user-agent via
   x-client-request-id x-forwarded-for x-request-id x-stainless-*`;
 
-const IGNORED = [
-  FIRST_IGNORED,
+/** The headers that trace a request, or tell its client's address and its way. */
+const TRACING = [
+  `baggage sentry-trace traceparent tracestate via x-client-request-id x-forwarded-for x-request-id`,
   // Request IDs and timings of nginx, HAProxy, Kong, Heroku and Varnish
   `request-id correlation-id x-correlation-id x-trace-id x-span-id x-unique-id x-request-start
    x-queue-start x-kong-request-id kong-request-id connect-time total-route-time x-varnish`,
@@ -46,9 +47,12 @@ const IGNORED = [
    x-datadog-sampling-priority x-datadog-origin x-datadog-tags newrelic x-newrelic-id
    x-newrelic-transaction x-dynatrace elastic-apm-traceparent x-instana-t x-instana-s x-instana-l
    x-honeycomb-trace sw8 sw8-x jaeger-debug-id langsmith-trace`,
-  // SDKs and `fetch`
-  `x-goog-api-client x-server-timeout x-fern-* x-ms-useragent sec-fetch-* pragma`,
 ].join(" ");
+/** The headers of SDKs and `fetch`. */
+const OF_CLIENTS =
+  `cache-control user-agent x-stainless-* x-goog-api-client x-server-timeout x-fern-*
+  x-ms-useragent sec-fetch-* pragma`;
+const IGNORED = `${TRACING} ${OF_CLIENTS}`;
 
 /** The cookies with which load balancers pin a client to a server, and CDNs detect bots. */
 const AFFINITY_COOKIES = matcherOf(
@@ -73,6 +77,8 @@ const HASHED_PARTS = new Map<string, (value: string, kept: readonly string[]) =>
 export class HashedHeaders {
   readonly #isIgnored: (name: string) => boolean;
   readonly #wasIgnored: (name: string) => boolean;
+  /** Whether the key leaves out a tracing or address header, without the user having asked for it. */
+  readonly omitsTracing: (name: string) => boolean;
 
   constructor(readonly setting: string, readonly kept: readonly string[] = []) {
     const test = (builtIn: string) => {
@@ -84,6 +90,9 @@ export class HashedHeaders {
     };
     this.#isIgnored = test(IGNORED);
     this.#wasIgnored = test(FIRST_IGNORED);
+    const isTracing = test(`${TRACING} forwarded`);
+    const isChosen = test("");
+    this.omitsTracing = (name) => isTracing(name) && !isChosen(name);
   }
 
   readonly of = remembered(this.#of.bind(this));

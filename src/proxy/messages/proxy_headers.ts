@@ -97,7 +97,8 @@ export function joinedValue(lines: readonly Header[], name: string): string | nu
   return joined;
 }
 
-function listItems(value: string): string[] {
+/** Returns the items of a header's value, in lower case. */
+export function listItems(value: string): string[] {
   return value.toLowerCase().split(",").map((item) => item.trim());
 }
 

@@ -9,7 +9,7 @@ import { utf8Text } from "../../runtime/byte_text.ts";
 import {
   audioExpiryMs,
   hasExpiringToken,
-  hasOutput,
+  listsServerTools,
   outline,
   reportsError,
 } from "../apis/answer_content.ts";
@@ -20,8 +20,10 @@ import {
   tokenCount,
   usageFields,
 } from "../apis/api.ts";
-import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION } from "../apis/api_table.ts";
+import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION, REFUSED_REASONS } from "../apis/api_table.ts";
 import { CallArguments } from "../apis/call_arguments.ts";
+import { ChoiceOutput } from "../apis/choice_output.ts";
+import type { ExpectedText } from "../apis/request_kind.ts";
 import { hasFaultyVector } from "../apis/vector_check.ts";
 import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../messages/json_spans.ts";
 import { EVENT_STREAM, LINE_STREAM } from "../messages/stream_types.ts";
@@ -42,10 +44,13 @@ export const DONE = "[DONE]";
 /** What a stream in OpenAI's format needs: `[DONE]`, finished choices, or the usage after those. */
 export type StreamEnd = "event" | "choices" | "usage";
 
+/** Why a retry of a complete answer may do better: these are the `UnstoredReason`s of its content. */
+export type Doubt = "refused" | "empty" | "not-json" | "tools";
+
 interface Choice {
   /** Empty until the choice has finished. */
   reason: string;
-  hasOutput: boolean;
+  readonly output: ChoiceOutput;
   readonly calls: CallArguments;
 }
 
@@ -59,6 +64,8 @@ export class AnswerCheck {
    * another answer. It is known at the answer's end.
    */
   isSingleUse: boolean = false;
+  /** It is known at the answer's end. */
+  doubt: Doubt | null = null;
   /** Whether the final event, after which clients stop reading, has arrived. */
   hasLastEvent = false;
   /** Whether the model server says that it keeps the response. Null until a response is read. */
@@ -76,6 +83,7 @@ export class AnswerCheck {
   #api: Api;
   readonly #type: string;
   readonly #choicesMin: number;
+  readonly #expected: ExpectedText;
   readonly #feed: ((text: string) => void) | null = null;
   /** The choices by their index. */
   readonly #choices = new Map<unknown, Choice>();
@@ -87,9 +95,10 @@ export class AnswerCheck {
   #hasFinalUsage = false;
 
   /** `type` is the answer's content type, and `choicesMin` the number that the request asks for. */
-  constructor(api: Api, type: string, choicesMin = 1) {
+  constructor(api: Api, type: string, choicesMin = 1, expected: ExpectedText = "any") {
     this.#api = api;
     this.#type = type;
+    this.#expected = expected;
     this.#choicesMin = api.generation ? choicesMin : 0;
     this.#usageFields = usageFields(api);
     if (api.generation && LINE_STREAM.test(type)) {
@@ -157,7 +166,8 @@ export class AnswerCheck {
     const short = shortValue(body, span);
     if (short === undefined && jsonErrorOffset(body) >= 0) return false;
     if (!generation && typeOf(body, span) === "array") return outputs?.includes("") ?? true;
-    const answer = short ?? (hasVectors ? parseJson(body) : outline(body, span));
+    const answer = short ??
+      (hasVectors ? parseJson(body) : outline(body, span, this.#expected !== "any"));
     if (isObject(answer)) {
       this.#read(answer);
       if (generation?.mayBeKept) this.isKept = answer.store === true;
@@ -174,11 +184,21 @@ export class AnswerCheck {
 
   #isGood(): boolean {
     this.hasFailed ||= this.#choices.values()
-      .some(({ reason, hasOutput }) => !hasOutput && OUTPUT_REASONS.test(reason));
+      .some(({ reason, output }) => output.isEmpty && OUTPUT_REASONS.test(reason));
     // A retry would reach the token limit too.
     this.isSingleUse ||= this.#choices.values()
       .some(({ reason, calls }) => calls.finish() && !LIMIT_REASONS.includes(reason));
+    for (const choice of this.#choices.values()) this.doubt ??= this.#doubtAbout(choice);
     return !this.hasFailed && this.#haveChoicesFinished();
+  }
+
+  #doubtAbout({ reason, output }: Choice): Doubt | null {
+    if (output.hasRefusal || REFUSED_REASONS.includes(reason)) return "refused";
+    if (output.listsTools) return "tools";
+    if (output.isEmpty) return output.hasScores ? null : "empty";
+    if (this.#expected === "any" || output.hasNonText) return null;
+    const isCutAsAsked = this.#expected === "limitedJson" && LIMIT_REASONS.includes(reason);
+    return isCutAsAsked || output.isJson() ? null : "not-json";
   }
 
   #haveChoicesFinished(): boolean {
@@ -235,6 +255,7 @@ export class AnswerCheck {
       if (reportsError(holder)) this.#report(holder);
       this.isSingleUse ||= hasExpiringToken(holder);
     }
+    if (this.#api.generation && listsServerTools(part)) this.doubt ??= "tools";
     const { choices, reason } = this.#api.generation ??
       { choices: "choices", reason: "finish_reason" };
     if (choices === undefined) {
@@ -277,8 +298,12 @@ export class AnswerCheck {
       this.hasFailed = true;
       return;
     }
-    const choice = this.#choices.getOrInsertComputed(index, newChoice);
-    choice.hasOutput ||= hasOutput(part);
+    const choice = this.#choices.getOrInsertComputed(index, () => ({
+      reason: "",
+      output: new ChoiceOutput(this.#expected !== "any"),
+      calls: new CallArguments(),
+    }));
+    choice.output.read(part);
     choice.calls.read(part);
     this.expiresAtMs = Math.min(this.expiresAtMs, audioExpiryMs(part));
     if (!reason) return;
@@ -287,8 +312,4 @@ export class AnswerCheck {
     this.hasFailed = true;
     this.unknownReason = JSON.stringify(reason).slice(0, REASON_LENGTH_MAX);
   }
-}
-
-function newChoice(): Choice {
-  return { reason: "", hasOutput: false, calls: new CallArguments() };
 }

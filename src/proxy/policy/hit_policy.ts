@@ -11,8 +11,10 @@ export type EntryVerdict =
   | "hit"
   /** The client has asked for a newer answer. */
   | "outdated"
-  /** The provider has forgotten the ID of its audio. */
+  /** Its `max-age` has ended, or the provider has forgotten the ID of its audio. */
   | "expired"
+  /** The request has a header by which the answer varies. */
+  | "varied"
   /** An earlier release has stored it, and it may be wrong. */
   | "unsound"
   /** It is not of the model's current version. */
@@ -37,9 +39,12 @@ export function judgeEntry(
     return "outdated";
   }
   // A replay never sends the ID to the provider.
-  const { expiresAtMs } = description as AnswerDescription;
+  const { expiresAtMs, variesBy } = description;
   if (expiresAtMs && expiresAtMs <= Date.now() && !request.directives.onlyIfCached) {
     return "expired";
+  }
+  if (variesBy && request.upstream.headers.some(([name]) => variesBy.includes(name))) {
+    return "varied";
   }
   if (isUnsound(request, entry)) return "unsound";
   if (description.storedAtMs <= discardedAtMs || !versions.accepts(request, entry)) {

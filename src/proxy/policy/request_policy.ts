@@ -9,28 +9,35 @@ import { type ParsedBody, type RequestKind, valueAt } from "../apis/request_kind
 import { prefixOf } from "../keys/cache_key.ts";
 import type { CacheDirectives } from "../messages/proxy_headers.ts";
 import type { CacheableRequest } from "./cacheable_request.ts";
+import { enablesSearch, fetchesUrl, hasPairedList } from "./request_doubts.ts";
 
 /**
  * Requests that bypass the cache for these reasons have no side effects on the upstream, so they
  * may be sent twice.
  */
-const REPEATABLE_REASONS: readonly BypassReason[] = ["sampled", "store", "answer"];
+const REPEATABLE_REASONS: readonly BypassReason[] = ["sampled", "url", "store", "answer"];
 
 export class RequestPolicy {
   constructor(readonly config: Config, readonly settings: Pick<Settings, "cacheRules">) {}
 
   /** Returns why a request must pass through, or null. */
   bypassReason(
-    { api, hasOptedIn, bypass }: RequestKind,
-    { noStore }: CacheDirectives,
+    kind: RequestKind,
+    body: ParsedBody,
+    { noStore, onlyIfCached, maxAgeS }: CacheDirectives,
   ): BypassReason | null {
+    const { api, hasOptedIn, bypass } = kind;
     // Lists of models and stateful answers are stored only where a test run may be recorded.
     const keepsEntries = this.config.proxyTtlMs === 0;
     if (api.isLive && !hasOptedIn && !keepsEntries) return "path";
     // The path has another API than the one that is built in.
     if (api.shape && bypass === "body") return "path";
     if (noStore) return "request";
-    return bypass === "stateful" && hasOptedIn && keepsEntries ? null : bypass;
+    if (keepsEntries) return bypass === "stateful" && hasOptedIn ? null : bypass;
+    if (enablesSearch(kind, body)) return "stateful";
+    if (bypass !== null) return bypass;
+    if (hasPairedList(kind, body)) return "body";
+    return maxAgeS === Infinity && !onlyIfCached && fetchesUrl(kind, body) ? "url" : null;
   }
 
   /** Whether the request, a cache rule for the model, or else the flag accepts sampled answers. */

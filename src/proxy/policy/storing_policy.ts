@@ -2,9 +2,12 @@
 // content. A batch's outputs are judged in batches/request_call.ts.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import { apiNamed, LISTED } from "../apis/api_table.ts";
-import { cacheDirectives, headerValue } from "../messages/proxy_headers.ts";
+import type { ExpectedText } from "../apis/request_kind.ts";
+import type { CacheKeys } from "../keys/cache_key.ts";
+import { cacheDirectives, headerValue, listItems } from "../messages/proxy_headers.ts";
 import { isStreamType } from "../messages/stream_types.ts";
 import type { ProxyLog } from "../outcomes/proxy_log.ts";
+import type { HitLimits } from "../store/cache_entry.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
 import { AnswerCheck, type StreamEnd } from "./answer_check.ts";
 import { isUntypedStream } from "./listed_answers.ts";
@@ -18,6 +21,7 @@ export interface ExpectedAnswer {
   readonly apiName: string;
   readonly isListed: boolean;
   readonly choices: number;
+  readonly text: ExpectedText;
   readonly isStreamed: boolean;
   /** What completes a stream, if the transport proves the end of its body. */
   readonly streamEnd: StreamEnd;
@@ -30,6 +34,9 @@ export interface ExpectedAnswer {
 export interface StoringParts {
   readonly provenPaths: ProvenPaths;
   readonly log: ProxyLog;
+  readonly keys: CacheKeys;
+  /** Whether the cache serves as a recording, which keeps doubtful answers too. */
+  readonly isRecording: boolean;
   /** Null leaves it to the upstream's host. */
   readonly ignoresNoStore: boolean | null;
 }
@@ -39,18 +46,45 @@ const SPEECH_URL = /^[^?]*\/audio\/speech(?:\?|$)/;
 /** The providers that send `no-store` with ordinary answers. */
 const ALWAYS_NO_STORE = /^https?:\/\/api\.(?:cohere\.(?:com|ai)|groq\.com)(?::\d+)?\//;
 
-/** Returns why the answer from `url` must not be stored, or null. */
+/** Returns why an answer must not be stored, whatever its content, or null. */
 export function storingObstacle(
-  { status, headers }: AnswerHead,
-  url: string,
-  ignoresNoStore: boolean | null,
+  parts: StoringParts,
+  request: UpstreamRequest,
+  head: AnswerHead,
 ): UnstoredReason | null {
+  const { status, headers } = head;
   if (status !== 200) return "status";
-  if (cacheDirectives(headers).noStore && !(ignoresNoStore ?? ALWAYS_NO_STORE.test(url))) {
-    return "no-store";
-  }
-  const encoding = headerValue(headers, "content-encoding") ?? "identity";
-  return encoding === "identity" ? null : "encoding";
+  const { noStore } = cacheDirectives(headers);
+  if (noStore && !(parts.ignoresNoStore ?? ALWAYS_NO_STORE.test(request.url))) return "no-store";
+  if ((headerValue(headers, "content-encoding") ?? "identity") !== "identity") return "encoding";
+  const varies = unkeyedVary(parts, head)
+    .some((name) => name === "*" || headerValue(request.headers, name) !== undefined);
+  return varies ? "vary" : null;
+}
+
+/** Returns the limits that an answer's headers, and the expiry of its content, put on its hits. */
+export function hitLimits(
+  parts: StoringParts,
+  head: AnswerHead,
+  contentExpiresAtMs: number = Infinity,
+): HitLimits {
+  // Providers send `max-age=0` with ordinary answers.
+  const maxAgeS = parts.isRecording ? Infinity : cacheDirectives(head.headers).maxAgeS || Infinity;
+  const expiresAtMs = Math.min(contentExpiresAtMs, Date.now() + 1000 * maxAgeS);
+  const variesBy = unkeyedVary(parts, head);
+  return { ...expiresAtMs < Infinity && { expiresAtMs }, ...variesBy.length > 0 && { variesBy } };
+}
+
+/** Shortens a TTL to the expiry of its entry. An entry without a TTL is kept for replays. */
+export function limitedTtlMs(ttlMs: number, { expiresAtMs = Infinity }: HitLimits): number {
+  return Math.min(ttlMs, Math.max(1, Math.floor(expiresAtMs - Date.now())));
+}
+
+/** Returns the names in an answer's `Vary` that its key does not cover, including `*`. */
+function unkeyedVary({ keys, isRecording }: StoringParts, { headers }: AnswerHead): string[] {
+  const vary = headerValue(headers, "vary");
+  if (vary === undefined || isRecording) return [];
+  return listItems(vary).filter((name) => name === "*" || keys.headers.omitsTracing(name));
 }
 
 /** The inspection of a whole answer, from its headers on. */
@@ -71,7 +105,7 @@ export class AnswerInspection {
     const isStream = isStreamType(type);
     const api = isListed && !isStream ? LISTED : apiNamed(apiName);
     this.#parts = parts;
-    this.check = new AnswerCheck(api, type, choices);
+    this.check = new AnswerCheck(api, type, choices, request.text);
     // Gemini may stream with the content type of plain JSON.
     this.isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
     const mayFlow = api.shape !== undefined || isListed && SPEECH_URL.test(upstream.url);
@@ -79,10 +113,13 @@ export class AnswerInspection {
     const isUnknownStream = isStream
       ? !this.check.hasEvents && !api.shape?.lastEvent
       : isListed && head.status === 200 && isUntypedStream(head);
-    this.obstacle = isUnknownStream
-      ? "stream"
-      : storingObstacle(head, upstream.url, parts.ignoresNoStore);
+    this.obstacle = isUnknownStream ? "stream" : storingObstacle(parts, upstream, head);
     if (lacksLength(api.shape, head)) this.obstacle ??= "length";
+  }
+
+  /** Whether a stream has shown that it will not be stored, so that no retry may share it. */
+  get needsRetry(): boolean {
+    return this.check.hasFailed || this.check.hasLastEvent && this.#retryReason !== null;
   }
 
   /** Returns why the content of the answer must not be stored, or null. */
@@ -108,6 +145,11 @@ export class AnswerInspection {
     }
     if (!isComplete) return "incomplete";
     if (check.isKept && this.request.needsOwnState) return "stateful";
-    return check.isSingleUse ? "single-use" : null;
+    return this.#retryReason;
+  }
+
+  get #retryReason(): UnstoredReason | null {
+    if (this.check.isSingleUse) return "single-use";
+    return this.#parts.isRecording ? null : this.check.doubt;
   }
 }

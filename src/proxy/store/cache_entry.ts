@@ -33,7 +33,15 @@ export interface Cost {
   readonly modelMs: number;
 }
 
-interface Description extends Cost {
+/** The conditions under which an answer has allowed its reuse. */
+export interface HitLimits {
+  /** The Unix time at which its `max-age` ends, or the ID of its audio expires. */
+  readonly expiresAtMs?: number;
+  /** The headers in its `Vary` that the key leaves out. Its own request had none of them. */
+  readonly variesBy?: readonly string[];
+}
+
+interface Description extends Cost, HitLimits {
   /** Unix time. */
   storedAtMs: number;
   /** The checksum of the model's digest, if Ollama's was known. */
@@ -46,8 +54,6 @@ export interface AnswerDescription extends Description {
   named?: string;
   /** Set if the model server keeps the answer under its ID, which any client may delete. */
   readonly isKept?: true;
-  /** The Unix time at which the ID of the answer's audio expires. */
-  readonly expiresAtMs?: number;
   /** Set if an answer on a listed path had a Content-Length, but no Content-Type. */
   readonly hadLength?: true;
   /** The length of the answer, if the stored body is a zstd frame. */

@@ -12,6 +12,7 @@ export const BYPASS_REASONS = [
   "memory",
   "store",
   "answer",
+  "url",
 ] as const;
 export type BypassReason = typeof BYPASS_REASONS[number];
 

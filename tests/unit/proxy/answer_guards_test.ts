@@ -1,6 +1,6 @@
 // Which requests and answers the proxy admits, and the ID that each client finds in a shared answer.
 import assert from "node:assert/strict";
-import { hasOutput } from "../../../src/proxy/apis/answer_content.ts";
+import { ChoiceOutput } from "../../../src/proxy/apis/choice_output.ts";
 import type { AnswerShape } from "../../../src/proxy/apis/api.ts";
 import {
   endpointFinder,
@@ -96,5 +96,7 @@ Deno.test("--proxy-other-paths no admits inference, but no path that only ends l
 });
 
 Deno.test("a deeply nested answer does not overflow the stack", () => {
-  assert.equal(hasOutput(JSON.parse("[".repeat(50_000) + "]".repeat(50_000))), false);
+  const output: ChoiceOutput = new ChoiceOutput(true);
+  output.read({ content: JSON.parse("[".repeat(50_000) + "]".repeat(50_000)) });
+  assert.ok(output.isEmpty);
 });

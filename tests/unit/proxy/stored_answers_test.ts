@@ -44,7 +44,7 @@ const RESPONSE: Case = {
 const MESSAGE: Case = {
   path: "/v1/messages",
   request: { temperature: 0, max_tokens: 1, messages: [1] },
-  answer: { content: [], stop_reason: "max_tokens" },
+  answer: { content: [{ text: "a" }], stop_reason: "max_tokens" },
 };
 const FLAGS = [
   "--proxy-cache-rows",
