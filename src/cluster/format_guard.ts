@@ -85,22 +85,26 @@ export class FormatGuard {
     onIncompatible(`the cluster has format level ${formatLevel}, which needs a newer release`);
   }
 
-  /** Refuses to join an outdated node. If that one comes later, it must not stop the cluster. */
-  onHeartbeat(heartbeat: Heartbeat): void {
+  /**
+   * Returns false if the sender is outdated. A starting node then refuses to join. One that already
+   * serves only warns, because a stray node must not stop the cluster.
+   */
+  accepts(heartbeat: Heartbeat): boolean {
+    if (supports(heartbeat, PREVIOUS_FORMAT_LEVEL)) return true;
     const { clients, serverLog, onIncompatible } = this.#options;
     const { node, address, condition } = heartbeat;
-    if (supports(heartbeat, PREVIOUS_FORMAT_LEVEL) || condition === "gone") return;
-    if (this.#hasRefused || this.#outdated.has(node)) return;
+    if (condition === "gone" || this.#hasRefused || this.#outdated.has(node)) return false;
     this.#outdated.add(node);
     const problem = `${address} runs a release older than ${PREVIOUS_RELEASE}`;
-    if (clients.isReady) {
-      return serverLog("warning", `${problem}, and may not serve all data: upgrade it`);
+    if (clients.isReady) serverLog("warning", `${problem}, and is ignored: stop and upgrade it`);
+    else {
+      this.#hasRefused = true;
+      onIncompatible(
+        `cannot join the cluster: ${problem}. Upgrade all nodes to ${PREVIOUS_RELEASE} first, or ` +
+          "stop all nodes and then start them with this release",
+      );
     }
-    this.#hasRefused = true;
-    onIncompatible(
-      `cannot join the cluster: ${problem}. Upgrade all nodes to ${PREVIOUS_RELEASE} first, or ` +
-        "stop all nodes and then start them with this release",
-    );
+    return false;
   }
 
   /** Returns addresses. A silent node counts until it is forgotten, because it may return. */

@@ -241,7 +241,7 @@ export class Node implements StateActions {
   /** Receives the heartbeat of any node, including this one. */
   onHeartbeat(heartbeat: Heartbeat, group = this.#options.group): void {
     const { node, role, maxmemoryBytes } = heartbeat;
-    this.format.onHeartbeat(heartbeat);
+    if (!this.format.accepts(heartbeat)) return;
     if (this.#heartbeats.onHeartbeat(heartbeat, group, nowMs())) {
       // A node that has just started needs the slot tables before it can direct clients.
       this.#slotsAnnouncedAtMs = -Infinity;

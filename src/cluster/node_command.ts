@@ -3,9 +3,9 @@
 //   both      40 bytes: ID of the requesting node | int32 worker · request number
 //   command   int32 group · consistency level · database · count
 //             | each argument: int32 length, bytes
-//             | int32 lease holders: the connection · its user (absent from version 0.1.0)
+//             | int32 lease holders: the connection · its user
 //             | int32 1 if the client is GLIDE, otherwise 0 or absent
-//             | int32 2 to ask for RESP2, otherwise absent (ignored up to version 0.7.0)
+//             | int32 2 to ask for RESP2, otherwise absent
 //   reply     RESP3, or RESP2 if it was asked for
 //
 // A worker that sends to one node puts that node's ID first, which the cluster thread then replaces.

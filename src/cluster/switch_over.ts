@@ -38,8 +38,6 @@ const NOT_READY = "ERR this replica cannot take over: it is loading, or has no c
 const NO_PRIMARY = "ERR the shard group has no working primary: a replica takes over automatically";
 const NO_ANSWER = "ERR the primary has not answered, so the failover may or may not take place";
 const failed = (reason: string) => `ERR the failover has failed: ${reason}`;
-const tooOld = ({ address }: Peer) =>
-  `ERR the node at ${address} runs an older version without planned failovers: upgrade it first`;
 
 const nowMs = () => performance.now();
 
@@ -75,7 +73,6 @@ export class SwitchOver {
       return NOT_READY;
     }
     const primary = heartbeats.primaryOf(group, nowMs());
-    if (primary !== undefined && primary.canSwitch !== true) return tooOld(primary);
     const isWorking = primary !== undefined && primary.condition === undefined;
     if (!isWorking) return isForced ? await this.#force() : PRIMARY_IS_DOWN;
     const request = { primary: primary.node, to: node };
@@ -115,7 +112,6 @@ export class SwitchOver {
     const primary = heartbeats.primaryOf(group, nowMs());
     this.#unanswered++;
     if (primary === undefined) return NO_PRIMARY;
-    if (primary.canSwitch !== true) return tooOld(primary);
     const response = await askToSwitch(group, { primary: primary.node }, ACCEPT_MS_MAX);
     return response === null ? NO_ANSWER : response.error;
   }
@@ -161,11 +157,8 @@ export class SwitchOver {
     const replicas = peers().filter((peer) =>
       peer.role === "replica" && peer.condition === undefined && peer.isAhead !== true
     ).sort((a, b) => compareProgress(b.last, a.last));
-    const target = replicas.find(({ canSwitch }) => canSwitch === true);
-    if (target === undefined) {
-      if (replicas.length > 0) return { error: tooOld(replicas[0]!) };
-      return { error: to === undefined ? NO_REPLICA : NOT_READY };
-    }
+    const target = replicas.at(0);
+    if (target === undefined) return { error: to === undefined ? NO_REPLICA : NOT_READY };
     const result = this.#run(target).finally(() => this.#running = null);
     this.#running = { to: target.node, result };
     return { error: to === undefined ? null : await result };

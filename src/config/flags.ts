@@ -674,7 +674,7 @@ export const FLAGS = {
     field: "sharesHashNames",
     group: "Memory",
     fallback: "yes",
-    help: "store equal lists of field names once; in a cluster, the format level decides instead",
+    help: "store equal lists of field names once; a cluster always does",
   },
   "disk-cache": {
     ...memorySize(MIB, DISK_CACHE_BYTES_MAX, "from 1mb to 64tb", true),
@@ -878,12 +878,11 @@ export const FLAGS = {
     help: "forward commands instead of redirecting; text forwards only the text protocol",
   },
   "cluster-replica-reply": {
-    ...oneOf(["auto", "moved", "readonly"], "<reply>"),
+    ...oneOf(["moved", "readonly"], "<reply>"),
     field: "clusterReplicaReply",
     group: "Cluster",
-    fallback: "auto",
-    help: "how a replica of the only shard group rejects a write: moved, readonly or auto; " +
-      "auto is moved, or readonly for a group from early 0.1.0",
+    fallback: "moved",
+    help: "how a replica of the only shard group rejects a write: moved or readonly",
   },
   "cluster-credentials": {
     ...path("the path of a file"),

@@ -19,7 +19,7 @@ export const NODE_TOPIC = {
   room: 6,
   /** The replication log has changed users. One byte: 1 to disconnect all clients. */
   usersChanged: 8,
-  /** A command for one node, whatever its role. Nodes up to 0.8.0 drop this topic and the next. */
+  /** A command for one node, whatever its role. */
   directCommand: 9,
   /**
    * A connection to NATS has been replaced, so messages may be lost. An int32: the group whose

@@ -74,14 +74,12 @@ export interface MemberFacts {
   readonly address: string;
   /** The member's HTTP address, if it has one. */
   readonly http?: string;
-  /** The member's address for each kind of port. Absent if its version does not announce them. */
-  readonly ports?: PortAddresses;
+  /** The member's address for each kind of port. */
+  readonly ports: PortAddresses;
   /** The node is holding its commands, to hand over to a replica. */
   readonly isSwitching?: boolean;
-  /** The node checks a forwarded script against the permissions sent with it. Absent up to 0.3.0. */
-  readonly takesUsers?: boolean;
-  /** The ID under which the node takes direct commands and batches. Absent up to 0.8.0. */
-  readonly inbox?: string;
+  /** The ID under which the node takes direct commands and batches. */
+  readonly inbox: string;
   readonly role: "loading" | "replica" | "primary";
   /** "suspect" also covers a node that sends heartbeats but cannot serve. */
   readonly health: "alive" | "suspect" | "dead";
@@ -135,7 +133,16 @@ export const STARTING_FACTS: GroupFacts = {
   name: "",
   groups: [],
   epoch: 0,
-  members: [{ node: "", address: "", role: "loading", health: "alive", sequence: 0, epoch: 0 }],
+  members: [{
+    node: "",
+    inbox: "",
+    address: "",
+    ports: { plain: "", tls: "", https: "" },
+    role: "loading",
+    health: "alive",
+    sequence: 0,
+    epoch: 0,
+  }],
   skipped: 0,
   loads: 0,
   problem: "not connected to JetStream yet",

@@ -167,8 +167,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
       void inboxes.send(worker, NODE_TOPIC.usersChanged, message, RESIGN_MS_MAX);
     }
   };
-  const { clusterReplicaReply: reply } = config;
-  clusterState.redirectsWrites = reply === "auto" ? !streams.isLegacy : reply === "moved";
+  clusterState.redirectsWrites = config.clusterReplicaReply === "moved";
   const loader = createLoader(start, store, settings, inboxes);
   const disk = openScratchDirectory(`${dataDir}/cluster`),
     { walk, saveAccess } = createSnapshotWriter(start, disk.path);

@@ -14,8 +14,8 @@ import { SweptServer } from "../../bench/growth/writes/swept_server.ts";
 
 /** Even the small collections have their large form at this size. */
 const KEY_COUNT: number = 52;
-/** Leases are not persisted. Outside a cluster, ADOPT and SYNC can only confirm definitions. */
-const UNLOGGED: RegExp = /^(LEASE|FT\._SHARD (ADOPT|SYNC)) /;
+/** Leases are not persisted. Outside a cluster, SYNC can only confirm definitions. */
+const UNLOGGED: RegExp = /^(LEASE|FT\._SHARD SYNC) /;
 
 /** Counts evictions in a second run, because a full cache caps the peak of memory. */
 async function costOf(server: SweptServer, row: Row, hasSnapshot: boolean): Promise<WriteCost> {

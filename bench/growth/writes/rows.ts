@@ -340,7 +340,6 @@ export const DATASETS: readonly Dataset[] = [{
   rows: rows("N", "edits", [
     `FT._SHARD CHANGE ${INDEX}`,
     `${INDEX}; HSET doc g g; FT._SHARD EMPTY i`,
-    `${INDEX}; FT._SHARD DEFINITIONS; FT._SHARD ADOPT {reply}`,
     `${INDEX}; FT._SHARD CHECKSUM none; FT._SHARD SYNC {reply}`,
   ]),
 }];

@@ -6,8 +6,6 @@ import { type GroupLine, type NodeLine, Topology } from "./topology.ts";
 
 /** The timeout for a node's INFO, so that the status is shown even if a node hangs. */
 const INFO_MS_MAX = 2000;
-/** Several releases report this version. Their `redis_version` tells them apart. */
-const AMBIGUOUS_VERSION = "0.1.0";
 
 export async function clusterStatus(seed: Endpoint): Promise<string> {
   const topology = await Topology.read(seed);
@@ -50,10 +48,5 @@ function infoOf(node: Endpoint): Promise<string> {
 }
 
 function versionOf(info: string): string {
-  const field = (name: string) =>
-    new RegExp(`^${name}:([\\w.+-]+)`, "m").exec(info)?.[1] ?? "unknown";
-  const version = field("mayfly_version");
-  return version === AMBIGUOUS_VERSION
-    ? `${version} (redis_version ${field("redis_version")})`
-    : version;
+  return /^mayfly_version:([\w.+-]+)/m.exec(info)?.[1] ?? "unknown";
 }

@@ -112,12 +112,7 @@ export class Topology {
   }
 
   async askPrimary(group: number, command: readonly string[]): Promise<Reply> {
-    try {
-      return await askOnce(this.primaryOf(group), command);
-    } catch (error) {
-      if (!(error instanceof ErrorReply && /unknown subcommand/.test(error.reason))) throw error;
-      throw new Error(`the primary of group ${group} runs an older version: upgrade it first`);
-    }
+    return await askOnce(this.primaryOf(group), command);
   }
 
   #findPrimary(number: number): NodeLine | undefined {

@@ -21,9 +21,9 @@ export interface CatalogUpdate {
   readonly passwordRecord?: PasswordRecord | undefined;
   /** Each script's SHA-1 and text in Base64. */
   readonly scripts: readonly (readonly [sha1: string, text: string | null])[];
-  /** Releases up to 0.4.0 omit and ignore them. */
+  /** Absent from the data of releases up to 0.4.0. */
   readonly versions?: readonly VersionRecord[] | undefined;
-  /** Absent if unchanged, and from a whole catalog at the first level. 0.4.0 ignores it. */
+  /** Absent if unchanged, and from a whole catalog at the first level. */
   readonly formatLevel?: number | undefined;
 }
 

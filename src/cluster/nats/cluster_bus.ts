@@ -59,12 +59,7 @@ export class ClusterBus implements PubSub {
       const response = await listener.onSwitchRequest(decodeJson(message.data));
       if (response !== null && !this.#connection.isClosed()) message.respond(encodeJson(response));
     });
-    this.#onMessage(subjectOf(cluster, this.#group, "ask"), async (message) => {
-      const request = decodeMigrationRequest(message.data);
-      // Nodes of early 0.1.0 send their key copies to this subject, in another format.
-      if (request.type === "take") await this.#answer(message, request);
-      else message.respond(encodeJson("declined" satisfies MigrationResponse));
-    });
+    this.#onMessage(subjectOf(cluster, this.#group, "ask"), (message) => this.#answer(message));
   }
 
   /** Abandons the requests to a primary that has been replaced, since clients may wait for them. */
@@ -80,12 +75,12 @@ export class ClusterBus implements PubSub {
     this.#imports?.unsubscribe();
     this.#imports = !isPrimary ? null : this.#onMessage(
       subjectOf(this.#cluster, this.#group, "import"),
-      (message) => this.#answer(message, decodeMigrationRequest(message.data)),
+      (message) => this.#answer(message),
     );
   }
 
-  async #answer(message: Msg, request: MigrationRequest): Promise<void> {
-    const response = await this.#listener.onRequest(request);
+  async #answer(message: Msg): Promise<void> {
+    const response = await this.#listener.onRequest(decodeMigrationRequest(message.data));
     if (response !== null && !this.#connection.isClosed()) message.respond(encodeJson(response));
   }
 

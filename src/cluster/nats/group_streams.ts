@@ -61,11 +61,6 @@ export class GroupStreams {
     );
   }
 
-  /** Whether early 0.1.0 created the shard group. */
-  get isLegacy(): boolean {
-    return this.#logStream.isLegacy;
-  }
-
   /**
    * Creates the streams if needed, and returns their lowest number of copies. Throws if JetStream
    * rejects them or does not answer.

@@ -11,7 +11,7 @@ import { CODE, hasCode, type JetStream, type StreamNames } from "./jetstream_api
 import { type Copies, copiesOf, hasLeader } from "./stream_copies.ts";
 
 export const REPLICAS = 3;
-/** Streams that early 0.1.0 created have no description. */
+/** On a stream without a description, the replicas of 0.10.0 reject writes with READONLY. */
 const DESCRIPTION = "mayfly shard group, format 2";
 /** JetStream's status for a temporary condition, such as an election. */
 const UNAVAILABLE = 503;
@@ -21,11 +21,6 @@ const CREATION_POLL_MS = 250;
 export class StreamRejected extends Error {}
 
 export class ManagedStream {
-  /**
-   * Whether early 0.1.0 created the stream. The flag is kept if the stream has to be
-   * recreated.
-   */
-  isLegacy = false;
   readonly #jetStream: JetStream;
   readonly #names: StreamNames;
   readonly #bytesMax: number | null;
@@ -43,12 +38,10 @@ export class ManagedStream {
   async ensure(needsPeers: boolean = false): Promise<StreamInfo> {
     const { streams } = this.#jetStream.manager;
     // A create request is slow even if the stream exists.
-    const info = await streams.info(this.#names.stream).catch((error) => {
+    return await streams.info(this.#names.stream).catch((error) => {
       if (!hasCode(error, CODE.streamNotFound)) throw error;
       return this.#create(REPLICAS, needsPeers);
     });
-    this.isLegacy ||= !info.config.description;
-    return info;
   }
 
   /** Throws on failure. */
@@ -89,7 +82,7 @@ export class ManagedStream {
     try {
       const created = streams.add({
         name: stream,
-        ...this.isLegacy ? {} : { description: DESCRIPTION },
+        description: DESCRIPTION,
         subjects: [subject],
         storage: StorageType.File,
         retention: RetentionPolicy.Limits,

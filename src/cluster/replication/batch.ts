@@ -39,7 +39,7 @@ export const BATCH_RENEWED = 6;
 
 /** A change of slot ownership; see `migration/slot_table.ts`. */
 export const BATCH_SLOTS = 7;
-/** A change of the catalog; see `catalog.ts`. Early 0.1.0 commits it and ignores it. */
+/** A change of the catalog; see `catalog.ts`. */
 export const BATCH_CATALOG = 8;
 
 /** One primary's term. The random ID distinguishes equal numbers in diverged histories. */

@@ -25,6 +25,8 @@ import {
 
 /** How long slots without any live node are still expected to get a primary. */
 const SETTLING_MS_MAX = 20_000;
+/** 0.10.0 uses these abilities of a node only if its heartbeats name them. */
+const ABILITIES = { takesUsers: true, takesBatches: true, canSwitch: true } as const;
 
 export interface HeartbeatOptions {
   /** The node's internal ID, which is new with each start. */
@@ -262,11 +264,9 @@ export class Heartbeats {
       role,
       last,
       ports,
-      takesUsers: true,
-      takesBatches: true,
       formatLevelMax: LATEST_FORMAT_LEVEL,
       maxmemoryBytes: settings.maxmemoryBytes,
-      canSwitch: true,
+      ...ABILITIES,
       ...condition === null ? {} : { condition },
       ...handover === null ? {} : { handover },
       ...http === null ? {} : { http },
@@ -289,16 +289,15 @@ function factsOf(peers: readonly Peer[], nowMs: number): MemberFacts[] {
     const role = condition === "catching-up" ? "loading" : isReplaced ? "replica" : peer.role;
     return {
       node: id,
+      inbox: node,
       address,
+      ports,
       role,
       health: heard === "alive" && condition === "down" ? "suspect" : heard,
       sequence: last.sequence,
       epoch,
       ...http !== undefined && { http },
-      ...ports !== undefined && { ports },
       ...handover !== undefined && { isSwitching: true },
-      ...peer.takesUsers === true && { takesUsers: true },
-      ...peer.takesBatches === true && { inbox: node },
     };
   });
 }

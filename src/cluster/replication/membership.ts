@@ -38,17 +38,11 @@ export interface Heartbeat {
   readonly isAhead?: boolean;
   /** The sender cannot load the data from a snapshot at or before this sequence. */
   readonly needsSnapshotAfter?: number;
-  readonly ports?: PortAddresses;
-  /** The node checks a forwarded script against the permissions sent with it. Absent up to 0.3.0. */
-  readonly takesUsers?: boolean;
-  /** The node takes direct commands and batches. Absent up to 0.8.0. */
-  readonly takesBatches?: boolean;
+  readonly ports: PortAddresses;
   /** The highest format level that the sender supports. Absent up to 0.4.0. */
   readonly formatLevelMax?: number;
   readonly maxmemoryBytes?: number;
   readonly condition?: Condition;
-  /** The sender's version supports planned switch-overs. */
-  readonly canSwitch?: boolean;
   readonly handover?: Handover;
   /** An operator wants the sender to be primary, so the other replicas let it claim first. */
   readonly isPreferred?: boolean;

@@ -17,11 +17,6 @@ export interface ForwardedCommand extends BatchedCommand {
   readonly writtenSlots?: readonly number[] | undefined;
 }
 
-/** Whether the loaded command needs its user's permissions on the other node. */
-export function needsUser({ session }: CommandContext, command: Command): boolean {
-  return command.needsLua && session.permissions !== null;
-}
-
 /** Returns the loaded command, whose reply the owner shapes as it would for its own client. */
 export function forwardedCommand(c: CommandContext, command: Command): ForwardedCommand {
   const { session } = c;
@@ -31,13 +26,14 @@ export function forwardedCommand(c: CommandContext, command: Command): Forwarded
     ? c.store.scripts.find(c.argText(1).toLowerCase())
     : null;
   if (text !== null) args.splice(0, 2, encoder.encode(command.name.replace("sha", "")), text);
-  if (needsUser(c, command)) args.unshift(...userPrefix(c.services.users, session.user));
-  const isResp2 = session.protocolVersion === 2 && !session.speaksJson;
+  // A script's commands are checked on the other node, so it needs the user's permissions.
+  if (command.needsLua && session.permissions !== null) {
+    args.unshift(...userPrefix(c.services.users, session.user));
+  }
   return {
     args,
-    isResp2,
-    // Nodes up to 0.7.0 always reply in RESP3, but give GLIDE the JSON results of RESP2.
-    isGlide: session.isGlide || isResp2 && command.definition.group === "json",
+    isResp2: session.protocolVersion === 2 && !session.speaksJson,
+    isGlide: session.isGlide,
     isRead: command.has("readonly"),
     isScript: command.needsLua,
     writtenSlots: command.mayWrite ? slotsOfKeys(c, command) : undefined,

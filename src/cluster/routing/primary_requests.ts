@@ -1,7 +1,7 @@
 // One attempt to run commands on the primary of a shard group. It decides which may be sent again.
 //
 // A write is repeated only after a refusal. The refusal is conclusive, because a batch goes to one
-// node. A primary up to 0.8.0 takes no batches, and gets single commands at its group's address.
+// node.
 import { FORWARD_ANSWER_MS, FORWARD_WRITE_MS } from "../../limits.ts";
 import {
   isLeading,
@@ -69,7 +69,6 @@ export class PrimaryRequests {
     return this.#cluster.membersOf(group).find((each) => isLeading(each) && !each.isSwitching);
   }
 
-  /** Several commands need a primary that has an `inbox`. */
   async attempt(
     group: number,
     commands: readonly ForwardedCommand[],
@@ -86,15 +85,14 @@ export class PrimaryRequests {
     const isRead = lastWrite < 0;
     const { replyBytesMax } = this;
     // A single read is cheaper by itself. Only the reply to a batch has the primary's own epoch.
-    const isBatch = inbox !== undefined && (commands.length > 1 || !isRead || needsEpoch === true);
+    const isBatch = commands.length > 1 || !isRead || needsEpoch === true;
     const contents = isBatch ? { args: encodeBatch({ commands, replyBytesMax }) } : commands[0];
     this.#pendingCount++;
     const message = await this.#requests.ask(
       { group, level, database, holders, ...contents },
       {
         timeoutMs: isRead ? FORWARD_ANSWER_MS : FORWARD_WRITE_MS,
-        // An older primary cannot confirm that a write is still running.
-        kind: isRead ? "read" : inbox === undefined ? undefined : "write",
+        kind: isRead ? "read" : "write",
         inbox,
         isReplaced,
       },

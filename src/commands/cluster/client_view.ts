@@ -32,7 +32,7 @@ export function viewOf(facts: GroupFacts, kind: PortKind): GroupFacts {
   if (view !== undefined) return view;
   const reachable = (members: readonly MemberFacts[]) =>
     members.flatMap((member) => {
-      const address = member.ports === undefined ? member.address : member.ports[kind];
+      const address = member.ports[kind];
       return address === undefined ? [] : [{ ...member, address }];
     });
   const groups = facts.groups.map((group) => ({

@@ -37,10 +37,7 @@ export async function deleteInServedSlots(
   return SLOTS_MOVING;
 }
 
-/**
- * Returns a group's reply to `ShardGroups.askAll()`. The slots follow the count as a second value,
- * which older nodes ignore.
- */
+/** Returns a group's reply to `ShardGroups.askAll()`: the count, and the slots as a second value. */
 export function groupReply(count: number, slots: readonly SlotRange[]): Finish {
   return (reply) => {
     reply.integer(count);

@@ -11,9 +11,6 @@ import type { RowOutput, RowPart } from "./row_output.ts";
 const ROUND_BYTES = 1_048_576;
 /** Splitting this many keys takes a few milliseconds. */
 const ROUND_KEYS_MAX = 4096;
-const UNKNOWN_COMMAND = "ERR unknown command";
-const OLDER_OWNER =
-  "ERR a key's shard group runs a version without HMATRIX and HROWS: finish the upgrade first";
 
 /** A read that can be repeated for any part of its keys. */
 export interface SplittableCall {
@@ -43,7 +40,7 @@ export function* readRemoteRows(
       (keys) => call.argumentsFor(indexesOf(keys)),
       (reply, keys) => parts.push({ reply, indexes: indexesOf(keys) }),
     ));
-    if (failure !== null) return failure.startsWith(UNKNOWN_COMMAND) ? OLDER_OWNER : failure;
+    if (failure !== null) return failure;
     const error = (yield* output.prepare(from)) ??
       (yield* output.addParts(parts, from, from + length));
     for (const { reply } of parts) freeMessage(reply);

@@ -3,7 +3,7 @@
 // A cursor is stored as lines of text, one for each remaining row. A line usually only identifies a
 // document. Each page then reads its documents again, checks that they still match the query, and
 // repeats the APPLY and FILTER steps. With several shard groups, a line identifies it by its key.
-// A line holds a whole row only after GROUPBY, or if a shard group runs an older release.
+// A line holds a whole row only after GROUPBY.
 //
 // The reply starts with a count. If 100 rows reach `LIMIT 0 10`, it is 100 after SORTBY or GROUPBY
 // or with WITHCOUNT, and otherwise 10. Each page of a cursor counts its own rows, except that the

@@ -3,7 +3,6 @@
 // Usually one round is enough, in which every group sends its hits with their content, or its part
 // of an aggregation. A cursor, or a query whose results are too large for that, takes two: the groups
 // list their hits without content, and then load those that the reply needs.
-import { unknownSubcommand } from "../../protocol/error_replies.ts";
 import type { Hits, SearchRequest } from "../../search/query/hit.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -54,14 +53,7 @@ export class ClusterQuery {
     if (listing === undefined) return this.#finish(await gatherWhole(), planOf);
     const whole = listing.isCursor ? null : await unlessLarge(gatherWhole);
     if (whole !== null) return this.#finish(whole, planOf);
-    let listed: Gathered;
-    try {
-      listed = await this.#groups.gather(["LIST"], args, checked);
-    } catch (error) {
-      // Older nodes know only the single round.
-      if ((error as Error).message !== unknownSubcommand("LIST", "FT._SHARD")) throw error;
-      return this.#finish(await gatherWhole(), planOf);
-    }
+    const listed = await this.#groups.gather(["LIST"], args, checked);
     let page: Page | undefined;
     const failure = await this.#runTask(listed, function* (context, timer) {
       const { listing, timeoutMs } = planOf(listed.index);
@@ -152,11 +144,9 @@ function listingOf(plan: () => QueryPlan): QueryPlan["listing"] {
 /** Merges the groups' hits for the request with this number. */
 function mergedHits({ results }: Gathered, request: SearchRequest, number: number): Found {
   const sent = results.map(({ hits }) => hits[number]);
-  // Late 0.1.0 does not mark JSON numbers, and the values of all groups must sort alike.
-  const hasTypes = sent.every(({ hits }) => hits.length === 0 || hits[0][5] !== undefined);
   const parts = sent.map(({ total, hits }, group): Hits => ({
     total,
-    flow: decodeHits(hits, group / sent.length, hasTypes),
+    flow: decodeHits(hits, group / sent.length),
   }));
   const merged = new MergedHits(request, parts);
   if (sent[0].rows === undefined) return merged;

@@ -8,20 +8,18 @@
 import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import { isLeading } from "../../process/shared_cluster_state.ts";
-import { unknownSubcommand } from "../../protocol/error_replies.ts";
 import { checkQueryBytes, reserveTransfer } from "../../search/query/query_budget.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { fail, textOf } from "./argument_reader.ts";
-import { type Difference, replacementBy } from "./definition_digest.ts";
+import type { Difference } from "./definition_digest.ts";
 import { noSuchIndex } from "./index_access.ts";
 import { clientOf, type QueryClient } from "./query_execution.ts";
 import {
   type DefinitionList,
   DEFINITIONS_CHANGING,
   fingerprintOf,
-  RESULT_COPIES,
   type ShardResult,
 } from "./shard_protocol.ts";
 import { sleep } from "../../runtime/sleep.ts";
@@ -82,7 +80,7 @@ export class ClusterSearch {
       typeof arg === "string" ? encoder.encode(arg) : arg
     );
     // A copy can be repeated, so a query that needs it is still a read.
-    const isRead = this.isQuery || !["CHANGE", "SYNC", "ADOPT"].includes(subcommand);
+    const isRead = this.isQuery || !["CHANGE", "SYNC"].includes(subcommand);
     const reply = await this.#client.services.shardGroups!.ask(
       this.#client.session,
       group,
@@ -90,9 +88,6 @@ export class ClusterSearch {
       isRead,
     );
     const error = errorOf(reply);
-    if (error?.startsWith("ERR unknown command")) {
-      fail(`ERR shard group ${group} runs a release that cannot search across groups: upgrade it`);
-    }
     if (error !== null) fail(error);
     return textOf(reply.subarray(reply.indexOf(LINE_FEED) + 1, -2));
   }
@@ -113,9 +108,8 @@ export class ClusterSearch {
   }
 
   /** Returns how the first group's definitions differ from those with this digest. */
-  difference(digest: Uint8Array): Promise<Difference> {
-    return this.#withFirstGroup((first) => this.#ask(first, "DIFF", digest))
-      .then(JSON.parse, ifUnknown("DIFF", () => this.definitions().then(replacementBy)));
+  async difference(digest: Uint8Array): Promise<Difference> {
+    return JSON.parse(await this.#withFirstGroup((first) => this.#ask(first, "DIFF", digest)));
   }
 
   /**
@@ -133,29 +127,17 @@ export class ClusterSearch {
    * Returns the name of the index that `name` refers to, or null.
    */
   async #copyFrom(source: number, name: string = ""): Promise<string | null> {
-    // Older nodes exchange only whole lists.
-    let list: Promise<string> | undefined;
-    const fetchList = () => list ??= this.#ask(source, "DEFINITIONS");
-    const reply = await this.#ask(source, "CHECKSUM", name).catch(
-      ifUnknown("CHECKSUM", () => null),
-    );
-    const [checksum, ...nameParts] = reply?.split(" ") ?? [];
-    const copyTo = (group: number) => {
-      const sendList = async () => this.#ask(group, "ADOPT", await fetchList());
-      if (reply === null) return sendList();
-      return this.#ask(group, "SYNC", checksum).catch(ifUnknown("SYNC", sendList));
-    };
+    const [checksum, ...nameParts] = (await this.#ask(source, "CHECKSUM", name)).split(" ");
     const others = this.#client.services.cluster!.facts!.groups.filter((group) =>
       group.number !== source && (group.slots.length > 0 || group.members.some(isLeading))
     );
     await Promise.all(
       others.map(({ number, slots }) =>
-        copyTo(number).catch((error) => {
+        this.#ask(number, "SYNC", checksum).catch((error) => {
           if (slots.length > 0 || areDefinitionsChanging(error)) throw error;
         })
       ),
     );
-    if (reply === null) return resolveName(JSON.parse(await fetchList()), name);
     return nameParts.length === 0 ? null : nameParts.join(" ");
   }
 
@@ -181,20 +163,13 @@ export class ClusterSearch {
    * Runs FT.DROPINDEX DD. The index stays until all slots are free of its documents, because a
    * group needs it to find those of the slots that it takes meanwhile.
    */
-  async dropWithDocuments([command, given, option]: readonly Uint8Array[]): Promise<Finish> {
+  async dropWithDocuments([command, given]: readonly Uint8Array[]): Promise<Finish> {
     const { services: { shardGroups }, session } = this.#client;
     // Resolve an alias only once, because it may be moved meanwhile.
     const name = await this.#synchronize(textOf(given));
     const words = ["FT._SHARD", "EMPTY", name].map((word) => encoder.encode(word));
     const error = errorOf(await shardGroups!.askAll(session, words));
-    if (error === null) return this.change([command, encoder.encode(name)]);
-    if (error !== unknownSubcommand("EMPTY", "FT._SHARD")) fail(error);
-    // An older node can only delete and drop in one step. No slots move during a rolling upgrade.
-    await Promise.all(
-      this.#groups.map((group) => this.#ask(group, "CHANGE", command, name, option)),
-    );
-    await this.#withFirstGroup((first) => this.#copyFrom(first));
-    return (reply) => reply.ok();
+    return error === null ? this.change([command, encoder.encode(name)]) : fail(error);
   }
 
   /**
@@ -265,27 +240,16 @@ export class ClusterSearch {
     bytesMax: number,
   ): Promise<ShardResult[]> {
     const fingerprint = fingerprintOf(definition);
-    const ask = (...words: [string, ...string[]]) =>
-      Promise.all(this.#groups.map((group) => this.#ask(group, ...words, fingerprint, ...args)));
-    // An older node sends all its hits, and rows cannot be merged with those.
-    const texts = await ask("PART", `${bytesMax}`, ...request)
-      .catch(ifUnknown("PART", () => ask(...request)));
-    return texts.map((text) =>
-      text === "null" ? null : { bytes: text.length * RESULT_COPIES, ...JSON.parse(text) }
+    const words = [`${bytesMax}`, ...request, fingerprint, ...args];
+    const texts = await Promise.all(
+      this.#groups.map((group) => this.#ask(group, "PART", ...words)),
     );
+    return texts.map((text) => JSON.parse(text));
   }
 }
 
 function pause(): Promise<void> {
   return sleep(FORWARD_RETRY_MS);
-}
-
-/** Returns an error handler that calls `fallback` if a group's release lacks the subcommand. */
-function ifUnknown<Result>(subcommand: string, fallback: () => Result): (error: Error) => Result {
-  return (error) => {
-    if (error.message !== unknownSubcommand(subcommand, "FT._SHARD")) throw error;
-    return fallback();
-  };
 }
 
 function areDefinitionsChanging(error: unknown): boolean {
@@ -294,13 +258,6 @@ function areDefinitionsChanging(error: unknown): boolean {
 
 function errorOf(reply: Uint8Array): string | null {
   return reply[0] === MINUS ? textOf(reply.subarray(1, -2)) : null;
-}
-
-/** Returns the name of the index with that name or alias, or null. */
-function resolveName(list: DefinitionList, name: string): string | null {
-  const found = list.find(([each]) => each === name) ??
-    list.find(([, { aliases }]) => aliases?.includes(name));
-  return found?.[0] ?? null;
 }
 
 /** Whether each slot was searched by exactly one group. */

@@ -1,7 +1,7 @@
 // The setting `search-default-dialect`.
 //
 // The setting becomes the first option of a query, so the client's own DIALECT overrides it. Cursors
-// and other nodes, also those of older releases, then get the dialect with the other arguments.
+// and other nodes then get the dialect with the other arguments.
 import { latin1 } from "../../bytes/latin1.ts";
 import { repliesToGlide } from "../connection/glide_clients.ts";
 import type { CommandContext } from "../context/context.ts";

@@ -60,7 +60,7 @@ export function differenceTo(list: DefinitionList, digest: Uint8Array): Differen
 }
 
 /** Returns the difference that turns any definitions into those of `list`. */
-export function replacementBy(list: DefinitionList): Difference {
+function replacementBy(list: DefinitionList): Difference {
   return { list, buckets: [...Array(BUCKETS).keys()] };
 }
 

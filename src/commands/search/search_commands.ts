@@ -162,32 +162,11 @@ export const SEARCH_COMMANDS = defineCommands("search", [
     summary: "A container for the internal search commands of a cluster",
     subcommands: [
       {
-        ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
-        name: "ft._shard|query",
-        syntax: "fingerprint command index [argument...]",
-        complexity: QUERY_COMPLEXITY,
-        summary: "Internal: run a query on one shard group",
-      },
-      {
-        ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
-        name: "ft._shard|list",
-        syntax: "fingerprint command argument...",
-        complexity: QUERY_COMPLEXITY,
-        summary: "Internal: list a query's documents",
-      },
-      {
-        ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
-        name: "ft._shard|load",
-        syntax: "documents fingerprint command argument...",
-        complexity: "O(N) where N is the number of documents.",
-        summary: "Internal: load listed documents",
-      },
-      {
         ...handledBy("shardPart", ["readonly", ...INTERNAL]),
         name: "ft._shard|part",
         syntax: "bytes:integer subcommand argument...",
         complexity: "Depends on subcommand.",
-        summary: "Internal: QUERY, LIST or LOAD with a size limit and partial aggregation",
+        summary: "Internal: run a query on one shard group, list its documents or load them",
       },
       {
         ...handledBy("shardDefinitions", ["readonly", ...INTERNAL]),
@@ -229,13 +208,6 @@ export const SEARCH_COMMANDS = defineCommands("search", [
         syntax: "index",
         complexity: "O(N) where N is the number of documents in the index.",
         summary: "Internal: delete a shard group's documents",
-      },
-      {
-        ...handledBy("shardAdopt", ["write", ...INTERNAL]),
-        name: "ft._shard|adopt",
-        syntax: "definitions",
-        complexity: "O(N) where N is the number of keys in the database.",
-        summary: "Internal: replace a shard group's index definitions",
       },
     ],
   },

@@ -156,11 +156,6 @@ export const handlers = {
     return (reply) => reply.ok();
   },
 
-  /** FT._SHARD <QUERY | LIST | LOAD documents> fingerprint command index [argument ...] */
-  shardQuery(c: CommandContext): Outcome | void {
-    return runPart(c, c.argText(1), nodeArguments(c), Infinity);
-  },
-
   /** FT._SHARD PART bytes <QUERY | LIST | LOAD documents> fingerprint command index [argument ...] */
   shardPart(c: CommandContext): Outcome | void {
     return runPart(c, c.argText(3), nodeArguments(c).slice(2), c.argInteger(2));
@@ -187,8 +182,7 @@ export const handlers = {
   /** FT._SHARD CHANGE command [argument ...] */
   shardChange(c: CommandContext): Outcome {
     const args = nodeArguments(c);
-    // During a rolling upgrade, FT.DROPINDEX DD is sent to every group.
-    if (!deletesDocuments(args) && !isAuthoritative(c)) fail(DEFINITIONS_CHANGING);
+    if (!isAuthoritative(c)) fail(DEFINITIONS_CHANGING);
     return applyChange(c, INDEX_CHANGES[commandName(args)](c, args));
   },
 
@@ -201,11 +195,6 @@ export const handlers = {
   /** FT._SHARD SYNC checksum */
   shardSync(c: CommandContext): Outcome {
     return adoptDefinitions(c, textOf(nodeArguments(c)[0]));
-  },
-
-  /** FT._SHARD ADOPT definitions */
-  shardAdopt(c: CommandContext): Outcome {
-    return adoptDefinitions(c, checksumOf(JSON.parse(textOf(nodeArguments(c)[0]))));
   },
 };
 
@@ -264,7 +253,7 @@ function runPart(
       .filter(({ id }) => id >= 0);
     return [{ ...plan.requests[0], listed }];
   };
-  const part = { requests, bytesMax, mayReduce: keys === null && bytesMax !== Infinity };
+  const part = { requests, bytesMax, mayReduce: keys === null };
   planAndRunQuery(c, index, PLANNERS[commandName(args)], args, { part });
 }
 

@@ -145,9 +145,9 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
     : [{ name: sortField.alias, as: encoder.encode(sortField.alias) }];
   const showsSortKey = sortField !== undefined && sortField.alias !== sortField.name &&
     sortsFolded(definition, sortField);
-  const listed = (hasContent ? returned ?? sorted : [])
-    .filter(({ name }) => query.vectors.every(({ distanceName }) => distanceName !== name));
-  const stored = listed.filter(({ isRepeated }) => !isRepeated);
+  const stored = (hasContent ? returned ?? sorted : []).filter(({ name, isRepeated }) =>
+    !isRepeated && query.vectors.every(({ distanceName }) => distanceName !== name)
+  );
   const request: SearchRequest = {
     query,
     order: orderOf(options, query, definition),
@@ -169,9 +169,7 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
       const isRenamed = typeof name !== "string" && textOf(name) !== distanceName;
       if (isGlide && isRenamed) content.set(distanceName, distance);
     });
-    // A node of late 0.1.0 also sends the repeated fields, and does not send the sort field.
-    const sent = values.length > stored.length ? listed : stored;
-    sent.forEach(({ as, isRepeated }, i) => values[i] && !isRepeated && content.set(as, values[i]));
+    stored.forEach(({ as }, i) => values[i] && content.set(as, values[i]));
     const sortName = returned === null && values[0] != null ? stored[0].as : null;
     if (sortName !== null && showsSortKey) content.set(sortName, sortKey);
     for (let i = 0; i < all.length; i += 2) {

@@ -19,7 +19,7 @@ export type ShardResult = null | {
   readonly slots: readonly SlotRange[];
   readonly hits: readonly WireHits[];
   readonly summary: unknown;
-  /** The memory that the result counts for. The coordinator adds it for an older node. */
+  /** The memory that the result counts for. */
   readonly bytes: number;
   /** Whether `bytes` exceeds the limit of FT._SHARD PART, so that hits and summary are left out. */
   readonly isWithheld?: boolean;
@@ -58,8 +58,8 @@ type WireHit = readonly [
   sortText: string | null,
   values: readonly (string | null)[],
   all: readonly string[],
-  /** The positions of the values that are JSON numbers. Older nodes do not send them. */
-  jsonNumbers?: readonly number[],
+  /** The positions of the values that are JSON numbers. */
+  jsonNumbers: readonly number[],
 ];
 
 /** Remembered, because a copy between groups compares all definitions several times. */
@@ -95,21 +95,18 @@ export function encodeHit({ key, created, score, sortKey, distances, values, all
 
 /**
  * Decodes one shard group's hits. `tieBreak` is a fraction below 1 that is added to their sequence
- * numbers, to order documents of different groups that have the same number. Without `hasTypes`, JSON
- * numbers become strings.
+ * numbers, to order documents of different groups that have the same number.
  */
 export function* decodeHits(
   hits: readonly WireHit[],
   tieBreak: number,
-  hasTypes: boolean,
 ): Generator<Hit, void> {
-  for (const hit of hits) yield decodeHit(hit, tieBreak, hasTypes);
+  for (const hit of hits) yield decodeHit(hit, tieBreak);
 }
 
 export function decodeHit(
   [key, numbers, sortText, values, all, jsonNumbers]: WireHit,
   tieBreak: number,
-  hasTypes = true,
 ): Hit {
   const [created, score, sortNumber, ...distances] = numbers.map(Number);
   return {
@@ -122,7 +119,7 @@ export function decodeHit(
     values: values.map((value, i) =>
       value === null
         ? null
-        : hasTypes && jsonNumbers?.includes(i)
+        : jsonNumbers.includes(i)
         ? new JsonNumber(fromBase64(value))
         : fromBase64(value)
     ),

@@ -116,7 +116,7 @@ export class RemoteGroup {
   #replicasFor(task: EntryTask): string[] {
     if (!suitsReplica(task, this.#parts.engine.services.config) || needsLog(task)) return [];
     return this.#members.flatMap(({ role, health, inbox }) =>
-      role === "replica" && health === "alive" && inbox !== undefined ? [inbox] : []
+      role === "replica" && health === "alive" ? [inbox] : []
     );
   }
 

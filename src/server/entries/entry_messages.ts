@@ -3,8 +3,7 @@
 //   request   the arguments PROXY-ENTRIES | the header as JSON | each value of a write
 //   reply     length-prefixed: the replies as JSON, with `true` for a value | each value
 //
-// No client can send such a request, because nodes forward only known commands. A node up to 0.3.0
-// answers with a RESP error.
+// No client can send such a request, because nodes forward only known commands.
 import { latin1 } from "../../bytes/latin1.ts";
 import { joinLengthPrefixed, splitLengthPrefixed } from "../../bytes/length_prefixed.ts";
 import type { EntryReply, EntryTask } from "./entry_task.ts";

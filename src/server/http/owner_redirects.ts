@@ -14,9 +14,8 @@ export function withOwnerLocation(
     ? facts?.members
     : facts?.groups.flatMap(({ members }) => members).filter(({ address }) => address === owner);
   const primary = candidates?.find(isLeading);
-  // A request keeps its scheme. Older nodes announce only their HTTP address.
-  const isSecure = url.startsWith("https:") && primary?.ports !== undefined;
-  const http = isSecure ? primary.ports!.https : primary?.http;
+  // A request keeps its scheme.
+  const http = url.startsWith("https:") ? primary?.ports.https : primary?.http;
   if (http === undefined) {
     return problem("unavailable", `${owner ?? "the primary"} owns the key but is unreachable`);
   }

@@ -126,14 +126,14 @@ Deno.test({
   },
 });
 
-Deno.test("a group created by 0.1.0 answers READONLY by default", {
+Deno.test("a replica answers READONLY only on request, also in a group that 0.1.0 created", {
   ...needs("nats-server"),
 }, async () => {
   await using group = await NodeGroup.start();
   await using streams = await openStreams(group.urls);
   await streams.manager.streams.update("MAYFLY_main_1", { description: "" });
   const [, replica] = await group.addPair();
-  const moved = await group.add("--cluster-replica-reply", "moved");
-  assert.match(String(await ask(replica, "SET", "a", "1")), /^-READONLY /);
-  await untilReply(moved, /^-MOVED /, "SET", "a", "1");
+  const readOnly = await group.add("--cluster-replica-reply", "readonly");
+  await untilReply(readOnly, /^-READONLY /, "SET", "a", "1");
+  await untilReply(replica, /^-MOVED /, "SET", "a", "1");
 });

@@ -160,7 +160,7 @@ Deno.test("searches cover all shard groups, also while slots move, and fail if a
   assert.deepEqual(await ask(second, "FT._LIST"), ["i"]);
   assert.match(String(await ask(first, "FT.SEARCH", "j", "*")), /no such index/);
   assert.deepEqual(await ask(first, "FT.SEARCH", "i", "*", "LIMIT", "0", "0"), [COUNT - 111]);
-  assert.match(String(await ask(first, "FT._SHARD", "ADOPT", "[]")), /only for the nodes/);
+  assert.match(String(await ask(first, "FT._SHARD", "SYNC", "0")), /only for the nodes/);
 
   await cluster.kill(second);
   const [failed] = await askAll(first, [["FT.SEARCH", "i", "*", "LIMIT", "0", "0"]]);

@@ -35,7 +35,7 @@ for (const release of RELEASES) {
       const replica = await group.add();
       await untilReply(
         replica,
-        release === RELEASES[0] ? /^-READONLY / : /^-MOVED /,
+        /^-MOVED /,
         "SET",
         "a",
         "1",

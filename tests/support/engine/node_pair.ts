@@ -46,7 +46,7 @@ export function createBoard(group: number, ring: RingEnd | null = null): SharedC
       address: `10.0.0.${number}:7001`,
       role: "primary",
       health: "alive",
-      takesUsers: true,
+      ports: { plain: `10.0.0.${number}:7001` },
       inbox: `n${number}`,
       sequence: 1,
       epoch: 1,

@@ -344,7 +344,7 @@ export class SimulatedNode implements StateActions {
     time.after(HEARTBEAT_MS, () => this.link.hear(() => this.#beat()));
     if (this.link.isCut) return;
     const { role, last, isAhead } = member;
-    const heartbeat = { node, address: `${this.index}`, role, last, isAhead };
+    const heartbeat = { node, address: `${this.index}`, ports: {}, role, last, isAhead };
     for (const other of nodes) {
       if (other === this || other.link.isCut || random.below(50) === 0) continue;
       time.after(1, () => other.link.hear(() => other.members.onHeartbeat(heartbeat, other.nowMs)));

@@ -17,9 +17,8 @@ function encoded(reply: Reply): string {
 
 Deno.test("clusterStatus() shows the version of each node, also of older and unreachable ones", async () => {
   const infos = [
-    "redis_version:8.4.0\r\nmayfly_version:0.3.0\r\n",
-    "redis_version:8.4.0\r\nmayfly_version:0.1.0\r\n",
-    "redis_version:7.2.4\r\nmayfly_version:0.1.0\r\n",
+    "redis_version:8.4.0\r\nmayfly_version:0.10.0\r\n",
+    "redis_version:8.4.0\r\nmayfly_version:0.11.0-dev\r\n",
     "-NOPERM no INFO",
     null,
   ];
@@ -46,11 +45,10 @@ Deno.test("clusterStatus() shows the version of each node, also of older and unr
   });
   assert.deepEqual((await clusterStatus(at("node", 0))).trimEnd().split("\n"), [
     "group 1: 16384 slots, 100.0 %",
-    "  node:0  primary  version 0.3.0",
-    "  node:1  replica  version 0.1.0 (redis_version 8.4.0)",
-    "  node:2  replica  version 0.1.0 (redis_version 7.2.4)",
-    "  node:3  replica  version unknown",
-    "  node:4  replica, failed  version unknown",
+    "  node:0  primary  version 0.10.0",
+    "  node:1  replica  version 0.11.0-dev",
+    "  node:2  replica  version unknown",
+    "  node:3  replica, failed  version unknown",
   ]);
 });
 

@@ -9,6 +9,7 @@ import { until } from "../../support/polling.ts";
 const OLD_NODE: Heartbeat = {
   node: "old",
   address: "10.0.0.9:7001",
+  ports: {},
   role: "loading",
   formatLevelMax: PREVIOUS_FORMAT_LEVEL - 1,
   last: { sequence: 0, epoch: { number: 0, id: 0n }, number: 0 },
@@ -34,11 +35,12 @@ Deno.test("a starting node refuses an outdated peer, and neither leads nor serve
   assert.deepEqual([refusing.isReady, refusing.node.member.role], [false, "replica"]);
 });
 
-Deno.test("an outdated node that comes later gets one warning, and stops nobody", async () => {
+Deno.test("an outdated node that comes later is ignored with one warning", async () => {
   await using cluster = new LocalCluster();
-  const { node, logLines } = await untilPrimary(cluster.add(1));
+  const { node, logLines, clusterState } = await untilPrimary(cluster.add(1));
   for (const _ of [1, 2]) node.onHeartbeat(OLD_NODE, 3);
   assert.equal(logLines.filter((line) => /^warning: .*older than/.test(line)).length, 1);
+  assert.deepEqual(clusterState.facts!.groups.map(({ number }) => number), [1]);
 });
 
 Deno.test("a group that takes slots from a lower level stays at a level that it writes", async () => {
@@ -52,11 +54,12 @@ Deno.test("a group that takes slots from a lower level stays at a level that it 
 Deno.test("the level rises only while no node lacks it, and never falls", async () => {
   await using cluster = new LocalCluster();
   const { node, clusterState } = await untilPrimary(cluster.add(1));
+  const previous = { ...OLD_NODE, formatLevelMax: PREVIOUS_FORMAT_LEVEL };
+  clusterState.formatLevel = PREVIOUS_FORMAT_LEVEL;
+  node.onHeartbeat(previous, 3);
+  assert.match((await node.format.raise(PREVIOUS_FORMAT_LEVEL + 1))!, /release on .*10\.0\.0\.9:/);
+  node.onHeartbeat({ ...previous, condition: "gone" }, 3);
   clusterState.formatLevel = LATEST_FORMAT_LEVEL - 1;
-  const older = { ...OLD_NODE, formatLevelMax: LATEST_FORMAT_LEVEL - 1 };
-  node.onHeartbeat(older, 3);
-  assert.match((await node.format.raise(LATEST_FORMAT_LEVEL))!, /newer release on 10\.0\.0\.9:/);
-  node.onHeartbeat({ ...older, condition: "gone" }, 3);
   assert.equal(await node.format.raise(LATEST_FORMAT_LEVEL), null);
   assert.equal(clusterState.formatLevel, LATEST_FORMAT_LEVEL);
   assert.match((await node.format.raise(LATEST_FORMAT_LEVEL - 1))!, /cannot be lowered/);

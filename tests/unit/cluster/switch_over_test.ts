@@ -79,19 +79,6 @@ async function backAndForth(): Promise<void> {
   }
 }
 
-async function olderPeer(): Promise<void> {
-  await using cluster = new LocalCluster();
-  cluster.carry = ({ canSwitch: _, ...heartbeat }) => heartbeat;
-  const nodes = await start(cluster), [primary, replica] = nodes;
-  const older = /^ERR the node at 10.0.0.1:700. runs an older version.*upgrade it first$/;
-  for (const isForced of [false, true]) assert.match((await promote(replica, isForced))!, older);
-  assert.match((await replica.node.switchOver.request(1))!, older);
-  const request = { primary: `n${cluster.nodes.indexOf(primary)}` };
-  assert.match((await primary.node.switchOver.answer(request))!.error!, older);
-  assert.ok(isPrimary(primary));
-  await works(nodes);
-}
-
 async function laggingReplica(): Promise<void> {
   await using cluster = new LocalCluster();
   const nodes = await start(cluster), [primary, replica] = nodes, { last } = replica.node.member;
@@ -191,7 +178,6 @@ Deno.test("a switch-over loses no write", OPTIONS, (test) =>
     "a request waits for a replica that was catching up": () =>
       lateHeartbeat({ condition: "catching-up" }),
     "a former primary can take over again at once": straightBack,
-    "an older peer causes an error": olderPeer,
     "the primary resumes if the replica does not claim": lostOffer,
     "commands stay held while the log cannot decide": lostLog,
     "FORCE chooses the successor of a dead primary": deadPrimary,

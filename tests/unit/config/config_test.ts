@@ -129,7 +129,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     clusterCredentials: null,
     clusterDomain: null,
     clusterMaxBytes: null,
-    clusterReplicaReply: "auto",
+    clusterReplicaReply: "moved",
     clusterTlsCaFile: null,
     clusterTlsCertFile: null,
     clusterTlsKeyFile: null,

@@ -42,7 +42,9 @@ Deno.test("SharedClusterState returns the published facts, and none before the f
   assert.equal(clusterState.facts, null);
   const own = {
     node: "a",
+    inbox: "a",
     address: "[::1]:7001",
+    ports: { plain: "[::1]:7001" },
     role: "primary",
     health: "alive",
     sequence: 7,

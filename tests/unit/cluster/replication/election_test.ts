@@ -26,7 +26,8 @@ const VIEW: ElectionView = {
 /** Returns the time of the claim beside one peer, whose last heartbeat arrived at time 0. */
 function claimBeside(peer: Partial<Heartbeat>, view: Partial<ElectionView> = {}, nowMs = 0) {
   const members = new Membership();
-  members.onHeartbeat({ node: "c", address: "c:1", role: "replica", last: VIEW.last, ...peer }, 0);
+  const replica = { node: "c", address: "c:1", ports: {}, role: "replica" } as const;
+  members.onHeartbeat({ ...replica, last: VIEW.last, ...peer }, 0);
   return claimAtMs({ ...VIEW, ...view }, members, nowMs);
 }
 

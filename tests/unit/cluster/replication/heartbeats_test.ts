@@ -10,7 +10,7 @@ import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { createBoard } from "../../../support/engine/node_pair.ts";
 
 const last = { sequence: 1, epoch: { number: 1 } } as Heartbeat["last"];
-const OLD: Heartbeat = { node: "a", address: "old:1", role: "primary", last };
+const OLD: Heartbeat = { node: "a", address: "old:1", ports: {}, role: "primary", last };
 /** The last heartbeat of a primary that crashes, stops, hands over, fails or restarts. */
 const ENDINGS: readonly (Heartbeat | null)[] = [
   null,

@@ -5,7 +5,6 @@ import { finishQuery } from "../../../../src/commands/search/query_turns.ts";
 import { WAIT } from "../../../../src/engine/run_result.ts";
 import { HALF_CLOSED_WAIT_MS } from "../../../../src/limits.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
-import { unknownSubcommand } from "../../../../src/protocol/error_replies.ts";
 import { plain } from "../../../support/clients/reply_parser.ts";
 import { EngineClient } from "../../../support/engine/engine_client.ts";
 import { LocalGroup } from "../../../support/engine/local_group.ts";
@@ -53,12 +52,6 @@ Deno.test("DELPREFIX through a replica covers slots that leave the only group me
   assert.deepEqual(keyCounts(groups), [0, 0]);
 });
 
-Deno.test("DELPREFIX accepts the replies of older nodes, which report no slots", async () => {
-  const [first] = await createGroups();
-  first.intercept(async (_, send) => (await send()).split("$")[0]);
-  assert.equal(await first.ask("DELPREFIX k"), 2);
-});
-
 Deno.test("FT.DROPINDEX DD covers slots that leave the only group meanwhile", async () => {
   const groups = await createGroups(), [first] = groups;
   await first.ask("FT.ALIASADD alias i");
@@ -85,30 +78,12 @@ Deno.test("FT.DROPINDEX DD keeps the index if a group fails, so that it can be r
   assert.deepEqual(keyCounts(groups), [0, 0]);
 });
 
-Deno.test("FT.DROPINDEX DD works with an older node, which lacks FT._SHARD EMPTY", async () => {
-  const groups = await createGroups(), [first] = groups;
-  first.intercept(async (line, send, group) =>
-    group === 2 && line.includes("EMPTY")
-      ? `-${unknownSubcommand("EMPTY", "FT._SHARD")}\r\n`
-      : await send()
-  );
-  assert.equal(await first.ask("FT.DROPINDEX i DD"), "+OK");
-  assert.deepEqual(keyCounts(groups), [0, 0]);
-});
-
-Deno.test("a cursor covers all groups, also with an older node that lacks FT._SHARD LIST", async () => {
-  for (const isOlder of [false, true]) {
-    const [first] = await createGroups();
-    first.intercept(async (line, send, group) =>
-      isOlder && group === 2 && !line.startsWith("FT._SHARD QUERY")
-        ? `-${unknownSubcommand(line.split(" ")[1], "FT._SHARD")}\r\n`
-        : await send()
-    );
-    const query = "FT.AGGREGATE i * LOAD 1 __key SORTBY 1 @__key WITHCURSOR COUNT 1";
-    const [page, id] = await first.ask(query) as unknown[];
-    assert.deepEqual(page, [1, ["__key", SECOND_KEY]]);
-    assert.deepEqual(await first.ask(`FT.CURSOR READ i ${id}`), [[1, ["__key", FIRST_KEY]], 0]);
-  }
+Deno.test("a cursor covers all groups", async () => {
+  const [first] = await createGroups();
+  const query = "FT.AGGREGATE i * LOAD 1 __key SORTBY 1 @__key WITHCURSOR COUNT 1";
+  const [page, id] = await first.ask(query) as unknown[];
+  assert.deepEqual(page, [1, ["__key", SECOND_KEY]]);
+  assert.deepEqual(await first.ask(`FT.CURSOR READ i ${id}`), [[1, ["__key", FIRST_KEY]], 0]);
 });
 
 Deno.test("a local query is repeated on all groups if slots have left meanwhile", async () => {
@@ -232,23 +207,6 @@ Deno.test("the groups exchange only the definitions that differ", async () => {
   assert.deepEqual(definitionsOf(second), definitionsOf(first));
   assert.ok(bytes < 40_000, `simultaneous changes: ${bytes} bytes`);
 });
-
-for (const older of [1, 2]) {
-  Deno.test(`indexes change while group ${older} exchanges only whole lists`, async () => {
-    const groups = await createGroups();
-    for (const each of groups) {
-      each.intercept(async (line, send, group) => {
-        const subcommand = line.split(" ")[1];
-        const isUnknown = group === older && ["CHECKSUM", "DIFF", "SYNC"].includes(subcommand);
-        return isUnknown ? `-${unknownSubcommand(subcommand, "FT._SHARD")}\r\n` : await send();
-      });
-    }
-    for (const line of INDEX_CHANGES) {
-      assert.equal(await groups[2 - older].ask(line), "+OK", line);
-      assert.deepEqual(definitionsOf(groups[1]), definitionsOf(groups[0]));
-    }
-  });
-}
 
 Deno.test("DELPREFIX deletes a model's keys in all groups, if the user may", async () => {
   const [first] = await createGroups();

@@ -106,16 +106,6 @@ Deno.test("a replica sends its writes together, and its reads only for a text cl
   assert.equal(await send(replica, `GET ${REMOTE}\n`), "2\n", "during a failover");
 });
 
-Deno.test("a primary that announces no inbox gets one command at a time", async () => {
-  const [node] = createPair();
-  const topics: number[] = [];
-  changeOwner(node, { inbox: undefined as never });
-  node.pubSub.carries = (topic) => topics.push(topic) > 0;
-  assert.equal(await send(node, INCREMENT, INCREMENT), "1\n2\n");
-  const { command, answer } = NODE_TOPIC;
-  assert.deepEqual(topics, [command, answer, command, answer]);
-});
-
 Deno.test("each command of a batch passes admission first", async () => {
   const [node] = createPair("--text-dialect", "hld", "--max-key-bytes", "100");
   await node.ask(`acl setuser app on nopass ~{${REMOTE}}* +@all -decr`);

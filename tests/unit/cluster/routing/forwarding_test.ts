@@ -176,10 +176,10 @@ Deno.test("a message published on one node reaches subscribers on another", asyn
 });
 
 /** Returns a client of a replica, and one of the primary of the only group. Only the replica has the user `app`. */
-function createGroup(takesUsers = true): ((...words: string[]) => Promise<unknown>)[] {
+function createGroup(): ((...words: string[]) => Promise<unknown>)[] {
   return createPair("--cluster-forward", "yes").map(({ path, clusterState }, i) => {
     const facts = clusterState.facts!, client = new EngineClient(path.engine);
-    const members = [{ ...facts.groups[1].members[0], takesUsers }];
+    const members = [facts.groups[1].members[0]];
     clusterState.slots.setOwners(2, new Uint16Array(SLOTS).fill(2));
     clusterState.setFacts({ ...facts, groups: [{ number: 2, slots: [[0, SLOTS - 1]], members }] });
     if (i === 0) {
@@ -211,15 +211,12 @@ Deno.test("a replica forwards the scripts that may write, once", async () => {
   }
 });
 
-Deno.test("a forwarded script keeps its user's permissions, or stays on the replica", async () => {
-  for (const takesUsers of [true, false]) {
-    const [replica, primary] = createGroup(takesUsers);
-    await replica("AUTH", "app", "any");
-    for (const key of ["a", "b", "c"]) await replica("EVAL", INCREMENT, "0", key);
-    assert.match(`${await replica("EVAL", "redis.call('DEL', 'a')", "0")}`, /app has no perm/);
-    const written = takesUsers ? "1" : null;
-    assert.deepEqual(await primary("MGET", "a", "b", "c"), [written, written, null]);
-  }
+Deno.test("a forwarded script keeps its user's permissions", async () => {
+  const [replica, primary] = createGroup();
+  await replica("AUTH", "app", "any");
+  for (const key of ["a", "b", "c"]) await replica("EVAL", INCREMENT, "0", key);
+  assert.match(`${await replica("EVAL", "redis.call('DEL', 'a')", "0")}`, /app has no perm/);
+  assert.deepEqual(await primary("MGET", "a", "b", "c"), ["1", "1", null]);
 });
 
 const COALESCING = ["--cluster-forward", "yes", "--cache-rule", "k* coalesce=10m"];

@@ -18,8 +18,18 @@ function createWorker() {
     },
   });
   function elect(node: string, nowMs: number): void {
+    const address = `${node}:1`;
     const members = [
-      { node, address: `${node}:1`, role: "primary", health: "alive", sequence: 1, epoch: 1 },
+      {
+        node,
+        address,
+        ports: { plain: address },
+        inbox: node,
+        role: "primary",
+        health: "alive",
+        sequence: 1,
+        epoch: 1,
+      },
     ] as const;
     const groups = [{ number: 1, slots: [], members }];
     cluster.facts = {

@@ -15,7 +15,9 @@ import { ParkingClient } from "../../../support/engine/parking_client.ts";
 const OWN = 1, OTHER = 2;
 const member = (node: string, role: "primary" | "replica"): MemberFacts => ({
   node,
+  inbox: node,
   address: `10.0.0.1:700${node}`,
+  ports: { plain: `10.0.0.1:700${node}` },
   role,
   health: "alive",
   sequence: 1,

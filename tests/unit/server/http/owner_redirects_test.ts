@@ -9,6 +9,8 @@ const member = (port: number, http?: string): MemberFacts => ({
   epoch: 1,
   node: `${port}`,
   address: `10.0.0.2:${port}`,
+  inbox: `${port}`,
+  ports: {},
   role: "primary",
   health: "alive",
   sequence: 0,
