@@ -1,6 +1,6 @@
 // Clients that send batches to a model, with inputs chosen by Zipf's law.
 import { setTimeout as sleep } from "node:timers/promises";
-import { createZipf } from "../leases/zipf.ts";
+import { createZipf } from "./zipf.ts";
 import { BATCH_SIZE, type Workload } from "./workloads.ts";
 
 export interface Traffic {
