@@ -18,7 +18,7 @@ interface Options {
   readonly from?: number;
   readonly weeks: number;
   readonly queries?: string;
-  readonly column?: string;
+  readonly column: string;
   readonly url?: URL;
   readonly model: string;
   readonly pid?: number;
@@ -47,11 +47,12 @@ const options = new Command("deno task bench:savings")
   .option("--weeks <n>", "the number of weeks", upTo(5200), 52)
   .option("--from <date>", "the first week's day (default: so that the last has HEAD)", parseDate)
   .addOption(
-    new Option("--queries <file>", "embed each query of a log: plain lines, CSV or JSON")
+    new Option("--queries <file>", "embed each query of a log: .csv, .tsv, .json, .jsonl or lines")
       .argParser(parsePath).conflicts(["repo", "files", "weeks", "from"]),
   )
   .addOption(
-    new Option("--column <name>", "the name or number of the queries' column").conflicts("repo"),
+    new Option("--column <name>", "the name or number of the queries' column").default("query")
+      .conflicts("repo"),
   )
   .option(
     "--url <base>",
@@ -137,7 +138,7 @@ function readTrace(): TracedRequest[] {
   const { repo, files, from, weeks, queries } = options;
   if (queries !== undefined) {
     const warn = (text: string): void => console.error(`Warning: ${text}`);
-    return queryTrace(Deno.readFileSync(queries), options.column, warn);
+    return queryTrace(queries, options.column, warn);
   }
   if (repo !== undefined) return revisionTrace(repo, files, from, weeks);
   throw new Error("Name a trace with --repo or --queries. --help lists all flags.");

@@ -1,6 +1,5 @@
 // The requests of a workload, and those of a repository's weekly revisions.
 import { execFileSync } from "node:child_process";
-import { textOf } from "./file_text.ts";
 
 export interface TracedRequest {
   /** Unix time. */
@@ -52,7 +51,9 @@ export function revisionTrace(
 }
 
 function batchesOf(file: Uint8Array): string[][] {
-  const paragraphs = (textOf(file) ?? "").split(/\n\s*\n/).map((it) => it.trim()).filter(Boolean);
+  if (file.includes(0)) return [];
+  const text = new TextDecoder().decode(file).replaceAll("\r\n", "\n");
+  const paragraphs = text.split(/\n\s*\n/).map((it) => it.trim()).filter(Boolean);
   const batches: string[][] = [];
   while (paragraphs.length > 0) batches.push(paragraphs.splice(0, INPUTS_MAX));
   return batches;
