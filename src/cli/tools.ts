@@ -1,7 +1,7 @@
 // The dispatcher for all subcommands except `serve`. Turns their errors into exit codes.
 import { failureText, isBug } from "../process/thread_failure.ts";
 import { Command, CommanderError } from "commander";
-import { spellFlags } from "../config/flag_spelling.ts";
+import { messageOf, rejectFlagsAsValues } from "../config/flag_mistakes.ts";
 import { HELP_COLUMNS, layOutHelp } from "../config/help_layout.ts";
 import { benchCommand } from "./bench/bench.ts";
 import { clusterCommand } from "./cluster/cluster_command.ts";
@@ -39,11 +39,11 @@ export async function runTool(argv: readonly string[], output: ToolOutput): Prom
     program.addCommand(layOutHelp(tool, output.columns, output.print));
   }
   try {
-    await program.parseAsync(normalizeFlags(program, argv), { from: "user" });
+    await rejectFlagsAsValues(program).parseAsync(argv, { from: "user" });
     return { exitCode: 0 };
   } catch (error) {
     if (isBug(error)) return { exitCode: EXIT_FAILED, error: failureText(error) };
-    const text = (error as Error).message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ");
+    const text = messageOf(error as Error);
     if (error instanceof ToolFailure) return { exitCode: error.exitCode, error: text };
     if (!(error instanceof CommanderError)) return { exitCode: EXIT_FAILED, error: text };
     if (error.exitCode === 0) return { exitCode: 0 };
@@ -51,21 +51,4 @@ export async function runTool(argv: readonly string[], output: ToolOutput): Prom
     const step = isFlagError ? `; mayfly ${argv[0]} --help lists the flags` : "";
     return { exitCode: EXIT_USAGE, error: step === "" ? text : text.replace(/\.$/, "") + step };
   }
-}
-
-/** Normalizes the spelling of a tool's flags for commander. Throws a CommanderError if invalid. */
-function normalizeFlags(program: Command, argv: readonly string[]): string[] {
-  const [name, ...rest] = argv;
-  const { options, commands } = program.commands.find((tool) => tool.name() === name)!;
-  // A tool with subcommands has no flags of its own, and its word order must be preserved.
-  if (commands.length > 0) return [...argv];
-  const spelled = spellFlags(
-    rest,
-    options.map((option) => ({
-      name: option.long!.slice(2),
-      takesValue: option.required ? "must" : "no",
-    })),
-  );
-  if ("error" in spelled) throw new CommanderError(EXIT_USAGE, "mayfly.flags", spelled.error);
-  return [name, ...spelled.ok.flags, ...spelled.ok.words];
 }

@@ -3,10 +3,10 @@
 // A rule is a prefix followed by options, as in `llm:* coalesce=3s max-age=1h`. Several rules
 // simply follow each other.
 import { either } from "./flag_shapes.ts";
-import { spellingKey } from "./flag_spelling.ts";
+import { spellingKey } from "./spelling_key.ts";
 import { encodedPrefix } from "./model_prefix.ts";
 import { PREFIX_CHARACTERS_MAX, PREFIX_PATTERN, PrefixTable } from "./prefix_table.ts";
-import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
+import { invisibleTextError, quoted } from "./typed_text.ts";
 import { parseTimeMs } from "./value_kinds.ts";
 
 /** The options for the keys with one prefix. A time of 0 means that the option is not set. */
@@ -208,9 +208,9 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
 }
 
 function setOption(rule: CacheRule, name: string, value: string): string | null {
-  const time = TIME_OPTIONS.get(name), field = SWITCHES.get(name), word = normalizeWord(value);
+  const time = TIME_OPTIONS.get(name), field = SWITCHES.get(name);
   if (time !== undefined) {
-    const ms = parseTimeMs(word);
+    const ms = parseTimeMs(value);
     if (!(ms >= 1 && ms <= parseTimeMs(time.longest))) {
       return `${name} must be a time from 1ms to ${time.longest}, with the unit ms, s, m, h or d: ` +
         `received ${quoted(value)}`;
@@ -219,7 +219,7 @@ function setOption(rule: CacheRule, name: string, value: string): string | null 
   } else if (field === undefined) {
     return `unknown option ${quoted(name)}: the options are ${OPTION_NAMES}`;
   } else {
-    const isOn = SWITCH.parse(word);
+    const isOn = SWITCH.parse(value);
     if (isOn === undefined) return `${name} must be ${SWITCH.accepts}: received ${quoted(value)}`;
     rule[field] = isOn;
   }

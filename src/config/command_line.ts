@@ -1,6 +1,7 @@
 // Parses the command line of `mayfly serve` into the text of each flag, and builds its help.
 
-import { Argument, Command, CommanderError, Help, Option } from "commander";
+import { Command, CommanderError, Help, Option } from "commander";
+import { distance } from "fastest-levenshtein";
 import {
   environmentName,
   type Flag,
@@ -10,10 +11,9 @@ import {
   flagTerm,
   joinedTexts,
 } from "./flags.ts";
-import type { SpelledLine } from "./flag_spelling.ts";
+import { messageOf, rejectFlagsAsValues } from "./flag_mistakes.ts";
 import { HELP_COLUMNS, layOutHelp, wrapped } from "./help_layout.ts";
 import { likelyFlag } from "./likely_flag.ts";
-import { type LineTexts, spelledLine } from "./plain_line.ts";
 import { meaningOf } from "./redis_file.ts";
 import { flagNamed, flagOfRedisName } from "./setting_names.ts";
 import { SUBCOMMANDS, TOOLS } from "./subcommands.ts";
@@ -32,11 +32,11 @@ const EXAMPLES = [
   "mayfly --proxy https://api.openai.com --proxy-replay recordings",
   "mayfly import dump.rdb",
 ];
-/** Words that are accepted in place of these flags. */
-const FLAGS_OF_WORDS: ReadonlyMap<string, string> = new Map([
-  ["help", "--help"],
-  ["version", "--version"],
-]);
+const SPLIT_PASSWORD =
+  "an argument is neither a command nor the value of a flag: quote a password with spaces";
+
+/** The text given for each flag. */
+export type LineTexts = ReadonlyMap<FlagName, string>;
 
 /** A parsed command line: the text of each flag, a text to print, or a one-line error. */
 export type CommandLine =
@@ -46,31 +46,36 @@ export type CommandLine =
 
 /** Parses any command line. `columns` is the terminal's width for the help, or null without one. */
 export function readCommandLine(argv: readonly string[], columns: number | null): CommandLine {
-  const spelled = spelledLine(argv);
-  if ("error" in spelled) return spelled;
-  const { flags, words } = spelled.ok;
   let printed = "";
   const program = programOf((text) => void (printed += text), columns ?? HELP_COLUMNS);
+  // Commander reads `-password=x` as `-p assword=x`.
+  program.on("option:port", (text: string) => {
+    if (/^\D/.test(text) && argv.includes(`-p${text}`)) program.error(`unknown option '-p${text}'`);
+  });
   try {
-    const typed = words.map((word) => FLAGS_OF_WORDS.get(word) ?? word);
-    program.parse([...typed, ...flags], { from: "user" });
+    // Task runners pass `--` through. No argument of `serve` needs it, so it is dropped.
+    program.parse(argv.filter((argument) => argument !== "--"), { from: "user" });
+    if (program.args.includes("help")) program.help();
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    return error.exitCode === 0 ? { print: printed } : { error: errorLine(error, spelled.ok) };
+    return error.exitCode === 0 ? { print: printed } : { error: errorLine(error) };
   }
+  if (program.args.includes("version")) return { print: `${program.version()}\n` };
   const texts = new Map<FlagName, string>();
   for (const option of program.options) {
-    const text: string | undefined = program.getOptionValue(option.attributeName());
-    if (text !== undefined) texts.set(option.name() as FlagName, text);
+    const value: string | false | undefined = program.getOptionValue(option.attributeName());
+    if (value !== undefined) texts.set(option.name() as FlagName, value === false ? "off" : value);
   }
-  return { texts };
+  const words = program.args.slice(program.args[0] === "serve" ? 1 : 0);
+  if (words.length === 0) return { texts };
+  return { error: texts.has("proxy-password") ? SPLIT_PASSWORD : hintForWords(words) };
 }
 
 function programOf(print: (text: string) => void, columns: number): Command {
   const program = new Command("mayfly")
     .usage("[command] [flags]")
     .description("A Redis-compatible cache server, and a caching proxy for model APIs")
-    .addArgument(new Argument("[command]").choices(["serve"]).default("serve"))
+    .allowExcessArguments()
     .configureHelp({
       // Subcommands are dispatched elsewhere, so commander only lists them.
       visibleCommands: () =>
@@ -82,7 +87,8 @@ function programOf(print: (text: string) => void, columns: number): Command {
         option.name() in FLAGS ? flagTerm(option.name() as FlagName) : option.flags,
     });
   for (const name of FLAG_NAMES) program.addOption(optionOf(name));
-  return layOutHelp(program, columns, print)
+  program.addOption(new Option("--no-persistence").hideHelp());
+  return layOutHelp(rejectFlagsAsValues(program), columns, print)
     .optionsGroup("Other:")
     .version(`mayfly ${VERSION}`, "-V, --version", "print the version")
     .addHelpOption(new Option("-h, --help", "print this help").helpGroup("Other:"))
@@ -104,7 +110,7 @@ function optionOf(name: FlagName): Option {
   >;
   const shown = fallback ?? byDefault;
   const option = new Option(
-    `--${name} ${placeholder}`,
+    `${name === "port" ? "-p, " : ""}--${name} ${placeholder}`,
     shown === undefined ? help : `${help} (default: ${shown})`,
   ).helpGroup(`${FLAGS[name].group}:`);
   if (isRepeatable === true) {
@@ -117,8 +123,9 @@ function optionOf(name: FlagName): Option {
 }
 
 /** Turns commander's error into one line that says what to do. */
-function errorLine(error: CommanderError, { flags, words }: SpelledLine): string {
-  const missing = /option '--([a-z-]+) /.exec(error.message);
+function errorLine(error: CommanderError): string {
+  const message = messageOf(error);
+  const missing = /--([a-z-]+) /.exec(message);
   if (error.code === "commander.optionMissingArgument" && missing !== null) {
     const name = missing[1] as FlagName;
     const refusal = (FLAGS[name] as Flag<unknown>).commandLineRefusal;
@@ -126,43 +133,36 @@ function errorLine(error: CommanderError, { flags, words }: SpelledLine): string
       ? `--${name} needs a value: ${FLAGS[name].accepts}`
       : `--${name} ${refusal}`;
   }
-  const unknown = /^error: unknown option '-*([^']*)/.exec(error.message);
-  const other = unknown === null ? null : flagOfRedisName(unknown[1]);
-  if (other !== null) return `unknown option '--${unknown![1]}': use --${other}`;
-  const meaning = unknown === null ? null : meaningOf(unknown[1]);
-  if (meaning !== null) {
-    const name = unknown![1];
-    return "refusal" in meaning
-      ? `'--${name}' is not a flag: ${meaning.refusal}`
-      : `'--${name}' is not a flag: set ${name} in the config file (--config)`;
-  }
-  // Commander's own suggestion is kept only for the flags that are not settings.
-  const meansNoSetting = /Did you mean --(?:help|version)\?/.test(error.message);
-  const likely = unknown === null || meansNoSetting ? null : likelyFlag(unknown[1]);
-  if (likely !== null) {
-    // The password itself is not allowed on the command line.
-    const term = likely === "requirepass"
-      ? `${environmentName(likely)} or --requirepass-file`
-      : `--${likely}`;
-    return `unknown option '--${unknown![1]}' (did you mean ${term}?)`;
-  }
-  const isAboutArguments = error.code === "commander.excessArguments" ||
-    (error.code === "commander.invalidArgument" && error.message.includes("command-argument"));
-  if (isAboutArguments && flags.some((flag) => flag.startsWith("--proxy-password="))) {
-    return "an argument is neither a command nor the value of a flag: quote a password with spaces";
-  }
-  const step = isAboutArguments ? hintForWords(words) : null;
-  if (step !== null) return step;
-  const message = unknown === null || meansNoSetting ? error.message : error.message.split("\n")[0];
-  const text = message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ");
-  if (error.code === "commander.unknownOption" || error.code === "commander.excessArguments") {
-    return `${text}; mayfly --help lists the flags`;
-  }
-  return text;
+  const unknown = /^unknown option '([^']*)/.exec(message);
+  return unknown === null ? message : unknownFlagError(unknown[1]);
 }
 
-/** Suggests a correction for arguments that are neither flags nor values, or returns null. */
-function hintForWords(words: readonly string[]): string | null {
+/** Names the flag that was likely meant. */
+function unknownFlagError(typed: string): string {
+  const name = typed.replace(/^-+/, "");
+  const unknown = `unknown option '${typed}'`;
+  if (typed === `--${name}` && Object.hasOwn(FLAGS, name)) {
+    return `${typed} and its value must be two arguments, or be joined by =`;
+  }
+  const other = flagOfRedisName(name);
+  if (other !== null) return `${unknown}: use --${other}`;
+  const meaning = flagNamed(name) === null ? meaningOf(name) : null;
+  if (meaning !== null) {
+    return "refusal" in meaning
+      ? `'${typed}' is not a flag: ${meaning.refusal}`
+      : `'${typed}' is not a flag: set ${name} in the config file (--config)`;
+  }
+  const likely = likelyFlag(name) ?? ["help", "version"].find((each) => distance(each, name) <= 2);
+  if (likely === undefined) return `${unknown}; mayfly --help lists the flags`;
+  // The password itself is not allowed on the command line.
+  const term = likely === "requirepass"
+    ? `${environmentName("requirepass")} or --requirepass-file`
+    : `--${likely}`;
+  return `${unknown} (did you mean ${term}?)`;
+}
+
+/** Suggests a correction for arguments that are neither flags nor values. */
+function hintForWords(words: readonly string[]): string {
   for (const word of words) {
     const name = flagNamed(word.split("=", 1)[0]);
     if (name !== null) return `flags start with two dashes: --${name}`;
@@ -170,10 +170,8 @@ function hintForWords(words: readonly string[]): string | null {
     if (word.includes("://")) return "a URL needs a flag before it: separate several with commas";
     if (/[/\\]|\.conf$/.test(word)) return "pass a config file with --config";
   }
-  const extra = words.find((word) => word !== "serve");
-  if (extra === undefined) return null;
   return `${
-    quoted(extra)
+    quoted(words[0].split("=", 1)[0])
   } is neither a command nor the value of a flag: mayfly --help lists both, and ` +
     'a value with a space needs quotes, as in --maxmemory "4 GB"';
 }

@@ -17,7 +17,7 @@ import {
 import { type FileSettings, type FileUser, parseConfigFile } from "./config_file.ts";
 import { lostProtectionError, lostRuleError } from "./lost_protection.ts";
 import { isLoopback } from "./loopback.ts";
-import type { LineTexts } from "./plain_line.ts";
+import type { LineTexts } from "./command_line.ts";
 import type { FileParameter } from "./redis_file.ts";
 import { withoutServiceLinks } from "./service_links.ts";
 import { formatMemorySize } from "./memory_size.ts";
@@ -28,7 +28,7 @@ import {
   LUA_BYTES,
   processBytes,
 } from "./memory_budget.ts";
-import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
+import { invisibleTextError, quoted } from "./typed_text.ts";
 import {
   namedRoute,
   RECORDING_GRACE_MS,
@@ -175,7 +175,7 @@ export function parseConfig(
       warnings.push(`${source} replaces all ${name} lines of ${quoted(path)}`);
     }
     if (name === "proxy-password" && fromLine !== undefined) warnings.push(PROXY_PASSWORD_WARNING);
-    const doubt = flag.doubt?.(flag.isFree === true ? text : normalizeWord(text)) ?? null;
+    const doubt = flag.doubt?.(textFor(flag, text)) ?? null;
     if (doubt !== null) notices.push(`${source} ${doubt}`);
   }
   if (explicit.has("requirepass") && explicit.has("requirepass-file")) {
@@ -341,9 +341,14 @@ function tlsError(
     : "--tls-auth-clients applies only to --tls-port: turn --https-port off, or verify HTTPS clients in a reverse proxy";
 }
 
+/** A list may span several lines of a variable. */
+function textFor({ isFree }: Flag<unknown>, text: string): string {
+  return isFree === true ? text : text.trim().replace(/\s+/g, " ");
+}
+
 /** Parses and validates a flag's text. An error is worded to follow the setting's name. */
 function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error: string } {
-  const normalized = flag.isFree === true ? text : normalizeWord(text);
+  const normalized = textFor(flag, text);
   const hidden = invisibleTextError(normalized.replaceAll(flag.separator ?? "", ""));
   if (hidden !== null) return { error: hidden };
   const value = normalized === "" ? undefined : flag.parse(normalized);

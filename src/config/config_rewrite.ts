@@ -14,7 +14,6 @@ import {
 import { quoteWord } from "./quoted_words.ts";
 import { nearestValue } from "./redis_file.ts";
 import { createSettingsMemory, Settings } from "./settings.ts";
-import { normalizeWord } from "./typed_text.ts";
 
 /**
  * Writes the values of flags. A flag without a line is appended, unless it has its default.
@@ -108,7 +107,7 @@ export function rewriteParameters(
     const own = lines.filter(({ parameter }) => aliases.includes(parameter)),
       defaults = partsOf(loaded);
     for (const { value } of own) {
-      if (!isIgnoredLine(name, normalizeWord(value))) loaded.set(normalizeWord(value));
+      if (!isIgnoredLine(name, value.trim())) loaded.set(value.trim());
     }
     if (loaded.get() === current.get()) continue;
     if (own.length > 0 && current.parts === undefined) {
@@ -147,5 +146,5 @@ function lineOf(name: FlagName, value: string): string {
 /** Whether two texts give a flag the same value, as `100mb` and `104857600` do. */
 function isSame(name: FlagName, a: string, b: string): boolean {
   const { parse } = FLAGS[name] as Flag<unknown>;
-  return a === b || String(parse(normalizeWord(a))) === String(parse(normalizeWord(b)));
+  return a === b || String(parse(a.trim())) === String(parse(b.trim()));
 }

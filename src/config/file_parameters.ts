@@ -10,7 +10,6 @@ import {
 } from "./parameters.ts";
 import { ANY_REPLICA, BY_CONSISTENCY } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
-import { normalizeWord } from "./typed_text.ts";
 
 interface Unsupported {
   /** The values that may be ignored. */
@@ -74,7 +73,7 @@ export function applyFileParameters(
   const own = listParameters(settings, config, config.maxmemoryBytes, log);
   const parameters = withRedisParameters(own, settings), idle = new Set<string>();
   for (const { name, text, line } of config.fileParameters) {
-    const value = normalizeWord(text);
+    const value = text.trim();
     if (isIgnoredLine(name, value)) continue;
     const parameter = parameters.find((each) => each.name === name);
     const outcome = parameter === undefined ? false : apply(parameter, value);

@@ -1,5 +1,5 @@
 // The kinds of values that flags take, with their help texts and parsers. Words, numbers, sizes and
-// lists have passed through `normalizeWord()`. Free texts arrive as they were typed.
+// lists have been trimmed. Free texts arrive as they were typed.
 
 import { liveChoice, liveMemory, liveNumber, liveTime, type LiveValue } from "./value_kinds.ts";
 

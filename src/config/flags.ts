@@ -1140,7 +1140,8 @@ export function environmentName(flagName: FlagName): string {
 
 /**
  * Returns a flag's variable, followed by variants such as `MAYFLY_MAXCLIENTS` and
- * `MAYFLY_MAX_MEMORY`. The password has no variants, because health checks read it too.
+ * `MAYFLY_MAX_MEMORY`. The password has no variants, because health checks read it too. The
+ * server may not be allowed to list its variables, so it could not report these as unknown.
  */
 export function environmentSpellings(flagName: FlagName): readonly string[] {
   const name = environmentName(flagName);

@@ -14,7 +14,6 @@ import { changeable, fixed, only, type Parameter } from "./parameter_kinds.ts";
 import { ignoredHeaders } from "./proxy_settings.ts";
 import { redisParameters } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
-import { normalizeWord } from "./typed_text.ts";
 
 export const PERSISTENCE_OFF = "the server was started with --persistence off";
 
@@ -272,7 +271,7 @@ export function setParameters(
   for (let i = 0; i < chosen.length - 1; i++) earlier.push(chosen[i]!.get());
   for (let i = 0; i < chosen.length; i++) {
     const text = pairs[i]![1],
-      reason = chosen[i]!.set!(chosen[i]!.isFree ? text : normalizeWord(text));
+      reason = chosen[i]!.set!(chosen[i]!.isFree ? text : text.trim());
     if (reason === null) continue;
     for (let done = i - 1; done >= 0; done--) chosen[done]!.set!(earlier[done]!);
     return failed(pairs[i]![0], reason);

@@ -1,7 +1,7 @@
 // Resolves alternative spellings and Redis's names of settings to flags.
 
 import { FLAG_NAMES, type FlagName } from "./flags.ts";
-import { spellingKey } from "./flag_spelling.ts";
+import { spellingKey } from "./spelling_key.ts";
 
 const FLAG_BY_SPELLING_KEY: ReadonlyMap<string, FlagName> = new Map(
   FLAG_NAMES.map((name) => [spellingKey(name), name]),

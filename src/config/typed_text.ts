@@ -1,24 +1,5 @@
-// Normalizes text that was typed or pasted by hand: typographic quotes and dashes, invisible
-// characters, and the encodings of editors.
-
-const DASHES = /[\u2010-\u2015\u2212\ufe58\ufe63]/g;
-/** The full-width forms of East Asian keyboards, which are 0xfee0 above their ASCII equivalents. */
-const FULL_WIDTH = /[\uff01-\uff5e]/g;
-const IN_QUOTES = /^["'“”„‘’‚]\s*(.*?)\s*["'“”‘’]$/;
-
-/**
- * Normalizes a word, number or size: converts dashes and full-width forms to ASCII, collapses
- * spaces, and removes surrounding spaces and quotes.
- */
-export function normalizeWord(text: string): string {
-  if (/^[\w-]*$/.test(text)) return text;
-  return text
-    .replace(FULL_WIDTH, (each) => String.fromCharCode(each.charCodeAt(0) - 0xfee0))
-    .replace(DASHES, "-")
-    .replace(/\s+/g, " ")
-    .trim()
-    .replace(IN_QUOTES, "$1");
-}
+// Checks of text that was typed, pasted or saved by hand: invisible characters, and the encoding.
+import { isUtf8 } from "node:buffer";
 
 /** Invisible characters, line breaks and U+FFFD. Joiners are allowed, as some scripts need them. */
 const INVISIBLE_CHARACTER =
@@ -55,49 +36,11 @@ export function quoted(text: string): string {
   );
 }
 
-type Encoding = "utf-8" | "utf-16le" | "utf-16be";
-
-/** Returns the encoding and length of a file's byte order mark. The default is UTF-8. */
-function encodingOf(bytes: Uint8Array): { readonly name: Encoding; readonly markBytes: number } {
-  const [first, second, third] = bytes;
-  if (first === 0xff && second === 0xfe) return { name: "utf-16le", markBytes: 2 };
-  if (first === 0xfe && second === 0xff) return { name: "utf-16be", markBytes: 2 };
-  const isMarked = first === 0xef && second === 0xbb && third === 0xbf;
-  return { name: "utf-8", markBytes: isMarked ? 3 : 0 };
-}
-
-/**
- * Decodes a small file that is UTF-8, or UTF-16 with a byte order mark. Other encodings are not
- * guessed, and give an error that says what to do.
- */
+/** Decodes a small file of UTF-8, and drops its byte order mark. */
 export function decodeText(
   bytes: Uint8Array,
 ): { readonly ok: string } | { readonly error: string } {
-  const { name, markBytes } = encodingOf(bytes), body = bytes.subarray(markBytes);
-  let text: string;
-  try {
-    text = new TextDecoder(name, { fatal: true, ignoreBOM: true }).decode(body);
-  } catch {
-    const before = new TextDecoder(name).decode(body).split("\ufffd", 1)[0];
-    const line = before.split(/\r\n|\r|\n/).length;
-    const label = name === "utf-8" ? "UTF-8" : "UTF-16";
-    return { error: `not ${label} text in line ${line}; save it as UTF-8` };
-  }
-  if (!text.includes("\0")) return { ok: text };
-  return {
-    error:
-      "not a text file: it contains NUL, like UTF-16 without a byte order mark; save it as UTF-8",
-  };
-}
-
-/** Encodes `text` with the encoding and byte order mark of the file contents `before`. */
-export function encodeLike(before: Uint8Array, text: string): Uint8Array {
-  const { name, markBytes } = encodingOf(before);
-  if (markBytes > 0) text = `\ufeff${text}`;
-  if (name === "utf-8") return new TextEncoder().encode(text);
-  const body = new DataView(new ArrayBuffer(text.length * 2));
-  for (let i = 0; i < text.length; i++) {
-    body.setUint16(i * 2, text.charCodeAt(i), name === "utf-16le");
-  }
-  return new Uint8Array(body.buffer);
+  // UTF-16 can be valid UTF-8, but has NUL in each ASCII character.
+  if (isUtf8(bytes) && !bytes.includes(0)) return { ok: new TextDecoder().decode(bytes) };
+  return { error: "not UTF-8 text; save it as UTF-8" };
 }

@@ -1,5 +1,5 @@
 // Reads the --config file, and rewrites it for CONFIG REWRITE.
-import { decodeText, encodeLike } from "../config/typed_text.ts";
+import { decodeText } from "../config/typed_text.ts";
 import { isDenied, reasonAt, reasonOf } from "../runtime/file_errors.ts";
 import { replaceFile, writeSynced } from "../runtime/file_replacement.ts";
 
@@ -27,12 +27,12 @@ export function readConfigText(
 }
 
 /**
- * Replaces the file's text and keeps its encoding. A crash leaves the old text or the new one,
- * unless the file can only be written in place. Throws with a one-line reason.
+ * Replaces the file's text. A crash leaves the old text or the new one, unless the file can only be
+ * written in place. Throws with a one-line reason.
  */
 export function writeConfigText(path: string, text: string): void {
   try {
-    const target = Deno.realPathSync(path), bytes = encodeLike(Deno.readFileSync(target), text);
+    const target = Deno.realPathSync(path), bytes = new TextEncoder().encode(text);
     if (bytes.length > FILE_BYTES_MAX) {
       throw new Error(`it would be longer than ${FILE_BYTES_MAX} bytes`);
     }

@@ -12,10 +12,10 @@ import {
 } from "../acl/configured_password.ts";
 import { configuredRules } from "../acl/initial_rules.ts";
 import { terminalColumns } from "./terminal.ts";
+import { type LineTexts, readCommandLine } from "../config/command_line.ts";
 import { type Config, parseConfig } from "../config/config.ts";
 import { rewriteConfigFile, rewriteParameters, rewriteUsers } from "../config/config_rewrite.ts";
 import type { FlagName } from "../config/flags.ts";
-import { type LineTexts, readPlainLine } from "../config/plain_line.ts";
 import { headerRefusal } from "../config/proxy_settings.ts";
 import { listEnvironment, readEnvironment, readHostFacts, writeStdout } from "../process/host.ts";
 import { misnamedPasswordError } from "../config/unknown_variables.ts";
@@ -31,8 +31,8 @@ let texts: LineTexts = new Map();
 let fileText = "";
 
 /** Returns the configuration, including the passwords from their files. Exits on an error. */
-export async function readConfig(): Promise<Config> {
-  texts = readPlainLine(Deno.args) ?? await readFullCommandLine();
+export function readConfig(): Config {
+  texts = readFlags();
   const environment = readEnvironment();
   setFatalLogFormat(texts.get("log-format") ?? environment.MAYFLY_LOG_FORMAT);
   const parsed = parseConfig(texts, environment, readHostFacts(), (path) => {
@@ -62,11 +62,8 @@ function passwordIn(...file: Parameters<typeof readPasswordFile>): string {
   return password.ok;
 }
 
-/** Parses a command line that is more than flags and values. Exits after help or an error. */
-async function readFullCommandLine(): Promise<LineTexts> {
-  const { readCommandLine } = await import(
-    "../config/command_line.ts"
-  );
+/** Parses the command line. Exits after help or an error. */
+function readFlags(): LineTexts {
   const line = readCommandLine(Deno.args, terminalColumns());
   if ("texts" in line) return line.texts;
   if ("error" in line) refuse(line.error, EXIT_USAGE);

@@ -1,8 +1,7 @@
 // `deno task cluster`: three NATS servers and three groups of two nodes on this machine, to try a
 // cluster out. Ctrl-C, or closing the terminal, stops them all and removes their files.
-import { readCommandLine } from "../../src/config/command_line.ts";
+import { type LineTexts, readCommandLine } from "../../src/config/command_line.ts";
 import { environmentName, type FlagName } from "../../src/config/flags.ts";
-import type { LineTexts } from "../../src/config/plain_line.ts";
 import { readEnvironment, writeStdout } from "../../src/process/host.ts";
 import { ClusterProcesses, findNats, HOW_TO_GET_NATS, LOGS } from "./cluster_processes.ts";
 

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { readVariable } from "../../process/host.ts";
 import { isServiceLink } from "../../config/service_links.ts";
-import { invisibleTextError, normalizeWord } from "../../config/typed_text.ts";
+import { invisibleTextError } from "../../config/typed_text.ts";
 import { readPasswordFile } from "../../startup/password_file.ts";
 import type { Endpoint } from "./connection.ts";
 import { type ClientSocket, openSecure, openTcp, type TlsOptions } from "./socket.ts";
@@ -28,7 +28,7 @@ export function addClientOptions(command: Command): Command {
       // This is the server's port variable, so that a health check in the same environment finds
       // the right port.
       new Option(
-        "--port <number>",
+        "-p, --port <number>",
         `TCP port of the server (default: MAYFLY_PORT, else ${PORT_DEFAULT})`,
       )
         .argParser(integerParser(1, PORT_MAX)),
@@ -51,7 +51,7 @@ function portOf({ port, tls }: ClientOptions): number {
   if (port !== undefined) return port;
   const variable = tls ? "MAYFLY_TLS_PORT" : "MAYFLY_PORT", text = readVariable(variable);
   if (!text || isServiceLink(variable, text)) return PORT_DEFAULT;
-  const found = wholeNumber("", 1, PORT_MAX).parse(normalizeWord(text));
+  const found = wholeNumber("", 1, PORT_MAX).parse(text.trim());
   if (found === undefined) throw new Error(`${variable} must be an integer from 1 to ${PORT_MAX}`);
   return found;
 }
@@ -68,7 +68,7 @@ export function timeParser(unit: "ms" | "s", min: number, max: number): (text: s
 
 function parserOf({ parse, accepts }: Shape<number>): (text: string) => number {
   return (text) => {
-    const value = parse(normalizeWord(text));
+    const value = parse(text.trim());
     if (value !== undefined) return value;
     throw new InvalidArgumentError(`It must be ${accepts}.`);
   };

@@ -27,7 +27,7 @@ export function* textLines(
   read: (into: Uint8Array) => number | null,
   lineBytesMax: number,
 ): Generator<TextLine> {
-  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+  const decoder = new TextDecoder("utf-8", { fatal: true });
   let buffer = new Uint8Array(READ_BYTES), length = 0, searched = 0, lineNumber = 0, endBytes = 0;
   for (let atEnd = false; !atEnd || length > 0;) {
     const found = buffer.subarray(0, length).indexOf(LF, searched);
@@ -65,15 +65,8 @@ export function* textLines(
 }
 
 function lineText(decoder: TextDecoder, bytes: Uint8Array, lineNumber: number): string {
-  const [first, second, third] = bytes;
-  if (
-    lineNumber === 1 && (first === 0xff && second === 0xfe || first === 0xfe && second === 0xff)
-  ) {
-    throw new LineError(1, "it is UTF-16, as PowerShell's > writes: save the file as UTF-8");
-  }
-  const hasBom = lineNumber === 1 && first === 0xef && second === 0xbb && third === 0xbf;
   try {
-    return decoder.decode(hasBom ? bytes.subarray(3) : bytes);
+    return decoder.decode(bytes);
   } catch {
     throw new LineError(lineNumber, "it is not UTF-8: save the file as UTF-8");
   }

@@ -10,8 +10,7 @@ import {
 } from "../definition.ts";
 import { foldCase, normalTag, Tokenizer } from "../text/tokenizer.ts";
 import { soundOf, stemOf } from "../text/word_forms.ts";
-import { isNear } from "../../config/edit_distance.ts";
-import { wildcardOf } from "../text/word_patterns.ts";
+import { isNear, wildcardOf } from "../text/word_patterns.ts";
 import { anyOf, type Filter, NOTHING, type QueryOptions } from "./query.ts";
 import { unescaped } from "./syntax_cursor.ts";
 import { NO_MATCH } from "./value_filters.ts";

@@ -1,4 +1,5 @@
 // Tests for words that resemble a pattern.
+import { distance } from "fastest-levenshtein";
 
 /** `?` matches one character and `*` any number. A backslash makes the next character literal. */
 export function wildcardOf(pattern: string): { prefix: string; test(word: string): boolean } {
@@ -21,4 +22,13 @@ export function wildcardOf(pattern: string): { prefix: string; test(word: string
       return parts.slice(part).every((each) => each === ANY);
     },
   };
+}
+
+/** The time for a distance grows with the square of a word's length. */
+const FUZZY_CHARACTERS_MAX: number = 1024;
+
+/** Returns whether a term is at most `editsMax` edits from `word`. A very long word must be equal. */
+export function isNear(term: string, word: string, editsMax: number): boolean {
+  if (word.length > FUZZY_CHARACTERS_MAX) return term === word;
+  return Math.abs(term.length - word.length) <= editsMax && distance(term, word) <= editsMax;
 }

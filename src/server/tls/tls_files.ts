@@ -1,6 +1,5 @@
 // Reads the TLS certificate, key and CA files, and detects changes to them.
 import type { Config } from "../../config/config.ts";
-import { decodeText } from "../../config/typed_text.ts";
 import { reasonAt } from "../../runtime/file_errors.ts";
 
 type TlsConfig = Pick<
@@ -64,12 +63,11 @@ export class TlsFiles {
       }
       const name = `${flag} ${JSON.stringify(path)}`;
       try {
-        const decoded = decodeText(Deno.readFileSync(path));
-        // A concatenated chain may also have byte order marks in the middle.
-        const text = "ok" in decoded
-          ? decoded.ok.replaceAll("\ufeff", "")
-          : Deno.readTextFileSync(path);
-        if (!PEM.test(text)) return { error: `${name} contains no PEM data` };
+        // A concatenated chain may have byte order marks in the middle.
+        const text = Deno.readTextFileSync(path).replaceAll("\ufeff", "");
+        if (!PEM.test(text)) {
+          return { error: `${name} contains no PEM data: save it as PEM in UTF-8` };
+        }
         if (flag === "--tls-cert-file" && isVersion1(text)) {
           return { error: `${name} ${VERSION_1}` };
         }

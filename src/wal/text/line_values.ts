@@ -1,4 +1,5 @@
 // Conversion of byte strings and integers for JSON lines. Bytes are written as text or as base64.
+import { isUtf8 } from "node:buffer";
 
 /**
  * Long values are written in pieces, because their text could exceed the maximum string length. The
@@ -38,19 +39,6 @@ function writeLong(bytes: Uint8Array, write: (text: string) => void): void {
     else write(JSON.stringify(decoder.decode(piece, { stream: true })).slice(1, -1));
   }
   write(isText ? '"' : '"}');
-}
-
-function isUtf8(bytes: Uint8Array): boolean {
-  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-  try {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      decoder.decode(bytes.subarray(at, at + PIECE_BYTES), { stream: true });
-    }
-    decoder.decode();
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** Returns the value if it is an integer from `min` to `max`, otherwise null. */

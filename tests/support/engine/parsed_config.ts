@@ -5,7 +5,6 @@ import {
   parseConfig as parseTexts,
 } from "../../../src/config/config.ts";
 import { readCommandLine } from "../../../src/config/command_line.ts";
-import { readPlainLine } from "../../../src/config/plain_line.ts";
 
 type Facts = HostFacts & { readonly columns?: number | null };
 type Parsed =
@@ -19,7 +18,6 @@ export function parseConfig(
   facts: Facts,
   readFile?: Parameters<typeof parseTexts>[3],
 ): Parsed {
-  const plain = readPlainLine(argv);
-  const line = plain === null ? readCommandLine(argv, facts.columns ?? null) : { texts: plain };
+  const line = readCommandLine(argv, facts.columns ?? null);
   return "texts" in line ? parseTexts(line.texts, environment, facts, readFile) : line;
 }

@@ -163,7 +163,7 @@ Deno.test("cache rules accept the spellings of other settings", () => {
     return { ...rules.all[0], text: "" };
   };
   assert.deepEqual(
-    meaning('a* MAX_AGE=1H coalesce="3S" persist=false evict=0 pooled=ON'),
+    meaning("a* MAX_AGE=1H coalesce=3S persist=false evict=0 pooled=ON"),
     meaning("a* max-age=1h coalesce=3s persist=no evict=no pooled=yes"),
   );
 });

@@ -432,15 +432,15 @@ Deno.test("parseConfig() ignores Kubernetes service links, with a notice", () =>
 
 Deno.test("parseConfig() reads words, numbers and lists as people write them", () => {
   const environment = {
-    MAYFLY_MAXMEMORY: '"1.5 GiB"',
-    MAYFLY_MAXMEMORY_POLICY: "ALLKEYS\u2013LFU",
+    MAYFLY_MAXMEMORY: " 1.5 GiB",
+    MAYFLY_MAXMEMORY_POLICY: "ALLKEYS-LFU",
     MAYFLY_PROTECTED_MODE: "False",
     MAYFLY_PERSISTENCE: "NO",
     MAYFLY_LOG_LEVEL: "Notice",
-    MAYFLY_PORT: "\uff16\uff13\uff18\uff10\r",
+    MAYFLY_PORT: "6380\r",
     MAYFLY_HTTP_PORT: "OFF",
     MAYFLY_MAX_CLIENTS: "\u00a0500",
-    MAYFLY_HOST: "127.0.0.1 ::1",
+    MAYFLY_HOST: "127.0.0.1\n::1\n",
     MAYFLY_HTTP_CORS: "https://App.Example.org/; http://localhost:80",
   };
   const config = accepted([], environment);
@@ -472,16 +472,38 @@ Deno.test("parseConfig() rejects mistyped paths and passwords, with the cause", 
   ]);
 });
 
-Deno.test("parseConfig() accepts unambiguous spellings of flags", () => {
-  const ports = ["-p 6380", "-port 6380", "\u2013port 6380", "\u2014port=6380", "--PORT 6380"];
-  for (const line of [...ports, "-- --port 6380"]) {
+Deno.test("parseConfig() stops at other spellings of flags and values, and shows no password", () => {
+  const cases: [string[], RegExp][] = [
+    [["-port", "6380"], /'-port' \(did you mean --port\?/],
+    [["-host", "::1"], /'-host' \(did you mean --host\?/],
+    [["\u2014port=6380"], /two dashes: --port$/],
+    [["--PORT", "6380"], /did you mean --port\?/],
+    [["--maxClients", "5"], /did you mean --max-clients\?/],
+    [["--acl-file=users.acl"], /did you mean --aclfile\?/],
+    [["--no-http-port"], /unknown option '--no-http-port'/],
+    [["--proxy-password hunter2"], /must be two arguments/],
+    [["-proxy-password=hunter2"], /did you mean --proxy-password\?/],
+    [["-proxy-tls", "--port", "1"], /did you mean --proxy-tls\?/],
+    [["-password=hunter2"], /MAYFLY_REQUIREPASS/],
+    [["--pw:it's\nhunter2"], /unknown option '--pw'/],
+    [["--data-dir", "--no-persistence"], /--data-dir needs a value, and a flag follows/],
+    [["--data-dir", "--aclfile=users.acl"], /--data-dir needs a value, and a flag follows/],
+    [["--maxmemory", '"4gb"'], /^--maxmemory must be/],
+    [["--maxmemory-policy", "allkeys\u2013lru"], /^--maxmemory-policy must be/],
+  ];
+  for (const [argv, expected] of cases) {
+    assert.match(refused(argv), expected);
+    assert.doesNotMatch(refused(argv), /hunter2/);
+  }
+});
+
+Deno.test("parseConfig() accepts the documented spellings of flags", () => {
+  for (const line of ["-p 6380", "serve --port=6380", "-- --port 6380"]) {
     assert.equal(accepted(line.split(" ")).port, 6380, line);
   }
-  assert.equal(accepted(["--port 6380"]).port, 6380);
-  assert.equal(accepted(["--maxClients", "5"]).clientsMax, 5);
-  assert.equal(accepted(["--max_clients=5"]).clientsMax, 5);
   assert.equal(accepted(["--no-persistence"]).isPersistent, false);
-  assert.equal(accepted(["--no-http-port"]).httpPort, null);
+  assert.equal(accepted(["--no-persistence", "--persistence", "on"]).isPersistent, true);
+  assert.equal(accepted([], { MAYFLY_PERSISTENCE: "off" }).isPersistent, false);
   assert.equal(accepted(["--port", "1", "--port", "2"]).port, 2);
   assert.deepEqual(accepted(["--host", "::1", "--host", "127.0.0.1"]).hosts, ["127.0.0.1"]);
 });

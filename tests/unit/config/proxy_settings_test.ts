@@ -122,7 +122,7 @@ Deno.test("the proxy's settings accept the spellings of other settings", () => {
     for (const text of texts) {
       for (
         const sources of [
-          ...[text, `"${text}"`, `“${text}”`, ` ${text}\r\n`].map((each) => ({
+          ...[text, ` ${text}\r\n`].map((each) => ({
             env: { ...env, [variable]: each },
           })),
           { env, file: `${name} ${text} # comment` },
@@ -135,7 +135,7 @@ Deno.test("the proxy's settings accept the spellings of other settings", () => {
   }
   assert.deepEqual(accepted({ env: {}, file: `proxy ${MODEL}\nproxy ""` }).proxyRoutes, []);
   assert.equal(accepted(withProxy({ MAYFLY_PROXY_PORT: "tcp://10.0.0.1:80" })).proxyPort, 7272);
-  const { notices } = accepted(withProxy({ MAYFLY_PROXY_IGNORE_HEADER: '"Authorization"' }));
+  const { notices } = accepted(withProxy({ MAYFLY_PROXY_IGNORE_HEADER: "Authorization" }));
   assert.match(notices.join(), /all clients share their answers/);
 });
 
@@ -167,7 +167,7 @@ Deno.test("a refused --proxy names the mistake and its line, but not the URL", (
 Deno.test("a mistyped proxy password is not repeated in the error", () => {
   assert.match(refused({ argv: ["--proxy-password", "my", "s3cret"] }), /quote a password/);
   assert.match(refused({ argv: ["--proxy-password=", "s3cret"] }), /quote a password/);
-  assert.match(refused({ argv: ["--proxy-password:s3cret"] }), /unknown option/);
+  assert.match(refused({ argv: ["--proxy-password:s3cret"] }), /must be two arguments/);
   assert.match(refused({ file: 'proxy-password"s3cret"' }), /unknown setting/);
 });
 

@@ -174,11 +174,11 @@ Deno.test("setParameters() applies values that other threads then see", () => {
   assert.equal(setParameters(parameters, [["save", ""], ["appendonly", "no"]]), null);
 });
 
-Deno.test("setParameters() normalizes spaces, typographic quotes and dashes as flags do", () => {
+Deno.test("setParameters() ignores surrounding spaces as flags do", () => {
   const { parameters, second } = open();
-  const pairs = [["maxmemory", "64\u00a0MiB"], [
+  const pairs = [["maxmemory", "64 MiB\r"], [
     "maxmemory-policy",
-    "\u201callkeys\u2013lfu\u201d",
+    " allkeys-lfu ",
   ]];
   assert.equal(setParameters(parameters, pairs as [string, string][]), null);
   assert.equal(second.maxmemoryBytes, 64 * 1024 ** 2);

@@ -59,5 +59,5 @@ Deno.test("textLines() handles every line ending, and a byte order mark", () => 
       3,
     ]]);
   }
-  assert.throws(() => linesOf(Uint8Array.of(0xff, 0xfe, 123, 0, 10, 0), 65_536), /UTF-16/);
+  assert.throws(() => linesOf(Uint8Array.of(0xff, 0xfe, 123, 0, 10, 0), 65_536), /as UTF-8/);
 });
