@@ -1,0 +1,28 @@
+// The exchanges that a server of 215bb6a (0.10.0) recorded in tests/fixtures/recordings-215bb6a, with
+// their secrets in clear. Each request had `GATEWAY_KEY` as its bearer token.
+import { CHAT, chat } from "./proxy_client.ts";
+
+export const GATEWAY_KEY: string = "fake-gateway-key-1";
+
+/** Returns a key in OpenAI's format. */
+export function fakeKey(digit: number): string {
+  return `sk-${`fake${digit}Key`.repeat(4)}`;
+}
+
+export function mcpRequest(secret: string): object {
+  return {
+    input: "a",
+    tools: [{ type: "mcp", server_url: `https://mcp.example/s/${secret}/mcp` }],
+  };
+}
+
+export const SECRET_EXCHANGES: readonly (readonly [path: string, body: object, answer: object])[] =
+  [
+    [CHAT, chat(`OPENAI_API_KEY=${fakeKey(1)}`), { key: fakeKey(1) }],
+    [CHAT, chat(`Is ${fakeKey(2)} valid?`), { isValid: true }],
+    [CHAT, chat(`Is ${fakeKey(3)} valid?`), { isValid: false }],
+    [CHAT, chat(`My key is ${GATEWAY_KEY}.`), { key: GATEWAY_KEY }],
+    [CHAT, chat("Is placeholder-key a word?"), { isWord: false }],
+    ["/oauth/token", {}, { access_token: "fake4Token".repeat(3) }],
+    ["/v1/responses", mcpRequest("fake5Path".repeat(3)), { id: "r1" }],
+  ];
