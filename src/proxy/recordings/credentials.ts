@@ -1,9 +1,10 @@
-// Recognizes the credentials of one request, so that its recording can leave them out.
+// Recognizes the credentials of one request, so that its recording can leave them out or mask them.
 //
 // A field that is left out takes no part in matching. Common words such as `key` therefore count
 // only where they cannot be a model's input.
 import { createHash } from "node:crypto";
 import type { Header } from "../messages/proxy_headers.ts";
+import { MASK, mayBeRandom, randomTextIn } from "./secret_formats.ts";
 
 /** The endings of names that mean a credential. All names are compared without case, `_` and `-`. */
 const CREDENTIAL_NAME = new RegExp(
@@ -30,20 +31,23 @@ const FUNCTION_KEY = /^code=.{32}/;
 const SUSPECT_NAME = /(?:password|passwd|passphrase|secrets?|^token|^headers)$/;
 /** The start of a JSON string that is not empty, and is no member's name. */
 const STRING_VALUE = /(?:^|":|\[)"(?!")([^"\\]{0,64})/;
-/** A run of characters that is too long and too mixed to be a name. */
-const RANDOM_TEXT = /(?<![a-z\d])[a-z\d]{12,}/gi;
 const API_KEY_HEADER = /^(?:authorization|(?:x-(?:goog-)?)?api-key)$/;
 const SECRET_HEADER = /auth|key|token|secret|pass|cookie|credential/;
+/** Those of them that hold a credential for certain, besides the names of `fieldRole()`. */
+const LOGIN_HEADER: RegExp = /(?:^|-)(?:auth|cookie|(?:x|admin|app|functions|master|virtual)-key)$/;
+/** A value that is one secret, perhaps in quotes or after a scheme. */
+const WHOLE_SECRET: RegExp = /^"?(?:(?:Bearer|Basic|Token|Key) +)?([^\s"\\;,]+)"?$/i;
 /** A shorter secret is probably a placeholder such as `ollama`, and may be an ordinary word. */
+const SECRET_LENGTH_MIN: number = 12;
 const SECRET_WORD = /[\w.~+/-]{12,512}/g;
-const SECRETS_MAX = 64;
+const SECRETS_MAX = 256;
+const STRING_MEMBER: RegExp = /"([\w-]{1,64})": ?"((?:[^"\s\\]|\\\/){12,8192})"/g;
 const NAME_LENGTH_MAX = 64;
-/** Well-known formats of keys, and fields that issue one. Quotes are escaped as in a file. */
-const SECRET_FORMAT = new RegExp(
+/** What resembles a key although it is not masked. Quotes are escaped as in a file. */
+const SUSPECT_FORMAT = new RegExp(
   [
     /(?:(?<![\w+/-])|\\n)(?:sk-|xai-|xox[abp]-|(?:gsk|hf|ek|gh[opsu]|github_pat)_)[\w-]{20}/,
-    /(?<![\w+/-])(?:AIza[\w-]{35}|A[KS]IA[A-Z\d]{16})(?![\w+/=-])/,
-    /\w\.eyJ[\w-]{10}|Bearer [\w.~+/-]{20}|PRIVATE KEY-----|[?&](?:sig|X-\w+-Signature)=/,
+    /Bearer [\w.~+/-]{20}|PRIVATE KEY-----[\s\\]/,
     /(?:api_?[kK]ey|(?:access|refresh|authorization)_?[tT]oken|secret)\\+": ?\\+"[\w.~+/-]{12}/,
   ].map(({ source }) => source).join("|"),
 );
@@ -58,14 +62,31 @@ export function fieldRole(name: string, isInConnection: boolean): FieldRole {
   return isInConnection || CONNECTION_FIELD.test(folded) ? "connection" : "other";
 }
 
+/** Returns the tokens that a JSON answer issues. It must not be a model's, whose fields are data. */
+export function issuedTokens(json: string): string[] {
+  const isIssued = ([, name, value]: RegExpExecArray): boolean =>
+    fieldRole(name, false) === "credential"
+      ? /token$/i.test(name) || mayBeRandom(value)
+      : SUSPECT_NAME.test(foldedName(name)) && mayBeRandom(value);
+  return json.matchAll(STRING_MEMBER).filter(isIssued).map(([, , value]) => value).toArray();
+}
+
 export class Credentials {
+  /** The texts to mask wherever the exchange repeats them. */
+  readonly secrets: Set<string> = new Set();
+  /** The credentials that are too short for that. */
+  readonly placeholders: Set<string> = new Set();
   /** The places of texts that may be credentials, but are written because they may also be data. */
   readonly #suspects = new Map<string, string>();
-  readonly #secrets = new Set<string>();
+  /** The other words of what is left out, which may be names. */
+  readonly #words = new Set<string>();
 
   /** `ignoredNames` are further parameters to leave out of queries. */
   constructor(readonly headers: readonly Header[], readonly ignoredNames: readonly string[]) {
-    for (const [name, value] of headers) if (SECRET_HEADER.test(name)) this.add(value);
+    for (const [name, value] of headers) {
+      if (LOGIN_HEADER.test(name) || fieldRole(name, true) === "credential") this.add(value);
+      else if (SECRET_HEADER.test(name)) this.#addWords(value);
+    }
   }
 
   /** A digest of the request's API key. AWS's signatures differ in each request, and do not count. */
@@ -84,7 +105,7 @@ export class Credentials {
     this.#suspect(text, `the field ${JSON.stringify(name.slice(-NAME_LENGTH_MAX))}`);
   }
 
-  /** Looks at the URL of a connection. Hosted MCP servers have their secret in the path. */
+  /** Looks at the URL of a connection, which may have a secret in its path. */
   inspectUrl(url: string): void {
     this.#suspect(randomTextIn(url.replace(/^\w+:\/\/[^/?]*/, "")), "the URL of a server");
   }
@@ -98,11 +119,29 @@ export class Credentials {
     if (text !== undefined && this.#suspects.size < SECRETS_MAX) this.#suspects.set(text, place);
   }
 
-  /** Remembers a value that has been left out, in case the answer repeats it. */
+  /** Remembers a value that has been left out, in case the prompt or the answer repeats it. */
   add(value: string): void {
+    const whole = WHOLE_SECRET.exec(value)?.[1];
+    if (whole !== undefined && whole.length < SECRET_LENGTH_MIN) {
+      return addBounded(this.placeholders, whole);
+    }
+    // A cookie, a signature or a set of headers has names beside its secrets.
+    const random = value.match(SECRET_WORD)?.filter(mayBeRandom) ?? [];
+    const bearers = value.match(/(?<=Bearer )[\w.~+/-]{12,8192}/g) ?? [];
+    for (const secret of [...whole ? [whole] : [], ...bearers, ...random]) {
+      const forms = [
+        secret,
+        encodeURIComponent(secret.toWellFormed()),
+        secret.replaceAll("/", "\\/"),
+      ];
+      for (const form of forms) addBounded(this.secrets, form);
+    }
+    this.#addWords(value);
+  }
+
+  #addWords(value: string): void {
     for (const [word] of value.matchAll(SECRET_WORD)) {
-      if (this.#secrets.size === SECRETS_MAX) return;
-      if (!/^(?:authorization|application\/.*)$/i.test(word)) this.#secrets.add(word);
+      if (!/^(?:authorization|application\/.*)$/i.test(word)) addBounded(this.#words, word);
     }
   }
 
@@ -123,9 +162,11 @@ export class Credentials {
     }).slice(1);
   }
 
-  /** Whether the text of a file seems to hold a credential, of this request or any other. */
-  appearIn(text: string): boolean {
-    return SECRET_FORMAT.test(text) || this.#secrets.values().some((each) => text.includes(each));
+  /** Whether the text of a file still seems to hold a credential, of this request or any other. */
+  appearIn(file: string): boolean {
+    const text = file.replaceAll(MASK, "*");
+    return SUSPECT_FORMAT.test(text) ||
+      [...this.secrets, ...this.#words].some((each) => text.includes(each));
   }
 }
 
@@ -133,6 +174,6 @@ function foldedName(name: string): string {
   return name.toLowerCase().replace(/[_-]/g, "");
 }
 
-function randomTextIn(text: string): string | undefined {
-  return text.matchAll(RANDOM_TEXT).find(([run]) => /\d|(?:[A-Z][a-z]{0,2}){4}/.test(run))?.[0];
+function addBounded(texts: Set<string>, text: string): void {
+  if (texts.size < SECRETS_MAX) texts.add(text);
 }

@@ -2,9 +2,9 @@
 //
 // With `--proxy-record` a request without a file goes upstream and gets one. `--proxy-rerecord` does
 // the same, but uses only the files of its own run. With `--proxy-replay` the request is a miss.
-// An inference request gets its first answer, unless it names state on the server. Other equal
-// requests get their answers in sequence. One worker serves all requests, so they need no shared
-// counter.
+// An inference request gets its first answer, unless it names state on the server, or that answer is
+// from this run and was for other headers. Other equal requests get their answers in sequence. One
+// worker serves all requests, so they need no shared counter.
 import type { Config } from "../../config/config.ts";
 import type { SummaryMessage } from "../../process/worker_messages.ts";
 import { withProxyLocation } from "../admission/client_answers.ts";
@@ -30,10 +30,11 @@ import { type ClientRequest, type KnownRequest, titleOf } from "./client_request
 import { RecordedCall } from "./recorded_call.ts";
 import { type RecordingFile, RecordingFolder } from "./recording_folder.ts";
 import { RecordingWriter } from "./recording_writer.ts";
-import { RequestMatcher, type TextMask } from "./request_matcher.ts";
+import { type MatchedRequest, RequestMatcher, type TextMask } from "./request_matcher.ts";
 import { RunAdvisor } from "./run_advisor.ts";
 import { RunSummary } from "./run_summary.ts";
 import { ACCOUNT_STATUSES, TransientCheck } from "./transient_answers.ts";
+import { differingNames } from "./unmatched_headers.ts";
 import { UploadSessions } from "./upload_sessions.ts";
 
 export class Recorder {
@@ -47,7 +48,7 @@ export class Recorder {
   readonly #advisor: RunAdvisor;
   readonly #writer: RecordingWriter;
   readonly #ignoredText: TextMask | null;
-  /** The running calls by the key of their request, and then by their sequence number. */
+  /** The running calls by `callKeyOf()` their request, and then by their sequence number. */
   readonly #calls = new Map<string, Map<number, RecordedCall>>();
 
   constructor(parts: ProxyParts, config: Config, ignoredText: TextMask | null) {
@@ -84,7 +85,9 @@ export class Recorder {
       if ("read" in body) return await this.#answerLong(request, body);
       const timeless = withoutGzipTime(request.received.headers, body);
       const known = this.#match(request, timeless);
-      return await this.#answer(timeless === body ? known : await this.#orTimed(known, body), body);
+      const hasFiles = this.#folder.answersTo(known.matched).length > 0;
+      const timed = timeless === body ? null : body;
+      return await this.#answer(hasFiles ? known : await this.#asRecorded(known, timed), body);
     } catch (error) {
       throw this.#counted(error);
     }
@@ -110,19 +113,24 @@ export class Recorder {
     return error;
   }
 
-  /** Falls back on the files of releases up to 0.5.0, whose digests cover the time of gzip data. */
-  async #orTimed(request: KnownRequest, body: Bytes): Promise<KnownRequest> {
+  /**
+   * Returns the request in the first of its forms that has files. `timedBody` is for the files of
+   * releases up to 0.5.0, whose digests cover the time of gzip data.
+   */
+  async #asRecorded(request: KnownRequest, timedBody: Bytes | null): Promise<KnownRequest> {
     const folder = this.#folder;
+    const hasFiles = (matched: MatchedRequest): boolean => folder.answersTo(matched).length > 0;
     await folder.scanned;
-    if (folder.answersTo(request.matched).length > 0) return request;
-    const timed = this.#match(request, body);
-    return folder.answersTo(timed.matched).length > 0 ? timed : request;
+    if (hasFiles(request.matched)) return request;
+    const forms = request.matched.alternatives();
+    if (timedBody !== null) forms.push(this.#match(request, timedBody).matched);
+    return { ...request, matched: forms.find(hasFiles) ?? request.matched };
   }
 
   #match(request: ClientRequest, body: Uint8Array): KnownRequest {
     const { received, report } = request;
     const url = report.path + (/\?.*/.exec(received.url)?.[0] ?? "");
-    const matched = this.#matcher.match({ ...received, url }, body);
+    const matched = this.#matcher.match({ ...received, url }, body, this.#writer.issued);
     const isInference = asksModel(request, report.path);
     report.model = matched.kind.model;
     return { ...request, matched, isInference, isSequenced: !isInference || matched.namesState };
@@ -130,7 +138,7 @@ export class Recorder {
 
   async #answer(request: KnownRequest, body: Bytes): Promise<ProxyAnswer> {
     const { matched, isSequenced, report, client } = request;
-    const { key } = matched;
+    const key = callKeyOf(request);
     const folder = this.#folder;
     const inputCount = matched.kind.inputs?.length ?? 1;
     const index = isSequenced ? folder.answersTo(matched).findIndex(({ isUsed }) => !isUsed) : 0;
@@ -140,7 +148,7 @@ export class Recorder {
       const files = folder.answersTo(matched);
       const last = this.#isReplay ? files.at(-1) : undefined;
       const file = isSequenced ? files.find(({ isUsed }) => !isUsed) ?? last : files.at(0);
-      if (file !== undefined) {
+      if (file !== undefined && !this.#needsOwnAnswer(request, file)) {
         const sizeBytes = folder.sizeBytes(file);
         if (sizeBytes !== null) return await this.#replay(request, file, sizeBytes, inputCount);
         await folder.scanned;
@@ -155,7 +163,7 @@ export class Recorder {
       if (client.hasLeft) throw ProxyError.departed();
       const running = isSequenced ? undefined : this.#calls.get(key)?.get(0);
       const answer = await (running ?? this.#call(request, body)).follow(client);
-      // That call may have had another API key. It is still shared if its answer is being recorded.
+      // That call may have had another API key in its query. It is still shared if its answer is being recorded.
       const hasEnded = running !== undefined && this.#calls.get(key)?.get(0) !== running;
       if (hasEnded && ACCOUNT_STATUSES.includes(answer.status) && "close" in answer.body) {
         answer.body.close();
@@ -190,6 +198,11 @@ export class Recorder {
     report.settle({ kind: "bypass", cause: "size", reason: "size" });
     const answer = await passThrough(upstream, sentBy(client, target, true), body, charge, client);
     return this.#forClient(request, answer);
+  }
+
+  #needsOwnAnswer(request: KnownRequest, { unmatchedHeaders }: RecordingFile): boolean {
+    return unmatchedHeaders !== null && this.#mayCall(request) &&
+      differingNames(unmatchedHeaders, request.matched.unmatchedHeaders).length > 0;
   }
 
   #mayCall({ directives }: ClientRequest): boolean {
@@ -241,7 +254,8 @@ export class Recorder {
 
   #call(request: KnownRequest, body: Bytes): RecordedCall {
     const { matched, target, isInference, isSequenced } = request;
-    const { key, kind } = matched;
+    const { kind } = matched;
+    const key = callKeyOf(request);
     const calls = this.#calls.getOrInsert(key, new Map());
     // A file without a number is the first of its sequence.
     const taken = this.#folder.answersTo(matched).map(({ sequence }) => Math.max(1, sequence));
@@ -294,4 +308,9 @@ export class Recorder {
     this.uploads.add(headers);
     return { ...adapted, headers };
   }
+}
+
+/** Equal requests share the numbers of a sequence, but a call only if all their headers are equal. */
+function callKeyOf({ matched, isSequenced }: KnownRequest): string {
+  return isSequenced ? matched.key : `${matched.key} ${matched.unmatchedHeaders}`;
 }

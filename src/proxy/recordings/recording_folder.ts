@@ -17,13 +17,15 @@ import { ProxyError } from "../messages/proxy_error.ts";
 import { parseRecording, type Recording } from "./recording_file.ts";
 import { firstDifference, nearest, type Sketch, sketchOf } from "./request_difference.ts";
 import type { MatchedRequest, RequestMatcher } from "./request_matcher.ts";
+import type { UnmatchedHeaders } from "./unmatched_headers.ts";
 
 export interface RecordingFile {
   readonly name: string;
   readonly path: string;
   key: string;
-  /** Empty before the scan. */
+  /** Both are empty before the scan. */
   exactKey: string;
+  clearKey: string;
   sequence: number;
   /** As in `Recording`. It is 0 before the scan. */
   replaces: number;
@@ -33,6 +35,8 @@ export interface RecordingFile {
   isUsed: boolean;
   /** The digest of its request's API key if this run has written the file, or else null. */
   account: string | null;
+  /** Likewise the headers of its request that took no part in matching. */
+  unmatchedHeaders: UnmatchedHeaders | null;
 }
 
 const NAME = /\.([\da-f]{16})(?:\.(\d{1,9}))?\.[\da-f]{8}\.json$/;
@@ -87,8 +91,8 @@ export class RecordingFolder {
 
   /** Whether the names already tell a request's file at this index, so that the scan cannot matter. */
   isCertain(request: MatchedRequest, index: number): boolean {
-    const { key, exactKey } = request;
-    const file = key === exactKey ? this.answersTo(request)[index] : undefined;
+    const { key, clearKey } = request;
+    const file = key === clearKey ? this.answersTo(request)[index] : undefined;
     if (file !== undefined) this.#scan(file);
     return file?.key === key && file.sequence <= index + 1 && file.replaces === 0;
   }
@@ -136,7 +140,9 @@ export class RecordingFolder {
     const older = this.#filesOf(request).filter((file) => this.#isOutdated(file));
     const file = Object.assign(this.#add(name), {
       exactKey,
+      clearKey: exactKey,
       account,
+      unmatchedHeaders: request.unmatchedHeaders,
       isScanned: true,
       isUsed: true,
     });
@@ -159,13 +165,13 @@ export class RecordingFolder {
     return `the nearest, ${file.path}, differs ${difference}`;
   }
 
-  /** Prefers the files with the request's own text and IDs, as long as these tell them apart. */
-  #filesOf({ key, exactKey }: MatchedRequest): readonly RecordingFile[] {
+  /** Prefers the files with the request's own text, IDs and secrets, as long as these tell them apart. */
+  #filesOf({ key, exactKey, clearKey }: MatchedRequest): readonly RecordingFile[] {
     const files = this.filesOfKey(key);
-    const exact = this.#mergedKeys.has(key)
-      ? files.filter((file) => file.exactKey === exactKey)
-      : [];
-    return exact.length > 0 ? exact : files;
+    if (!this.#mergedKeys.has(key)) return files;
+    const clear = files.filter((file) => file.clearKey === clearKey);
+    const exact = files.filter((file) => file.exactKey === exactKey);
+    return [clear, exact].find(({ length }) => length > 0) ?? files;
   }
 
   /** Whether a file is to be replaced, instead of being used. */
@@ -188,12 +194,14 @@ export class RecordingFolder {
       path,
       key,
       exactKey: "",
+      clearKey: "",
       sequence: Number(sequence),
       replaces: 0,
       isScanned: false,
       sketch: null,
       isUsed: false,
       account: null,
+      unmatchedHeaders: null,
     };
     this.files.add(file);
     return file;
@@ -226,12 +234,12 @@ export class RecordingFolder {
   /** Warns of the files that all claim to be a request's first answer. */
   #reportRivals(files: readonly RecordingFile[]): void {
     const [first, ...rivals] = files.filter(({ sketch, sequence }) => sketch && sequence <= 1);
-    for (const { path, key, exactKey, sequence } of rivals) {
-      if (exactKey !== first.exactKey) {
+    for (const { path, key, clearKey, sequence } of rivals) {
+      if (clearKey !== first.clearKey) {
         this.#mergedKeys.add(key);
         this.#warn(
-          `${first.path} and ${path} differ only in text of --proxy-ignore-text or in generated ` +
-            "IDs: each answers its own request, and the first answers all that equal neither",
+          `${first.path} and ${path} differ only in text of --proxy-ignore-text, in secrets ` +
+            "or in generated IDs: each answers its own request, and the first answers all that equal neither",
         );
       } else if (sequence === 0) {
         this.#warn(`${path} is ignored, because ${first.name} has the same request`);
@@ -244,11 +252,12 @@ export class RecordingFolder {
     file.isScanned = true;
     try {
       const recording = this.read(file);
-      const { key, exactKey, compared } = this.#match(recording);
+      const { key, exactKey, clearKey, compared } = this.#match(recording);
       const { sequence, replaces } = recording;
       Object.assign(file, {
         key,
         exactKey,
+        clearKey,
         sequence,
         replaces,
         sketch: sketchOf(compared),

@@ -4,19 +4,27 @@ import { createHash } from "node:crypto";
 import type { Config } from "../../config/config.ts";
 import { LISTED } from "../apis/api_table.ts";
 import { endpointFinder } from "../apis/endpoints.ts";
-import { classify, type Fields, type ParsedBody, type RequestKind } from "../apis/request_kind.ts";
+import {
+  classify,
+  type Fields,
+  hasZeroTemperature,
+  type ParsedBody,
+  type RequestKind,
+} from "../apis/request_kind.ts";
 import { sortedFields } from "../keys/cache_key.ts";
 import { CALL_FORMATS, callNumbers } from "../keys/call_numbers.ts";
 import { editsOf, thirdVersionEdits } from "../keys/hashed_fields.ts";
-import { HashedHeaders, SAMPLE_HEADER } from "../keys/hashed_headers.ts";
+import { HashedHeaders, INSPECT_HEADER, SAMPLE_HEADER } from "../keys/hashed_headers.ts";
 import { type Edit, membersOf, wholeSpan } from "../messages/json_spans.ts";
-import { type Header, headerValue } from "../messages/proxy_headers.ts";
+import { type Header, headerValue, without } from "../messages/proxy_headers.ts";
 import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { namesState } from "./answer_order.ts";
 import { Credentials } from "./credentials.ts";
 import type { RecordedRequest } from "./recording_file.ts";
 import { BOUNDARY, requestText } from "./request_text.ts";
+import { SecretMask, withoutWords } from "./secret_mask.ts";
+import { type UnmatchedHeaders, unmatchedHeaders } from "./unmatched_headers.ts";
 
 export const REQUEST_HEADERS: readonly string[] = `${SAMPLE_HEADER} accept content-type
   content-encoding content-range range if-match if-none-match last-event-id anthropic-beta
@@ -48,7 +56,7 @@ export type MatchingFlags = Pick<
   | "proxyRecordedHeaders"
 >;
 
-export interface MatchedRequest {
+interface RequestKeys {
   readonly written: RecordedRequest;
   /** The same with sorted top-level fields, with numbers for the IDs of tool calls, and without ignored text. */
   readonly compared: RecordedRequest;
@@ -61,7 +69,19 @@ export interface MatchedRequest {
   readonly kind: RequestKind;
   /** Whether the body names state on the server, even in an ignored field. */
   readonly namesState: boolean;
+  /** Whether it asks for text at temperature 0. */
+  readonly isGreedy: boolean;
+}
+
+export interface MatchedRequest extends RequestKeys {
+  /** The `exactKey` before masking. It tells apart the files that have their secrets in clear. */
+  readonly clearKey: string;
   readonly credentials: Credentials;
+  /** It knows the secrets that the request has. */
+  readonly mask: SecretMask;
+  readonly unmatchedHeaders: UnmatchedHeaders;
+  /** Returns the other forms in which the request may have been recorded. */
+  alternatives(): MatchedRequest[];
 }
 
 export class RequestMatcher {
@@ -78,14 +98,58 @@ export class RequestMatcher {
     this.#hashedHeaders = new HashedHeaders(proxyIgnoredHeaders.join(" "), proxyKeptNames);
   }
 
-  /** Takes a client's request with its bytes, or a written one with its text. `url` has no origin. */
-  match(request: UpstreamRequest, body: Uint8Array | string): MatchedRequest {
+  /**
+   * Takes a client's request with its bytes, or a written one with its text. `url` has no origin.
+   * `issued` are the tokens that earlier answers have handed out.
+   */
+  match(
+    request: UpstreamRequest,
+    body: Uint8Array | string,
+    issued: Iterable<string> = [],
+  ): MatchedRequest {
     const credentials = new Credentials(request.headers, this.#flags.proxyIgnoredFields);
-    const { method } = request, url = credentials.stripUrl(request.url);
-    const headers = this.#allowed(this.#hashedHeaders.of(request.headers), REQUEST_HEADERS)
-      .map(([name, value]): Header => [name, value.replace(BOUNDARY, "")]);
+    const hashed = this.#hashedHeaders.of(request.headers);
+    const matched = this.#allowed(hashed, REQUEST_HEADERS);
     const type = headerValue(request.headers, "content-type") ?? "";
-    let text = typeof body === "string" ? body : requestText(body, type, credentials);
+    const clear = this.#keysOf({
+      method: request.method,
+      url: credentials.stripUrl(request.url),
+      headers: matched.map(([name, value]): Header => [name, value.replace(BOUNDARY, "")]),
+      text: typeof body === "string" ? body : requestText(body, type, credentials),
+    });
+    const mask = new SecretMask([...credentials.secrets, ...issued]);
+    const masked = this.#masked(clear, (text) => mask.apply(text));
+    const others = hashed.filter((header) => !matched.includes(header));
+    const result: MatchedRequest = {
+      ...masked,
+      clearKey: clear.exactKey,
+      credentials,
+      mask,
+      unmatchedHeaders: unmatchedHeaders(clear.isGreedy ? without(others, INSPECT_HEADER) : others),
+      alternatives: () => {
+        const ofForms = new SecretMask([]);
+        return [
+          // The API key may be a word of the prompt, or be in clear in an earlier release's file.
+          this.#masked(clear, (text) => ofForms.apply(text)),
+          // It may be a short placeholder, where the recording had a real one.
+          this.#masked(masked, (text) => withoutWords(text, credentials.placeholders)),
+        ].filter(({ key }) => key !== masked.key).map((keys) => ({ ...result, ...keys }));
+      },
+    };
+    return result;
+  }
+
+  #masked(keys: RequestKeys, mask: (text: string) => string): RequestKeys {
+    const { written, namesState } = keys;
+    const text = mask(written.text);
+    const url = mask(written.url);
+    if (text === written.text && url === written.url) return keys;
+    return { ...this.#keysOf({ ...written, url, text }), namesState };
+  }
+
+  #keysOf(request: RecordedRequest): RequestKeys {
+    const { method, url, headers } = request;
+    let { text } = request;
     const parsed = parsedBody(text);
     let { kind, edits } = this.#classify(request, parsed);
     const removals = edits.filter(({ number }) => number === undefined);
@@ -110,7 +174,9 @@ export class RequestMatcher {
     const textKey = compared.text === numbered ? key : keyOf(compared, numbered);
     const exactKey = numbered === exact && compared.url === url ? textKey : keyOf(written, exact);
     const keys = { key, exactKey, textKey };
-    return { written, compared, ...keys, kind, namesState: namesState(parsed), credentials };
+    const { generation } = kind.api;
+    const isGreedy = generation !== undefined && hasZeroTemperature(parsed, generation);
+    return { written, compared, ...keys, kind, namesState: namesState(parsed), isGreedy };
   }
 
   /** Returns the headers of an answer that are written. */
@@ -129,7 +195,7 @@ export class RequestMatcher {
   }
 
   #classify(
-    { method, url }: UpstreamRequest,
+    { method, url }: RecordedRequest,
     parsed: ParsedBody,
   ): { kind: RequestKind; edits: Edit[] } {
     // A request alone does not show whether it is for an API with a shape.

@@ -6,6 +6,8 @@ import { IssuedIds, type Issuer, newIds } from "./issued_ids.ts";
 import type { RecordedAnswer } from "./recording_file.ts";
 import type { RecordingFile, RecordingFolder } from "./recording_folder.ts";
 import type { RunSummary } from "./run_summary.ts";
+import { MASK } from "./secret_formats.ts";
+import { adviceOn, differingNames } from "./unmatched_headers.ts";
 
 /** The most files that one line of the log names. */
 const NAMED_FILES_MAX = 20;
@@ -56,12 +58,19 @@ export class RunAdvisor {
         `${file.path} was repeated, although its request changes state: ${RERECORD_ADVICE}`,
       );
     }
-    if (file.account !== null && file.account !== matched.credentials.account) {
-      this.#summary.addWarning(
-        `requests with different API keys share ${file.path}, because keys are not matched: ` +
-          "if their answers should differ, send each key's name as X-Sample",
-      );
-    }
+  }
+
+  /** Takes a request whose answer differs from that in `file`, which this run has written. */
+  onOtherAnswer(request: KnownRequest, file: RecordingFile): void {
+    const names = differingNames(file.unmatchedHeaders ?? [], request.matched.unmatchedHeaders);
+    if (names.length === 0) return;
+    this.#summary.addWarning(
+      `a request that differs only in ${
+        names.join(" and ")
+      } got another answer than ${file.path}, ` +
+        `which it gets in a replay: ${adviceOn(names)}`,
+      `headers ${names}`,
+    );
   }
 
   /** Takes a request that has got a new file, and the IDs that its answer has issued. */
@@ -92,6 +101,15 @@ export class RunAdvisor {
    * there are none.
    */
   onError(request: KnownRequest, status: number, error: string, ownPaths: string[]): boolean {
+    if (
+      status >= 400 && request.matched.credentials.secrets.values().some((it) => it.endsWith(MASK))
+    ) {
+      this.#summary.addWarning(
+        `${
+          titleOf(request)
+        } got status ${status} for a masked token from a replayed answer: ${RERECORD_ADVICE}`,
+      );
+    }
     const isSuspect = (id: string) => UNKNOWN_ID_STATUSES.includes(status) || error.includes(id);
     const issuers = status >= 400 ? this.#ids.issuersOf(request.matched, isSuspect) : [];
     const replayed = issuers.filter(({ isReplayed }) => isReplayed);

@@ -140,7 +140,7 @@ Deno.test("the retry of a hung request makes a new call, which is the one replay
   assert.deepEqual((await runs.run("replay", suite)).result, result);
 });
 
-Deno.test("credentials reach the upstream, but no file, and an answer with one is reported", async () => {
+Deno.test("credentials reach the upstream, but no file", async () => {
   await using runs = await RecordingRuns.start();
   const flags = ["--proxy-record-header", "x-tenant", "--proxy-password", "SECRET-0"];
   const ask = (secret: string, tenant: string) => (proxy: ProxyClient) =>
@@ -164,8 +164,8 @@ Deno.test("credentials reach the upstream, but no file, and an answer with one i
     runs.model.behave = (call) => sendJson(call, call.json.mcp_servers[0].authorization_token);
     await ask("SECRET-123456789", "b")(proxy);
   }, { flags });
-  assert.ok(log.includes(`${runs.pathsWith("SECRET")[0]} seems to hold a credential`), log);
-  assert.equal(log.match(/SECRET|seems to hold/g)!.length, 1);
+  assert.deepEqual(runs.pathsWith("SECRET"), []);
+  assert.doesNotMatch(log, /SECRET|seems to hold/);
   const { result } = await runs.run("replay", async (proxy) => {
     assert.equal((await proxy.post(CHAT, SAMPLED)).status, 401);
     return await ask("none", "a")(proxy);

@@ -52,12 +52,12 @@ Deno.test("a failure whose retry is recorded is no gap, unless the API key has c
     await send(CHAT, "retried", 401, "wrong");
   });
   const warnings = log.split("stopping")[1].match(/(?<=WARN\w* +main: ).*/g)!;
-  assert.match(warnings[0], /^requests with different API keys share .*post-v1-chat/);
+  assert.match(warnings[0], /^a request that differs only in x-api-key .*post-v1-chat.*X-Sample$/);
   assert.deepEqual(warnings.slice(1), [
     "not recorded: POST /v1/threads: status 500",
-    `not recorded: POST ${CHAT}: status 401`,
+    `not recorded: POST ${CHAT}: status 401 (2 times)`,
   ]);
-  assert.match(log, /3 recorded, 2 not recorded/);
+  assert.match(log, /3 recorded, 3 not recorded/);
   assert.doesNotMatch(log, /not recorded.*status 429/);
 });
 

@@ -8,7 +8,7 @@ const SECRET = "SECRET-123456789";
 const HEADERS = { authorization: `Bearer ${SECRET}` };
 const STREAM = chat("a", { stream: true, temperature: 1 });
 
-Deno.test("a recorded run warns of files with credentials, and replays", async () => {
+Deno.test("a recorded run masks credentials, warns of a suspect, and replays", async () => {
   await using runs = await RecordingRuns.start();
   const options = { flags: ["--workers", "1"] };
   const { result, log } = await runs.run("record", async (proxy) => {
@@ -18,12 +18,9 @@ Deno.test("a recorded run warns of files with credentials, and replays", async (
     await proxy.post("/echo", {}, HEADERS);
     return text;
   }, options);
-  for (const text of [SECRET, "suspect"]) {
-    const paths = runs.pathsWith(text);
-    assert.equal(paths.length, 1, text);
-    assert.ok(log.includes(`${paths[0]} seems to hold a credential`), log);
-  }
-  assert.equal(log.match(/SECRET|seems to hold/g)?.length, 2, log);
+  assert.deepEqual(runs.pathsWith(SECRET), []);
+  assert.ok(log.includes(`${runs.pathsWith("suspect")[0]} seems to hold a credential`), log);
+  assert.equal(log.match(/SECRET|seems to hold/g)?.length, 1, log);
   assert.match(result, /\[DONE\]/);
   await runs.run("replay", async (proxy) => {
     assert.equal((await proxy.post(CHAT, STREAM)).text, result);

@@ -259,12 +259,8 @@ Deno.test("a field or URL that may be a credential is written and matched, but i
     [{ headers: { "X-Sesame": "abc" } }, 'the field "headers"'],
     [{ extra_body: { db_password: "a" } }, 'the field "db_password"'],
     [{ key: "f00dfeed1234abcd" }, 'the field "key"'],
-    [mcp("/s/NmQwZjFhYzctZmFrZSwZmFr/mcp"), "the URL of a server"],
-    [mcp("/123e4567-e89b-12d3-a456-426614174000/gmail"), "the URL of a server"],
-    [
-      { mcp_servers: [{ url: "https://h.example/sse?config=eyJmYWtlIjoxfQ9x" }] },
-      "the URL of a server",
-    ],
+    [mcp("/s/NmQwZjFhYzctZmFrZSwZmFr/mcp"), null],
+    [{ data_sources: [{ endpoint: "https://h.example/NmQwZjFhYzctZmFr" }] }, "the URL of a server"],
     [mcp("/v1/deployments/text-embedding-ada-002/documentation"), null],
     [{ password: "", token: 7, key: "request-1", eos_token: "<|end_of_text|>" }, null],
     [{ messages: [{ password: "a" }], response_format: { properties: { token: {} } } }, null],
@@ -277,13 +273,13 @@ Deno.test("a field or URL that may be a credential is written and matched, but i
   assert.equal(suspectOf(form("b", ["password", "a"])), 'the field "password"');
 });
 
-Deno.test("an answer seems to hold a credential if it has a known format", () => {
+Deno.test("a file seems to hold a credential if a text resembles one", () => {
   const seems = (text: string) => match({}).credentials.appearIn(JSON.stringify(text)),
     tail = "x".repeat(35);
-  for (const text of [`a\nsk-${tail}`, `AIza${tail}`, `{"access_token": "${tail}"}`]) {
+  for (const text of [`a\nsk-${tail}`, `Bearer ${tail}`, `{"access_token": "${tail}"}`]) {
     assert.ok(seems(text), text);
   }
-  for (const text of [`task-${tail}`, `xAIza${tail}`, '{"max_tokens":1}']) {
+  for (const text of [`task-${tail}`, "Bearer mayfly-masked-secret", '{"max_tokens":1}']) {
     assert.ok(!seems(text), text);
   }
 });
