@@ -189,7 +189,7 @@ Deno.test("no path leads outside the folder, and the files survive kill -9 at fu
     "--proxy-record",
     runs.dir,
     "--maxmemory",
-    "1",
+    "100kb",
     "--maxmemory-policy",
     "noeviction",
   ];
