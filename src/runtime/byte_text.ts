@@ -13,7 +13,8 @@ const { latin1Slice, utf8Slice } = Buffer.prototype as unknown as {
   latin1Slice?: Slice;
   utf8Slice?: Slice;
 };
-const WINDOW_BYTES: number = 32_768;
+/** With smaller windows, the further calls slow the search of ordinary text. */
+const WINDOW_BYTES: number = 262_144;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const hasFastPath = !isPublicOnly && typeof latin1Slice === "function" &&
   typeof utf8Slice === "function";

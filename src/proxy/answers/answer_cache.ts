@@ -16,7 +16,8 @@ import { type Header, withTokensSaved } from "../messages/proxy_headers.ts";
 import type { Forwarded } from "../outcomes/outcome.ts";
 import type { StreamEnd } from "../policy/answer_check.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
-import { isLive, refreshes } from "../policy/request_policy.ts";
+import { fetchesUrl } from "../policy/request_doubts.ts";
+import { acceptsOldAnswer, isLive, refreshes } from "../policy/request_policy.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { ageS } from "../store/cache_entry.ts";
 import { type FoundEntry, lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
@@ -63,7 +64,8 @@ export class AnswerCache {
       }
       request.wasStored = this.#parts.storedKeys.has(key);
       const replaced = found.kind === "outdated" ? await keys.allFormer() : [];
-      const result = await this.#join(request, callOf(request, key, replaced, found), found);
+      const call = callOf(this.#parts, request, key, replaced, found);
+      const result = await this.#join(request, call, found);
       if (result !== null) return result;
     }
     return STORE_FAILED;
@@ -76,6 +78,9 @@ export class AnswerCache {
     miss: Miss,
   ): Promise<CacheResult | null> {
     if (request.directives.onlyIfCached) return { kind: "notCached" };
+    if (call.isAboutUrl && !acceptsOldAnswer(request.directives)) {
+      return { kind: "bypass", reason: "url" };
+    }
     if (this.#parts.budget.isSpent) return { kind: "bypass", reason: "memory" };
     if (request.client.hasLeft) throw ProxyError.departed();
     const following = this.#router.follow(call, request.body);
@@ -152,6 +157,7 @@ function hitAnswer(headers: Header[], body: Bytes[], id: string | undefined): Pr
 }
 
 function callOf(
+  { isRecording }: ProxyParts,
   request: CacheableRequest,
   key: string,
   formerKeys: readonly string[],
@@ -169,6 +175,7 @@ function callOf(
     apiName: name,
     isListed,
     isProbe,
+    isAboutUrl: !isRecording && fetchesUrl(request, request),
     choices: Math.max(1, ...counts),
     text: expectedText(request, generation),
     isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,

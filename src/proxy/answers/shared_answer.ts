@@ -59,6 +59,7 @@ export interface CallRequest extends ExpectedAnswer {
   readonly checked: DueVector | null;
   readonly version: RequestVersion;
   readonly isProbe: boolean;
+  readonly isAboutUrl: boolean;
 }
 
 export interface CallHead {
@@ -212,6 +213,7 @@ export class SharedAnswer implements CallOwner {
       modelMs: Math.round(modelMs),
       headers: storedHeaders(headers),
       named: check.named,
+      ...this.request.isAboutUrl && { isAboutUrl: true },
       ...check.isKept && { isKept: true },
       ...hitLimits(this.#parts, head, check.expiresAtMs),
       ...this.request.isListed && isUntyped(headers) && { hadLength: true },

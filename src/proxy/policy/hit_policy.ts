@@ -5,11 +5,12 @@ import type { AnswerDescription, Entry, OutputDescription } from "../store/cache
 import type { AnyEntry, EntryVersions, VersionedRequest } from "../versions/request_version.ts";
 import type { CacheableRequest } from "./cacheable_request.ts";
 import { mayBeFragment } from "./listed_answers.ts";
+import { acceptsOldAnswer } from "./request_policy.ts";
 import { mayBeMispaired } from "./row_index.ts";
 
 export type EntryVerdict =
   | "hit"
-  /** The client has asked for a newer answer. */
+  /** The client has asked for a newer answer, or has not accepted an old one about a URL. */
   | "outdated"
   /** Its `max-age` has ended, or the provider has forgotten the ID of its audio. */
   | "expired"
@@ -36,6 +37,9 @@ export function judgeEntry(
   const { description } = entry;
   const { maxAgeS } = request.directives;
   if (maxAgeS !== Infinity && Date.now() - description.storedAtMs > maxAgeS * 1000) {
+    return "outdated";
+  }
+  if ((description as AnswerDescription).isAboutUrl && !acceptsOldAnswer(request.directives)) {
     return "outdated";
   }
   // A replay never sends the ID to the provider.

@@ -1,11 +1,19 @@
 // Finds the requests of a cached API whose answer depends on more than their keys cover.
-import { latin1Bytes } from "../../bytes/latin1.ts";
+import { latin1, latin1Bytes } from "../../bytes/latin1.ts";
 import { includesAscii } from "../../runtime/byte_text.ts";
 import type { FieldPath } from "../apis/api.ts";
-import { isFilled, type ParsedBody, type RequestKind, valueAt } from "../apis/request_kind.ts";
+import {
+  isFilled,
+  type ParsedBody,
+  type RequestKind,
+  spanAt,
+  valueAt,
+} from "../apis/request_kind.ts";
 import { type PathTree, pathTree } from "../keys/body_edits.ts";
 import { elementsOf, type Member, membersOf, type Span, typeOf } from "../messages/json_spans.ts";
 import { FIELDS_MAX, INPUTS_MAX } from "../resources/proxy_limits.ts";
+
+type UrlTest = (span: Span) => boolean;
 
 /** The fields that make a model search or run code, without any tool in the request. */
 export const SEARCH_FIELDS: readonly string[] = [
@@ -44,11 +52,9 @@ const MEDIA_FIELDS: PathTree = pathTree([
 /** Infinity fetches the inputs of these kinds. */
 const FETCHED_MODALITIES: readonly unknown[] = ["image", "audio"];
 const URL_MARK: Uint8Array = latin1Bytes('"http');
-/** The ID of a file that was uploaded to Gemini has the form of a URL. */
-const UPLOAD_MARK: Uint8Array = latin1Bytes(
-  '"https://generativelanguage.googleapis.com/v1beta/files/',
-);
-const HTTP_URL: RegExp = /^https?:/;
+/** A string that is a URL. The ID of a file that was uploaded to Gemini only has that form. */
+const URL_STRING: RegExp =
+  /"http(?<!\\"http)s?:(?!\/\/generativelanguage\.googleapis\.com\/v1beta\/files\/)/g;
 /** The lists that describe the outputs or the columns, however many inputs there are. */
 const UNPAIRED_LISTS: readonly string[] = ["embedding_types", "columns"];
 
@@ -57,19 +63,22 @@ export function enablesSearch({ api }: RequestKind, { body, fields }: ParsedBody
     SEARCH_FIELDS.some((name) => isFilled(body, fields?.get(name)));
 }
 
-/** Whether the model server fetches a picture, sound or file, which may change under its URL. */
+/**
+ * Whether the model server fetches a picture, sound or file, which may change under its URL. This
+ * could double the time of a hit on a long conversation, so whole answers are checked on a miss.
+ */
 export function fetchesUrl({ api, isListed }: RequestKind, request: ParsedBody): boolean {
   const { body, fields } = request;
   // The fields of the user's own API may mean anything.
   if (isListed || api.list?.kind === "rows") return false;
-  if (api.isForm) return HTTP_URL.test(request.content?.form?.get("file") ?? "");
+  if (api.isForm) return /^https?:/.test(request.content?.form?.get("file") ?? "");
+  const hasTexts: boolean = api.list?.kind === "texts";
+  if (hasTexts && !FETCHED_MODALITIES.includes(valueAt(request, "modality"))) return false;
   // Searching for the scheme is much faster than splitting every conversation.
   if (fields === null || !includesAscii(body, URL_MARK)) return false;
-  const input: Span | undefined = fields.get("input");
-  if (input && FETCHED_MODALITIES.includes(valueAt(request, "modality"))) {
-    return has(body, input, URL_MARK);
-  }
-  return fields.values().some((field) => leadsToUrl(body, field, MEDIA_FIELDS));
+  const hasUrl: UrlTest = urlTest(latin1(body));
+  if (hasTexts) return hasUrl(spanAt(request, api.list!.inputs)!);
+  return fields.values().some((field) => leadsToUrl(body, field, MEDIA_FIELDS, hasUrl));
 }
 
 /** Whether a batch has another list with an element for each input, such as SGLang's `lora_path`. */
@@ -85,21 +94,29 @@ export function hasPairedList({ api, inputs }: RequestKind, request: ParsedBody)
 }
 
 /** A list that is too long to split counts as having a URL. */
-function leadsToUrl(body: Uint8Array, member: Member, paths: PathTree): boolean {
+function leadsToUrl(body: Uint8Array, member: Member, paths: PathTree, hasUrl: UrlTest): boolean {
   const rest: PathTree | null | undefined = paths.get(paths.has(member.name) ? member.name : "*");
-  if (rest === undefined) return false;
-  if (rest === null) return has(body, member, URL_MARK) && !has(body, member, UPLOAD_MARK);
+  if (rest === undefined || !hasUrl(member)) return false;
+  if (rest === null) return true;
   const items: Span[] | null = typeOf(body, member) === "array"
     ? elementsOf(body, member, INPUTS_MAX)
     : [member];
   return items?.some((item) =>
-    typeOf(body, item) === "other" && has(body, item, URL_MARK) &&
-    membersOf(body, item, FIELDS_MAX)?.some((each) => leadsToUrl(body, each, rest))
+    hasUrl(item) &&
+    membersOf(body, item, FIELDS_MAX)?.some((each) => leadsToUrl(body, each, rest, hasUrl))
   ) ?? true;
 }
 
-function has(body: Uint8Array, { start, end }: Span, mark: Uint8Array): boolean {
-  return includesAscii(body.subarray(start, end), mark);
+/** Returns a test that searches the text only once. It takes spans in the order of their starts. */
+function urlTest(text: string): UrlTest {
+  let nextAt: number = -1;
+  return ({ start, end }) => {
+    if (nextAt < start) {
+      URL_STRING.lastIndex = start;
+      nextAt = URL_STRING.exec(text)?.index ?? Infinity;
+    }
+    return nextAt < end;
+  };
 }
 
 function within(parents: readonly FieldPath[], paths: readonly FieldPath[]): FieldPath[] {

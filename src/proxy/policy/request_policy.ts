@@ -24,7 +24,7 @@ export class RequestPolicy {
   bypassReason(
     kind: RequestKind,
     body: ParsedBody,
-    { noStore, onlyIfCached, maxAgeS }: CacheDirectives,
+    directives: CacheDirectives,
   ): BypassReason | null {
     const { api, hasOptedIn, bypass } = kind;
     // Lists of models and stateful answers are stored only where a test run may be recorded.
@@ -32,22 +32,27 @@ export class RequestPolicy {
     if (api.isLive && !hasOptedIn && !keepsEntries) return "path";
     // The path has another API than the one that is built in.
     if (api.shape && bypass === "body") return "path";
-    if (noStore) return "request";
+    if (directives.noStore) return "request";
     if (keepsEntries) return bypass === "stateful" && hasOptedIn ? null : bypass;
     if (enablesSearch(kind, body)) return "stateful";
-    if (bypass !== null) return bypass;
+    if (bypass !== null || api.list === undefined) return bypass;
     if (hasPairedList(kind, body)) return "body";
-    return maxAgeS === Infinity && !onlyIfCached && fetchesUrl(kind, body) ? "url" : null;
+    return !acceptsOldAnswer(directives) && fetchesUrl(kind, body) ? "url" : null;
   }
 
   /** Whether the request, a cache rule for the model, or else the flag accepts sampled answers. */
-  optsIn(model: string, { onlyIfCached, maxAgeS }: CacheDirectives): boolean {
-    if (onlyIfCached || maxAgeS !== Infinity) return true;
+  optsIn(model: string, directives: CacheDirectives): boolean {
+    if (acceptsOldAnswer(directives)) return true;
     const { config, settings: { cacheRules } } = this;
     if (cacheRules.isEmpty) return config.proxyCachesSampled;
     const prefix = latin1Bytes(prefixOf(model));
     return cacheRules.find(prefix, 0, prefix.length)?.cachesSampled ?? config.proxyCachesSampled;
   }
+}
+
+/** Whether a request asks for a stored answer, although a new one may differ. */
+export function acceptsOldAnswer({ onlyIfCached, maxAgeS }: CacheDirectives): boolean {
+  return onlyIfCached || maxAgeS !== Infinity;
 }
 
 /** Whether the upstream must not get a request twice. `bypass` is why it is not cached, or null. */

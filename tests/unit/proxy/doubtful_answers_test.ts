@@ -180,6 +180,7 @@ const BYPASSES: Record<string, Exchange> = {
   "xAI's search": asking({ search_parameters: { mode: "auto" } }),
   "a picture's URL": showing(PICTURE),
   "a URL after an inline picture": showing({ image_url: { url: `data:,${LONG}` } }, PICTURE),
+  "a picture's URL after another URL": showing({ text: URL }, { text: "a" }, PICTURE),
   "a sound's URL": showing({ audio_url: URL }),
   "a URL in a conversation too long to split": asking({
     messages: [...Array(INPUTS_MAX).fill(1), { content: [PICTURE] }],
@@ -228,22 +229,24 @@ for (const [outcomes, exchanges] of Object.entries(OUTCOMES)) {
   }
 }
 
-Deno.test("a stored refusal keeps hitting", async () => {
-  const refusal: Exchange = MISSES["a refusal"];
-  using s = serving(refusal, "--proxy-ttl", "0");
-  await s.post(refusal[1]);
-  await s.stop();
-  s.restart();
-  assert.equal(await s.post(refusal[1]), "hit");
+Deno.test("a refusal or an answer about a URL that is already stored keeps hitting", async () => {
+  for (const exchange of [MISSES["a refusal"], showing(PICTURE)]) {
+    using s = serving(exchange, "--proxy-ttl", "0");
+    await s.post(exchange[1]);
+    await s.stop();
+    s.restart();
+    assert.equal(await s.post(exchange[1]), "hit");
+  }
 });
 
 Deno.test("only the request itself can accept an old answer about a URL", async () => {
-  const exchange: Exchange = showing(PICTURE);
-  using s = serving(exchange, "--proxy-cache-sampled");
-  assert.equal(await twice(s, exchange[1], { "cache-control": "max-age=60" }), "miss hit");
-  assert.equal(await s.post(exchange[1], { "cache-control": "only-if-cached" }), "hit");
-  assert.equal(await s.post(exchange[1]), "bypass");
-  assert.match(await s.info(), /reason="url"/);
+  for (const exchange of [showing(PICTURE), BYPASSES["a picture to embed"]]) {
+    using s = serving(exchange, "--proxy-cache-sampled");
+    assert.equal(await twice(s, exchange[1], { "cache-control": "max-age=60" }), "miss hit");
+    assert.equal(await s.post(exchange[1], { "cache-control": "only-if-cached" }), "hit");
+    assert.equal(await s.post(exchange[1]), "bypass");
+    assert.match(await s.info(), /reason="url"/);
+  }
 });
 
 for (const exchange of [asking({}), embedding(["a", "b"])]) {
