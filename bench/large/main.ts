@@ -40,18 +40,20 @@ const options = new Command("deno task bench:large")
 const MAYFLY = [Deno.execPath(), ...mayflyArguments(ROOT + await serverEntry(ROOT, console.error))];
 const CONTENDERS: Contender[] = [{
   name: "mayfly",
-  serve: (
-    directory,
-  ) => [...MAYFLY, "serve", "--data-dir", directory, "--http-port", `${freePort()}`],
+  serve: (directory) => [
+    ...[...MAYFLY, "serve", "--data-dir", directory],
+    ...["--http-port", `${freePort()}`, "--log-level", "warning"],
+  ],
   export: (port, file) => [...MAYFLY, "export", file, "--port", port],
 }];
 const REDIS = locate("redis");
 if (REDIS !== null) {
   CONTENDERS.push({
     name: "redis",
-    serve: (
-      directory,
-    ) => [REDIS, "--dir", directory, "--bind", "127.0.0.1", "--appendonly", "yes", "--save", ""],
+    serve: (directory) => [
+      ...[REDIS, "--dir", directory, "--bind", "127.0.0.1"],
+      ...["--appendonly", "yes", "--save", "", "--loglevel", "warning"],
+    ],
     export: (port) => ["redis-cli", "-p", port, "SAVE"],
   });
 }
@@ -67,7 +69,7 @@ function start(
   port: number,
 ): { pid: number } & AsyncDisposable {
   const flags = ["--port", String(port), "--maxmemory", "8gb", "--maxmemory-policy", "allkeys-lru"];
-  const child = spawn([...contender.serve(directory), ...flags, "--loglevel", "warning"]);
+  const child = spawn([...contender.serve(directory), ...flags]);
   return {
     pid: child.pid,
     async [Symbol.asyncDispose]() {
