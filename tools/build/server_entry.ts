@@ -2,7 +2,6 @@
 // As a program, it prints the arguments of `deno run` that end with that module. With `--command`, it
 // prints the whole command of the tasks `serve` and `mayfly`, which run the source if it fails.
 
-import { existsSync } from "node:fs";
 import { oldDenoError } from "../../src/startup/deno_version.ts";
 import { findNode, nodeCommand, selectedRuntime } from "./node_runtime.ts";
 import { IGNORE_ENV_ARGUMENT, ROOT, V8_ARGUMENT } from "./runtime_flags.ts";
@@ -14,8 +13,7 @@ export const TEST_ENTRY_VARIABLE = "MAYFLY_TEST_ENTRY";
 const DENO_RUN = "deno run --quiet -P=server";
 /** A start can run the source instead, so it waits less long for a bundle than a build does. */
 const START_MS_MAX = 120_000;
-/** This program, and its path in earlier releases. The first release has no bundle. */
-const ENTRY_PROGRAMS = ["tools/build/server_entry.ts", "tools/server_entry.ts"];
+const ENTRY_PROGRAM = "tools/build/server_entry.ts";
 
 /**
  * Returns the entry module's path relative to `root`. `root` must end with a separator. Calls
@@ -36,13 +34,11 @@ export async function serverEntry(
 
 /**
  * Returns the entry module that `deno task serve` runs in the checkout at `root`, which may be of
- * any version. The path is relative to `root`.
+ * another commit. The path is relative to `root`.
  */
 export function checkoutEntry(root: string): string {
-  const program = ENTRY_PROGRAMS.find((path) => existsSync(`${root}/${path}`));
-  if (program === undefined) return SOURCE_ENTRY;
   const { success, stdout } = new Deno.Command(Deno.execPath(), {
-    args: ["run", "-A", program],
+    args: ["run", "-A", ENTRY_PROGRAM],
     cwd: root,
     stderr: "inherit",
   }).outputSync();
