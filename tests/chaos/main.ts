@@ -198,7 +198,7 @@ const command = new Command("cluster:chaos")
   .option("--checkout <checkout>", "run the nodes of that version", directory)
   .option(
     "--upgrade-from <checkout>",
-    "start with that version, and begin with a rolling upgrade",
+    "start with the previous release, and begin with a rolling upgrade",
     directory,
   )
   .option(

@@ -33,6 +33,16 @@ for (const [flag, text] of Object.entries(FILES)) {
   });
 }
 
+Deno.test("a certificate in UTF-16 stops the start, and asks for UTF-8", async () => {
+  using folder = new DataDirectory();
+  const path = `${folder.path}/file`;
+  Deno.writeFileSync(path, Buffer.from("\ufeff-----BEGIN CERTIFICATE-----\r\n", "utf16le"));
+  const tls = ["--tls-port", "0", "--tls-cert-file", path, "--tls-key-file", path];
+  const { code, stderr } = await runMayfly(["--port", "0", "--persistence", "off", ...tls]);
+  assert.notEqual(code, 0);
+  assert.match(stderr, /save it as PEM in UTF-8/);
+});
+
 Deno.test("MAYFLY_ACL_FILE protects the server as MAYFLY_ACLFILE does", async () => {
   using folder = new DataDirectory();
   const path = `${folder.path}/file`;

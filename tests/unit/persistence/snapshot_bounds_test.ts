@@ -26,7 +26,6 @@ interface Table {
   readonly nameBytes: readonly number[];
   readonly valueBytes: number;
   readonly keyBytes: number;
-  /** False at a cluster's format level 4. */
 }
 
 type Change = (key: string, names: readonly string[], value: string) => string[][];
