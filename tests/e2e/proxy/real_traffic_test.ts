@@ -1,7 +1,7 @@
 // suite: long
 // What real providers and clients send: broken vectors, no-store, redirects and repeated prefixes.
 import assert from "node:assert/strict";
-import { storingObstacle } from "../../../src/proxy/policy/storing_policy.ts";
+import { storingObstacle, type StoringParts } from "../../../src/proxy/policy/storing_policy.ts";
 import type { AnswerHead } from "../../../src/proxy/upstream/upstream.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { MockModel, sendJson } from "../../support/proxy/mock_model.ts";
@@ -166,7 +166,11 @@ Deno.test("no-store is ignored by default only for the hosts of Cohere and Groq"
     isCloseDelimited: false,
   };
   const stores = (host: string, flag: boolean | null = null) =>
-    storingObstacle(head, `https://${host}/v1`, flag) === null;
+    storingObstacle({ ignoresNoStore: flag } as StoringParts, {
+      method: "POST",
+      url: `https://${host}/v1`,
+      headers: [],
+    }, head) === null;
   for (const host of ["api.cohere.com", "api.cohere.ai", "api.groq.com"]) {
     assert.deepEqual([stores(host), stores(host, false), stores(`${host}.invalid`)], [
       true,

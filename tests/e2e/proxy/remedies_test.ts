@@ -61,6 +61,13 @@ const compressed = (fields: object, binary?: string): Conduct => {
   const [body, headers] = tensors(fields, binary);
   return asking(INFER, gzipSync(body), { ...headers, "content-encoding": "gzip" });
 };
+const showing = (url: string, headers = {}): Conduct =>
+  asking(CHAT, chat("", { messages: [{ content: [{ image_url: { url } }] }] }), headers);
+const PICTURE_URL = "https://pictures.example/a.png";
+const VARIED: Conduct = {
+  ...asking(CHAT, chat("a"), { baggage: "a" }),
+  ...answering(GOOD, { vary: "baggage" }),
+};
 
 // deno-fmt-ignore
 const REMEDIES: readonly Remedy[] = [
@@ -71,6 +78,8 @@ const REMEDIES: readonly Remedy[] = [
     response({ tools: [{ type: "web_search" }] }), response({ tools: [{ type: "function" }] })],
   ["stateful", "as binary data",
     { ...compressed({ data: LONG }), ...flagged("--proxy-cache-path", INFER) }, compressed({}, LONG)],
+  ["url", "send the bytes", showing(PICTURE_URL), showing("data:image/png;base64,AAAA")],
+  ["url", "max-age", showing(PICTURE_URL), showing(PICTURE_URL, { "cache-control": "max-age=60" })],
   ["request", "remove no-cache", controlled("no-cache"), PLAIN],
   ["request", "and no-store", controlled("no-store"), PLAIN],
   ["request", "raise its max-age",
@@ -108,6 +117,12 @@ const REMEDIES: readonly Remedy[] = [
     { request: (turn) => [`${CHAT}?${turn}`, chat("a")] }, asking(`${CHAT}?1`, chat("a"))],
   ["unstored-status", "check the model server", answering({}, {}, 500), answering(GOOD)],
   ["unstored-incomplete", "the output field", { ...ROWS, ...rowRule("rows=wrong") }, rowRule("rows=data")],
+  ["unstored-empty", "raise the token limit", {
+    ...asking(CHAT, chat("a", { max_tokens: 1 })),
+    answer: (call) => sendJson(call, call.json.max_tokens > 1 ? GOOD : { choices: [{ finish_reason: "length" }] }),
+  }, asking(CHAT, chat("a", { max_tokens: 9 }))],
+  ["unstored-vary", "--proxy-keep-in-key", VARIED, flagged("--proxy-keep-in-key", "baggage")],
+  ["unstored-vary", "--proxy-ignore-header", VARIED, flagged("--proxy-ignore-header", "baggage")],
   ["unstored-shape", "--proxy-cache-path",
     asking("/v1/decisions", { questions: [1] }), flagged("--proxy-cache-path", "/v1/decisions")],
   ["unstored-index", "cache the path whole",
