@@ -395,16 +395,15 @@ export const FLAGS = {
     group: "Model proxy",
     fallback: null,
     absent: null,
-    byDefault: "1d, or 0 with --proxy-ttl",
-    help: "age from which an embedding hits only after a check; 0 checks none",
+    byDefault: "1m, or 0 with --proxy-ttl",
+    help: "age from which an entry hits only while checks confirm its model; 0 checks none",
   },
   "proxy-audit-share": {
     ...vectorPercentage,
     field: "proxyAuditPercent",
     group: "Model proxy",
     fallback: "2",
-    help:
-      "percentage of old embeddings that are computed again at random; 0 leaves only the checks",
+    help: "percentage of old entries that are computed again at random; 0 leaves only the checks",
   },
   "proxy-vector-tolerance": {
     ...vectorPercentage,
@@ -468,7 +467,7 @@ export const FLAGS = {
     field: "proxyLearnsVersions",
     group: "Model proxy",
     fallback: "yes",
-    help: "stop serving a model version that fresh answers or vLLM's list no longer name",
+    help: "stop serving a model version that vLLM's list no longer names",
   },
   "proxy-ollama": {
     ...ollamaPrefixes,

@@ -28,9 +28,12 @@ export interface Recordings {
   readonly dir: string;
 }
 
-const DAY_MS = 86_400_000;
+export const DAY_MS = 86_400_000;
 /** The defaults that apply without `--proxy-ttl`. */
-export const ANSWER_TTL_MS = DAY_MS, VECTOR_TTL_MS = 30 * DAY_MS, REVALIDATE_MS = DAY_MS;
+export const ANSWER_TTL_MS = DAY_MS, VECTOR_TTL_MS = 30 * DAY_MS;
+export const REVALIDATE_MS = 60_000;
+/** The same for the vectors of a user who has chosen their age. */
+export const VECTOR_REVALIDATE_MS = DAY_MS;
 /** Use renews a vector's TTL up to this age. */
 export const VECTOR_AGE_MS_MAX = 365 * DAY_MS;
 export const TOLERANCE_PERCENT = 3;

@@ -8,7 +8,7 @@ import { SharedText } from "../runtime/shared_text.ts";
 /** A digest, and the Unix times between which the model is known to have had it. */
 export type Period = readonly [digest: string, fromMs: number, toMs: number];
 
-/** What the answers to one client have named. Each label is a checksum, and times are Unix times. */
+/** What releases up to 0.10.0 learned from one client's answers. Each label is a checksum, and times are Unix times. */
 export interface Labels {
   /** A label's entries hit if they were stored at `storedSinceMs` or later. */
   readonly current: readonly (readonly [label: number, addedAtMs: number, storedSinceMs: number])[];
@@ -32,7 +32,6 @@ export interface VersionRecord {
   readonly server?: string | undefined;
   readonly model: string;
   readonly version: string;
-  /** 0.4.0 drops the records of any other source. */
   readonly source: "flag" | "command" | "digest" | "answers";
   /** 0 until the version changes. */
   readonly changedAtMs: number;
@@ -48,13 +47,11 @@ export interface VersionRecord {
   readonly listedAtMs?: number | undefined;
   /** Without them, `version` is the only current label. */
   readonly labels?: Labels;
-  /** Set if vectors have failed their check: the times at which they were stored. */
+  /** Set, if only to an empty list, in the mark of a failed check or of a server's update. */
   readonly mismatches?: readonly number[];
   /** With `mismatches`, the time until which vectors of any parameters are in doubt. */
   readonly doubtedUntilMs?: number;
-  /** With `mismatches`, the time since which audits have watched for a rollback, or 0. */
-  readonly watchedSinceMs?: number;
-  /** Set if `version` is a `VectorState`, which applies to the vectors stored until this time. */
+  /** Set if `version` is a `VectorState`, which applies to the entries stored until this time. */
   readonly ruledUntilMs?: number;
   /** Set if the model was loaded or unloaded through the proxy, as `version` says. */
   readonly isLoad?: true;
@@ -80,7 +77,7 @@ const RULINGS: Readonly<Record<VectorState, string>> = {
   doubted: "may have changed, because an old vector failed its check; " +
     "earlier vectors are in doubt, and are computed again",
   cleared: "has matched enough vectors in a row; the doubt has ended, and the rest hit again",
-  retired: "has changed beyond doubt; its earlier vectors are retired",
+  retired: "has changed beyond doubt; its earlier entries are retired",
 };
 
 /** One thread's view. */
@@ -161,14 +158,14 @@ export function parseRecords(text: string): VersionRecord[] {
 export function isRecord(record: unknown): boolean {
   const { id, upstream, model, version, source, savedAtMs, changedAtMs } = Object(record);
   const { expiresAtMs = 0, listedAtMs = 0, periods = [], mismatches = [], labels } = Object(record);
-  const { doubtedUntilMs = 0, ruledUntilMs = 0, watchedSinceMs = 0, server = "" } = Object(record);
+  const { doubtedUntilMs = 0, ruledUntilMs = 0, server = "" } = Object(record);
   const labelLists = labels === undefined
     ? []
     : [labels?.current, labels?.suspended, labels?.former];
   return [id, upstream, server, model, version, source].every((each) => typeof each === "string") &&
     Object.hasOwn(CAUSES, source) &&
     typeof expiresAtMs === "number" && areIntegers([savedAtMs, changedAtMs, listedAtMs]) &&
-    areIntegers(mismatches) && areIntegers([doubtedUntilMs, ruledUntilMs, watchedSinceMs]) &&
+    areIntegers(mismatches) && areIntegers([doubtedUntilMs, ruledUntilMs]) &&
     (ruledUntilMs === 0 || Object.hasOwn(RULINGS, version)) &&
     Array.isArray(periods) &&
     periods.every((each) => Array.isArray(each) && areIntegers(each.slice(1))) &&

@@ -56,7 +56,7 @@ export class RequestDispatcher {
     state: RequestState,
   ): Promise<ProxyAnswer> {
     const { client, charge, report } = state;
-    const { pacer, versions, explain } = this.#parts;
+    const { pacer, versions, explain, retention, refusedClients } = this.#parts;
     const { target, base, endpoints, directives } = routed;
     const { proxyKeptNames } = this.#policy.config;
     const parsing = parseBody(routed, body, proxyKeptNames, pacer);
@@ -88,6 +88,8 @@ export class RequestDispatcher {
       content: kind.api.list ? null : parsed.content,
       isProbe,
       needsOwnState: needsOwnState(kind, parsed),
+      revalidateMs: retention.revalidateMs(kind, parsed, directives),
+      isRefused: !directives.onlyIfCached && refusedClients.has(target),
       wasStored: false,
       upstream: sentBy(client, target, mayHaveSideEffects(kind.api, kind.bypass)),
       version: version instanceof Promise ? await version : version,
@@ -148,7 +150,7 @@ export class RequestDispatcher {
     const { keys, store, pacer } = this.#parts;
     if (listed.length === 0) return null;
     const directives = { ...frame.directives, onlyIfCached: true };
-    const whole = { ...frame, ...classify(listed, frame, () => true), directives };
+    const whole = { ...frame, ...classify(listed, frame, () => true), directives, revalidateMs: 0 };
     if (directives.refreshes && !frame.directives.onlyIfCached) {
       const wholeKeys = new AnswerKeys(keys, pacer, whole);
       await store.delete([await wholeKeys.current, ...await wholeKeys.allFormer()]);

@@ -8,6 +8,7 @@ import type { AnswerGate } from "../server/command_runner.ts";
 import type { HandlerLog } from "../server/http/http_handler.ts";
 import type { Turns } from "../server/loop_turns.ts";
 import type { WorkerMetrics } from "../telemetry/metrics.ts";
+import { RefusedClients } from "./admission/refused_clients.ts";
 import type { ProxyParts } from "./calls/proxy_parts.ts";
 import { CacheKeys } from "./keys/cache_key.ts";
 import { ProxyLog } from "./outcomes/proxy_log.ts";
@@ -20,6 +21,7 @@ import { RequestPacer } from "./resources/request_pacer.ts";
 import { SharedSet } from "./resources/shared_set.ts";
 import { Sweep } from "./resources/sweep.ts";
 import { AuditSchedule } from "./retention/audit_schedule.ts";
+import { CheckRecords } from "./retention/check_records.ts";
 import { RecentWidths } from "./retention/recent_widths.ts";
 import { Renewals } from "./retention/renewals.ts";
 import { Retention } from "./retention/retention.ts";
@@ -57,6 +59,7 @@ interface SimulatedParts extends Pick<ProxyParts, "sweep" | "store" | "upstream"
 /** The shared parts, and the clients that the service has to stop. */
 export interface ServiceParts extends ProxyParts {
   readonly versions: ModelVersions;
+  readonly refusedClients: RefusedClients;
   readonly storeClient: StoreClient;
   readonly callClient: UpstreamClient;
   readonly pollClient: UpstreamClient;
@@ -128,7 +131,11 @@ export function createParts(
   const file = hasFile ? versionFileIn(config.dataDir, log) : replaced?.file ?? null;
   const versions = new ModelVersions({ store, upstream: polls, sweep, log, keys }, engine, file);
   engine.services.declareVersion = versions.declare.bind(versions);
-  const upstream = replaced?.upstream ?? callClient;
+  const upstream = new RefusedClients(
+    replaced?.upstream ?? callClient,
+    keys,
+    new SharedSet(shared.refused),
+  );
   return {
     storeClient,
     callClient,
@@ -136,6 +143,7 @@ export function createParts(
     store,
     versions,
     upstream,
+    refusedClients: upstream,
     keys,
     budget,
     statistics,
@@ -145,6 +153,8 @@ export function createParts(
     provenPaths: new ProvenPaths(shared.proven),
     storedKeys: new SharedSet(shared.stored),
     retention: new Retention(config),
+    records: new CheckRecords(store),
+    gates: new Float64Array(shared.gates),
     renewals: new Renewals(store, sweep),
     audits: new AuditSchedule(
       config.proxyAuditPercent / 100,

@@ -75,8 +75,9 @@ const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
 const PROXY_AWAITED_BYTES = 1024 * 4;
 /** Each of the proxy's sets has far more slots than recent members, so that few are displaced. */
 const PROXY_SET_BYTES = 65_536 * 4;
-/** Enough for 32,768 clients and about 1,000 model servers. */
-const VERSION_LABELS_BYTES = 3 * 2 ** 20;
+/** Enough for 16,384 pairs of a client and a model that are in use at once. */
+const PROXY_GATES_BYTES = 2 * 2 ** 20;
+/** Enough for about 1,000 model servers. */
 const VERSION_WORDS_BYTES = 3072 * 8;
 const VERSION_STATE_BYTES = 16;
 
@@ -108,13 +109,15 @@ export interface MetricsMemory {
       | "stored"
       | "proven"
       | "audits"
+      | "refused"
+      | "gates"
       | "widths"
       | "serving",
       SharedArrayBuffer
     >
   >;
   /** What the proxy knows of model versions; see proxy/versions. */
-  readonly versions: Readonly<Record<"text" | "labels" | "words" | "state", SharedArrayBuffer>>;
+  readonly versions: Readonly<Record<"text" | "words" | "state", SharedArrayBuffer>>;
   /** The workers that run the proxy's calls; see call_homes.ts. */
   readonly callHomes: SharedArrayBuffer;
   /** See runtime/fallbacks.ts. */
@@ -146,12 +149,13 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       stored: new SharedArrayBuffer(PROXY_SET_BYTES),
       proven: new SharedArrayBuffer(PROXY_SET_BYTES),
       audits: new SharedArrayBuffer(PROXY_SET_BYTES),
+      refused: new SharedArrayBuffer(PROXY_SET_BYTES),
+      gates: new SharedArrayBuffer(PROXY_GATES_BYTES),
       widths: new SharedArrayBuffer(PROXY_SET_BYTES),
       serving: new SharedArrayBuffer(PROXY_SET_BYTES),
     },
     versions: {
       text: new SharedArrayBuffer(VERSION_TEXT_BYTES),
-      labels: new SharedArrayBuffer(VERSION_LABELS_BYTES),
       state: new SharedArrayBuffer(VERSION_STATE_BYTES),
       words: new SharedArrayBuffer(VERSION_WORDS_BYTES),
     },

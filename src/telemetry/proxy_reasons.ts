@@ -25,6 +25,7 @@ const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
   size: ["# requests were too large to cache", LIMITS],
   memory: ["# requests found the proxy's buffers full", LIMITS],
   store: ["# requests could not use the store", CHECK_STORE],
+  revoked: ["# requests had credentials that the upstream had last answered with 401", "none needed; their entries hit again once the upstream accepts them"],
   answer: ["# partly cached batches got no output for some input or shared calls had an answer for one client only", "check the model server's answer"],
 };
 
@@ -58,9 +59,9 @@ export type UnstoredReason = keyof typeof UNSTORED;
 const REASONS: Readonly<Record<string, Texts>> = {
   ...BYPASSES,
   new: ["# requests had a prompt or inputs that were not seen recently", "none needed"],
-  check: ["# requests recomputed old vectors to check them", "none needed; --proxy-revalidate sets the age"],
-  audit: ["# requests recomputed random old vectors to audit them", "none needed; --proxy-audit-share sets the share"],
-  changed: ["# batches had vectors from before a failed check", "none needed if the model has changed; otherwise set --proxy-vector-tolerance above its noise and above any percentage in the log"],
+  check: ["# requests recomputed old entries to check them", "none needed; --proxy-revalidate sets the age"],
+  audit: ["# requests recomputed random old entries to audit them", "none needed; --proxy-audit-share sets the share"],
+  changed: ["# batches had outputs from before a failed check", "none needed if the model has changed; otherwise set --proxy-vector-tolerance above its noise and above any percentage in the log"],
   live: ["# requests asked about the model server itself", "only Cache-Control: only-if-cached replays them"],
   unrecorded: ["# requests with only-if-cached matched no recording",
     "use the same upstream URL and API key and headers as when recording; or record again"],
@@ -68,7 +69,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
     "if entries are evicted raise --maxmemory; if they expire raise the TTL that you have set; or add a --ttl-rule for that model unless it embeds; see Retention in docs/reference/proxy.md"],
   unstored: ["# repeated requests had no stored answer",
     "see the reasons that start with unstored-; on a path that you added also send the fields in one order and spacing"],
-  version: ["# requests had only answers of another version of their model", "none needed; INFO proxy lists the changes; only a router may need --proxy-learn-versions no"],
+  version: ["# requests had only answers of another version of their model", "none needed; INFO proxy lists the changes"],
   header: [`@ ${DIFFERED}`, "add @ to proxy-ignore-header unless it identifies a client or selects an answer"],
   credential: [`@ ${DIFFERED}`, "it may identify the client; only requests with the same value share answers"],
   field: [`the field @ ${DIFFERED}`, "send one value; or add it to --proxy-ignore-field unless it affects the answer"],

@@ -44,7 +44,7 @@ function sectionsOf(bytes, isPart) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const magic = decoder.decode(bytes.subarray(0, MAGIC_BYTES));
   const layout = CHECK_LAYOUTS.get(magic)?.(view);
-  if (layout) return ["Checks of old vectors", ...checkTexts(view, layout)];
+  if (layout) return ["Checks of old entries", ...checkTexts(view, layout)];
   const end = HEADER_BYTES + view.getUint32(MAGIC_BYTES, true);
   const body = magic === "MFP2"
     ? unpackDecimals(bytes.subarray(end, -CHECKSUM_BYTES))
@@ -73,7 +73,7 @@ function ageText(atMs) {
 function* checkTexts(view, [start, checkBytes]) {
   for (let at = start; at < view.byteLength; at += checkBytes) {
     const [stored, matched] = [at, at + 8].map((each) => ageText(view.getFloat64(each, true)));
-    yield `A vector from ${stored} ago still matched the model's ${matched} ago.`;
+    yield `An entry from ${stored} ago still matched the model's ${matched} ago.`;
   }
 }
 

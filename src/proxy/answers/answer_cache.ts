@@ -3,8 +3,6 @@
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 import { pathReason } from "../apis/endpoints.ts";
-import { expectedText, valueAt } from "../apis/request_kind.ts";
-import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
 import { AnswerKeys } from "../keys/answer_keys.ts";
@@ -14,17 +12,18 @@ import type { Presence } from "../messages/presence.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
 import { type Header, withTokensSaved } from "../messages/proxy_headers.ts";
 import type { Forwarded } from "../outcomes/outcome.ts";
-import type { StreamEnd } from "../policy/answer_check.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
-import { fetchesUrl } from "../policy/request_doubts.ts";
 import { acceptsOldAnswer, isLive, refreshes } from "../policy/request_policy.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
+import { gateOf } from "../retention/subjects.ts";
 import { ageS } from "../store/cache_entry.ts";
 import { type FoundEntry, lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
+import { callOf, type CallRequest } from "./call_request.ts";
 import type { CallRouter } from "./call_router.ts";
+import { followCheck } from "./checking_call.ts";
 import type { Following, Joined } from "./running_calls.ts";
 import { SentBodies } from "./sent_bodies.ts";
-import type { CallHead, CallRequest } from "./shared_answer.ts";
+import type { CallHead } from "./shared_answer.ts";
 import { costOf } from "./stored_usage.ts";
 import { withZeroUsage } from "./zero_usage.ts";
 
@@ -58,13 +57,13 @@ export class AnswerCache {
         : await lookUpAnswer(this.#parts, request, key, keys, this.#sent, attempt === 0);
       if (found.kind === "bypass") return found;
       if (found.kind === "hit") {
-        this.#sent.offer(found.key, found.entry, request.charge);
         const answer = this.#respondWithHit(request, found);
         return { kind: "answer", answer: answer instanceof Promise ? await answer : answer };
       }
       request.wasStored = this.#parts.storedKeys.has(key);
       const replaced = found.kind === "outdated" ? await keys.allFormer() : [];
-      const call = callOf(this.#parts, request, key, replaced, found);
+      const checked = found.kind === "due" ? found.due : null;
+      const call = callOf(this.#parts, request, key, replaced, checked);
       const result = await this.#join(request, call, found);
       if (result !== null) return result;
     }
@@ -78,12 +77,19 @@ export class AnswerCache {
     miss: Miss,
   ): Promise<CacheResult | null> {
     if (request.directives.onlyIfCached) return { kind: "notCached" };
-    if (call.isAboutUrl && !acceptsOldAnswer(request.directives)) {
-      return { kind: "bypass", reason: "url" };
-    }
-    if (this.#parts.budget.isSpent) return { kind: "bypass", reason: "memory" };
+    const fetchesUrl = call.isAboutUrl && !acceptsOldAnswer(request.directives);
+    const reason = fetchesUrl ? "url" : this.#parts.budget.isSpent ? "memory" : null;
+    // Nobody should wait for a check that does not take place.
+    if (call.checked && (reason || request.client.hasLeft)) gateOf(this.#parts, request).cancel();
+    if (reason !== null) return { kind: "bypass", reason };
     if (request.client.hasLeft) throw ProxyError.departed();
     const following = this.#router.follow(call, request.body);
+    if (
+      miss.kind === "due" && miss.due.isOptional &&
+      !await followCheck(this.#parts, request, following)
+    ) {
+      return { kind: "answer", answer: await this.#respondWithHit(request, miss.found) };
+    }
     const joined = await whilePresent(following.joined, following, request.client);
     if (joined.kind === "head") {
       const id = request.content?.requestId;
@@ -111,14 +117,15 @@ export class AnswerCache {
 
   #respondWithHit(
     { api, report, model, content, charge }: CacheableRequest,
-    { key, entry, isAudited }: FoundEntry,
+    { key, entry, isSpent }: FoundEntry,
   ): ProxyAnswer | Promise<ProxyAnswer> {
     const { statistics, pacer, zeroesHitUsage } = this.#parts;
     const { description } = entry;
     const id = content?.requestId;
-    const savedCount = isAudited ? 0 : 1;
+    const savedCount = isSpent ? 0 : 1;
+    this.#sent.offer(key, entry, charge);
     report.settle({ kind: "hit", key, ageS: ageS(description), inputCount: 1, savedCount });
-    if (!isAudited) statistics.saved(model, costOf(api, key, entry));
+    if (!isSpent) statistics.saved(model, costOf(api, key, entry));
     if (!zeroesHitUsage) return hitAnswer(description.headers, [entry.body], id);
     return pacer.run(withZeroUsage(api, entry, charge)).then(({ headers, body }) =>
       hitAnswer(withTokensSaved(headers, savedCount * description.tokens), body, id)
@@ -154,44 +161,6 @@ export class AnswerCache {
 function hitAnswer(headers: Header[], body: Bytes[], id: string | undefined): ProxyAnswer {
   if (!id) return { status: 200, headers, body };
   return { status: 200, ...replaceId(headers, body.length === 1 ? body[0] : joinBytes(body), id) };
-}
-
-function callOf(
-  { isRecording }: ProxyParts,
-  request: CacheableRequest,
-  key: string,
-  formerKeys: readonly string[],
-  miss: Miss,
-): CallRequest {
-  const { api: { name, generation }, model, isListed, isProbe, upstream } = request;
-  const counts = generation?.choiceCount?.map((path) => Number(valueAt(request, path)) || 1) ?? [];
-  return {
-    key,
-    formerKeys,
-    refreshes: miss.kind === "due" || isProbe || refreshes(request),
-    checked: miss.kind === "due" ? miss.vector : null,
-    model,
-    version: request.version,
-    apiName: name,
-    isListed,
-    isProbe,
-    isAboutUrl: !isRecording && fetchesUrl(request, request),
-    choices: Math.max(1, ...counts),
-    text: expectedText(request, generation),
-    isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
-    streamEnd: streamEndOf(request),
-    responseFormat: request.api.hasVectors
-      ? vectorFormat(request)
-      : request.content?.form?.get("response_format") ?? "",
-    needsOwnState: request.needsOwnState,
-    upstream,
-  };
-}
-
-function streamEndOf(request: CacheableRequest): StreamEnd {
-  // A request for completions may have several prompts, each with choices of its own.
-  if (!request.fields?.has("messages")) return "event";
-  return valueAt(request, "stream_options.include_usage") ? "usage" : "choices";
 }
 
 /** Sends a short answer that has fully arrived in one piece, and streams any other. */

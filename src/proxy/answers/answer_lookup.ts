@@ -6,11 +6,10 @@ import { ProxyError } from "../messages/proxy_error.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
 import { PIECE_BYTES_MAX, SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { unauditedSinceMs } from "../retention/vector_audit.ts";
-import { freshSinceMs } from "../retention/vector_checks.ts";
 import { type AnswerDescription, decodeAnswer, type Entry } from "../store/cache_entry.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
-import { type DueVector, reviewAnswer } from "./answer_review.ts";
+import { reviewAnswer } from "./answer_review.ts";
+import type { DueEntry } from "./call_request.ts";
 import type { SentBodies } from "./sent_bodies.ts";
 
 export type Lookup =
@@ -22,8 +21,8 @@ export interface FoundEntry {
   readonly kind: "hit";
   readonly key: string;
   readonly entry: Entry<AnswerDescription>;
-  /** Whether an audit computes it again, so that it saves nothing. */
-  readonly isAudited?: boolean;
+  /** Whether a comparison has taken the call that it would save. */
+  readonly isSpent?: boolean;
 }
 
 export type Miss =
@@ -31,8 +30,8 @@ export type Miss =
   | { readonly kind: "absent" }
   /** The client has asked for a newer answer. */
   | { readonly kind: "outdated" }
-  /** The entry is a vector that has to be computed again. */
-  | { readonly kind: "due"; readonly vector: DueVector };
+  /** The entry has to be computed again. */
+  | { readonly kind: "due"; readonly due: DueEntry; readonly found: FoundEntry };
 
 export const OUTDATED: Miss = { kind: "outdated" };
 const ABSENT: Miss = { kind: "absent" };
@@ -66,13 +65,12 @@ export async function lookUpAnswer(
   }
   if (found.kind === "large") found = await readInTurn(parts, request, found, options, sent);
   if (found.kind !== "hit") return found;
-  const { storedAtMs } = found.entry.description;
-  if (storedAtMs >= Math.max(freshSinceMs(parts, request), unauditedSinceMs(parts, request))) {
-    return found;
-  }
-  const review = await reviewAnswer(parts, request, found.key, found.entry);
-  if (typeof review === "object") return { kind: "due", vector: review };
-  return { ...found, isAudited: review === "audited" };
+  if (request.isRefused) return { kind: "bypass", reason: "revoked" };
+  const reviewing = reviewAnswer(parts, request, found.key, found.entry);
+  const review = reviewing instanceof Promise ? await reviewing : reviewing;
+  if (review === "hit") return found;
+  const spent = { ...found, isSpent: true };
+  return review === "spent" ? spent : { kind: "due", due: review, found: spent };
 }
 
 function readInTurn(

@@ -1,66 +1,192 @@
-// Applies the checks, audits and doubts of retention/ to an embedding that is cached whole.
-import { vectorFormat } from "../apis/vector_check.ts";
+// Applies the leases, audits and doubts of retention/ to an answer that is cached whole.
+import { embeds } from "../apis/api.ts";
+import { apiNamed } from "../apis/api_table.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { Bytes } from "../messages/body_source.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { AnswerInspection } from "../policy/storing_policy.ts";
+import type { Charge } from "../resources/buffer_budget.ts";
+import { isComparable } from "../retention/answer_match.ts";
+import { checkInBackground } from "../retention/background_check.ts";
+import { type CheckGate, UNATTENDED_MS_MAX } from "../retention/check_gate.ts";
+import type { Checks } from "../retention/checks.ts";
 import { inputSize } from "../retention/input_size.ts";
-import type { Sample, SampleRole } from "../retention/sample.ts";
-import { type SampleCalls, wholeInput } from "../retention/sample_calls.ts";
-import { runAudit, unauditedSinceMs } from "../retention/vector_audit.ts";
-import { freshSinceMs, subjectOf, VectorChecks } from "../retention/vector_checks.ts";
+import type { Reading, Sample, SampleRole } from "../retention/sample.ts";
+import { SampleCalls, type SampleInputs } from "../retention/sample_calls.ts";
+import {
+  checksOf,
+  freshSinceMs,
+  gateOf,
+  parametersOf,
+  unauditedSinceMs,
+} from "../retention/subjects.ts";
 import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
+import { namedBy } from "../versions/named_version.ts";
+import { callOf, type CallRequest, type DueEntry } from "./call_request.ts";
 
-/** The entry that a call computes again. It is plain data, because it is sent between workers. */
-export interface DueVector {
-  readonly key: string;
-  readonly subject: string;
-  readonly role: SampleRole | "replaced";
-  /** The request's `vectorFormat()`. */
-  readonly format: string;
-  /** The `inputSize()` of the request. */
-  readonly size: number;
-}
+/** A `spent` hit saves nothing, because a comparison has taken its call. */
+export type Review = "hit" | "spent" | DueEntry;
+type Answer = Entry<AnswerDescription>;
 
-/** Decides whether an old entry is served. It may start an audit, for which one input never waits. */
-export async function reviewAnswer(
+/** Decides whether an entry is served. It may start a check or an audit, for which it does not wait. */
+export function reviewAnswer(
   parts: ProxyParts,
   request: CacheableRequest,
   key: string,
-  { body, description: { storedAtMs } }: Entry<AnswerDescription>,
-): Promise<"hit" | "audited" | DueVector> {
-  const { audits, budget, versions } = parts;
-  const checks = await new VectorChecks(parts, request, subjectOf(parts, request)).read();
-  const size = inputSize(request.body, { start: 0, end: request.body.length });
-  const vector = { storedAtMs, size };
-  const unchecked = storedAtMs < freshSinceMs(parts, request) ? [vector] : [];
-  const role = (await checks.choose(unchecked, true)).get(vector);
-  if (role !== undefined) {
-    versions.marks.follow(request.version);
-    return { key, subject: checks.subject, role, size, format: vectorFormat(request) };
+  entry: Answer,
+): Review | Promise<Review> {
+  const { storedAtMs } = entry.description;
+  const isYoung = storedAtMs >= freshSinceMs(parts, request);
+  if (isYoung && request.revalidateMs === 0) return "hit";
+  const gate = gateOf(parts, request);
+  if (isYoung && !gate.wantsRepeat) return served(request, gate, false);
+  const review = new EntryReview(parts, request, key, entry, gate);
+  if (isYoung) return review.repeat();
+  return review.checks.holds([storedAtMs]) ? review.serve() : review.choose();
+}
+
+class EntryReview {
+  readonly checks: Checks;
+  readonly #parameters: string;
+
+  constructor(
+    readonly parts: ProxyParts,
+    readonly request: CacheableRequest,
+    readonly key: string,
+    readonly entry: Answer,
+    readonly gate: CheckGate,
+  ) {
+    this.#parameters = parametersOf(parts, request);
+    this.checks = checksOf(parts, request, gate, this.#parameters, namedBy(entry));
   }
-  checks.renewer()(key, storedAtMs);
-  if (storedAtMs >= unauditedSinceMs(parts, request)) return "hit";
-  if (audits.draw([vector], request.version.scope, budget.isSpent).length === 0) return "hit";
-  const sample: Sample = { ...vector, role: "audit", key, index: 0, old: new Uint8Array(body) };
-  await runAudit(checks, [sample], request, (copy) => wholeInput(copy, vectorFormat(request)), 0);
-  return "audited";
+
+  async choose(): Promise<Review> {
+    const { parts, request, key, checks } = this;
+    const stored = { storedAtMs: this.entry.description.storedAtMs, size: this.#size };
+    const due = { ...stored, key, parameters: this.#parameters };
+    if (!isComparable(readingOf(this.entry))) {
+      // After an update of its server, only a new answer is known to be right.
+      const isOutdated = stored.storedAtMs <= request.version.markedAtMs;
+      return isOutdated ? { ...due, role: "replaced", isOptional: false } : "hit";
+    }
+    const limits = { needsCall: false, maySample: true, ...request.directives };
+    const { call, roles, hasUncovered } = await checks.choose([stored], limits);
+    const role = roles.get(stored);
+    if (role === undefined) return hasUncovered ? this.#served(false) : this.serve();
+    if (call === "background") return this.#check(role as SampleRole);
+    parts.versions.marks.follow(request.version);
+    return { ...due, role, isOptional: call === "optional" };
+  }
+
+  /** Serves an entry under its lease. */
+  serve(): Review {
+    const { parts: { audits, budget }, request, entry } = this;
+    const isAudited = entry.description.storedAtMs < unauditedSinceMs(request) &&
+      audits.draw([entry], request.version.scope, budget.isSpent).length > 0 &&
+      this.checks.allowsAudit() && isComparable(readingOf(entry));
+    return isAudited ? this.#check("audit") : this.#served(false);
+  }
+
+  /** Serves a young entry, and compares it if that can show whether its model repeats itself. */
+  async repeat(): Promise<Review> {
+    const { entry } = this;
+    const isCompared = isComparable(readingOf(entry)) &&
+      await this.checks.takeRepeat([{ storedAtMs: entry.description.storedAtMs, size: 0 }]);
+    return isCompared ? this.#check("repeat") : this.#served(false);
+  }
+
+  #check(role: SampleRole): Review {
+    const { parts, request, key, entry } = this;
+    const old = { ...readingOf(entry), body: new Uint8Array(entry.body) };
+    const { storedAtMs } = entry.description;
+    const sample: Sample = { storedAtMs, size: this.#size, role, key, index: 0, old };
+    const inputs = wholeInput(
+      parts,
+      callOf(parts, request, key, [], null),
+      new Uint8Array(request.body),
+    );
+    void checkInBackground(this.checks, [sample], request, inputs, 0);
+    return this.#served(true);
+  }
+
+  #served(hasCall: boolean): Review {
+    this.parts.renewals.noteUse(this.checks, this.key, this.entry.description.storedAtMs);
+    return served(this.request, this.gate, hasCall);
+  }
+
+  get #size(): number {
+    const { api, body } = this.request;
+    return embeds(api) ? inputSize(body, { start: 0, end: body.length }) : 0;
+  }
+}
+
+/** The answer of a call that has computed an entry again. */
+export interface FreshAnswer {
+  readonly request: CallRequest;
+  readonly requestBody: Bytes;
+  readonly entry: Answer;
+  readonly sentAtMs: number;
+  readonly charge: Charge;
 }
 
 /** Compares a call's answer with the entry that was due. Returns whether that stays. */
 export async function confirmAnswer(
-  calls: SampleCalls,
-  { key, subject, role, size }: DueVector,
-  old: Entry<AnswerDescription> | null,
-  answer: Uint8Array,
+  parts: ProxyParts,
+  { request: call, requestBody, entry, sentAtMs, charge }: FreshAnswer,
+  old: Answer | null,
 ): Promise<boolean> {
-  if (old === null || role === "replaced") return false;
-  const { parts, request } = calls;
-  const { storedAtMs } = old.description;
-  const checks = await new VectorChecks(parts, request, subject).read();
-  const sample = { storedAtMs, size, role, key, index: 0, old: old.body };
-  const [finding] = await checks.compare([sample], [answer], calls, request.version.markedAtMs);
+  const { key, parameters, role, storedAtMs, size } = call.checked!;
+  const request = { ...call, api: apiNamed(call.apiName) };
+  const gate = gateOf(parts, request);
+  if (role === "replaced") return false;
+  if (old?.description.storedAtMs !== storedAtMs) {
+    gate.cancel();
+    return false;
+  }
+  const checks = checksOf(parts, request, gate, parameters, namedBy(old));
+  const endsAtMs = parts.sweep.nowMs() + UNATTENDED_MS_MAX;
+  const isWanted = (): boolean => parts.sweep.nowMs() < endsAtMs;
+  const inputs = wholeInput(parts, call, requestBody);
+  const [finding] = await checks.compare({
+    samples: [{ storedAtMs, size, role, key, index: 0, old: readingOf(old) }],
+    answers: [readingOf(entry)],
+    calls: new SampleCalls(parts, request, inputs, charge, isWanted),
+    departure: { atMs: sentAtMs, markedAtMs: request.version.markedAtMs },
+    awaited: "forItself",
+  });
   // The answer differs from the old vector, so it is of the model after the mark.
   if (finding.verdict === "different") parts.versions.marks.follow(request.version);
   if (!checks.keeps(finding)) return false;
-  checks.renewer()(key, storedAtMs);
+  parts.renewals.noteUse(checks, key, storedAtMs);
   return true;
+}
+
+function served({ directives }: CacheableRequest, gate: CheckGate, hasCall: boolean): Review {
+  if (!directives.onlyIfCached) gate.noteHit(1, hasCall);
+  return hasCall || gate.takeUncountedCall() ? "spent" : "hit";
+}
+
+function readingOf(entry: Answer): Reading {
+  const type = headerValue(entry.description.headers, "content-type") ?? "";
+  return { body: entry.body, type, named: namedBy(entry) };
+}
+
+/** Returns the inputs of a request that is cached whole, and so counts as one. */
+function wholeInput(parts: ProxyParts, request: CallRequest, body: Bytes): SampleInputs {
+  return {
+    count: 1,
+    format: request.responseFormat,
+    bodyFor: () => body,
+    split(answer, _, head): Promise<Reading[] | null> {
+      const inspection = new AnswerInspection(parts, request, head);
+      const { check } = inspection;
+      if (check.hasEvents) check.feed(answer);
+      // Faulty vectors are judged like those of a batch.
+      const isBroken = inspection.findFlaw(answer) === "incomplete" &&
+        !embeds(apiNamed(request.apiName));
+      const type = headerValue(head.headers, "content-type") ?? "";
+      return Promise.resolve(isBroken ? null : [{ body: answer, type, named: check.named }]);
+    },
+  };
 }

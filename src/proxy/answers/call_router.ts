@@ -12,8 +12,8 @@ import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { AnswerSource, Piece } from "../messages/answer_source.ts";
 import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import type { CallHomes } from "./call_homes.ts";
+import type { CallRequest } from "./call_request.ts";
 import { type Following, type Joined, RunningCalls } from "./running_calls.ts";
-import type { CallRequest } from "./shared_answer.ts";
 
 /** The kinds of message to the worker that runs the call. */
 const FOLLOW = 0, READ = 1, CLOSE = 2;

@@ -9,7 +9,8 @@ import type { Bytes } from "../messages/body_source.ts";
 import { DeferredSource } from "../messages/deferred_source.ts";
 import { Presence } from "../messages/presence.ts";
 import type { CallHomes } from "./call_homes.ts";
-import { type CallHead, type CallRequest, SharedAnswer } from "./shared_answer.ts";
+import type { CallRequest } from "./call_request.ts";
+import { type CallHead, SharedAnswer } from "./shared_answer.ts";
 
 export type Joined =
   /** `isCollapsed` says whether another request had already started the call. */
@@ -46,7 +47,9 @@ export class RunningCalls {
     const { key, refreshes, model } = request;
     let reader: AnswerSource | null = null, isClosed = false;
     const join = shortLived(async (): Promise<Joined> => {
-      let answer = refreshes ? undefined : this.#answers.get(key);
+      let answer = this.#answers.get(key);
+      const isSameCheck = request.checked !== null && Boolean(answer?.request.checked);
+      if (refreshes && !isSameCheck) answer = undefined;
       // After a rollback or a mismatch the key is the same, but the call may be of another version.
       if (answer && !this.#parts.versions.isCurrent(answer.request)) answer = undefined;
       while (answer !== undefined && !(await answer.call.isCurrent() && answer.call.isOpen)) {

@@ -25,19 +25,14 @@ import {
 import type { Storing } from "../outcomes/outcome.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
 import { isUntyped } from "../policy/listed_answers.ts";
-import {
-  AnswerInspection,
-  type ExpectedAnswer,
-  hitLimits,
-  limitedTtlMs,
-} from "../policy/storing_policy.ts";
+import { AnswerInspection, hitLimits, limitedTtlMs } from "../policy/storing_policy.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import {
   CACHED_BYTES_MAX,
   PIECE_BYTES_MAX,
   STREAM_WAIT_MS_MAX,
 } from "../resources/proxy_limits.ts";
-import { SampleCalls, wholeInput } from "../retention/sample_calls.ts";
+import { gateOf } from "../retention/subjects.ts";
 import {
   type AnswerDescription,
   decodeAnswer,
@@ -47,20 +42,8 @@ import {
   type Entry,
 } from "../store/cache_entry.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
-import type { RequestVersion } from "../versions/request_version.ts";
-import { confirmAnswer, type DueVector } from "./answer_review.ts";
-
-/** The request for a model call. It is plain data, because it is sent between workers. */
-export interface CallRequest extends ExpectedAnswer {
-  readonly key: string;
-  /** The keys of former versions that the answer replaces. */
-  readonly formerKeys: readonly string[];
-  readonly refreshes: boolean;
-  readonly checked: DueVector | null;
-  readonly version: RequestVersion;
-  readonly isProbe: boolean;
-  readonly isAboutUrl: boolean;
-}
+import { confirmAnswer } from "./answer_review.ts";
+import type { CallRequest } from "./call_request.ts";
 
 export interface CallHead {
   readonly status: number;
@@ -91,6 +74,9 @@ export class SharedAnswer implements CallOwner {
   #headers: Header[] = [];
   #hasSentHead = false;
   #isTruncated = false;
+  #isCompared = false;
+  /** Whether the head is due, but awaits the first output. */
+  #isWithheld = false;
   #readersEver = 0;
   /** The answer of another call that has finished first. */
   #substitute = NO_BYTES;
@@ -183,7 +169,7 @@ export class SharedAnswer implements CallOwner {
     // After an overflow, a reader that waited for this would hold up the buffer.
     if (check.isKept !== null || buffer.hasOverflowed) this.isKept.resolve(check.isKept);
     if (check.hasLastEvent && call.isOpen) call.holdBack();
-    else if (this.#hasSentHead || buffer.hasOverflowed) this.#publish();
+    else if (this.#hasSentHead || buffer.hasOverflowed || this.#isWithheld) this.#publish();
   }
 
   onSlow(): void {
@@ -192,6 +178,11 @@ export class SharedAnswer implements CallOwner {
 
   /** Gives the clients the headers, and all that has arrived. */
   #publish(): void {
+    const { head, check } = this.#received!;
+    // Until then a check can still fail, and leave its clients the cached answer.
+    this.#isWithheld = this.request.checked?.isOptional === true && !this.#hasSentHead &&
+      head.status === 200 && !check.hasOutput && !this.buffer.hasOverflowed;
+    if (this.#isWithheld) return;
     if (!this.#hasSentHead) this.#sendHead(this.#received!.obstacle ?? "unknown", null);
     this.buffer.publish();
   }
@@ -224,8 +215,8 @@ export class SharedAnswer implements CallOwner {
     }
     const refusal = obstacle ?? flaw, entry = { description, body: this.buffer.bytes };
     if (refusal !== null) return refusal;
-    const isConfirmed = checked !== null && await this.#confirm(checked);
-    if (!await versions.admit(this.request, [entry], this.call.sentAtUnixMs, check.fingerprint)) {
+    const isConfirmed = checked !== null && await this.#confirm(entry);
+    if (!await versions.admit(this.request, [entry], check.fingerprint)) {
       return "version";
     }
     const api = apiNamed(apiName);
@@ -244,6 +235,9 @@ export class SharedAnswer implements CallOwner {
   onEnding(ending: CallEnding): void {
     const { buffer, call: { error, storing } } = this, received = this.#received;
     this.#onEnded();
+    if (this.request.checked !== null && !this.#isCompared) {
+      gateOf(this.#parts, this.request).cancel();
+    }
     this.isKept.resolve(received?.check.isKept ?? null);
     if (ending === "stored" || ending === "unstored" || ending === "storeSlow") {
       if (!this.#hasSentHead) this.#sendHead(storing, buffer.lengthBytes);
@@ -278,11 +272,11 @@ export class SharedAnswer implements CallOwner {
     return typeof value === "object" ? decodeAnswer(value, this.charge) : null;
   }
 
-  async #confirm(due: DueVector): Promise<boolean> {
-    const request = { ...this.request, api: apiNamed(this.request.apiName) };
-    const inputs = wholeInput(this.#body, due.format);
-    const calls = new SampleCalls(this.#parts, request, inputs, this.charge, () => this.hasClients);
-    return await confirmAnswer(calls, due, await this.#read(due.key), this.buffer.bytes);
+  async #confirm(entry: Entry<AnswerDescription>): Promise<boolean> {
+    const { request, charge, call: { sentAtUnixMs: sentAtMs } } = this;
+    const fresh = { request, requestBody: this.#body, entry, sentAtMs, charge };
+    this.#isCompared = true;
+    return await confirmAnswer(this.#parts, fresh, await this.#read(request.checked!.key));
   }
 
   #onReaderLeft(): void {

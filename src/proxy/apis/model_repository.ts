@@ -1,5 +1,5 @@
 // The requests that load and unload a model (Triton, KServe, MLServer) or an adapter (vLLM,
-// llama.cpp), and the paths by which other requests name a model.
+// llama.cpp), or that update weights (SGLang, vLLM), and the paths by which other requests name a model.
 import { unescape } from "node:querystring";
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { membersOf, shortValue, wholeSpan } from "../messages/json_spans.ts";
@@ -16,12 +16,21 @@ export const ALL_MODELS = "*";
 const CHANGE = /^([^?]*?)\/\/?v2\/repository\/models\/([^/?]+)\/(load|unload)\/?(?:\?|$)/;
 const ADAPTER_CHANGE =
   /^([^?]*?)\/\/?(v1\/\/?)?(?:(load|unload)_lora_adapter|lora-adapters)\/?(?:\?|$)/;
+const WEIGHT_UPDATE = /^([^?]*?)\/\/?(?:update_weights\w*|finish_weight_update)\/?(?:\?|$)/;
 const MODEL_SEGMENT = /(?<=\/models\/)[^/]+/g;
 const VERB = /:\w+$/;
 
 /** Whether a POST to this URL loads or unloads a model or an adapter. */
 export const changesModel: (url: string) => boolean = remembered((url) =>
   CHANGE.test(url) || ADAPTER_CHANGE.test(url)
+);
+
+/**
+ * Returns the URL of the server if a POST may change any of its models, or else null. A model that is
+ * loaded may be part of an ensemble.
+ */
+export const updatedRootOf: (url: string) => string | null = remembered((url) =>
+  (CHANGE.exec(url) ?? WEIGHT_UPDATE.exec(url))?.[1] ?? null
 );
 
 /** Whether this is llama.cpp's URL, at which a POST sets the adapters and a GET lists them. */

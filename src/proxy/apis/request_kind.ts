@@ -77,6 +77,13 @@ const CLIENT_TOOLS = new RegExp(
 const ONLINE = /:online(?::|$)/;
 /** The name of a format, or a schema in a string. */
 const JSON_FORMAT: RegExp = /^(?:json(?:_object|_schema)?$|application\/json$|\s*\{)/;
+/** Where the servers on listed paths expect a temperature. */
+const LISTED_TEMPERATURES: readonly FieldPath[] = [
+  "temperature",
+  "options.temperature",
+  "parameters.temperature",
+  "sampling_params.temperature",
+];
 const ZERO = /^0(?:\.0+)?$/;
 const INSPECTED_FIELDS: ReadonlySet<string> = new Set([
   ...STATEFUL_FIELDS,
@@ -178,6 +185,15 @@ export function expectedText(
   if (!generation?.jsonFormat.some(asksForJson)) return "any";
   const hasLimit = generation.tokenLimit.some((path) => Number(valueAt(request, path)) > 0);
   return hasLimit ? "limitedJson" : "json";
+}
+
+/** Whether the model draws each answer to a cacheable request at random. */
+export function isSampled(
+  { api, hasOptedIn, isListed }: RequestKind,
+  request: ParsedBody,
+): boolean {
+  if (api === LISTED) return LISTED_TEMPERATURES.some((path) => Number(valueAt(request, path)) > 0);
+  return (hasOptedIn || isListed) && bypassReason(api, request, false) === "sampled";
 }
 
 export function hasZeroTemperature(request: ParsedBody, { temperature }: Generation): boolean {

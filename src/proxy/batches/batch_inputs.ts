@@ -4,6 +4,7 @@ import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { Bytes } from "../messages/body_source.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import type { Reading } from "../retention/sample.ts";
 import type { SampleInputs } from "../retention/sample_calls.ts";
 import { joinAnswer, splitAnswer } from "./batch_answer.ts";
 import type { Bill } from "./batch_outcome.ts";
@@ -13,8 +14,9 @@ import { withUsageOf } from "./envelope.ts";
 import { entriesOf, type Output } from "./output_entries.ts";
 
 /** Returns an answer with only this output, in memory of its own. */
-export function answerWith({ api }: CacheableRequest, output: Output): Uint8Array {
-  return joinBytes(joinAnswer(api.list!, {}, [output], () => []));
+export function readingOf({ api }: CacheableRequest, output: Output): Reading {
+  const body = joinBytes(joinAnswer(api.list!, {}, [output], () => []));
+  return { body, type: "application/json", named: output.description.model };
 }
 
 export class BatchInputs implements SampleInputs {
@@ -36,10 +38,13 @@ export class BatchInputs implements SampleInputs {
   bodyFor(indexes: readonly number[]): Bytes {
     this.bill.sentCount += indexes.length;
     this.parts.statistics.add(this.request.model, "sentInputs", indexes.length);
+    const isWhole = indexes.length === this.request.inputs!.length &&
+      indexes.every((index, i) => index === i);
+    if (isWhole) return this.request.body;
     return partialBody(this.request, indexes.map((index) => this.#positions[index]));
   }
 
-  async split(answer: Bytes, indexes: readonly number[]): Promise<Uint8Array[] | null> {
+  async split(answer: Bytes, indexes: readonly number[]): Promise<Reading[] | null> {
     const { request, bill } = this;
     const split = await this.parts.pacer.run(
       splitAnswer(request.api, answer, indexes.length, this.format),
@@ -49,6 +54,6 @@ export class BatchInputs implements SampleInputs {
       ? split.envelope
       : withUsageOf(request.api, split.envelope, bill.envelope);
     const inputs = indexes.map((index) => request.inputs![this.#positions[index]]);
-    return entriesOf(split, inputs, request, 0).map((output) => answerWith(request, output));
+    return entriesOf(split, inputs, request, 0).map((output) => readingOf(request, output));
   }
 }

@@ -20,9 +20,9 @@ export class BatchOutcome {
   /** Whether the batch has needed a call, other than an audit. */
   hasCalled = false;
   cause: Forwarded["cause"] = "partial";
-  /** Why cached vectors were computed again, as in proxy_reasons.ts. */
+  /** Why cached outputs were computed again, as in proxy_reasons.ts. */
   reason: "audit" | "check" | "changed" | null = null;
-  /** The slots whose cached vectors have saved nothing, whenever their audit ends. */
+  /** The slots whose cached outputs have saved nothing, whenever their comparison ends. */
   readonly audited = new Set<Slot>();
   readonly bill: Bill = { sentCount: 0, envelope: null };
   headers: Header[] = [["content-type", "application/json"]];
@@ -58,8 +58,8 @@ export class BatchOutcome {
     });
   }
 
-  /** Joins the outputs, and reports the request. `onCached` gets each entry that is served. */
-  assemble(onCached?: (key: string, storedAtMs: number) => void): ProxyAnswer {
+  /** Joins the outputs, and reports the request. */
+  assemble(): ProxyAnswer {
     const { statistics, zeroesHitUsage } = this.parts;
     const { api, body, inputs, model, report } = this.request;
     const { distinct, ordered } = this.slots;
@@ -67,7 +67,6 @@ export class BatchOutcome {
     for (const slot of distinct) {
       if (slot.isComputed) continue;
       const { tokens, modelMs, storedAtMs } = slot.output!.description;
-      onCached?.(slot.storedKey, storedAtMs);
       cached.storedAtMs = Math.min(cached.storedAtMs, storedAtMs);
       if (this.audited.has(slot)) continue;
       cached.count++;

@@ -2,7 +2,7 @@
 //
 //   lookUp → choose → verify → assemble      `verify` returns to `choose` if the outputs are of two
 //             ↓  ↑                           models, and after waiting for an audit.
-//             call
+//             call                           A check that fails leads from `call` to `verify`.
 //
 // A batch is audited at most once, and every other cycle passes through `call`. That phase is entered
 // at most `OUTPUT_CALLS_MAX` times, so every batch ends.
@@ -14,7 +14,7 @@ export type Phase = "lookUp" | "choose" | "call" | "verify" | "assemble";
 export const NEXT_PHASES: Readonly<Record<Phase, readonly Phase[]>> = {
   lookUp: ["choose", "call"],
   choose: ["call", "verify"],
-  call: ["call", "choose", "assemble"],
+  call: ["call", "choose", "verify", "assemble"],
   verify: ["choose", "assemble"],
   assemble: [],
 };

@@ -1,51 +1,71 @@
-// The samples among a batch's cached vectors: chooses, compares and audits them. It changes no slot,
+// The samples among a batch's cached outputs: chooses, compares and audits them. It changes no slot,
 // but returns those that the batch has to discard.
 //
-// Checks and vectors in doubt count as missing, so they share the batch's call with its new inputs.
-// An audit comes last and has a call of its own, because further inputs could make that one fail.
+// Blocking checks and outputs in doubt count as missing, so they share the batch's call with its new
+// inputs. An audit comes last and has a call of its own, because further inputs could make that one fail.
 import { shortLived } from "../../runtime/short_lived.ts";
+import { embeds } from "../apis/api.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
-import type { Bytes } from "../messages/body_source.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import type { StoredVector } from "../retention/check_coverage.ts";
+import { AUDIT_WAIT_MS_MAX, checkInBackground, isWrong } from "../retention/background_check.ts";
+import type { StoredEntry } from "../retention/check_coverage.ts";
+import { type CheckGate, UNATTENDED_MS_MAX } from "../retention/check_gate.ts";
+import type { Checks } from "../retention/checks.ts";
 import { inputSize } from "../retention/input_size.ts";
 import type { Sample, SampleRole } from "../retention/sample.ts";
 import { SampleCalls } from "../retention/sample_calls.ts";
-import { AUDIT_WAIT_MS_MAX, runAudit, unauditedSinceMs } from "../retention/vector_audit.ts";
-import { freshSinceMs, subjectOf, VectorChecks } from "../retention/vector_checks.ts";
+import {
+  checksOf,
+  freshSinceMs,
+  gateOf,
+  parametersOf,
+  unauditedSinceMs,
+} from "../retention/subjects.ts";
 import { usableVectors } from "../retention/vector_match.ts";
-import { answerWith, BatchInputs } from "./batch_inputs.ts";
+import { BatchInputs, readingOf } from "./batch_inputs.ts";
 import type { BatchOutcome } from "./batch_outcome.ts";
 import { SAMPLED_CALLS_MAX } from "./batch_phases.ts";
 import type { Slot } from "./batch_slots.ts";
 import type { Output } from "./output_entries.ts";
 
-interface CachedVector extends StoredVector {
+interface CachedOutput extends StoredEntry {
   readonly index: number;
 }
 
-/** The vectors that are examined before other clients get a turn. */
-const VECTORS_PER_STEP = 128;
+/** The outputs that are examined before other clients get a turn. */
+const OUTPUTS_PER_STEP = 128;
 const WIDTHS_MAX = 4;
-/** A request with fewer old inputs, such as a search, never waits for its audit. */
+/** Only a request with this many vectors of over a day waits for its audit, as an indexing job has. */
 const WAITING_INPUTS_MIN = 16;
 
 export class BatchSamples {
-  /** Null until a vector needs them. */
-  checks: VectorChecks | null = null;
-  /** The samples that await the model's answer. */
+  /** Null until an output needs them. They are those of one model's name. */
+  checks: Checks | null = null;
+  /** Whether the last choice has discarded only outputs that may be served if their call fails. */
+  isOptional: boolean = false;
+  readonly gate: CheckGate;
+  #named: string = "";
+  /** The samples that await the answer of the batch's own call. */
   readonly #pending = new Map<Slot, Sample>();
-  readonly #subject = shortLived((): string => subjectOf(this.parts, this.request));
-  /** As of the request's arrival. Vectors that grow old during its calls need no check. */
+  /** The outputs for the call in the background. */
+  #background = new Map<CachedOutput, SampleRole>();
+  #parameters: string | null = null;
+  readonly #parametersOf = shortLived((): string => {
+    this.#parameters ??= parametersOf(this.parts, this.request);
+    return this.#parameters;
+  });
+  /** As of the request's arrival. Outputs that grow old during its calls need no check. */
   readonly #freshSinceMs: number;
   /** It becomes 0 with the request's one draw. */
   #unauditedSinceMs: number;
   /** It counts from the arrival, so that a request that was slow anyway gets no slower. */
   readonly #waitsUntilMs: number;
-  /** The calls that may yet have samples. After them, doubtful vectors are simply replaced. */
+  /** The calls that may yet have samples. After them, doubtful outputs are simply replaced. */
   #callsLeft = SAMPLED_CALLS_MAX;
   #hasMismatch = false;
+  /** Whether a check has begun at the gate, and nothing else is going to end it. */
+  #holdsGate = false;
 
   constructor(
     readonly parts: ProxyParts,
@@ -53,14 +73,16 @@ export class BatchSamples {
     readonly slots: readonly Slot[],
     readonly outcome: BatchOutcome,
   ) {
+    this.gate = gateOf(parts, request);
     this.#freshSinceMs = freshSinceMs(parts, request);
-    this.#unauditedSinceMs = unauditedSinceMs(parts, request);
+    this.#unauditedSinceMs = unauditedSinceMs(request);
     this.#waitsUntilMs = parts.sweep.nowMs() + AUDIT_WAIT_MS_MAX;
   }
 
-  /** Returns the slots whose outputs cannot be served. It needs no promise if all vectors are young. */
+  /** Returns the slots whose outputs cannot be served. It needs no promise if all have a lease. */
   choose(): Promise<Slot[]> | Slot[] {
     const { slots, request: { version }, parts: { versions: { marks } } } = this;
+    this.isOptional = false;
     for (const slot of this.#pending.keys()) if (slot.output !== null) this.#pending.delete(slot);
     const discarded = this.outcome.hasCalled ? [] : this.#takeOtherWidth();
     if (marks.timeOf(version) !== version.markedAtMs) {
@@ -74,8 +96,14 @@ export class BatchSamples {
       marks.follow(version);
     }
     const sinceMs = Math.max(this.#freshSinceMs, version.markedAtMs + 1);
-    const hasOld = slots.some((slot) => isBefore(slot, sinceMs));
-    return hasOld ? this.#chooseOld(sinceMs, new Set(discarded)) : discarded;
+    const first = slots.find((slot) => isBefore(slot, sinceMs));
+    if (first === undefined) return this.gate.wantsRepeat ? this.#chooseRepeat() : discarded;
+    const timesMs: number[] = [];
+    for (const slot of slots) {
+      if (isBefore(slot, sinceMs) && timeOf(slot) !== timesMs.at(-1)) timesMs.push(timeOf(slot));
+    }
+    if (this.#checksFor(first).holds(timesMs)) return discarded;
+    return this.#chooseOld(sinceMs, new Set(discarded));
   }
 
   /** Takes a sample of each width, before a mixed batch is computed again. */
@@ -84,85 +112,163 @@ export class BatchSamples {
     this.slots.forEach(({ output }, index) => {
       if (output !== null && indexes.size < WIDTHS_MAX) indexes.getOrInsert(widthOf(output), index);
     });
-    if (indexes.size > 1) indexes.forEach((index) => this.#take(this.#vectorAt(index), "width"));
+    if (indexes.size < 2 || !embeds(this.request.api)) return;
+    indexes.forEach((index) => this.#take(this.#outputAt(index), "width"));
   }
 
-  /** Compares the samples among the slots that a call has computed. Returns the keys whose entries stay. */
-  async compare(computed: readonly Slot[]): Promise<ReadonlySet<string>> {
+  /** Compares the samples among a call's outputs. Returns the keys whose entries stay. */
+  async compare(
+    outputs: ReadonlyMap<Slot, Output>,
+    sentAtMs: number,
+    isAwaited: boolean,
+  ): Promise<ReadonlySet<string>> {
     const { parts, request, slots } = this;
-    const { version, charge, client } = request;
-    const samples = [...this.#pending.values()].filter(({ index }) => slots[index].isComputed);
+    const { api, version, charge, client } = request;
+    const samples = [...this.#pending.values()].filter(({ index }) => outputs.has(slots[index]));
     const keptKeys = new Set<string>();
-    parts.widths.note(version.scope, widthOf(computed[0].output!), this.#subject);
+    const [first] = outputs.values();
+    if (embeds(api)) parts.widths.note(version.scope, widthOf(first), this.#parametersOf);
     if (samples.length > 0) {
-      const calls = new SampleCalls(parts, request, this.#inputsIn(request.body), charge, () => {
-        return !client.hasLeft;
+      const checks = this.checks!;
+      const hasOthers = slots.some(({ isComputed }) => !isComputed);
+      const endsAtMs = parts.sweep.nowMs() + UNATTENDED_MS_MAX;
+      const isWanted = (): boolean =>
+        isAwaited && embeds(api) ? !client.hasLeft : parts.sweep.nowMs() < endsAtMs;
+      this.#holdsGate = false;
+      const findings = await checks.compare({
+        samples,
+        answers: samples.map(({ index }) => readingOf(request, outputs.get(slots[index])!)),
+        calls: new SampleCalls(parts, request, this.#inputsOf(request), charge, isWanted),
+        departure: { atMs: sentAtMs, markedAtMs: version.markedAtMs },
+        awaited: !isAwaited ? "byNobody" : hasOthers ? "forOthers" : "forItself",
       });
-      const answers = samples.map(({ index }) => answerWith(request, slots[index].output!));
-      const checks = await this.#readChecks();
-      const findings = await checks.compare(samples, answers, calls, version.markedAtMs);
-      const renew = checks.renewer();
       findings.forEach((finding, i) => {
         const { index, key, role, storedAtMs } = samples[i];
         this.#pending.delete(slots[index]);
         this.#hasMismatch ||= finding.verdict === "different";
         // Further samples would prove as little.
-        if (finding.verdict === "unknown" && role !== "width") this.#callsLeft = 0;
+        const isVain = finding.verdict === "renamed" || finding.verdict === "unknown";
+        if (isVain && role !== "width") this.#callsLeft = 0;
         if (!checks.keeps(finding)) return;
         keptKeys.add(slots[index].key);
-        renew(key, storedAtMs);
+        parts.renewals.noteUse(checks, key, storedAtMs);
       });
       const widths = findings.filter(({ role }) => role === "width");
-      const isVarying = widths.length > 0 && !widths.some(({ hasOtherWidth }) => hasOtherWidth);
+      const isVarying = widths.length > 0 && !widths.some(isWrong);
       if (isVarying) parts.widths.noteVarying(version.scope);
     }
-    if (this.#hasMismatch) {
-      this.outcome.reason = "changed";
-      // The answer differs from the old vectors, so it is of the model after the mark.
-      parts.versions.marks.follow(version);
-    }
+    if (this.#hasMismatch && isAwaited) this.outcome.reason = "changed";
+    // The answer differs from the old vectors, so it is of the model after the mark.
+    if (this.#hasMismatch) parts.versions.marks.follow(version);
     return keptKeys;
   }
 
-  get isAuditDue(): boolean {
-    return this.slots.some((slot) => this.#isAuditable(slot));
+  /** Draws the outputs to audit, unless a check is due in the background. Returns whether there are any. */
+  drawAudit(): boolean {
+    const { parts: { audits, budget }, request: { api, upstream, version }, slots } = this;
+    const sinceMs = this.#unauditedSinceMs;
+    this.#unauditedSinceMs = 0;
+    if (this.#background.size > 0) return true;
+    // Rows get no more calls than a direct connection would make.
+    if (this.checks === null || sinceMs === 0 || this.outcome.hasCalled && !embeds(api)) {
+      return false;
+    }
+    const old: number[] = [];
+    slots.forEach((slot, index) => {
+      if (!slot.isComputed && isBefore(slot, sinceMs)) old.push(index);
+    });
+    const candidates = upstream.isUnrepeatable ? old.slice(0, 1) : old;
+    const drawn = audits.draw(candidates, version.scope, budget.isSpent);
+    if (drawn.length === 0 || !this.checks.allowsAudit()) return false;
+    for (const index of upstream.isUnrepeatable ? slots.keys() : drawn) {
+      this.#background.set(this.#outputAt(index), "audit");
+    }
+    return true;
   }
 
-  /** May audit some old vectors. Returns the slots that are known to be wrong. */
+  /** Starts the call in the background. Returns the slots that are known to be wrong. */
   async audit(): Promise<{ hasWaited: boolean; wrong: Slot[] }> {
-    const { parts: { audits, budget }, request, slots, outcome } = this;
-    const checks = await this.#readChecks();
-    const old = [...slots.keys()].filter((index) => this.#isAuditable(slots[index]));
-    const drawn = audits.draw(old, request.version.scope, budget.isSpent);
-    const vectors = drawn.map((index) => this.#vectorAt(index));
-    this.#unauditedSinceMs = 0;
-    if (vectors.length === 0) return { hasWaited: false, wrong: [] };
-    const samples = vectors.map((vector) => this.#sampleOf(vector, "audit"));
-    const untilMs = old.length < WAITING_INPUTS_MIN ? 0 : this.#waitsUntilMs;
-    const inputsIn = (body: Bytes): BatchInputs => this.#inputsIn(body);
-    for (const { index } of vectors) outcome.audited.add(slots[index]);
+    const { parts: { budget }, request, slots, outcome } = this;
+    const checks = this.checks!;
+    const chosen = [...this.#background].sort(([a], [b]) => a.index - b.index);
+    const samples = chosen.map(([output, role]) => this.#sampleOf(output, role));
+    const { dayOldBeforeMs } = checks.lease;
+    const waits =
+      slots.filter((slot) => isBefore(slot, dayOldBeforeMs)).length >= WAITING_INPUTS_MIN &&
+      !this.gate.isExcused && (samples[0].role === "audit" || checks.lease.isValid);
+    const inputs = this.#inputsOf({ ...request, body: new Uint8Array(request.body) });
+    this.#background.clear();
+    this.#holdsGate = false;
+    for (const { index } of samples) outcome.audited.add(slots[index]);
     budget.endTurn(request.charge);
-    const findings = await runAudit(checks, samples, request, inputsIn, untilMs);
-    if (findings === null) return { hasWaited: untilMs > 0, wrong: [] };
+    const untilMs = waits ? this.#waitsUntilMs : 0;
+    const findings = await checkInBackground(checks, samples, request, inputs, untilMs);
+    if (findings === null) return { hasWaited: waits, wrong: [] };
     if (!outcome.hasCalled) outcome.reason = "audit";
-    const wrong = vectors.filter((_, i) => findings[i].verdict === "different");
-    return { hasWaited: true, wrong: wrong.map((vector) => this.#take(vector, "doubted")) };
+    const wrong = chosen.filter((_, i) => isWrong(findings[i]));
+    return { hasWaited: true, wrong: wrong.map(([output]) => this.#take(output, "doubted")) };
+  }
+
+  /** Leaves the gate to the call that has failed, or that goes on without the request. */
+  detach(): void {
+    this.#holdsGate = false;
+    this.outcome.reason = null;
+    for (const slot of this.#pending.keys()) this.outcome.audited.add(slot);
+  }
+
+  /** Call it when the batch has ended, in any way. */
+  finish(): void {
+    if (this.#holdsGate) this.gate.cancel();
+  }
+
+  /** Notes the cached outputs that are served. */
+  noteHits(): void {
+    const { checks, outcome, parts: { renewals } } = this;
+    let count = 0;
+    for (const slot of this.slots) {
+      if (slot.isComputed) continue;
+      count++;
+      if (checks !== null) renewals.noteUse(checks, slot.storedKey, timeOf(slot));
+    }
+    if (count === 0 || this.request.directives.onlyIfCached) return;
+    this.gate.noteHit(count, outcome.hasCalled || outcome.audited.size > 0);
   }
 
   async #chooseOld(sinceMs: number, discarded: Set<Slot>): Promise<Slot[]> {
-    const checks = await this.#readChecks();
+    const { slots, outcome, request: { api, directives: { onlyIfCached } } } = this;
+    const checks = this.checks!;
     const maySample = this.#callsLeft > 0;
-    const vectors: CachedVector[] = [];
-    await this.parts.pacer.forEach(this.slots, VECTORS_PER_STEP, (slot, index) => {
-      if (!isBefore(slot, sinceMs) || discarded.has(slot)) return;
+    const needsCall = discarded.size > 0 || slots.some(({ output }) => output === null);
+    // A check of rows may take the young ones too.
+    const untilMs = embeds(api) ? sinceMs : Infinity;
+    const outputs: CachedOutput[] = [];
+    await this.parts.pacer.forEach(slots, OUTPUTS_PER_STEP, (slot, index) => {
+      // The verification finds the outputs of another model.
+      if (!isBefore(slot, untilMs) || discarded.has(slot) || namedBy(slot) !== this.#named) return;
       // What the batch has computed needs no check, but a later mismatch puts it in doubt.
       const isSettled = slot.isComputed && (!maySample || checks.trusts(timeOf(slot)));
-      if (!isSettled) vectors.push(this.#vectorAt(index));
+      if (!isSettled) outputs.push(this.#outputAt(index));
     });
-    const choice = await checks.choose(vectors, maySample);
-    for (const [vector, role] of choice) discarded.add(this.#take(vector, role));
+    // After the model's answer, another call would be one more than a direct connection makes.
+    const limits = { needsCall: needsCall || outcome.hasCalled, maySample, onlyIfCached };
+    const { call, roles, hasUncovered } = await checks.choose(outputs, limits);
+    this.#holdsGate ||= roles.size > 0 && maySample && !onlyIfCached;
+    if (hasUncovered) this.#unauditedSinceMs = 0;
+    if (call === "background") this.#background = roles as Map<CachedOutput, SampleRole>;
+    else for (const [output, role] of roles) discarded.add(this.#take(output, role));
     if (discarded.size > 0) this.#callsLeft--;
+    this.isOptional = call === "optional";
     return [...discarded];
+  }
+
+  async #chooseRepeat(): Promise<Slot[]> {
+    const { slots } = this;
+    if (slots.some(({ output, isComputed }) => output === null || isComputed)) return [];
+    const outputs = slots.map((_, index) => this.#outputAt(index));
+    if (await this.#checksFor(slots[0]).takeRepeat(outputs)) {
+      for (const output of outputs) this.#background.set(output, "repeat");
+    }
+    return [];
   }
 
   /** Takes a dense vector as a sample if the model's latest had another width. */
@@ -171,46 +277,53 @@ export class BatchSamples {
     const index = this.slots.findIndex(({ output }) => output !== null);
     const output = this.slots[index]?.output;
     const isSuspect = output && !request.directives.onlyIfCached &&
-      widths.contradicts(request.version.scope, widthOf(output), this.#subject) &&
-      usableVectors(answerWith(request, output), vectorFormat(request)) !== null;
+      widths.contradicts(request.version.scope, widthOf(output), this.#parametersOf) &&
+      usableVectors(readingOf(request, output).body, vectorFormat(request)) !== null;
     if (!isSuspect) return [];
     this.outcome.reason ??= "check";
-    return [this.#take(this.#vectorAt(index), "width")];
+    return [this.#take(this.#outputAt(index), "width")];
   }
 
-  #take(vector: CachedVector, role: SampleRole | "replaced"): Slot {
-    const slot = this.slots[vector.index];
+  #take(output: CachedOutput, role: SampleRole | "replaced"): Slot {
+    const slot = this.slots[output.index];
+    if (this.checks === null) this.#checksFor(slot);
     if (role === "check" || role === "replaced" && this.#callsLeft <= 0) {
       this.outcome.reason ??= "check";
     } else if (role !== "width") this.outcome.reason = "changed";
-    if (role !== "replaced") this.#pending.set(slot, this.#sampleOf(vector, role));
+    if (role !== "replaced") this.#pending.set(slot, this.#sampleOf(output, role));
     return slot;
   }
 
-  #sampleOf(vector: CachedVector, role: SampleRole): Sample {
-    const { output, storedKey: key } = this.slots[vector.index];
-    const old = answerWith(this.request, output!);
-    // The new vector is copied too.
-    this.request.charge.add(2 * old.length);
-    return { ...vector, role, key, old };
+  #sampleOf(cached: CachedOutput, role: SampleRole): Sample {
+    const { output, storedKey: key } = this.slots[cached.index];
+    const old = readingOf(this.request, output!);
+    // The new output is copied too.
+    this.request.charge.add(2 * old.body.length);
+    return { ...cached, role, key, old };
   }
 
-  #vectorAt(index: number): CachedVector {
-    const { body, inputs } = this.request;
+  #outputAt(index: number): CachedOutput {
+    const { api, body, inputs } = this.request;
     const slot = this.slots[index];
-    return { index, storedAtMs: timeOf(slot), size: inputSize(body, inputs![slot.position]) };
+    const size = embeds(api) ? inputSize(body, inputs![slot.position]) : 0;
+    return { index, storedAtMs: timeOf(slot), size };
   }
 
-  #inputsIn(body: Bytes): BatchInputs {
-    return new BatchInputs(this.parts, { ...this.request, body }, this.slots, this.outcome.bill);
+  #inputsOf(request: CacheableRequest): BatchInputs {
+    return new BatchInputs(this.parts, request, this.slots, this.outcome.bill);
   }
 
-  #isAuditable(slot: Slot): boolean {
-    return !slot.isComputed && isBefore(slot, this.#unauditedSinceMs);
-  }
-
-  async #readChecks(): Promise<VectorChecks> {
-    this.checks ??= await new VectorChecks(this.parts, this.request, this.#subject()).read();
+  #checksFor(slot: Slot): Checks {
+    if (this.checks === null || namedBy(slot) !== this.#named) {
+      this.#named = namedBy(slot);
+      this.checks = checksOf(
+        this.parts,
+        this.request,
+        this.gate,
+        this.#parametersOf(),
+        this.#named,
+      );
+    }
     return this.checks;
   }
 }
@@ -221,6 +334,10 @@ function isBefore(slot: Slot, unixMs: number): boolean {
 
 function timeOf({ output }: Slot): number {
   return output!.description.storedAtMs;
+}
+
+function namedBy({ output }: Slot): string {
+  return output!.description.model;
 }
 
 /** Returns 0 if the entry does not say. */

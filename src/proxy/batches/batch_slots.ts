@@ -112,6 +112,11 @@ export class BatchSlots {
     }
   }
 
+  /** Gives the slots that still lack an output their discarded ones. */
+  restore(outputs: ReadonlyMap<OwnSlot, Output>): void {
+    for (const [slot, output] of outputs) slot.output ??= output;
+  }
+
   /** Returns the outputs that the batch has so far. */
   present(): Output[] {
     return this.distinct.map(({ output }) => output).filter((output) => output !== null);

@@ -21,7 +21,7 @@ import { BatchProbe } from "./batch_probe.ts";
 import { BatchSamples } from "./batch_samples.ts";
 import { BatchSlots, type Slot } from "./batch_slots.ts";
 import { acceptsUnequalParts, ForeignAnswer, mayBePositional } from "./foreign_answer.ts";
-import { findMismatch } from "./output_entries.ts";
+import { findMismatch, type Output } from "./output_entries.ts";
 import type { Batch } from "./request_call.ts";
 
 /** The next phase, or the end of the batch. */
@@ -40,6 +40,8 @@ export class InputBatch implements Batch {
   /** Whether all outputs are from the upstream's last answer. */
   #isOneAnswer = false;
   #callCount: number = 0;
+  /** The outputs that the next call only checks. They are served if it fails. */
+  #checked: Map<Slot, Output> | null = null;
   /** It resolves before `#work` if the answer is slow. */
   readonly #result = Promise.withResolvers<CacheResult>();
   #work!: Promise<CacheResult>;
@@ -48,7 +50,7 @@ export class InputBatch implements Batch {
   constructor(readonly parts: ProxyParts, readonly request: CacheableRequest) {
     this.slots = new BatchSlots(parts, request);
     this.outcome = new BatchOutcome(parts, request, this.slots);
-    this.samples = embeds(request.api)
+    this.samples = embeds(request.api) || request.revalidateMs > 0
       ? new BatchSamples(parts, request, this.slots.distinct, this.outcome)
       : null;
     this.#mode = request.directives.refreshes ? "replacing" : "missing";
@@ -73,14 +75,18 @@ export class InputBatch implements Batch {
 
   async #run(): Promise<CacheResult> {
     let step: Step = "lookUp";
-    while (typeof step === "string") {
-      const phase: Phase = step;
-      const next = this.#enter(phase);
-      // Most phases of a hit need no promise.
-      step = next instanceof Promise ? await next : next;
-      if (typeof step === "string" && !NEXT_PHASES[phase].includes(step)) {
-        throw new Error(`a batch cannot go from the phase ${phase} to ${step}`);
+    try {
+      while (typeof step === "string") {
+        const phase: Phase = step;
+        const next = this.#enter(phase);
+        // Most phases of a hit need no promise.
+        step = next instanceof Promise ? await next : next;
+        if (typeof step === "string" && !NEXT_PHASES[phase].includes(step)) {
+          throw new Error(`a batch cannot go from the phase ${phase} to ${step}`);
+        }
       }
+    } finally {
+      this.samples?.finish();
     }
     this.request.charge.endReserve();
     return step;
@@ -97,9 +103,10 @@ export class InputBatch implements Batch {
       case "call":
         return this.#call();
       case "verify":
-        return this.#verify() ?? (this.samples?.isAuditDue ? this.#audit() : "assemble");
+        return this.#verify() ?? (this.samples?.drawAudit() ? this.#audit() : "assemble");
       case "assemble":
-        return { kind: "answer", answer: this.outcome.assemble(this.samples?.checks?.renewer()) };
+        this.samples?.noteHits();
+        return { kind: "answer", answer: this.outcome.assemble() };
     }
   }
 
@@ -110,15 +117,18 @@ export class InputBatch implements Batch {
     await this.slots.hash();
     const refusal = directives.refreshes ? null : await this.slots.read(this.slots.distinct, true);
     charge.endReserve();
-    if (refusal === null) return "choose";
+    const isRevoked = this.request.isRefused && refusal === null &&
+      this.slots.missing().length === 0;
+    if (refusal === null && !isRevoked) return "choose";
     // Other requests need this memory while the model computes.
     charge.freeBlocks();
-    return this.#passThrough(refusal);
+    return this.#passThrough(refusal ?? "revoked");
   }
 
-  /** Discards the cached vectors that cannot be served, so that they count as missing. */
+  /** Discards the cached outputs that cannot be served, so that they count as missing. */
   #choose(unfit: readonly Slot[]): Step {
     const { slots, outcome, parts, request: { api, directives, charge } } = this;
+    const checked = this.samples?.isOptional ? new Map(unfit.map((it) => [it, it.output!])) : null;
     slots.discard(unfit);
     const missingCount = slots.missing().length;
     if (missingCount === 0) return "verify";
@@ -129,21 +139,32 @@ export class InputBatch implements Batch {
       outcome.cause = directives.refreshes ? "request" : "miss";
       // An answer to some inputs that cannot be split is useless, and would cost a second call.
       const isUnsplit = this.#mode === "missing" && parts.unsplitEndpoints.has(this.#endpoint);
-      if (isUnsplit) this.#mode = "original";
+      const isOwnRequest = unfit.length > 0 && !embeds(api);
+      if (isUnsplit || isOwnRequest && this.#mode === "missing") this.#mode = "original";
     }
-    slots.dropCached();
+    this.#checked = checked;
+    if (checked === null) slots.dropCached();
     parts.budget.endTurn(charge);
     return "call";
   }
 
   async #call(): Promise<Step> {
     const { slots } = this;
-    if (this.request.isProbe) return await new BatchProbe(this).result.promise;
+    const checked = this.#checked;
+    this.#checked = null;
+    // A path that has entries was proven before, and a check sends its request unchanged too.
+    if (this.request.isProbe && checked === null) return await new BatchProbe(this).result.promise;
     this.#callCount++;
     const isLast = this.#callCount >= OUTPUT_CALLS_MAX;
     if (isLast) slots.discard(slots.distinct);
-    const answer = await this.#send(isLast ? "replacing" : this.#mode);
+    const call = new BatchCall(this, isLast ? "replacing" : this.#mode, checked !== null);
     this.#mode = "missing";
+    if (checked !== null && !await call.succeeds()) {
+      slots.restore(checked);
+      this.samples!.detach();
+      return "verify";
+    }
+    const answer = await this.#answerOf(call);
     if (answer?.envelope === null) return await this.#leaveUnsplit(answer);
     if (isLast) return "assemble";
     if (slots.missing().length > 0) return "call";
@@ -183,9 +204,8 @@ export class InputBatch implements Batch {
     return hasWaited ? "choose" : "assemble";
   }
 
-  /** Runs a call for the missing outputs. Returns null if other calls have computed them. */
-  async #send(mode: BatchMode): Promise<BatchAnswer | null> {
-    const call = new BatchCall(this, mode);
+  /** Returns null if other calls have computed the missing outputs. */
+  async #answerOf(call: BatchCall): Promise<BatchAnswer | null> {
     this.outcome.hasCalled = true;
     const answer = await call.result.promise;
     this.#isOneAnswer = answer !== null && answer.sent.length >= this.slots.distinct.length;
@@ -209,7 +229,8 @@ export class InputBatch implements Batch {
     }
     const answer = isForAll
       ? unsplit
-      : await new ForeignAnswer(this).complete(unsplit, () => this.#send("replacing"));
+      : await new ForeignAnswer(this).complete(unsplit, () =>
+        this.#answerOf(new BatchCall(this, "replacing")));
     this.outcome.settle(false);
     return { kind: "answer", answer };
   }

@@ -34,7 +34,7 @@ export interface Batch {
   readonly request: CacheableRequest;
   readonly slots: BatchSlots;
   readonly outcome: BatchOutcome;
-  /** Null unless the outputs are vectors. */
+  /** Null if the outputs are never compared. */
   readonly samples: BatchSamples | null;
   /** Takes the headers of a slow answer, or null for that of an awaited call. */
   showProgress(headers: Header[] | null): void;
@@ -50,7 +50,6 @@ export abstract class RequestCall<Result> {
   readonly isStopped: boolean = false;
   showsProgress: boolean = false;
   protected abstract readonly call: Call;
-  protected readonly isFirst: boolean;
   protected sent: readonly Slot[] = [];
   protected head: AnswerHead | null = null;
   /** Set once the client gets the answer as it arrives. */
@@ -60,7 +59,6 @@ export abstract class RequestCall<Result> {
   constructor(readonly batch: Batch, readonly replaces: boolean) {
     const { parts, request } = batch;
     const onLeft = shortLived(() => this.call.noteDeparture());
-    this.isFirst = !batch.outcome.hasCalled;
     this.parts = parts;
     this.request = request;
     request.client.onLeft = onLeft;
@@ -106,11 +104,7 @@ export abstract class RequestCall<Result> {
     // A mismatch sets its mark first, so that these outputs count as later ones.
     const keptKeys = await this.take(entries, split.envelope);
     if (obstacle !== null) return obstacle;
-    // The main version's outputs must not give way to a canary that has answered part of a batch.
-    const isCanary = replaces && !this.isFirst && versions.isMinority(request, entries[0]);
-    if (!await versions.admit(request, entries, this.call.sentAtUnixMs) || isCanary) {
-      return "version";
-    }
+    if (!await versions.admit(request, entries)) return "version";
     // The batch may replace its outputs while a slow store still reads these.
     const byKey = new Map(sent.map(({ key }, i) => [key, entries[i]]));
     const encode = outputEncoder(embeds(api));

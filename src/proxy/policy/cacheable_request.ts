@@ -25,6 +25,10 @@ export interface CacheableRequest extends RequestKind, ParsedBody {
   readonly isProbe: boolean;
   /** Whether the model server may keep the answer, and the client has not agreed to share one. */
   readonly needsOwnState: boolean;
+  /** The age from which its entries need a lease, or 0. */
+  readonly revalidateMs: number;
+  /** Whether it must not hit, because the upstream has refused its credentials. */
+  readonly isRefused: boolean;
   /** Whether its first key was in `storedKeys` when it missed. */
   wasStored: boolean;
 }

@@ -15,7 +15,13 @@ import { enablesSearch, fetchesUrl, hasPairedList } from "./request_doubts.ts";
  * Requests that bypass the cache for these reasons have no side effects on the upstream, so they
  * may be sent twice.
  */
-const REPEATABLE_REASONS: readonly BypassReason[] = ["sampled", "url", "store", "answer"];
+const REPEATABLE_REASONS: readonly BypassReason[] = [
+  "sampled",
+  "url",
+  "store",
+  "answer",
+  "revoked",
+];
 
 export class RequestPolicy {
   constructor(readonly config: Config, readonly settings: Pick<Settings, "cacheRules">) {}

@@ -1,13 +1,13 @@
-// Draws the vectors to audit, and pauses the proxy's own calls to a model.
+// Draws the entries to audit, and pauses the proxy's own calls to a model.
 //
-// A few vectors of many requests would find a fault sooner, but so many calls fill a slow model's
+// A few entries of many requests would find a fault sooner, but so many calls fill a slow model's
 // queue, and spend a quota that misses need. The share is therefore drawn from few requests.
 import type { SharedSet } from "../resources/shared_set.ts";
-import type { Scope } from "../versions/recent_labels.ts";
+import type { Scope } from "../versions/scopes.ts";
 
 /** A pause holds on all workers, for one to two of these periods. */
 const PAUSES_MS = { audits: 60_000, measurements: 3_600_000 } as const;
-/** Audits take one request in so many, or more if they still get so many vectors each. */
+/** Audits take one request in so many, or more if they still get so many entries each. */
 const GROUPING = 16;
 /** Each holds a connection, for minutes if the model hangs. */
 const RUNNING_AUDITS_MAX = 32;
@@ -21,7 +21,7 @@ export class AuditSchedule {
   /** `share` is a fraction. `random` returns a number from 0 up to 1. */
   constructor(readonly share: number, readonly pauses: SharedSet, readonly random: () => number) {}
 
-  /** Returns the items to audit. Pass their samples to `runAudit()` at once. */
+  /** Returns the items to audit. Pass their samples to `checkInBackground()` at once. */
   draw<Item>(items: readonly Item[], { id }: Scope, isMemoryShort: boolean): Item[] {
     const { share } = this;
     const grouping = Math.max(1, Math.min(GROUPING, 1 / share, GROUPING / (share * items.length)));

@@ -1,22 +1,26 @@
-// Decides which old vectors the checks have covered.
+// Decides which old entries a lease covers.
 //
-// A round of checks begins with a match, and lasts for `--proxy-revalidate`. A vector needs two things:
+// A round of checks begins with a match, and lasts as long as the lease. An entry needs two things:
 //
-// - A sample of this round that is as old, and nearly as long. An older vector may predate a swap or
+// - A sample of this round that is as old, and nearly as long. An older entry may predate a swap or
 //   have drifted further, and a longer input may exceed a new limit.
 // - A sample from the hour before it was stored, since another model may have served in between. One
 //   match is enough: the periods that have passed a round together are confirmed by any of them.
 //
+// If a covered entry matches before its round has lapsed, the next round inherits the coverage. It also
+// covers what was stored in between. Once a day it needs new samples that are as old and as long.
+//
 // Both lists are bounded. When one is full, two neighbours are joined, and only audits examine the
-// vectors between them.
+// entries between them.
+import { DAY_MS } from "../../config/proxy_settings.ts";
 
-export interface StoredVector {
+export interface StoredEntry {
   readonly storedAtMs: number;
-  /** The `inputSize()` of its input. */
+  /** The `inputSize()` of a vector's input, or else 0. */
   readonly size: number;
 }
 
-/** Covers the vectors that were stored from a Unix time on, up to an `inputSize()`. */
+/** Covers the entries that were stored from a Unix time on, up to an `inputSize()`. */
 export interface Bound {
   readonly fromMs: number;
   readonly sizeMax: number;
@@ -36,6 +40,12 @@ export interface Coverage {
   readonly periods: readonly Period[];
 }
 
+/** A round that has begun before the first time has lapsed. One from the second on can be inherited. */
+export interface LeaseTimes {
+  readonly sinceMs: number;
+  readonly recentSinceMs: number;
+}
+
 export const NO_COVERAGE: Coverage = { roundAtMs: 0, bounds: [], periods: [] };
 export const BOUNDS_MAX = 6;
 export const PERIODS_MAX = 24;
@@ -46,10 +56,10 @@ export const SHORT_SIZE_MAX = 128;
 /** A job that sends ever longer inputs needs a sample each time they grow by this factor. */
 const SIZE_MARGIN = 1.25;
 
-export function covers({ roundAtMs, bounds, periods }: Coverage, vector: StoredVector): boolean {
-  return bounds.some((bound) => isWithin(bound, vector)) &&
+export function covers({ roundAtMs, bounds, periods }: Coverage, entry: StoredEntry): boolean {
+  return bounds.some((bound) => isWithin(bound, entry)) &&
     periods.some((it) =>
-      vector.storedAtMs <= it.toMs && it.roundAtMs === roundAtMs && isWithin(it, vector)
+      entry.storedAtMs <= it.toMs && it.roundAtMs === roundAtMs && isWithin(it, entry)
     );
 }
 
@@ -58,10 +68,39 @@ export function lapsedBefore(coverage: Coverage, sinceMs: number): Coverage {
   return coverage.roundAtMs >= sinceMs ? coverage : { ...NO_COVERAGE, periods: coverage.periods };
 }
 
+/** Returns the coverage after the samples of one call have matched. */
+export function withMatches(
+  { coverage, markedAtMs }: { readonly coverage: Coverage; readonly markedAtMs: number },
+  samples: readonly StoredEntry[],
+  { sinceMs, recentSinceMs }: LeaseTimes,
+  nowMs: number,
+): Coverage {
+  if (samples.length === 0) return coverage;
+  const isInherited = coverage.roundAtMs >= recentSinceMs &&
+    samples.some(({ storedAtMs }) => covers(coverage, { storedAtMs, size: 0 }));
+  const start = isInherited ? inherited(coverage, nowMs) : lapsedBefore(coverage, sinceMs);
+  // An entry that is younger than the round may be of a model that has taken over since.
+  return samples.filter(({ storedAtMs }) => storedAtMs <= (start.roundAtMs || Infinity))
+    .reduce((all, sample) => withMatch(all, sample, nowMs, markedAtMs), start);
+}
+
+function inherited({ roundAtMs, bounds, periods }: Coverage, nowMs: number): Coverage {
+  const isSameDay = Math.floor(roundAtMs / DAY_MS) === Math.floor(nowMs / DAY_MS);
+  const confirmed = periods.map((it) =>
+    it.roundAtMs === roundAtMs ? { ...it, roundAtMs: nowMs } : it
+  );
+  const between = { fromMs: roundAtMs, toMs: nowMs, sizeMax: SHORT_SIZE_MAX, roundAtMs: nowMs };
+  return {
+    roundAtMs: nowMs,
+    bounds: isSameDay ? bounds : [],
+    periods: nowMs - roundAtMs <= COVERED_MS ? withPeriod(confirmed, between) : confirmed,
+  };
+}
+
 /** Adds a sample that has matched. `markedAtMs` is the time of the last mismatch. */
 export function withMatch(
   coverage: Coverage,
-  { storedAtMs, size }: StoredVector,
+  { storedAtMs, size }: StoredEntry,
   nowMs: number,
   markedAtMs: number,
 ): Coverage {
@@ -126,7 +165,7 @@ function joined(first: Period, next: Period): Period {
   };
 }
 
-function isWithin({ fromMs, sizeMax }: Bound, { storedAtMs, size }: StoredVector): boolean {
+function isWithin({ fromMs, sizeMax }: Bound, { storedAtMs, size }: StoredEntry): boolean {
   return storedAtMs >= fromMs && size <= sizeMax;
 }
 

@@ -1,4 +1,4 @@
-// What the checks of old vectors need of a worker and of a request.
+// What the checks of old entries need of a worker and of a request.
 import type { Api } from "../apis/api.ts";
 import type { ProxyStatistics } from "../outcomes/proxy_statistics.ts";
 import type { BufferBudget } from "../resources/buffer_budget.ts";
@@ -7,6 +7,7 @@ import type { EntryVersions, VersionedRequest } from "../versions/request_versio
 import type { VectorMarks } from "../versions/vector_marks.ts";
 import type { VersionParts } from "../versions/version_parts.ts";
 import type { AuditSchedule } from "./audit_schedule.ts";
+import type { CheckRecords } from "./check_records.ts";
 import type { Renewals } from "./renewals.ts";
 import type { Retention } from "./retention.ts";
 
@@ -14,6 +15,9 @@ export interface CheckParts extends VersionParts {
   readonly versions: EntryVersions & { readonly marks: VectorMarks };
   readonly retention: Retention;
   readonly renewals: Renewals;
+  readonly records: CheckRecords;
+  /** The words of check_gate.ts. */
+  readonly gates: Float64Array;
   readonly audits: AuditSchedule;
   readonly budget: BufferBudget;
   readonly statistics: ProxyStatistics;
@@ -21,6 +25,9 @@ export interface CheckParts extends VersionParts {
   logError(error: unknown): void;
 }
 
-export interface VectorRequest extends VersionedRequest {
+export interface CheckedRequest extends VersionedRequest {
   readonly api: Api;
+  readonly isListed: boolean;
+  /** The age from which its entries need a lease, or 0. */
+  readonly revalidateMs: number;
 }

@@ -1,4 +1,5 @@
-// The format of the value that holds the checks of old vectors. Its key ends in `:3:checks`.
+// The format of the value that holds the lease of a subject. Its key ends in the checksum of a
+// model's name, and `:checks`.
 //
 //   "MFC3" · header (9 × f64) · each bound (2 × f64) · each period (4 × f64), all little-endian
 //
@@ -7,14 +8,17 @@
 //            · since that doubt: consecutive matches · consecutive mismatches beyond 50 %
 //            · all mismatches
 //            · the start of the current round · the number of bounds, at most 6
-//   bound    when the oldest vector that it covers was stored · the largest input size
+//   bound    when the oldest entry that it covers was stored · the largest input size
 //   period   its start · the start of its last round · its end · the largest input size
 //
 // Times are Unix milliseconds, or 0 for none. There are at most 24 periods. `check_coverage.ts`
 // explains rounds, bounds and periods.
 //
-// If the key is missing, its value is converted from that of the key without `:3`, which stays for
-// older nodes. That value has one of two earlier layouts:
+// For answers and rows, the noise is 1 during an ambiguous doubt, and the mismatches beyond 50 % are
+// the votes of answer_rule.ts.
+//
+// If the key of vectors is missing, it starts from the one with `3` in place of the checksum, or else
+// from the one with neither. That value has one of two earlier layouts:
 //
 //   "MFC2" · the noise's two numbers · for each check: a period's four numbers, and a group number
 //   "MFC1" · for each check: a period's first two numbers

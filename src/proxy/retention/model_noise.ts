@@ -48,7 +48,7 @@ export async function measureNoise(
   for (const ranks of hasCompanions ? BATCHES : FEW_BATCHES) {
     const batch = new Set([index, ...ranks.map((rank) => others[rank % others.length] ?? index)]);
     const results = await calls.ask([...batch]);
-    const answer = results && usableVectors(results[0], format);
+    const answer = results && usableVectors(results[0].body, format);
     if (answer === null) return "inconclusive";
     const distances = answers.map((earlier) => distanceBetween(earlier, answer));
     for (let i = 0; i < answers.length; i++) {

@@ -2,7 +2,7 @@
 //
 // It is only a reason to compute a cached vector again, so a lost or torn slot does no harm.
 import { crc32 } from "node:zlib";
-import type { Scope } from "../versions/recent_labels.ts";
+import type { Scope } from "../versions/scopes.ts";
 
 /** The words of a slot. */
 const SCOPE = 0;
@@ -12,7 +12,7 @@ const SLOT_WORDS = 3;
 /** The width of a model whose vectors vary by input, as sparse ones do. */
 const VARYING = 2 ** 32 - 1;
 
-/** `subject` returns the request's `subjectOf()`, which is needed only where widths differ. */
+/** `subject` returns the request's `parametersOf()`, which is needed only where widths differ. */
 export class RecentWidths {
   readonly #words: Uint32Array;
 

@@ -3,6 +3,7 @@ import { VECTOR_AGE_MS_MAX, VECTOR_TTL_MS } from "../../config/proxy_settings.ts
 import { PROXY_RENEWAL_MS_MIN } from "../../limits.ts";
 import type { Sweep } from "../resources/sweep.ts";
 import type { EntryStore } from "../store/entry_store.ts";
+import type { Checks } from "./checks.ts";
 
 /** While the store is slow, further keys are left to their next use. Each takes about 200 bytes. */
 const WAITING_KEYS_MAX = 65_536;
@@ -24,9 +25,16 @@ export class Renewals {
     this.#sweep = sweep;
   }
 
-  add(key: string, storedAtMs: number): void {
+  /** Notes an entry that is served. Only a vector under a lease is renewed. */
+  noteUse(checks: Checks, key: string, storedAtMs: number): void {
+    if (checks.startedAtMs - storedAtMs < PROXY_RENEWAL_MS_MIN) return;
+    if (this.#waiting.size < WAITING_KEYS_MAX && checks.renews(storedAtMs)) {
+      this.#add(key, storedAtMs);
+    }
+  }
+
+  #add(key: string, storedAtMs: number): void {
     const nowMs = Date.now();
-    if (nowMs - storedAtMs < PROXY_RENEWAL_MS_MIN || this.#waiting.size >= WAITING_KEYS_MAX) return;
     // A key ends with a hash in hexadecimal.
     const hash = parseInt(key.slice(-12), 16);
     const slot = hash % ATTEMPT_SLOTS;

@@ -1,4 +1,4 @@
-// How long entries are kept, and from what age vectors need a check.
+// How long entries are kept, and from what age they need a lease.
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { memoized } from "../../bytes/memoized.ts";
 import type { Config } from "../../config/config.ts";
@@ -7,37 +7,44 @@ import {
   ANSWER_TTL_MS,
   REVALIDATE_MS,
   TOLERANCE_PERCENT,
+  VECTOR_REVALIDATE_MS,
   VECTOR_TTL_MS,
 } from "../../config/proxy_settings.ts";
 import { type Api, embeds } from "../apis/api.ts";
+import { isSampled, type ParsedBody, type RequestKind } from "../apis/request_kind.ts";
 import { prefixOf } from "../keys/cache_key.ts";
+import type { CacheDirectives } from "../messages/proxy_headers.ts";
 
 export class Retention {
-  /** 0 turns the checks off. */
-  readonly revalidateMs: number;
   /** The largest distance between matching vectors, as a fraction of their length. */
   readonly tolerance: number;
   /** Whether a model's noise may widen that. */
   readonly allowsForNoise: boolean;
   readonly #ttlMs: number | null;
+  readonly #revalidateMs: number | null;
   readonly #ruleTtlMs: (model: string) => number | null;
 
   constructor({ proxyTtlMs, proxyRevalidateMs, proxyTolerancePercent, ttlRules }: Config) {
     // A rule such as `p*` is meant for other keys.
     const rules = new PrefixTable(ttlRules.filter(({ prefix }) => prefix.startsWith("proxy")));
-    this.revalidateMs = proxyRevalidateMs ?? (proxyTtlMs === null ? REVALIDATE_MS : 0);
     this.tolerance = (proxyTolerancePercent ?? TOLERANCE_PERCENT) / 100;
     this.allowsForNoise = proxyTolerancePercent === null;
     this.#ttlMs = proxyTtlMs;
+    this.#revalidateMs = proxyRevalidateMs;
     this.#ruleTtlMs = memoized((model) => {
       const prefix = latin1Bytes(prefixOf(model)), rule = rules.find(prefix, 0, prefix.length);
       return rule ? rule.seconds * 1000 : null;
     });
   }
 
-  /** Returns the Unix time before which vectors are old, or 0 if checks are off. */
-  oldBeforeMs(): number {
-    return this.revalidateMs > 0 ? Date.now() - this.revalidateMs : 0;
+  /** Returns the age from which a request's entries need a lease, or 0 if they never do. */
+  revalidateMs(kind: RequestKind, body: ParsedBody, directives: CacheDirectives): number {
+    const hasChosenAge = directives.onlyIfCached || directives.maxAgeS !== Infinity ||
+      this.#hasChosenTtl(kind.model);
+    if (!embeds(kind.api) && (hasChosenAge || isSampled(kind, body))) return 0;
+    if (this.#revalidateMs !== null) return this.#revalidateMs;
+    if (this.#ttlMs !== null) return 0;
+    return hasChosenAge ? VECTOR_REVALIDATE_MS : REVALIDATE_MS;
   }
 
   /** Returns the TTL of new entries, or 0 for none. */
@@ -45,8 +52,12 @@ export class Retention {
     return this.#ttlMs ?? this.#ruleTtlMs(model) ?? (embeds(api) ? VECTOR_TTL_MS : ANSWER_TTL_MS);
   }
 
-  /** Whether use under a check renews an entry's TTL. One that the user has set is absolute. */
+  /** Whether use under a lease renews an entry's TTL. One that the user has set is absolute. */
   isRenewed(api: Api, model: string): boolean {
-    return this.revalidateMs > 0 && embeds(api) && (this.#ttlMs ?? this.#ruleTtlMs(model)) === null;
+    return this.#revalidateMs !== 0 && embeds(api) && !this.#hasChosenTtl(model);
+  }
+
+  #hasChosenTtl(model: string): boolean {
+    return (this.#ttlMs ?? this.#ruleTtlMs(model)) !== null;
   }
 }

@@ -1,12 +1,15 @@
-// The model calls for audits and for measuring noise. Their answers are only compared, so they need
-// no leases, and their failures reach no client.
+// The model calls in the background and for measuring noise. Their answers are only compared, so they
+// claim no keys, and their failures reach no client.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { Bytes } from "../messages/body_source.ts";
 import { type Header, headerValue } from "../messages/proxy_headers.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { Swept } from "../resources/sweep.ts";
-import type { CheckParts, VectorRequest } from "./check_parts.ts";
+import type { AnswerHead } from "../upstream/upstream.ts";
+import type { CheckedRequest, CheckParts } from "./check_parts.ts";
+import { isRefusal } from "./optional_call.ts";
+import type { Reading } from "./sample.ts";
 
 /** A request's distinct inputs. */
 export interface SampleInputs {
@@ -16,29 +19,29 @@ export interface SampleInputs {
   /** Returns a request with these inputs. */
   bodyFor(indexes: readonly number[]): Bytes;
   /** Returns an answer for each input, or null. */
-  split(answer: Bytes, indexes: readonly number[]): Promise<Uint8Array[] | null>;
-}
-
-/** Returns the inputs of a request that is cached whole, and so counts as one. */
-export function wholeInput(body: Bytes, format: string): SampleInputs {
-  return { count: 1, format, bodyFor: () => body, split: (answer) => Promise.resolve([answer]) };
+  split(answer: Bytes, indexes: readonly number[], head: AnswerHead): Promise<Reading[] | null>;
 }
 
 export class SampleCalls {
   hasFailed = false;
   isQuotaLow = false;
+  #head: AnswerHead | null = null;
 
   /** A call is cancelled once `isWanted` returns false. */
   constructor(
     readonly parts: CheckParts,
-    readonly request: VectorRequest,
+    readonly request: CheckedRequest,
     readonly inputs: SampleInputs,
     readonly charge: Charge,
     readonly isWanted: () => boolean,
   ) {}
 
+  get isRefused(): boolean {
+    return this.#head !== null && isRefusal(this.#head.status);
+  }
+
   /** Returns an answer for each input, or null if the call fails in any way. */
-  async ask(indexes: readonly number[]): Promise<Uint8Array[] | null> {
+  async ask(indexes: readonly number[]): Promise<Reading[] | null> {
     const { statistics, sweep, budget } = this.parts;
     const { model } = this.request;
     this.hasFailed ||= !this.isWanted();
@@ -50,7 +53,7 @@ export class SampleCalls {
     statistics.add(model, "calls");
     const answer = await this.#send(body);
     statistics.add(model, "callMs", Math.round(sweep.nowMs() - sentAtMs));
-    const answers = answer && await this.inputs.split(answer, indexes);
+    const answers = answer && await this.inputs.split(answer, indexes, this.#head!);
     if (answers === null) statistics.notStored(model, answer === null ? "status" : "incomplete");
     this.hasFailed = answers === null;
     return answers;
@@ -72,8 +75,11 @@ export class SampleCalls {
         if (!this.isWanted()) end(null);
       },
     };
-    const exchange = upstream.send({ ...this.request.upstream, isAudit: true }, body, {
+    // The client's connection goes on to other requests.
+    const request = { ...this.request.upstream, isAudit: true, sender: undefined };
+    const exchange = upstream.send(request, body, {
       onHead: (head) => {
+        this.#head = head;
         this.isQuotaLow ||= isQuotaLow(head.headers);
         if (head.status !== 200) end(null);
       },

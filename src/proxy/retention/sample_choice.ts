@@ -1,63 +1,58 @@
-// Chooses the cached vectors that the model has to compute again before a request is answered.
-import { covers, SHORT_SIZE_MAX, type StoredVector, withMatch } from "./check_coverage.ts";
+// Chooses the cached entries that the model has to compute again.
+import { covers, SHORT_SIZE_MAX, type StoredEntry, withMatch } from "./check_coverage.ts";
+import type { Plan } from "./lease_rule.ts";
 import type { Knowledge, SampleRole } from "./sample.ts";
-import { MATCHES_TO_CLEAR, stateOf } from "./vector_rule.ts";
+import { MATCHES_TO_CLEAR } from "./vector_rule.ts";
 
-/** The vectors that cannot simply hit. Those that are `replaced` are not compared. */
-export type Choice<Vector> = Map<Vector, SampleRole | "replaced">;
+/** The entries that are computed again. Those that are `replaced` are not compared. */
+export type Roles<Entry> = Map<Entry, SampleRole | "replaced">;
+/** Which of the due entries are checked. With `none` they are replaced, like those in doubt. */
+export type Sampling = "fewest" | "all" | "none";
 
 interface ChoiceOptions {
-  /** Which of the uncovered vectors are checked. With `none` they are replaced, like those in doubt. */
-  readonly checks: "fewest" | "all" | "none" | "off";
+  readonly checks: Sampling;
   readonly nowMs: number;
   readonly random: () => number;
 }
 
-/** The vectors that are examined between two yields. */
-const VECTORS_PER_STEP = 128;
+/** The entries that are examined between two yields. */
+const ENTRIES_PER_STEP = 128;
 /** After more mismatches, a doubt is unlikely to end soon. */
 const OUTLIERS_MAX = 9;
 
-/** Takes the vectors from before `freshSinceMs()`. Repeat it after each call, until it chooses none. */
-export function* chooseSamples<Vector extends StoredVector>(
+export function* chooseSamples<Entry extends StoredEntry>(
   known: Knowledge,
-  vectors: readonly Vector[],
+  { retired, doubted, due }: Pick<Plan<Entry>, "retired" | "doubted" | "due">,
   { checks, nowMs, random }: ChoiceOptions,
-): Generator<void, Choice<Vector>> {
-  const choice: Choice<Vector> = new Map();
-  const assign = (chosen: readonly Vector[], role: SampleRole | "replaced"): void => {
-    for (const vector of chosen) choice.getOrInsert(vector, role);
+): Generator<void, Roles<Entry>> {
+  const roles: Roles<Entry> = new Map();
+  const assign = (chosen: readonly Entry[], role: SampleRole | "replaced"): void => {
+    for (const entry of chosen) roles.getOrInsert(entry, role);
   };
-  const { retired = [], doubted = [], trusted = [] } = Object.groupBy(
-    vectors,
-    ({ storedAtMs }) => stateOf(known, storedAtMs),
-  );
   assign(retired, "replaced");
-  if (checks === "off") return choice;
-  const due = trusted.filter((vector) => !covers(known.coverage, vector));
   if (checks === "none") assign([...doubted, ...due], "replaced");
   else if (checks === "all") assign(due, "check");
-  else if (due.length > 0) assign(yield* chooseChecks(known, due, nowMs), "check");
+  else if (due.length > 0) assign(yield* chooseChecks(known, [...due], nowMs), "check");
   assign(spreadOver(doubted, MATCHES_TO_CLEAR, random), "doubted");
   // While these samples may end the doubt, the rest awaits the next choice.
   if (known.streak.mismatchCount > OUTLIERS_MAX) assign(doubted, "replaced");
-  return choice;
+  return roles;
 }
 
-/** Returns the fewest vectors that cover the others if they match. */
-function* chooseChecks<Vector extends StoredVector>(
+/** Returns the fewest entries that cover the others if they match. */
+function* chooseChecks<Entry extends StoredEntry>(
   { coverage, markedAtMs }: Knowledge,
-  due: Vector[],
+  due: Entry[],
   nowMs: number,
-): Generator<void, Vector[]> {
-  const samples: Vector[] = [];
+): Generator<void, Entry[]> {
+  const samples: Entry[] = [];
   let planned = coverage;
   due.sort((a, b) => a.storedAtMs - b.storedAtMs || b.size - a.size);
-  for (const [i, vector] of due.entries()) {
-    if ((i + 1) % VECTORS_PER_STEP === 0) yield;
-    if (covers(planned, vector)) continue;
-    planned = withMatch(planned, vector, nowMs, markedAtMs);
-    samples.push(vector);
+  for (const [i, entry] of due.entries()) {
+    if ((i + 1) % ENTRIES_PER_STEP === 0) yield;
+    if (covers(planned, entry)) continue;
+    planned = withMatch(planned, entry, nowMs, markedAtMs);
+    samples.push(entry);
   }
   // A fine-tune or a prefix moves short inputs most.
   const shortest = due.reduce((a, b) => b.size < a.size ? b : a);
@@ -67,7 +62,7 @@ function* chooseChecks<Vector extends StoredVector>(
 }
 
 /** Returns a random item from each of `count` equal parts of the list, or all of a shorter one. */
-function spreadOver<Item>(
+export function spreadOver<Item>(
   items: readonly Item[],
   count: number,
   random: () => number,

@@ -22,25 +22,21 @@
 //
 // - Up to 2 % of an answer's samples may differ, if they are in doubt already. Concurrent batches
 //   compare many more vectors than a doubt needs, and their outliers would keep reopening it.
-// - A mark explains the mismatches of earlier vectors for 1/24 of `--proxy-revalidate`, unless its
-//   doubt has ended. After a swap all of them differ, and each mark would make new vectors due.
-//
-// An audit may have met a faulty deployment, whose vectors then replace right ones. To notice its
-// rollback, a mark from an audit makes audits draw young vectors too, until `--proxy-revalidate` has
-// passed without another mark.
+// - A mark explains the mismatches of earlier vectors for an hour, unless its doubt has ended.
+//   After a swap all of them differ, and each mark would make new vectors due.
 //
 // sample.ts defines the words, and vector_verdict.ts decides what matches.
 import type { Marks } from "../versions/vector_marks.ts";
-import { lapsedBefore, NO_COVERAGE, withMatch } from "./check_coverage.ts";
+import { NO_COVERAGE, withMatches } from "./check_coverage.ts";
 import { type CheckRecord, NO_NOISE, NO_STREAK, type Streak } from "./check_record.ts";
 import { NOISY_TOLERANCE_MAX } from "./model_noise.ts";
-import type { Answer, Finding, Knowledge, RuleSettings } from "./sample.ts";
+import type { Answer, ComparedSample, Finding, Knowledge, RuleSettings } from "./sample.ts";
 import { noiseAfter, verdictOn } from "./vector_verdict.ts";
 
 export const MATCHES_TO_CLEAR = 100;
 const MISMATCHES_TO_RETIRE = 10;
 const OUTLIER_SHARE_MAX = 0.02;
-const REPEATED_MARKS_MAX = 24;
+const EXPLAINED_MS = 3_600_000;
 
 /** Returns what is known after an answer, which is `known` itself if that has not changed. */
 export function applyAnswer(
@@ -58,9 +54,7 @@ export function applyAnswer(
   const needsMark = mismatches.some((it) => it.role !== "doubted" || it.hasOtherWidth) ||
     mismatches.length > OUTLIER_SHARE_MAX * findings.length;
   if (!needsMark && answer.sentAfterMs !== known.markedAtMs) return { known, findings };
-  const next = needsMark
-    ? knowledgeOf(marksAfter(known, mismatches, answer.nowMs, settings), known)
-    : known;
+  const next = needsMark ? knowledgeOf(marksAfter(known, mismatches, answer.nowMs), known) : known;
   const counted = findings.filter(({ role, verdict, storedAtMs }) =>
     stateOf(next, storedAtMs) === "doubted" &&
     (role === "doubted" && verdict !== "unknown" || role === "check" && verdict === "different")
@@ -84,53 +78,46 @@ export function applyAnswer(
       retiredUntilMs: retires ? next.doubtedAtMs : next.retiredUntilMs,
       clearedUntilMs: clears ? next.doubtedAtMs : next.clearedUntilMs,
       noise: retires ? NO_NOISE : measured ?? noise,
-      coverage: covering.reduce(
-        (coverage, check) => withMatch(coverage, check, answer.nowMs, next.markedAtMs),
-        next.coverage,
-      ),
+      coverage: withMatches(next, covering, answer.lease, answer.nowMs),
     },
   };
 }
 
-/** Returns the state of a vector that was stored at this time. */
+/** Returns the state of an entry that was stored at this time. */
 export function stateOf(marks: Marks, storedAtMs: number): "trusted" | "doubted" | "retired" {
   const { retiredUntilMs, doubtedAtMs, clearedUntilMs } = marks;
   if (storedAtMs <= retiredUntilMs) return "retired";
   return storedAtMs <= doubtedAtMs && doubtedAtMs > clearedUntilMs ? "doubted" : "trusted";
 }
 
-/** Joins the marks with what they leave of a record. Checks from before `oldBeforeMs` have lapsed. */
-export function knowledgeOf(marks: Marks, record: CheckRecord, oldBeforeMs: number = 0): Knowledge {
+/** Joins the marks with what they leave of a record. */
+export function knowledgeOf(marks: Marks, record: CheckRecord): Knowledge {
   const hasNewMark = record.markedAtMs < marks.markedAtMs;
   const hasNewDoubt = record.doubtedAtMs < marks.doubtedAtMs;
   return {
     ...marks,
     noise: hasNewMark ? NO_NOISE : record.noise,
-    coverage: hasNewMark || hasNewDoubt ? NO_COVERAGE : lapsedBefore(record.coverage, oldBeforeMs),
+    coverage: hasNewMark || hasNewDoubt ? NO_COVERAGE : record.coverage,
     streak: hasNewDoubt ? NO_STREAK : record.streak,
   };
 }
 
 function marksAfter(
   marks: Marks,
-  mismatches: readonly Finding[],
+  mismatches: readonly ComparedSample[],
   nowMs: number,
-  { revalidateMs }: RuleSettings,
 ): Marks {
   const latestMs = mismatches.reduce((most, { storedAtMs }) => Math.max(most, storedAtMs), 0);
   const retires = mismatches.some(({ role, hasOtherWidth }) => hasOtherWidth && role !== "audit");
   const doubts = !retires && stateOf(marks, latestMs) === "trusted";
   const markAgeMs = nowMs - marks.markedAtMs;
   const isExplained = !retires && latestMs <= marks.markedAtMs &&
-    marks.clearedUntilMs < marks.markedAtMs && markAgeMs < revalidateMs / REPEATED_MARKS_MAX;
+    marks.clearedUntilMs < marks.markedAtMs && markAgeMs < EXPLAINED_MS;
   if (isExplained) return doubts ? { ...marks, doubtedAtMs: marks.markedAtMs } : marks;
   // The clock of another node may be ahead.
   const markedAtMs = Math.max(nowMs, latestMs, marks.markedAtMs + 1);
-  const continuedMs = markAgeMs < revalidateMs ? marks.youngAuditsSinceMs : 0;
   return {
     markedAtMs,
-    mismatchedAtMs: latestMs,
-    youngAuditsSinceMs: continuedMs || (mismatches.some((it) => it.role === "audit") ? nowMs : 0),
     doubtedAtMs: doubts ? markedAtMs : marks.doubtedAtMs,
     clearedUntilMs: marks.clearedUntilMs,
     retiredUntilMs: retires ? markedAtMs : marks.retiredUntilMs,
@@ -138,7 +125,7 @@ function marksAfter(
 }
 
 /** An answer's matches count only if it has no mismatch. */
-function streakAfter(streak: Streak, counted: readonly Finding[]): Streak {
+function streakAfter(streak: Streak, counted: readonly (ComparedSample & Finding)[]): Streak {
   const mismatchCount = counted.filter(({ verdict }) => verdict === "different").length;
   let { grossCount } = streak;
   for (const { verdict, distance } of counted) {

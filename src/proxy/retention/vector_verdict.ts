@@ -16,6 +16,7 @@
 // moved by more                          different
 //
 // * Unless the user has set `--proxy-vector-tolerance`.
+import { DAY_MS } from "../../config/proxy_settings.ts";
 import type { Noise } from "./check_record.ts";
 import { NOISE_VALID_MS, NOISY_TOLERANCE_MAX, toleranceFor } from "./model_noise.ts";
 import type { Answer, ComparedSample, Knowledge, RuleSettings, Verdict } from "./sample.ts";
@@ -29,7 +30,7 @@ export function verdictOn(
   { measured, hasCompanions, nowMs }: Answer,
   settings: RuleSettings,
 ): Verdict | null {
-  const { allowsForNoise, tolerance, revalidateMs } = settings;
+  const { allowsForNoise, tolerance } = settings;
   const isSlight = distance <= SLIGHT_DISTANCE_MAX;
   const noise = validNoise(known, nowMs);
   if (hasOtherWidth) return "different";
@@ -37,7 +38,7 @@ export function verdictOn(
   if (distance <= tolerance) return "same";
   if (!allowsForNoise || distance > NOISY_TOLERANCE_MAX) return "different";
   if (role === "audit" && isSlight || distance <= toleranceFor(noise ?? 0)) return "same";
-  const isMarkRecent = nowMs - known.markedAtMs < revalidateMs;
+  const isMarkRecent = nowMs - known.markedAtMs < DAY_MS;
   if (isSlight && isMarkRecent && known.clearedUntilMs >= known.markedAtMs) return "unknown";
   if (measured === null) {
     // After a change every old vector differs, and one measurement serves for all.

@@ -12,7 +12,7 @@ export interface UpstreamRequest {
   readonly encodings?: string | undefined;
   /** Whether the request may have side effects, and so must not be sent twice. */
   readonly isUnrepeatable?: boolean;
-  /** Whether its answer is only compared with cached vectors. */
+  /** Whether its answer is only compared with cached entries. */
   readonly isAudit?: boolean;
   /** The client connection on which it has arrived. In another worker it is a copy, without methods. */
   readonly sender?: Presence | undefined;

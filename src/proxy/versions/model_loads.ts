@@ -73,7 +73,6 @@ export class ModelLoads {
       upstream,
       model: name,
       version: `${action}ed`,
-      // The nodes of earlier releases pass on only the sources that they know.
       source: "command",
       isLoad: true,
       changedAtMs,

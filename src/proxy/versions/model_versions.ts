@@ -1,5 +1,5 @@
-// Ties each entry to a version of its model: one that was declared, Ollama's digest, vLLM's root, its
-// last load, and the one that answers name.
+// Ties each entry to a version of its model: one that was declared, Ollama's digest, vLLM's root and
+// its last load.
 //
 // A request takes the versions that are current when it arrives. From the first change on they are
 // part of its keys, so it shares neither entries nor calls with other versions, and a rollback finds
@@ -11,21 +11,21 @@ import type { VersionRecord } from "../../process/shared_versions.ts";
 import { asciiText, includesAscii } from "../../runtime/byte_text.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import { embeds } from "../apis/api.ts";
-import { listsAdapters, repositoryChangeOf } from "../apis/model_repository.ts";
+import { listsAdapters, repositoryChangeOf, updatedRootOf } from "../apis/model_repository.ts";
 import type { RequestKind } from "../apis/request_kind.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import { type BodySource, type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import { Presence } from "../messages/presence.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
+import { isBelow } from "../upstream/upstream_url.ts";
 import { adapterState } from "./adapter_state.ts";
 import { DELETED, hadCurrentDigest, isOfCurrentDigest } from "./digest_history.ts";
-import { LearnedVersions } from "./learned_versions.ts";
+import { LearnedSalts } from "./learned_salts.ts";
 import { relayChange } from "./model_change.ts";
 import { ModelLoads } from "./model_loads.ts";
 import type { ModelWatch } from "./model_watch.ts";
 import { checksumOf } from "./named_version.ts";
-import { RecentLabels } from "./recent_labels.ts";
 import type {
   AnyEntry,
   EntryVersions,
@@ -46,12 +46,11 @@ const FINGERPRINT_FIELD = /"system_fingerprint": ?"fp_ollama"/;
 /** Ollama sends its fingerprint before the choices. */
 const FINGERPRINT_BYTES_MAX = 1024;
 const VLLM_FINGERPRINT = "vllm-";
-const NO_LABELS: readonly number[] = [];
 
 export class ModelVersions implements EntryVersions {
   readonly marks: VectorMarks;
   readonly #records: VersionRecords;
-  readonly #learned: LearnedVersions;
+  readonly #learned: LearnedSalts;
   readonly #loads: ModelLoads;
   readonly #scopes = new Scopes();
   readonly #watches: ReadonlyMap<string, UpstreamWatches>;
@@ -66,21 +65,13 @@ export class ModelVersions implements EntryVersions {
       engine.services;
     const retentionMs = longestTtlMs(config);
     const hasKeys = () => engine.store.entryCounts(settings.databaseAt(0)).entries > 0;
-    // Whether there were keys at startup, and then the times of each watch.
     const words = new Float64Array(memory.words);
-    const onLoad = () => {
-      words[0] = Number(hasKeys());
-      return this.#changedFlags();
-    };
+    const onLoad = () => this.#changedFlags();
     this.#records = new VersionRecords(parts, { memory, file, cluster, hasKeys, onLoad });
-    this.#learned = new LearnedVersions(this.#records, new RecentLabels(memory.labels), {
-      isOn: config.proxyLearnsVersions,
-      retentionMs,
-      hasForeignEntries: () => cluster !== null || words[0] > 0,
-    });
+    this.#learned = new LearnedSalts(this.#records, retentionMs);
     this.#loads = new ModelLoads(this.#records);
     this.marks = new VectorMarks(this.#records, retentionMs);
-    this.#watches = createWatches(parts, this.#records, config, words.subarray(1), retentionMs);
+    this.#watches = createWatches(parts, this.#records, config, words, retentionMs);
     // Take over the key of 0.4.0 before a client can flush it.
     void awaitInRuntime(settings.untilStarted()).then(() => this.#records.ensure());
   }
@@ -121,7 +112,7 @@ export class ModelVersions implements EntryVersions {
       : isOfCurrentDigest(record, entry);
     const hasRoot = root === undefined || hadCurrentDigest(root, entry.description.storedAtMs);
     const isAccepted = hasDigest && hasRoot && this.#isInEpoch(request, record, root) &&
-      this.#learned.accepts(version, entry);
+      !this.#learned.isSuspended(version.scope, entry);
     if (isAccepted) void this.#records.noteUse();
     else version.hasFoundRetired = true;
     return isAccepted;
@@ -130,7 +121,6 @@ export class ModelVersions implements EntryVersions {
   async admit(
     request: VersionedRequest,
     entries: readonly AnyEntry[],
-    sentAtMs: number,
     fingerprint: string = "",
   ): Promise<boolean> {
     const { version, model } = request;
@@ -140,7 +130,6 @@ export class ModelVersions implements EntryVersions {
     if (entries[0].description.storedAtMs <= version.markedAtMs) {
       for (const { description } of entries) description.storedAtMs = version.markedAtMs + 1;
     }
-    this.#learned.count(request, entries[0], sentAtMs);
     if (ollama.isRecognized || revealsOllama(ollama, request, entries[0])) {
       await ollama.noteAnswer(model, headers);
     }
@@ -165,10 +154,6 @@ export class ModelVersions implements EntryVersions {
       version.markedAtMs === this.marks.timeOf(version);
   }
 
-  isMinority({ version }: VersionedRequest, entry: AnyEntry): boolean {
-    return this.#learned.isMinority(version, entry);
-  }
-
   /**
    * Runs `send` for a request that passes through, and notices what it reveals or changes. If `send`
    * gets a `presence`, that replaces the client's, whose departure would cancel the request.
@@ -181,7 +166,8 @@ export class ModelVersions implements EntryVersions {
   ): Promise<ProxyAnswer> {
     const known = sent instanceof Uint8Array ? sent : NO_BYTES;
     const change = request.method === "POST" ? repositoryChangeOf(request.url, known) : null;
-    if (change !== null) {
+    const updated = request.method === "POST" ? updatedRootOf(request.url) : null;
+    if (change !== null || updated !== null) {
       const readState = (): Promise<string | undefined> | undefined =>
         listsAdapters(request.url)
           ? adapterState(this.parts, request.url, this.#pollHeadersOf(request), known)
@@ -189,9 +175,9 @@ export class ModelVersions implements EntryVersions {
       const before = await readState();
       // The server finishes a load even if the client gives up, so the proxy awaits the result.
       const answer = await send(new Presence());
-      if (answer.status >= 200 && answer.status < 300) {
-        await this.#loads.add(change, { before, after: await readState() });
-      }
+      if (answer.status < 200 || answer.status >= 300) return answer;
+      if (change !== null) await this.#loads.add(change, { before, after: await readState() });
+      if (updated !== null) await this.marks.markUpstreams(this.#basesOf(updated));
       return answer;
     }
     const watch = this.#watches.get(base)!.ollama,
@@ -257,15 +243,19 @@ export class ModelVersions implements EntryVersions {
       base,
       scope,
       salt,
-      namedSalts: this.#learned.saltsOf(scope),
+      namedSalts: this.#learned.of(scope),
       epoch: epochOf(declared, digest, root, loadedAtMs),
       isKnown,
       mayPoll,
       followsRoot,
       markedAtMs: this.marks.timeOf({ base, scope }),
       hasFoundRetired: false,
-      suspendedLabels: NO_LABELS,
     };
+  }
+
+  /** Returns the upstreams that lead to the server with this URL. */
+  #basesOf(root: string): string[] {
+    return [...this.#watches.keys()].filter((base) => isBelow(base, root) || isBelow(root, base));
   }
 
   #rootOf(base: string, model: string, followsRoot: boolean): VersionRecord | undefined {

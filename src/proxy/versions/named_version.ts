@@ -3,7 +3,10 @@ import { crc32 } from "node:zlib";
 import { memoized } from "../../bytes/memoized.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
 import { isObject, parseJson, shortValue } from "../messages/json_spans.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
+import { isStreamType } from "../messages/stream_types.ts";
 import { MODEL_NAME_BYTES_MAX } from "../resources/proxy_limits.ts";
+import type { AnyEntry } from "./request_version.ts";
 
 /** `system_fingerprint` is left out, because it varies among the servers of one model. */
 const FIELDS = ["model", "model_name", "model_version", "modelVersion", "modelVersionId"];
@@ -11,7 +14,15 @@ const FIELDS = ["model", "model_name", "model_version", "modelVersion", "modelVe
 const LINES_MAX = 64;
 const NEWLINE = 10, BRACE = 123, BRACKET = 91;
 
-/** Returns an empty text if the answer names neither. */
+/** Returns an empty text if the entry names neither. */
+export function namedBy({ description, body }: AnyEntry): string {
+  if ("model" in description) return description.model;
+  const { named, headers } = description;
+  if (typeof named === "string") return named;
+  return namedVersion(body, isStreamType(headerValue(headers, "content-type") ?? ""));
+}
+
+/** Reads the body, as is necessary for the entries of the first releases. */
 export function namedVersion(body: Uint8Array, isStream: boolean): string {
   if (!isStream) {
     // Gemini's array of events.

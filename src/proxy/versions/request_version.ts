@@ -2,7 +2,7 @@
 import type { KeySalts } from "../keys/cache_key.ts";
 import type { AnswerDescription, Entry, OutputDescription } from "../store/cache_entry.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import type { Scope } from "./recent_labels.ts";
+import type { Scope } from "./scopes.ts";
 
 export interface MarkedScope {
   /** The upstream's URL, as in `--proxy`. */
@@ -22,8 +22,6 @@ export interface RequestVersion extends MarkedScope, KeySalts {
   /** The latest mark that the request's calls are known to come after, or 0; see `follow()`. */
   markedAtMs: number;
   hasFoundRetired: boolean;
-  /** The labels of the suspended entries that the request has found. */
-  suspendedLabels: readonly number[];
 }
 
 export interface VersionedRequest {
@@ -45,11 +43,8 @@ export interface EntryVersions {
   admit(
     request: VersionedRequest,
     entries: readonly AnyEntry[],
-    sentAtMs: number,
     fingerprint?: string,
   ): Promise<boolean>;
   /** Returns false if proof of a change has arrived since the request. */
   isCurrent(request: VersionedRequest): boolean;
-  /** Whether most recent answers have named another version than this entry. */
-  isMinority(request: VersionedRequest, entry: AnyEntry): boolean;
 }

@@ -1,10 +1,14 @@
-// The scopes within which the proxy learns versions from answers, so that one client's answers
+// The scopes within which the proxy compares entries with their model, so that one client's answers
 // cannot retire the entries of another.
 import { createHash } from "node:crypto";
 import { remembered } from "../../bytes/memoized.ts";
 import { namesSample } from "../keys/hashed_headers.ts";
 import type { Header } from "../messages/proxy_headers.ts";
-import type { Scope } from "./recent_labels.ts";
+
+export interface Scope {
+  readonly id: string;
+  readonly words: readonly [number, number];
+}
 
 const SCOPES_BYTES_MAX = 2 ** 20;
 const SCOPE_BYTES = 200;

@@ -1,4 +1,4 @@
-// The stored marks of mismatches, and the doubts and retirements of the vectors before them.
+// The stored marks of mismatches and updates, and the doubts and retirements of the entries before them.
 //
 // Each is a version record, so it survives eviction and a full store. Each of a subject's times has
 // a record of its own, so that no node can undo a retirement by ending the same doubt.
@@ -8,13 +8,9 @@ import { shortened } from "./named_version.ts";
 import type { MarkedScope, RequestVersion, VersionedRequest } from "./request_version.ts";
 import { type NewRecord, timeAfter, type VersionRecords } from "./version_records.ts";
 
-/** Unix times, or 0. The first three are the scope's, and the others the subject's. */
+/** Unix times, or 0. The first is the scope's, and the others the subject's. */
 export interface Marks {
   readonly markedAtMs: number;
-  /** When the latest vector that has caused the mark was stored. Only release 0.6.0 reads it. */
-  readonly mismatchedAtMs: number;
-  /** Since when audits have also drawn young vectors. */
-  readonly youngAuditsSinceMs: number;
   /** The start of the last doubt, which has ended if `clearedUntilMs` is as late. */
   readonly doubtedAtMs: number;
   readonly clearedUntilMs: number;
@@ -30,11 +26,16 @@ const SUBJECT_TIMES = [
 const MARKS_MAX = 2048;
 /** Instead of further records for subjects, a mark puts all vectors of its scope in doubt. */
 const SUBJECT_RECORDS_MAX = 4096;
-/** A subject ends with a hash in hexadecimal. */
+/** A subject ends with hashes. */
 const SUBJECT_ID_LENGTH = 32;
 
 export class VectorMarks {
   constructor(readonly records: VersionRecords, readonly retentionMs: number) {}
+
+  /** An object that is replaced whenever a mark may have changed. */
+  get revision(): unknown {
+    return this.records.byId;
+  }
 
   /** Returns 0 without a mark. */
   timeOf(scope: MarkedScope): number {
@@ -53,8 +54,6 @@ export class VectorMarks {
       byId.size === 0 ? 0 : byId.get(subjectIdOf(subject, state))?.ruledUntilMs ?? 0;
     return {
       markedAtMs: mark?.changedAtMs ?? 0,
-      mismatchedAtMs: mark?.mismatches?.at(-1) ?? 0,
-      youngAuditsSinceMs: mark?.watchedSinceMs ?? 0,
       doubtedAtMs: Math.max(timeOf("doubted"), this.#scopeDoubtOf(scope)),
       clearedUntilMs: timeOf("cleared"),
       retiredUntilMs: timeOf("retired"),
@@ -88,14 +87,37 @@ export class VectorMarks {
         ...hasRoom ? { id: own } : { id: idOf(version.base), model: "*" },
         version: "unknown",
         changedAtMs,
-        mismatches: [marks.mismatchedAtMs],
+        mismatches: [],
         doubtedUntilMs: doubtedUntilMs || this.#scopeDoubtOf(version),
-        watchedSinceMs: marks.youngAuditsSinceMs,
         expiresAtMs: changedAtMs + retentionMs,
       });
     }
     if (changed.length > 0) await records.parts.sweep.limit(records.save(changed), HOLD_MS);
     if (hasMark) await records.untilKnown();
+  }
+
+  /** Ends the leases of all of these upstreams' entries, even young ones. Waits until all nodes know. */
+  async markUpstreams(bases: readonly string[]): Promise<void> {
+    const { records, retentionMs } = this;
+    await records.publish(bases.map((upstream) => {
+      const id = idOf(upstream);
+      const old = records.byId.get(id);
+      const changedAtMs = timeAfter(old?.changedAtMs);
+      const times = {
+        changedAtMs,
+        doubtedUntilMs: doubtOf(old),
+        expiresAtMs: changedAtMs + retentionMs,
+      };
+      return {
+        id,
+        upstream,
+        model: "*",
+        version: "unknown",
+        source: "answers",
+        mismatches: [],
+        ...times,
+      };
+    }));
   }
 
   #scopeDoubtOf({ scope, base }: MarkedScope): number {

@@ -2,8 +2,8 @@
 //
 // A single server saves the records in a file, and a cluster in its catalog. Nodes exchange them
 // through the primary of the key `proxy-versions`: each merges what it reads, and writes back what is
-// lacking, which also repairs simultaneous writes. The key itself is only a copy, for 0.4.0 and for
-// backups. If it is missing, it returns with the next use of an entry, so FLUSHALL leaves no key.
+// lacking, which also repairs simultaneous writes. The key itself is only a copy, for backups.
+// If it is missing, it returns with the next use of an entry, so FLUSHALL leaves no key.
 import {
   parseRecords,
   SharedVersions,

@@ -13,6 +13,7 @@ export const BYPASS_REASONS = [
   "store",
   "answer",
   "url",
+  "revoked",
 ] as const;
 export type BypassReason = typeof BYPASS_REASONS[number];
 

@@ -72,7 +72,14 @@ Deno.test("the alert rules", needs("promtool"), async (t) => {
   using clock = new ServerClock();
   await using setup = await startProxy({
     clock,
-    flags: ["--proxy", `/dead=http://127.0.0.1:${freePort()}`, "--proxy-audit-share", "100%"],
+    flags: [
+      "--proxy",
+      `/dead=http://127.0.0.1:${freePort()}`,
+      "--proxy-audit-share",
+      "100%",
+      "--proxy-revalidate",
+      "1d",
+    ],
   });
   const { model, proxy, server } = setup;
 

@@ -135,7 +135,7 @@ Deno.test("a doubt and a retirement survive kill -9", async () => {
     [1, LETTERS, [0, 0, 0], /ready/],
     [2, "a", [0, 1, 0], /earlier vectors are in doubt/],
     [1, "bcd", [0, 0, 0], /ready/],
-    [2, "efghijklmn", [0, 10, 1], /earlier vectors are retired/],
+    [2, "efghijklmn", [0, 10, 1], /earlier entries are retired/],
     [2, "opq", [0, 0, 0], /ready/],
   ] as const;
   for (const [weights, letters, counts, line] of runs) {

@@ -44,7 +44,7 @@ Deno.test("old vectors hit only after a check", async (t) => {
     );
   };
   await proxySteps(t, setup, {
-    async "one input vouches for its hour and for a day, and shares the call of new inputs"() {
+    async "one input vouches for its hour and for a minute, and shares the call of new inputs"() {
       await embed("abc");
       clock.advance(HOUR_MS);
       await embed("def");
@@ -52,9 +52,9 @@ Deno.test("old vectors hit only after a check", async (t) => {
       await embed("gh");
       clock.advance(7 * DAY_MS);
       assert.deepEqual(await embed("xdgabh"), ["xga"]);
-      clock.advance(DAY_MS - 1);
+      clock.advance(59_999);
       assert.deepEqual(await embed("abcdefgh"), []);
-      clock.advance(2);
+      clock.advance(21_000);
       assert.deepEqual(await embed("bcdef"), ["b"]);
     },
 
@@ -96,23 +96,25 @@ Deno.test("old vectors hit only after a check", async (t) => {
       }
     },
 
-    async "a failed check reaches the client and proves nothing, and only-if-cached starts none"() {
+    async "a failed check serves its vectors and proves nothing, and only-if-cached starts none"() {
       await embed("abc");
       clock.advance(2 * DAY_MS);
       const headers = { "cache-control": "only-if-cached" };
       const { status } = await proxy.post(EMBEDDINGS, { model: "e", input: "a" }, headers);
       assert.deepEqual([status, model.calls.length], [504, 1]);
       for (const expected of [429, 500, 502]) {
+        clock.advance(HOUR_MS);
         model.calls = [];
         model.behave = (call) => {
           if (expected === 502) call.response.write("{", () => call.response.destroy());
           else sendJson(call, { error: "busy" }, expected);
         };
         const failed = await proxy.post(EMBEDDINGS, { model: "e", input: [..."abc"] });
-        assert.deepEqual([failed.status, model.calls.map(({ json }) => json.input)], [expected, [[
+        assert.deepEqual([failed.status, model.calls.map(({ json }) => json.input)], [200, [[
           "a",
         ]]]);
       }
+      clock.advance(HOUR_MS);
       model.reset();
       assert.deepEqual(await embed("abc"), ["a"]);
     },

@@ -52,14 +52,17 @@ Deno.test("bench:savings", needsAll(needs("git"), needsLinux("/proc")), async (t
     assert.match(await run(`--queries "${queries}"`), /mayfly \| 4 \| unknown .* 50\.0 % \|/);
   });
 
-  await t.step("shows the first query, and replays less than a day on the real clock", async () => {
-    model.reset();
-    const path = `${folder.path}/day.csv`;
-    Deno.writeTextFileSync(path, "time,id,q\n2022-01-01T00:00Z,1,a\n2022-01-01T23:59Z,2,a\n");
-    const output = await run(`--queries "${path}" --column 3`);
-    assert.match(output, /The first query is "a", at Sat, 01 Jan 2022 00:00:00 GMT/);
-    assert.match(output, /the real clock.*mayfly \| 1 \|/s);
-  });
+  await t.step(
+    "shows the first query, and replays less than a minute on the real clock",
+    async () => {
+      model.reset();
+      const path = `${folder.path}/minute.csv`;
+      Deno.writeTextFileSync(path, "time,id,q\n2022-01-01T00:00Z,1,a\n2022-01-01T00:00:59Z,2,a\n");
+      const output = await run(`--queries "${path}" --column 3`);
+      assert.match(output, /The first query is "a", at Sat, 01 Jan 2022 00:00:00 GMT/);
+      assert.match(output, /the real clock.*mayfly \| 1 \|/s);
+    },
+  );
 
   await t.step("sends nothing to another host without consent", async () => {
     model.reset();

@@ -60,9 +60,9 @@ Deno.test("entryText() shows rows, columns, checks and a model's real name", () 
   }
   assert.match(textOf(output("123", { columns: [["a", 1], ["b", 2]] })), /"a": 1,\s+"b": 23/);
   assert.match(textOf(output("1"), "maker%2Fm%3A8b%C"), /^Model: maker\/m:8b%C\nAge: \d+ d /);
-  assert.match(textOf(encoder.encode("MFC1".padEnd(20, "\0"))), /A vector from \d+ d /);
-  assert.match(textOf(encoder.encode("MFC3".padEnd(108, "\0"))), /vectors\n\nA vector from .*$/);
-  assert.match(textOf(encoder.encode("MFC2".padEnd(60, "\0"))), /vectors\n\nA vector from .*$/);
+  assert.match(textOf(encoder.encode("MFC1".padEnd(20, "\0"))), /An entry from \d+ d /);
+  assert.match(textOf(encoder.encode("MFC3".padEnd(108, "\0"))), /entries\n\nAn entry from .*$/);
+  assert.match(textOf(encoder.encode("MFC2".padEnd(60, "\0"))), /entries\n\nAn entry from .*$/);
 });
 
 Deno.test("entryText() reports an entry that is cut anywhere, and shows what is left", () => {

@@ -25,6 +25,8 @@ Deno.test("a load or unload retires the entries of that model alone, for all cli
     await ask(["/v1/embeddings"], "miss 1", s.requestFor("a"));
     await ask([...own, ...others], "hit 1");
     await change(s, next);
+    // They may be ensembles, so each needs a check, which keeps its entry.
+    await ask(others, "miss 1");
   }
   assert.equal(s.log.filter((line) => line.includes("answers are retired")).length, 4);
   assert.equal(s.model.pollCount, 0);
@@ -41,7 +43,8 @@ Deno.test("a refused or failed load retires nothing, nor does another server's",
   s.model.status = 200;
   await s.post({}, {}, "/other/v2/repository/models/m/load");
   await s.post({}, {}, "/v2/repository/index");
-  await s.expect("a", "hit 1");
+  await s.expect("a", "miss 1");
+  assert.equal([...s.store.values.keys()].filter((key) => /:[\da-f]{64}$/.test(key)).length, 1);
 });
 
 Deno.test("a call from before a load is neither shared nor stored, nor mixed into a batch", async () => {
@@ -55,10 +58,13 @@ Deno.test("a call from before a load is neither shared nor stored, nor mixed int
   s.model.weights = 2;
   await change(s);
   assert.equal(await s.post(REQUEST), "miss 2");
-  const { size } = s.store.values;
+  const stored = new Set(s.store.values.keys());
   await s.wait(2);
-  assert.deepEqual([await whole, await batch], ["miss 1", "partial 2 2"]);
-  assert.equal(s.store.values.size, size);
+  assert.deepEqual([await whole, await batch], ["miss 1", "miss 2 2"]);
+  assert.deepEqual(
+    [...s.store.values.keys()].filter((key) => !stored.has(key) && !key.endsWith(":checks")),
+    [],
+  );
 });
 
 Deno.test("a load applies while the store and the disk are full, and is saved later", async () => {
@@ -90,6 +96,7 @@ Deno.test("one record replaces those of too many models, and revives no entry", 
   await s.expect("a", "miss 2");
   await s.clock.advance(61_000);
   await change(s, "newer/load");
-  assert.equal(JSON.parse(s.file).length, 2);
-  await s.expect("a", "hit 2");
+  assert.equal(JSON.parse(s.file).filter((it: { isLoad?: true }) => it.isLoad).length, 2);
+  const replay = { "cache-control": "only-if-cached" };
+  await s.expect("a", "hit 2", replay);
 });

@@ -2,7 +2,8 @@
 // A changed model retires its answers, on a simulated clock.
 import assert from "node:assert/strict";
 import { decodeAnswer, encodeEntry } from "../../../src/proxy/store/cache_entry.ts";
-import { namedVersion } from "../../../src/proxy/versions/named_version.ts";
+import { checksumOf, namedVersion } from "../../../src/proxy/versions/named_version.ts";
+import { Scopes } from "../../../src/proxy/versions/scopes.ts";
 import { VERSION_TEXT_BYTES, VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 import { versionedRequest } from "../../support/proxy/versioned_model.ts";
@@ -120,41 +121,7 @@ Deno.test("a call that spans a change is neither joined nor stored", async () =>
   }
 });
 
-Deno.test("20 consecutive answers retire only that client's other versions", async () => {
-  for (const path of [CHAT, EMBEDDINGS]) {
-    using s = new VersionSimulation(path);
-    const other = { authorization: "other" };
-    s.model.namesVersion = true;
-    for (const headers of [{}, other]) await s.expect("a", "miss 1", headers);
-    await s.run(2, 19);
-    await s.run(1, 1);
-    await s.run(2, 19);
-    await s.expect("a", "hit 1");
-    await s.expect("early", "miss 2");
-    s.restart();
-    await s.expect("a", "miss 2");
-    await s.expect("early", "hit 2");
-    await s.expect("a", "hit 1", other);
-    await s.run(1, 20);
-    await s.expect("a", "hit 1");
-    await s.expect("early", "miss 1");
-  }
-});
-
-Deno.test("a canary's batch does not replace the main version's outputs", async () => {
-  using s = new VersionSimulation(EMBEDDINGS);
-  s.model.namesVersion = true;
-  await s.expect("a", "miss 1");
-  await s.run(1, 20);
-  s.model.weights = 2;
-  await s.expect("a b", "partial 2 2");
-  await s.expect("a", "hit 1");
-  // Unless the same batch would otherwise be computed on every run.
-  await s.expect("a b", "miss 2 2");
-  await s.expect("a b", "hit 2 2");
-});
-
-Deno.test("entries without a version hit until a change is seen", async () => {
+Deno.test("an entry without a name hits until a change is seen", async () => {
   for (const isOllama of [false, true]) {
     using s = new VersionSimulation(CHAT);
     s.model.namesVersion = !isOllama;
@@ -165,12 +132,42 @@ Deno.test("entries without a version hit until a change is seen", async () => {
       s.store.values.set(key, encodeEntry(entry));
     }
     s.restart(...isOllama ? ["--proxy-ollama"] : []);
-    await s.run(1, 20);
     await s.expect("a", "hit 1");
-    await s.run(2, 20);
-    await s.wait(5);
+    s.model.weights = 2;
+    await s.wait(isOllama ? 5 : 61);
     await s.expect("a", "miss 2");
   }
+});
+
+Deno.test("a version that 0.10.0 has learned stays in the keys, and its suspended entries miss", async () => {
+  using s = new VersionSimulation(EMBEDDINGS);
+  s.model.namesVersion = true;
+  await s.expect("old", "miss 1");
+  const [first, second] = ["m-1", "m-2"].map(checksumOf);
+  const nowMs = Date.now();
+  s.file = JSON.stringify([{
+    id: new Scopes().of(`${s.url}${EMBEDDINGS}`, "", "m", []).id,
+    savedAtMs: nowMs,
+    upstream: s.url,
+    model: "m",
+    version: "m-2",
+    source: "answers",
+    changedAtMs: nowMs,
+    expiresAtMs: nowMs + 31 * 86_400_000,
+    first: `${first}`,
+    labels: { current: [[second, nowMs, 0]], suspended: [[first, nowMs]], former: [] },
+  }]);
+  s.restart();
+  s.model.weights = 2;
+  await s.expect("old", "error", REPLAY);
+  await s.expect("a b", "miss 2 2");
+  for (let month = 0; month < 3; month++) {
+    await s.skip(20 * 24);
+    await s.expect("a b", "partial 2 2");
+    await s.wait(1);
+    s.restart();
+  }
+  assert.match(s.file, /"version":"m-2"/);
 });
 
 Deno.test("a command outlasts a restart, and a new flag replaces it", async () => {
@@ -321,34 +318,6 @@ Deno.test("a batch that is running when a change is declared gets no cached outp
   assert.equal(await running, "partial 2 2");
 });
 
-Deno.test("a suspended label returns only with its entry's own request", async () => {
-  using s = new VersionSimulation(CHAT);
-  s.model.namesVersion = true;
-  for (const input of "abc") await s.expect(input, "miss 1");
-  s.delayMs = 5000;
-  const late = s.start(versionedRequest("late"));
-  await s.clock.advance(10);
-  s.delayMs = 0;
-  await s.run(2, 19);
-  await s.skip(12);
-  assert.equal(await late, "miss 1");
-  await s.run(2, 19);
-  await s.expect("a", "hit 1");
-  s.model.weights = 1;
-  s.delayMs = 5000;
-  const later = Array.from({ length: 20 }, (_, i) => s.start(versionedRequest(`later${i}`)));
-  await s.clock.advance(10);
-  s.delayMs = 0;
-  await s.run(2, 1);
-  await s.wait(6);
-  assert.deepEqual(new Set(await Promise.all(later)), new Set(["miss 1"]));
-  await s.run(1, 1);
-  s.restart();
-  await s.expect("a", "error", REPLAY);
-  await s.expect("a", "miss 1");
-  for (const input of ["a", "b", "c", "late"]) await s.expect(input, "hit 1");
-});
-
 Deno.test("the tolerance of checks is 3 % unless it is set", async () => {
   // Above the default tolerance, two further calls show that the difference is no noise.
   const cases = [[1.029, [], 2], [1.031, [], 5], [1.01, ["0.5"], 3], [1.09, ["10%"], 2]] as const;
@@ -374,21 +343,6 @@ Deno.test("the tolerance of checks is 3 % unless it is set", async () => {
   }
 });
 
-Deno.test("a rollback to a version in between finds its entries", async () => {
-  using s = new VersionSimulation(CHAT);
-  s.model.namesVersion = true;
-  await s.run(1, 1);
-  await s.run(2, 20);
-  for (const input of "abc") await s.expect(input, "miss 2");
-  await s.run(3, 20);
-  await s.expect("b", "miss 3");
-  s.model.weights = 2;
-  await s.expect("a", "miss 2");
-  await s.expect("c", "hit 2");
-  await s.run(2, 19);
-  await s.expect("b", "hit 2");
-});
-
 Deno.test("a lookup that is running when a change is declared does not hit", async () => {
   using s = new VersionSimulation(CHAT);
   await s.expect("a", "miss 1");
@@ -400,34 +354,6 @@ Deno.test("a lookup that is running when a change is declared does not hit", asy
   await s.declare("2");
   await s.wait(1);
   assert.equal(await running, "miss 2");
-});
-
-Deno.test("a canary does not revive entries from before a restart", async () => {
-  using s = new VersionSimulation(CHAT);
-  s.model.namesVersion = true;
-  await s.expect("a", "miss 1");
-  await s.run(2, 1);
-  s.restart();
-  await s.run(2, 1);
-  await s.run(3, 20);
-  await s.run(1, 1);
-  await s.expect("a", "error", REPLAY);
-});
-
-Deno.test("a router's prompts hit from the third run on, or from the second with the flag", async () => {
-  for (const [labelCount, learns] of [[2, "yes"], [30, "yes"], [2, "no"]] as const) {
-    using s = new VersionSimulation(CHAT, "http://model.invalid", "--proxy-learn-versions", learns);
-    const costs: number[] = [];
-    s.model.namesVersion = true;
-    s.model.labelOf = (_, input) => `${labelCount === 2 ? +input % 25 === 0 : +input % labelCount}`;
-    for (let run = 0; run < 4; run++) {
-      s.model.calls.length = 0;
-      for (let prompt = 1; prompt <= 100; prompt++) await s.post(versionedRequest(`${prompt}`));
-      costs.push(s.model.calls.length);
-    }
-    assert.deepEqual(costs.slice(2), [0, 0]);
-    assert.ok(learns === "no" ? costs[1] === 0 : costs[1] <= labelCount, `${costs}`);
-  }
 });
 
 Deno.test("an entry's digest retires it even without the records", async () => {

@@ -50,6 +50,8 @@ Deno.test("a deletion that Ollama refuses retires no answer", async () => {
   await s.expect("a", "miss 1");
   s.model.password = "secret";
   await s.post({ model: "m" }, {}, "/api/delete");
+  s.model.password = null;
+  await s.expect("b", "miss 1");
   await s.expect("a", "hit 1");
 });
 

@@ -126,9 +126,9 @@ Deno.test("INFO counts the mismatches of a swap, and one retirement", async () =
 Deno.test("INFO names a new model version as the cause of a miss", async () => {
   using s = new VersionSimulation(CHAT);
   await resetCounts(s);
-  s.model.namesVersion = true;
   await s.expect("a", "miss 1");
-  await s.run(2, 40);
+  s.model.weights = 2;
+  await s.declare("2");
   await s.expect("a", "miss 2");
   await assertCounts(s, { version: 1 });
 });

@@ -11,10 +11,12 @@ const [FIRST, RIGHT, WRONG] = texts(0, 3);
 /** The fewest old inputs with which a request waits for its audit. */
 const MANY = texts(10, 26).join(" ");
 const ALL_RIGHT = " 1".repeat(16);
+/** No lease lapses during these tests, so every call is an audit. */
+const DAILY = ["--proxy-revalidate", "1d"];
 
 /** Returns a cache whose check has passed, and which audits every old vector. */
 async function startChecked(path: string, ...flags: string[]): Promise<AgedCache> {
-  const cache = await AgedCache.start(path, 120, [WRONG], ...flags);
+  const cache = await AgedCache.start(path, 120, [WRONG], ...DAILY, ...flags);
   await cache.expect(FIRST, "miss 1");
   cache.auditNext(Infinity);
   return cache;
@@ -53,7 +55,7 @@ for (const path of [BATCH, SINGLE]) {
     cache.model.vectorOf = () => [0, 0];
     assert.deepEqual(await cache.expectAudit(RIGHT, 1), [RIGHT]);
     assert.deepEqual(await cache.expectAudit(RIGHT, 1), [RIGHT]);
-    cache.restart("--proxy-vector-tolerance", "3");
+    cache.restart(...DAILY, "--proxy-vector-tolerance", "3");
     assert.deepEqual(await cache.expectAudit(RIGHT, 1), [RIGHT]);
     assert.deepEqual(cache.decisions, []);
   });
@@ -78,48 +80,8 @@ for (const path of [BATCH, SINGLE]) {
     assert.deepEqual(cache.model.calls.at(-1), [FIRST]);
     await cache.expect("young", "miss 1");
     assert.deepEqual(await cache.expectAudit("young", 1), []);
-    cache.restart("--proxy-audit-share", "0");
+    cache.restart(...DAILY, "--proxy-audit-share", "0");
     assert.deepEqual(await cache.expectAudit(WRONG, 9), []);
-  });
-
-  Deno.test(`audits notice the rollback of a deployment that they have met, at ${path}`, async () => {
-    using cache = await startChecked(path);
-    const deploy = async (value: number): Promise<void> => {
-      cache.model.vectorOf = () => [value, 0.5];
-      await cache.wait(61);
-    };
-    await deploy(5);
-    await cache.expectAudit(RIGHT, 1);
-    await cache.expect(RIGHT, "miss 5");
-    await cache.expect(RIGHT, "hit 5");
-    cache.restart();
-    await deploy(1);
-    await cache.expect(RIGHT, "hit 5", { "cache-control": "only-if-cached" });
-    await cache.expectAudit(RIGHT, 5);
-    await cache.expect(RIGHT, "miss 1");
-    await cache.skip(25);
-    await cache.expect("new", "miss 1");
-    await cache.wait(61);
-    assert.deepEqual(await cache.expectAudit("new", 1), []);
-  });
-
-  Deno.test(`replicas that keep disagreeing cause a doubt about once an hour, at ${path}`, async () => {
-    using cache = await startChecked(path);
-    let value = 5;
-    cache.model.vectorOf = () => [value, 0.5];
-    const doubtedAt: number[] = [];
-    for (let minute = 0; minute < 600; minute += 7.5) {
-      if (await cache.embed([RIGHT]) > 0) {
-        doubtedAt.push(minute);
-        await cache.wait(1);
-        await cache.expect(RIGHT, `miss ${value}`);
-        value = 6 - value;
-      }
-      await cache.skip(7.5 / 60);
-    }
-    const gaps = doubtedAt.slice(1).map((minute, i) => minute - doubtedAt[i]);
-    assert.equal(gaps[0], 7.5);
-    assert.ok(gaps.slice(-4).every((gap) => gap >= 60 && gap < 70), `${gaps}`);
   });
 
   Deno.test(`young vectors hit while the model is down after an audit's mismatch, at ${path}`, async () => {
@@ -129,14 +91,6 @@ for (const path of [BATCH, SINGLE]) {
     await cache.wait(61);
     cache.model.status = 500;
     await cache.expect(WRONG, "hit 1");
-  });
-
-  Deno.test(`young vectors get no audit after a change that a check has found, at ${path}`, async () => {
-    using cache = await AgedCache.start(path, 120, [WRONG]);
-    await cache.expect(WRONG, "miss 1");
-    cache.auditNext(Infinity);
-    await cache.skip(2);
-    assert.deepEqual(await cache.expectAudit(WRONG, 1), []);
   });
 
   Deno.test(`an audit allows for 9 %, or for the user's tolerance, at ${path}`, async () => {
@@ -309,6 +263,7 @@ Deno.test("audits of a noisy model match, and an outlier does not cancel its mea
   await job.week([job.batches[0].slice(0, 5), ["b0"]]);
   assert.equal(job.changeCount, 0);
   job.shiftOf = (_, input) => Number(input === "b1");
+  await job.wait(1);
   await job.expect("b1", "hit");
   await job.wait(1);
   assert.equal(job.changeCount, 1);

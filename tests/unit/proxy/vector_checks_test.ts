@@ -12,8 +12,8 @@ async function callsFor(s: VersionSimulation, input: string, outcome: string): P
   return s.model.calls.map((inputs) => inputs.join(" "));
 }
 
-Deno.test("a check lapses after a day, although later checks keep its key", async () => {
-  using s = new VersionSimulation(BATCH);
+Deno.test("a daily check lapses, although later checks keep its key", async () => {
+  using s = new VersionSimulation(BATCH, undefined, "--proxy-revalidate", "1d");
   await s.expect("a b", "miss 1 1");
   await s.skip(2);
   await s.expect("c d", "miss 1 1");
@@ -62,7 +62,7 @@ Deno.test("the answer that brings the proof has no vector of the old model", asy
   await s.expect("g h", "miss 2 2");
   const all = "a b c d e f g h";
   const calls = await callsFor(s, all, "miss 2 2 2 2 2 2 2 2");
-  assert.deepEqual(calls, ["a", "b c d e f g h"]);
+  assert.deepEqual(calls, ["a c", "b d e f g h"]);
   await s.expect(all, "hit 2 2 2 2 2 2 2 2");
 });
 
@@ -135,7 +135,8 @@ Deno.test("a 429 or a broken vector is no mismatch", async () => {
   await s.skip(25);
   await s.expect("c", "miss 1");
   s.model.status = 429;
-  await s.expect("a b", "429");
+  await s.expect("a b", "hit 1 1");
+  await s.wait(21);
   s.model.status = 200;
   s.model.vectorOf = () => [0, 0];
   await s.post(versionedRequest("a"));

@@ -121,6 +121,8 @@ Deno.test("a full store neither prevents a retirement nor makes checks repeat in
   using cache = await AgedCache.start(BATCH, 30);
   cache.store.isFull = true;
   assert.equal(await cache.embed(texts(0, 30)), 1);
+  assert.equal(await cache.embed(texts(0, 30)), 0);
+  await cache.wait(61);
   cache.model.weights = 2;
   assert.equal(await cache.embed(texts(0, 30)), 30);
   assert.deepEqual(cache.decisions, ["in doubt", "retired"]);

@@ -15,11 +15,10 @@ const HOUR_MS = 3_600_000;
 const NOW_MS = 2400 * HOUR_MS;
 const OLD_MS = NOW_MS - 48 * HOUR_MS;
 const MARK_MS = NOW_MS - 2 * HOUR_MS;
-const SETTINGS = { revalidateMs: 24 * HOUR_MS, tolerance: 0.03, allowsForNoise: true };
+const SETTINGS = { tolerance: 0.03, allowsForNoise: true };
+const LEASE = { sinceMs: NOW_MS - 60_000, recentSinceMs: NOW_MS - 80_000 };
 const TRUSTED: Knowledge = {
   ...EMPTY_RECORD,
-  mismatchedAtMs: 0,
-  youngAuditsSinceMs: 0,
   clearedUntilMs: 0,
   retiredUntilMs: 0,
 };
@@ -42,7 +41,7 @@ function apply(
   rest: Partial<Answer> = {},
   settings = SETTINGS,
 ): ReturnType<typeof applyAnswer> {
-  const answer = { samples, measured: null, hasCompanions: true, nowMs: NOW_MS };
+  const answer = { samples, measured: null, hasCompanions: true, lease: LEASE, nowMs: NOW_MS };
   return applyAnswer(known, { ...answer, sentAfterMs: known.markedAtMs, ...rest }, settings);
 }
 
@@ -144,16 +143,6 @@ Deno.test("applyAnswer() lets a mark explain mismatches for an hour, also anothe
     const { doubtedAtMs } = apply(known, [sample("check", 1, storedAtMs)], within).known;
     assert.equal(doubtedAtMs, within.nowMs);
   }
-});
-
-Deno.test("applyAnswer() has young vectors audited from an audit's mark until a day without one", () => {
-  const sinceAfter = (known: Knowledge, role: SampleRole, nowMs: number): number =>
-    apply(known, [sample(role, 1)], { nowMs }).known.youngAuditsSinceMs;
-  const auditing = { ...CLEARED, youngAuditsSinceMs: MARK_MS };
-  assert.equal(sinceAfter(TRUSTED, "audit", NOW_MS), NOW_MS);
-  assert.equal(sinceAfter(TRUSTED, "check", NOW_MS), 0);
-  assert.equal(sinceAfter(auditing, "check", NOW_MS), MARK_MS);
-  assert.equal(sinceAfter(auditing, "check", MARK_MS + 24 * HOUR_MS), 0);
 });
 
 Deno.test("applyAnswer() keeps the widest noise, until a check or a retirement cancels it", () => {

@@ -107,7 +107,7 @@ Deno.test("an old short sample and a new long one do not cover an old long vecto
 });
 
 Deno.test("a hit does not wait for its renewal, which is tried once", async () => {
-  using job = new WeeklyJob();
+  using job = new WeeklyJob("--proxy-revalidate", "1d");
   await job.week();
   job.store.delayMs = (operation) => operation === "extend" ? 60_000 : 0;
   await job.week([["a0"]]);

@@ -28,9 +28,8 @@ Deno.test("a version is not declared while the stored ones cannot be read", asyn
 
 Deno.test("saved model versions are not written again by requests that change none", async () => {
   using s = new VersionSimulation("/api/embed");
-  await s.expect("a", "miss 1");
   await s.post({}, {}, "/v2/repository/models/other/load");
-  await s.expect("a", "hit 1");
+  await s.expect("a", "miss 1");
   await s.wait(10);
   s.file = "untouched";
   s.store.onWrite = () => assert.fail("a key was written");

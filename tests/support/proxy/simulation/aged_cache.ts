@@ -51,7 +51,7 @@ export class AgedCache extends VersionSimulation {
   /** The beginnings and endings of doubts in the log. */
   get decisions(): string[] {
     return this.log.flatMap((line) =>
-      /(?:vectors are|doubt has) (in doubt|ended|retired)/.exec(line)?.[1] ?? []
+      /(?:vectors are|entries are|doubt has) (in doubt|ended|retired)/.exec(line)?.[1] ?? []
     );
   }
 }

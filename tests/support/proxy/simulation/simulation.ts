@@ -91,8 +91,8 @@ export class Simulation {
     this.#services = this.#engines.map((engine) => {
       engine.metrics.counters[COUNTER.proxyBytesNow] = 0;
       new Uint8Array(engine.services.metrics.memory.callHomes).fill(0);
-      const { labels, state } = engine.services.metrics.memory.versions;
-      new Uint8Array(labels).fill(0);
+      const { proxy: { gates }, versions: { state } } = engine.services.metrics.memory;
+      new Uint8Array(gates).fill(0);
       // The proxy has read that there are no model versions.
       new Int32Array(state).set([1, 0]);
       return new ProxyService({

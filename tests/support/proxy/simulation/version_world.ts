@@ -23,6 +23,8 @@ export abstract class VersionWorld implements Disposable {
   readonly below: (limit: number) => number;
   /** The weights of which the proxy has proof, or null from a change until then. */
   proven: number | null = 1;
+  /** Whether the proof is only that leases have lapsed, which an outage suspends. */
+  isProofPresumed = false;
   /** The weights whose answers to the job are stored. */
   readonly warm = new Set<number>();
   /** The name by which clients ask for the model. */
@@ -37,9 +39,14 @@ export abstract class VersionWorld implements Disposable {
   /** When the model last computed each of the job's inputs, by its weights and the input. */
   readonly #computedAtMs = new Map<number, Map<string, number>>();
 
-  constructor(seed: number, paths: readonly string[], url?: string) {
+  constructor(
+    seed: number,
+    paths: readonly string[],
+    url?: string,
+    readonly flags: readonly string[] = FLAGS,
+  ) {
     this.below = randomFrom(seed).below;
-    this.s = new VersionSimulation(this.pick(paths), url, ...FLAGS);
+    this.s = new VersionSimulation(this.pick(paths), url, ...flags);
   }
 
   [Symbol.dispose](): void {
@@ -82,7 +89,7 @@ export abstract class VersionWorld implements Disposable {
   }
 
   restart(): void {
-    this.s.restart(...FLAGS);
+    this.s.restart(...this.flags);
   }
 
   /** Runs something that removes all entries. */
@@ -104,7 +111,7 @@ export abstract class VersionWorld implements Disposable {
     const outcome = await s.start(s.requestFor(inputs.join(" "), this.name));
     const [status, ...weights] = outcome.split(" ");
     this.seen.add(status);
-    if (this.proven === null) return;
+    if (this.proven === null || this.isProofPresumed && s.model.status !== 200) return;
     // A direct client would also get the whole answer that was under way.
     const wasUnderWay = status !== "hit" && weights.every((each) => +each === atStart);
     const isCurrent = weights.every((each) => +each === this.proven);
@@ -140,7 +147,9 @@ export abstract class VersionWorld implements Disposable {
     const { s } = this;
     const costs: number[] = [];
     const times = this.#computedAtMs.getOrInsert(s.model.weights, new Map());
-    const checksMax = /embed/.test(s.path) ? hoursOf([...times.values()]) : 0;
+    const checksMax = /embed/.test(s.path) || this.flags.length === 0
+      ? hoursOf([...times.values()])
+      : 0;
     s.delayMs = 1;
     while (costs.at(-1) !== 0) {
       assert.ok(costs.length <= this.runsMax, `every run of the job costs inputs: ${costs}`);
@@ -175,6 +184,7 @@ export abstract class VersionWorld implements Disposable {
     this.s.model.status = status;
     await this.traffic();
     this.s.model.status = 200;
+    await this.s.wait(21);
   }
 }
 

@@ -177,12 +177,14 @@ class VectorWorld extends VersionWorld {
     this.warm.clear();
     this.s.model.weights = weights;
     this.#changedAtMs = Date.now();
+    this.isProofPresumed = false;
     await this.traffic();
   }
 
   /** A day after a change, no vector of the old model can hit without a check. */
   override ask(inputs: readonly string[]): Promise<void> {
     const isDue = this.#areReplicasEqual && Date.now() - this.#changedAtMs > DAY_MS;
+    if (isDue && this.proven === null) this.isProofPresumed = true;
     if (isDue) this.proven = this.s.model.weights;
     return super.ask(inputs);
   }
@@ -226,12 +228,13 @@ function vectorsIn(text: string): (readonly [weights: number, id: number])[] {
 /** Answers name their version. A router names one of several models, by the prompt. */
 class NamedWorld extends VersionWorld {
   constructor(seed: number) {
-    super(seed, [CHAT]);
+    // Under a TTL rule no answer is compared.
+    super(seed, [CHAT], undefined, []);
     const { model } = this.s;
     const routeCount = this.pick([1, 3]);
     this.doubtInputsMax = routeCount;
+    this.isProofPresumed = true;
     model.namesVersion = true;
-    // New prompts all go to the first model, so they suspend the others.
     model.labelOf = (weights, input) => `${+input < 1000 ? +input % routeCount : 0}-${weights}`;
   }
 
@@ -241,7 +244,7 @@ class NamedWorld extends VersionWorld {
       this.warm.clear();
       this.s.model.weights = weights;
     });
-    await this.#askNew(20);
+    await this.s.wait(90);
     this.proven = weights;
   }
 

@@ -1,0 +1,57 @@
+// The credentials that an upstream has refused with 401, and has not accepted since. Their requests get
+// no hits, on any of the node's workers.
+import { remembered } from "../../bytes/memoized.ts";
+import { CREDENTIALS } from "../../config/proxy_settings.ts";
+import type { CacheKeys } from "../keys/cache_key.ts";
+import type { BodySource, Bytes } from "../messages/body_source.ts";
+import type { Header } from "../messages/proxy_headers.ts";
+import { runsModel } from "../outcomes/request_purpose.ts";
+import type { SharedSet } from "../resources/shared_set.ts";
+import type { AnswerSink, Exchange, Upstream, UpstreamRequest } from "../upstream/upstream.ts";
+import { mayIdentify } from "../versions/scopes.ts";
+
+const UNAUTHORIZED = 401;
+/** Google's APIs take their key in the query. */
+const QUERY_KEY = /[?&](?:api[-_]?)?key=[^&]*/i;
+
+/** It sees the answers by standing in for the upstream. */
+export class RefusedClients implements Upstream {
+  readonly #clientOf = remembered(clientOf);
+
+  /** A client that is displaced from the set loses its hits when its leases lapse. */
+  constructor(readonly upstream: Upstream, readonly keys: CacheKeys, readonly refused: SharedSet) {}
+
+  has(request: UpstreamRequest): boolean {
+    return this.refused.has(this.#nameOf(request));
+  }
+
+  send(request: UpstreamRequest, body: Bytes | BodySource, sink: AnswerSink): Exchange {
+    // A health check succeeds with any key, and so may a call that was sent before the refusal.
+    const mayRestore = this.has(request) && runsModel(request.method, request.url.split("?", 1)[0]);
+    return this.upstream.send(request, body, {
+      onHead: (head) => {
+        if (head.status === UNAUTHORIZED) this.refused.add(this.#nameOf(request));
+        else if (mayRestore && head.status < 300) this.refused.delete(this.#nameOf(request));
+        sink.onHead(head);
+      },
+      onData: (piece) => sink.onData(piece),
+      onEnd: () => sink.onEnd(),
+      onFailure: (error) => sink.onFailure(error),
+    });
+  }
+
+  isAwaited(url: string): boolean {
+    return this.upstream.isAwaited(url);
+  }
+
+  #nameOf({ url, headers }: UpstreamRequest): string {
+    return this.#clientOf(url, this.keys.headers.withCredentials(headers));
+  }
+}
+
+/** Without a known credential, any header of the key may identify the client. */
+function clientOf(url: string, headers: readonly Header[]): string {
+  const credentials = headers.filter(([name]) => CREDENTIALS.test(name));
+  const identifying = credentials.length > 0 ? credentials : headers.filter(mayIdentify);
+  return `${url.split("/", 3)[2]}${QUERY_KEY.exec(url)?.[0].slice(1) ?? ""} ${identifying}`;
+}

@@ -1,0 +1,39 @@
+// Follows the call that checks a whole answer for a waiting client, whose entry is served if it fails.
+import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { Piece } from "../messages/answer_source.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { UNATTENDED_MS_MAX } from "../retention/check_gate.ts";
+import { isRefusal, unlessSilent } from "../retention/optional_call.ts";
+import { gateOf } from "../retention/subjects.ts";
+import type { Following } from "./running_calls.ts";
+import type { CallHead } from "./shared_answer.ts";
+
+/**
+ * Returns whether the client gets the call's answer. If not, it leaves the call. It waits even if the
+ * client has left, because one whose timeout is short would otherwise never find that the model hangs.
+ */
+export async function followCheck(
+  parts: ProxyParts,
+  request: CacheableRequest,
+  following: Following,
+): Promise<boolean> {
+  const gate = gateOf(parts, request);
+  const joined = await unlessSilent(parts.sweep, gate, following.joined);
+  if (joined !== null && (joined.kind !== "head" || !isFailure(joined.head))) return true;
+  if (joined === null && !gate.isExcused) {
+    gate.noteSilence();
+    void parts.sweep.limit(drain(following), UNATTENDED_MS_MAX).then(() => following.close());
+  } else following.close();
+  if (joined !== null) gate.noteFailure();
+  return false;
+}
+
+function isFailure({ status, storing }: CallHead): boolean {
+  return status === 200 ? storing === "incomplete" : !isRefusal(status);
+}
+
+/** Keeps the call going, so that its answer is still compared. */
+async function drain(following: Following): Promise<void> {
+  let isOpen = (await following.joined).kind === "head";
+  while (isOpen) isOpen = typeof await new Promise<Piece>(following.next) === "object";
+}

@@ -1,0 +1,175 @@
+// Compares cached answers and rows with the model's, and applies answer_rule.ts.
+import { checksumOf } from "../versions/named_version.ts";
+import type { Marks } from "../versions/vector_marks.ts";
+import { type Content, contentOf, distanceBetween } from "./answer_match.ts";
+import {
+  applyFindings,
+  FIRM_VOTES_MIN,
+  hasRecentNoise,
+  isAmbiguous,
+  isUnsteady,
+  leaseMsOf,
+  mayBorrow,
+  verdictOnThree,
+  votesOf,
+} from "./answer_rule.ts";
+import { NO_COVERAGE, type StoredEntry } from "./check_coverage.ts";
+import { type CheckRecord, NO_NOISE } from "./check_record.ts";
+import { Checks, type Comparison } from "./checks.ts";
+import type { Plan } from "./lease_rule.ts";
+import type { Finding, Knowledge, Reading, Verdict } from "./sample.ts";
+import { type Roles, type Sampling, spreadOver } from "./sample_choice.ts";
+
+/** A retrained classifier keeps most labels, so a new lease for rows rests on this many. */
+const CHECKED_ROWS = 32;
+const MEASURED_ROWS_MAX = 16;
+/** An unsteady model's audits need second calls, and often begin a doubt. */
+const UNSTEADY_AUDIT_SHARE = 0.25;
+/** A check with a second call is as much rarer. */
+const SECOND_CALL_PRICE = 1 / UNSTEADY_AUDIT_SHARE - 1;
+
+/** A sample whose fresh answer has differed. */
+interface Mismatch {
+  /** Its position among the samples. */
+  readonly at: number;
+  readonly old: Content;
+  readonly fresh: Content;
+}
+
+export class AnswerChecks extends Checks {
+  override allowsAudit(): boolean {
+    const isSpared = isUnsteady(this.lease.known, Date.now()) &&
+      this.parts.audits.random() >= UNSTEADY_AUDIT_SHARE;
+    return super.allowsAudit() && !isSpared;
+  }
+
+  protected get subject(): string {
+    return `${this.parameters}${checksumOf(this.named)}`;
+  }
+
+  protected async judge(comparison: Comparison, onDelay: () => void): Promise<Finding[]> {
+    const { samples, departure, awaited } = comparison;
+    const { gate, request: { api, revalidateMs } } = this;
+    const mismatches = await this.parts.pacer.run(this.#findMismatches(comparison));
+    const { known } = this.lease;
+    const verdicts: Verdict[] = samples.map(() => "same");
+    let hasVaried = false;
+    if (samples[0].role === "repeat") {
+      hasVaried = mismatches.length > 0;
+      // One equal pair says little about a model that may vary.
+      const isTelling = !isUnsteady(known, Date.now()) && !isAmbiguous(known);
+      verdicts[0] = hasVaried ? "noise" : isTelling ? "different" : "same";
+    } else if (mismatches.length > 0) {
+      const isExplained = votesOf(known) === 0 && hasRecentNoise(known, revalidateMs, Date.now());
+      // The request's other entries may need a call of their own.
+      if (awaited === "forOthers") gate.noteSecondCall();
+      const maySendAgain = !this.#isOwnRequestOnly;
+      if (maySendAgain && gate.beginMeasuring(mayBorrow(known, gate.runLength, samples.length))) {
+        if (samples[0].role === "check") gate.pay(SECOND_CALL_PRICE);
+        if (awaited === "forItself") onDelay();
+        for (const { at } of mismatches) verdicts[at] = "unknown";
+        hasVaried = await this.#measure(comparison, mismatches, verdicts);
+      } else if (!isExplained) {
+        for (const { at } of mismatches) verdicts[at] = "unknown";
+        gate.wantsRepeat = !maySendAgain;
+      }
+    }
+    const findings = samples.map((sample, i) => ({ ...sample, verdict: verdicts[i] }));
+    // The answer may be that of the model before an update.
+    if (departure.markedAtMs !== this.marks.markedAtMs) return findings;
+    const isBatch = api.list !== undefined;
+    const call = { findings, hasVaried, isBatch, sentAtMs: departure.atMs, nowMs: Date.now() };
+    await this.apply((lease) => applyFindings(lease, call));
+    if (this.lease.known.noise.measuredAtMs !== call.nowMs) return findings;
+    // The noise of some rows explains the mismatches of the others.
+    return findings.map((it) => it.verdict === "same" ? it : { ...it, verdict: "noise" });
+  }
+
+  /** A batch that may be wrong is sent whole, so that it needs no second call. */
+  protected override async sample<Entry extends StoredEntry>(
+    plan: Plan<Entry>,
+    entries: readonly Entry[],
+    checks: Sampling,
+  ): Promise<Roles<Entry>> {
+    const roles = await super.sample(plan, entries, checks);
+    if (checks === "none" || plan.due.length + plan.doubted.length === 0) return roles;
+    const isWhole = this.#isOwnRequestOnly || plan.call !== "background" &&
+        (entries.length <= CHECKED_ROWS || plan.doubted.length > 0 || this.gate.isContested);
+    const count = isWhole ? entries.length : this.lease.isValid ? 0 : CHECKED_ROWS - roles.size;
+    for (const entry of spreadOver(entries, Math.max(0, count), this.parts.audits.random)) {
+      roles.getOrInsert(entry, "check");
+    }
+    return roles;
+  }
+
+  protected knowledgeOf({ markedAtMs, retiredUntilMs }: Marks, record: CheckRecord): Knowledge {
+    const hasNewMark = record.markedAtMs < markedAtMs;
+    return {
+      markedAtMs,
+      doubtedAtMs: record.doubtedAtMs,
+      clearedUntilMs: 0,
+      retiredUntilMs,
+      noise: hasNewMark ? NO_NOISE : record.noise,
+      coverage: hasNewMark ? NO_COVERAGE : record.coverage,
+      streak: record.streak,
+    };
+  }
+
+  protected saveMarks({ retiredUntilMs }: Marks): Promise<void> {
+    const { parts: { versions }, request, subject } = this;
+    return versions.marks.save(request, subject, { ...this.marks, retiredUntilMs });
+  }
+
+  protected isDoubtFirm(known: Knowledge): boolean {
+    return votesOf(known) >= FIRM_VOTES_MIN;
+  }
+
+  protected override leaseMs(known: Knowledge): number {
+    return leaseMsOf(known, this.request.revalidateMs, this.startedAtMs);
+  }
+
+  /** Whether the route may have side effects. */
+  get #isOwnRequestOnly(): boolean {
+    return this.request.isListed || this.request.upstream.isUnrepeatable === true;
+  }
+
+  *#findMismatches({ samples, answers }: Comparison): Generator<void, Mismatch[]> {
+    const mismatches: Mismatch[] = [];
+    for (const [at, sample] of samples.entries()) {
+      const old = yield* this.#contentOf(sample.old);
+      const fresh = yield* this.#contentOf(answers[at]);
+      if (distanceBetween(old, fresh) > 0) mismatches.push({ at, old, fresh });
+    }
+    return mismatches;
+  }
+
+  /** Sets the verdicts that a second call allows. Returns whether it has differed from the first. */
+  async #measure(
+    { samples, calls }: Comparison,
+    mismatches: readonly Mismatch[],
+    verdicts: Verdict[],
+  ): Promise<boolean> {
+    // Another batch shows the noise of a model whose results depend on their companions.
+    const chosen = mismatches.filter((_, i) => i % 2 === 0).slice(0, MEASURED_ROWS_MAX);
+    const seconds = await calls.ask(chosen.map(({ at }) => samples[at].index));
+    this.gate.endMeasuring();
+    let hasVaried = false;
+    for (const [i, { at, old, fresh }] of seconds === null ? [] : chosen.entries()) {
+      // Another model's answer says nothing about this one's noise.
+      if (seconds![i].named !== samples[at].old.named) continue;
+      const second = await this.parts.pacer.run(this.#contentOf(seconds![i]));
+      const noise = distanceBetween(fresh, second);
+      verdicts[at] = verdictOnThree(
+        distanceBetween(old, fresh),
+        distanceBetween(old, second),
+        noise,
+      );
+      hasVaried ||= noise > 0;
+    }
+    return hasVaried;
+  }
+
+  #contentOf(reading: Reading): Generator<void, Content> {
+    return contentOf(reading, this.request.api);
+  }
+}

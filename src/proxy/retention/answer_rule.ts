@@ -1,0 +1,159 @@
+// The rule for cached answers and rows: what the findings of one call change about their model.
+//
+// A mismatch proves little, because hosted models vary at temperature 0. A second call tells more.
+//
+// the fresh answer                     verdict    effect
+// -------------------------------------------------------------------------------------------------
+// equals the stored one                same       It grants a lease. A run of them ends a doubt.
+// differs, and a second one is four    different  It begins a doubt, and is a vote for a change.
+// times closer to it                              Ten votes retire the entries in doubt.
+// differs, and so does a second one    noise      It cancels two votes. If none remain, it ends the
+//                                                 doubt, and grants a lease that lasts longer.
+// differs, without a second call       unknown    It begins a doubt, or counts as a match while the
+//                                                 last noise is recent and no vote remains.
+//
+// Where only a client's own request may be forwarded, its next request for an answer that has been
+// stored since the doubt began serves as the second call. That sample is a `repeat`.
+//
+// Unlike a doubt about vectors, this one exists only in the record. Noise begins many that end a few
+// requests later, and a mark would keep all running calls from storing their answers.
+import { DAY_MS } from "../../config/proxy_settings.ts";
+import { NO_COVERAGE, withMatches } from "./check_coverage.ts";
+import { NO_NOISE, NO_STREAK } from "./check_record.ts";
+import type { Lease } from "./lease.ts";
+import { type Finding, type Knowledge, passes, type Verdict } from "./sample.ts";
+import { MATCHES_TO_CLEAR, stateOf } from "./vector_rule.ts";
+
+export const VOTES_TO_RETIRE = 10;
+/** One vote may be an outlier. */
+export const FIRM_VOTES_MIN = 2;
+const VOTES_PER_NOISE = 2;
+const CLOSENESS_MIN = 4;
+/** Each match costs a whole call, and an unsteady model seldom has a long run of them. */
+const ANSWERS_TO_CLEAR = 24;
+const UNSTEADY_MATCHES_TO_CLEAR = 6;
+/** A lease after noise lasts for so many periods, but not for longer than at the default period. */
+const NOISE_PERIODS = 5;
+const NOISE_LEASE_MS_MAX = 300_000;
+/** The inputs in a row that must have been compared, before a second call is made on credit. */
+const RUN_TO_BORROW = 24;
+const AMBIGUOUS_RUN_TO_BORROW = 8;
+
+export interface CallFindings {
+  readonly findings: readonly Finding[];
+  /** Whether two fresh answers have differed. */
+  readonly hasVaried: boolean;
+  readonly isBatch: boolean;
+  readonly sentAtMs: number;
+  readonly nowMs: number;
+}
+
+/** Takes the distances between a stored answer, the fresh one and a second one. */
+export function verdictOnThree(oldToFresh: number, oldToSecond: number, noise: number): Verdict {
+  return CLOSENESS_MIN * noise < Math.min(oldToFresh, oldToSecond) ? "different" : "noise";
+}
+
+export function votesOf({ streak }: Knowledge): number {
+  return streak.grossCount;
+}
+
+/** Whether the model has lately differed from itself. */
+export function isUnsteady({ noise }: Knowledge, nowMs: number): boolean {
+  return nowMs - noise.measuredAtMs < DAY_MS;
+}
+
+/** Whether a doubt's findings are not those of a plain swap, so that they may yet prove to be noise. */
+export function isAmbiguous({ noise }: Knowledge): boolean {
+  return noise.distance > 0;
+}
+
+/** Returns how long a lease lasts now. */
+export function leaseMsOf(known: Knowledge, periodMs: number, nowMs: number): number {
+  return hasRecentNoise(known, periodMs, nowMs) ? noiseLeaseMs(periodMs) : periodMs;
+}
+
+export function hasRecentNoise({ noise }: Knowledge, periodMs: number, nowMs: number): boolean {
+  return nowMs - noise.measuredAtMs < noiseLeaseMs(periodMs) + periodMs / 3;
+}
+
+/**
+ * Whether a second call may be made that no hit has paid for. Otherwise a job that asks each question
+ * once would never hit on an unsteady model. After a plain swap of the model this happens once.
+ */
+export function mayBorrow(known: Knowledge, earlierCount: number, inputCount: number): boolean {
+  // A lone request would never repay it.
+  const count = earlierCount === 0 ? 0 : earlierCount + inputCount;
+  if (isAmbiguous(known)) return count >= AMBIGUOUS_RUN_TO_BORROW;
+  return count >= RUN_TO_BORROW && votesOf(known) === 0;
+}
+
+/** Returns what is known after a call, which is `lease.known` itself if that has not changed. */
+export function applyFindings(lease: Lease, call: CallFindings): Knowledge {
+  const { known } = lease;
+  const findings = call.findings.filter((it) => stateOf(known, it.storedAtMs) !== "retired");
+  const countOf = (verdict: Verdict): number =>
+    findings.filter((it) => it.verdict === verdict).length;
+  const noiseCount = countOf("noise");
+  const votes = votesOf(known) + countOf("different") - VOTES_PER_NOISE * noiseCount;
+  if (noiseCount > 0 && votes <= 0) {
+    const noise = { distance: 0, measuredAtMs: call.nowMs };
+    return withLease(lease, { ...withoutDoubt(known), noise }, findings, call);
+  }
+  if (findings.every(({ verdict }) => verdict === "same")) {
+    return afterMatches(lease, findings, call);
+  }
+  const mismatches = findings.filter(({ role, verdict }) =>
+    role !== "repeat" && verdict !== "same"
+  );
+  const latestMs = mismatches.reduce((most, { storedAtMs }) => Math.max(most, storedAtMs), 0);
+  // The answers of this call are of the new model.
+  const doubtedAtMs = latestMs > known.doubtedAtMs
+    ? Math.max(latestMs, call.sentAtMs - 1)
+    : known.doubtedAtMs;
+  if (votes >= VOTES_TO_RETIRE) {
+    const cleared = { ...withoutDoubt(known), noise: NO_NOISE, coverage: NO_COVERAGE };
+    return { ...cleared, retiredUntilMs: doubtedAtMs };
+  }
+  const isMixed = call.hasVaried || findings.some((it) => it.role !== "repeat" && passes(it));
+  return {
+    ...isMixed ? asAmbiguous(known) : known,
+    doubtedAtMs,
+    streak: { ...NO_STREAK, grossCount: votes },
+  };
+}
+
+function afterMatches(lease: Lease, findings: readonly Finding[], call: CallFindings): Knowledge {
+  const { known } = lease;
+  const checks = findings.filter(({ role }) => role === "check" || role === "doubted");
+  const count = checks.filter(({ storedAtMs }) => stateOf(known, storedAtMs) === "doubted").length;
+  if (checks.length === 0) return known;
+  if (count === 0) return withLease(lease, known, checks, call);
+  const matchCount = known.streak.matchCount + count;
+  const steadyCount = call.isBatch ? MATCHES_TO_CLEAR : ANSWERS_TO_CLEAR;
+  if (matchCount >= (isUnsteady(known, call.nowMs) ? UNSTEADY_MATCHES_TO_CLEAR : steadyCount)) {
+    return withLease(lease, withoutDoubt(known), checks, call);
+  }
+  return { ...asAmbiguous(known), streak: { ...known.streak, matchCount } };
+}
+
+function withLease(
+  lease: Lease,
+  known: Knowledge,
+  findings: readonly Finding[],
+  { nowMs }: CallFindings,
+): Knowledge {
+  const samples = findings.filter(({ role }) => role !== "repeat");
+  return { ...known, coverage: withMatches(known, samples, lease, nowMs) };
+}
+
+function withoutDoubt(known: Knowledge): Knowledge {
+  return { ...known, doubtedAtMs: 0, streak: NO_STREAK, noise: { ...known.noise, distance: 0 } };
+}
+
+function asAmbiguous(known: Knowledge): Knowledge {
+  return { ...known, noise: { ...known.noise, distance: 1 } };
+}
+
+function noiseLeaseMs(periodMs: number): number {
+  return Math.max(periodMs, Math.min(NOISE_PERIODS * periodMs, NOISE_LEASE_MS_MAX));
+}

@@ -1,0 +1,90 @@
+// Reads and writes the records of check_record.ts, and keeps a worker's copy of each, so that a hit
+// under a lease needs no further read.
+import { HEAP } from "../store/cache_entry.ts";
+import type { EntryStore } from "../store/entry_store.ts";
+import type { CheckGate } from "./check_gate.ts";
+import { type CheckRecord, decodeRecord, encodeRecord, RECORD_BYTES_MAX } from "./check_record.ts";
+
+/** Each takes up to 3 KB. */
+const COPIES_MAX = 4096;
+/** Of simultaneous writes only one succeeds. */
+const WRITE_ATTEMPTS_MAX = 4;
+
+interface Copy {
+  readonly record: CheckRecord;
+  /** The gate's `recordVersion`, or null if the store lacks the record's latest change. */
+  readonly version: number | null;
+}
+
+export class CheckRecords {
+  readonly #store: EntryStore;
+  readonly #copies = new Map<string, Copy>();
+
+  constructor(store: EntryStore) {
+    this.#store = store;
+  }
+
+  /** Returns the worker's copy, unless another worker has written a record of the scope since. */
+  copyOf(key: string, gate: CheckGate): CheckRecord | null {
+    const copy = this.#copies.get(key);
+    const isCurrent = copy !== undefined &&
+      (copy.version ?? gate.recordVersion) === gate.recordVersion;
+    return isCurrent ? copy.record : null;
+  }
+
+  /** `readFormer` supplies a record that the store lacks. */
+  async read(
+    key: string,
+    gate: CheckGate,
+    readFormer: () => Promise<CheckRecord> | CheckRecord,
+  ): Promise<CheckRecord> {
+    const version = gate.recordVersion;
+    const before = this.#copies.get(key);
+    if (before?.version === null) return before.record;
+    const record = await this.readStored(key) ?? await readFormer();
+    const latest = this.#copies.get(key);
+    if (latest !== undefined && latest !== before && latest.version === null) return latest.record;
+    this.#keep(key, { record, version });
+    return record;
+  }
+
+  async readStored(key: string): Promise<CheckRecord | null> {
+    const value = await this.readValue(key, RECORD_BYTES_MAX);
+    return value && decodeRecord(value);
+  }
+
+  async readValue(key: string, bytesMax: number): Promise<Uint8Array | null> {
+    const [value] = await this.#store.read([key], { memory: HEAP, bytesMax, isLookup: false });
+    return value instanceof Uint8Array ? value : null;
+  }
+
+  /**
+   * Changes the stored record, which is null if there is none. Returns the result, or null if the store
+   * fails. Until it succeeds, the worker uses `own`.
+   */
+  async write<Changed extends CheckRecord>(
+    key: string,
+    gate: CheckGate,
+    { own, ttlMs }: { own: Changed; ttlMs: number },
+    change: (stored: CheckRecord | null) => Changed,
+  ): Promise<Changed | null> {
+    const store = this.#store;
+    this.#keep(key, { record: own, version: null });
+    for (let i = 0; i < WRITE_ATTEMPTS_MAX; i++) {
+      const [lease] = await store.claim([key], "shared");
+      if (typeof lease !== "object") break;
+      const record = change(await this.readStored(key));
+      const encode = (): Uint8Array<ArrayBuffer> => encodeRecord(record, HEAP);
+      if (await store.write([lease], { ttlMs, encode }) === 0) continue;
+      gate.noteWrite();
+      this.#keep(key, { record, version: gate.recordVersion });
+      return record;
+    }
+    return null;
+  }
+
+  #keep(key: string, copy: Copy): void {
+    if (this.#copies.size >= COPIES_MAX) this.#copies.clear();
+    this.#copies.set(key, copy);
+  }
+}

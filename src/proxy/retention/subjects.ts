@@ -1,0 +1,51 @@
+// Decides which of a request's entries are old, and finds the checks of their subject.
+import { embeds } from "../apis/api.ts";
+import { spanAt } from "../apis/request_kind.ts";
+import { prefixOf } from "../keys/cache_key.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { AnswerChecks } from "./answer_checks.ts";
+import { CheckGate } from "./check_gate.ts";
+import type { CheckedRequest, CheckParts } from "./check_parts.ts";
+import type { Checks } from "./checks.ts";
+import { VectorChecks } from "./vector_checks.ts";
+
+/** Returns the Unix time from which the request's entries need no lease, and are not in doubt. */
+export function freshSinceMs(parts: CheckParts, request: CheckedRequest): number {
+  const { api, version, revalidateMs } = request;
+  if (revalidateMs === 0 && !embeds(api)) return 0;
+  const oldBeforeMs = revalidateMs > 0 ? Date.now() - revalidateMs : 0;
+  return Math.max(oldBeforeMs, parts.versions.marks.timeOf(version) + 1);
+}
+
+/** Returns the Unix time from which the request's entries are not audited. */
+export function unauditedSinceMs({ revalidateMs, directives }: CacheableRequest): number {
+  return revalidateMs === 0 || directives.onlyIfCached ? 0 : Date.now() - revalidateMs;
+}
+
+export function gateOf(
+  { gates }: CheckParts,
+  { version, revalidateMs }: Omit<CheckedRequest, "api">,
+): CheckGate {
+  return new CheckGate(gates, version.scope, revalidateMs);
+}
+
+/** Returns the request's scope, and for vectors also its parameters, in the form of a key. */
+export function parametersOf({ keys }: CheckParts, request: CacheableRequest): string {
+  const { api, model, version } = request;
+  if (!embeds(api)) return prefixOf(model) + version.scope.id;
+  const none = { start: 0, end: 0 };
+  const inputs = spanAt(request, api.list?.inputs ?? api.requires ?? "content") ?? none;
+  return keys.ofInputs(request, inputs, "checks")(none);
+}
+
+/** Returns the checks of the entries that name this model. */
+export function checksOf(
+  parts: CheckParts,
+  request: CheckedRequest,
+  gate: CheckGate,
+  parameters: string,
+  named: string,
+): Checks {
+  const Kind = embeds(request.api) ? VectorChecks : AnswerChecks;
+  return new Kind(parts, request, gate, parameters, named);
+}
