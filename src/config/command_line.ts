@@ -144,6 +144,10 @@ function unknownFlagError(typed: string): string {
   if (typed === `--${name}` && Object.hasOwn(FLAGS, name)) {
     return `${typed} and its value must be two arguments, or be joined by =`;
   }
+  const negated = /^no-(.+)/.exec(name)?.[1] ?? "";
+  if (Object.hasOwn(FLAGS, negated)) {
+    return `${unknown}: give --${negated} a value, such as no or off`;
+  }
   const other = flagOfRedisName(name);
   if (other !== null) return `${unknown}: use --${other}`;
   const meaning = flagNamed(name) === null ? meaningOf(name) : null;

@@ -354,7 +354,8 @@ function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error
   const value = normalized === "" ? undefined : flag.parse(normalized);
   if (value === undefined) {
     const detail = flag.isSecret === true ? flag.mistake?.(normalized) : `received ${quoted(text)}`;
-    return { error: `must be ${flag.accepts}${detail === undefined ? "" : `: ${detail}`}` };
+    const hint = /^(["']).+\1$/.test(normalized) && !flag.isSecret ? "; remove its quotes" : "";
+    return { error: `must be ${flag.accepts}${detail === undefined ? "" : `: ${detail}`}${hint}` };
   }
   const refusal = flag.refusal?.(value) ?? null;
   return refusal === null ? { ok: value } : { error: refusal };

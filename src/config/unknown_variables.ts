@@ -20,11 +20,14 @@ const OTHER_VARIABLES: readonly RegExp[] = [
 ];
 /** A name that suggests a password, even if it resembles no flag. */
 const SECRET_NAME = /PASS(?:WORD|WD|PHRASE)|(?:_|REQUIRE)(?:PASS|PWD|AUTH|SECRET|TOKEN)(?:_|$)/i;
+/** A name that suggests the config file, which may hold the password. */
+const CONFIG_NAME = /^MAYFLY_CONF(?:IG)?_?(?:FILE|PATH)?$/i;
 /** A shorter name, such as MAYFLY_AUTHOR, may resemble a password's by chance. */
 const MISSPELLING_LENGTH_MIN = 7;
 
 type Logins = Pick<
   Config,
+  | "configPath"
   | "requirepass"
   | "requirepassFile"
   | "userFile"
@@ -39,8 +42,8 @@ export function unknownVariableWarnings(environment: Readonly<Record<string, str
 }
 
 /**
- * Returns an error if an unknown variable seems to hold a password or an ACL file that the server
- * lacks, or else null. Beside the real setting, such a variable may be meant for clients.
+ * Returns an error if an unknown variable seems to hold a password, an ACL file or a config file that
+ * the server lacks, or else null. Beside the real setting, such a variable may be meant for clients.
  */
 export function misnamedPasswordError(
   environment: Readonly<Record<string, string>>,
@@ -50,6 +53,7 @@ export function misnamedPasswordError(
     const flag = name.length >= PREFIX.length + MISSPELLING_LENGTH_MIN
       ? likelyFlag(name) ?? ""
       : "";
+    if (CONFIG_NAME.test(name)) return config.configPath === null;
     if (flag === "aclfile" || name === "MAYFLY_ACL") return config.userFile === null;
     if (!SECRET_NAME.test(name) && !/^(?:requirepass|proxy-password)/.test(flag)) return false;
     return /PROXY/i.test(name) || flag.startsWith("proxy")
@@ -84,6 +88,7 @@ function hintFor(typed: string): string {
       ? meaning.refusal
       : `set ${directive} in the config file (--config)`;
   }
+  if (CONFIG_NAME.test(PREFIX + typed)) return `did you mean ${environmentName("config")}?`;
   const ofPassword = /PROXY/i.test(typed) ? "proxy-password" : "requirepass";
   const flag = likelyFlag(typed) ?? (SECRET_NAME.test(`_${typed}`) ? ofPassword : null);
   return flag === null ? "see mayfly --help" : `did you mean ${environmentName(flag)}?`;

@@ -480,7 +480,7 @@ Deno.test("parseConfig() stops at other spellings of flags and values, and shows
     [["--PORT", "6380"], /did you mean --port\?/],
     [["--maxClients", "5"], /did you mean --max-clients\?/],
     [["--acl-file=users.acl"], /did you mean --aclfile\?/],
-    [["--no-http-port"], /unknown option '--no-http-port'/],
+    [["--no-http-port"], /unknown option '--no-http-port': give --http-port a value/],
     [["--proxy-password hunter2"], /must be two arguments/],
     [["-proxy-password=hunter2"], /did you mean --proxy-password\?/],
     [["-proxy-tls", "--port", "1"], /did you mean --proxy-tls\?/],
@@ -488,7 +488,7 @@ Deno.test("parseConfig() stops at other spellings of flags and values, and shows
     [["--pw:it's\nhunter2"], /unknown option '--pw'/],
     [["--data-dir", "--no-persistence"], /--data-dir needs a value, and a flag follows/],
     [["--data-dir", "--aclfile=users.acl"], /--data-dir needs a value, and a flag follows/],
-    [["--maxmemory", '"4gb"'], /^--maxmemory must be/],
+    [["--maxmemory", '"4gb"'], /^--maxmemory must be .*; remove its quotes$/],
     [["--maxmemory-policy", "allkeys\u2013lru"], /^--maxmemory-policy must be/],
   ];
   for (const [argv, expected] of cases) {

@@ -58,6 +58,15 @@ Deno.test("a password in a misnamed variable stops a server that has none", () =
   assert.match(errorOf("requirepass a", { MAYFLY_ACLFILES: "a" }), /did you mean MAYFLY_ACLFILE/);
 });
 
+Deno.test("a config file in a misnamed variable stops a server that has none", () => {
+  const config = parse("") as Config;
+  for (const name of ["MAYFLY_CONFIG_FILE", "MAYFLY_CONF", "MAYFLY_CONFIG_PATH"]) {
+    const error = misnamedPasswordError({ [name]: "a.conf" }, { ...config, configPath: null });
+    assert.match(error!, /would protect nothing.*did you mean MAYFLY_CONFIG\?/);
+    assert.equal(errorOf("", { [name]: "a.conf" }), "");
+  }
+});
+
 Deno.test("a misnamed password of the proxy stops only a proxy that has none", () => {
   const variables = { MAYFLY_PROXY_PASS: "hunter2" };
   assert.match(errorOf(`${PROXY}requirepass a`, variables), /did you mean MAYFLY_PROXY_PASSWORD/);
