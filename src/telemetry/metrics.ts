@@ -75,7 +75,7 @@ const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
 const PROXY_AWAITED_BYTES = 1024 * 4;
 /** Each of the proxy's sets has far more slots than recent members, so that few are displaced. */
 const PROXY_SET_BYTES = 65_536 * 4;
-/** Enough for 16,384 pairs of a client and a model that are in use at once. */
+/** Enough for about 15,000 pairs of a client and a model that are in use at once. */
 const PROXY_GATES_BYTES = 2 * 2 ** 20;
 /** Enough for about 1,000 model servers. */
 const VERSION_WORDS_BYTES = 3072 * 8;

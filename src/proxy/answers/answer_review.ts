@@ -84,7 +84,7 @@ class EntryReview {
     const { parts: { audits, budget }, request, entry } = this;
     const isAudited = entry.description.storedAtMs < unauditedSinceMs(request) &&
       audits.draw([entry], request.version.scope, budget.isSpent).length > 0 &&
-      this.checks.allowsAudit() && isComparable(readingOf(entry));
+      this.checks.allowsAudit(entry.description.storedAtMs) && isComparable(readingOf(entry));
     return isAudited ? this.#check("audit") : this.#served(false);
   }
 

@@ -52,7 +52,7 @@ export class BatchSamples {
   #background = new Map<CachedOutput, SampleRole>();
   #parameters: string | null = null;
   readonly #parametersOf = shortLived((): string => {
-    this.#parameters ??= parametersOf(this.parts, this.request);
+    this.#parameters ??= parametersOf(this.parts, this.request, this.outcome.slots.restHash);
     return this.#parameters;
   });
   /** As of the request's arrival. Outputs that grow old during its calls need no check. */
@@ -179,7 +179,7 @@ export class BatchSamples {
     });
     const candidates = upstream.isUnrepeatable ? old.slice(0, 1) : old;
     const drawn = audits.draw(candidates, version.scope, budget.isSpent);
-    if (drawn.length === 0 || !this.checks.allowsAudit()) return false;
+    if (drawn.length === 0 || !this.checks.allowsAudit(timeOf(slots[drawn[0]]))) return false;
     for (const index of upstream.isUnrepeatable ? slots.keys() : drawn) {
       this.#background.set(this.#outputAt(index), "audit");
     }

@@ -40,6 +40,8 @@ export class BatchSlots {
   readonly distinct: Slot[] = [];
   /** The memory of the cached outputs that `dropCached()` has freed. */
   droppedBytes = 0;
+  /** The hash of the request without its inputs. */
+  restHash: string = "";
   #dropped: readonly OwnSlot[] = [];
   readonly #parts: ProxyParts;
   readonly #request: CacheableRequest;
@@ -55,7 +57,10 @@ export class BatchSlots {
   /** Creates the slots. */
   async hash(): Promise<void> {
     const request = this.#request;
-    const keyOf = this.#parts.keys.ofInputs(request, this.#list, request.api.list!.outputs);
+    const { keys } = this.#parts;
+    const { outputs } = request.api.list!;
+    this.restHash = keys.hashRest(request, this.#list, outputs);
+    const keyOf = keys.ofInputs(request, this.#list, outputs, this.restHash);
     await this.#inSteps(request.inputs!, (input, position) => {
       const key = keyOf(input);
       const fresh: Slot = {

@@ -90,11 +90,20 @@ export class CacheKeys {
    * Returns a function that computes the key of one input of a batch. The key covers that input,
    * everything in the request except the `list`, and the name of the answer's `outputs`.
    */
-  ofInputs(request: KeyedRequest, list: Span, outputs: string): (input: Span) => string {
-    const kind = `${isFrame(request) ? "row" : "one"} of ${outputs}`;
+  ofInputs(
+    request: KeyedRequest,
+    list: Span,
+    outputs: string,
+    restHash: string = this.hashRest(request, list, outputs),
+  ): (input: Span) => string {
     const ignoresLabels = this.#flags.proxyIgnoredFields.includes(request.api.list?.labels ?? "");
-    this.#begin(kind, request, list);
-    return inputKeys(request, endHash(""), ignoresLabels);
+    return inputKeys(request, restHash, ignoresLabels);
+  }
+
+  /** Returns the hash of all that those keys cover, except their inputs. */
+  hashRest(request: KeyedRequest, list: Span, outputs: string): string {
+    this.#begin(`${isFrame(request) ? "row" : "one"} of ${outputs}`, request, list);
+    return endHash("");
   }
 
   /** Returns how the request's keys differ from its body. */

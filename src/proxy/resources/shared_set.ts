@@ -1,6 +1,7 @@
 // A set of texts that all workers share: a direct-mapped table of their checksums. A text may
 // displace another, so absence must be the safe answer.
 import { crc32 } from "node:zlib";
+import { remembered } from "../../bytes/memoized.ts";
 
 export class SharedSet {
   readonly #slots: Uint32Array;
@@ -26,6 +27,4 @@ export class SharedSet {
 }
 
 /** Never returns 0, which marks an empty slot. */
-function checksumOf(text: string): number {
-  return crc32(text) || 1;
-}
+const checksumOf = remembered((text: string): number => crc32(text) || 1);

@@ -37,10 +37,10 @@ interface Mismatch {
 }
 
 export class AnswerChecks extends Checks {
-  override allowsAudit(): boolean {
+  override allowsAudit(storedAtMs: number): boolean {
     const isSpared = isUnsteady(this.lease.known, Date.now()) &&
       this.parts.audits.random() >= UNSTEADY_AUDIT_SHARE;
-    return super.allowsAudit() && !isSpared;
+    return !isSpared && super.allowsAudit(storedAtMs);
   }
 
   protected get subject(): string {

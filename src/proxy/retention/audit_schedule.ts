@@ -27,6 +27,7 @@ export class AuditSchedule {
     const grouping = Math.max(1, Math.min(GROUPING, 1 / share, GROUPING / (share * items.length)));
     if (this.random() >= 1 / grouping) return [];
     const drawn = items.filter(() => this.random() < share * grouping);
+    if (drawn.length === 0) return drawn;
     const isFull = this.runningCount >= (isMemoryShort ? 1 : RUNNING_AUDITS_MAX);
     return isFull || this.unattended.has(id) || this.isPaused("audits", id) ? [] : drawn;
   }

@@ -10,8 +10,6 @@ import { SampleCalls, type SampleInputs } from "./sample_calls.ts";
 
 /** An answer within this time is awaited. A later one is still compared, but pauses the audits. */
 export const AUDIT_WAIT_MS_MAX = 2000;
-/** The least time between two audits that no request waits for. A flood of hits needs no more. */
-const AUDIT_GAP_MS = 100;
 /** The estimated memory of the connection, and of the objects for each of the request's inputs. */
 const CALL_BYTES = 32_768;
 const INPUT_BYTES = 128;
@@ -59,7 +57,7 @@ export async function checkInBackground(
     if (ended !== null) return ended.findings;
   }
   audits.unattended.add(id);
-  void Promise.all([timely, sweep.sleep(AUDIT_GAP_MS)]).then(() => audits.unattended.delete(id));
+  void timely.then(() => audits.unattended.delete(id));
   return null;
 }
 

@@ -16,6 +16,9 @@ const HITS_PER_CHECKED_INPUT = 50;
 const SAVED_HITS_MAX = 4 * HITS_PER_CHECKED_INPUT;
 /** A second call may be borrowed while the debt is below this. */
 const BORROWED_CALLS_MAX = 10;
+/** An audit costs as much CPU as many hits, so a flood of those gets only a burst, and then one per gap. */
+const AUDIT_BURST = 20;
+const AUDIT_GAP_MS = 1000;
 /** The longest time that a lease outlasts its period while it is being renewed. */
 const GRACE_MS_MAX = 20_000;
 /** The longest time that a silent check stands for a model that hangs. */
@@ -44,7 +47,9 @@ const SAVED_HITS = 13;
 const SAVED_CALLS = 14;
 /** The second calls that the statistics have yet to subtract. */
 const UNCOUNTED_CALLS = 15;
-const SLOT_WORDS = 16;
+/** The time by which the audits so far would have been spread evenly. */
+const AUDITED_UNTIL = 16;
+const SLOT_WORDS = 17;
 const SET_WORDS = 4 * SLOT_WORDS;
 const CONTESTED = -1;
 
@@ -127,6 +132,14 @@ export class CheckGate {
     this.#set(RUN_LENGTH, 0);
     this.#set(SAVED_HITS, Math.min(SAVED_HITS_MAX, this.#get(SAVED_HITS) + inputCount));
     if (!hasCall) this.#add(SAVED_CALLS, 1);
+  }
+
+  /** Returns whether an audit may start. */
+  takeAudit(): boolean {
+    const untilMs = Math.max(Date.now(), this.#get(AUDITED_UNTIL)) + AUDIT_GAP_MS;
+    if (untilMs > Date.now() + AUDIT_BURST * AUDIT_GAP_MS) return false;
+    this.#set(AUDITED_UNTIL, untilMs);
+    return true;
   }
 
   /** Pays for a check of so many inputs. */
@@ -231,7 +244,7 @@ export class CheckGate {
 
 /** Returns the scope's slot. A new scope takes the least recently used one of its set. */
 function slotOf(words: Float64Array, { words: [low, high] }: Scope): number {
-  const start = low % (words.length / SET_WORDS) * SET_WORDS;
+  const start = low % Math.floor(words.length / SET_WORDS) * SET_WORDS;
   const id = high * 2 ** 20 + (low >>> 12) + 1;
   let slot = start;
   for (let at = start; at < start + SET_WORDS && words[slot + SCOPE] !== id; at += SLOT_WORDS) {

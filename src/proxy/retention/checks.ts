@@ -1,5 +1,6 @@
 // Applies lease_rule.ts for one request: reads what is known about its subject, chooses the samples,
 // and stores what their comparison has shown. Its subclasses compare vectors and answers.
+import { remembered } from "../../bytes/memoized.ts";
 import { HOLD_MS } from "../resources/proxy_limits.ts";
 import { checksumOf } from "../versions/named_version.ts";
 import type { Marks } from "../versions/vector_marks.ts";
@@ -54,6 +55,10 @@ export interface Comparison {
   readonly awaited: "byNobody" | "forItself" | "forOthers";
 }
 
+const recordKeyOf = remembered((parameters: string, named: string): string =>
+  `${parameters}:${checksumOf(named)}:checks`
+);
+
 export abstract class Checks {
   /** It is fixed, so that a lease does not lapse during a slow request. */
   readonly startedAtMs: number = Date.now();
@@ -71,7 +76,7 @@ export abstract class Checks {
     readonly parameters: string,
     readonly named: string,
   ) {
-    this.key = `${parameters}:${checksumOf(named)}:checks`;
+    this.key = recordKeyOf(parameters, named);
     this.#record = parts.records.copyOf(this.key, gate);
   }
 
@@ -173,9 +178,10 @@ export abstract class Checks {
       this.trusts(storedAtMs);
   }
 
-  /** Whether an audit that has been drawn takes place. */
-  allowsAudit(): boolean {
-    return !this.gate.isExcused;
+  /** Whether an audit takes place that has drawn an entry of this time. Vectors may stay for a year. */
+  allowsAudit(storedAtMs: number): boolean {
+    const { gate, lease } = this;
+    return !gate.isExcused && (storedAtMs < lease.dayOldBeforeMs || gate.takeAudit());
   }
 
   /** The text that identifies the subject in its marks. */

@@ -1,4 +1,5 @@
 // Decides which of a request's entries are old, and finds the checks of their subject.
+import { remembered } from "../../bytes/memoized.ts";
 import { embeds } from "../apis/api.ts";
 import { spanAt } from "../apis/request_kind.ts";
 import { prefixOf } from "../keys/cache_key.ts";
@@ -8,6 +9,10 @@ import { CheckGate } from "./check_gate.ts";
 import type { CheckedRequest, CheckParts } from "./check_parts.ts";
 import type { Checks } from "./checks.ts";
 import { VectorChecks } from "./vector_checks.ts";
+
+const REMEMBERED_MAX = 256;
+const parametersByHash = new Map<string, string>();
+const scopeKeyOf = remembered((model: string, id: string): string => prefixOf(model) + id);
 
 /** Returns the Unix time from which the request's entries need no lease, and are not in doubt. */
 export function freshSinceMs(parts: CheckParts, request: CheckedRequest): number {
@@ -29,13 +34,25 @@ export function gateOf(
   return new CheckGate(gates, version.scope, revalidateMs);
 }
 
-/** Returns the request's scope, and for vectors also its parameters, in the form of a key. */
-export function parametersOf({ keys }: CheckParts, request: CacheableRequest): string {
+/**
+ * Returns the request's scope, and for vectors also its parameters, in the form of a key. A batch's
+ * `restHash` spares most requests two further hashes.
+ */
+export function parametersOf(
+  { keys }: CheckParts,
+  request: CacheableRequest,
+  restHash: string | null = null,
+): string {
   const { api, model, version } = request;
-  if (!embeds(api)) return prefixOf(model) + version.scope.id;
+  if (!embeds(api)) return scopeKeyOf(model, version.scope.id);
+  const known = restHash === null ? undefined : parametersByHash.get(restHash);
+  if (known !== undefined) return known;
   const none = { start: 0, end: 0 };
   const inputs = spanAt(request, api.list?.inputs ?? api.requires ?? "content") ?? none;
-  return keys.ofInputs(request, inputs, "checks")(none);
+  const parameters = keys.ofInputs(request, inputs, "checks")(none);
+  if (parametersByHash.size >= REMEMBERED_MAX) parametersByHash.clear();
+  if (restHash !== null) parametersByHash.set(restHash, parameters);
+  return parameters;
 }
 
 /** Returns the checks of the entries that name this model. */

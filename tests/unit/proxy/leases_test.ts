@@ -288,6 +288,16 @@ Deno.test("an outage does not excuse the vectors from before an update of their 
   assert.equal((await t.ask(ALL)).cache, "hit");
 });
 
+Deno.test("a flood of hits gets a burst of audits, and then one a second", async () => {
+  using t = await startWarm(CHAT);
+  await t.pause(61);
+  await t.job(ALL);
+  await t.pause(0);
+  t.random = () => 0;
+  await t.stream(ALL, 5, 50);
+  assert.equal(t.calls.length, 24);
+});
+
 Deno.test("vectors that each have parameters of their own share three checks", async () => {
   using t = new Traffic(VECTOR);
   const job = async (): Promise<Reply[]> =>

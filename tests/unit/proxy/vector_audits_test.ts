@@ -263,7 +263,6 @@ Deno.test("audits of a noisy model match, and an outlier does not cancel its mea
   await job.week([job.batches[0].slice(0, 5), ["b0"]]);
   assert.equal(job.changeCount, 0);
   job.shiftOf = (_, input) => Number(input === "b1");
-  await job.wait(1);
   await job.expect("b1", "hit");
   await job.wait(1);
   assert.equal(job.changeCount, 1);
