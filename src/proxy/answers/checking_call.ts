@@ -5,8 +5,7 @@ import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { UNATTENDED_MS_MAX } from "../retention/check_gate.ts";
 import { isRefusal, unlessSilent } from "../retention/optional_call.ts";
 import { gateOf } from "../retention/subjects.ts";
-import type { Following } from "./running_calls.ts";
-import type { CallHead } from "./shared_answer.ts";
+import type { Following, Joined } from "./running_calls.ts";
 
 /**
  * Returns whether the client gets the call's answer. If not, it leaves the call. It waits even if the
@@ -19,7 +18,7 @@ export async function followCheck(
 ): Promise<boolean> {
   const gate = gateOf(parts, request);
   const joined = await unlessSilent(parts.sweep, gate, following.joined);
-  if (joined !== null && (joined.kind !== "head" || !isFailure(joined.head))) return true;
+  if (joined !== null && !isFailure(joined)) return true;
   if (joined === null && !gate.isExcused) {
     gate.noteSilence();
     void parts.sweep.limit(drain(following), UNATTENDED_MS_MAX).then(() => following.close());
@@ -28,7 +27,10 @@ export async function followCheck(
   return false;
 }
 
-function isFailure({ status, storing }: CallHead): boolean {
+/** If the store cannot take the call, the next check runs in the background, which needs no store. */
+function isFailure(joined: Joined): boolean {
+  if (joined.kind !== "head") return joined.kind === "ended" && joined.ending === "storeFailed";
+  const { status, storing } = joined.head;
   return status === 200 ? storing === "incomplete" : !isRefusal(status);
 }
 

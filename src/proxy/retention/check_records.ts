@@ -1,9 +1,15 @@
 // Reads and writes the records of check_record.ts, and keeps a worker's copy of each, so that a hit
 // under a lease needs no further read.
 import { HEAP } from "../store/cache_entry.ts";
-import type { EntryStore } from "../store/entry_store.ts";
+import type { EntryStore, ReadResult } from "../store/entry_store.ts";
 import type { CheckGate } from "./check_gate.ts";
-import { type CheckRecord, decodeRecord, encodeRecord, RECORD_BYTES_MAX } from "./check_record.ts";
+import {
+  type CheckRecord,
+  decodeRecord,
+  EMPTY_RECORD,
+  encodeRecord,
+  RECORD_BYTES_MAX,
+} from "./check_record.ts";
 
 /** Each takes up to 3 KB. */
 const COPIES_MAX = 4096;
@@ -32,7 +38,7 @@ export class CheckRecords {
     return isCurrent ? copy.record : null;
   }
 
-  /** `readFormer` supplies a record that the store lacks. */
+  /** `readFormer` supplies a record that the store lacks. While the store fails, the copy stands in. */
   async read(
     key: string,
     gate: CheckGate,
@@ -41,9 +47,14 @@ export class CheckRecords {
     const version = gate.recordVersion;
     const before = this.#copies.get(key);
     if (before?.version === null) return before.record;
-    const record = await this.readStored(key) ?? await readFormer();
+    const value = await this.#read(key, RECORD_BYTES_MAX, true);
+    if (value === "failed") return before?.record ?? EMPTY_RECORD;
+    const record = value instanceof Uint8Array ? decodeRecord(value) : await readFormer();
     const latest = this.#copies.get(key);
-    if (latest !== undefined && latest !== before && latest.version === null) return latest.record;
+    // This worker has changed the record meanwhile.
+    if (latest !== undefined && latest !== before && latest.version !== version) {
+      return latest.record;
+    }
     this.#keep(key, { record, version });
     return record;
   }
@@ -54,7 +65,7 @@ export class CheckRecords {
   }
 
   async readValue(key: string, bytesMax: number): Promise<Uint8Array | null> {
-    const [value] = await this.#store.read([key], { memory: HEAP, bytesMax, isLookup: false });
+    const value = await this.#read(key, bytesMax, false);
     return value instanceof Uint8Array ? value : null;
   }
 
@@ -81,6 +92,11 @@ export class CheckRecords {
       return record;
     }
     return null;
+  }
+
+  async #read(key: string, bytesMax: number, allowsReplica: boolean): Promise<ReadResult> {
+    const options = { memory: HEAP, bytesMax, isLookup: false, allowsReplica };
+    return (await this.#store.read([key], options))[0];
   }
 
   #keep(key: string, copy: Copy): void {

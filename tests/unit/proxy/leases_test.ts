@@ -298,6 +298,18 @@ Deno.test("a flood of hits gets a burst of audits, and then one a second", async
   assert.equal(t.calls.length, 24);
 });
 
+Deno.test("hits continue, and a swap is noticed, while the store serves only entries", async () => {
+  using t = await startWarm(CHAT);
+  t.store.isDown = (key) => key.endsWith(":checks");
+  t.store.claim = (keys) => Promise.resolve(keys.map(() => "failed"));
+  await t.pause(61);
+  const replies = await t.stream(ALL, 200, 1);
+  assert.ok(replies.every(({ cache }) => cache === "hit"));
+  t.model.weights = 2;
+  await t.stream(ALL, 85, 1);
+  assert.deepEqual(weightsOf(await t.job(ALL)), [2]);
+});
+
 Deno.test("vectors that each have parameters of their own share three checks", async () => {
   using t = new Traffic(VECTOR);
   const job = async (): Promise<Reply[]> =>
