@@ -115,9 +115,9 @@ export class AnswerChecks extends Checks {
     };
   }
 
-  protected saveMarks({ retiredUntilMs }: Marks): Promise<void> {
+  protected saveMarks({ markedAtMs, retiredUntilMs }: Marks): Promise<void> {
     const { parts: { versions }, request, subject } = this;
-    return versions.marks.save(request, subject, { ...this.marks, retiredUntilMs });
+    return versions.marks.save(request, subject, { ...this.marks, markedAtMs, retiredUntilMs });
   }
 
   protected isDoubtFirm(known: Knowledge): boolean {

@@ -112,7 +112,9 @@ export function applyFindings(lease: Lease, call: CallFindings): Knowledge {
     : known.doubtedAtMs;
   if (votes >= VOTES_TO_RETIRE) {
     const cleared = { ...withoutDoubt(known), noise: NO_NOISE, coverage: NO_COVERAGE };
-    return { ...cleared, retiredUntilMs: doubtedAtMs };
+    // The mark extends the retirement to young entries.
+    const markedAtMs = Math.max(doubtedAtMs, known.markedAtMs);
+    return { ...cleared, markedAtMs, retiredUntilMs: doubtedAtMs };
   }
   const isMixed = call.hasVaried || findings.some((it) => it.role !== "repeat" && passes(it));
   return {

@@ -112,7 +112,7 @@ export abstract class Checks {
       await this.read();
     }
     let plan = this.#plan(entries, limits);
-    if (plan.call === "optional" && isAwaited()) {
+    if (plan.mayWait && isAwaited()) {
       const endsAtMs = sweep.nowMs() + WAIT_MS_MAX;
       while (isAwaited() && sweep.nowMs() < endsAtMs) await sweep.sleep(0);
       await this.read();

@@ -37,11 +37,13 @@ export class Lease {
     return stage === "young" || stage === "aged";
   }
 
-  /** Whether an entry is from before the mark, and no check since has covered its time. */
+  /** Whether no check has covered an entry since the mark, or a vector within the last day. */
   suspects({ storedAtMs }: StoredEntry): boolean {
-    const { coverage, markedAtMs } = this.known;
-    return storedAtMs <= markedAtMs &&
-      !coverage.periods.some(({ fromMs, toMs }) => storedAtMs >= fromMs && storedAtMs <= toMs);
+    const { known: { coverage, markedAtMs }, dayOldBeforeMs } = this;
+    if (storedAtMs > markedAtMs && storedAtMs >= dayOldBeforeMs) return false;
+    return !coverage.periods.some(({ fromMs, toMs, roundAtMs }) =>
+      storedAtMs >= fromMs && storedAtMs <= toMs && roundAtMs >= dayOldBeforeMs
+    );
   }
 
   /** Whether an entry was stored from this time on, or is covered by a lease that was granted since. */

@@ -17,7 +17,8 @@
 // * If the hits have paid for it.
 //
 // A scope has one check in the background at a time. If the request needs a call anyway, its check
-// shares that call, and no failure of the model excuses it.
+// shares that call, and no failure of the model excuses it. Nor does one excuse vectors that no check has
+// covered for a day: a model that starts slowly may be a new one, and an index keeps its vectors for good.
 import type { StoredEntry } from "./check_coverage.ts";
 import type { CheckGate } from "./check_gate.ts";
 import type { Lease } from "./lease.ts";
@@ -31,6 +32,8 @@ export interface Plan<Entry> {
   readonly doubted: readonly Entry[];
   /** The entries among which checks are chosen. */
   readonly due: readonly Entry[];
+  /** Whether another request's check may make this one unnecessary. */
+  readonly mayWait?: true;
   /** Whether the hits have to pay for the checks. */
   readonly isPaid: boolean;
   /** Whether entries are served that no lease covers. */
@@ -41,7 +44,7 @@ export interface Circumstances {
   /** Whether the request has to call the model for other inputs. */
   readonly needsCall: boolean;
   readonly areChecksOn: boolean;
-  /** Whether the entries in doubt, or from before a mark, must not be served, even if the model fails. */
+  /** Whether the entries that are in doubt or suspect must not be served, even if the model fails. */
   readonly isDoubtFirm: boolean;
   /** Whether the scope's last check has passed with the model that these entries name. */
   readonly isNameConfirmed: boolean;
@@ -67,9 +70,9 @@ export function planChecks<Entry extends StoredEntry>(
   const { doubted = [], trusted = [] } = areChecksOn ? groups : {};
   const due = trusted.filter((entry) => !lease.vouchesFor(entry));
   const hasDue = due.length + doubted.length > 0;
-  const isSuspect = isDoubtFirm && (doubted.length > 0 || due.some((it) => lease.suspects(it)));
-  const isRequired = needsCall || retired.length > 0 || isSuspect;
-  const isExcused = gate.isExcused && !isRequired;
+  const isRequired = needsCall || retired.length > 0 || doubted.length > 0 && isDoubtFirm;
+  const isSuspect = isDoubtFirm && due.some((entry) => lease.suspects(entry));
+  const isExcused = gate.isExcused && !isRequired && !isSuspect;
   const urgency = hasDue && isExcused
     ? "background"
     : urgencyOf(lease, due, doubted, circumstances);
@@ -77,7 +80,9 @@ export function planChecks<Entry extends StoredEntry>(
   const plan = { retired, doubted, due: sampled, isPaid: urgency === "paid", hasUncovered: false };
   const isIdle = urgency === "none" || sampled.length + doubted.length === 0;
   if (!isIdle && isRequired) return { ...plan, call: "required" };
-  if (urgency === "blocking") return { ...plan, call: "optional" };
+  if (urgency === "blocking") {
+    return { ...plan, call: isSuspect ? "required" : "optional", mayWait: true };
+  }
   if (!isIdle && !gate.isBusy) {
     return { ...plan, call: "background", doubted: doubted.slice(0, 1), hasUncovered: hasDue };
   }

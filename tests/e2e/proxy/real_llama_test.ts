@@ -6,12 +6,14 @@ import { CHAT, chat, ProxyClient, proxyFlags } from "../../support/proxy/proxy_c
 import { LlamaServer } from "../../support/proxy/real/model_servers.ts";
 import { assertReplayed } from "../../support/proxy/real/repeated_request.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 import { assertSwapRetires } from "../../support/proxy/real/model_swap.ts";
 
 Deno.test("the proxy caches llama.cpp's paths", needs("llama-server"), async (t) => {
   await using llama = new LlamaServer();
   const flags = [...proxyFlags(llama.url), "--proxy-other-paths", "no"];
-  await using server = await startServer({ workers: 2, flags });
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, workers: 2, flags });
   const proxy = await ProxyClient.of(server);
 
   await t.step("completions, also at a token limit and for several prompts", async () => {
@@ -43,12 +45,12 @@ Deno.test("the proxy caches llama.cpp's paths", needs("llama-server"), async (t)
     }
   });
 
-  await t.step("another file retires the chat answers after 20 fresh ones", async () => {
+  await t.step("another file's chat answers replace the old ones after a minute", async () => {
     const request = (i: number) => chat(`text ${i}`, { max_tokens: 4 });
     await llama.start({ kind: "chat" });
     await assertSwapRetires(proxy, { path: CHAT, request, field: "model" }, async () => {
       await llama.start({ kind: "chat", seed: 2 });
-      for (let i = 1; i <= 20; i++) await proxy.post(CHAT, request(-i));
+      clock.advance(90_000);
     });
   });
 });

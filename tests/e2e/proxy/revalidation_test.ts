@@ -96,25 +96,23 @@ Deno.test("old vectors hit only after a check", async (t) => {
       }
     },
 
-    async "a failed check serves its vectors and proves nothing, and only-if-cached starts none"() {
+    async "a failed check of vectors of two days reaches the client and proves nothing, and only-if-cached starts none"() {
       await embed("abc");
       clock.advance(2 * DAY_MS);
       const headers = { "cache-control": "only-if-cached" };
       const { status } = await proxy.post(EMBEDDINGS, { model: "e", input: "a" }, headers);
       assert.deepEqual([status, model.calls.length], [504, 1]);
       for (const expected of [429, 500, 502]) {
-        clock.advance(HOUR_MS);
         model.calls = [];
         model.behave = (call) => {
           if (expected === 502) call.response.write("{", () => call.response.destroy());
           else sendJson(call, { error: "busy" }, expected);
         };
         const failed = await proxy.post(EMBEDDINGS, { model: "e", input: [..."abc"] });
-        assert.deepEqual([failed.status, model.calls.map(({ json }) => json.input)], [200, [[
+        assert.deepEqual([failed.status, model.calls.map(({ json }) => json.input)], [expected, [[
           "a",
         ]]]);
       }
-      clock.advance(HOUR_MS);
       model.reset();
       assert.deepEqual(await embed("abc"), ["a"]);
     },

@@ -310,6 +310,28 @@ Deno.test("hits continue, and a swap is noticed, while the store serves only ent
   assert.deepEqual(weightsOf(await t.job(ALL)), [2]);
 });
 
+Deno.test("a weekly job waits for a model that starts slowly, unless a check was recent", async () => {
+  for (const [checkedAgoH, weights] of [[168, 2], [23, 1]]) {
+    using t = await startWarm(VECTORS);
+    await t.pause(168 * 3600);
+    await t.ask(ALL);
+    await t.pause(checkedAgoH * 3600);
+    t.model.weights = 2;
+    t.delayMs = 13_000;
+    assert.deepEqual(weightsOf([await t.ask(ALL)]), [weights]);
+  }
+});
+
+Deno.test("a retirement also ends the hits of young answers", async () => {
+  using t = await startWarm(CHAT);
+  await t.pause(81);
+  await t.job(["young"]);
+  await t.pause(1);
+  t.model.weights = 2;
+  await t.job(ALL);
+  assert.deepEqual(weightsOf(await t.job(["young"])), [2]);
+});
+
 Deno.test("vectors that each have parameters of their own share three checks", async () => {
   using t = new Traffic(VECTOR);
   const job = async (): Promise<Reply[]> =>

@@ -135,8 +135,7 @@ Deno.test("a 429 or a broken vector is no mismatch", async () => {
   await s.skip(25);
   await s.expect("c", "miss 1");
   s.model.status = 429;
-  await s.expect("a b", "hit 1 1");
-  await s.wait(21);
+  await s.expect("a b", "429");
   s.model.status = 200;
   s.model.vectorOf = () => [0, 0];
   await s.post(versionedRequest("a"));
