@@ -220,6 +220,8 @@ export interface Session {
    * commands see. 0 or absent for an ordinary client.
    */
   replayAtMs?: number;
+  /** What HIMPORT PREPARE has defined. `commands/hashes/fieldsets.ts` declares its other members. */
+  fieldsets?: { readonly bytes: number } | null;
   /** The state of MULTI and WATCH, or null outside of MULTI while nothing is watched. */
   transaction: SessionTransaction | null;
   /**

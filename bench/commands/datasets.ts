@@ -123,6 +123,8 @@ export const DATASETS: readonly Dataset[] = [{
     "HGETDEL h FIELDS 1 {mid}; HSET h {mid} v",
     "HGETEX e EX 9999 FIELDS 1 {mid}",
     "HSETEX e EX 9999 FIELDS 1 {mid} v",
+    "HSETROWS 1 t REPLACE FIELDS {n} [f# FP32 abcd]; DEL t",
+    "HIMPORT PREPARE s [f#]; HIMPORT SET t s [value#]; DEL t",
     "HSCAN h 0 COUNT 100",
     "HRANDFIELD h",
     "HRANDFIELD h {mid} WITHVALUES",

@@ -49,6 +49,20 @@ export function copyExactly(
   to.setInt32(at + last, from.getInt32(start + last, true), true);
 }
 
+/** Like `copyExactly()`, and faster for dozens of bytes. */
+export function copyRow(
+  from: DataView,
+  start: number,
+  count: number,
+  to: DataView,
+  at: number,
+): void {
+  if (count < 8) return copyExactly(from, start, count, to, at);
+  const last = count - 8;
+  for (let i = 0; i < last; i += 8) to.setBigInt64(at + i, from.getBigInt64(start + i, true), true);
+  to.setBigInt64(at + last, from.getBigInt64(start + last, true), true);
+}
+
 /** Moves the bytes `[start, end)` by `distance`. In shared memory, `copyWithin()` moves single bytes. */
 export function moveShort(view: DataView, start: number, end: number, distance: number): void {
   if (distance < 0) {

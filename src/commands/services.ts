@@ -30,7 +30,7 @@ export interface MessageRelay {
   publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null;
 }
 
-/** Sends the parts of one client's read to the primaries of their keys. */
+/** Sends the parts of one client's command to the primaries of their keys. */
 export interface KeyOwners {
   /**
    * Splits keys by the owners of their `slots`, and repeats the parts whose slots move. The callbacks
@@ -42,11 +42,16 @@ export interface KeyOwners {
     argumentsFor: (keys: readonly number[]) => Uint8Array[],
     onReply: (reply: Uint8Array, keys: readonly number[]) => void,
   ): Promise<string | null>;
+  /** Like `read()`, for a write that WAIT then covers. Only a part that was refused is repeated. */
+  write(
+    slots: readonly number[],
+    argumentsFor: (keys: readonly number[]) => Uint8Array[],
+  ): Promise<string | null>;
 }
 
 /** Sends commands to the shard groups of a cluster. */
 export interface ShardGroups {
-  /** For a running command with `readFromOwners`. Returns null if it must not be forwarded. */
+  /** For a running command with `runOnOwners`. Returns null if it must not be forwarded. */
   ownersFor(session: Session): KeyOwners | null;
   /**
    * Runs a command on a shard group. Returns its RESP3 reply, or an error reply if the group is

@@ -10,7 +10,7 @@ import {
   LFU_LOG_FACTOR_START,
 } from "./eviction_policies.ts";
 import { EVENT_CLASSES } from "./event_classes.ts";
-import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN, GROUPS_MAX } from "../limits.ts";
+import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN, GROUPS_MAX, KEY_BYTES_BOUND } from "../limits.ts";
 import {
   duration,
   either,
@@ -62,7 +62,7 @@ export const MAXMEMORY_BYTES_MAX = 1024 ** 4;
 const DISK_CACHE_BYTES_MAX = 64 * 1024 ** 4;
 const CLIENTS_MAX_BOUND = 1_000_000;
 const SECONDS_MAX = 2 ** 31 - 1;
-export const KEY_BYTES_BOUND = 32_768; // A record with this key and the longest inline value fits a page.
+export { KEY_BYTES_BOUND };
 export const VALUE_BYTES_BOUND = 512 * MIB; // Redis's limit for a string.
 export const CLIENT_OUTPUT_BYTES_MIN = MIB;
 /** The most worker threads. A higher count is more likely a typo than a real machine. */

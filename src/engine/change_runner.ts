@@ -374,7 +374,7 @@ export class ChangeRunner {
 
   #runHandler(command: Command): void {
     if (command.kind === CHANGE_EACH) runForOneKey(this.#context, command);
-    else if (this.rules.isActive) this.rules.run(command);
+    else if (this.rules.isActive && !command.has("rules_per_key")) this.rules.run(command);
     // A direct call, so that V8 can inline it.
     else if (command.run === set) set(this.#context);
     else command.run(this.#context);

@@ -21,7 +21,7 @@ import {
   READ_EACH,
   UNLOCKED,
 } from "../commands/command_definition.ts";
-import { CommandContext, type Runners } from "../commands/context/context.ts";
+import { CommandContext, type KeyRules, type Runners } from "../commands/context/context.ts";
 import { ReplyMemory } from "../commands/context/reply_memory.ts";
 import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
 import type { UnblockRequest } from "../commands/connection/client_modes.ts";
@@ -55,6 +55,7 @@ import { RequestBatch, STYLE_TEXT } from "../protocol/request_batch.ts";
 import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
 import { TOPIC } from "../process/topics.ts";
+import type { WaitingWork } from "../runtime/pacing.ts";
 import { shortLived } from "../runtime/short_lived.ts";
 import { CLOSE, DONE, FULL, RunResult, WAIT } from "./run_result.ts";
 import { WaitingSessions } from "./waits/waiting_sessions.ts";
@@ -354,6 +355,56 @@ export class Engine implements Runners {
     return wait;
   }
 
+  get writeRules(): KeyRules {
+    return this.#changes.rules;
+  }
+
+  *runPart(session: Session, load: () => RequestBatch): WaitingWork<string | null> {
+    const { silent } = this;
+    for (;;) {
+      const wait = this.#tryPart(session, load());
+      if (!(wait instanceof Wait)) return wait;
+      yield wait.done;
+      if (wait.isRetry) continue;
+      // The part's slots have moved, so it was forwarded.
+      wait.finish?.(silent);
+      return this.#takeSilentError();
+    }
+  }
+
+  /** Admits and runs the CHANGE_ALL command in `batch`, uncounted. Returns its wait or error, or null. */
+  #tryPart(session: Session, batch: RequestBatch): Decision {
+    const c = this.#context;
+    const { silent } = this;
+    this.#begin(session, batch, 0, silent);
+    const command = TABLE[this.#numberOf[0]];
+    let decision: Decision = null;
+    c.first = 0;
+    c.argCount = batch.argCount;
+    c.isText = false;
+    c.reply = silent;
+    silent.mark();
+    this.#replyStart = silent.out.markedAt;
+    try {
+      decision = this.#admission.admit(command, FROM_CLIENT);
+      if (decision === null) this.#changes.runAll(command);
+    } catch (error) {
+      this.#recover(error, session, batch, 0, silent, silent);
+    }
+    decision ??= c.wait ?? this.#takeSilentError();
+    c.wait = null;
+    this.#end(session, batch, 0, 0, silent);
+    return decision;
+  }
+
+  #takeSilentError(): string | null {
+    const { errors } = this.silent.out;
+    const [error = null] = errors.texts;
+    errors.length = 0;
+    this.silent.drop();
+    return error;
+  }
+
   #begin(session: Session, batch: RequestBatch, from: number, resp: ReplyWriter): void {
     this.swapBarrier.beginBatch();
     const c = this.#context, nowMs = this.clock.nowMs(), { settings } = this.services;
@@ -594,6 +645,7 @@ export class Engine implements Runners {
     c.first = batch.commandArg[index];
     c.isLocked = c.isInTransaction = false;
     c.isInScript = false;
+    c.script.fieldsets = null;
     const reply = c.reply = c.reply === this.silent
       ? this.silent
       : batch.commandStyle[index] === STYLE_TEXT

@@ -61,7 +61,8 @@ export class HashAccess extends HashReader {
   #pairBytes = 0;
   readonly #pairs = new FieldPairs(0);
 
-  constructor(c: KeyAccess, readonly staging: Staging) {
+  /** Without `mayStage`, the longest values too are allocated and copied under the lock. */
+  constructor(c: KeyAccess, readonly staging: Staging, readonly mayStage: boolean = true) {
     super(c);
     this.#changes = new HashChanges(c);
   }
@@ -90,6 +91,16 @@ export class HashAccess extends HashReader {
     if (hash.isDue && !this.#expireFields(keyIndex, lastField)) return 0;
     this.exists = true;
     return c.ref;
+  }
+
+  /** Makes the next write create a new hash, which replaces the one that was found. */
+  beginReplacement(): void {
+    this.exists = false;
+    this.#hasBacklog = false;
+  }
+
+  #isStaged(valueIndex: number): boolean {
+    return !this.mayStage || isStaged(this.c, this.staging, valueIndex, PAIR_STEP);
   }
 
   /** Deletes expired fields. If no others exist, deletes the key and returns false. */
@@ -228,7 +239,7 @@ export class HashAccess extends HashReader {
       const at = this.#pairToStore(pair);
       if (at === REPEATED) continue;
       const nameBytes = argEnd[at] - argStart[at], valueBytes = argEnd[at + 1] - argStart[at + 1];
-      if (!isStaged(c, this.staging, at + 1 - c.first, PAIR_STEP)) return false;
+      if (!this.#isStaged(at + 1 - c.first)) return false;
       const each = hash.wordsFor(nameBytes, valueBytes, expires);
       words += each;
       if (each > wordsEach) wordsEach = each;
@@ -308,7 +319,7 @@ export class HashAccess extends HashReader {
     this.c.store.beginUnloggedChange();
     if (!this.exists) return true;
     const { store } = this.c;
-    if (this.hash.expansionBytes > 0) {
+    if (this.hash.isPacked) {
       // TTLs could move a whole table to larger slots, which is too much for the overdraft. A
       // transaction or script keeps it, so that no value loses the TTL that follows it.
       if (store.account.isOverdrawn && !store.isHolding) store.account.overdraft = NO_OVERDRAFT;
@@ -467,7 +478,7 @@ export class HashAccess extends HashReader {
     const c = this.c, { batch } = c, at = c.first + fieldIndex, hash = this.hash;
     const start = batch.argStart[at], end = batch.argEnd[at];
     const valueBytes = valueEnd - valueStart;
-    if (valueIndex !== COMPUTED && !isStaged(c, this.staging, valueIndex, PAIR_STEP)) return -1;
+    if (valueIndex !== COMPUTED && !this.#isStaged(valueIndex)) return -1;
     if (c.fieldExpiresAtMs !== 0) {
       const hasNone = expiresAtMs === KEEP_EXPIRY ? !this.findField(fieldIndex) : expiresAtMs === 0;
       if (hasNone) expiresAtMs = c.fieldExpiresAtMs;

@@ -35,6 +35,11 @@ export class EarlyRows {
   note(shard: Shard, key: KeyRange): void {
     const ref = this.#keys.length < KEYS_MAX ? entries.findKey(shard, key) : 0;
     if (ref !== 0 && isUnpackedRow(shard, ref)) this.#keys.push(this.#store.copyKey(shard, ref));
+    this.countPut();
+  }
+
+  /** Notes the put of a hash that is packed. */
+  countPut(): void {
     if (this.#keys.length > 0) this.#putCount++;
   }
 

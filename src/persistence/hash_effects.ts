@@ -3,15 +3,25 @@ import { MERGE_FIELDS, REMOVE_FIELDS, VALUE_HASH } from "../wal/effect_kinds.ts"
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
-import { type AbsentNames, type Hash, isOutsideName, record, type Shard } from "../store/store.ts";
+import {
+  type AbsentNames,
+  type Hash,
+  isOutsideName,
+  record,
+  type Shard,
+  StoredRow,
+} from "../store/store.ts";
 import { keyOfRecord, openMerge, openPut } from "./effect_headers.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
+import { RowBlocks } from "./row_blocks.ts";
 import { writeName, writeShared } from "./shared_bytes.ts";
 
 /** Implements `ValueEncoder`. The caller must hold the shard's lock. */
 export class HashEffects {
   readonly #hash: Hash;
   readonly #absent: AbsentNames;
+  readonly #row = new StoredRow();
+  readonly #blocks = new RowBlocks();
   #writer!: EffectWriter;
   #fields = 0;
   /** During a put, the receiver of values that are stored in blocks. */
@@ -36,7 +46,7 @@ export class HashEffects {
 
   /**
    * Writes a put with the fields that have not expired by `nowMs`. If there are none, writes
-   * nothing and returns false.
+   * nothing and returns false. A row with float cells becomes a block, which keeps them.
    */
   put(
     writer: EffectWriter,
@@ -45,6 +55,11 @@ export class HashEffects {
     nowMs: number,
     refer?: BlockSink,
   ): boolean {
+    if (this.#row.openIfFloats(shard, ref)) {
+      this.#blocks.add(shard, ref, this.#row, null);
+      this.#blocks.closeAll();
+      return this.#blocks.writeNext(writer);
+    }
     const before = this.#begin(writer, shard, ref, nowMs), hash = this.#hash;
     this.#refer = refer;
     this.#referredBytes = 0;
@@ -55,8 +70,8 @@ export class HashEffects {
   }
 
   /**
-   * Like `put()`, but keeps a packed row's absent names. The put has them as empty fields, each after
-   * its predecessor in the schema, and a second effect removes them.
+   * Like `put()`, but keeps a packed row's absent names where blocks are not allowed. The put has them
+   * as empty fields, each after its predecessor in the schema, and a second effect removes them.
    */
   putInSnapshot(writer: EffectWriter, shard: Shard, ref: number, nowMs: number): boolean {
     if (!this.#absent.open(shard, ref)) return this.put(writer, shard, ref, nowMs);

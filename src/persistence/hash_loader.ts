@@ -54,7 +54,7 @@ export class HashLoader extends CollectionLoader<Hash> {
     // `prepare()` may have stored the fields.
     if (!hash.isLinked) return hash.fieldCount > 0 ? null : super.applyAll(reader, key);
     const hasValues = reader.kind !== REMOVE_FIELDS && reader.kind !== EXPIRE_FIELDS;
-    const mayTakeAll = hasValues && hash.expansionBytes > 0 && this.#readPairs(reader);
+    const mayTakeAll = hasValues && hash.isPacked && this.#readPairs(reader);
     const result = mayTakeAll ? hash.setAll(this.#pairs) : DECLINED;
     if (result === NO_MEMORY || result === DECLINED && hasValues && !hash.expand()) {
       return this.noMemory;

@@ -9,7 +9,17 @@
 // a Bloom filter, it errs only towards keeping a key, which is then deleted after the last record.
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { type FieldTest, isOutsideName, type Store, type SweepFilter } from "../store/store.ts";
-import { EFFECT_KINDS, EXPIRE_FIELDS, EXPIRY, PUT, PUT_SOFT, RENAME } from "../wal/effect_kinds.ts";
+import {
+  EFFECT_KINDS,
+  EXPIRE_FIELDS,
+  EXPIRY,
+  PUT,
+  PUT_SOFT,
+  RENAME,
+  SET_HASHES,
+} from "../wal/effect_kinds.ts";
+import type { BlockReader } from "../wal/encoding/block_reader.ts";
+import { visitRows } from "../wal/encoding/block_rows.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
 import { ElementReader } from "../wal/encoding/element_reader.ts";
 import type { RecordTarget } from "../wal/files/frame_records.ts";
@@ -66,7 +76,9 @@ export class TtlExtensions implements RecordTarget, SweepFilter {
         put.start = reader.keyStart;
         put.end = reader.keyEnd;
       } else if (reader.kind === RENAME) this.#add(this.#keyHash(view) ^ RENAMED, sequence);
-      else if (!this.#followsPut()) this.#addEffect(view, sequence);
+      else if (reader.kind === SET_HASHES) {
+        visitRows(bytes, reader, (block) => this.#addRow(block, sequence));
+      } else if (!this.#followsPut()) this.#addEffect(view, sequence);
     }
     return null;
   }
@@ -116,6 +128,14 @@ export class TtlExtensions implements RecordTarget, SweepFilter {
       if (reader.kind !== EXPIRE_FIELDS) return;
       this.#add(this.#fieldHash(hash, view, fields.nameStart, fields.nameEnd), sequence);
     }
+  }
+
+  /** A merge counts as setting live fields, and as an extension if it has an expiry time. */
+  #addRow({ merges, view, keyStart, keyEnd, expiresAtMs }: BlockReader, sequence: number): void {
+    if (!merges) return;
+    const hash = this.#store.hash(view, keyStart, keyEnd, this.#reader.database);
+    if (expiresAtMs > this.#nowMs) this.#add(hash, sequence);
+    this.#add(~hash, sequence);
   }
 
   #isLive({ expiresAtMs }: { readonly expiresAtMs: number }): boolean {

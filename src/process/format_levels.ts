@@ -10,4 +10,9 @@ export const FIRST_FORMAT_LEVEL = 1;
 export const PREVIOUS_RELEASE = "0.10.0";
 /** The highest level of that release, which no release before it supports. */
 export const PREVIOUS_FORMAT_LEVEL = 5;
-export const LATEST_FORMAT_LEVEL: number = 5;
+/**
+ * From this level on, rows may have float cells, long texts and many long names, and the log and the
+ * snapshots have blocks. A replica never evicts, so all nodes must pack the same rows.
+ */
+export const ROW_BLOCKS_LEVEL = 6;
+export const LATEST_FORMAT_LEVEL: number = ROW_BLOCKS_LEVEL;

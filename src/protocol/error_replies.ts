@@ -52,6 +52,8 @@ const ALTERNATIVES: ReadonlyMap<string, string> = new Map([
   ["psync", NO_SOURCE],
 ]);
 
+export const UNKNOWN_COMMAND = "ERR unknown command";
+
 /**
  * Returns the error for an unknown command. As in Redis, it quotes up to 128 characters of the
  * name, and about 128 of all arguments together.
@@ -65,7 +67,7 @@ export function unknownCommand(name: string, args: readonly string[]): string {
   const instead = ALTERNATIVES.get(name.toLowerCase());
   const rest = args.length === 0 ? "" : `, with args beginning with: ${shown}`;
   const advice = instead === undefined ? "" : `${rest === "" ? " " : ""}(${instead})`;
-  return `ERR unknown command '${name.slice(0, NAME_SHOWN_MAX)}'${rest}${advice}`;
+  return `${UNKNOWN_COMMAND} '${name.slice(0, NAME_SHOWN_MAX)}'${rest}${advice}`;
 }
 
 export function unknownSubcommand(name: string, container: string): string {

@@ -3,6 +3,7 @@ import { encodeLossless } from "../bytes/lossless_utf8.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";
+import { UNKNOWN_COMMAND } from "./error_replies.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import { clampLength, copyBytes, copyLineText, copyWords, PIECE_BYTES_MAX } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
@@ -11,7 +12,6 @@ const SPACE = 32;
 const LF = 10;
 /** Space for a leading blank, a trailing LF, and 4-byte stores past the end. */
 const FRAME_BYTES_MAX = 8;
-const UNKNOWN_COMMAND = "ERR unknown command";
 const GENERIC_CODE = "ERR ";
 
 /** How misses and errors are worded. Each dialect imitates an existing text-protocol server. */

@@ -145,7 +145,11 @@ export const SHARED_NAME_BYTES = 8;
 export const UNPACKED_BYTES = 9;
 /** An upper bound on the effects by which a snapshot removes the absent names of packed rows. */
 export const REMOVAL_BYTES = 10;
-export const COUNTS_LENGTH = 11;
+/** The number of members in integer sets, whose digits take more space in a file. */
+export const INTEGER_MEMBERS = 11;
+/** An upper bound on the members of sorted sets. It still includes those of deleted keys. */
+export const SCORED_MEMBERS = 12;
+export const COUNTS_LENGTH = 13;
 
 // ---- buckets -----------------------------------------------------------------------------------
 // A bucket is one cache line of 16 words: 6 hashes, the overflow bucket's number, 6 record

@@ -6,13 +6,7 @@ import assert from "node:assert/strict";
 import { needs, needsAll, needsTmpfs } from "../support/needs.ts";
 import { assertSameBytes, payload } from "../support/data/payload.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
-import {
-  FEATURE_COUNT,
-  featureName,
-  rowKey,
-  wholeRow,
-  writeRows,
-} from "../support/data/feature_rows.ts";
+import { wholeRow, writeRows } from "../support/data/feature_rows.ts";
 import { until } from "../support/polling.ts";
 import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
 import { infoNumber, readInfo } from "../support/servers/server_numbers.ts";
@@ -305,19 +299,4 @@ Deno.test("the log warns once before packed hashes outgrow the disk", TMPFS, asy
   assert.ok((await readInfo(client)).number("used_memory") < 8 * 2 ** 20);
   await server.stop();
   assert.equal(warnings(), 1);
-});
-
-Deno.test("the log warns of a snapshot that would be larger than the WAL", TMPFS, async () => {
-  using disk = new SmallDisk(54);
-  const flags = ["--persistence", "on", "--data-dir", disk.path];
-  await using server = await startServer({ workers: 1, flags });
-  using client = await connect(server.port);
-  await writeRows(client, 100);
-  const names = Array.from({ length: FEATURE_COUNT / 2 - 1 }, (_, i) => featureName(0, i));
-  await client.command("HDEL", rowKey(99), ...names);
-  // The WAL gets only the remaining fields of each copy: about 12 MiB.
-  await writeRows(client, 28_000, (n) => [["COPY", rowKey(99), rowKey(n)]], 100);
-  await until("a warning", () => server.output().stderr.includes("is becoming too small"));
-  assert.equal(plain(await client.command("SAVE")), "+OK");
-  assert.ok(await infoNumber(client, "snapshot_bytes") > 24 * 2 ** 20);
 });

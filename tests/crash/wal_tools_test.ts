@@ -210,7 +210,7 @@ Deno.test("mayfly wal rejects files from a newer mayfly, and says so", async () 
     assert.equal(end.code, 1, args[0]);
     assert.match(
       end.error,
-      /newer version of mayfly|format version 3, this mayfly reads up to 2/,
+      /newer version of mayfly|format version 4, this mayfly reads up to 3/,
       args[0],
     );
   }

@@ -148,11 +148,13 @@ function forwarded(path: EntryPath): EntryPath {
     ...path,
     applies: (command, state) =>
       command.keySpecs.length > 0 && state.hasProxy &&
+      // It is forwarded as HSETROWS.
+      command.name !== "himport|set" &&
       // The proxy is not paused, and runs its own part of a command for all groups.
       !(state.name === "paused" && command.has("all_groups")),
     override(command, state, outcome) {
-      const { mergeReplies, readFromOwners } = command.definition;
-      if (outcome === "cross-slot" && (mergeReplies || readFromOwners)) return "runs";
+      const { mergeReplies, runOnOwners } = command.definition;
+      if (outcome === "cross-slot" && (mergeReplies || runOnOwners)) return "runs";
       const isForOwner = outcome === "runs" || outcome === "out of memory";
       if (!isForOwner || command.has("any_slot") || command.has("all_groups")) {
         return outcome;

@@ -17,8 +17,9 @@ const TESTED = COMMANDS.all.filter(({ subcommands, arity }) =>
 );
 /** The handlers of these groups act on the server or the connection. The matrix checks only that they are reached. */
 const NOT_RUN = /^(?:connection|server|cluster|transactions|pubsub|scripting|search)$/;
-/** These samples reach their handler, which rejects them: one needs a binary payload, the other an LFU policy. */
-const HANDLER_ERRORS = /^(?:ERR )?(?:DUMP payload version|An LFU maxmemory policy)/;
+/** These samples reach their handler, which rejects them: they need a binary payload, an LFU policy or a fieldset. */
+const HANDLER_ERRORS =
+  /^(?:ERR )?(?:DUMP payload version|An LFU maxmemory policy|no such fieldset)/;
 const DEADLINE_MS = 30_000;
 const FAILURES_SHOWN_MAX = 40;
 

@@ -169,6 +169,8 @@ export const STATES: readonly State[] = [
   {
     ...USUAL,
     name: "cross-slot",
+    // A split MSET leaves strings in the other group, which a split HSETROWS then meets.
+    handlerErrors: /WRONGTYPE/,
     calls: (each) =>
       callPerKey(
         each,

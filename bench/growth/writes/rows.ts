@@ -84,6 +84,8 @@ const HASH: readonly Row[] = [
     "HGETDEL k FIELDS 1 f{mid}",
     "HGETEX k EX 9999 FIELDS 1 f{mid}",
     "HSETEX k EX 9999 FIELDS 1 x v",
+    "HSETROWS 1 k FIELDS 1 x FP32 abcd",
+    "HIMPORT PREPARE s x; HIMPORT SET other s v",
   ]),
 ];
 

@@ -1,9 +1,10 @@
 // Cuts effects into slices that are quick to apply.
 //
 // A large effect becomes several with the same result. A collection's put continues as merges, as
-// in a snapshot, and a string's put as ranges. One element or JSON document is never cut, and a
-// packed row's put stays with the removal of its absent names.
+// in a snapshot, a string's put as ranges, and a block as blocks. One element or JSON document is never
+// cut, and a packed row's put stays with the removal of its absent names.
 import * as effects from "../../wal/effect_kinds.ts";
+import { sliceRows } from "../../wal/encoding/block_rows.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { ElementReader } from "../../wal/encoding/element_reader.ts";
@@ -41,9 +42,11 @@ export function* sliceEffects(bytes: Uint8Array, sliceBytes: () => number): Gene
   let from = 0;
   for (let start = 0; start < bytes.length;) {
     const end = readEffect(reader, start, bytes.length);
-    if (end - start > WHOLE_BYTES_MAX) {
+    const isBlock = reader.kind === effects.SET_HASHES;
+    if (end - start > (isBlock ? sliceBytes() : WHOLE_BYTES_MAX)) {
       if (from < start) yield [bytes.subarray(from, start)];
-      if (reader.elements !== null) yield* sliceElements(bytes, start, reader, sliceBytes);
+      if (isBlock) yield* sliceRows(bytes, reader, sliceBytes).map((block) => [block]);
+      else if (reader.elements !== null) yield* sliceElements(bytes, start, reader, sliceBytes);
       else if (isLongString(reader)) yield* sliceString(bytes, start, reader);
       else yield [bytes.subarray(start, end)];
       from = end;

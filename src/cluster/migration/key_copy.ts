@@ -6,7 +6,8 @@ import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { COPY_BACKLOG_BYTES_MAX } from "../../limits.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import type { DiskFile } from "../../wal/disk/disk_interface.ts";
-import { DATABASES, FLUSH } from "../../wal/effect_kinds.ts";
+import { DATABASES, FLUSH, SET_HASHES } from "../../wal/effect_kinds.ts";
+import { filterRows } from "../../wal/encoding/block_rows.ts";
 import { copyPieces } from "../replication/record_memory.ts";
 import { changesKey, COPY_EFFECTS, COPY_HEADER, CopyEncoder, visitRecords } from "./copy_format.ts";
 import { type MessageChunk, readScan } from "./scan_reader.ts";
@@ -69,9 +70,13 @@ export class KeyCopy {
   *watch(bytes: Uint8Array, start: number, end: number): Work {
     if (this.#error !== null) return;
     const mask = this.#mask, effects: Uint8Array[] = [];
-    yield* visitRecords(bytes, start, end, ({ kind, keyStart, keyEnd }, from, to) => {
+    yield* visitRecords(bytes, start, end, (reader, from, to) => {
+      const { kind, keyStart, keyEnd } = reader;
       if (mask === null || changesKey(kind) && mask[slotOf(bytes, keyStart, keyEnd)] !== 0) {
         effects.push(bytes.subarray(from, to));
+      } else if (kind === SET_HASHES) {
+        const kept = filterRows(bytes, reader, ({ key }) => mask[slotOf(key)] !== 0);
+        if (kept.length > 0) effects.push(kept);
       } else if (kind === FLUSH || kind === DATABASES) {
         this.#error = "a database was flushed or swapped";
       }

@@ -9,6 +9,7 @@ import { evictionClassOf, mayEvict } from "../../config/eviction_classes.ts";
 import type { Settings } from "../../config/settings.ts";
 import type { ReplicaLoader } from "../../persistence/replica_loader.ts";
 import * as effects from "../../wal/effect_kinds.ts";
+import { filterRows, visitRows } from "../../wal/encoding/block_rows.ts";
 import type { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../../wal/record.ts";
@@ -92,12 +93,11 @@ export class SlotImport {
 
   /** Checks this group's own WAL records for flushes, and for evictions of imported keys. */
   watch(bytes: Uint8Array, start: number, end: number): Work {
-    return visitRecords(bytes, start, end, (reader) => {
-      const { kind, database, keyStart, keyEnd } = reader;
+    return visitRecords(bytes, start, end, ({ kind, database, keyStart, keyEnd }) => {
       if (kind === effects.FLUSH || kind === effects.DATABASES) {
         this.error ??= "a database was flushed or swapped";
       } else if (kind === effects.REMOVE && this.#mask[slotOf(bytes, keyStart, keyEnd)] !== 0) {
-        this.#evicted.add(nameOf(database, bytes, reader));
+        this.#evicted.add(nameOf(database, bytes.subarray(keyStart, keyEnd)));
       }
     });
   }
@@ -210,38 +210,67 @@ export class SlotImport {
    */
   #translateEffects(record: WrappedEffects): WrappedEffects {
     const bytes = record.effects;
-    const evicted = this.#evicted;
     const kept: Uint8Array[] = [];
-    const { evictionPolicy, cacheRules } = this.#options.settings;
     let from = 0;
     visitEffects(bytes, (reader, start, end) => {
-      const { kind, expiresAtMs } = reader, database = this.#databases[reader.database]!;
+      const database = this.#databases[reader.database]!;
       bytes[start + DATABASE_AT] = database;
-      const name = evicted.size === 0 ? "" : nameOf(database, bytes, reader);
-      if (!evicted.has(name)) return;
-      if (kind === effects.PUT || kind === effects.PUT_SOFT) return void evicted.delete(name);
-      const keyClass = evictionClassOf(cacheRules, bytes, reader.keyStart, reader.keyEnd);
-      if (kind === effects.EXPIRE && !mayEvict(evictionPolicy, keyClass, expiresAtMs !== 0)) {
-        this.error = "a key was evicted here before the source changed its TTL";
-      }
-      kept.push(bytes.subarray(from, start));
+      const rest = this.#evicted.size === 0 ? null : this.#withoutEvicted(bytes, reader, database);
+      if (rest === null) return;
+      kept.push(bytes.subarray(from, start), rest);
       from = end;
     });
     return from === 0 ? record : runNow(wrapEffects([...kept, bytes.subarray(from)]));
   }
+
+  /** Returns what replaces an effect, or null if it stays as it is. */
+  #withoutEvicted(bytes: Uint8Array, reader: EffectReader, database: number): Uint8Array | null {
+    const { kind, expiresAtMs, keyStart, keyEnd, valueStart, valueEnd } = reader;
+    if (kind === effects.SET_HASHES) {
+      return filterRows(
+        bytes,
+        { database, valueStart, valueEnd },
+        (row) => this.#applies(database, row.key, !row.merges, row.expiresAtMs || null),
+      );
+    }
+    const isPut = kind === effects.PUT || kind === effects.PUT_SOFT;
+    const key = bytes.subarray(keyStart, keyEnd);
+    const newExpiresAtMs = kind === effects.EXPIRE ? expiresAtMs : null;
+    return this.#applies(database, key, isPut, newExpiresAtMs) ? null : new Uint8Array(0);
+  }
+
+  /** Returns false for a partial change to an evicted key. `expiresAtMs` is null if it keeps the TTL. */
+  #applies(database: number, key: Uint8Array, isPut: boolean, expiresAtMs: number | null): boolean {
+    const name = nameOf(database, key);
+    if (isPut) this.#evicted.delete(name);
+    if (!this.#evicted.has(name)) return true;
+    const { evictionPolicy, cacheRules } = this.#options.settings;
+    const keyClass = evictionClassOf(cacheRules, key, 0, key.length);
+    if (expiresAtMs !== null && !mayEvict(evictionPolicy, keyClass, expiresAtMs !== 0)) {
+      this.error = "a key was evicted here before the source changed its TTL";
+    }
+    return false;
+  }
 }
 
-function nameOf(database: number, bytes: Uint8Array, { keyStart, keyEnd }: EffectReader): string {
-  return `${database} ${latin1(bytes.subarray(keyStart, keyEnd))}`;
+function nameOf(database: number, key: Uint8Array): string {
+  return `${database} ${latin1(key)}`;
 }
 
 /** Returns effects that delete every key that the effects in `bytes` change. */
 function removalsOf(bytes: Uint8Array): WrappedEffects {
-  const writer = new EffectWriter(0), view = new DataView(bytes.buffer, bytes.byteOffset);
-  visitEffects(bytes, ({ kind, database, keyStart, keyEnd }) => {
-    if (!changesKey(kind)) return;
-    writer.reserve(EFFECT_OVERHEAD_BYTES + keyEnd - keyStart);
-    writer.remove({ database, view, start: keyStart, end: keyEnd });
+  const writer = new EffectWriter(0);
+  const remove = (database: number, view: DataView, start: number, end: number): void => {
+    writer.reserve(EFFECT_OVERHEAD_BYTES + end - start);
+    writer.remove({ database, view, start, end });
+  };
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  visitEffects(bytes, (reader) => {
+    const { kind, database, keyStart, keyEnd } = reader;
+    if (changesKey(kind)) remove(database, view, keyStart, keyEnd);
+    else if (kind === effects.SET_HASHES) {
+      visitRows(bytes, reader, (row) => remove(database, row.view, row.keyStart, row.keyEnd));
+    }
   });
   return runNow(wrapEffects([writer.bytes.subarray(0, writer.length)]));
 }

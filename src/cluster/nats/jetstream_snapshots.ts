@@ -2,6 +2,7 @@
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import { PackingSchedule, type Store } from "../../store/store.ts";
 import type { Disk } from "../../wal/disk/disk_interface.ts";
+import { mayHaveBlocks } from "../../wal/files/block_files.ts";
 import type { RecordTarget } from "../../wal/files/frame_records.ts";
 import { recover } from "../../wal/recovery/recovery.ts";
 import type {
@@ -58,6 +59,8 @@ export class JetStreamSnapshots implements GroupSnapshots {
     const file = disk.create(manifest.name);
     try {
       await snapshotStore.download(manifest, file).finally(() => file.close());
+      // The level follows in the log, but the rows need their form now.
+      store.allowsRowBlocks = mayHaveBlocks(disk);
       const packing = new PackingSchedule(store);
       const result = recover(disk, this.#packingLoader(packing));
       if ("error" in result) throw new Error(result.error);

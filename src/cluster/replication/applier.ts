@@ -8,6 +8,7 @@
 // also breaks when its slot leaves or its node reloads, and leases end when their slot returns.
 import { RECORD_BYTES_MAX, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { ReplicaLoader } from "../../persistence/replica_loader.ts";
+import { SET_HASHES } from "../../wal/effect_kinds.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { paddedTo8, RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
@@ -87,11 +88,11 @@ export class Applier {
     return this.#loader.endFrame();
   }
 
-  /** A record with several effects is applied with all shards locked, so it appears atomically. */
+  /** A record with several effects or rows is applied with all shards locked, so it appears atomically. */
   #applyRecord({ bytes, view, reader }: RecordBytes, start: number, end: number): string | null {
     if (start === end) return null;
     const loader = this.#loader, take = () => loader.take(bytes, view, start, end);
-    if (reader.next(start, end) === end) return take();
+    if (reader.next(start, end) === end && reader.kind !== SET_HASHES) return take();
     // Buffered puts belong to earlier records, so they are stored first.
     return loader.endFrame() ?? this.#store.changeAtomically(() => take() ?? loader.endFrame());
   }

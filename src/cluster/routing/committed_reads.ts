@@ -13,7 +13,8 @@ const READS_ONLY_ITS_KEYS = COMMANDS.all.map((command) => {
   if (kind === READ || kind === READ_EACH || kind === READ_ALL) {
     return !command.has("undeclared_keys");
   }
-  return takesAnyKeys === true || group === "connection" || name === "cluster|slots";
+  return takesAnyKeys === true && !command.isWrite || group === "connection" ||
+    name === "cluster|slots";
 });
 
 /** Marks a session whose last batch has left a reply to be written later, outside any batch. */

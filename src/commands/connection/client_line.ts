@@ -69,7 +69,8 @@ export function writeClientLine(
   text.label(QBUF_FREE).number(readBufferBytes - input);
   text.label(MULTI_MEM).number(queuedBytes);
   text.label(OMEM).number(output);
-  text.label(TOT_MEM).number(readBufferBytes + queuedBytes + output);
+  const fieldsetBytes = session.fieldsets?.bytes ?? 0;
+  text.label(TOT_MEM).number(readBufferBytes + queuedBytes + output + fieldsetBytes);
   text.label(EVENTS).text(output > 0 ? "rw" : "r");
   text.label(CMD).text(session.lastCommand || "NULL");
   text.label(USER).text(session.user, asWord);

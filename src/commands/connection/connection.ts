@@ -155,6 +155,7 @@ function reset(c: CommandContext): void {
   c.services.monitor.end(session);
   c.services.messages.end(session);
   c.runners.transactions.end(session);
+  if (session.fieldsets) session.fieldsets = null;
   session.user = DEFAULT_USER;
   session.isAuthenticated = c.services.users.isOpen;
   session.permissions = c.services.users.permissionsOf(DEFAULT_USER);

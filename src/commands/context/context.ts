@@ -9,6 +9,9 @@ import type { Store } from "../../store/store.ts";
 import type { EffectSink } from "../../wal/effects.ts";
 import { NOT_AN_INTEGER } from "../../protocol/error_replies.ts";
 import { HashAccess } from "../../keyspace/hash_access.ts";
+import { RowAccess } from "../../keyspace/row_access.ts";
+import type { RequestBatch } from "../../protocol/request_batch.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
 import { LeaseMonitor } from "../../keyspace/lease_monitor.ts";
 import { ListAccess } from "../../keyspace/list_access.ts";
 
@@ -168,12 +171,26 @@ export interface LongReads {
   run(c: CommandContext, read: LongRead): void;
 }
 
+/** The cache rules, for a command with `rules_per_key`. */
+export interface KeyRules {
+  /** Whether any write may be subject to a rule. */
+  readonly isActive: boolean;
+  /** Runs the write of the key at argument `index` under its rule. Returns false if either fails. */
+  runForKey(command: RuledCommand, index: number, write: () => boolean): boolean;
+}
+
+/** What the cache rules need to know about a command. */
+export interface RuledCommand {
+  readonly definition: { readonly comparesValue?: (c: CommandContext) => boolean };
+}
+
 /** The parts of the engine that commands call. */
 export interface Runners {
   readonly transactions: Transactions;
   readonly scripts: Scripts;
   readonly longReads: LongReads;
   readonly waits: Waits;
+  readonly writeRules: KeyRules;
   readonly swapBarrier: { raise(): Wait | null; beginBatch(): void; endBatch(): void };
   readonly replyMemory: ReplyMemory;
   readonly clock: Clock;
@@ -182,6 +199,11 @@ export interface Runners {
   readonly lookupWeight: number;
   /** Whether this is a cluster node other than its group's primary. */
   readonly isReplica: boolean;
+  /**
+   * Runs a part of a suspended write as a command of its own, with all checks and waits. `load`
+   * returns it before each attempt. Returns null, or its error. Call it only between batches.
+   */
+  runPart(session: Session, load: () => RequestBatch): WaitingWork<string | null>;
   /** Counts the hits and misses of a command that replies later. */
   countLookups(hits: number, misses: number): void;
   /**
@@ -205,6 +227,8 @@ export class CommandContext extends KeyAccess {
   loudReply!: ReplyWriter;
   /** True while a script or function runs, and so reads the replies. */
   isInScript = false;
+  /** The state that a script has in place of its connection's. */
+  readonly script: Pick<Session, "fieldsets"> = { fieldsets: null };
   /**
    * A counter that `each()` handlers add to, such as the number of keys that DEL has deleted. It is
    * rolled back when a group of keys is read again.
@@ -224,6 +248,7 @@ export class CommandContext extends KeyAccess {
   readonly leases: LeaseMonitor;
   /** Set by a handler that cannot finish now. See `wait.ts`. */
   wait: Wait | null = null;
+  #rows: RowAccess | null = null;
 
   constructor(
     store: Store,
@@ -241,6 +266,12 @@ export class CommandContext extends KeyAccess {
       store,
       ({ bytes, database }) => runners.waits.wake(bytes, database),
     );
+  }
+
+  /** Created on first use, because it has large buffers. */
+  get rows(): RowAccess {
+    this.#rows ??= new RowAccess(this);
+    return this.#rows;
   }
 
   /** Suspends the command until `task` provides its reply. The client's next command waits too. */

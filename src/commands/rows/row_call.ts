@@ -1,19 +1,18 @@
-// The arguments of HMATRIX and HROWS. They are copied, because the read buffer serves other clients
-// between time slices.
-import { dataViewOf, pooledBytes, pooledWords } from "../../bytes/pooled_arrays.ts";
+// The arguments of HMATRIX and HROWS, as a copy.
+import { pooledWords } from "../../bytes/pooled_arrays.ts";
 import { slotOf } from "../../bytes/slots.ts";
-import { copyShort } from "../../bytes/short_copy.ts";
-import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { Names, Store } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
+import { ArgumentCopy } from "./argument_copy.ts";
 
 /** The position of the first key, after the name and `numkeys`. */
-const FIRST_KEY = 2;
+export const FIRST_KEY = 2;
 /** FIELDS and `numfields`. */
 const FIELD_HEADER_COUNT = 2;
-const BAD_KEY_COUNT = "ERR numkeys must be a positive integer that matches the number of keys";
-const NO_FIELDS = "ERR FIELDS is missing, or numkeys does not match the number of keys";
-const BAD_FIELD_COUNT = "ERR The `numfields` parameter must match the number of arguments";
+export const BAD_KEY_COUNT =
+  "ERR numkeys must be a positive integer that matches the number of keys";
+export const NO_FIELDS = "ERR FIELDS is missing, or numkeys does not match the number of keys";
+export const BAD_FIELD_COUNT = "ERR The `numfields` parameter must match the number of arguments";
 const encoder = new TextEncoder();
 
 /**
@@ -38,23 +37,14 @@ export class RowCall {
   /** The memory of this copy. */
   readonly bytes: number;
 
-  /** The start of each argument in `text`, and the end of the last. */
-  readonly #offsets: Int32Array;
+  readonly #arguments: ArgumentCopy;
 
   /** `keysEnd` is the result of `endOfKeys()`. */
   constructor(c: CommandContext, keysEnd: number, optionCount: number) {
-    const { batch, first, argCount } = c;
-    const { argStart, argEnd, argHash } = batch;
-    const offsets = pooledWords(argCount + 1);
-    for (let i = 0; i < argCount; i++) {
-      offsets[i + 1] = offsets[i] + argEnd[first + i] - argStart[first + i];
-    }
-    this.text = pooledBytes(offsets[argCount] + WORD_PADDING_BYTES);
-    const view = dataViewOf(this.text);
-    // The arguments of a script's call are not adjacent.
-    for (let i = 0; i < argCount; i++) {
-      copyShort(batch.view, argStart[first + i], argEnd[first + i], view, offsets[i]);
-    }
+    const { batch: { argHash }, first, argCount } = c;
+    const copy = new ArgumentCopy(c);
+    const { view, offsets } = copy;
+    this.text = copy.text;
     const namesIn = (from: number, to: number): Names => ({
       view,
       starts: offsets.subarray(from, to),
@@ -64,8 +54,8 @@ export class RowCall {
     this.fields = namesIn(keysEnd + optionCount + FIELD_HEADER_COUNT, argCount);
     this.hashes = pooledWords(keysEnd - FIRST_KEY);
     this.hashes.set(argHash.subarray(first + FIRST_KEY, first + keysEnd));
-    this.bytes = this.text.length + offsets.byteLength + this.hashes.byteLength;
-    this.#offsets = offsets;
+    this.bytes = copy.bytes + this.hashes.byteLength;
+    this.#arguments = copy;
   }
 
   get keyCount(): number {
@@ -85,7 +75,7 @@ export class RowCall {
   }
 
   keyAt(index: number): Uint8Array {
-    return this.#argumentAt(FIRST_KEY + index);
+    return this.#arguments.at(FIRST_KEY + index);
   }
 
   slotAt(index: number): number {
@@ -94,15 +84,11 @@ export class RowCall {
 
   /** Returns the same command for only the keys with these indexes. */
   argumentsFor(indexes: readonly number[]): Uint8Array[] {
-    const args = [this.#argumentAt(0), encoder.encode(String(indexes.length))];
+    const args = [this.#arguments.at(0), encoder.encode(String(indexes.length))];
     for (const index of indexes) args.push(this.keyAt(index));
-    for (let at = FIRST_KEY + this.keyCount; at < this.#offsets.length - 1; at++) {
-      args.push(this.#argumentAt(at));
+    for (let at = FIRST_KEY + this.keyCount; at < this.#arguments.count; at++) {
+      args.push(this.#arguments.at(at));
     }
     return args;
-  }
-
-  #argumentAt(position: number): Uint8Array {
-    return this.text.subarray(this.#offsets[position], this.#offsets[position + 1]);
   }
 }

@@ -114,7 +114,7 @@ function readingRows(
   parse: Parser,
 ): Pick<
   CommandRow,
-  "keys" | "flags" | "since" | "complexity" | "run" | "takesAnyKeys" | "readFromOwners"
+  "keys" | "flags" | "since" | "complexity" | "run" | "takesAnyKeys" | "runOnOwners"
 > {
   return {
     keys: [countedKeys(1, "RO access")],
@@ -123,7 +123,7 @@ function readingRows(
     complexity: "O(N*M)",
     run: (c) => run(c, parse(c)),
     takesAnyKeys: true,
-    readFromOwners: (c, owners) => forward(c, parse(c), owners),
+    runOnOwners: (c, owners) => forward(c, parse(c), owners),
   };
 }
 

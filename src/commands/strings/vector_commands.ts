@@ -104,5 +104,5 @@ export const VECTOR_COMMANDS = defineCommands("string", [{
   complexity: "O(N)",
   summary: "Return the vectors of many numbered keys as one string",
   run: vecget,
-  readFromOwners: forwardVecget,
+  runOnOwners: forwardVecget,
 }]);

@@ -4,7 +4,7 @@
 // stored in each record and logged in the command's own WAL record. Recovery and replicas therefore
 // never consult the rules.
 import type { Command } from "../../commands/command.ts";
-import type { CommandContext } from "../../commands/context/context.ts";
+import type { CommandContext, KeyRules, RuledCommand } from "../../commands/context/context.ts";
 import { kindOf } from "../../commands/value_kinds.ts";
 import { affectsWrites, type CacheRule, CacheRules } from "../../config/cache_rules.ts";
 import { latin1 } from "../../bytes/latin1.ts";
@@ -57,7 +57,7 @@ interface WrittenKey {
 }
 
 /** Runs write handlers under the cache rules of their keys. One per worker. */
-export class WriteRules {
+export class WriteRules implements KeyRules {
   /** The current rules. Set by the engine before each batch. */
   rules: CacheRules = CacheRules.NONE;
 
@@ -67,6 +67,8 @@ export class WriteRules {
   readonly #state: RuleState;
   /** The keys of the running command, in ascending order of their argument index. */
   #keys: WrittenKey[] = [];
+  /** The WAL space of the running write's own effects. */
+  #logBytes = 0;
   /** The keys under `soft-ttl` that the running transaction or script has read or watched. */
   readonly #seen = new Set<string>();
 
@@ -100,15 +102,35 @@ export class WriteRules {
    * Runs the handler of a write whose shards are locked. Like a handler, it may request a retry.
    */
   run(command: Command): void {
-    const c = this.#context, keys = this.#keys = this.#inspect(command);
+    const c = this.#context;
+    const keys = this.#inspect(command);
     if (!keys.some((key) => key.isRuled)) return command.run(c);
+    this.#runRuled(keys, this.#reservation.logBytes, () => command.run(c));
+  }
+
+  /** `write` checks its own WAL space. */
+  runForKey(command: RuledCommand, index: number, write: () => boolean): boolean {
+    const key = this.#inspectKey(command, index, "RW update");
+    if (!key.isRuled) return write();
+    let isWritten = false;
+    this.#runRuled([key], 0, () => {
+      isWritten = write();
+    });
+    return isWritten;
+  }
+
+  /** `logBytes` is the WAL space that `write` takes for granted. */
+  #runRuled(keys: WrittenKey[], logBytes: number, write: () => void): void {
+    const c = this.#context;
+    this.#keys = keys;
+    this.#logBytes = logBytes;
     const fieldTtlMs = c.session.replayAtMs ? 0 : keys[0].rule?.fieldTtlMs ?? 0;
     try {
       if (this.#effects !== null && !this.#prepareLog(this.#effects, keys)) return;
       if (fieldTtlMs > 0) c.fieldExpiresAtMs = c.jitteredExpiry(c.nowMs + fieldTtlMs);
       c.onChange = this.#noteChange;
-      if (keys.some((key) => key.isRefreshed)) this.#runRefresh(command, keys);
-      else command.run(c);
+      if (keys.some((key) => key.isRefreshed)) this.#runRefresh(keys, write);
+      else write();
     } finally {
       c.effects = this.#effects;
       c.onChange = null;
@@ -122,7 +144,7 @@ export class WriteRules {
   }
 
   /** Runs the handler as if the stale keys that its client refreshes were absent. */
-  #runRefresh(command: Command, keys: readonly WrittenKey[]): void {
+  #runRefresh(keys: readonly WrittenKey[], write: () => void): void {
     const c = this.#context, { errors } = c.reply.out, errorsBefore = errors.length;
     const hidden = new Map<string, HiddenKey>();
     for (const { index, isRefreshed, deletes } of keys) {
@@ -131,7 +153,7 @@ export class WriteRules {
     }
     let hasSucceeded = false;
     try {
-      command.run(c);
+      write();
       hasSucceeded = errors.length === errorsBefore && !c.retry.isRequested;
     } finally {
       for (const [name, key] of hidden) if (key.settle(c, hasSucceeded)) hidden.delete(name);
@@ -154,7 +176,7 @@ export class WriteRules {
     return keys.length > 1 ? keys.sort((a, b) => a.index - b.index) : keys;
   }
 
-  #inspectKey(command: Command, index: number, access: string): WrittenKey {
+  #inspectKey(command: RuledCommand, index: number, access: string): WrittenKey {
     const c = this.#context, { start, end } = c.key(index), { isMigrating } = this.#state;
     const rule = this.rules.find(c.batch.bytes, start, end), ref = c.peek(index);
     const isRuled = (rule !== null && affectsWrites(rule)) ||
@@ -201,7 +223,7 @@ export class WriteRules {
 
   /** Returns whether the WAL has space for `bytes` in addition to the command's own effects. */
   #hasLogSpace(bytes: number): boolean {
-    return this.#context.hasLogSpace(bytes + this.#reservation.logBytes);
+    return this.#context.hasLogSpace(bytes + this.#logBytes);
   }
 
   /**

@@ -399,6 +399,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#kind = RUNNING_SCRIPT;
     this.#outer.restore(c);
     c.isInScript = false;
+    c.script.fieldsets = null;
     this.#accounts.endScript(c, this.#errorsBefore);
     this.#releaseLargeInterpreter();
     if (session.databaseNumber !== this.#databaseNumber) {

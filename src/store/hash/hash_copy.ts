@@ -5,6 +5,7 @@ import * as L from "../layout.ts";
 import { hasParts, typeOf, valueBytesOf, valueStartOf } from "../record.ts";
 import { schemaOf } from "../rows/packed_row.ts";
 import { copyRow } from "../rows/row_forms.ts";
+import { countIntegerSet } from "../set/integer_set.ts";
 import type { Shard, ShardBank } from "../shard.ts";
 import * as D from "./directory.ts";
 import { lowerBounds } from "./expiry_tree.ts";
@@ -51,6 +52,7 @@ function copySmall(
   const to = valueStartOf(target, created) >>> 2;
   const toCapacity = valueBytesOf(target, created) >>> 2;
   copySegment(shard.home, base, capacity, target.home, to, toCapacity);
+  countIntegerSet(target, to, 1);
   if (copyValues(shard, target.home, key.hash, to, toCapacity)) return created;
   freeSlot(target, created);
   return 0;

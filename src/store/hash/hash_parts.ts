@@ -13,6 +13,7 @@ import {
 } from "../memory/part.ts";
 import { hasParts, valueBytesOf } from "../record.ts";
 import { dropRow } from "../rows/packed_row.ts";
+import { countIntegerSet } from "../set/integer_set.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import { dropValues, replaceChain, unitsOutside } from "./outside_fields.ts";
@@ -31,6 +32,7 @@ export function dropParts(shard: Shard, ref: number): void {
   const header = D.headerOf(shard, ref);
   if (!hasParts(shard, ref)) {
     dropRow(shard, ref, header);
+    countIntegerSet(shard, header, -1);
     return dropValues(shard.home, header, valueBytesOf(shard, ref) >>> 2);
   }
   const isSmall = shard.i32[header + D.SEGMENTS] <= SYNC_FREE_SEGMENTS_MAX &&

@@ -37,7 +37,7 @@ export const HEADER_WORDS = 2;
 export const EXPIRY_WORDS = 2;
 export const COUNT_MASK = 0xffff;
 export const HEAP_SHIFT = 16;
-// Sets of integers and packed rows have further flags in the same word: bit 18, and bits 19 and 20.
+// Sets of integers and packed rows have further flags in the same word: bit 18, and bits 19 to 21.
 // They must all differ, because expiry reads that word of every hash and set.
 export const FLAG_EXPIRES = 1 << 16;
 export const FLAG_OUTSIDE = 1 << 17;

@@ -1,9 +1,8 @@
 // A thread's list of field names, from which a schema is looked up or created.
+import { NAME_BYTES_MAX, NAME_WORDS_MAX, NAMES_MAX } from "../../bytes/row_cells.ts";
 
-/** The limits of a schema. Its rows must be able to become small hashes. */
-export const NAMES_MAX = 512;
-export const NAME_BYTES_MAX = 255;
-const WORDS_MAX = 2048;
+export { NAME_BYTES_MAX, NAMES_MAX };
+
 const LENGTH_FACTOR = 0x85ebca6b;
 /** Two lists that each have half of a table's names share a sketch with a chance of 1 in 700. */
 const SKETCH_PARTS = 6;
@@ -13,7 +12,7 @@ const lowestHashes = new Int32Array(SKETCH_PARTS);
 export class NameList {
   count = 0;
   /** The names, each padded with zeros to whole words. */
-  readonly words: Int32Array = new Int32Array(WORDS_MAX);
+  readonly words: Int32Array = new Int32Array(NAME_WORDS_MAX);
   readonly view: DataView = new DataView(this.words.buffer);
   readonly lengths: Uint8Array = new Uint8Array(NAMES_MAX);
   /** The `hashOfName()` of each name. */
@@ -59,7 +58,7 @@ export class NameList {
     const { count, words } = this;
     const bytes = end - start;
     let to = this.offsets[count];
-    if (count === NAMES_MAX || bytes > NAME_BYTES_MAX || to * 4 + bytes > WORDS_MAX * 4) {
+    if (count === NAMES_MAX || bytes > NAME_BYTES_MAX || to * 4 + bytes > NAME_WORDS_MAX * 4) {
       return false;
     }
     let hash = Math.imul(bytes, LENGTH_FACTOR);

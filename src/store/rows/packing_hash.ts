@@ -3,6 +3,7 @@
 // class too, so that V8 sees one kind of object in the code of segments.
 import { type KeyRange, noteExpiry } from "../entries.ts";
 import { Hash, KEEP_EXPIRY } from "../hash/hash.ts";
+import { hasOutside } from "../hash/segment.ts";
 import { smallerRecord } from "../hash/shrinking.ts";
 import { TYPE_HASH } from "../layout.ts";
 import { assertWriteLocked } from "../lock_checks.ts";
@@ -10,13 +11,14 @@ import type { StagedBlock } from "../memory/block.ts";
 import { valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { FieldPairs } from "./field_pairs.ts";
-import { NameList } from "./name_list.ts";
+import { NameList, NAMES_MAX } from "./name_list.ts";
 import { widthOf } from "./packed_row.ts";
 import { DECLINED, RowEditor } from "./row_editor.ts";
-import { listSegment, packWith, unpackedBytes, unpackRow } from "./row_forms.ts";
+import { listScattered, listSegment, packWith } from "./row_forms.ts";
 import { noteUnpacked, PACKED_FIELDS_MIN } from "./row_policy.ts";
 import { removeField } from "./row_removal.ts";
 import { countsOf, TIMES_MAX, ttlCountIn } from "./row_times.ts";
+import { unpackedBytes, unpackRow } from "./row_unpacking.ts";
 import { SchemaChoice } from "./schema_choice.ts";
 import { TimeDraft } from "./time_draft.ts";
 
@@ -33,6 +35,8 @@ export class PackingHash extends Hash {
   #changeCount = 0;
   #openedCount = 0;
   readonly #rowEditor = new RowEditor();
+  /** Builds the hash that replaces a row. */
+  #builder: PackingHash | null = null;
   /** The hash of the last key that `prepareAll()` has declined, so that `link()` need not try again. */
   #declinedKeyHash = 0;
 
@@ -95,6 +99,10 @@ export class PackingHash extends Hash {
     return isStored;
   }
 
+  get isPacked(): boolean {
+    return this.schema !== 0;
+  }
+
   /** The memory that `expand()` needs, or 0. */
   get expansionBytes(): number {
     return this.schema === 0 ? 0 : this.bytesBound(0);
@@ -106,8 +114,10 @@ export class PackingHash extends Hash {
    */
   expand(): boolean {
     if (this.schema === 0) return true;
-    if (!this.replaceRecord(unpackRow(this.shard, this.ref))) return false;
-    noteUnpacked(this.shard, this.capacity * 4);
+    this.#builder ??= new PackingHash(this.k0, this.k1);
+    const created = unpackRow(this.shard, this.ref, this.ownerHash, this.#builder);
+    if (!this.replaceRecord(created)) return false;
+    if (!this.isInParts) noteUnpacked(this.shard, this.capacity * 4);
     return true;
   }
 
@@ -177,7 +187,7 @@ export class PackingHash extends Hash {
   override link(key: KeyRange, stamp: number): void {
     const wasDeclined = this.#declinedKeyHash === key.hash;
     this.#declinedKeyHash = 0;
-    if (this.#isSegment && (wasDeclined || !this.#pack())) {
+    if (this.#mayPack && (wasDeclined || !this.#pack()) && !this.isInParts) {
       noteUnpacked(this.shard, this.capacity * 4);
     }
     super.link(key, stamp);
@@ -186,8 +196,8 @@ export class PackingHash extends Hash {
   override settle(): void {
     if (this.schema !== 0) return this.#shrinkRow();
     super.settle();
-    if (!this.#isSegment) return;
     const count = this.fieldCount;
+    if (!this.#mayPack || this.isInParts && count <= this.#openedCount) return;
     // Keys try at different sizes, so that some are nearly complete, whatever a table's width.
     const phase = this.ownerHash >>> 12;
     const isDue = this.#changeCount > 1
@@ -197,8 +207,8 @@ export class PackingHash extends Hash {
     if (isDue) this.#pack();
   }
 
-  get #isSegment(): boolean {
-    return this.schema === 0 && !this.isInParts && this.type === TYPE_HASH;
+  get #mayPack(): boolean {
+    return this.schema === 0 && this.type === TYPE_HASH && this.fieldCount <= NAMES_MAX;
   }
 
   get #editor(): RowEditor {
@@ -270,8 +280,10 @@ export class PackingHash extends Hash {
   #pack(): boolean {
     const { shard, ref } = this;
     if (this.fieldCount < PACKED_FIELDS_MIN || !shard.schemas.isOn) return false;
-    return listSegment(shard, ref, names) &&
-      this.replaceRecord(packWith(choice, shard, ref, names, this.ownerHash));
+    const isListed = this.isInParts || hasOutside(shard.i32, this.header)
+      ? shard.schemas.allowsBlocks && !this.isDue && listScattered(this, names)
+      : listSegment(shard, ref, names);
+    return isListed && this.replaceRecord(packWith(choice, shard, ref, names, this.ownerHash));
   }
 
   #shrinkRow(): void {

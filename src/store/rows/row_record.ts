@@ -1,5 +1,6 @@
 // A packed row that is open for writing: its size, its limits, and the moves of its record and its
 // bytes. The caller holds the shard's write lock.
+import { TYPED_ROW } from "../../bytes/row_cells.ts";
 import { reallocateRecord, replaceRecord } from "../entries.ts";
 import { countOf } from "../hash/segment.ts";
 import { copyWords } from "../memory/word_ranges.ts";
@@ -48,6 +49,20 @@ export class RowRecord {
     return this.base * 4 + R.HEADER_BYTES;
   }
 
+  get firstMark(): number {
+    return R.firstMarkOf(this.shard.i32, this.base);
+  }
+
+  /** Whether the row's cells mean the same in a typed row. */
+  get mayBeTyped(): boolean {
+    if (this.firstMark === TYPED_ROW) return true;
+    for (let index = this.width - 1; index >= 0; index--) {
+      const cell = R.lengthAt(this.shard.u8, this.base, index);
+      if (cell >= TYPED_ROW && cell !== R.ABSENT) return false;
+    }
+    return true;
+  }
+
   get valueBytes(): number {
     return this.bytes - R.HEADER_BYTES - this.width - this.orderBytes - this.timeBytes;
   }
@@ -66,8 +81,9 @@ export class RowRecord {
 
   /** Returns whether the row is within the limits at this width, with `growth` more bytes of values. */
   fits(schema: number, width: number, growth: number, ttlCount: number): boolean {
-    const nameWords = prefixWords(this.shard.schemas.i32, schema, width);
-    return fitsRow(width, nameWords, this.valueBytes + growth, ttlCount);
+    const { schemas } = this.shard;
+    const nameWords = prefixWords(schemas.i32, schema, width);
+    return fitsRow(schemas, width, nameWords, this.valueBytes + growth, ttlCount);
   }
 
   hasSpace(growth: number): boolean {

@@ -8,11 +8,13 @@
 // on the row's width, so other writes only move it. `time_draft.ts` writes it.
 //
 // Reading is safe without a lock: a torn part starts within the row, and is shorter than 3 KiB.
+import { TIMES_MAX } from "../../bytes/row_cells.ts";
 import { INLINE_VALUE_BYTES_MAX } from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
+export { TIMES_MAX };
+
 export const FLAG_TTLS = 1 << 20;
-export const TIMES_MAX = 0xff;
 export const TIME_BYTES = 6;
 export const COUNTS_BYTES = 4;
 const TTL_COUNT_SHIFT = 8;

@@ -3,20 +3,20 @@
 //
 //   word 0       number of names (16) | length of the longest (16)
 //   words 1-5    used by `schema_table.ts`
-//   slots        one per name: offset among the names (12) | length (8) | next in its chain + 1 (10)
+//   slots        one per name: offset among the names (14) | length (8) | next in its chain + 1 (10)
 //   chains       one per name: the last name with that hash + 1, or 0
 //   names        each padded with zeros to whole words
 //
 // A lock-free reader may see a schema that is being freed or reused. Counts and offsets are masked,
-// so that it reads at most 32 KiB past the schema's start.
+// so that it reads at most 80 KiB past the schema's start.
 import { hashOfName, type NameList, nameWordAt } from "./name_list.ts";
 
 const SLOTS = 6;
 const COUNT_MASK = 0x3ff;
 const LONGEST_SHIFT = 16;
-const OFFSET_MASK = 0xfff;
-const LENGTH_SHIFT = 12;
-const NEXT_SHIFT = 20;
+const OFFSET_MASK = 0x3fff;
+const LENGTH_SHIFT = 14;
+const NEXT_SHIFT = 22;
 
 export function schemaWordsFor(names: NameList): number {
   return SLOTS + 2 * names.count + names.wordCount;

@@ -80,8 +80,9 @@ export class SchemaChoice {
 
   #isHost(schema: number, valueBytes: number): boolean {
     const { missingCount, width, wastedBytes } = this.placement;
+    const { schemas } = this.#shard;
     return missingCount === 0 && wastedBytes <= savingOf(this.#names) * HOST_WASTE_MAX &&
-      fitsRow(width, prefixWords(this.#shard.schemas.i32, schema, width), valueBytes, 0);
+      fitsRow(schemas, width, prefixWords(schemas.i32, schema, width), valueBytes, 0);
   }
 
   /** Returns a new schema if rows with this list, or with this set, have wasted enough on a host. */

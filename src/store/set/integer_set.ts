@@ -12,6 +12,8 @@
 import { moveWords } from "../../bytes/shared_copy.ts";
 import { parseBigInteger, parseInteger, writeInteger } from "../../bytes/number_format.ts";
 import { COUNT_MASK, HEADER_WORDS, HEAP_SHIFT } from "../hash/segment.ts";
+import { INTEGER_MEMBERS } from "../layout.ts";
+import type { Shard } from "../shard.ts";
 
 const FLAG_INTEGERS = 1 << 18;
 const HIGH = 2 ** 32;
@@ -55,6 +57,11 @@ export class Int64 {
 /** Returns whether the words at `base` are an integer set and not a hash segment. */
 export function isIntegerSet(i32: Int32Array, base: number): boolean {
   return (i32[base + 1] & FLAG_INTEGERS) !== 0;
+}
+
+/** Adds the members of a small hash or set to the shard's total, or subtracts them, if they are integers. */
+export function countIntegerSet({ i32, counts }: Shard, base: number, sign: 1 | -1): void {
+  if (isIntegerSet(i32, base)) counts[INTEGER_MEMBERS] += sign * (i32[base] & COUNT_MASK);
 }
 
 export function clearIntegers(i32: Int32Array, base: number): void {

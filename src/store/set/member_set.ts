@@ -362,6 +362,7 @@ export class MemberSet {
     const index = this.#number.parse(bytes, start, end) ? this.#find() : -1;
     if (index < 0) return false;
     N.removeInteger(this.shard.i32, this.#base, this.#capacity, index);
+    this.shard.counts[L.INTEGER_MEMBERS]--;
     const words = N.wordsFor(this.count, N.isWide(this.shard.i32, this.#base));
     if (this.#capacity > SHRINK_WORDS_MIN && words < this.#capacity >>> SHRINK_SHIFT) {
       this.#resize(words + (words >>> 1));
@@ -416,6 +417,7 @@ export class MemberSet {
     if (words > this.#capacity && !this.#resize(words)) return false;
     if (hasHigh && !hadHigh) N.widen(i32, this.#base, this.#capacity);
     N.insertInteger(i32, this.#base, this.#capacity, index, this.#number, hasHigh);
+    this.shard.counts[L.INTEGER_MEMBERS]++;
     return true;
   }
 
@@ -447,6 +449,7 @@ export class MemberSet {
       hash.openForWrite(shard, ref, slot, this.#ownerHash, this.#nowMs);
       return false;
     }
+    N.countIntegerSet(shard, this.#base, -1);
     entries.replaceRecord(shard, slot, ref, hash.ref);
     hash.slot = slot;
     this.#number.low = low;

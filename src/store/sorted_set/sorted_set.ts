@@ -53,8 +53,14 @@ export class SortedSet extends SortedSetLayout {
   /** Like `prepare()`, but copies the set `ref` of shard `from`, which may be the same shard. */
   prepareCopy(from: Shard, ref: number, shard: Shard, key: KeyRange, expiresAtMs: number): boolean {
     const created = prepareCopy(from, ref, shard, key, expiresAtMs);
-    if (created !== 0) this.openForWrite(shard, created, 0, key.hash);
-    return created !== 0;
+    if (created === 0) return false;
+    this.openForWrite(shard, created, 0, key.hash);
+    this.#countMembers(this.count);
+    return true;
+  }
+
+  #countMembers(change: number): void {
+    this.shard.counts[L.SCORED_MEMBERS] += change;
   }
 
   /** Stores the prepared sorted set under the key, replacing any old value. */
@@ -84,6 +90,7 @@ export class SortedSet extends SortedSetLayout {
   /** Adds the member that the last `find()` missed. Returns false if out of memory. */
   add(score: number): boolean {
     assertWriteLocked(this.shard);
+    this.#countMembers(1);
     // Turn −0 into 0, which needs no float64.
     score += 0;
     const member = this.member, { bytes } = member, width = S.widthFor(score);
@@ -109,6 +116,7 @@ export class SortedSet extends SortedSetLayout {
    */
   fill(members: S.OrderedMembers, order: HashOrder = this.orderByHash(members)): boolean {
     if (!this.isLarge && !this.becomeLarge()) return false;
+    this.#countMembers(members.count);
     const addAlone = (index: number) => {
       this.member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
       return this.addLeaf(S.storedScoreOf(members, index), true);
@@ -133,6 +141,7 @@ export class SortedSet extends SortedSetLayout {
   fillSmall(members: S.OrderedMembers, width: number, mayRepeat: boolean): void {
     const { shard: { i32 }, base, capacity, member } = this;
     S.beginSegment(i32, base, width);
+    this.#countMembers(members.count);
     for (let index = 0, count = 0; index < members.count; index++) {
       member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
       if (mayRepeat && S.indexOf(this.bank, base, capacity, member) >= 0) continue;
@@ -238,6 +247,7 @@ export class SortedSet extends SortedSetLayout {
   /** Removes the member that `find()` found. The caller deletes an emptied set. */
   remove(): void {
     assertWriteLocked(this.shard);
+    this.#countMembers(-1);
     if (this.isLarge) {
       this.table.removeFound();
       this.#dropOutside();
@@ -249,6 +259,7 @@ export class SortedSet extends SortedSetLayout {
   /** Removes `count` existing members, starting at rank `from`. */
   removeRange(from: number, count: number): void {
     assertWriteLocked(this.shard);
+    this.#countMembers(-count);
     // The entries between these scores are removed from the score table without lookups.
     let low = 0, high = 0;
     if (this.isLarge && count * SCANNED_PER_LOOKUP > this.count) {

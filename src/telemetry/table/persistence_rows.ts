@@ -64,6 +64,9 @@ export const PERSISTENCE_GROUPS: readonly MetricGroup[] = [
     { help: "Mean number of writes that shared one fsync.",
       read: ({ services: { ring } }) => ring === null ? 0 : ratio(ring.sinceReset("syncedWrites"), ring.sinceReset("syncs")),
       info: { writes_per_fsync: fixed(2) }, stats: "writes_per_fsync" },
+    { help: "An upper bound on the size of a snapshot of the present keys.",
+      read: (s) => s.services.ring === null && s.services.cluster === null ? null : s.store.snapshotBytesMax(),
+      info: "snapshot_max_bytes", prometheus: "mayfly_snapshot_max_bytes" },
     ...zeros(`async_loading current_cow_peak current_cow_size current_cow_size_age rdb_last_cow_size
       aof_rewrite_scheduled aof_last_cow_size`),
   ]),
@@ -99,8 +102,6 @@ export const PERSISTENCE_GROUPS: readonly MetricGroup[] = [
       info: "snapshot_failures", prometheus: "mayfly_snapshot_failures_total" },
     { read: wal("snapshotSequence"), info: "snapshot_sequence" },
     { read: wal("snapshotBytes"), info: { snapshot_bytes: plain, aof_base_size: plain } },
-    { help: "About the most that a snapshot of the present keys takes.", read: (s) => s.store.uncompressedBytes(),
-      info: "snapshot_max_bytes", prometheus: "mayfly_snapshot_max_bytes" },
     { read: wal("snapshotEntries"), info: "snapshot_entries" },
     { read: wal("snapshotMs"), info: { snapshot_usec: usec } },
     { help: "Duration of the last snapshot.", read: (s) => hasSnapshot(s) ? s.wal("snapshotMs") : null,

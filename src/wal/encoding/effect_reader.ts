@@ -1,5 +1,6 @@
 // The decoder for effects. Each effect is validated completely before any of it is used.
 import { DATABASE_COUNT } from "../../limits.ts";
+import { BlockReader } from "./block_reader.ts";
 import { ElementReader } from "./element_reader.ts";
 import { MessageCursor } from "./message_cursor.ts";
 import {
@@ -12,6 +13,7 @@ import {
   KEY,
   NEW_DATABASE,
   OFFSET,
+  SET_HASHES,
   SOFT_END,
   TABLE,
   TYPE,
@@ -19,6 +21,8 @@ import {
   VALUE_LAYOUTS,
 } from "../effect_kinds.ts";
 import { ARRAY_0, ARRAY_16, ARRAY_32, HIGH_WORD, MINUS_ONE, UINT_32 } from "../record.ts";
+
+const blockChecker = new BlockReader();
 
 /** Reads effects from a buffer. Its fields describe the last effect read, by buffer offsets. */
 export class EffectReader extends MessageCursor {
@@ -52,7 +56,7 @@ export class EffectReader extends MessageCursor {
   readonly #reader: ElementReader;
   readonly #checksPuts: boolean;
 
-  /** Without `checksPuts`, the elements of a put are skipped at once, and are not counted. */
+  /** Without `checksPuts`, the elements of a put and the rows of a block are skipped at once. */
   constructor(bytes: Uint8Array, checksPuts = true) {
     super(bytes);
     this.#checksPuts = checksPuts;
@@ -112,6 +116,9 @@ export class EffectReader extends MessageCursor {
     }
     if (!this.#readValue()) return false;
     if ((parts & TABLE) !== 0) return this.valueEnd - this.valueStart === DATABASE_COUNT;
+    if (this.kind === SET_HASHES && this.#checksPuts) {
+      return blockChecker.check(this.bytes, this.valueStart, this.valueEnd);
+    }
     return this.elements === null || !this.#checksPuts || this.#checkElements(this.elements);
   }
 

@@ -27,6 +27,8 @@ import {
   segmentName,
   snapshotName,
 } from "./segment.ts";
+import { SET_HASHES } from "../effect_kinds.ts";
+import { EffectReader } from "../encoding/effect_reader.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 
 export interface DirectoryWritten {
@@ -53,6 +55,7 @@ class FramedFile {
   #payload = new Uint8Array(65_536);
   #length = 0;
   #pendingRecords = 0;
+  #hasBlocks = false;
   records = 0;
 
   constructor(
@@ -85,6 +88,7 @@ class FramedFile {
     this.#length += bytes;
     this.#payload.fill(NIL, at + RECORD_HEADER_BYTES + effects.byteLength, this.#length);
     this.#pendingRecords++;
+    this.#hasBlocks ||= hasBlock(effects);
   }
 
   flush(): void {
@@ -101,7 +105,10 @@ class FramedFile {
     else if (isLast) this.#frame(FRAME_CLOSED, new Uint8Array(0));
     const { isSnapshot } = this;
     const header = { isSnapshot, flags: 0, serverId: this.#serverId, firstSequence };
-    this.#file.write(encodeFileHeader({ ...header, segmentId: this.#segmentId }), 0);
+    this.#file.write(
+      encodeFileHeader({ ...header, segmentId: this.#segmentId, hasBlocks: this.#hasBlocks }),
+      0,
+    );
     this.#file.sync();
     this.#file.close();
   }
@@ -251,4 +258,13 @@ export class DirectoryWriter {
     this.#snapshot = null;
     return snapshot.records;
   }
+}
+
+function hasBlock(effects: Uint8Array): boolean {
+  const reader = new EffectReader(effects, false);
+  for (let at = 0; at >= 0 && at < effects.byteLength;) {
+    at = reader.next(at, effects.byteLength);
+    if (reader.kind === SET_HASHES) return true;
+  }
+  return false;
 }

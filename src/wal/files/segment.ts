@@ -12,11 +12,13 @@
 import { crc32 } from "node:zlib";
 
 export const FILE_HEADER_BYTES = 64;
-/** The versions that new files get. Segments of version 1 have no renames and patches. */
+/** The versions of new files without blocks. Segments of version 1 have no renames and patches. */
 const SNAPSHOT_VERSION = 1;
 const SEGMENT_VERSION = 2;
+/** The version of a snapshot or segment that may have blocks of rows. */
+const BLOCK_VERSION = 3;
 /** The server reads all versions from 1 to this one. */
-export const LATEST_FILE_VERSION = SEGMENT_VERSION;
+export const LATEST_FILE_VERSION = BLOCK_VERSION;
 /**
  * The flag of a segment that was started after a WAL failure. Such a segment is valid only together
  * with a snapshot whose sequence is at least the segment's first.
@@ -31,6 +33,8 @@ export interface FileHeader {
   readonly serverId: Uint8Array;
   readonly firstSequence: number;
   readonly segmentId: bigint;
+  /** Whether the file may have blocks of rows. */
+  readonly hasBlocks?: boolean;
 }
 
 export function segmentName(firstSequence: number): string {
@@ -59,9 +63,14 @@ function hex(sequence: number): string {
   return sequence.toString(16).padStart(16, "0");
 }
 
+function versionOf({ isSnapshot, hasBlocks }: FileHeader): number {
+  if (hasBlocks === true) return BLOCK_VERSION;
+  return isSnapshot ? SNAPSHOT_VERSION : SEGMENT_VERSION;
+}
+
 export function encodeFileHeader(
   header: FileHeader,
-  version: number = header.isSnapshot ? SNAPSHOT_VERSION : SEGMENT_VERSION,
+  version: number = versionOf(header),
 ): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(FILE_HEADER_BYTES), view = new DataView(bytes.buffer);
   bytes.set(new TextEncoder().encode(header.isSnapshot ? MAGIC_SNAPSHOT : MAGIC_WAL));
@@ -96,6 +105,7 @@ export function decodeFileHeader(
       serverId: bytes.slice(16, 32),
       firstSequence: Number(view.getBigUint64(32, true)),
       segmentId: view.getBigUint64(40, true),
+      ...version >= BLOCK_VERSION && { hasBlocks: true },
     },
   };
 }

@@ -23,6 +23,8 @@
 //   list         setElements, removeElements, mergeElements   see `numbered_lines.ts`
 //   stream       setRows, removeRows, mergeRows               see `row_lines.ts`
 //
+// `block_lines.ts` describes `setHashes`, which has many rows.
+//
 // The `merge` effects are the parts of large collections in snapshots. A score is a number, "inf"
 // or "-inf", and a field without `expiresAtMs` never expires. A `rename` has `newDatabase` and
 // `newKey`, and a `patch` has a binary `value`.
@@ -52,12 +54,14 @@ import {
   REMOVE,
   RENAME,
   SEARCH_INDEX,
+  SET_HASHES,
   SOFT_END,
   TABLE,
   TYPE,
   VALUE,
   VALUE_LAYOUTS,
 } from "../effect_kinds.ts";
+import { readBlock, writeBlock } from "./block_lines.ts";
 import { readElements, writeElements } from "./element_lines.ts";
 import { bytesOf, integerInRange, type LineLimits, writeBytes } from "./line_values.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../record.ts";
@@ -91,6 +95,7 @@ export function writeEffectLine(
   if ((parts & OFFSET) !== 0) write(`,"offset":${reader.offset}`);
   const value = bytes.subarray(reader.valueStart, reader.valueEnd);
   if (reader.elements !== null) writeElements(reader.elements, reader, bytes, write);
+  else if (reader.kind === SET_HASHES) writeBlock(bytes, reader, write);
   else if ((parts & VALUE) !== 0) {
     write(reader.kind === RENAME ? `,"newDatabase":${reader.newDatabase},"newKey":` : `,"value":`);
     writeBytes(value, write);
@@ -162,6 +167,10 @@ function readKeyed(
   const { keyBytesMax, valueBytesMax } = limits, { parts, elements } = EFFECT_KINDS[kind]!;
   const database = integerInRange(fields.database, 0, DATABASE_COUNT - 1);
   if (database === null) return `"database" is not an integer from 0 to 15`;
+  if (kind === SET_HASHES) {
+    return unknownFieldError(fields, ["database", "names", "omittedNames", "rows"]) ??
+      readBlock(fields, database, writer, keyBytesMax);
+  }
   const key = bytesOf(fields.key);
   if (key === null) return `"key" is neither text nor {"base64":"..."}`;
   if (key.length > keyBytesMax) return `"key" has ${key.length} bytes, at most ${keyBytesMax}`;

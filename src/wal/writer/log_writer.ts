@@ -25,6 +25,8 @@ interface LogWriterOptions {
   /** The sequence number of the first record to be written. */
   readonly firstSequence: number;
   readonly segmentBytesMax?: number;
+  /** Whether the records may have blocks of rows. */
+  readonly hasBlocks?: boolean;
 }
 
 /**
@@ -36,6 +38,7 @@ const SPARE_NAME = "spare.tmp";
 export class LogWriter extends FrameAppender {
   readonly #disk: Disk;
   readonly #serverId: Uint8Array;
+  readonly #hasBlocks: boolean;
   #segmentFirstSequence = 0;
   #isPrefilled = false;
   #hasSpare = false;
@@ -49,6 +52,7 @@ export class LogWriter extends FrameAppender {
     super(options.ring, ROLE_WAL_THREAD, options.parts, options.segmentBytesMax);
     this.#disk = options.disk;
     this.#serverId = options.serverId;
+    this.#hasBlocks = options.hasBlocks ?? false;
     this.nextSequence = options.firstSequence;
     this.syncedSequence = options.firstSequence - 1;
   }
@@ -135,6 +139,7 @@ export class LogWriter extends FrameAppender {
           serverId: this.#serverId,
           firstSequence: this.nextSequence,
           segmentId,
+          hasBlocks: this.#hasBlocks,
         }),
         0,
       );

@@ -62,6 +62,13 @@ assert client.info()["hash_schemas"] == 1 and client.ttl("user:2999") > 86000
 client.delete(*(f"user:{i}" for i in range(1000, 3000)))
 
 if numpy is not None:
+    keys = [f"item:{i}" for i in range(6000)]
+    table = numpy.random.default_rng(1).normal(size=(len(keys), len(names)))
+    recipes["store_table"](client, keys, names, table)
+    assert numpy.array_equal(recipes["read_matrix"](client, keys, names), table.astype("f4"))
+    client.delete(*keys)
+
+if numpy is not None:
     rows = numpy.arange(400, dtype="<f4").reshape(100, 4)
     client.mset({f"user:{i}": row.tobytes() for i, row in enumerate(rows)})
     ids = [7, 99, 1000, 0]

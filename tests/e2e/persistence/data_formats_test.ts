@@ -13,7 +13,7 @@ import { ROOT } from "../../support/servers/serve_task.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 const FIXTURES = `${ROOT}tests/fixtures`;
-const VERSIONS = [1, 2];
+const VERSIONS = [1, 2, 3];
 const MOMENT_MS = 2 ** 42;
 const LARGE = Uint8Array.from({ length: 20_000 }, (_, i) => i === 0 ? 1 : i === 19_999 ? 122 : 0);
 /** Database and key, value, moment. */
@@ -32,6 +32,11 @@ const ENTRIES: readonly (readonly [string, string | Uint8Array, number])[] = [
 ];
 /** From version 2 on: a document that was renamed, patched, and moved to database 9. */
 const DOCUMENT = { n: 42, text: "x".repeat(66_000) };
+/** From version 3 on: rows in database 10, from blocks with each kind of cell and trailer. */
+const ROWS = [
+  ["single", "0.1", "double", `${1 / 3}`, "integer", "-7", "text", "t".repeat(300)],
+  ["double", "0.5", "integer", "8", "text", "u", "single", "2.5"],
+];
 /** SWAPDB 3 7: what lies in 3 is found in 7. */
 const TABLE = [0, 1, 2, 7, 4, 5, 6, 3, 8, 9, 10, 11, 12, 13, 14, 15];
 
@@ -80,6 +85,15 @@ for (const version of VERSIONS) {
       if (version >= 2) {
         await client.command("SELECT", "9");
         assert.equal(plain(await client.command("JSON.GET", "document")), JSON.stringify(DOCUMENT));
+      }
+      if (version >= 3) {
+        await client.command("SELECT", "10");
+        const replies = await client.pipeline([
+          ...["a", "b", "c"].map((key) => ["HGETALL", key]),
+          ["HPEXPIRETIME", "c", "FIELDS", "2", "text", "single"],
+          ["PEXPIRETIME", "c"],
+        ]);
+        assert.deepEqual(plain(replies), [...ROWS, ROWS[1], [MOMENT_MS, -1], MOMENT_MS + 1]);
       }
     }
     await Deno.remove(dataDir, { recursive: true });

@@ -11,6 +11,9 @@ import { connect, plain } from "../../support/clients/resp_client.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
 
+/** The next release's dataset must have these. */
+const UNRELEASED_EFFECTS = ["setHashes"];
+
 function copyOf(release: string): DataDirectory {
   const directory = new DataDirectory();
   copyFixture(`release-${release}`, directory.path);
@@ -51,7 +54,7 @@ Deno.test("the latest release's data has every effect, and deadlines in both of 
   const lines = stdout.trimEnd().split("\n").map((line) => JSON.parse(line));
   const missing = Object.values(EFFECT_KINDS).map((kind) => kind!.name)
     .filter((name) => !lines.some(({ effect }) => effect === name));
-  assert.deepEqual(missing, []);
+  assert.deepEqual(missing, UNRELEASED_EFFECTS);
   const deadlines = lines.filter(({ effect }) => effect === "deadlines");
   // Effects of the snapshot have sequence 0.
   assert.deepEqual(

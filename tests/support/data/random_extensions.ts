@@ -204,5 +204,13 @@ export const extensionCommand: Words = fc.oneof(
       words("FIELDS", mostly(one("2"), count), field, field),
     ),
   },
+  {
+    weight: 3,
+    arbitrary: join(
+      words("HSETROWS", "2", hash, hash),
+      some(fc.oneof(words("REPLACE"), words("EX", whole)), 1),
+      words("FIELDS", "1", field, mostly(one("FP32"), one("FP64 INT64 BYTES")), vector),
+    ),
+  },
   { weight: 1, arbitrary: words("DELPREFIX", one("doc: s x")) },
 );

@@ -17,6 +17,10 @@ export class EffectLines implements EffectLog {
   putString(database: number, keyView: DataView, keyStart: number, keyEnd: number): void {
     this.#tell(`put ${database}:${text(keyView, keyStart, keyEnd)}`);
   }
+  beginRows(): void {}
+  row(key: EffectKey, _expiresAtMs: number, _row: unknown, merges: boolean): void {
+    this.#tell(`${merges ? "mergeRow" : "putRow"} ${name(key)}`);
+  }
   putEnd(_shard: number, key: EffectKey, from: number, to: number): void {
     this.#tell(`putEnd ${name(key)} ${from} ${to}`);
   }

@@ -87,13 +87,20 @@ export function checkRow(
   assert.equal(view.getUint16(start, true), present.length, "fields of a row");
   const end = start + shard.i32[ref * 2 + 1];
   const [timeBytes, times] = (u8[start + 6] & 16) === 0 ? [0, []] : checkTimes(shard, end, lengths);
-  const valuesEnd = present.reduce((a, b) => a + b, start + 8 + width);
+  const isTyped = (u8[start + 6] & 32) !== 0;
+  const valuesEnd = present.reduce((at, cell) => {
+    if (!isTyped || cell < 252) return at + cell;
+    if (cell > 252) return at + (cell === 254 ? 4 : 8);
+    const length = view.getUint16(at, true);
+    assert.ok(length >= 252 && length <= 4096, "the length of a long text");
+    return at + 2 + length;
+  }, start + 8 + width);
   const orderBytes = (u8[start + 6] & 8) === 0 ? 0 : checkOrder(shard, end - timeBytes, lengths);
   assert.equal(end, valuesEnd + orderBytes + timeBytes, "its size");
   savedBytes[number] = (savedBytes[number] ?? 0) + 12 * times.length;
   assert.ok(width > 0 && width <= nameCount && lengths.at(-1) !== 255, "its width");
   for (const slot of schemas.i32.subarray(schema + 6, schema + 6 + width)) {
-    savedBytes[number] += 4 + Math.ceil((slot >> 12 & 255) / 4) * 4;
+    savedBytes[number] += 4 + Math.ceil((slot >> 14 & 255) / 4) * 4;
   }
   removalBytes[number] = (removalBytes[number] ?? 0) + removalBytesMax(shard, ref, start / 4);
   const counts = rowCounts.get(schema) ?? Array(schemas.shardCount).fill(0);
@@ -116,8 +123,8 @@ export function checkSchemas({ shards }: Store): number {
     assert.equal(i32[schema + 4], counts.filter((rows) => rows > 0).length, "its shards");
     const nameCount = i32[schema] & 0xffff;
     const names = Array.from(i32.subarray(schema + 6, schema + 6 + nameCount), (slot) => {
-      const start = (schema + 6 + 2 * nameCount + (slot & 0xfff)) * 4;
-      return Buffer.from(u8.subarray(start, start + (slot >> 12 & 255))).toString("latin1");
+      const start = (schema + 6 + 2 * nameCount + (slot & 0x3fff)) * 4;
+      return Buffer.from(u8.subarray(start, start + (slot >> 14 & 255))).toString("latin1");
     });
     assert.equal(new Set(names).size, names.length, "its distinct names");
     assert.equal(

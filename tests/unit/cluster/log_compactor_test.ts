@@ -16,7 +16,7 @@ async function allowedMib(absentNameMib: number): Promise<number> {
   const usage = { logBytes: 8 * MIB, logRecords: 1, logBytesMax: Infinity, freeBytes: 100 * MIB };
   const compactor = new LogCompactor({
     ring,
-    store: { uncompressedBytes: () => 24 * MIB, absentNameBytes: () => absentNameMib * MIB },
+    store: { uncompressedBytes: () => 24 * MIB, unloggedNameBytes: () => absentNameMib * MIB },
     usage: () => Promise.resolve(usage),
     heartbeats: { peers: () => [] },
   } as unknown as CompactorOptions);

@@ -1,4 +1,4 @@
-// Snapshots keep the absent names of packed rows, and nothing sees their empty values.
+// Rows with absent fields load as they were. Without blocks, snapshots keep those fields' names.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { sliceEffects } from "../../../src/cluster/migration/effect_slices.ts";
@@ -36,6 +36,7 @@ async function serverWith(write: RowWriter, sharesNames: boolean = true): Promis
   const path = new EnginePath();
   const { store } = path.engine;
   store.sharesNames = sharesNames;
+  store.allowsRowBlocks = false;
   await writeRows(new EngineClient(path.engine), ROWS, write);
   path.clock.advance(SHORT_TTL_MS);
   for (const shard of store.shards) store.sweepAll(shard, path.clock.nowMs);
@@ -74,13 +75,16 @@ const TABLES: Record<string, RowWriter> = {
 for (const [name, write] of Object.entries(TABLES)) {
   Deno.test(`rows with ${name} load as they were, in as little memory`, async () => {
     const before = await serverWith(write);
-    const after = new EnginePath(null, [], { clock: before.clock });
-    loadInto(after.engine.store, snapshotOf(before));
-    assert.deepEqual(await rowsOf(after), await rowsOf(before));
-    assert.ok(
-      liveBytesOf(after) <= liveBytesOf(before) * 1.05,
-      `${liveBytesOf(before)} bytes became ${liveBytesOf(after)}`,
-    );
+    for (const allowsBlocks of [false, true]) {
+      before.engine.store.allowsRowBlocks = allowsBlocks;
+      const after = new EnginePath(null, [], { clock: before.clock });
+      loadInto(after.engine.store, snapshotOf(before));
+      assert.deepEqual(await rowsOf(after), await rowsOf(before));
+      assert.ok(
+        liveBytesOf(after) <= liveBytesOf(before) * 1.05,
+        `${liveBytesOf(before)} bytes became ${liveBytesOf(after)}, with blocks: ${allowsBlocks}`,
+      );
+    }
   });
 }
 

@@ -195,7 +195,7 @@ Deno.test("a wide row keeps its order while it narrows, widens and unpacks", asy
     (n) => [["HDEL", rowKey(n), ...names.slice(255)]],
     (n) => [["HDEL", rowKey(n), "f254", "f150"]],
     (n) => [setFields(n, ["f399", "f150", "f399", "f254"])],
-    (n) => [["HSET", rowKey(n), "f1", "v".repeat(255)]],
+    (n) => [["HSET", rowKey(n), "f1", "v".repeat(4097)]],
   ];
   const counts: number[] = [];
   for (const step of steps) {

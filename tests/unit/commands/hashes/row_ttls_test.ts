@@ -135,6 +135,7 @@ Deno.test("in a full cache, HEXPIRE sets all or none, and renewing needs no memo
 
 Deno.test("a row that is too wide for its TTLs gets them in EXEC, even if memory is overdrawn", async () => {
   const { client, store, ask } = startTable(NO_EVICTION);
+  store.allowsRowBlocks = false;
   const names = Array.from({ length: 500 }, (_, i) => `f${i}`);
   const pairs = names.flatMap((name) => [name, "1234"]);
   assert.ok(await writeRows(client, 2000, (n) => [["HSET", rowKey(n), ...pairs]]) > 0);

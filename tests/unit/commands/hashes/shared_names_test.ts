@@ -67,7 +67,7 @@ Deno.test("a schema is freed with its last row, however that goes", async () => 
     deletion: (n) => [["DEL", rowKey(n)]],
     "a string of the same size": (n) => [["SET", rowKey(n), "s".repeat(188)]],
     "the last field": (n) => [["HDEL", rowKey(n), ...featurePairs(n)]],
-    "a long value": (n) => [["HSET", rowKey(n), "long", "v".repeat(255)]],
+    "a long value": (n) => [["HSET", rowKey(n), "long", "v".repeat(4097)]],
     expiry: (n) => [["PEXPIRE", rowKey(n), "10"]],
     flush: () => [["FLUSHALL"]],
     "lazy flush": (
@@ -206,8 +206,8 @@ Deno.test("a row that is built field by field may pass a limit at any of them", 
   const { client, store, ask } = startTable();
   const names = Array.from({ length: 60 }, (_, i) => featureName(0, i));
   await writeRows(client, 600, (n) => names.map((name) => ["HSET", rowKey(n), name, ""]));
-  for (const lastBytes of [0, 254, 255]) {
-    for (const otherBytes of [1, 254]) {
+  for (const lastBytes of [0, 254, 255, 4096, 4097]) {
+    for (const otherBytes of lastBytes <= 255 ? [1, 254] : [1]) {
       const pairs = names.map((name, i) => [name, "v".repeat(i < 59 ? otherBytes : lastBytes)]);
       await client.pipeline(pairs.map((pair) => ["HSET", "built", ...pair]));
       assert.deepEqual(await ask("HGETALL", "built"), pairs.flat());
@@ -215,7 +215,7 @@ Deno.test("a row that is built field by field may pass a limit at any of them", 
       const before = store.totals().packedRows;
       await ask("DEL", "built");
       const wasPacked = store.totals().packedRows < before;
-      assert.equal(wasPacked, otherBytes === 1 && lastBytes < 255);
+      assert.equal(wasPacked, otherBytes === 1 && lastBytes <= 4096);
     }
   }
 });

@@ -75,7 +75,7 @@ function live(
     disk,
     ring,
     space: () => space(full),
-    store: { uncompressedBytes: () => dataBytes, absentNameBytes: () => 0 },
+    store: { uncompressedBytes: () => dataBytes, unloggedNameBytes: () => 0 },
     nowMs: () => 0,
   };
   const manager = new SpaceManager(options);

@@ -19,7 +19,7 @@ function useOf(logMib: number, keysMib: number, freeMib: number): DiskUse {
     logBytes: logMib * MIB,
     snapshotBytes: 0,
     entryBytesMax: keysMib * MIB,
-    absentNameBytes: 0,
+    unloggedNameBytes: 0,
     entryBytes: keysMib * MIB,
     reservedForLogBytes: 0,
     reservedForSnapshotBytes: 0,
@@ -48,8 +48,8 @@ Deno.test("writes do not wait for a snapshot that would free nothing", () => {
 Deno.test("the next snapshot may exceed the files by the absent names of rows", () => {
   const use = useOf(100, 400, 900);
   assert.equal(nextSnapshotBytes(use), 100 * MIB);
-  assert.equal(nextSnapshotBytes({ ...use, absentNameBytes: 150 * MIB }), 250 * MIB);
-  assert.equal(nextSnapshotBytes({ ...use, absentNameBytes: 350 * MIB }), 400 * MIB);
+  assert.equal(nextSnapshotBytes({ ...use, unloggedNameBytes: 150 * MIB }), 250 * MIB);
+  assert.equal(nextSnapshotBytes({ ...use, unloggedNameBytes: 350 * MIB }), 400 * MIB);
 });
 
 Deno.test("the WAL leaves space for the absent names of the rows that it may yet receive", () => {
@@ -57,7 +57,7 @@ Deno.test("the WAL leaves space for the absent names of the rows that it may yet
   for (const [absentMib, growth] of [[0, 1], [100, 1.5], [200, 3], [400, 3]]) {
     const bytes = startupBound(space, {
       entryBytesMax: 300 * MIB,
-      absentNameBytes: absentMib * MIB,
+      unloggedNameBytes: absentMib * MIB,
     });
     const neededMib = (bytes + bytes * growth) / MIB + 300;
     assert.ok(neededMib > 670 && neededMib < 700, `${neededMib} MiB`);

@@ -89,7 +89,7 @@ function refusalOf(disk: ByteDisk): { readonly error: string; readonly isNewer?:
 
 const BOTH: string[] = [SNAPSHOT, SEGMENT];
 const CASES: [problem: string, names: string[], change: Change, isNewer?: true][] = [
-  ["format version 9, this mayfly reads up to 2", BOTH, fileHeader({}, 9), true],
+  ["format version 9, this mayfly reads up to 3", BOTH, fileHeader({}, 9), true],
   ["a frame of unknown kind 9", BOTH, frame("first", { kind: 9 }), true],
   ["effect of unknown kind 99", BOTH, frame("first", {}, { 9: 99 }), true],
   ["a frame of unknown kind 2", [SEGMENT], frame("last", { kind: 2 })],
