@@ -77,6 +77,20 @@ function matrixBars(shape: string, usualFactor: number, byHandFactor: number): B
   }));
 }
 
+/** Targets for a table of floats. Redis has one packed string per row. */
+function tableBars(width: number, load: number, read: number, bytes: readonly number[]): Bar[] {
+  const workload = (name: string): string => `tables ${width} ${name}`;
+  return [
+    ratioToRedis("tables", workload("load"), "rows per second to Redis's", "throughputPerS", {
+      atLeast: load,
+    }),
+    ratioToRedis("tables", workload("read"), "time to Redis's", "latencyUsP50", { atMost: read }),
+    ...["memory", "snapshot", "snapshot after HSET"].map((name, i) =>
+      absoluteBar("tables", workload(name), "bytes per row", "bytesPerKey", bytes[i])
+    ),
+  ];
+}
+
 export const BARS: readonly Bar[] = [
   ...SCENARIOS.flatMap(({ name, cpuTarget, p99Target }) => [
     ...ratioToBest("headline", name, "cpuUsPerOp", cpuTarget),
@@ -156,6 +170,8 @@ export const BARS: readonly Bar[] = [
   ...matrixBars("1000x50", 11, 4),
   ...matrixBars("1000x200", 15, 5),
   ...matrixBars("feast 100x50", 60, 3),
+  ...tableBars(10, 0.8, 1.1, [105, 60, 130]),
+  ...tableBars(50, 0.6, 1.3, [320, 230, 560]),
   ratioToRedis(
     "hashes",
     "hashes memory",

@@ -1,6 +1,7 @@
 // The table of workload groups, in the order in which they run.
 import { FEAST_GROUP } from "../serving/feast_workload.ts";
 import { MATRIX_GROUP } from "../serving/matrix_workload.ts";
+import { TABLE_GROUP } from "../serving/table_workload.ts";
 import { SERVING_GROUPS } from "../serving/serving_workloads.ts";
 import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload.ts";
 import { CONNECTION_GROUP } from "./connection_workload.ts";
@@ -25,6 +26,7 @@ export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   ...SERVING_GROUPS,
   FEAST_GROUP,
   MATRIX_GROUP,
+  TABLE_GROUP,
   HEADLINE_GROUP,
   LIFECYCLE_GROUP,
   ...FRESH_SERVER_GROUPS,
