@@ -45,7 +45,6 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "redis-server 8.8": { conda: "redis-server=8.8" },
   "valkey-server 9.1": { conda: "valkey-server=9.1" },
   "python3 module redis.cache": { conda: "redis-py" },
-  "python3 module redis.himport": { conda: "'redis-py>=8.2'" },
   "stdbuf": { apt: "coreutils", brew: "coreutils" },
   "systemd-analyze": { apt: "systemd" },
 };

@@ -180,6 +180,9 @@ Deno.test("the alert rules", needs("promtool"), async (t) => {
       for (const [fault] of FAULTS) {
         model.behave = fault;
         await expectAlerts([], audit);
+        // After a 401, only a success brings the hits back.
+        model.reset();
+        await proxy.post(EMBEDDINGS, { model: "e", input: [crypto.randomUUID()] });
       }
       await model[Symbol.asyncDispose]();
       await expectAlerts([], audit);
