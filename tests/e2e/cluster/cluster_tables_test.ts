@@ -18,7 +18,7 @@ import {
   matrixOf,
   numbered,
 } from "../../support/data/row_commands.ts";
-import { needs, needsAll } from "../../support/needs.ts";
+import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import {
   extractCommit,
@@ -80,6 +80,19 @@ Deno.test("float cells reach replicas and other groups, from any node", {
   const late = await cluster.add(...FORWARD);
   await untilReply(late, /master_link_status:up/, "INFO", "replication");
   for (const node of cluster.nodes) await expectFloatCells(node);
+});
+
+Deno.test("a call whose owner fails closes its connection, so that clients repeat it", {
+  ...needsAll(needs("nats-server"), needsUnix("SIGSTOP")),
+}, async () => {
+  await using cluster = await NodeGroup.start();
+  const [owner, replica] = await cluster.addPair();
+  await load(replica);
+  Deno.kill(owner.pid, "SIGSTOP");
+  await assert.rejects(load(replica), /closed|reset/i);
+  await cluster.kill(owner);
+  await cluster.primary([replica]);
+  assert.equal(await load(replica), TABLE_KEYS.length);
 });
 
 Deno.test("no row is lost while slots move", needs("nats-server"), async () => {

@@ -151,6 +151,17 @@ Deno.test("cache rules treat each key by itself", async () => {
   assert.deepEqual(ttls, [-1, 60, 60, -1]);
 });
 
+Deno.test("a default TTL reaches new rows only, as with HSET", async () => {
+  const { ask } = start("--default-ttl", "100");
+  await ask("HSET", "row:1", "a", "1");
+  await ask("HSET", "plain", "a", "1");
+  await ask("PERSIST", "row:1");
+  await ask(...MANY_ROWS);
+  const ttls = [];
+  for (const key of ["plain", "row:0", "row:2999", "row:1"]) ttls.push(await ask("TTL", key));
+  assert.deepEqual(ttls, [100, 100, 100, -1]);
+});
+
 Deno.test("WATCH sees a written row", async () => {
   const { client, path } = start();
   await client.command("WATCH", MANY[2999]);
