@@ -31,10 +31,12 @@ const CHECKS: readonly (readonly [method: string, path: string])[] = [
   ["POST", "/api/show?a=b"],
 ];
 
+const refuseKey: Behaviour = (call) => sendJson(call, {}, 401);
+
 /** Each fault, with the alerts that it causes if all inference has it. */
 const FAULTS: readonly (readonly [Behaviour, alerts: readonly string[]])[] = [
   [(call) => sendJson(call, {}, 400), ["UpstreamRefuses"]],
-  [(call) => sendJson(call, {}, 401), ["UpstreamRefuses"]],
+  [refuseKey, ["UpstreamRefuses"]],
   [(call) => sendJson(call, {}, 404), ["UpstreamRefuses"]],
   [(call) => sendJson(call, {}, 429), ["UpstreamRateLimited"]],
   [(call) => sendJson(call, {}, 500), ["UpstreamErrors", "ProxyErrors"]],
@@ -177,12 +179,10 @@ Deno.test("the alert rules", needs("promtool"), async (t) => {
 
     async "ignore each fault of audits"() {
       const audit = await storeOldVector();
-      for (const [fault] of FAULTS) {
+      // A refused key ends the hits, and with them the audits.
+      for (const [fault] of FAULTS.filter(([fault]) => fault !== refuseKey)) {
         model.behave = fault;
         await expectAlerts([], audit);
-        // After a 401, only a success brings the hits back.
-        model.reset();
-        await proxy.post(EMBEDDINGS, { model: "e", input: [crypto.randomUUID()] });
       }
       await model[Symbol.asyncDispose]();
       await expectAlerts([], audit);
