@@ -51,10 +51,11 @@ const MEDIA_FIELDS: PathTree = pathTree([
 ]);
 /** Infinity fetches the inputs of these kinds. */
 const FETCHED_MODALITIES: readonly unknown[] = ["image", "audio"];
-const URL_MARK: Uint8Array = latin1Bytes('"http');
+/** How a string with a URL starts. Its scheme may be in any case. */
+const URL_MARKS: readonly Uint8Array[] = ['"h', '"H'].map(latin1Bytes);
 /** A string that is a URL. The ID of a file that was uploaded to Gemini only has that form. */
 const URL_STRING: RegExp =
-  /"http(?<!\\"http)s?:(?!\/\/generativelanguage\.googleapis\.com\/v1beta\/files\/)/g;
+  /"http(?<!\\"http)s?:(?!\/\/generativelanguage\.googleapis\.com\/v1beta\/files\/)/gi;
 /** The lists that describe the outputs or the columns, however many inputs there are. */
 const UNPAIRED_LISTS: readonly string[] = ["embedding_types", "columns"];
 
@@ -71,11 +72,11 @@ export function fetchesUrl({ api, isListed }: RequestKind, request: ParsedBody):
   const { body, fields } = request;
   // The fields of the user's own API may mean anything.
   if (isListed || api.list?.kind === "rows") return false;
-  if (api.isForm) return /^https?:/.test(request.content?.form?.get("file") ?? "");
+  if (api.isForm) return /^https?:/i.test(request.content?.form?.get("file") ?? "");
   const hasTexts: boolean = api.list?.kind === "texts";
   if (hasTexts && !FETCHED_MODALITIES.includes(valueAt(request, "modality"))) return false;
   // Searching for the scheme is much faster than splitting every conversation.
-  if (fields === null || !includesAscii(body, URL_MARK)) return false;
+  if (fields === null || !URL_MARKS.some((mark) => includesAscii(body, mark))) return false;
   const hasUrl: UrlTest = urlTest(latin1(body));
   if (hasTexts) return hasUrl(spanAt(request, api.list!.inputs)!);
   return fields.values().some((field) => leadsToUrl(body, field, MEDIA_FIELDS, hasUrl));

@@ -182,6 +182,7 @@ const BYPASSES: Record<string, Exchange> = {
   "a URL after an inline picture": showing({ image_url: { url: `data:,${LONG}` } }, PICTURE),
   "a picture's URL after another URL": showing({ text: URL }, { text: "a" }, PICTURE),
   "a sound's URL": showing({ audio_url: URL }),
+  "a URL in capitals": showing({ image_url: URL.toUpperCase() }),
   "a URL in a conversation too long to split": asking({
     messages: [...Array(INPUTS_MAX).fill(1), { content: [PICTURE] }],
   }),
