@@ -18,5 +18,7 @@ if (problem !== null) {
 for (const name of ["stdin", "stdout", "stderr"]) {
   Object.defineProperty(process, name, { enumerable: false });
 }
+// An import of `node:util`, as commander has, would load `diff()`, which opens standard error.
+Reflect.deleteProperty(process.getBuiltinModule("node:util"), "diff");
 // An older version could not link the other modules.
 (await import("./installation.ts")).installAdapter();
