@@ -3,13 +3,18 @@ import { VECTOR_AGE_MS_MAX, VECTOR_TTL_MS } from "../../config/proxy_settings.ts
 import { PROXY_RENEWAL_MS_MIN } from "../../limits.ts";
 import type { Sweep } from "../resources/sweep.ts";
 import type { EntryStore } from "../store/entry_store.ts";
-import type { Checks } from "./checks.ts";
 
 /** While the store is slow, further keys are left to their next use. Each takes about 200 bytes. */
 const WAITING_KEYS_MAX = 65_536;
 /** The store ignores early renewals. To spare it most, a worker tries a key once in this time. */
 const ATTEMPT_PERIOD_MS = 3_600_000;
 const ATTEMPT_SLOTS = 2 ** 16;
+
+/** What the checks of a request know about its entries. */
+interface Checks {
+  readonly startedAtMs: number;
+  renews(storedAtMs: number): boolean;
+}
 
 export class Renewals {
   readonly #store: EntryStore;
