@@ -16,7 +16,7 @@ const WRITES = new Set(
 /** Commands that change whole databases, or nothing that a reader of the key can see. */
 const WITHOUT_EVENTS = ["flushall", "flushdb", "swapdb", "xack", "xcfgset", "xidmprecord", "xnack"];
 /** Not in Redis; `change_listener_test.ts` has their events. */
-const NOT_IN_REDIS = ["delete", "delifeq", "delprefix", "lease", "put"];
+const NOT_IN_REDIS = ["delete", "delifeq", "delprefix", "himport", "hsetrows", "lease", "put"];
 /** Commands of Redis's modules, which the reference server does not load. */
 const OF_MODULE = /^(?:ft|json)\./;
 /** Calls that find nothing and block briefly. */

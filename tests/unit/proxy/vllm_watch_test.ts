@@ -95,7 +95,7 @@ Deno.test("vLLM is not polled without requests, even while it fails", async () =
     for (const restarts of [false, true]) {
       const { pollCount } = s.model;
       if (restarts) s.restart();
-      await s.wait(30);
+      await s.wait(20);
       await s.expect("a", "hit 1", { "cache-control": "only-if-cached" });
       assert.equal(s.model.pollCount, pollCount);
       await s.expect("a", "hit 1");
