@@ -76,6 +76,7 @@ Deno.test("a wrong length, type or syntax fails before any write", async () => {
     [`9 k l FIELDS 1 ${good}`]: /numkeys/,
     [`2 k l FIELDS 2 ${good}`]: /numfields/,
     [`2 k l FIELDS 1 ${good} b`]: /numfields/,
+    "2 k l EX 5 FIELDS 0": /numfields/,
     [`2 k l NX FIELDS 1 ${good}`]: /FIELDS/,
     [`2 k l EX 0 FIELDS 1 ${good}`]: /invalid expire time/,
     [`2 k l EX x FIELDS 1 ${good}`]: /not an integer/,
@@ -89,6 +90,17 @@ Deno.test("a wrong length, type or syntax fails before any write", async () => {
     assert.match(`${await ask("HSETROWS", ...line.split(" "))}`, error, line);
   }
   assert.equal(await ask("DBSIZE"), 0);
+});
+
+Deno.test("a row is merged into a hash that is too large to pack", async () => {
+  const { ask } = start();
+  await ask("HSET", "k", ...Array.from({ length: 2000 }, (_, i) => [`f${i}`, "old"]).flat());
+  const columns = ["f1", "FP32", "\0\0\xc0\x3f", "f2", "BYTES", "\xff\xff\xff\xff"];
+  const added = ["g", "FP32", "\0\0\0\x40", "h", "BYTES", "\x01\0\0\0x"];
+  assert.equal(await ask("HSETROWS", "1", "k", "FIELDS", "4", ...columns, ...added), 1);
+  const values = await ask("HMGET", "k", "f0", "f1", "f2", "g", "h");
+  assert.deepEqual(values, ["old", "1.5", null, "2", "x"]);
+  assert.equal(await ask("HLEN", "k"), 2001);
 });
 
 Deno.test("a key of another type ends the call, which can be repeated", async () => {
