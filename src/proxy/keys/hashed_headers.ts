@@ -7,6 +7,7 @@
 // `IGNORED` lists the headers that are left out, and `AFFINITY_COOKIES` the cookies.
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 
 /** The header with which the manual numbers the samples of one prompt. */
@@ -92,7 +93,7 @@ export class HashedHeaders {
     this.#wasIgnored = test(FIRST_IGNORED);
     const isTracing = test(`${TRACING} forwarded`);
     const isChosen = test("");
-    this.omitsTracing = (name) => isTracing(name) && !isChosen(name);
+    this.omitsTracing = shortLived((name: string) => isTracing(name) && !isChosen(name));
   }
 
   readonly of = remembered(this.#of.bind(this));
