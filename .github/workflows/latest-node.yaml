@@ -1,6 +1,6 @@
 name: latest-node
 
-# An early warning. The latest Node.js can be an alpha, so this job may fail, and no release waits for it.
+# An early warning. The latest Node.js can be an alpha, so no release waits for this job.
 on:
   schedule:
     - cron: "13 3 * * *"
@@ -11,7 +11,6 @@ permissions:
 
 jobs:
   tests:
-    continue-on-error: true
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     container: node:22-bookworm

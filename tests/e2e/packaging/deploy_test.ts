@@ -282,7 +282,7 @@ Deno.test("a release waits for the tested major version of Node.js, and not for 
   assert.equal(tests["continue-on-error"], undefined);
   const latest = parse(read(".github/workflows/latest-node.yaml")).jobs.tests;
   assert.equal(nodeVersionOf(latest), "latest");
-  assert.equal(latest["continue-on-error"], true);
+  assert.equal(latest["continue-on-error"], undefined);
   assert.equal(latest.steps.at(-1).env.MAYFLY_RUNTIME, "node");
   assert.doesNotMatch(read(".github/workflows/release.yaml"), /latest-node/);
 });
