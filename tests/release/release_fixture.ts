@@ -11,38 +11,15 @@ import { until } from "../support/polling.ts";
 import { ask, fill, groupsOf, NodeGroup } from "../support/servers/node_group.ts";
 import {
   clusterCase,
-  type Placement,
   RELEASES,
-  selectPlacement,
-  storedCases,
+  writeDataset,
   WRITER_FLAGS,
 } from "../support/data/release_dataset.ts";
-import { connect, ErrorReply, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { connect } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
 import { saveStreams } from "../support/servers/stream_archive.ts";
 
 const RELEASE = RELEASES.at(-1)!;
-
-async function write(client: RespClient, placement: Placement, ...parts: ("create" | "change")[]) {
-  await selectPlacement(client, placement);
-  for (const [name, stored] of Object.entries(storedCases(placement, RELEASE))) {
-    for (const reply of await client.pipeline(parts.flatMap((part) => stored[part]))) {
-      if (reply instanceof ErrorReply) throw new Error(`${name}: ${reply.text}`);
-    }
-  }
-}
-
-async function writeDataset(port: number, isCluster: boolean): Promise<void> {
-  using client = await connect(port);
-  if (isCluster) await client.pipeline(clusterCase("snapshot").create);
-  await write(client, "snapshot", "create", "change");
-  await write(client, "split", "create");
-  assert.equal(plain(await client.command("SAVE")), "+OK");
-  await write(client, "split", "change");
-  await write(client, "wal", "create", "change");
-  await client.command("SELECT", "0");
-  if (isCluster) await client.pipeline(clusterCase("wal").create);
-}
 
 async function writeDirectory(mainPath: string, directory: string): Promise<void> {
   await Deno.mkdir(directory); // Fails if it exists: a fixture is never rewritten.
@@ -53,7 +30,8 @@ async function writeDirectory(mainPath: string, directory: string): Promise<void
       workers: 1,
       flags: [...flags, ...WRITER_FLAGS],
     });
-    await writeDataset(server.port, false);
+    using client = await connect(server.port);
+    await writeDataset(client, RELEASE);
   }
   for (const { name } of [...Deno.readDirSync(directory)]) {
     if (!/\.(?:mfs|log)$/.test(name)) await Deno.remove(`${directory}/${name}`);
@@ -64,7 +42,12 @@ async function writeStreams(mainPath: string, path: string): Promise<void> {
   await using group = await NodeGroup.start();
   group.mainPath = mainPath;
   const first = await group.primary([await group.add(...WRITER_FLAGS)]);
-  await writeDataset(first.port, true);
+  {
+    using client = await connect(first.port);
+    await client.pipeline(clusterCase("snapshot").create);
+    await writeDataset(client, RELEASE);
+    await client.pipeline(clusterCase("wal").create);
+  }
   // A graceful stop ends the log with a resignation.
   await group.stop(first);
   // One migration is in the source's snapshot, and one only in the logs.

@@ -6,13 +6,15 @@ import assert from "node:assert/strict";
 import { EFFECT_KINDS } from "../../../src/wal/effect_kinds.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
-import { checkDataset, RELEASES } from "../../support/data/release_dataset.ts";
+import {
+  checkDataset,
+  RELEASES,
+  writeDataset,
+  WRITER_FLAGS,
+} from "../../support/data/release_dataset.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { infoNumber } from "../../support/servers/server_numbers.ts";
-
-/** The next release's dataset must have these. */
-const UNRELEASED_EFFECTS = ["setHashes"];
 
 function copyOf(release: string): DataDirectory {
   const directory = new DataDirectory();
@@ -48,17 +50,26 @@ Deno.test("the rows that 0.10.0 has packed stay packed", async () => {
   assert.ok(packedCount > 5 * 30, `${packedCount} rows are packed`);
 });
 
-Deno.test("the latest release's data has every effect, and deadlines in both of its files", async () => {
-  using directory = copyOf(RELEASES.at(-1)!);
+Deno.test("the next release's data has every effect, and loads intact", async () => {
+  using directory = new DataDirectory();
+  const flags = directory.flags("interval");
+  {
+    await using writer = await startServer({ workers: 1, flags: [...flags, ...WRITER_FLAGS] });
+    using client = await connect(writer.port);
+    await writeDataset(client, "next");
+  }
   const { stdout } = await runMayfly(["wal", "dump", directory.path], { outputCharsMax: 1 << 24 });
   const lines = stdout.trimEnd().split("\n").map((line) => JSON.parse(line));
   const missing = Object.values(EFFECT_KINDS).map((kind) => kind!.name)
     .filter((name) => !lines.some(({ effect }) => effect === name));
-  assert.deepEqual(missing, UNRELEASED_EFFECTS);
-  const deadlines = lines.filter(({ effect }) => effect === "deadlines");
-  // Effects of the snapshot have sequence 0.
-  assert.deepEqual(
-    new Set(deadlines.map(({ sequence }) => sequence === 0)),
-    new Set([true, false]),
-  );
+  assert.deepEqual(missing, []);
+  for (const name of ["deadlines", "setHashes"]) {
+    // Effects of the snapshot have sequence 0.
+    const inSnapshot = lines.filter(({ effect }) => effect === name)
+      .map(({ sequence }) => sequence === 0);
+    assert.deepEqual(new Set(inSnapshot), new Set([true, false]), name);
+  }
+  await using server = await startServer({ workers: 2, flags });
+  using client = await connect(server.port);
+  await checkDataset(client, "next");
 });

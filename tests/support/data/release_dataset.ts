@@ -5,15 +5,16 @@
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { type Argument, plain, type RespClient } from "../clients/resp_client.ts";
-import { relativeCase, tableCase } from "./release_tables.ts";
+import { type Argument, ErrorReply, plain, type RespClient } from "../clients/resp_client.ts";
+import { CENTURY_S, columnCase, FAR_MS, relativeCase, tableCase } from "./release_tables.ts";
 
 /**
  * The fixtures, oldest first. Each also holds the cases of those before it. The first two releases
  * both report version 0.1.0, so the second is named after its commit.
  */
 export const RELEASES = ["0.1.0", "0.1.0-6f1db59", "0.4.0", "0.9.0", "0.10.0"] as const;
-export type Release = (typeof RELEASES)[number];
+/** `next` is the release that has no fixtures yet. */
+export type Release = (typeof RELEASES)[number] | "next";
 
 /** `split` is created before the snapshot and changed after it. */
 export const PLACEMENTS = ["snapshot", "wal", "split"] as const;
@@ -30,9 +31,6 @@ export interface StoredCase {
   readonly checks: readonly Check[];
 }
 
-/** In the year 2109. */
-const FAR_MS = 2 ** 42;
-const CENTURY_S = 100 * 365 * 86_400;
 /** Enough elements for a snapshot to store a collection in several effects. */
 const LARGE = 600;
 
@@ -45,7 +43,7 @@ const pairs = (flat: unknown[]) =>
 const vector = (...numbers: number[]) => new Uint8Array(new Float32Array(numbers).buffer);
 
 /** The cases for keys that start with `prefix` and a colon. */
-export function storedCases(prefix: Placement, release: Release): Record<string, StoredCase> {
+function storedCases(prefix: Placement, release: Release): Record<string, StoredCase> {
   const key = (name: string) => `${prefix}:${name}`;
   return {
     ...stringCases(key),
@@ -61,11 +59,15 @@ export function storedCases(prefix: Placement, release: Release): Record<string,
       "JSON search": jsonSearchCase(key),
       databases: databaseCase(prefix),
     },
-    ...RELEASES.indexOf(release) < RELEASES.indexOf("0.10.0") ? {} : {
-      table: tableCase(key),
-      "rename and patch": relativeCase(key),
-    },
+    ...isAfter(release, "0.9.0")
+      ? { table: tableCase(key), "rename and patch": relativeCase(key) }
+      : {},
+    ...isAfter(release, "0.10.0") ? { columns: columnCase(key) } : {},
   };
+}
+
+function isAfter(release: Release, earlier: (typeof RELEASES)[number]): boolean {
+  return release === "next" || RELEASES.indexOf(release) > RELEASES.indexOf(earlier);
 }
 
 function stringCases(key: (name: string) => string): Record<string, StoredCase> {
@@ -467,8 +469,26 @@ export function clusterCase(placement: "snapshot" | "wal"): StoredCase {
   };
 }
 
-export async function selectPlacement(client: RespClient, placement: Placement): Promise<void> {
+async function selectPlacement(client: RespClient, placement: Placement): Promise<void> {
   await client.command("SELECT", `${PLACEMENTS.indexOf(placement)}`);
+}
+
+/** Writes every case in every placement, to a server that has `WRITER_FLAGS`. */
+export async function writeDataset(client: RespClient, release: Release): Promise<void> {
+  const write = async (placement: Placement, ...parts: ("create" | "change")[]): Promise<void> => {
+    await selectPlacement(client, placement);
+    for (const [name, stored] of Object.entries(storedCases(placement, release))) {
+      for (const reply of await client.pipeline(parts.flatMap((part) => stored[part]))) {
+        if (reply instanceof ErrorReply) throw new Error(`${name}: ${reply.text}`);
+      }
+    }
+  };
+  await write("snapshot", "create", "change");
+  await write("split", "create");
+  assert.equal(plain(await client.command("SAVE")), "+OK");
+  await write("split", "change");
+  await write("wal", "create", "change");
+  await client.command("SELECT", "0");
 }
 
 /** Checks every case in every placement. Takes the leases of stale keys, so once per start. */
