@@ -186,7 +186,7 @@ export const MAXMEMORY_WHILE_LOADING =
   "ERR CONFIG SET failed (possibly related to argument 'maxmemory') - the server is still loading";
 export const NO_CONFIG_FILE = "ERR The server is running without a config file";
 export const TEXT_QUOTES_UNBALANCED = "ERR unbalanced quotes in request";
-export const TEXT_CONDITION_AMBIGUOUS = "ERR NX or XX after several words is ambiguous: quote " +
+export const TEXT_OPTIONS_AMBIGUOUS = "ERR an option after several words is ambiguous: quote " +
   "the value, or use PUT to store the whole line";
 export const TEXT_TOO_LONG =
   "ERR key or value is longer than 256 bytes, the limit of --text-dialect hld";

@@ -2,18 +2,20 @@
 import type { RequestBatch } from "./request_batch.ts";
 import { isBlank, isWord } from "./text_words.ts";
 
-/** The kinds of words, in an order in which the last two take an operand. */
-export const NO_OPTION = 0;
-const CONDITION = 1;
-const FLAG = 2;
-const WITH_OPERAND = 3;
-export const EXPIRY = 4;
+/** The kinds of words, as bits. */
+const NO_OPTION = 0;
+const FLAG = 1;
+const WITH_OPERAND = 2;
+export const EXPIRY = WITH_OPERAND | 4;
+/** An option that hardly ends a sentence, as GET or LEASE can, and so shows that options are meant. */
+const DECISIVE = 8;
 
 const OPTIONS: readonly { readonly name: string; readonly kind: number }[] = [
   ...["ex", "px", "exat", "pxat", "ttl"].map((name) => ({ name, kind: EXPIRY })),
-  ...["nx", "xx"].map((name) => ({ name, kind: CONDITION })),
-  ...["get", "keepttl"].map((name) => ({ name, kind: FLAG })),
-  ...["softex", "softpx", "lease"].map((name) => ({ name, kind: WITH_OPERAND })),
+  ...["nx", "xx", "keepttl"].map((name) => ({ name, kind: FLAG | DECISIVE })),
+  ...["softex", "softpx"].map((name) => ({ name, kind: WITH_OPERAND | DECISIVE })),
+  { name: "get", kind: FLAG },
+  { name: "lease", kind: WITH_OPERAND },
 ];
 /** The options by their first letter, in lower case. */
 const OPTIONS_BY_INITIAL = Array.from(
@@ -32,17 +34,17 @@ export function optionKind(bytes: Uint8Array, start: number, end: number): numbe
 }
 
 /**
- * Returns the offset of the options at the end of `bytes[start..end)` if they include NX or XX, and
+ * Returns the offset of the options at the end of `bytes[start..end)` if one of them is decisive, and
  * otherwise −1. The first word is always the value. An operand may be invalid or missing, so that
  * SET rejects a mistyped option instead of storing it.
  */
-export function findConditionalOptions(
+export function findDecisiveOptions(
   { bytes, view }: RequestBatch,
   start: number,
   end: number,
 ): number {
   let optionsAt = -1;
-  let hasCondition = false;
+  let isDecided = false;
   let needsOption = false;
   while (start < end && isBlank(bytes[start])) start++;
   for (let wordEnd = end; wordEnd > start;) {
@@ -54,13 +56,13 @@ export function findConditionalOptions(
     while (word > wordMin && !isBlank(bytes[word - 1])) word--;
     if (word === wordMin) break;
     const kind = optionKind(bytes, word, wordEnd);
-    if (needsOption && kind < WITH_OPERAND) break;
+    if (needsOption && (kind & WITH_OPERAND) === 0) break;
     needsOption = kind === NO_OPTION;
     if (!needsOption) optionsAt = word;
-    hasCondition ||= kind === CONDITION;
+    isDecided ||= (kind & DECISIVE) !== 0;
     wordEnd = word;
   }
-  return hasCondition ? optionsAt : -1;
+  return isDecided ? optionsAt : -1;
 }
 
 /** Whether one of the four bytes is a space or lower. */

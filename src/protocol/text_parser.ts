@@ -1,12 +1,12 @@
 // The tokenizer for the plain text protocol, as typed into nc.
 //
 // The value of SET and PUT is the rest of the line, and quotes are plain bytes. Redis's quoting
-// applies to two kinds of lines, which would otherwise store what nobody meant: a SET with NX or XX,
-// and any other command with a quoted phrase.
-import { TEXT_CONDITION_AMBIGUOUS, TEXT_QUOTES_UNBALANCED } from "./error_replies.ts";
+// applies to two kinds of lines, which would otherwise store what nobody meant: a SET with a
+// decisive option such as NX, and any other command with a quoted phrase.
+import { TEXT_OPTIONS_AMBIGUOUS, TEXT_QUOTES_UNBALANCED } from "./error_replies.ts";
 import { splitInline } from "./inline_parser.ts";
 import type { RequestBatch } from "./request_batch.ts";
-import { EXPIRY, findConditionalOptions, optionKind } from "./text_options.ts";
+import { EXPIRY, findDecisiveOptions, optionKind } from "./text_options.ts";
 import { endOfWord, isBlank, isWord, quoting, skipBlanks, splitWords } from "./text_words.ts";
 
 const MINUS = 45;
@@ -37,8 +37,8 @@ export function splitText(batch: RequestBatch, start: number, end: number): numb
   }
   const key = skipBlanks(bytes, nameEnd, end);
   const keyEnd = endOfWord(bytes, key, end);
-  if (isSet && findConditionalOptions(batch, keyEnd, end) >= 0) {
-    const count = splitConditionalSet(batch, name, end);
+  if (isSet && findDecisiveOptions(batch, keyEnd, end) >= 0) {
+    const count = splitSetAsRedis(batch, name, end);
     if (count > 0) return count;
   }
   argStart[first] = name;
@@ -58,8 +58,8 @@ function unquote(batch: RequestBatch, start: number, end: number): number {
   return count < 0 ? batch.refuseLine(start, TEXT_QUOTES_UNBALANCED) : count;
 }
 
-/** Splits a SET whose trailing options seem to include NX or XX. Returns 0 if they do not. */
-function splitConditionalSet(
+/** Splits a SET whose trailing options seem to include a decisive one. Returns 0 if they do not. */
+function splitSetAsRedis(
   batch: RequestBatch,
   start: number,
   end: number,
@@ -68,10 +68,10 @@ function splitConditionalSet(
   let count = splitWords(batch, start, end);
   if (count <= FIRST_OPTION) return 0;
   // Look again after the value, because the words that were found may be part of a quoted phrase.
-  const optionsAt = findConditionalOptions(batch, argEnd[first + VALUE] - 1, end);
+  const optionsAt = findDecisiveOptions(batch, argEnd[first + VALUE] - 1, end);
   if (optionsAt < 0) return 0;
   if (optionsAt !== argStart[first + FIRST_OPTION]) {
-    return batch.refuseLine(start, TEXT_CONDITION_AMBIGUOUS);
+    return batch.refuseLine(start, TEXT_OPTIONS_AMBIGUOUS);
   }
   // A word such as {"a":1}, which Redis would reject, stays as it is.
   if (quoting.hasPhrase || !quoting.hasStrayQuote) count = unquote(batch, start, end);

@@ -1,4 +1,4 @@
-// Text lines with a quoted phrase, and those that set a key with NX or XX, store what Redis stores.
+// Text lines with a quoted phrase, or a SET with NX, XX or KEEPTTL, store what Redis stores.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
 import fc from "../support/seeded_fast_check.ts";
@@ -26,7 +26,7 @@ const LINE = fc.oneof(
     fc.constantFrom("SET k", "set k"),
     fc.oneof(WORD, PHRASE),
     OPTIONS,
-    fc.constantFrom("NX", "xx"),
+    fc.constantFrom("NX", "xx", "KEEPTTL"),
     OPTIONS,
   ),
 ).chain((words) => BLANKS.map((blank) => words.flat().join(blank)));

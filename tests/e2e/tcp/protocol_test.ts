@@ -168,7 +168,7 @@ Deno.test("server refuses an ambiguous text line, aborts its transaction, and ru
   const lines = ["SET note old", "SET note love you xx", 'RPUSH note "a b" it\'s', "MULTI"];
   lines.push("DEL note", "SET note love you nx", "EXEC", "GET note");
   const replies = (await repliesUntilEnd(`${lines.join("\n")}\n`)).split("\n");
-  assert.match(replies[1], /^ERROR: NX or XX after several words .* PUT /);
+  assert.match(replies[1], /^ERROR: an option after several words .* PUT /);
   assert.equal(replies[2], "ERROR: unbalanced quotes in request");
   assert.equal(replies[5], replies[1]);
   assert.match(replies[6], /EXECABORT/);

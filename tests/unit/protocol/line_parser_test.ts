@@ -219,7 +219,7 @@ Deno.test("parseRequests() leaves a suffix that is not an expiry in SET's value"
   const values = [
     ...["EX 5", "TTL 5", " EX 5", "EX", "5", "v EX", "v EX 5x", "v EX x5", "v EX5", "vEX 5"],
     ...["v EX 5 x", "v EX +5", "v EX -", "v EX 5.0", "v EXX 5", "v PTTL 5", "v TT 5", "v E 5"],
-    ...["v EXAX 5", "v KEEPTTL", "NX", "-5", " 5", "v 5", "v -5", ""],
+    ...["v EXAX 5", "KEEPTTL", "SOFTEX 5", "sign the lease 5", "NX", "-5", " 5", "v 5", "v -5", ""],
   ];
   for (const value of values) {
     assert.deepEqual(text(`SET k ${value}`), ["SET", "k", value]);
@@ -265,11 +265,14 @@ Deno.test("parseRequests() unquotes a text line with a quoted phrase, except for
   assert.deepEqual(text(`PUT k "b c" NX`), ["PUT", "k", `"b c" NX`]);
 });
 
-Deno.test("parseRequests() splits SET's options if they include NX or XX after one word or phrase", () => {
+Deno.test("parseRequests() splits SET's options if one is decisive, after one word or phrase", () => {
   const cases: Readonly<Record<string, string[]>> = {
     "k mine NX EX 60": ["k", "mine", "NX", "EX", "60"],
     "k  mine\tttl 60  xx ": ["k", "mine", "ex", "60", "xx"],
     "k v NX SOFTEX 5 LEASE 7 GET": ["k", "v", "NX", "SOFTEX", "5", "LEASE", "7", "GET"],
+    "k v KEEPTTL GET": ["k", "v", "KEEPTTL", "GET"],
+    "k v EX 600 SOFTEX 480": ["k", "v", "EX", "600", "SOFTEX", "480"],
+    'k "a b" softpx 5 LEASE 7': ["k", "a b", "softpx", "5", "LEASE", "7"],
     "k v NX EX": ["k", "v", "NX", "EX"],
     'k "a EX b" NX': ["k", "a EX b", "NX"],
     '"a key" v NX': ["a key", "v", "NX"],
@@ -287,7 +290,14 @@ Deno.test("parseRequests() splits SET's options if they include NX or XX after o
 });
 
 Deno.test("parseRequests() turns a refused text line into a command without a name", () => {
-  const values = ["love you xx", "a b NX EX 5", '{"a": 1} NX', '"a b" c NX', '"a b NX'];
+  const values = [
+    "love you xx",
+    "a b KEEPTTL",
+    "a b NX EX 5",
+    '{"a": 1} NX',
+    '"a b" c NX',
+    '"a b NX',
+  ];
   for (const value of values) assert.deepEqual(text(`SET k ${value}`), [""], value);
   assert.deepEqual(text(`RPUSH k "a b" "c`), [""]);
 });
