@@ -874,7 +874,8 @@ export const FLAGS = {
     field: "clusterForward",
     group: "Cluster",
     fallback: "text",
-    help: "forward commands instead of redirecting; text forwards only the text protocol",
+    help:
+      "forward commands instead of redirecting; text forwards the text protocol, HSETROWS, HMATRIX and HROWS",
   },
   "cluster-replica-reply": {
     ...oneOf(["moved", "readonly"], "<reply>"),
