@@ -18,7 +18,7 @@ function encoded(reply: Reply): string {
 Deno.test("clusterStatus() shows the version of each node, also of older and unreachable ones", async () => {
   const infos = [
     "redis_version:8.4.0\r\nmayfly_version:0.10.0\r\n",
-    "redis_version:8.4.0\r\nmayfly_version:0.11.0-dev\r\n",
+    "redis_version:8.4.0\r\nmayfly_version:0.11.0\r\n",
     "-NOPERM no INFO",
     null,
   ];
@@ -46,7 +46,7 @@ Deno.test("clusterStatus() shows the version of each node, also of older and unr
   assert.deepEqual((await clusterStatus(at("node", 0))).trimEnd().split("\n"), [
     "group 1: 16384 slots, 100.0 %",
     "  node:0  primary  version 0.10.0",
-    "  node:1  replica  version 0.11.0-dev",
+    "  node:1  replica  version 0.11.0",
     "  node:2  replica  version unknown",
     "  node:3  replica, failed  version unknown",
   ]);
