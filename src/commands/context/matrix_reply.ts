@@ -17,6 +17,18 @@ export const UNREADABLE = 2;
 
 const NO_BYTES = new Uint8Array(0);
 
+/** Returns the strings of another node's reply: the rows, the statuses, and any trailer. */
+export function stringsOfPart({ reply }: RowPart): Uint8Array[] {
+  const cursor = new ReplyCursor(reply);
+  cursor.type();
+  return Array.from({ length: cursor.number() }, () => {
+    cursor.type();
+    const length = cursor.number();
+    const start = cursor.skip(length);
+    return reply.subarray(start, start + length);
+  });
+}
+
 export class MatrixReply extends ReservedReply {
   /** Both are empty until `prepare()` has succeeded, and then zero. */
   rows: Uint8Array<ArrayBuffer> = NO_BYTES;
@@ -49,30 +61,27 @@ export class MatrixReply extends ReservedReply {
   /** Copies the rows that other nodes have sent. */
   *addParts(parts: readonly RowPart[]): WaitingWork<null> {
     const { rowBytes } = this;
-    for (const { reply, indexes } of parts) {
-      const cursor = new ReplyCursor(reply);
-      cursor.skipLine();
-      cursor.type();
-      const rowsStart = cursor.skip(cursor.number());
-      cursor.skipLine();
-      for (const [i, index] of indexes.entries()) {
-        const start = rowsStart + i * rowBytes;
-        this.rows.set(reply.subarray(start, start + rowBytes), index * rowBytes);
-        this.statuses[index] = reply[cursor.at + i];
+    for (const part of parts) {
+      const [rows, statuses] = stringsOfPart(part);
+      for (const [i, index] of part.indexes.entries()) {
+        this.rows.set(rows.subarray(i * rowBytes, (i + 1) * rowBytes), index * rowBytes);
+        this.statuses[index] = statuses[i];
       }
       yield null;
     }
     return null;
   }
 
-  protected write(reply: ReplyWriter): void {
+  /** `trailer` is a third string, which only another node may get. */
+  protected write(reply: ReplyWriter, trailer?: Uint8Array): void {
     const { rows, statuses } = this;
     const isCopied = rows.length <= UNCOUNTED_REPLY_BYTES_MAX;
     this.#state = "written";
-    reply.array(2);
+    reply.array(trailer === undefined ? 2 : 3);
     if (isCopied) reply.bulk(rows, 0, rows.length);
     else reply.bulkSource({ ...this.source(rows, rows.length), freeBinary: () => this.free() });
     reply.bulk(statuses, 0, statuses.length);
+    if (trailer !== undefined) reply.bulk(trailer, 0, trailer.length);
     if (isCopied) this.release();
   }
 

@@ -28,6 +28,8 @@ export const COUNTER_ROWS = {
     info: "keyspace_misses", stats: "cache_misses", prometheus: "mayfly_keyspace_misses_total", history: "missesPerS" },
   unreadableRows: { help: "Rows to which HMATRIX gave status 2, and keys of another type in HROWS.",
     info: "unreadable_rows", prometheus: "mayfly_unreadable_rows_total" },
+  absentColumnReads: { help: "HMATRIX calls that found rows, but one of their fields in none of them.",
+    info: "absent_column_reads", prometheus: "mayfly_absent_column_reads_total" },
   errors: { info: "total_error_replies", history: "errorsPerS" },
   bytesIn: { help: "Bytes received from clients.",
     info: "total_net_input_bytes", prometheus: "mayfly_network_received_bytes_total", history: "bytesInPerS" },

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
 import { NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
 import { HELD } from "../../../../src/process/slot_routes.ts";
-import { plain } from "../../../support/clients/reply_parser.ts";
+import { COUNTER } from "../../../../src/telemetry/metrics.ts";
+import { plain, type Reply } from "../../../support/clients/reply_parser.ts";
 import { hmatrix, hrows, matrixOf, numbered } from "../../../support/data/row_commands.ts";
 import { EngineClient } from "../../../support/engine/engine_client.ts";
 import {
@@ -62,6 +63,30 @@ Deno.test("any node joins the rows of all groups in order, by default", UNSANITI
   assert.ok(requests() > 0);
   assert.deepEqual(await ask(hrows(OWN_KEYS, ["n"])), OWN_KEYS.map((_, i) => `${2 * i}`));
   assert.equal(requests(), 0);
+});
+
+Deno.test("the asked node counts a column that no part has, once", UNSANITIZED, async () => {
+  const { nodes, clients, ask } = await startPair("--cluster-forward", "yes");
+  const counts = () =>
+    nodes.map(({ path }) => path.engine.metrics.counters[COUNTER.absentColumnReads]);
+  const read = (keys: string[], fields: string[]) => clients[0].command(...hmatrix(keys, fields));
+  await clients[0].command("HSET", KEYS[0], "first", "nan");
+  await clients[1].command("HSET", KEYS[1], "second", "2");
+  await read(KEYS, ["first", "n", "second"]);
+  // Only the last round has a row with this field.
+  await read([...Array(5000).fill(KEYS[2]), KEYS[1]], ["second"]);
+  await read([`{${KEYS[0]}}none`, `{${KEYS[1]}}none`], ["n"]);
+  assert.deepEqual(counts(), [0, 0]);
+  const reply = await read(KEYS, ["n", "misspelt"]) as Reply[];
+  assert.equal(reply.length, 2);
+  // A part without rows says nothing about the fields.
+  await read([`{${KEYS[0]}}none`, KEYS[1]], ["first"]);
+  await read([KEYS[1]], ["first"]);
+  assert.deepEqual(counts(), [3, 0]);
+  // A forwarded script is not split, so its owner counts.
+  const script = "return #redis.call('HMATRIX', 1, KEYS[1], 'FP32', 'TEXT', 'FIELDS', 1, 'first')";
+  assert.equal(await ask(["EVAL", script, "1", KEYS[1]]), 2);
+  assert.deepEqual(counts(), [3, 1]);
 });
 
 Deno.test("a forwarded VECGET is read in rounds, and is limited", UNSANITIZED, async () => {

@@ -48,6 +48,36 @@ Deno.test("HMATRIX returns NaN and a status for whatever is no number", async ()
   );
 });
 
+Deno.test("HMATRIX counts a call whose rows all lack one of its fields", async () => {
+  const table = await startMixed();
+  const { ask, client, path } = table;
+  const { counters } = path.engine.metrics;
+  const packed = await fill(table, 200);
+  const floats = numbered("float:", 200);
+  const columns = FIELDS.flatMap((name) => [name, "FP32", "abcd".repeat(200)]);
+  await ask("HSETROWS", "200", ...floats, "FIELDS", `${FIELDS.length}`, ...columns);
+  await ask("HSET", packed[150], "rare", "1");
+  const cases: [keys: string[], fields: string[], count: number][] = [
+    [packed, FIELDS, 0],
+    [floats, FIELDS, 0],
+    [packed, ["rare", ...FIELDS], 0],
+    [["row:bad", "row:good"], ["nan", "a", "empty"], 0],
+    [["row:bad", "row:none", packed[0]], ["b", FIELDS[0]], 0],
+    [["row:none", "row:string"], ["a"], 0],
+    [packed, [...FIELDS, "misspelt", "dropped"], 1],
+    [floats, ["misspelt", ...FIELDS], 1],
+    [["row:none", "row:good"], ["a", "misspelt"], 1],
+  ];
+  for (const [keys, fields, count] of cases) {
+    for (const format of ["FP32 TEXT", "FP64 TEXT"]) {
+      const before = counters[COUNTER.absentColumnReads];
+      await client.command(...hmatrix(keys, fields, format));
+      assert.equal(counters[COUNTER.absentColumnReads] - before, count, `${keys[0]} ${fields}`);
+    }
+  }
+  assert.match(String(await ask("INFO", "stats")), /^absent_column_reads:6\r$/m);
+});
+
 Deno.test("HMATRIX gives status 2 to a finite value that its type cannot hold", async () => {
   const { client, ask } = startTable();
   const limit = 2n ** 128n - 2n ** 103n;
