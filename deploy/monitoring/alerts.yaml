@@ -103,6 +103,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} rejects writes with OOM. Give cached keys a TTL, raise maxmemory, or choose another eviction policy."
+      - alert: MayflyUnreadableRows
+        expr: increase(mayfly_unreadable_rows_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has rows that HMATRIX or HROWS cannot read. A key is not a hash, or a value is not a number of the requested type."
       - alert: MayflyDiskFailing
         expr: mayfly_log_failed == 1 or mayfly_disk_cache_failed == 1
         for: 1m

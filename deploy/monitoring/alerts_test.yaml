@@ -266,6 +266,19 @@ tests:
       - { alertname: MayflyWritesRejected, eval_time: 25m }
   - interval: 1m
     input_series:
+      - series: mayfly_unreadable_rows_total{job="mayfly",instance="a:7171"}
+        values: 5x10 6x19
+    alert_rule_test:
+      - { alertname: MayflyUnreadableRows, eval_time: 10m }
+      - alertname: MayflyUnreadableRows
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171" }
+            exp_annotations:
+              summary: "a:7171 has rows that HMATRIX or HROWS cannot read. A key is not a hash, or a value is not a number of the requested type."
+      - { alertname: MayflyUnreadableRows, eval_time: 25m }
+  - interval: 1m
+    input_series:
       - series: mayfly_cluster_problem{job="mayfly",instance="a:7171"}
         values: 0x10 1x19
     alert_rule_test:
