@@ -27,6 +27,8 @@ const WAITERS = 7;
 const CELLS_PER_SLOT = 8;
 const READ_TRIES_MAX = 8;
 const PROBES_MAX = 4;
+const SPACE = 32;
+const COLON = 58;
 
 const WORDS_BYTES = NAMESPACE_SLOTS * WORDS_PER_SLOT * 4;
 const NAMES_BYTES = NAMESPACE_SLOTS * NAMESPACE_BYTES_MAX;
@@ -36,10 +38,15 @@ export function createNamespaceMemory(workerCount: number): SharedArrayBuffer {
   return new SharedArrayBuffer(workerCount * TABLE_BYTES);
 }
 
-/** Returns the length of the namespace of the key at `[start, end)`, or 0 if it has none. */
+/**
+ * Returns the length of the namespace of the key at `[start, end)`, or 0 if it has none. After a
+ * control character the key is binary, as Feast's are, and a `:` is only a byte of some number.
+ */
 export function namespaceBytes(bytes: Uint8Array, start: number, end: number): number {
   const stop = Math.min(end, start + NAMESPACE_BYTES_MAX + 1);
-  for (let at = start; at < stop; at++) if (bytes[at] === 58) return at - start;
+  for (let at = start; at < stop && bytes[at] >= SPACE; at++) {
+    if (bytes[at] === COLON) return at - start;
+  }
   return 0;
 }
 

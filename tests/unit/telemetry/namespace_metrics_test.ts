@@ -20,11 +20,14 @@ function note(worker: WorkerMetrics, key: string, hits: number, misses: number):
 
 const NO_LEASES = { computeMs: 0, computed: 0, staleHits: 0, coalesced: 0, waiters: 0 };
 
-Deno.test("namespaceBytes() is the length before the first colon, or 0 if that is absent or too far in", () => {
+Deno.test("namespaceBytes() is the length before the first colon, or 0 if that is absent, too far in or in binary data", () => {
   const cases: [string, number][] = [
     ["model:a:b", 5],
     ["nocolon", 0],
     [":first", 0],
+    ["\x01\0\0\0item_id:\0\0\0features", 0],
+    ["user:\x01\0:", 4],
+    ["größe 2:abc", 9],
     ["", 0],
     [`${"x".repeat(NAMESPACE_BYTES_MAX)}:k`, NAMESPACE_BYTES_MAX],
     [`${"x".repeat(NAMESPACE_BYTES_MAX + 1)}:k`, 0],
