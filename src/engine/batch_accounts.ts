@@ -130,10 +130,10 @@ export class BatchAccounts {
     return this.notesLookups ? this.#lookupWeight : 0;
   }
 
-  /** Exempts the batch's lookups from sampling, which a fixed cycle of batches would distort. */
-  noteAllOrNone(notesLookups: boolean): void {
-    this.notesLookups = notesLookups;
-    this.#lookupWeight = 1;
+  /** Overrides the sampling: each of the batch's lookups counts this often for its namespace. */
+  weighLookups(weight: number): void {
+    this.notesLookups = weight > 0;
+    this.#lookupWeight = weight;
   }
 
   /** Call instead of `end()` if the batch did not run. */

@@ -328,7 +328,7 @@ export class Engine implements Runners {
     c.reply = reply;
     c.isText = left.isText;
     c.first = 0;
-    this.#accounts.notesLookups = false;
+    this.#accounts.weighLookups(left.lookupWeight);
     reply.continueArray?.(left.count * left.command.repliesPerKey);
     try {
       while (left.count > 0 && !out.isFull && wait === null) {
@@ -409,7 +409,10 @@ export class Engine implements Runners {
     this.swapBarrier.beginBatch();
     const c = this.#context, nowMs = this.clock.nowMs(), { settings } = this.services;
     this.#accounts.begin(nowMs);
-    if (session.proxyVerb !== undefined) this.#accounts.noteAllOrNone(session.proxyVerb !== "read");
+    // The proxy's fixed cycle of batches would distort a sample.
+    if (session.proxyVerb !== undefined) {
+      this.#accounts.weighLookups(session.proxyVerb === "read" ? 0 : 1);
+    }
     resp.out.errors.running = c;
     this.silent.out.errors.running = c;
     this.#enter(session, batch, resp, nowMs);

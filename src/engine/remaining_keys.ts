@@ -8,6 +8,8 @@ import type { Store } from "../store/store.ts";
 
 export class RemainingKeys {
   readonly isText: boolean;
+  /** That of the batch in which the command began. */
+  readonly lookupWeight: number;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   /** The start offset of each key, followed by the end of the last. */
@@ -16,13 +18,14 @@ export class RemainingKeys {
 
   /** Takes arguments `from` to `last` of the loaded command. */
   constructor(
-    { batch, first, isText }: CommandContext,
+    { batch, first, isText, runners }: CommandContext,
     readonly command: Command,
     from: number,
     last: number,
   ) {
     const { argStart, argEnd } = batch, { keyStep } = command;
     this.isText = isText;
+    this.lookupWeight = runners.lookupWeight;
     const starts = this.#starts = new Int32Array(Math.floor((last - from) / keyStep) + 2);
     for (let i = 1, key = first + from; i < starts.length; i++, key += keyStep) {
       starts[i] = starts[i - 1] + argEnd[key] - argStart[key];

@@ -3,6 +3,7 @@ import type { WaitingWork } from "../../runtime/pacing.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { CommandContext } from "../context/context.ts";
 import { inCurrentDatabase } from "../context/current_database.ts";
+import { LookupSample } from "../context/lookup_sample.ts";
 import { MISSING, UNREADABLE } from "../context/matrix_reply.ts";
 import type { RowCall } from "./row_call.ts";
 import type { RowOutput } from "./row_output.ts";
@@ -17,15 +18,13 @@ export function readLocalRows(
   const { store, runners, session, isInTransaction, nowMs } = c;
   const { keyEvents } = c.services.messages;
   const { text, keys: { starts, ends } } = call;
-  const { counters, namespaces } = runners.metrics;
-  const weight = session.isNoTouch || session.isBrowsing ? 0 : runners.lookupWeight;
+  const { counters } = runners.metrics;
+  const sample = new LookupSample(c);
   const reader = new RowReader(c, call, output, (index, status, database) => {
     const isHit = status !== MISSING;
     if (!session.isBrowsing) counters[isHit ? COUNTER.hits : COUNTER.misses]++;
     if (status === UNREADABLE) counters[COUNTER.unreadableRows]++;
-    if (weight > 0) {
-      namespaces.note(text, starts[index], ends[index], isHit ? weight : 0, isHit ? 0 : weight);
-    }
+    sample.note(text, starts[index], ends[index], isHit ? 1 : 0, isHit ? 0 : 1);
     if (!isHit && keyEvents.wantsMisses) keyEvents.missed(database, call.keyAt(index));
   });
   const clock = (): number => isInTransaction ? nowMs : Math.max(nowMs, runners.clock.nowMs());

@@ -7,6 +7,7 @@ import { DISK_UNAVAILABLE, NOT_SORTABLE, sortTooLarge } from "../../protocol/err
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { CommandContext } from "../context/context.ts";
 import { inCurrentDatabase } from "../context/current_database.ts";
+import { LookupSample } from "../context/lookup_sample.ts";
 import type { KeyPattern } from "./key_pattern.ts";
 import { sortedIndexes } from "./merge_sort.ts";
 import { SortReader, type SortSource } from "./sort_reader.ts";
@@ -49,6 +50,7 @@ export class SortJob {
       c.readClock,
       c.services.diskReader,
       mayWait && !c.isInTransaction,
+      new LookupSample(c),
     );
     this.work = mayWait
       ? inCurrentDatabase(c, (database, isRestart) => this.#run(isRestart ? database : null))

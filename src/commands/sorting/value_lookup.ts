@@ -15,6 +15,7 @@ import {
 } from "../../store/store.ts";
 import type { ValueReader } from "../../disk_cache/value_reader.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
+import type { LookupSample } from "../context/lookup_sample.ts";
 import type { KeyPattern } from "./key_pattern.ts";
 import type { ValueTexts } from "./value_texts.ts";
 
@@ -39,6 +40,7 @@ export class ValueLookup {
     readonly diskReader: ValueReader | undefined,
     /** If false, reads of the disk cache block the thread. */
     readonly mayWait: boolean,
+    readonly sample: LookupSample,
   ) {}
 
   /** Appends the pattern's value for element `index` to `found`, or a missing value. */
@@ -95,6 +97,7 @@ export class ValueLookup {
     const ref = store.find(shard, key, nowMs, this.stamp);
     if (ref === 0) this.misses++;
     else this.hits++;
+    this.sample.note(this.#bytes, 0, keyEnd, ref === 0 ? 0 : 1, ref === 0 ? 1 : 0);
     const type = ref === 0 ? 0 : record.typeOf(shard, ref);
     if (fieldAt >= 0) {
       const values = this.#hash ??= this.store.createHash();

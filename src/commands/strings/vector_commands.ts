@@ -10,6 +10,7 @@ import {
 import { defineCommands, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { inCurrentDatabase } from "../context/current_database.ts";
+import { LookupSample } from "../context/lookup_sample.ts";
 import { MatrixReply } from "../context/matrix_reply.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { movedAwayError, SEVERAL_SLOTS, slotOfPrefix } from "../cluster/slot_owner.ts";
@@ -24,7 +25,10 @@ const PREFIX_AT = 4;
 const IDS_AT = 6;
 
 /** The parts of the context that stay valid while the command yields. */
-type Caller = Pick<CommandContext, "runners" | "services" | "session" | "isInTransaction">;
+interface Caller
+  extends Pick<CommandContext, "runners" | "services" | "session" | "isInTransaction"> {
+  readonly sample: LookupSample;
+}
 
 /** VECGET FP32 dimensions PREFIX prefix IDS ids. Returns the empty reply, or an error. */
 function parseVecget(c: CommandContext): MatrixReply | string {
@@ -44,9 +48,8 @@ function vecget(c: CommandContext): void {
   const prefix = c.argBytes(PREFIX_AT), ids = c.argBytes(IDS_AT);
   const reader = new VectorReader(c.store, prefix, ids, matrix, c.nowMs, c.readClock);
   const { runners, services, session, isInTransaction } = c;
-  const slot = slotOfPrefix(prefix);
-  const caller = { runners, services, session, isInTransaction };
-  const work = inCurrentDatabase(c, (database) => readVectors(caller, reader, slot, database));
+  const caller = { runners, services, session, isInTransaction, sample: new LookupSample(c) };
+  const work = inCurrentDatabase(c, (database) => readVectors(caller, reader, database));
   runInTimeSlices(c, matrix.build(work));
 }
 
@@ -70,11 +73,12 @@ async function forwardVecget(c: CommandContext, owners: KeyOwners): Promise<Fini
 }
 
 function* readVectors(
-  { runners, services, session, isInTransaction }: Caller,
+  { runners, services, session, isInTransaction, sample }: Caller,
   reader: VectorReader,
-  slot: number,
   database: number,
 ): WaitingWork<string | null> {
+  const { prefix } = reader;
+  const slot = slotOfPrefix(prefix);
   for (let isFirst = true;; isFirst = false) {
     const error = yield* reader.matrix.prepare();
     if (error !== null) return error;
@@ -91,7 +95,9 @@ function* readVectors(
     if (isDone) break;
     yield null;
   }
-  runners.countLookups(reader.hits, reader.matrix.rowCount - reader.hits);
+  const misses = reader.matrix.rowCount - reader.hits;
+  runners.countLookups(reader.hits, misses);
+  sample.note(prefix, 0, prefix.length, reader.hits, misses);
   return null;
 }
 

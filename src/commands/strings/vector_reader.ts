@@ -27,6 +27,7 @@ const READ_TRIES_MAX = 4;
 export class VectorReader {
   /** A missing vector stays all zeros, and one of another length is UNREADABLE. */
   readonly matrix: MatrixReply;
+  readonly prefix: Uint8Array;
   hits = 0;
   /** The vectors on disk that `step()` has found, and marked as missing for now. */
   readonly onDisk: { readonly index: number; readonly reference: DiskReference }[] = [];
@@ -70,6 +71,7 @@ export class VectorReader {
     this.#keyStride = prefix.length + DIGITS_MAX + WORD_PADDING_BYTES;
     this.#keys = new Uint8Array(this.#keyStride * GROUP_KEYS);
     for (let i = 0; i < GROUP_KEYS; i++) this.#keys.set(prefix, i * this.#keyStride);
+    this.prefix = this.#keys.subarray(0, prefix.length);
     const view = new DataView(this.#keys.buffer);
     this.#key = { hash: 0, database: 0, view, start: prefix.length, end: 0, slotHint: 0 };
   }
