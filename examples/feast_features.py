@@ -6,6 +6,7 @@ from itertools import repeat
 from typing import Any, NamedTuple
 
 import numpy
+import pandas
 from feast import FeatureStore, FeatureView, ValueType
 from feast.feature_view import DUMMY_ENTITY_FIELD, DUMMY_ENTITY_ID, DUMMY_ENTITY_VAL
 from feast.infra.online_stores.helpers import _mmh3
@@ -21,7 +22,9 @@ NUMBERS = {ValueType.INT32, ValueType.INT64, ValueType.FLOAT, ValueType.DOUBLE, 
 INTEGER_IDS = {ValueType.INT32: struct.Struct("<IIi"), ValueType.INT64: struct.Struct("<IIq")}
 
 # One column of IDs for each join key, such as {"user_id": [7, 7], "item_id": ["a", "b"]}.
-Entities = Mapping[str, Sequence[Any]]
+Columns = Mapping[str, Sequence[Any]]
+# As in Feast: columns, or rows such as [{"user_id": 7, "item_id": "a"}].
+Entities = Columns | Sequence[Mapping[str, Any]]
 # The names and types of a view's join keys, sorted by name.
 JoinKeys = tuple[tuple[str, ValueType], ...]
 
@@ -44,6 +47,7 @@ def read_matrix(
     if precision is None:
         raise ValueError(f"Cannot read a matrix of {numpy.dtype(dtype)}: use float32 or float64")
     groups = find_features(store, references)
+    entities = as_columns(entities)
     matrix = numpy.empty((count_rows(entities), len(references)), dtype)
     for join_keys, features in groups.items():
         for _, reference, value_type, _ in features:
@@ -70,6 +74,7 @@ def read_values(
 ) -> dict[str, list[Any]]:
     """Returns each reference's values, with None for missing ones. They may have any type."""
     groups = find_features(store, references)
+    entities = as_columns(entities)
     values: dict[str, list[Any]] = {reference: [] for reference in references}
     for join_keys, features in groups.items():
         keys = entity_keys(store, join_keys, entities)
@@ -110,11 +115,13 @@ def find_features(store: FeatureStore, references: Sequence[str]) -> dict[JoinKe
     return groups
 
 
-def entity_keys(store: FeatureStore, join_keys: JoinKeys, entities: Entities) -> list[bytes]:
+def entity_keys(store: FeatureStore, join_keys: JoinKeys, entities: Columns) -> list[bytes]:
     """Returns the same keys as Feast's _redis_key(), without a protobuf message for each."""
     version = store.config.entity_key_serialization_version
     if version not in (2, 3):
         raise ValueError(f"Cannot build keys of entity_key_serialization_version {version}")
+    if not entities:
+        return []
     entities = {**entities, DUMMY_ENTITY_ID: [DUMMY_ENTITY_VAL] * count_rows(entities)}
     names = [name.encode() for name, _ in join_keys]
     if version == 3:
@@ -126,19 +133,22 @@ def entity_keys(store: FeatureStore, join_keys: JoinKeys, entities: Entities) ->
     return list(map(b"".join, zip(repeat(prefix), *ids, repeat(store.project.encode()))))
 
 
-def encode_ids(join_key: str, value_type: ValueType, entities: Entities) -> list[bytes]:
+def encode_ids(join_key: str, value_type: ValueType, entities: Columns) -> list[bytes]:
     if join_key not in entities:
         raise ValueError(f"Cannot build keys: the entities have no column {join_key}")
-    ids = entities[join_key]
+    # Feast converts IDs with int() and str() too, and refuses a null.
+    ids = numpy.asarray(entities[join_key], object)
+    if pandas.isna(ids).any():
+        raise ValueError(f"Cannot build keys: one {join_key} is null")
     try:
         if value_type in INTEGER_IDS:
             layout = INTEGER_IDS[value_type]
             tag = value_type.value
             id_bytes = layout.size - 8
-            return [layout.pack(tag, id_bytes, each) for each in ids]
+            return [layout.pack(tag, id_bytes, int(each)) for each in ids]
         if value_type == ValueType.STRING:
-            return [tagged(value_type, str.encode(each)) for each in ids]
-    except (struct.error, TypeError) as error:
+            return [tagged(value_type, str(each).encode()) for each in ids]
+    except (struct.error, TypeError, ValueError) as error:
         raise ValueError(f"Cannot build keys: each {join_key} must be {value_type.name}") from error
     raise ValueError(f"Cannot build keys: {join_key} is not INT32, INT64 or STRING")
 
@@ -147,8 +157,17 @@ def tagged(value_type: ValueType, data: bytes) -> bytes:
     return struct.pack("<II", value_type.value, len(data)) + data
 
 
-def count_rows(entities: Entities) -> int:
-    lengths = {len(ids) for ids in entities.values()}
+def as_columns(entities: Entities) -> Columns:
+    if not isinstance(entities, Sequence):
+        return dict(entities)
+    names = entities[0].keys() if entities else ()
+    if any(not row or row.keys() != names for row in entities):
+        raise ValueError("Cannot build keys: all entity rows must have the same join keys")
+    return {name: [row[name] for row in entities] for name in names}
+
+
+def count_rows(entities: Columns) -> int:
+    lengths = {len(ids) for ids in entities.values()} or {0}
     if len(lengths) != 1 or any(isinstance(ids, (str, bytes)) for ids in entities.values()):
         raise ValueError("Cannot build keys: the entities must be lists of IDs of the same length")
     return lengths.pop()

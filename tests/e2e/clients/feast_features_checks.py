@@ -12,12 +12,13 @@ import numpy
 import pandas
 from feast import Entity, FeatureService, FeatureStore, FeatureView, Field, FileSource, RepoConfig
 from feast import ValueType
+from feast.feature_view import FeatureViewState
 from feast.infra.online_stores.helpers import _mmh3, _redis_key
 from feast.on_demand_feature_view import on_demand_feature_view
 from feast.protos.feast.types.EntityKey_pb2 import EntityKey
 from feast.protos.feast.types.Value_pb2 import Value
 from feast.types import Array, Bool, Float32, Float64, Int32, Int64, String, UnixTimestamp
-from feast_features import Entities, entity_keys, read_matrix, read_values
+from feast_features import Columns, entity_keys, read_matrix, read_values
 from numpy.testing import assert_array_equal
 
 ONLINE_STORE = {"type": "redis", "connection_string": f"127.0.0.1:{sys.argv[1]}", "redis_type": sys.argv[2]}
@@ -59,18 +60,17 @@ ENTITIES = {
 }
 
 
-def open_store(project: str, version: int = 3, has_versions: bool = False) -> FeatureStore:
-    registry = {"path": f"{FOLDER.name}/{project}.db"}
+def open_store(project: str, version: int = 3, **registry: bool) -> FeatureStore:
     return FeatureStore(config=RepoConfig(
         project=project,
         provider="local",
-        registry={**registry, "enable_online_feature_view_versioning": has_versions},
+        registry={"path": f"{FOLDER.name}/{project}.db", **registry},
         online_store=dict(ONLINE_STORE),
         entity_key_serialization_version=version,
     ))
 
 
-def add_view(store: FeatureStore, name: str, ids: Entities, features: dict[str, Any]) -> None:
+def add_view(store: FeatureStore, name: str, ids: Columns, features: dict[str, Any]) -> None:
     """Materializes a view whose rows are already older than its TTL."""
     path = f"{FOLDER.name}/{store.project}-{name}.parquet"
     columns = {feature: values for feature, (_, values) in features.items()}
@@ -124,11 +124,22 @@ class FeastFeaturesTest(unittest.TestCase):
         self.assert_equals_feast(filled_store("old", version=2), NUMBERS, "float32")
 
     def test_matrix_follows_a_new_version_of_a_view(self) -> None:
-        store = open_store("versions", has_versions=True)
+        store = open_store("versions", enable_online_feature_view_versioning=True)
         for dtype, rating in (Float32, 1), (Float64, 2):
             add_view(store, "shops", {"shop_id": [7]}, {"rating": (dtype, [rating])})
             self.assert_equals_feast(store, ["shops:rating"], "float32")
             self.assertEqual(read_matrix(store, ["shops:rating"], ENTITIES)[0, 0], rating)
+
+    def test_reads_during_a_load_need_the_registrys_option(self) -> None:
+        job = open_store("loading")
+        add_view(job, "shops", *VIEWS["shops"])
+        view = job.get_feature_view("shops")
+        view.state = FeatureViewState.MATERIALIZING
+        job.registry.apply_feature_view(view, job.project)
+        with self.assertRaisesRegex(ValueError, "MATERIALIZING"):
+            read_matrix(open_store("loading"), ["shops:rating"], ENTITIES)
+        reader = open_store("loading", serve_features_while_materializing=True)
+        self.assert_equals_feast(reader, ["shops:rating"], "float32")
 
     def test_values_equal_feast(self) -> None:
         references = ["items:title", "users:seen_at", *NUMBERS, "items:vector"]
@@ -144,6 +155,19 @@ class FeastFeaturesTest(unittest.TestCase):
         empty = {name: [] for name in ENTITIES}
         self.assertEqual(read_matrix(self.store, NUMBERS, empty).shape, (0, len(NUMBERS)))
         self.assertEqual(read_values(self.store, ["items:title"], empty), {"items:title": []})
+
+    def test_entities_may_be_rows_and_are_converted_as_in_feast(self) -> None:
+        rows = pandas.DataFrame(ENTITIES).to_dict("records")
+        expected = feast_matrix(self.store, NUMBERS, "float32")
+        assert_array_equal(read_matrix(self.store, NUMBERS, rows), expected)
+        titles = ["items:title"]
+        self.assertEqual(read_values(self.store, titles, rows), feast_values(self.store, titles))
+        self.assertEqual(read_matrix(self.store, NUMBERS, []).shape, (0, len(NUMBERS)))
+        store = open_store("converted")
+        add_view(store, "pairs", {"user_id": [1], "item_id": ["5"]}, {"clicks": (Int64, [3])})
+        rows = [{"user_id": "1", "item_id": 5}, {"item_id": "5", "user_id": 1.0}]
+        self.assertEqual(store.get_online_features(["pairs:clicks"], rows).to_dict()["clicks"], [3, 3])
+        self.assertEqual(read_values(store, ["pairs:clicks"], rows), {"pairs:clicks": [3, 3]})
 
     def test_recipe_of_the_manual(self) -> None:
         matrix, titles = recipe("model_input")(self.store, 1, ["a", "unknown"])
@@ -206,9 +230,9 @@ class FeastFeaturesTest(unittest.TestCase):
             (["pairs:clicks"], {"user_id": [1]}, "no column item_id"),
             (["pairs:clicks"], {"user_id": [1], "item_id": ITEMS}, "the same length"),
             (["items:price"], {"item_id": "abc"}, "lists of IDs"),
-            (["items:price"], {"item_id": [1]}, "must be STRING"),
-            (["users:visits"], {"user_id": ["1"]}, "must be INT64"),
-            (["users:visits"], {"user_id": [None]}, "must be INT64"),
+            (["users:visits"], [{"user_id": 1}, {"item_id": "a"}], "the same join keys"),
+            (["items:price"], {"item_id": ["a", None]}, "item_id is null"),
+            (["users:visits"], {"user_id": ["one"]}, "must be INT64"),
             (["shops:rating"], {"shop_id": [2**31]}, "must be INT32"),
         ]:
             with self.subTest(message), self.assertRaisesRegex(Exception, message):
