@@ -1,6 +1,6 @@
 // Growth of the typed arrays behind buffers and lists.
 
-type TypedArray = Uint8Array | Uint16Array | Int32Array | Float64Array;
+type TypedArray = Uint8Array | Uint16Array | Int32Array | Float32Array | Float64Array;
 
 /**
  * Returns a zero-padded copy of `array` with `count` elements. It has a buffer of its own, unless

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 
 type Rule = readonly [flags: readonly string[], when: "with" | "without", other: string];
 
-/** No two subcommands use one of these names differently. */
+/** A rule applies to the subcommands that have its other flag. */
 const RULES: readonly Rule[] = [
   [["--host", "--port"], "with", "--unix-socket"],
   [["--requests", "--pipeline", "--command"], "with", "--seconds"],
@@ -18,7 +18,8 @@ export function idleOptionWarnings(command: Command): string[] {
     .map((option) => option.long!);
   // The other flags of `wal verify` describe the server that would load the data.
   const unloaded: Rule = [given.filter((flag) => flag !== "--no-load"), "with", "--no-load"];
-  return [...RULES, unloaded].flatMap(([flags, when, other]) =>
+  const has = (flag: string): boolean => command.options.some(({ long }) => long === flag);
+  return [...RULES, unloaded].filter(([, , other]) => has(other)).flatMap(([flags, when, other]) =>
     flags.filter((flag) => given.includes(flag) && given.includes(other) === (when === "with"))
       .map((flag) => `${flag} has no effect ${when} ${other}`)
   );

@@ -8,7 +8,7 @@ import { clusterCommand } from "./cluster/cluster_command.ts";
 import { exportCommand } from "./transfer/export.ts";
 import { importCommand } from "./transfer/import.ts";
 import { pingCommand } from "./ping.ts";
-import { ToolFailure, type ToolOutput } from "./tool_failure.ts";
+import { EXIT_USAGE, ToolFailure, type ToolOutput } from "./tool_failure.ts";
 import { walCommand } from "./wal/wal.ts";
 import { idleOptionWarnings } from "./idle_options.ts";
 
@@ -18,7 +18,6 @@ export { HELP_COLUMNS };
 type ToolResult = { readonly exitCode: number; readonly error?: string };
 
 const EXIT_FAILED = 1;
-const EXIT_USAGE = 2;
 
 /** Runs the tool named by `argv[0]`. */
 export async function runTool(argv: readonly string[], output: ToolOutput): Promise<ToolResult> {

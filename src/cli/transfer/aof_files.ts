@@ -32,7 +32,7 @@ export function findAofFiles(path: string): string[] | null {
   if (!isDirectory) return name.endsWith(".aof") ? [path] : null;
   throw new Error(
     chosen.length === 0
-      ? "it is a directory without an AOF manifest; pass the appendonlydir itself, or an RDB file"
+      ? "it is a directory without an AOF manifest; pass the appendonlydir itself, an RDB file, or --key for Parquet files"
       : "it has several manifests; pass one of them",
   );
 }

@@ -8,9 +8,9 @@ import { type ImportTally, ImportTarget, type TargetOptions } from "./import_tar
 import { sleep } from "../../runtime/sleep.ts";
 
 /** Errors that mean the command did not run, and may succeed on another node or later. */
-const IS_REDIRECTED = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN|READONLY) /;
-const RETRY_MS = 250;
-const RETRIES_MAX = 120;
+export const IS_REDIRECTED = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN|READONLY) /;
+export const REDIRECT_RETRY_MS = 250;
+export const REDIRECT_RETRIES_MAX = 120;
 
 export class ClusterTarget {
   #map: ClusterMap;
@@ -40,14 +40,16 @@ export class ClusterTarget {
         if (isBatch) own.forEach((entry) => part.copyEntry(batch, entry));
         await this.#targetOf(node).store(isBatch ? part : batch, database, (entry, error) => {
           if (!IS_REDIRECTED.test(error)) return false;
-          if (retries === RETRIES_MAX) throw new Error(`${node.name} keeps replying: ${error}`);
+          if (retries === REDIRECT_RETRIES_MAX) {
+            throw new Error(`${node.name} keeps replying: ${error}`);
+          }
           redirected.push(own[entry]);
           return true;
         });
       }
       if (redirected.length === 0) return;
       entries = redirected;
-      await sleep(RETRY_MS);
+      await sleep(REDIRECT_RETRY_MS);
       this.#map = await ClusterMap.read(this.seed).catch((error) => {
         if (!(error instanceof SlotsUnserved)) throw error;
       }) ?? this.#map;

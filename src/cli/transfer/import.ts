@@ -18,12 +18,14 @@ import { type LiveOptions, LiveSource } from "./live_source.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { parseAddress } from "./server_source.ts";
 import { findSourceNodes } from "./source_nodes.ts";
-import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
+import { holdsParquet } from "../tables/table_folder.ts";
+import { addTableOptions, refuseOtherFlags, type TableOptions } from "../tables/table_options.ts";
+import { EXIT_USAGE, reading, ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import { findAofFiles } from "./aof_files.ts";
 import { importAof } from "./aof_import.ts";
 import { addTransferOptions, type TransferOptions } from "./transfer_options.ts";
 
-interface ImportOptions extends TransferOptions {
+interface ImportOptions extends TransferOptions, TableOptions {
   readonly verify?: true;
   readonly ttlTolerance: number;
   readonly replace: boolean;
@@ -31,14 +33,17 @@ interface ImportOptions extends TransferOptions {
 }
 
 const TTL_TOLERANCE_MS_MAX = 86_400_000;
-const EXIT_USAGE = 2;
+const DATABASE_HELP = "only this database, or the database that receives a table";
 
 /** Creates the command. It fails unless the target has everything that the flags select. */
 export function importCommand(output: ToolOutput): Command {
-  return addTransferOptions(new Command("import"), SKIPPED_PARTS)
+  const command = addTransferOptions(new Command("import"), SKIPPED_PARTS, DATABASE_HELP)
     .description(SUBCOMMANDS.import)
-    .argument("<source>", "an RDB file, an appendonlydir, or redis://host:port")
-    .option("--replace", "replace existing keys", false)
+    .argument(
+      "<source>",
+      "a Parquet file or folder, an RDB file, an appendonlydir, or redis://host:port",
+    )
+    .option("--replace", "replace existing keys, or a table's whole rows", false)
     .addOption(
       new Option("--follow", "replicate a running server until Ctrl-C; the target must be empty")
         .conflicts(["match", "db", "skip"]),
@@ -52,10 +57,19 @@ export function importCommand(output: ToolOutput): Command {
       "the difference of TTLs that --verify accepts",
       timeParser("ms", 0, TTL_TOLERANCE_MS_MAX),
       TTL_TOLERANCE_MS,
-    )
+    );
+  return addTableOptions(command)
     .action(async (from: string, options: ImportOptions) => {
+      const isServer = /^rediss?:\/\//.test(from);
+      const isTable = !isServer &&
+        (options.key !== undefined || reading(from, () => holdsParquet(from)));
+      refuseOtherFlags(command, isTable);
+      if (isTable) {
+        const { importTable } = await import("../tables/table_import.ts");
+        return await importTable(from, options, output);
+      }
       if (options.follow) return await follow(wholeServer(from), endpointOf(options), output);
-      const paths = /^rediss?:\/\//.test(from) ? null : aofFilesOf(from);
+      const paths = isServer ? null : reading(from, () => findAofFiles(from));
       if (paths === null) return await importKeys(from, options, output);
       if (options.verify) throw new Error("--verify needs an RDB file or redis://host:port");
       await importAof(from, paths, options, output);
@@ -108,14 +122,6 @@ async function importKeys(from: string, options: ImportOptions, output: ToolOutp
   if (skipped.count === 0) return;
   if (verify) throw new Error(`found ${counted(skipped.count, "difference")}`);
   throw new Error(`the import is incomplete: ${skipped.count} skipped`);
-}
-
-function aofFilesOf(from: string): string[] | null {
-  try {
-    return findAofFiles(from);
-  } catch (error) {
-    throw new Error(`${from} cannot be read: ${(error as Error).message}`);
-  }
 }
 
 function wholeServer(from: string): Endpoint {

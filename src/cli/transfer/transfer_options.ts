@@ -10,8 +10,12 @@ export interface TransferOptions extends ClientOptions {
   readonly skip?: readonly SkippedPart[];
 }
 
-/** `parts` lists the values that `--skip` accepts. */
-export function addTransferOptions(command: Command, parts: readonly SkippedPart[]): Command {
+/** `parts` lists the values that `--skip` accepts, and `databaseHelp` describes `--db`. */
+export function addTransferOptions(
+  command: Command,
+  parts: readonly SkippedPart[],
+  databaseHelp: string = "only this database",
+): Command {
   const parseParts = (text: string, earlier: readonly SkippedPart[] = []): SkippedPart[] => {
     const named = text.split(",") as SkippedPart[];
     if (named.every((part) => parts.includes(part))) return [...earlier, ...named];
@@ -19,6 +23,6 @@ export function addTransferOptions(command: Command, parts: readonly SkippedPart
   };
   return addClientOptions(command)
     .option("--match <pattern>", "only keys that match this glob pattern")
-    .option("--db <number>", "only this database", integerParser(0, DATABASE_MAX))
+    .option("--db <number>", databaseHelp, integerParser(0, DATABASE_MAX))
     .option("--skip <parts>", `leave out without failing: ${parts.join(", ")}`, parseParts);
 }

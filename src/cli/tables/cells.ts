@@ -1,0 +1,174 @@
+// Consecutive values of one column, encoded as HSETROWS takes them.
+//
+//   FP32, FP64   little-endian floats; a null is NaN
+//   BYTES        each value after its length as a uint32; the length 2^32 − 1 is a null
+import { grown } from "../../bytes/grown_array.ts";
+import { copyExactly, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
+
+export type CellFormat = "FP32" | "FP64" | "BYTES";
+
+/** In a list of indexes, this stands for a null. */
+export const NULL_INDEX = -1;
+const LENGTH_BYTES = 4;
+const NULL_LENGTH = 2 ** 32 - 1;
+const WIDTHS: Readonly<Record<CellFormat, number>> = { FP32: 4, FP64: 8, BYTES: 0 };
+const OFFSETS_START = 16;
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export class Cells {
+  count = 0;
+  /** The number of bytes in use. */
+  length = 0;
+  bytes: Uint8Array;
+  view: DataView;
+  /** The size of a float, or 0 for BYTES. */
+  readonly width: number;
+  /** For BYTES: the offset of each value's length, and then the end. */
+  #offsets = new Int32Array(OFFSETS_START);
+
+  constructor(readonly format: CellFormat, capacityBytes: number = 0) {
+    this.width = WIDTHS[format];
+    this.bytes = new Uint8Array(capacityBytes);
+    this.view = new DataView(this.bytes.buffer);
+  }
+
+  /** Returns cells that share the memory of `floats`. */
+  static ofFloats(floats: Float32Array | Float64Array): Cells {
+    const cells = new Cells(floats instanceof Float32Array ? "FP32" : "FP64");
+    cells.bytes = new Uint8Array(floats.buffer, floats.byteOffset, floats.byteLength);
+    cells.view = new DataView(floats.buffer, floats.byteOffset, floats.byteLength);
+    cells.count = floats.length;
+    cells.length = floats.byteLength;
+    return cells;
+  }
+
+  /** The argument of HSETROWS. */
+  get encoded(): Uint8Array {
+    return this.bytes.subarray(0, this.length);
+  }
+
+  /** Returns the offset of a value in `bytes`. */
+  startOf(index: number): number {
+    return this.width === 0 ? this.#offsets[index] + LENGTH_BYTES : index * this.width;
+  }
+
+  endOf(index: number): number {
+    return this.#offsetOf(index + 1);
+  }
+
+  bytesOf(index: number): Uint8Array {
+    return this.bytes.subarray(this.startOf(index), this.endOf(index));
+  }
+
+  /** Returns a value of BYTES as text, for messages. */
+  textOf(index: number): string {
+    return decoder.decode(this.bytesOf(index));
+  }
+
+  floatOf(index: number): number {
+    const { view } = this;
+    return this.width === 4 ? view.getFloat32(index * 4, true) : view.getFloat64(index * 8, true);
+  }
+
+  isNull(index: number): boolean {
+    if (this.width !== 0) return Number.isNaN(this.floatOf(index));
+    return this.view.getUint32(this.#offsets[index], true) === NULL_LENGTH;
+  }
+
+  /** Starts a value of BYTES, and returns the offset in `bytes` at which to write it. */
+  begin(bytesMax: number): number {
+    this.#reserve(1, LENGTH_BYTES + bytesMax);
+    return this.length + LENGTH_BYTES;
+  }
+
+  /** Ends the value that `begin()` has started, at the offset `end`. */
+  finish(end: number): void {
+    this.view.setUint32(this.length, end - this.length - LENGTH_BYTES, true);
+    this.#endValue(end);
+  }
+
+  /** Copies another column's value to the offset `at`, and returns the offset after it. */
+  copyValue(from: Cells, index: number, at: number): number {
+    return this.#copy(from, from.startOf(index), from.endOf(index), at);
+  }
+
+  addBytes(value: Uint8Array): void {
+    const at = this.begin(value.length);
+    this.bytes.set(value, at);
+    this.finish(at + value.length);
+  }
+
+  addText(text: string): void {
+    this.addBytes(encoder.encode(text));
+  }
+
+  addNull(): void {
+    const { width } = this;
+    this.#reserve(1, width || LENGTH_BYTES);
+    if (width === 0) this.view.setUint32(this.length, NULL_LENGTH, true);
+    else if (width === 4) this.view.setFloat32(this.length, NaN, true);
+    else this.view.setFloat64(this.length, NaN, true);
+    this.#endValue(this.length + (width || LENGTH_BYTES));
+  }
+
+  /** Appends the values `[start, end)` of cells of the same format. */
+  addRange(from: Cells, start: number, end: number): void {
+    const first = from.#offsetOf(start);
+    const last = from.#offsetOf(end);
+    this.#reserve(end - start, last - first);
+    if (this.width === 0) {
+      const shift = this.length - first;
+      for (let i = start; i < end; i++) this.#offsets[++this.count] = from.#offsets[i + 1] + shift;
+    } else this.count += end - start;
+    this.length = this.#copy(from, first, last, this.length);
+  }
+
+  /** Appends the values that `indexes[start..end)` select from cells of the same format. */
+  addSelected(from: Cells, indexes: Int32Array, start: number, end: number): void {
+    for (let i = start; i < end; i++) {
+      const index = indexes[i];
+      if (index === NULL_INDEX) this.addNull();
+      else {
+        const first = from.#offsetOf(index);
+        const last = from.#offsetOf(index + 1);
+        this.#reserve(1, last - first);
+        this.#endValue(this.#copy(from, first, last, this.length));
+      }
+    }
+  }
+
+  /** Returns a copy of the values at `indexes`. */
+  select(indexes: Int32Array): Cells {
+    const expectedBytes = Math.ceil(this.length / this.count * indexes.length);
+    const selected = new Cells(this.format, expectedBytes || 0);
+    selected.addSelected(this, indexes, 0, indexes.length);
+    return selected;
+  }
+
+  #offsetOf(index: number): number {
+    return this.width === 0 ? this.#offsets[index] : index * this.width;
+  }
+
+  #endValue(end: number): void {
+    this.count++;
+    this.length = end;
+    if (this.width === 0) this.#offsets[this.count] = end;
+  }
+
+  #copy(from: Cells, start: number, end: number, at: number): number {
+    if (end - start > SHORT_COPY_BYTES_MAX) this.bytes.set(from.bytes.subarray(start, end), at);
+    else copyExactly(from.view, start, end - start, this.view, at);
+    return at + end - start;
+  }
+
+  #reserve(count: number, bytes: number): void {
+    if (this.length + bytes > this.bytes.length) {
+      this.bytes = grown(this.encoded, Math.max(this.length + bytes, 2 * this.bytes.length));
+      this.view = new DataView(this.bytes.buffer);
+    }
+    if (this.width === 0 && this.count + count >= this.#offsets.length) {
+      this.#offsets = grown(this.#offsets, 2 * (this.count + count));
+    }
+  }
+}

@@ -1,0 +1,95 @@
+// The columns of a table's file: their types, and the pages in which their values are read.
+import { type CellFormat, Cells, NULL_INDEX } from "./cells.ts";
+
+export interface ColumnType {
+  /** The name in the summary and in messages. */
+  readonly name: string;
+  /** An "integer" and a "decimal" are numbers as text. A column of "null" has no other values. */
+  readonly kind: "float" | "integer" | "decimal" | "text" | "vector" | "null" | "unsupported";
+  readonly format: CellFormat;
+}
+
+/** Consecutive values of a column. With `indexes`, those select the values from `cells`. */
+export interface Page {
+  readonly cells: Cells;
+  readonly indexes: Int32Array | null;
+  /** Whether a value lost precision in its conversion to float32. */
+  readonly isRounded?: boolean;
+}
+
+export interface Column {
+  readonly name: string;
+  readonly type: ColumnType;
+  /** Yields at least the file's number of rows, or throws. */
+  pages(file: Deno.FsFile): Iterable<Page>;
+}
+
+export const INTEGER: ColumnType = { name: "integer", kind: "integer", format: "BYTES" };
+export const BOOLEAN: ColumnType = { name: "boolean", kind: "integer", format: "BYTES" };
+export const DATE: ColumnType = { name: "date", kind: "integer", format: "BYTES" };
+export const TIMESTAMP: ColumnType = { name: "timestamp", kind: "decimal", format: "BYTES" };
+export const STRING: ColumnType = { name: "string", kind: "text", format: "BYTES" };
+export const ONLY_NULLS: ColumnType = { name: "null", kind: "null", format: "BYTES" };
+
+/** The rows in a page of a column that is not stored in the file. */
+export const GENERATED_PAGE_ROWS = 1024;
+
+export function unsupported(name: string): ColumnType {
+  return { name, kind: "unsupported", format: "BYTES" };
+}
+
+/** Returns a column that has the same text in every row, or only nulls. */
+export function constantColumn(name: string, type: ColumnType, text: string | null): Column {
+  return {
+    name,
+    type,
+    *pages(): Generator<Page> {
+      const cells = new Cells(type.format);
+      if (text !== null) cells.addText(text);
+      const indexes = new Int32Array(GENERATED_PAGE_ROWS).fill(text === null ? NULL_INDEX : 0);
+      for (;;) yield { cells, indexes };
+    },
+  };
+}
+
+export function rowCountOf({ cells, indexes }: Page): number {
+  return indexes?.length ?? cells.count;
+}
+
+/** Reads a column in steps of any size, and holds one page at a time. */
+export class ColumnCursor {
+  isRounded = false;
+  readonly #pages: Iterator<Page>;
+  #page: Page = { cells: new Cells("BYTES"), indexes: null };
+  #at = 0;
+
+  constructor(readonly column: Column, file: Deno.FsFile) {
+    this.#pages = column.pages(file)[Symbol.iterator]();
+  }
+
+  /** Appends the next `count` values to `into`. */
+  read(count: number, into: Cells): void {
+    for (let left = count; left > 0;) {
+      if (this.#at === rowCountOf(this.#page)) this.#nextPage();
+      const { cells, indexes } = this.#page;
+      const end = Math.min(this.#at + left, rowCountOf(this.#page));
+      if (indexes === null) into.addRange(cells, this.#at, end);
+      else into.addSelected(cells, indexes, this.#at, end);
+      left -= end - this.#at;
+      this.#at = end;
+    }
+  }
+
+  #nextPage(): void {
+    try {
+      const next = this.#pages.next();
+      if (next.done) throw new Error("it has fewer values than the file has rows");
+      this.#page = next.value;
+    } catch (cause) {
+      const name = JSON.stringify(this.column.name);
+      throw new Error(`in the column ${name}: ${(cause as Error).message}`, { cause });
+    }
+    this.#at = 0;
+    this.isRounded ||= this.#page.isRounded ?? false;
+  }
+}

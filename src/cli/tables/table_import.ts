@@ -1,0 +1,113 @@
+// `mayfly import` for a Parquet table: loads its rows as hashes, or compares them with the server's.
+import { counted } from "../../config/counted.ts";
+import { isBug } from "../../process/thread_failure.ts";
+import { endpointOf } from "../client/client_options.ts";
+import type { ToolOutput } from "../tool_failure.ts";
+import { ProgressLine } from "../transfer/progress_line.ts";
+import { watchServers } from "../transfer/server_checks.ts";
+import { describeExpiry } from "./expiring_rows.ts";
+import { RowComparison } from "./row_comparison.ts";
+import { RowSource } from "./row_source.ts";
+import { RowWriter } from "./row_writer.ts";
+import { StaleRows } from "./stale_rows.ts";
+import { Table } from "./table.ts";
+import type { TableOptions } from "./table_options.ts";
+import { TableTarget } from "./table_target.ts";
+
+/** Wider names do not push the other columns' types aside. */
+const NAME_COLUMNS_MAX = 40;
+
+/** What was done with the rows, and further lines for the summary. */
+interface Outcome {
+  readonly headline: string;
+  readonly notes: readonly string[];
+  readonly differenceCount: number;
+}
+
+export async function importTable(
+  path: string,
+  options: TableOptions,
+  output: ToolOutput,
+): Promise<void> {
+  using line = new ProgressLine(output.progress);
+  const table = new Table(path, (other) => output.warn(`${other} is not Parquet, and is left out`));
+  const source = new RowSource(table, options, line);
+  const target = await TableTarget.find(endpointOf(options), options.db ?? 0);
+  const { headline, notes, differenceCount } =
+    await (options.verify ? verify(source, target) : load(source, target, options));
+  line.clear();
+  const details = [...describeColumns(source), ...describeKeys(source), ...notes];
+  const lines = [`${path}: ${headline} in ${line.seconds.toFixed(2)} s`, ...details];
+  output.print(`${lines.join("\n  ")}\n`);
+  if (differenceCount > 0) throw new Error(`found ${counted(differenceCount, "difference")}`);
+}
+
+async function load(
+  source: RowSource,
+  target: TableTarget,
+  { replace, ttl, prune, force = false }: TableOptions,
+): Promise<Outcome> {
+  const checkServers = await watchServers(target.nodes, true);
+  const stale = prune ? new StaleRows(source, target, replace) : null;
+  await stale?.find(force);
+  const words = [...replace ? ["REPLACE"] : [], ...ttl === undefined ? [] : ["EX", String(ttl)]];
+  const writer = new RowWriter(target, source.fields, words);
+  const notes: string[] = [];
+  try {
+    await writer.write(source.batches(target.nodes.length));
+    await checkServers();
+    await stale?.remove();
+    const expiry = ttl === undefined
+      ? await describeExpiry(source.keys.all, target)
+      : `the rows expire in ${ttl} s`;
+    if (expiry !== null) notes.push(expiry);
+  } catch (cause) {
+    if (isBug(cause)) throw cause;
+    const reason = (cause as Error).message.replace(/\.$/, "");
+    const written = `${writer.writtenCount} of ${counted(source.rowCount, "row")}`;
+    throw new Error(`${reason}. At least ${written} were written; it is safe to import again`, {
+      cause,
+    });
+  }
+  if (stale !== null) {
+    const effect = replace ? "deleted" : "lost these columns";
+    notes.push(`pruned: ${counted(stale.count, "row")} that the table lacks ${effect}`);
+  }
+  return { headline: `${counted(writer.writtenCount, "row")} stored`, notes, differenceCount: 0 };
+}
+
+async function verify(source: RowSource, target: TableTarget): Promise<Outcome> {
+  const comparison = new RowComparison(source);
+  await comparison.run(target);
+  const { equalCount, differences } = comparison;
+  return {
+    headline: `${equalCount} of ${counted(source.rowCount, "row")} equal`,
+    notes: differences.lines("different").map((text) => text.trimStart()),
+    differenceCount: differences.count,
+  };
+}
+
+function describeColumns({ table, fields, nullCounts }: RowSource): string[] {
+  // A name may hold control characters.
+  const names = fields.map((name) => JSON.stringify(name).slice(1, -1));
+  const width = Math.min(NAME_COLUMNS_MAX, Math.max(...names.map((name) => name.length)));
+  return fields.map((field, i) => {
+    const rounding = table.roundedColumns.has(field) ? ", rounded to float32" : "";
+    const nulls = counted(nullCounts[i], "null");
+    return `${names[i].padEnd(width)}  ${table.typeNameOf(field)}${rounding}, ${nulls}`;
+  });
+}
+
+function describeKeys({ table, keys, rowCount }: RowSource): string[] {
+  const lines = keys.all.blocks.slice(0, 1)
+    .map((block) => `the first key is ${JSON.stringify(block.textOf(0))}`);
+  if (keys.keptRows !== null) {
+    lines.push(`--latest left out ${counted(table.rowCount - rowCount, "row")}`);
+  }
+  if (keys.tieCount > 0) {
+    lines.push(
+      `${counted(keys.tieCount, "key")} had several latest rows, of which the last counts`,
+    );
+  }
+  return lines;
+}

@@ -1,0 +1,72 @@
+// The flags of `mayfly import` for a Parquet table.
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { type ClientOptions, integerParser, timeParser } from "../client/client_options.ts";
+import { EXIT_USAGE, ToolFailure } from "../tool_failure.ts";
+import { KeyTemplate } from "./key_template.ts";
+
+export interface TableOptions extends ClientOptions {
+  readonly key?: KeyTemplate;
+  readonly columns?: readonly string[];
+  readonly latest?: string;
+  readonly replace: boolean;
+  /** In seconds. */
+  readonly ttl?: number;
+  /** In rows per second. */
+  readonly rate?: number;
+  readonly prune?: true;
+  readonly force?: boolean;
+  readonly verify?: true;
+  readonly db?: number;
+}
+
+const TTL_SECONDS_MAX = 100 * 365 * 86_400;
+const RATE_MAX = 1_000_000_000;
+const HELP_GROUP = "Flags for Parquet:";
+const FLAGS_FOR_KEYS: readonly string[] = ["--match", "--skip", "--follow", "--ttl-tolerance"];
+
+export function addTableOptions(command: Command): Command {
+  const options = [
+    new Option("--key <template>", "each row's key, such as 'user:{user_id}'; {{ and }} are braces")
+      .argParser(parseTemplate),
+    new Option("--columns <names>", "only these columns, separated by commas")
+      .argParser((text, earlier: string[] = []) => [...earlier, ...text.split(",")]),
+    new Option("--latest <column>", "of a key's rows, keep the one with the greatest value"),
+    new Option("--ttl <seconds>", "let the rows expire after this time")
+      .argParser(timeParser("s", 1, TTL_SECONDS_MAX)).conflicts("verify"),
+    new Option("--rate <rows>", "the most rows per second").argParser(integerParser(1, RATE_MAX)),
+    new Option("--prune", "remove the columns from matching hashes that the table lacks")
+      .conflicts("verify"),
+    new Option("--force", "let --prune remove over half of the rows"),
+  ];
+  for (const option of options) command.addOption(option.helpGroup(HELP_GROUP));
+  return command;
+}
+
+/** Throws if a flag was given that does not apply to the kind of source. */
+export function refuseOtherFlags(command: Command, isTable: boolean): void {
+  for (const option of command.options) {
+    if (command.getOptionValueSource(option.attributeName()) !== "cli") continue;
+    if (isTable && FLAGS_FOR_KEYS.includes(option.long!)) {
+      throw new ToolFailure(EXIT_USAGE, `${option.long} does not apply to Parquet files`);
+    }
+    if (!isTable && option.helpGroupHeading === HELP_GROUP) {
+      throw new ToolFailure(EXIT_USAGE, `${option.long} applies only to Parquet files`);
+    }
+  }
+  const { force, prune, key } = command.opts<TableOptions>();
+  if (force && !prune) throw new ToolFailure(EXIT_USAGE, "--force applies only to --prune");
+  if (prune && key !== undefined && !/[^{}]/.test(key.prefix)) {
+    throw new ToolFailure(
+      EXIT_USAGE,
+      "--prune needs a --key with a fixed prefix, such as 'user:{user_id}', or it could match any hash",
+    );
+  }
+}
+
+function parseTemplate(text: string): KeyTemplate {
+  try {
+    return new KeyTemplate(text);
+  } catch (error) {
+    throw new InvalidArgumentError((error as Error).message);
+  }
+}
