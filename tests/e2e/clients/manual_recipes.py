@@ -3,11 +3,6 @@ import pathlib
 import re
 import runpy
 
-try:
-    import numpy
-except ImportError:
-    numpy = None
-
 PAGE = pathlib.Path(__file__).parents[3] / "docs" / "inference.md"
 EXAMPLE = PAGE.parents[1] / "examples" / "predictions.py"
 
@@ -15,7 +10,5 @@ EXAMPLE = PAGE.parents[1] / "examples" / "predictions.py"
 def load():
     recipes = {"cached": runpy.run_path(str(EXAMPLE))["cached"]}
     for block in re.findall(r"^```python\n(.*?)^```$", PAGE.read_text("utf-8"), re.M | re.S):
-        if numpy is None and "numpy" in block:
-            continue
         exec(compile(block, str(PAGE), "exec"), recipes)
     return recipes
