@@ -103,13 +103,11 @@ export class Cells {
     this.addBytes(encoder.encode(text));
   }
 
+  /** Appends a null to BYTES. */
   addNull(): void {
-    const { width } = this;
-    this.#reserve(1, width || LENGTH_BYTES);
-    if (width === 0) this.view.setUint32(this.length, NULL_LENGTH, true);
-    else if (width === 4) this.view.setFloat32(this.length, NaN, true);
-    else this.view.setFloat64(this.length, NaN, true);
-    this.#endValue(this.length + (width || LENGTH_BYTES));
+    const end = this.begin(0);
+    this.view.setUint32(this.length, NULL_LENGTH, true);
+    this.#endValue(end);
   }
 
   /** Appends the values `[start, end)` of cells of the same format. */
@@ -126,12 +124,13 @@ export class Cells {
 
   /** Appends the values that `indexes[start..end)` select from cells of the same format. */
   addSelected(from: Cells, indexes: Int32Array, start: number, end: number): void {
+    if (this.width !== 0) return this.#addSelectedFloats(from.view, indexes, start, end);
     for (let i = start; i < end; i++) {
       const index = indexes[i];
       if (index === NULL_INDEX) this.addNull();
       else {
-        const first = from.#offsetOf(index);
-        const last = from.#offsetOf(index + 1);
+        const first = from.#offsets[index];
+        const last = from.#offsets[index + 1];
         this.#reserve(1, last - first);
         this.#endValue(this.#copy(from, first, last, this.length));
       }
@@ -146,6 +145,22 @@ export class Cells {
     return selected;
   }
 
+  #addSelectedFloats(from: DataView, indexes: Int32Array, start: number, end: number): void {
+    const { width } = this;
+    this.#reserve(end - start, (end - start) * width);
+    const { view } = this;
+    let at = this.length;
+    for (let i = start; i < end; i++) {
+      const index = indexes[i];
+      const isNull = index === NULL_INDEX;
+      if (width === 4) view.setFloat32(at, isNull ? NaN : from.getFloat32(4 * index, true), true);
+      else view.setFloat64(at, isNull ? NaN : from.getFloat64(8 * index, true), true);
+      at += width;
+    }
+    this.count += end - start;
+    this.length = at;
+  }
+
   #offsetOf(index: number): number {
     return this.width === 0 ? this.#offsets[index] : index * this.width;
   }
@@ -153,7 +168,7 @@ export class Cells {
   #endValue(end: number): void {
     this.count++;
     this.length = end;
-    if (this.width === 0) this.#offsets[this.count] = end;
+    this.#offsets[this.count] = end;
   }
 
   #copy(from: Cells, start: number, end: number, at: number): number {

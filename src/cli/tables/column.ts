@@ -56,6 +56,13 @@ export function rowCountOf({ cells, indexes }: Page): number {
   return indexes?.length ?? cells.count;
 }
 
+/** Returns the message of a decoder's error. On corrupt bytes, a decoder may fail in any way. */
+export function reasonOf(error: unknown): string {
+  const { message } = error as Error;
+  const isAccidental = error instanceof TypeError || error instanceof RangeError;
+  return isAccidental ? `its data is corrupt (${message})` : message;
+}
+
 /** Reads a column in steps of any size, and holds one page at a time. */
 export class ColumnCursor {
   isRounded = false;
@@ -87,7 +94,7 @@ export class ColumnCursor {
       this.#page = next.value;
     } catch (cause) {
       const name = JSON.stringify(this.column.name);
-      throw new Error(`in the column ${name}: ${(cause as Error).message}`, { cause });
+      throw new Error(`in the column ${name}: ${reasonOf(cause)}`, { cause });
     }
     this.#at = 0;
     this.isRounded ||= this.#page.isRounded ?? false;

@@ -3,11 +3,10 @@ import { FLOAT_TEXT_BYTES_MAX, writeFloatText } from "../../bytes/float_text.ts"
 import { compareBytes } from "../../bytes/piecewise_bytes.ts";
 import { SkippedKeys } from "../transfer/skipped_keys.ts";
 import type { Cells } from "./cells.ts";
+import type { StoredRow } from "./node_link.ts";
 import type { RowBatch } from "./row_batch.ts";
 import type { RowSource } from "./row_source.ts";
 import type { TableTarget } from "./table_target.ts";
-
-type Stored = Uint8Array | null;
 
 const floatText = new Uint8Array(FLOAT_TEXT_BYTES_MAX);
 
@@ -19,15 +18,12 @@ export class RowComparison {
 
   run(target: TableTarget): Promise<void> {
     return target.run(this.source.batches(target.nodes.length), async (batch, link) => {
-      const { fields } = this.source;
-      const stored = await link.ask(batch.readCommand(fields)) as Stored[];
-      for (let row = 0; row < batch.count; row++) {
-        this.#compare(batch, row, stored.slice(row * fields.length, (row + 1) * fields.length));
-      }
+      const rows = await link.readRows(batch, this.source.fields);
+      for (const [row, stored] of rows.entries()) this.#compare(batch, row, stored);
     });
   }
 
-  #compare({ keys, columns }: RowBatch, row: number, stored: readonly Stored[]): void {
+  #compare({ keys, columns }: RowBatch, row: number, stored: StoredRow): void {
     const wrong = this.source.fields.filter((_, i) => !isEqual(columns[i], row, stored[i]));
     if (wrong.length === 0) this.equalCount++;
     else if (stored.every((value) => value === null)) {
@@ -40,7 +36,7 @@ export class RowComparison {
   }
 }
 
-function isEqual(cells: Cells, row: number, stored: Stored): boolean {
+function isEqual(cells: Cells, row: number, stored: Uint8Array | null): boolean {
   if (cells.width === 0) {
     if (cells.isNull(row)) return stored === null;
     return stored !== null && compareBytes(cells.bytesOf(row), stored) === 0;

@@ -18,7 +18,7 @@ export class RowWriter {
   write(batches: Iterable<RowBatch> | AsyncIterable<RowBatch>): Promise<void> {
     return this.target.run(batches, async (batch, link) => {
       try {
-        await link.ask(batch.writeCommand(this.fields, this.options));
+        await link.writeRows(batch, this.fields, this.options);
       } catch (error) {
         throw error instanceof ErrorReply ? await explained(error, batch, link) : error;
       }

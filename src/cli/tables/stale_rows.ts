@@ -31,13 +31,11 @@ export class StaleRows {
 
   /** Scans the server. Unless `isForced`, it throws if over half of the rows are stale. */
   async find(isForced: boolean): Promise<void> {
-    const { fields } = this.source;
     await this.target.run(this.#scan(), async (batch, link) => {
-      const values = this.isWhole ? null : await link.ask(batch.readCommand(fields)) as unknown[];
+      const rows = this.isWhole ? null : await link.readRows(batch, this.source.fields);
       for (let row = 0; row < batch.count; row++) {
-        const own = values?.slice(row * fields.length, (row + 1) * fields.length);
         // A hash without these columns belongs to another table, or has been pruned before.
-        if (own?.some((value) => value !== null) ?? true) this.#stale.add(batch.keys, row);
+        if (rows?.[row].some((value) => value !== null) ?? true) this.#stale.add(batch.keys, row);
       }
     });
     if (isForced || this.count <= this.#currentCount) return;

@@ -101,15 +101,19 @@ export class RetryingConnection extends Connection {
   }
 
   /** Like `query()`, for binary strings. Returns the last command's reply, or the first error. */
-  async queryBytes(commands: readonly Words[], database: number): Promise<RawReply | ErrorReply> {
+  queryBytes(commands: readonly Words[], database: number): Promise<RawReply | ErrorReply> {
     const batch = this.#batch ??= new CommandBatch();
     batch.clear();
-    commands.reduce(addCommand, batch);
-    return await this.withRetries(async () => {
+    return this.queryBatch(commands.reduce(addCommand, batch), database);
+  }
+
+  /** Like `queryBytes()`, for a batch with one command per entry. */
+  queryBatch(batch: CommandBatch, database: number): Promise<RawReply | ErrorReply> {
+    return this.withRetries(async () => {
       await this.select(database);
       await this.write(batch.from(0));
       const errors: string[] = [],
-        replies = await this.readRaw(commands.length, (text) => errors.push(text));
+        replies = await this.readRaw(batch.count, (text) => errors.push(text));
       if (errors.length === 0) return replies.at(-1)!;
       this.#checkServerState(errors[0]);
       return new ErrorReply(this.name, "a read", errors[0]);

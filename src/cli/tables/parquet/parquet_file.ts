@@ -4,7 +4,14 @@ import { parquetMetadata, parquetSchema } from "hyparquet/src/metadata.js";
 import { getMaxDefinitionLevel, isFlatColumn } from "hyparquet/src/schema.js";
 import { latin1 } from "../../../bytes/latin1.ts";
 import { readRange } from "../../transfer/file_range.ts";
-import { type Column, type ColumnType, type Page, rowCountOf, unsupported } from "../column.ts";
+import {
+  type Column,
+  type ColumnType,
+  type Page,
+  reasonOf,
+  rowCountOf,
+  unsupported,
+} from "../column.ts";
 import { PARQUET_MAGIC } from "../table_folder.ts";
 import { type Chunk, chunkPages } from "./chunk_pages.ts";
 import { withPandasColumns } from "./pandas_columns.ts";
@@ -22,7 +29,14 @@ export interface ParquetContents {
 
 /** Reads the footer. Throws if it is missing or corrupt. */
 export function readParquetFooter(file: Deno.FsFile): ParquetContents {
-  const metadata = parquetMetadata(footerOf(file), { geoparquet: false });
+  try {
+    return contentsOf(parquetMetadata(footerOf(file), { geoparquet: false }));
+  } catch (cause) {
+    throw new Error(reasonOf(cause), { cause });
+  }
+}
+
+function contentsOf(metadata: FileMetaData): ParquetContents {
   const root = parquetSchema(metadata);
   const chunks = chunksByColumn(metadata);
   const stored = root.children.map((node) =>
@@ -31,10 +45,9 @@ export function readParquetFooter(file: Deno.FsFile): ParquetContents {
   for (const [name, same] of Map.groupBy(stored, (column) => column.name)) {
     if (same.length > 1) throw new Error(`it has several columns named ${JSON.stringify(name)}`);
   }
-  return {
-    rowCount: metadata.row_groups.reduce((sum, group) => sum + Number(group.num_rows), 0),
-    columns: withPandasColumns(stored, metadata),
-  };
+  const rowCount = metadata.row_groups.reduce((sum, group) => sum + Number(group.num_rows), 0);
+  if (rowCount !== Number(metadata.num_rows)) throw new Error("its footer has a wrong row count");
+  return { rowCount, columns: withPandasColumns(stored, metadata) };
 }
 
 function footerOf(file: Deno.FsFile): ArrayBuffer {

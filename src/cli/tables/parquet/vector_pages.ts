@@ -23,7 +23,7 @@ export function* vectorPages(pages: Iterable<LevelPage>, elementLevel: number): 
       if (repetitionLevels[i] === 0) {
         vector.moveTo(cells);
         vector.state = level < elementLevel - 1 ? "null" : "list";
-      }
+      } else if (vector.state !== "list") throw new Error("an element belongs to no list");
       if (level < elementLevel) continue;
       const index = indexes === null ? i : indexes[i];
       vector.add(index === NULL_INDEX ? NaN : page.cells.floatOf(index));
