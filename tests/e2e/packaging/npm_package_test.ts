@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
+import { pathToFileURL } from "node:url";
 import { NODE_VERSION_MIN } from "../../../src/runtime/node/node_version.ts";
 import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { VERSION } from "../../../src/version.ts";
@@ -11,9 +12,11 @@ import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
 import { needs, needsAll, needsNodeRuntime, needsUnix } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { USER_KEY, writeParquet } from "../../support/data/parquet_files.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { writeFutureNode } from "../../support/servers/future_node.ts";
+import { ask } from "../../support/servers/node_group.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 import { freePort } from "../../support/servers/server.ts";
 import { outputOf, run as runProgram } from "./program_run.ts";
@@ -65,6 +68,7 @@ Deno.test({
           );
           using client = await connect(port);
           assert.equal(plain(await client.command("EVAL", "return 6 * 7", "0")), 42);
+          await importTable(folder, [mayfly], port);
         }),
         { success: true, code: 0, signal: null },
       );
@@ -108,6 +112,7 @@ Deno.test({
         using client = await connect(port);
         assert.equal(plain(await client.command("EVAL", "return 6 * 7", "0")), 42);
         assert.match(String(plain(await client.command("INFO", "server"))), /^runtime:Node\.js /m);
+        await importTable(cwd, ["env", ...node, launcher], port);
       });
       assert.equal(status.code, 0);
     });
@@ -142,6 +147,32 @@ Deno.test({
     });
   },
 });
+
+Deno.test({
+  name: "an install from a git URL imports and serves a table, on Deno and on Node.js",
+  ...needsAll(needsUnix("signals"), needs("npm", "git"), needsNodeRuntime()),
+  async fn() {
+    using folder = new DataDirectory();
+    const flags = ["--prefer-offline", "--no-audit", "--no-fund"];
+    await run("npm", ["install", ...flags, `git+${pathToFileURL(ROOT)}`], folder.path);
+    for (const runtime of ["deno", "node"]) {
+      const words = [`MAYFLY_RUNTIME=${runtime}`, findNode().path, "node_modules/.bin/mayfly"];
+      await serve(folder.path, "env", words, async (port) => {
+        await importTable(folder.path, ["env", ...words], port);
+        const info = String(await ask({ port }, "INFO", "server"));
+        assert.match(info, new RegExp(`^runtime:${runtime}`, "im"));
+      });
+    }
+  },
+});
+
+/** Imports a Parquet file in `cwd` with the command `mayfly`, and reads a row back. */
+async function importTable(cwd: string, mayfly: readonly string[], port: number): Promise<void> {
+  writeParquet({ path: cwd }, "users.parquet", { id: [7n], spend: [1.5] });
+  const [program, ...words] = mayfly;
+  await run(program, [...words, "import", "users.parquet", ...USER_KEY, "-p", `${port}`], cwd);
+  assert.equal(await ask({ port }, "HGET", "user:7", "spend"), "1.5");
+}
 
 /** Starts a server, and sends SIGTERM to the program after `use`: gives how that ended, once nobody answers any more. */
 async function serve(

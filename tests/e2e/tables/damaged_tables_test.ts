@@ -1,0 +1,57 @@
+// Parquet files that are damaged at random, or that change while they are read.
+import assert from "node:assert/strict";
+import { Table } from "../../../src/cli/tables/table.ts";
+import { ids, writeParquet } from "../../support/data/parquet_files.ts";
+import fc from "../../support/seeded_fast_check.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+
+const ID = ids(0, 40);
+const COLUMNS = {
+  id: ID,
+  x: ID.map((id) => id % 3n ? 0.5 : null),
+  tag: ID.map((id) => `t${id % 4n}`),
+};
+
+/** Reads all rows, and returns their number. */
+function countRows(table: Table): number {
+  let rowCount = 0;
+  for (const { columns, count } of table.slices(table.names, 1000, Infinity)) {
+    for (const cells of columns) assert.equal(cells.count, count);
+    rowCount += count;
+  }
+  return rowCount;
+}
+
+Deno.test("a damaged file gives whole rows, or an error that names it", () => {
+  using folder = new DataDirectory();
+  const path = writeParquet(folder, "t.parquet", COLUMNS, {
+    codec: "UNCOMPRESSED",
+    rowGroupSize: 25,
+  });
+  const whole = Deno.readFileSync(path);
+  const changes = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { maxLength: 3 });
+  fc.assert(
+    fc.property(changes, (list) => {
+      const bytes = whole.slice();
+      for (const [at, byte] of list) bytes[at] = byte;
+      Deno.writeFileSync(path, bytes);
+      try {
+        const table = new Table(path, assert.fail);
+        assert.equal(countRows(table), table.rowCount);
+      } catch (error) {
+        const { message } = error as Error;
+        if (!message.startsWith(`${path} cannot be read: `)) throw error;
+        assert.doesNotMatch(message, /: (?:Cannot read prop|Offset is outside|Invalid typed)/);
+      }
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+Deno.test("a file that is rewritten after its keys were checked is not read", () => {
+  using folder = new DataDirectory();
+  const table = new Table(writeParquet(folder, "t.parquet", COLUMNS), assert.fail);
+  assert.equal(countRows(table), ID.length);
+  writeParquet(folder, "t.parquet", { ...COLUMNS, tag: ID.map(String) });
+  assert.throws(() => countRows(table), /it has changed during the import/);
+});

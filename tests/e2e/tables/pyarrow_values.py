@@ -1,0 +1,184 @@
+# Writes tables with pyarrow, pandas, Polars and DuckDB, imports them, and compares each cell with pyarrow's.
+# The arguments are the server's port, an empty folder, and the command that runs mayfly.
+import datetime
+import decimal
+import math
+import os
+import subprocess
+import sys
+import uuid
+
+import duckdb
+import numpy
+import pandas
+import polars
+import pyarrow
+import pyarrow.parquet
+import redis
+
+PORT, FOLDER, *MAYFLY = sys.argv[1:]
+ROWS = 700
+CLIENT = redis.Redis("127.0.0.1", int(PORT))
+RANDOM = numpy.random.default_rng(1)
+UNIT_DIGITS = {"s": 0, "ms": 3, "us": 6, "ns": 9}
+decimal.getcontext().prec = 80
+os.chdir(FOLDER)
+
+
+def column(kind, *values):
+    """Draws from the values and null, so that pages and dictionaries fill as in real tables."""
+    choices = [*values, None]
+    return pyarrow.array([choices[i] for i in RANDOM.integers(len(choices), size=ROWS)], kind)
+
+
+def decimals(kind, *texts):
+    return column(kind, *map(decimal.Decimal, texts))
+
+
+COLUMNS = {
+    "id": pyarrow.array(RANDOM.permutation(ROWS)),
+    "f16": column(pyarrow.float16(), *numpy.float16([0.1, -6e-8, 65504, numpy.inf])),
+    "f32": column(pyarrow.float32(), *RANDOM.normal(size=300), -0.0, math.inf, math.nan, 1e-45),
+    "f64": column(pyarrow.float64(), *RANDOM.normal(size=300), -math.inf, 5e-324, 1.7976931348623157e308),
+    "dense": pyarrow.array(RANDOM.normal(size=ROWS).astype("f4")),
+    "i8": column(pyarrow.int8(), -128, 0, 127),
+    "i32": column(pyarrow.int32(), -(2**31), 2**31 - 1),
+    "i64": column(pyarrow.int64(), -(2**63), 2**63 - 1, 2**53 + 1, -(2**53) - 1, 2**53 - 1, -(2**32), -1, 0),
+    "u32": column(pyarrow.uint32(), 0, 2**32 - 1),
+    "u64": column(pyarrow.uint64(), 0, 2**63, 2**64 - 1),
+    "flag": column(pyarrow.bool_(), True, False),
+    "price": decimals(pyarrow.decimal128(9, 2), "0.00", "-0.05", "1.50", "9999999.99"),
+    "rate": decimals(pyarrow.decimal128(18, 9), "999999999.999999999", "-0.000000001"),
+    "huge": decimals(pyarrow.decimal128(38, 10), "-1234567890123456789012345678.0123456789", "1.28"),
+    "day": column(pyarrow.date32(), 0, -1, 20823, 2932896),
+    "ms": column(pyarrow.timestamp("ms"), 0, -1, 1799107200120, 253402300799999),
+    "us": column(pyarrow.timestamp("us", "Asia/Tokyo"), 1799107200000001, -1500000, 10_000_000),
+    "ns": column(pyarrow.timestamp("ns"), 1799107200123456789, -1, 1799107200000000000),
+    "text": column(pyarrow.string(), "", "\ufeffa", "Łódź\r\n", "x" * 5000),
+    "category": column(pyarrow.string(), "red", "green").dictionary_encode(),
+    "raw": column(pyarrow.binary(), b"\xff\x00\xfe", b""),
+    "fixed": column(pyarrow.binary(2), b"\x80\x00"),
+    "nothing": pyarrow.nulls(ROWS),
+    "vector": column(pyarrow.list_(pyarrow.float32()), RANDOM.normal(size=400), [], [0.5, None]),
+    "wide": column(pyarrow.large_list(pyarrow.float64()), [0.5, math.nan], [-2.0]),
+    "rounded": pyarrow.array(RANDOM.normal(size=(ROWS, 3)).tolist(), pyarrow.list_(pyarrow.float64(), 3)),
+}
+TABLE = pyarrow.table(COLUMNS)
+
+
+def expected_cells(values):
+    kind = values.type
+    if pyarrow.types.is_timestamp(kind):
+        ticks = values.cast(pyarrow.int64()).to_pylist()
+        digits = UNIT_DIGITS[kind.unit]
+        return [None if tick is None else cell_of(decimal.Decimal(tick).scaleb(-digits).normalize()) for tick in ticks]
+    if pyarrow.types.is_floating(kind):
+        return [math.nan if value is None else float(value) for value in values.to_pylist()]
+    return [cell_of(value) for value in values.to_pylist()]
+
+
+def cell_of(value):
+    if value is None or isinstance(value, bytes):
+        return value
+    if isinstance(value, list):
+        return numpy.array(value, "<f4").tobytes()
+    if isinstance(value, decimal.Decimal):
+        return format(value, "f").encode()
+    if isinstance(value, datetime.date):
+        return str((value - datetime.date(1970, 1, 1)).days * 86400).encode()
+    return str(int(value) if isinstance(value, bool) else value).encode()
+
+
+def run_import(path, *flags, code=0):
+    result = subprocess.run([*MAYFLY, "import", path, "--key", "row:{id}", "-p", PORT, *flags], capture_output=True, text=True)
+    assert result.returncode == code, (path, result)
+    return result.stdout + result.stderr
+
+
+def check(path, table=None):
+    table = pyarrow.parquet.read_table(path) if table is None else table
+    CLIENT.flushall()
+    summary = run_import(path)
+    keys = [f"row:{id}" for id in table["id"].to_pylist()]
+    assert CLIENT.dbsize() == len(keys), path
+    assert {name.decode() for name in CLIENT.hkeys(keys[0])} <= set(table.column_names) - {"id"}, path
+    for name in set(table.column_names) - {"id"}:
+        expected = expected_cells(table[name])
+        if pyarrow.types.is_floating(table[name].type):
+            format, dtype = ("FP64", "<f8") if table[name].type == pyarrow.float64() else ("FP32", "<f4")
+            matrix, _ = CLIENT.execute_command("HMATRIX", len(keys), *keys, format, "TEXT", "FIELDS", 1, name)
+            assert list(map(repr, numpy.frombuffer(matrix, dtype).tolist())) == list(map(repr, expected)), (path, name)
+        else:
+            assert CLIENT.execute_command("HROWS", len(keys), *keys, "FIELDS", 1, name) == expected, (path, name)
+    return summary
+
+
+def check_written(name, **options):
+    pyarrow.parquet.write_table(TABLE, name, data_page_size=2000, write_batch_size=50, row_group_size=300, **options)
+    return check(name, TABLE)
+
+
+def check_pyarrow():
+    summary = check_written("default")
+    assert "list of float64, rounded to float32" in summary and summary.count("rounded to") == 1, summary
+    assert f"{ROWS} of {ROWS} rows equal" in run_import("default", "--verify")
+    for codec in ("gzip", "brotli", "lz4"):
+        check_written(codec, compression=codec, use_dictionary=False)
+    check_written("zstd", compression="zstd", data_page_version="2.0", store_decimal_as_integer=True)
+    check_written("spark", use_deprecated_int96_timestamps=True, use_compliant_nested_type=False)
+    encodings = {"i32": "DELTA_BINARY_PACKED", "i64": "DELTA_BINARY_PACKED", "f32": "BYTE_STREAM_SPLIT", "text": "DELTA_BYTE_ARRAY", "flag": "RLE"}
+    check_written("encoded", use_dictionary=False, column_encoding=encodings)
+
+
+def check_damage():
+    table = pyarrow.table({"id": range(ROWS), "note": [f"note {row}" for row in range(ROWS)]})
+    pyarrow.parquet.write_table(table, "summed", compression="none", write_page_checksum=True)
+    check("summed")
+    with open("summed", "rb") as source, open("damaged", "wb") as damaged:
+        damaged.write(source.read().replace(b"note 500", b"note 400"))
+    error = run_import("damaged", code=1)
+    assert 'column "note"' in error and "wrong checksum. At least 0 of 700 rows" in error, error
+
+
+def check_refusals():
+    CLIENT.flushall()
+    frame = pandas.DataFrame({"id": [1], "n": [2], "ints": [[1]], "record": [{"a": 0.5}], "grid": [[[0.5]]]})
+    frame = frame.assign(points=[[{"a": 0.5}]], clock=datetime.time(1), gap=pandas.Timedelta("1s"))
+    frame.to_parquet("nested")
+    error = run_import("nested", code=1)
+    assert all(f'"{name}" (' in error for name in frame.columns[2:]) and CLIENT.dbsize() == 0, error
+    run_import("nested", "--columns", "n")
+    assert CLIENT.hgetall("row:1") == {b"n": b"2"}
+    pyarrow.parquet.write_table(pyarrow.table([[1], [2], [3]], ["id", "n", "n"]), "twice")
+    assert 'several columns named "n"' in run_import("twice", code=1)
+
+
+def check_pandas():
+    table = pyarrow.table({"id": range(4000, 1, -2), "count": pyarrow.array([1, None] * 1000), "x": [0.1] * 2000})
+    frame = table.to_pandas(types_mapper={pyarrow.int64(): pandas.Int64Dtype()}.get)
+    frame.drop(columns="id").set_index(pandas.RangeIndex(4000, 1, -2, name="id")).to_parquet("range")
+    check("range", table)
+    frame.sample(frac=1, random_state=1).to_parquet("shuffled")
+    check("shuffled", table)
+    frame.iloc[:0].to_parquet("empty")
+    assert "0 rows stored" in run_import("empty")
+
+
+def check_folders():
+    table = TABLE.select(["id", "f32", "i64", "huge", "ms", "text", "vector", "flag", "day"])
+    table = table.append_column("shop", column(pyarrow.string(), "a b/c", "é=%20", "NULL"))
+    parts = ["shop", "flag", "day"]
+    pyarrow.parquet.write_to_dataset(table, "by_pyarrow", partition_cols=parts)
+    polars.from_arrow(table).write_parquet("by_polars", partition_by=parts)
+    duckdb.from_arrow(table).write_parquet("by_duckdb", partition_by=parts)
+    for writer in ("pyarrow", "polars", "duckdb"):
+        check(f"by_{writer}", table)
+    polars.from_arrow(TABLE.drop_columns("f16")).write_parquet("polars")
+    check("polars")
+    duckdb.sql(f"COPY (SELECT 1 AS id, '{uuid.UUID(int=2**127 + 5)}'::UUID AS u, '[1]'::JSON AS j) TO 'duckdb' (FORMAT parquet)")
+    check("duckdb")
+
+
+for each in (check_pyarrow, check_damage, check_refusals, check_pandas, check_folders):
+    each()
+print("ok")

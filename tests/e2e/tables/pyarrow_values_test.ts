@@ -1,0 +1,27 @@
+// suite: long
+// Imports the files of real Parquet writers, and compares each value with pyarrow's.
+import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
+import { ROOT } from "../../../tools/build/runtime_flags.ts";
+import { currentBundle } from "../../../tools/build/server_bundle.ts";
+import { serverCommand } from "../../../tools/build/server_command.ts";
+import { needsFound, pythonWith } from "../../support/needs.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
+
+const PYTHON = pythonWith("pyarrow", "pandas", "polars", "duckdb", "redis");
+
+Deno.test(
+  "import stores the values of pyarrow, pandas, Polars and DuckDB exactly",
+  needsFound(PYTHON !== null, "python3 module pyarrow"),
+  async () => {
+    using folder = new DataDirectory();
+    await using server = await sharedServer({ workers: 2 });
+    const script = fileURLToPath(new URL("./pyarrow_values.py", import.meta.url));
+    const mayfly = serverCommand(`${ROOT}${await currentBundle(ROOT)}/main.js`);
+    const { stdout, stderr } = await new Deno.Command(PYTHON!, {
+      args: [script, `${server.port}`, folder.path, ...mayfly],
+    }).output();
+    assert.equal(new TextDecoder().decode(stdout).trim(), "ok", new TextDecoder().decode(stderr));
+  },
+);

@@ -1,0 +1,105 @@
+// `mayfly import` of a folder: parts, markers, partitions, and folders whose files are not the rows.
+import assert from "node:assert/strict";
+import { dirname } from "node:path";
+import { hashesOf, imports, USER_KEY, writeParquet } from "../../support/data/parquet_files.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { sharedServer } from "../../support/servers/shared_server.ts";
+
+function touch(folder: DataDirectory, name: string): void {
+  Deno.mkdirSync(dirname(`${folder.path}/${name}`), { recursive: true });
+  Deno.writeTextFileSync(`${folder.path}/${name}`, "");
+}
+
+Deno.test("import reads parts and partitions, and passes over markers", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  const first = "day=2027-01-02/_new=true/city=S%C3%A3o%2FPaulo 5%/zip=007/n=-3";
+  const second = "day=1969-12-31/_new=false/city=__HIVE_DEFAULT_PARTITION__/zip=12/n=4";
+  const time = "at=1970-01-01 00%3A01%3A00.250";
+  writeParquet(folder, `${first}/${time}/part-0.snappy.parquet`, { id: [1n], x: [0.5] });
+  writeParquet(folder, `${second}/at=1970-01-01T01%3A00%3A02%2B01/000000_0`, {
+    id: [2n],
+    x: [1.5],
+  });
+  writeParquet(folder, "_metadata", { id: [3n], x: [9.5] });
+  writeParquet(folder, ".trash/part-0.parquet", { id: [4n], x: [9.5] });
+  const markers = ["_SUCCESS", "._SUCCESS.crc", "_started_1", "_committed_1", "day_$folder$"];
+  for (const name of [...markers, "README.md"]) touch(folder, name);
+  const summary = await imports(0, server, folder.path, ...USER_KEY);
+  assert.deepEqual(await hashesOf(server), {
+    "user:1": {
+      x: "0.5",
+      day: "1798848000",
+      _new: "1",
+      city: "São/Paulo 5%",
+      zip: "007",
+      n: "-3",
+      at: "60.25",
+    },
+    "user:2": { x: "1.5", day: "-86400", _new: "0", zip: "12", n: "4", at: "2" },
+  });
+  assert.match(summary, /day +date[^]*zip +string[^]* n +integer/);
+  assert.equal(
+    summary.split("\n").at(-1),
+    `${folder.path}/README.md is not Parquet, and is left out`,
+  );
+});
+
+Deno.test("import joins parts whose columns differ, and checks keys across them", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  writeParquet(folder, "part-9.parquet", { id: [1n], n: [2n ** 60n], x: [0.5], tag: ["a"] });
+  writeParquet(folder, "part-10.parquet", { n: [2.5], id: [2n] });
+  const summary = await imports(0, server, folder.path, ...USER_KEY);
+  assert.match(summary, / n +integer or float64, 0 nulls\n {2}x +float64, 1 null/);
+  assert.deepEqual(await hashesOf(server), {
+    "user:1": { n: "1152921504606846976", x: "0.5", tag: "a" },
+    "user:2": { n: "2.5", x: "nan" },
+  });
+  assert.match(await imports(1, server, folder.path, ...USER_KEY, "--latest", "n"), /cannot order/);
+  writeParquet(folder, "part-11.parquet", { id: [1n] });
+  assert.match(await imports(1, server, folder.path, ...USER_KEY), /row 1 of .*part-11.* repeated/);
+});
+
+Deno.test("import refuses a folder whose files are not its rows", async () => {
+  const cases = [
+    ["_temporary/0/part", "", /_temporary shows that a job has not finished/],
+    ["data/day=1/.spark-staging-5/part", "", /has not finished/],
+    ["_started_7", "", /_started_7 shows that a job has not finished/],
+    ["data/day=1/empty.parquet", "", /empty\.parquet cannot be read: .* unfinished/],
+    ["_delta_log/0.json", "", /is a Delta table/],
+    ["data/_delta_log/0.json", "/data/day=1", /is a Delta table/],
+    [".hoodie/hoodie.properties", "", /is a Hudi table/],
+    ["metadata/v1.metadata.json", "", /is an Iceberg table/],
+    ["metadata/v1.metadata.json", "/data", /is an Iceberg table/],
+    ["other/_SUCCESS", "/other", /has no Parquet files/],
+  ] as const;
+  for (const [marker, inner, message] of cases) {
+    using folder = new DataDirectory();
+    writeParquet(folder, "data/day=1/part-0.parquet", { id: [1n], x: [0.5] });
+    touch(folder, marker);
+    assert.match(await imports(1, { port: 1 }, folder.path + inner, ...USER_KEY), message);
+  }
+});
+
+Deno.test("import names a file that is missing, truncated, encrypted or of another format", async () => {
+  using folder = new DataDirectory();
+  const path = writeParquet(folder, "t.parquet", { id: [1n], x: [0.5] });
+  const whole = Deno.readFileSync(path);
+  const text = (value: string): Uint8Array => new TextEncoder().encode(value);
+  const cases = [
+    [whole.subarray(0, -1), /has no Parquet footer/],
+    [text("id,x\n1,0.5\n"), /has no Parquet footer/],
+    [text("PAR1"), /has no Parquet footer/],
+    [text("PARE....PARE"), /it is encrypted/],
+    [text("PAR1....PAR1"), /its footer has a wrong length/],
+  ] as const;
+  for (const [bytes, message] of cases) {
+    Deno.writeFileSync(path, bytes);
+    assert.match(await imports(1, { port: 1 }, path, ...USER_KEY), message);
+  }
+  assert.match(
+    await imports(1, { port: 1 }, `${path}x`, ...USER_KEY),
+    /t\.parquetx cannot be read/,
+  );
+});

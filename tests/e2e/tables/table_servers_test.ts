@@ -1,0 +1,149 @@
+// suite: long
+// `mayfly import` of a table into full, restarting, restricted and clustered servers.
+import assert from "node:assert/strict";
+import { ids, imports, USER_KEY, writeParquet } from "../../support/data/parquet_files.ts";
+import { needs, needsNodeRuntime } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
+import { needsReference, startReference } from "../../support/servers/redis_server.ts";
+import { runMayfly, startServer } from "../../support/servers/server.ts";
+
+const SLOWLY = ["--rate", "2000"];
+
+function tableOf(folder: DataDirectory, from: number, to: number, textBytes = 8): string {
+  const id = ids(from, to);
+  const text = id.map((each) => `${each}`.padEnd(textBytes));
+  return writeParquet(folder, "t.parquet", {
+    id,
+    text,
+    x: Float32Array.from(id, (n) => Number(n) / 7),
+  });
+}
+
+function untilKeys(server: { port: number }, count: number): Promise<unknown> {
+  return until("rows arrive", async () => Number(await ask(server, "DBSIZE")) > count);
+}
+
+Deno.test("a full or evicting server fails the import before any pruning", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  await using server = await startServer({
+    flags: ["--maxmemory", "16mb", ...data.flags("never")],
+  });
+  await ask(server, "HSET", "user:-1", "text", "stale");
+  const flags = [tableOf(folder, 0, 40_000, 1000), ...USER_KEY, "--prune", "--force"];
+  const full = await imports(1, server, ...flags);
+  assert.match(full, /rejected HSETROWS: OOM /);
+  const [, written] = /At least (\d+) of 40000 rows were written/.exec(
+    full,
+  )!;
+  assert.ok(Number(written) > 0 && Number(written) < Number(await ask(server, "DBSIZE")), full);
+  await ask(server, "FLUSHALL", "SYNC");
+  await ask(server, "HSET", "user:-1", "text", "stale");
+  assert.match(
+    await imports(1, server, ...flags, "--ttl", "1h"),
+    /has evicted \d+ keys.* 40000 of/,
+  );
+  assert.equal(await ask(server, "HGET", "user:-1", "text"), "stale");
+});
+
+Deno.test("an import outlasts a dropped connection, fails with the server, and can be repeated", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  const flags = [tableOf(folder, 0, 4000), ...USER_KEY];
+  await using first = await startServer({ flags: data.flags("always") });
+  const dropped = imports(0, first, ...flags, ...SLOWLY);
+  await untilKeys(first, 500);
+  await ask(first, "CLIENT", "KILL", "SKIPME", "yes");
+  await dropped;
+  await imports(0, first, ...flags, "--verify");
+
+  await ask(first, "FLUSHALL", "SYNC");
+  await ask(first, "HSET", "user:-1", "text", "stale");
+  const lost = imports(1, first, ...flags, ...SLOWLY, "--prune", "--force");
+  await untilKeys(first, 500);
+  await first.kill();
+  const [, written] = /cannot reach .* At least (\d+) of 4000 rows/.exec(await lost)!;
+  await using second = await startServer({ flags: data.flags("always") });
+  assert.ok(Number(await ask(second, "DBSIZE")) > Number(written));
+  assert.equal(await ask(second, "EXISTS", "user:-1"), 1);
+  await imports(0, second, ...flags, "--prune");
+  await second.kill();
+  await using third = await startServer({ flags: data.flags("always") });
+  assert.match(await imports(0, third, ...flags, "--verify"), /4000 of 4000 rows equal/);
+  assert.equal(await ask(third, "DBSIZE"), 4000);
+});
+
+Deno.test("an import needs only the permission for HSETROWS on its keys", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  await ask(server, "ACL", "SETUSER", "loader", "on", ">secret", "~user:*", "+hsetrows");
+  Deno.writeTextFileSync(`${folder.path}/password`, "secret\n");
+  const flags = [
+    tableOf(folder, 0, 9),
+    "--user",
+    "loader",
+    "--password-file",
+    `${folder.path}/password`,
+  ];
+  assert.match(await imports(0, server, ...flags, ...USER_KEY), /9 rows stored/);
+  assert.match(
+    await imports(1, server, ...flags, "--key", "item:{id}"),
+    /rejected HSETROWS: NOPERM/,
+  );
+  assert.match(await imports(1, server, ...flags, ...USER_KEY, "--prune"), /rejected SCAN: NOPERM/);
+});
+
+Deno.test("an import says that Redis cannot take a table", needsReference(), async () => {
+  using folder = new DataDirectory();
+  await using redis = await startReference();
+  assert.match(await imports(1, redis, tableOf(folder, 0, 9), ...USER_KEY), /needs mayfly 0\.11/);
+});
+
+Deno.test("an import runs on Node.js", needsNodeRuntime(), async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer({ runtime: "node" });
+  await ask(server, "HSET", "user:-1", "text", "stale");
+  tableOf(folder, 0, 50_000);
+  const args = ["import", folder.path, ...USER_KEY, "-p", `${server.port}`];
+  for (const flags of [["--prune", "--force"], ["--verify"]]) {
+    const { code, stderr } = await runMayfly([...args, ...flags], { runtime: "node" });
+    assert.deepEqual([code, stderr], [0, ""]);
+  }
+  await imports(0, server, folder.path, ...USER_KEY, "--verify");
+  assert.equal(await ask(server, "DBSIZE"), 50_000);
+});
+
+Deno.test(
+  "an import loads and prunes a cluster, also while slots move",
+  needs("nats-server"),
+  async () => {
+    using folder = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    const first = await cluster.primary([await cluster.add()]);
+    const second = await cluster.primary([await cluster.add("--cluster-group", "2")]);
+    const sizes = async (): Promise<
+      number[]
+    > => [Number(await ask(first, "DBSIZE")), Number(await ask(second, "DBSIZE"))];
+    const moving = imports(0, first, tableOf(folder, 0, 6000), ...USER_KEY, ...SLOWLY);
+    await untilKeys(first, 500);
+    await untilReply(first, /^\+OK/, "CLUSTER", "GIVE", "2", "0-8191");
+    await moving;
+    for (const node of cluster.nodes) await untilReply(node, /slots,0-8191/, "CLUSTER", "GROUPS");
+    await imports(0, second, `${folder.path}/t.parquet`, ...USER_KEY, "--verify");
+    await until(
+      "moved keys are gone",
+      async () => (await sizes()).reduce((a, b) => a + b) === 6000,
+    );
+
+    const flags = [tableOf(folder, 2000, 60_000), ...USER_KEY];
+    assert.match(
+      await imports(0, second, ...flags, "--prune"),
+      /58000 rows stored[^]*pruned: 2000 rows/,
+    );
+    await imports(0, first, ...flags, "--verify");
+    const [one, other] = await sizes();
+    assert.deepEqual([one + other, Math.min(one, other) > 25_000], [58_000, true]);
+  },
+);
