@@ -1,6 +1,7 @@
 // The table of workload groups, in the order in which they run.
 import { FEAST_GROUP } from "../serving/feast_workload.ts";
 import { MATRIX_GROUP } from "../serving/matrix_workload.ts";
+import { PARQUET_GROUP } from "../serving/parquet_workload.ts";
 import { TABLE_GROUP } from "../serving/table_workload.ts";
 import { SERVING_GROUPS } from "../serving/serving_workloads.ts";
 import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload.ts";
@@ -27,6 +28,7 @@ export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   FEAST_GROUP,
   MATRIX_GROUP,
   TABLE_GROUP,
+  PARQUET_GROUP,
   HEADLINE_GROUP,
   LIFECYCLE_GROUP,
   ...FRESH_SERVER_GROUPS,
