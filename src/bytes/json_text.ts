@@ -1,5 +1,7 @@
 // Encoding of arbitrary bytes as a JSON value.
 
+export const ENCODED_NAME_PREFIX = "base64:";
+
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
@@ -11,8 +13,12 @@ export function quotedBytes(bytes: Uint8Array, isName: boolean): string {
   try {
     text = decoder.decode(bytes);
   } catch {
-    const base64 = bytes.toBase64();
-    return isName ? `"base64:${base64}"` : `{"base64":"${base64}"}`;
+    return isName ? encodedName(bytes) : `{"base64":"${bytes.toBase64()}"}`;
   }
   return JSON.stringify(text);
+}
+
+/** Returns the form of a member name that cannot be written as it is. */
+export function encodedName(bytes: Uint8Array): string {
+  return `"${ENCODED_NAME_PREFIX}${bytes.toBase64()}"`;
 }

@@ -3,7 +3,7 @@ import { encodeLossless } from "../bytes/lossless_utf8.ts";
 import { joinPieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";
-import { quotedBytes } from "../bytes/json_text.ts";
+import { ENCODED_NAME_PREFIX, encodedName, quotedBytes } from "../bytes/json_text.ts";
 import { isPlain, lastSpecialBits, specialBits } from "../bytes/json_words.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import { clampLength, copyBytes, PIECE_BYTES_MAX } from "./reply_copy.ts";
@@ -53,8 +53,8 @@ export const BARE_FRAME: JsonFrame = { result: "", error: "", end: "" };
  *
  * Valid UTF-8 becomes a JSON string, and other bytes become `{"base64": "..."}`. Integers beyond
  * 2^53 become strings, so that no parser rounds them. Maps become objects, in which a name that is
- * not UTF-8 is base64 with the prefix `base64:`. Top-level replies are wrapped in the frame and
- * separated by commas.
+ * not UTF-8, or that would be ambiguous, is base64 with the prefix `base64:`. Top-level replies
+ * are wrapped in the frame and separated by commas.
  *
  * A ValueSource is queued as raw bytes, so the sender must quote it.
  */
@@ -205,7 +205,7 @@ export class JsonWriter implements ReplyWriter {
   bulkWords(words: Int32Array, bytes: Uint8Array, start: number, lengthBytes: number): void {
     const length = clampLength(words, start, lengthBytes);
     this.#beginElement();
-    if ((start & 3) !== 0 || !this.#plainWords(words, start, length)) {
+    if ((start & 3) !== 0 || this.#isName() || !this.#plainWords(words, start, length)) {
       this.#string(bytes, start, length);
     }
     this.#end();
@@ -317,6 +317,16 @@ export class JsonWriter implements ReplyWriter {
       (this.#written[this.#depth] & 1) === 0;
   }
 
+  /** Whether a member name would read as an encoded one, or its map as bytes or as an error. */
+  #isAmbiguous(bytes: Uint8Array, start: number, length: number): boolean {
+    if (startsWith(bytes, start, length, ENCODED_NAME_PREFIX)) return true;
+    const depth = this.#depth;
+    if (this.#written[depth] + this.#left[depth] > 2) return false;
+    if (isText(bytes, start, length, "base64")) return true;
+    // At the top level, the frame already distinguishes a result from an error.
+    return depth > 1 && isText(bytes, start, length, "error");
+  }
+
   /** Writes the separator or frame prefix that precedes the next element. */
   #beginElement(): void {
     const depth = this.#depth;
@@ -400,6 +410,9 @@ export class JsonWriter implements ReplyWriter {
 
   #string(bytes: Uint8Array, start: number, length: number): void {
     const out = this.out;
+    if (this.#isName() && this.#isAmbiguous(bytes, start, length)) {
+      return this.#literal(encodeLossless(encodedName(bytes.slice(start, start + length))));
+    }
     if (length <= LOOP_BYTES_MAX) {
       out.ensure(length + FRAME_BYTES_MAX);
       const target = out.bytes, end = start + length;
@@ -431,6 +444,16 @@ export class JsonWriter implements ReplyWriter {
 
 const NULL = encodeLossless("null");
 const NULL_NAME = encodeLossless('"null"');
+
+function startsWith(bytes: Uint8Array, start: number, length: number, ascii: string): boolean {
+  if (length < ascii.length) return false;
+  for (let i = 0; i < ascii.length; i++) if (bytes[start + i] !== ascii.charCodeAt(i)) return false;
+  return true;
+}
+
+function isText(bytes: Uint8Array, start: number, length: number, ascii: string): boolean {
+  return length === ascii.length && startsWith(bytes, start, length, ascii);
+}
 
 function frameBytes({ result, error, end }: JsonFrame): readonly Uint8Array[] {
   return [encodeLossless(result), encodeLossless(error), encodeLossless(end)];

@@ -98,6 +98,28 @@ Deno.test("JsonWriter writes maps as objects, whatever the type of their keys", 
   });
 });
 
+Deno.test("JsonWriter encodes only the names that would make a map ambiguous", () => {
+  const write = (isNested: boolean, ...names: string[]): string[] => {
+    const { result } = JSON.parse(json((writer) => {
+      if (isNested) writer.array(1);
+      writer.map(names.length);
+      for (const name of names) {
+        const padded = bytes(name.padEnd(16));
+        writer.bulkWords(new Int32Array(padded.buffer), padded, 0, name.length);
+        writer.bulkText("aGk=");
+      }
+    }));
+    return Object.keys(isNested ? result[0] : result);
+  };
+  const encoded = (name: string): string => `base64:${btoa(name)}`;
+  assert.deepEqual(write(false, "base64"), [encoded("base64")]);
+  assert.deepEqual(write(true, "error"), [encoded("error")]);
+  assert.deepEqual(write(false, "a", "base64:/w=="), ["a", encoded("base64:/w==")]);
+  assert.deepEqual(write(false, "error"), ["error"]);
+  assert.deepEqual(write(true, "errors"), ["errors"]);
+  assert.deepEqual(write(true, "base64", "error"), ["base64", "error"]);
+});
+
 Deno.test("JsonWriter reports whether the last reply was an error", () => {
   const writer = new JsonWriter(buffer(100));
   writer.begin(RESULT_FRAME);

@@ -87,7 +87,8 @@ export const Problem = z.object({
 const Reply = z.any().openapi("Reply", {
   description:
     "A string; an object with base64 where the bytes are not UTF-8; a number, or its digits as a string beyond " +
-    "2^53; null; or an array or object of such.",
+    "2^53; null; or an array or object of such. A nested error is an object with only the member error. A member " +
+    "name that starts with base64: is encoded, because it is not UTF-8 or would be ambiguous.",
 });
 
 export const CommandResult = z.union([
