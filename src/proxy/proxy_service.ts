@@ -129,7 +129,7 @@ export class ProxyService {
     client.onEnded = shortLived((ending) => {
       // A batch outlasts its client, so that the answer is stored for a retry.
       const waitedMs = sweep.nowMs() - startedAtMs - client.absenceMs;
-      const summary = report.summary(isCrossed ? "broken" : ending, waitedMs);
+      const summary = report.end(isCrossed ? "broken" : ending, waitedMs);
       counters[COUNTER.proxyRequestsNow]--;
       this.#publisher.publish(client.head, report, summary, span);
       releaseSpan?.();

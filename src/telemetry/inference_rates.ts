@@ -4,7 +4,7 @@ import { NAMESPACES_REPORTED_MAX } from "../limits.ts";
 import type { MetricSource } from "./metric_source.ts";
 import { type NamespaceNumbers, namespaceNumbers } from "./namespace_numbers.ts";
 import { sumOf } from "./table/metric_group.ts";
-import { BYPASS_REASONS, type ModelCounter } from "./table/proxy_rows.ts";
+import type { ModelCounter } from "./table/proxy_rows.ts";
 import { RecentTimes } from "./proxy_times.ts";
 
 const WAIT_WINDOW_S = 60;
@@ -37,8 +37,8 @@ export class InferenceRates {
     const all = namespaceNumbers(source.services, source.store);
     const namespaces = all.filter(({ name }) => name !== "proxy" || models.length === 0);
     this.#namespaces = new Map(namespaces.map((each) => [each.name, each]));
-    const ofModels = (...counters: ModelCounter[]) =>
-      sumOf(counters, (name) => rate(`model ${name}`, sumOf(models, (model) => model[name])));
+    const ofModels = (name: ModelCounter) =>
+      rate(`model ${name}`, sumOf(models, (model) => model[name]));
     // Namespaces enter and leave the list, so a rate computed from the list's sum would jump. Each
     // namespace is compared with its own previous values instead.
     const wasFull = before.size >= NAMESPACES_REPORTED_MAX - 1;
@@ -52,17 +52,17 @@ export class InferenceRates {
           Math.max(0, now[field] - (before.get(now.name)?.[field] ?? (wasFull ? now[field] : 0))),
       ) / seconds;
     const computed = namespaces.filter(({ modelCalls }) => modelCalls > 0);
-    const collapsedPerS = ofModels("collapsed");
+    const passedPerS = ofModels("passedCalls");
     const leasedCallsPerS = ofNamespaces("modelCalls");
     const leasedHitsPerS = ofNamespaces("hits", computed);
     return {
-      modelCallsPerS: ofModels("calls") + leasedCallsPerS,
-      savedCallsPerS: ofModels("hits") + collapsedPerS + leasedHitsPerS,
+      modelCallsPerS: ofModels("calls") + passedPerS + leasedCallsPerS,
+      savedCallsPerS: ofModels("avoidedCalls") - ofModels("extraCalls") + leasedHitsPerS,
       inputsPerS: ofModels("inputs") + leasedHitsPerS + leasedCallsPerS,
       savedInputsPerS: ofModels("savedInputs") + leasedHitsPerS,
       savedTokensPerS: ofModels("savedTokens"),
-      bypassedPerS: ofModels(...BYPASS_REASONS.map((reason) => `bypassed_${reason}` as const)),
-      coalescedPerS: collapsedPerS + ofNamespaces("coalesced"),
+      bypassedPerS: passedPerS,
+      coalescedPerS: ofModels("collapsed") + ofNamespaces("coalesced"),
       staleHitsPerS: ofNamespaces("staleHits"),
       leases: sumOf(all, ({ leases }) => leases),
       waiters: sumOf(all, ({ waiters }) => waiters),

@@ -4,6 +4,8 @@ import type { Store } from "../store/store.ts";
 import { SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
 import type { ServerFacts } from "./server_facts.ts";
+import { sumOf } from "./table/metric_group.ts";
+import type { ModelCounter } from "./table/proxy_rows.ts";
 
 export interface NamespaceNumbers {
   /** The namespace's name, which is empty for keys without one. */
@@ -62,6 +64,7 @@ export function namespaceNumbers(
       modelCalls: computed,
       computeS,
       savedCalls: computed === 0 ? 0 : hits,
+      ...name === "proxy" && proxyCalls([...metrics.labelled("models").values()]),
       savedS: computeS * hits,
       leases: leases.get(name) ?? 0,
       waiters,
@@ -70,6 +73,14 @@ export function namespaceNumbers(
       rules: rules.ofNamespace(name).map(({ text }) => text),
     };
   });
+}
+
+/** Returns the proxy's own counts, because its leases and hits are inputs, not calls. */
+function proxyCalls(models: readonly Record<ModelCounter, number>[]): Partial<NamespaceNumbers> {
+  return models.length === 0 ? {} : {
+    modelCalls: sumOf(models, (model) => model.calls + model.passedCalls),
+    savedCalls: sumOf(models, (model) => model.avoidedCalls - model.extraCalls),
+  };
 }
 
 function countLeases(store: Store): Map<string, number> {

@@ -21,7 +21,7 @@ import { type FoundEntry, lookUpAnswer, type Miss, OUTDATED } from "./answer_loo
 import { callOf, type CallRequest } from "./call_request.ts";
 import type { CallRouter } from "./call_router.ts";
 import { followCheck } from "./checking_call.ts";
-import type { Following, Joined } from "./running_calls.ts";
+import { type Following, hasOwnCall, type Joined } from "./running_calls.ts";
 import { SentBodies } from "./sent_bodies.ts";
 import type { CallHead } from "./shared_answer.ts";
 import { costOf } from "./stored_usage.ts";
@@ -84,6 +84,10 @@ export class AnswerCache {
     if (reason !== null) return { kind: "bypass", reason };
     if (request.client.hasLeft) throw ProxyError.departed();
     const following = this.#router.follow(call, request.body);
+    // A check may outlast its request.
+    void following.joined.then((joined) => {
+      if (hasOwnCall(joined)) request.report.noteCall();
+    }, this.#parts.logError);
     if (
       miss.kind === "due" && miss.due.isOptional &&
       !await followCheck(this.#parts, request, following)

@@ -15,8 +15,8 @@ import { type CallHead, SharedAnswer } from "./shared_answer.ts";
 export type Joined =
   /** `isCollapsed` says whether another request had already started the call. */
   | { readonly kind: "head"; readonly head: CallHead; readonly isCollapsed: boolean }
-  /** The call has ended without a response. */
-  | { readonly kind: "ended"; readonly ending: CallEnding }
+  /** The call has ended without a response. `hasCalled` says whether this request had sent it. */
+  | { readonly kind: "ended"; readonly ending: CallEnding; readonly hasCalled: boolean }
   /** The request needs a call of its own. */
   | { readonly kind: "stateful" };
 
@@ -29,6 +29,11 @@ const KEEPING_MODELS_MAX = 256;
 /** How long a follower's headers wait for the event that says whether the answer is kept. */
 const FIRST_EVENT_WAIT_MS = 100;
 const STATEFUL: Joined = { kind: "stateful" };
+
+/** Whether the request has made a model call of its own. */
+export function hasOwnCall(joined: Joined): boolean {
+  return joined.kind === "head" ? !joined.isCollapsed : joined.kind === "ended" && joined.hasCalled;
+}
 
 export class RunningCalls {
   readonly #parts: ProxyParts;
@@ -59,12 +64,15 @@ export class RunningCalls {
       const isCollapsed = answer !== undefined;
       const needsOwnState = isCollapsed && (request.needsOwnState || answer!.request.needsOwnState);
       if (isCollapsed || isClosed) this.#homes.leave(key);
-      if (isClosed) return { kind: "ended", ending: "unattended" };
+      if (isClosed) return { kind: "ended", ending: "unattended", hasCalled: false };
       if (needsOwnState && this.#keepingModels.has(model)) return STATEFUL;
       answer ??= this.#start(request, body);
       reader = answer.addReader();
       const result = await answer.result.promise;
-      if (typeof result === "string") return { kind: "ended", ending: result };
+      if (typeof result === "string") {
+        const hasCalled = !isCollapsed && answer.call.sentAtUnixMs > 0;
+        return { kind: "ended", ending: result, hasCalled };
+      }
       if (needsOwnState) {
         const timeout = this.#parts.sweep.sleep(FIRST_EVENT_WAIT_MS);
         const isKept = await Promise.race([answer.isKept.promise, timeout]);
@@ -94,6 +102,9 @@ export class RunningCalls {
     const chosen = answer.isKept.promise.then((isKept) => {
       if (!isKept) return { status: 200, headers: [], body: shared };
       shared.close();
+      // The request itself counts as one that has shared a call.
+      this.#parts.statistics.add(request.model, "passedCalls");
+      this.#parts.statistics.add(request.model, "extraCalls");
       return passThrough(upstream, request.upstream, body, charge, client);
     });
     return new DeferredSource(chosen, () => {

@@ -152,6 +152,7 @@ export abstract class RequestCall<Result> {
   /** Counts the inputs as sent, and returns a body with them: the client's own if `isOriginal`. */
   protected bodyWith(slots: readonly Slot[], isOriginal: boolean): Bytes {
     this.sent = slots;
+    this.request.report.noteCall();
     this.batch.slots.noteSent(slots);
     this.batch.outcome.bill.sentCount += slots.length;
     this.parts.statistics.add(this.request.model, "sentInputs", slots.length);

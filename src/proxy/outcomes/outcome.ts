@@ -33,7 +33,7 @@ export interface Forwarded {
   /** The operator's explanation, from proxy_reasons.ts. */
   readonly reason?: string | undefined;
   readonly inputCount: number;
-  /** The inputs that the request's own calls did not have to compute. */
+  /** The inputs that a batch's own calls did not have to compute. */
   readonly savedCount?: number;
 }
 

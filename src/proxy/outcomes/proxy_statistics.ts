@@ -127,7 +127,7 @@ export class ProxyStatistics {
     }
     if (outcome.kind === "bypass") this.add(model, `bypassed_${outcome.cause}`);
     else if (outcome.kind === "forwarded") {
-      const { cause, isCollapsed, inputCount, savedCount = isCollapsed ? inputCount : 0 } = outcome;
+      const { cause, isCollapsed, inputCount, savedCount = 0 } = outcome;
       if (isCollapsed) this.#countInputs(model, "collapsed", inputCount, savedCount);
       else this.#countInputs(model, cause === "partial" ? cause : "misses", inputCount, savedCount);
     }

@@ -25,6 +25,8 @@ export class RequestReport {
   readonly #atMs: number = Date.now();
   readonly #statistics: ProxyStatistics;
   #outcome: Outcome | null = null;
+  /** Whether the one call that a direct connection would make is counted, as made or as avoided. */
+  #isCallCounted: boolean = false;
 
   constructor(statistics: ProxyStatistics, method: string, readonly path: string) {
     this.isInference = runsModel(method, path);
@@ -40,6 +42,16 @@ export class RequestReport {
   settle(outcome: Outcome): void {
     this.#outcome = outcome;
     this.#statistics.count(this.model, outcome);
+    if (outcome.kind === "hit") this.#countAvoidedCall();
+    if (outcome.kind !== "bypass" || !this.isInference) return;
+    this.#statistics.add(this.model, "passedCalls");
+    this.noteCall();
+  }
+
+  /** Notes a model call that was made for this request, even if the request has ended. */
+  noteCall(): void {
+    if (this.#isCallCounted) this.#statistics.add(this.model, "extraCalls");
+    this.#isCallCounted = true;
   }
 
   /** Sets what is known of a slow batch when its headers are sent. It is counted once it is settled. */
@@ -59,11 +71,13 @@ export class RequestReport {
     return { status, headers, body: this.#tail.watch(body) };
   }
 
-  /** Returns what is published of the request. `ending` is the one that the transport has seen. */
-  summary(ending: Ending, durationMs: number): ProxyRequest {
+  /** Ends the request, and returns what is published of it. `seen` is the transport's ending. */
+  end(seen: Ending, durationMs: number): ProxyRequest {
     const { status } = this;
+    const ending = this.#tail?.endingAfter(seen) ?? seen;
+    if (status !== null && status < 400 && ending !== "broken") this.#countSharedCall();
     return {
-      ending: this.#tail?.endingAfter(ending) ?? ending,
+      ending,
       atMs: this.#atMs,
       durationMs,
       status: status ?? STATUS_DEPARTED,
@@ -72,6 +86,20 @@ export class RequestReport {
       path: this.path,
       model: this.model,
     };
+  }
+
+  /** Counts what the request has saved through other calls, now that its answer has not failed. */
+  #countSharedCall(): void {
+    const { outcome } = this;
+    if (outcome.kind !== "forwarded") return;
+    this.#countAvoidedCall();
+    if (!outcome.isCollapsed || outcome.savedCount !== undefined) return;
+    this.#statistics.add(this.model, "savedInputs", outcome.inputCount);
+  }
+
+  #countAvoidedCall(): void {
+    if (!this.#isCallCounted) this.#statistics.add(this.model, "avoidedCalls");
+    this.#isCallCounted = true;
   }
 }
 

@@ -282,6 +282,7 @@ export class Recorder {
     });
     calls.set(sequence, call);
     this.#parts.statistics.add(kind.model, "calls");
+    request.report.noteCall();
     return call;
   }
 

@@ -51,6 +51,7 @@ export class SampleCalls {
     this.charge.add(body.length);
     budget.endTurn(this.charge);
     statistics.add(model, "calls");
+    statistics.add(model, "extraCalls");
     const answer = await this.#send(body);
     statistics.add(model, "callMs", Math.round(sweep.nowMs() - sentAtMs));
     const answers = answer && await this.inputs.split(answer, indexes, this.#head!);

@@ -55,5 +55,11 @@ export const MODEL_COUNTERS = {
     info: "vector_mismatches", prometheus: "mayfly_proxy_vector_mismatches_total" },
   retirements: { help: "Times that a model's earlier vectors were retired.",
     info: "vector_retirements", prometheus: "mayfly_proxy_vector_retirements_total" },
+  passedCalls: { help: "POST requests that passed through, and so were further model calls.",
+    info: "model_calls_passed", prometheus: "mayfly_proxy_passed_model_calls_total" },
+  avoidedCalls: { help: "Requests that were answered without a model call of their own. Sharing a failed call does not count.",
+    info: "model_calls_avoided", prometheus: "mayfly_proxy_avoided_model_calls_total" },
+  extraCalls: { help: "Model calls beyond one per request, as for checks and audits. The calls saved are the avoided less the extra ones.",
+    info: "model_calls_extra", prometheus: "mayfly_proxy_extra_model_calls_total" },
 } as const satisfies Record<string, MetricNames>;
 export type ModelCounter = keyof typeof MODEL_COUNTERS;

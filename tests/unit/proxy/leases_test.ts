@@ -241,13 +241,17 @@ for (const kind of KINDS) {
     }
   });
 
-  test("saved inputs are all inputs less those that the model has computed", async () => {
+  test("saved inputs and calls are all less those that the model has computed", async () => {
     using t = new Traffic(kind);
     const count = async (name: string): Promise<number> =>
       (await t.info()).matchAll(new RegExp(`,${name}=(\\d+)`, "g"))
         .reduce((sum, [, digits]) => sum + Number(digits), 0);
     const saved = async (): Promise<number> => await count("inputs") - await count("inputs_saved");
     const [before, callsBefore] = [await saved(), await count("model_calls")];
+    const unsaved = async (): Promise<number> =>
+      await count("(?:hits|collapsed|partial|misses|model_calls_extra)") -
+      await count("model_calls_avoided");
+    const unsavedBefore = await unsaved();
     t.noise = kind.isBatch ? 0 : 1;
     await t.job(ALL);
     await t.stream(ALL, 150, 2);
@@ -255,6 +259,7 @@ for (const kind of KINDS) {
     assert.ok(t.sentCount > ALL.length + 1);
     assert.equal(await saved() - before, t.sentCount);
     assert.equal(await count("model_calls") - callsBefore, t.calls.length);
+    assert.equal(await unsaved() - unsavedBefore, t.calls.length);
   });
 }
 

@@ -17,7 +17,7 @@ const MISS = {
 // deno-fmt-ignore
 const OUTCOMES: [Outcome, header: string, logged: string, counted: object][] = [
   [{ kind: "hit", key: "k", inputCount: 3 },
-    'hit; key="k"', "hit ", { hits: 1, inputs: 3, savedInputs: 3 }],
+    'hit; key="k"', "hit ", { hits: 1, inputs: 3, savedInputs: 3, avoidedCalls: 1 }],
   [{ ...MISS, storing: "stored", key: "k", reason: "new" },
     'fwd=miss; stored; key="k"', "miss new", { misses: 1, inputs: 3, new: 1 }],
   [{ ...MISS, cause: "partial", storing: "version", savedCount: 2 },
@@ -25,11 +25,11 @@ const OUTCOMES: [Outcome, header: string, logged: string, counted: object][] = [
   [{ ...MISS, cause: "request", error: "upstreamFailed" },
     "fwd=request; detail=upstream-failed", "miss ", { misses: 1, inputs: 3 }],
   [{ ...MISS, isCollapsed: true },
-    "fwd=miss; collapsed", "collapsed ", { collapsed: 1, inputs: 3, savedInputs: 3 }],
+    "fwd=miss; collapsed", "collapsed ", { collapsed: 1, inputs: 3, savedInputs: 3, avoidedCalls: 1 }],
   [{ kind: "bypass", cause: "path", reason: "path /a" },
-    "fwd=bypass; detail=path", "bypass path /a", { bypassed_path: 1, "path /a": 1 }],
+    "fwd=bypass; detail=path", "bypass path /a", { bypassed_path: 1, "path /a": 1, passedCalls: 1 }],
   [{ kind: "bypass", cause: "request", reason: "request" },
-    "fwd=request", "bypass request", { bypassed_request: 1, request: 1 }],
+    "fwd=request", "bypass request", { bypassed_request: 1, request: 1, passedCalls: 1 }],
   [{ kind: "error", error: "notCached", reason: "unrecorded" },
     "detail=not-cached", "error unrecorded", { unrecorded: 1 }],
   [{ kind: "error", error: "notFound" }, "detail=not-found", "error not-found", {}],
@@ -49,10 +49,11 @@ Deno.test("RequestReport derives the header, the log and the counters from one o
       "/",
     );
     report.anticipate(MISS);
+    if (outcome.kind === "forwarded" && !outcome.isCollapsed) report.noteCall();
     report.settle(outcome);
     const { headers } = withCacheStatus({ status: 200, headers: [], body: [] }, report.outcome);
     report.status = 200;
-    const summary = report.summary("whole", 1);
+    const summary = report.end("whole", 1);
     assert.deepEqual(
       [headers, `${summary.outcome} ${summary.reason}`, counted],
       [[["cache-status", `mayfly; ${header}`]], logged, expected],
