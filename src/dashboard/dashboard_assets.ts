@@ -10,6 +10,7 @@ import keysStyle from "./page/keys.css" with { type: "text" };
 import answerText from "./page/answer_text.js" with { type: "text" };
 import chartList from "./page/chart_list.js" with { type: "text" };
 import charts from "./page/charts.js" with { type: "text" };
+import collectionCells from "./page/collection_cells.js" with { type: "text" };
 import collectionPages from "./page/collection_pages.js" with { type: "text" };
 import collectionView from "./page/collection_view.js" with { type: "text" };
 import commandCatalog from "./page/command_catalog.js" with { type: "text" };
@@ -17,6 +18,7 @@ import commandLine from "./page/command_line.js" with { type: "text" };
 import consoleHelp from "./page/console_help.js" with { type: "text" };
 import consolePage from "./page/console_page.js" with { type: "text" };
 import consoleSession from "./page/console_session.js" with { type: "text" };
+import consoleState from "./page/console_state.js" with { type: "text" };
 import dashboard from "./page/dashboard.js" with { type: "text" };
 import dataTable from "./page/data_table.js" with { type: "text" };
 import dom from "./page/dom.js" with { type: "text" };
@@ -30,6 +32,7 @@ import keyBrowser from "./page/key_browser.js" with { type: "text" };
 import keyList from "./page/key_list.js" with { type: "text" };
 import keyPanel from "./page/key_panel.js" with { type: "text" };
 import keyTree from "./page/key_tree.js" with { type: "text" };
+import modelCalls from "./page/model_calls.js" with { type: "text" };
 import navigation from "./page/navigation.js" with { type: "text" };
 import nodeHealth from "./page/node_health.js" with { type: "text" };
 import numberTexts from "./page/number_texts.js" with { type: "text" };
@@ -39,6 +42,7 @@ import prefixTree from "./page/prefix_tree.js" with { type: "text" };
 import decimalWords from "./page/decimal_words.js" with { type: "text" };
 import proxyEntry from "./page/proxy_entry.js" with { type: "text" };
 import queryRates from "./page/query_rates.js" with { type: "text" };
+import replyTexts from "./page/reply_texts.js" with { type: "text" };
 import sampleColumns from "./page/sample_columns.js" with { type: "text" };
 import serverTables from "./page/server_tables.js" with { type: "text" };
 import tiles from "./page/tiles.js" with { type: "text" };
@@ -64,6 +68,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/answer_text.js": [SCRIPT, answerText],
   "/dashboard/chart_list.js": [SCRIPT, chartList],
   "/dashboard/charts.js": [SCRIPT, charts],
+  "/dashboard/collection_cells.js": [SCRIPT, collectionCells],
   "/dashboard/collection_pages.js": [SCRIPT, collectionPages],
   "/dashboard/collection_view.js": [SCRIPT, collectionView],
   "/dashboard/command_catalog.js": [SCRIPT, commandCatalog],
@@ -71,6 +76,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/console_help.js": [SCRIPT, consoleHelp],
   "/dashboard/console_page.js": [SCRIPT, consolePage],
   "/dashboard/console_session.js": [SCRIPT, consoleSession],
+  "/dashboard/console_state.js": [SCRIPT, consoleState],
   "/dashboard/dashboard.js": [SCRIPT, dashboard],
   "/dashboard/data_table.js": [SCRIPT, dataTable],
   "/dashboard/dom.js": [SCRIPT, dom],
@@ -84,6 +90,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/key_list.js": [SCRIPT, keyList],
   "/dashboard/key_panel.js": [SCRIPT, keyPanel],
   "/dashboard/key_tree.js": [SCRIPT, keyTree],
+  "/dashboard/model_calls.js": [SCRIPT, modelCalls],
   "/dashboard/navigation.js": [SCRIPT, navigation],
   "/dashboard/node_health.js": [SCRIPT, nodeHealth],
   "/dashboard/number_texts.js": [SCRIPT, numberTexts],
@@ -93,6 +100,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/decimal_words.js": [SCRIPT, decimalWords],
   "/dashboard/proxy_entry.js": [SCRIPT, proxyEntry],
   "/dashboard/query_rates.js": [SCRIPT, queryRates],
+  "/dashboard/reply_texts.js": [SCRIPT, replyTexts],
   "/dashboard/sample_columns.js": [SCRIPT, sampleColumns],
   "/dashboard/server_tables.js": [SCRIPT, serverTables],
   "/dashboard/tiles.js": [SCRIPT, tiles],

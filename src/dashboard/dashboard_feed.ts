@@ -123,6 +123,7 @@ export class DashboardFeed {
       atMs: nowMs,
       clockSteppedBackMs: fromWallMs(0),
       notReadyReason,
+      usersVersion: this.#services.users.version,
       nodes: cluster === null ? null : nodesOf(cluster.facts),
       indexes: null,
       namespaces: [],

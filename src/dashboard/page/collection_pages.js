@@ -1,8 +1,7 @@
 // Reads hashes, sets, lists, sorted sets and streams one page at a time.
 import { expiryOf } from "./key_api.js";
-import { bytesText, ttlText } from "./number_texts.js";
-import { bytesOf, isBinary, keyText } from "./value_texts.js";
-import { vectorText } from "./vectors.js";
+import { bytesText } from "./number_texts.js";
+import { isBinary, keyText } from "./value_texts.js";
 
 const PAGE_ROWS = 100;
 /** Collections with large elements get fewer rows, so that a page has about this size. */
@@ -13,7 +12,8 @@ const FIELD_BYTES_MAX = 32_768;
 /**
  * How to show each type: the column labels, and `read(api, key, count, position)`, which returns
  * `{rows, next}`. `position` is undefined for the first page, and `next` is null after the last. A
- * cell is a value, or a list of field and value pairs.
+ * cell is a value, a list of field and value pairs, an expiry time, or `{value, vectorType}` for a
+ * field that a search index declares.
  */
 export const COLLECTIONS = {
   hash: { columns: ["Field", "Value", "TTL"], read: readHash },
@@ -113,8 +113,8 @@ async function readHash(api, key, count, position) {
     const at = short.indexOf(name);
     const value = at < 0 ? `(${bytesText(lengths[i].result)})` : values[at];
     if (value === null) return [];
-    const vector = at >= 0 && types.has(name) ? vectorText(bytesOf(value), types.get(name)) : null;
-    return [[keyText(name), vector ?? value, ttlText(expiryOf(pttls.result?.[i] ?? -1))]];
+    const cell = at >= 0 && types.has(name) ? { value, vectorType: types.get(name) } : value;
+    return [[keyText(name), cell, expiryOf(pttls.result?.[i] ?? -1)]];
   });
   return { rows, next };
 }

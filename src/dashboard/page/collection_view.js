@@ -1,13 +1,10 @@
 // Shows a collection as a paged table, and the consumer groups of a stream.
+import { cellOf, formatsOf } from "./collection_cells.js";
 import { COLLECTIONS, readGroups, readPage } from "./collection_pages.js";
 import { DataTable } from "./data_table.js";
-import { element } from "./dom.js";
-import { durationText, wholeText } from "./number_texts.js";
-import { bytesOf, formattedJson, isBinary, keyText, quotedText } from "./value_texts.js";
-import { isLikelyFloat32, vectorText } from "./vectors.js";
-
-/** A longer value is collapsed. */
-const SUMMARY_CHARACTERS = 120;
+import { element, setText } from "./dom.js";
+import { durationText, ttlText, wholeText } from "./number_texts.js";
+import { keyText } from "./value_texts.js";
 
 const GROUPS = {
   id: "groups",
@@ -42,6 +39,10 @@ export class CollectionView {
   root = element("div", { className: "collection" });
   #api;
   #facts;
+  #onFormats;
+  /** The cells of the current page. */
+  #rows = [];
+  #groups = element("div", { id: "key-groups", className: "stack" });
   #body = element("tbody");
   #range = element("span", { id: "key-range", className: "hint", role: "status" });
   #previous = element("button", { type: "button", disabled: true }, "Previous");
@@ -51,11 +52,11 @@ export class CollectionView {
   #pages = [{ position: undefined, offset: 0 }];
   #index = 0;
 
-  /** `facts` is what `KeyApi.read()` returned. */
-  constructor(api, facts) {
+  /** Each page calls `onFormats(names)` with the formats of its values, and awaits `showAs()`. */
+  constructor(api, type, onFormats) {
     this.#api = api;
-    this.#facts = facts;
-    const headers = COLLECTIONS[facts.type].columns.map((label) =>
+    this.#onFormats = onFormats;
+    const headers = COLLECTIONS[type].columns.map((label) =>
       element("th", { scope: "col" }, label)
     );
     const head = element("thead", {}, element("tr", {}, ...headers));
@@ -63,7 +64,7 @@ export class CollectionView {
       element(
         "div",
         { id: "key-rows", className: "scroll", tabIndex: 0, role: "region", ariaLabel: "Elements" },
-        element("table", { className: `rows-${facts.type}` }, head, this.#body),
+        element("table", { className: `rows-${type}` }, head, this.#body),
       ),
       this.#pager,
     );
@@ -71,11 +72,19 @@ export class CollectionView {
     this.#next.addEventListener("click", () => this.#showPage(this.#index + 1));
   }
 
-  async load() {
-    await this.#showPage(0);
+  /** The first expiry time of the fields on the page, or Infinity. */
+  get expiresAtMs() {
+    return Math.min(...this.#rows.flat().filter((cell) => typeof cell === "number"));
+  }
+
+  /** Reads the current page. `facts` is what `KeyApi.read()` returned. */
+  async load(facts) {
+    this.#facts = facts;
+    await this.#showPage(this.#index);
     if (this.#facts.type !== "stream") return;
     const groups = await readGroups(this.#api, this.#facts.key);
-    const parent = element("div", { id: "key-groups", className: "stack" });
+    const parent = this.#groups;
+    parent.replaceChildren();
     new DataTable(parent, GROUPS).show(groups);
     const consumers = groups.flatMap(({ name, members }) =>
       members.map((member) => ({ ...member, group: name }))
@@ -84,14 +93,29 @@ export class CollectionView {
     this.root.append(parent);
   }
 
+  /** Draws the page, with its binary values in this format. */
+  showAs(format) {
+    this.#body.replaceChildren(
+      ...this.#rows.map((row) => element("tr", {}, ...row.map((cell) => cellOf(cell, format)))),
+    );
+  }
+
+  showTtls() {
+    this.#rows.forEach((row, i) => {
+      const last = row.at(-1);
+      if (typeof last === "number") setText(this.#body.rows[i].lastChild, ttlText(last));
+    });
+  }
+
   async #showPage(index) {
     const { position, offset } = this.#pages[index];
     try {
       const { rows, next } = await readPage(this.#api, this.#facts, position);
+      if (index !== this.#index) this.root.firstChild.scrollTop = 0;
       this.#index = index;
       if (next !== null) this.#pages[index + 1] = { position: next, offset: offset + rows.length };
-      this.#body.replaceChildren(...rows.map((row) => element("tr", {}, ...row.map(cellOf))));
-      this.root.firstChild.scrollTop = 0;
+      this.#rows = rows;
+      this.#onFormats(formatsOf(rows));
       this.#previous.disabled = index === 0;
       this.#next.disabled = next === null;
       this.#previous.hidden = this.#next.hidden = index === 0 && next === null;
@@ -104,28 +128,4 @@ export class CollectionView {
       this.#range.textContent = error.message;
     }
   }
-}
-
-function cellOf(cell) {
-  const content = Array.isArray(cell)
-    ? cell.map(([name, value]) =>
-      element("div", {}, element("b", {}, keyText(name)), " ", valueNode(value))
-    )
-    : [valueNode(cell)];
-  return element("td", { className: "mono" }, ...content);
-}
-
-function valueNode(value) {
-  const text = isBinary(value) ? binaryText(value) : value;
-  if (text.length <= SUMMARY_CHARACTERS) return text;
-  const summary = element("summary", {}, `${text.slice(0, SUMMARY_CHARACTERS)}…`);
-  const details = element("details", {}, summary);
-  const expand = () => details.append(element("pre", {}, formattedJson(text) ?? text));
-  details.addEventListener("toggle", expand, { once: true });
-  return details;
-}
-
-function binaryText(value) {
-  const bytes = bytesOf(value);
-  return isLikelyFloat32(bytes) ? vectorText(bytes, "FLOAT32") : quotedText(value);
 }

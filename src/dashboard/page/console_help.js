@@ -8,7 +8,8 @@ help @GROUP
   Lists the commands of a group, as in: help @string
 
 Tab completes a command or an option. ↑ and ↓ recall earlier commands.
-Quoting works as in redis-cli.
+Quoting works as in redis-cli. Each line of a paste is one command.
+The prompt shows the user and the database.
 Disconnect ends a blocking command or a subscription.`;
 const NO_REFERENCE =
   "The command reference is not loaded. It needs the permission for COMMAND DOCS.";

@@ -1,15 +1,18 @@
 // The Console page: a command line with completion, syntax help and history.
 import { CommandCatalog } from "./command_catalog.js";
-import { replyText, shownResult, splitLine } from "./command_line.js";
+import { splitLine } from "./command_line.js";
 import { helpReply } from "./console_help.js";
 import { ConsoleSession } from "./console_session.js";
+import { commandName } from "./console_state.js";
 import { element, setText } from "./dom.js";
 import { wholeText } from "./number_texts.js";
+import { replyText, resultText } from "./reply_texts.js";
 import { argumentText } from "./value_texts.js";
 
 const OUTPUT_ENTRIES_MAX = 500;
 const REPLY_CHARACTERS_MAX = 100_000;
 const HISTORY_MAX = 200;
+const INPUT_ROWS_MAX = 8;
 const HINT = "Type help for the commands. Tab completes, ↑ and ↓ recall earlier commands.";
 const READ_ONLY = "This command is not allowed: the server runs with --dashboard-readonly.";
 /** Lines that may contain a password. They are neither echoed in full nor kept in the history. */
@@ -30,8 +33,9 @@ export class ConsolePage {
   #completions = [];
   /** The highlighted completion, or -1. */
   #selected = -1;
-  /** The names of the commands in the open transaction. */
-  #queued = [];
+  /** The entered lines that wait for the running command. */
+  #lines = [];
+  #isRunning = false;
 
   constructor(root, { url, credentials, isReadOnly }) {
     this.#root = root;
@@ -40,7 +44,7 @@ export class ConsolePage {
     this.#session = new ConsoleSession(url, {
       credentials,
       onPush: (message) => this.#print("reply", pushText(message)),
-      onClosed: () => this.#print("note", "Disconnected. The next command starts a new session."),
+      onClosed: () => this.#onClosed(),
     });
     this.#part("readonly").hidden = !isReadOnly;
     this.#part("form").addEventListener("submit", (event) => {
@@ -52,6 +56,7 @@ export class ConsolePage {
     this.#part("clear").addEventListener("click", () => this.#part("output").replaceChildren());
     this.#part("disconnect").addEventListener("click", () => this.#session.close());
     this.#suggest();
+    this.#showPrompt();
   }
 
   /** Called when the page is opened. */
@@ -60,14 +65,21 @@ export class ConsolePage {
     this.#loadCatalog();
   }
 
+  /** Continues as the user who has just logged in to the dashboard. */
+  restart() {
+    this.#session.state.login = null;
+    this.#session.close();
+    this.#showPrompt();
+  }
+
   #part(name) {
     return this.#root.querySelector(`#console-${name}`);
   }
 
   #loadCatalog() {
     return this.#loading ??= (async () => {
-      const docs = await this.#session.run(["COMMAND", "DOCS"]);
-      const infos = this.#isReadOnly ? await this.#session.run(["COMMAND"]) : {};
+      const docs = await this.#session.run(["COMMAND", "DOCS"], JSON.parse);
+      const infos = this.#isReadOnly ? await this.#session.run(["COMMAND"], JSON.parse) : {};
       this.#catalog = new CommandCatalog(docs.result, infos.result);
       const error = docs.error ?? infos.error;
       if (error !== undefined) this.#print("note", `Cannot load the command reference: ${error}`);
@@ -76,17 +88,41 @@ export class ConsolePage {
     })();
   }
 
-  async #submit() {
-    const line = this.#input.value.trim(), args = splitLine(line);
-    if (line === "") return;
+  /** Takes each line of the input as a command. */
+  #submit() {
+    const lines = this.#input.value.split("\n").map((line) => line.trim());
+    // The rest of a value that spans lines must not run as commands.
+    const unbalanced = lines.findIndex((line) => splitLine(line) === null);
+    if (lines.length > 1 && unbalanced >= 0) {
+      this.#print("error", `Nothing was run: line ${unbalanced + 1} has unbalanced quotes.`);
+      return;
+    }
+    this.#lines = this.#lines.concat(lines.filter((line) => line !== ""));
+    this.#setLine("");
+    if (!this.#isRunning) this.#runLines();
+  }
+
+  async #runLines() {
+    this.#isRunning = true;
+    try {
+      while (this.#lines.length > 0) await this.#runLine(this.#lines.shift());
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  async #runLine(line) {
+    const args = splitLine(line);
     const secret = SECRET.exec(args?.map(argumentText).join(" ") ?? line);
     if (secret === null && line !== this.#history.at(-1)) {
       this.#history = [...this.#history, line].slice(-HISTORY_MAX);
     }
     this.#historyIndex = this.#history.length;
-    this.#setLine("");
-    this.#print("command", secret === null ? line : `${secret[0]} (redacted)`);
-    const output = this.#print("reply", "…"), reply = await this.#run(args);
+    const echo = this.#print("command", secret === null ? line : `${secret[0]} (redacted)`);
+    echo.dataset.prompt = this.#session.state.prompt;
+    const output = this.#print("reply", "…");
+    const reply = await this.#run(args);
+    this.#showPrompt();
     this.#keepScrolled(() => {
       if (reply.error !== undefined) output.className = "error";
       output.textContent = clipped(reply.text ?? `(error) ${reply.error}`);
@@ -96,18 +132,30 @@ export class ConsolePage {
   /** Resolves to `{text}` or `{error}`. */
   async #run(args) {
     if (args === null) return { error: "Unbalanced quotes." };
-    await this.#loadCatalog();
-    const name = String(args[0]).toLowerCase();
+    const name = commandName(args);
+    const { state } = this.#session;
+    const { queued } = state;
+    // A transaction would queue the catalog's commands.
+    if (queued === null) await this.#loadCatalog();
+    if (state !== this.#session.state) return { error: "Not run: the session has changed." };
     if (name === "help") return helpReply(this.#catalog, args.slice(1).map(argumentText));
     if (this.#isReadOnly && !this.#catalog.isReadOnly(args)) return { error: READ_ONLY };
     const { result, error } = await this.#session.run(args);
     if (error !== undefined) return { error };
-    if (name === "multi") this.#queued = [];
-    else if (result === "QUEUED") this.#queued.push(name);
-    const shown = name === "exec" && Array.isArray(result)
-      ? result.map((each, i) => shownResult(this.#queued[i], each))
-      : shownResult(name, result);
-    return { text: replyText(shown) };
+    if (queued !== null && result === "QUEUED") return { text: result };
+    return { text: resultText(name, result, queued?.map(commandName)) };
+  }
+
+  /** Drops the waiting lines, which may depend on the connection's transaction. */
+  #onClosed() {
+    const count = this.#lines.splice(0).length;
+    const dropped = count === 0 ? "" : ` Lines that were not run: ${wholeText(count)}.`;
+    this.#print("note", `Disconnected.${dropped} The next command connects again.`);
+    this.#showPrompt();
+  }
+
+  #showPrompt() {
+    setText(this.#part("prompt"), this.#session.state.prompt);
   }
 
   #print(className, text) {
@@ -134,6 +182,9 @@ export class ConsolePage {
     else if (key === "Tab" && !event.shiftKey && count > 0) {
       this.#complete(Math.max(0, this.#selected));
     } else if (key === "Enter" && this.#selected >= 0) this.#complete(this.#selected);
+    else if (key === "Enter" && !event.shiftKey && !event.isComposing) this.#submit();
+    // The arrow keys move through the lines of a paste.
+    else if (this.#input.value.includes("\n")) return;
     else if (step !== 0 && count > 0) {
       this.#select(Math.min(count - 1, Math.max(-1, this.#selected + step)));
     } else if (step !== 0) this.#recall(step);
@@ -163,7 +214,10 @@ export class ConsolePage {
   }
 
   #suggest() {
-    const line = this.#input.value, help = this.#catalog.help(line);
+    const lines = this.#input.value.split("\n");
+    const line = lines.at(-1);
+    const help = this.#catalog.help(line);
+    this.#input.rows = Math.min(INPUT_ROWS_MAX, lines.length);
     setText(this.#part("syntax"), help?.syntax ?? "");
     setText(this.#part("summary"), help?.summary ?? HINT);
     this.#showCompletions(this.#catalog.completions(line));
@@ -181,7 +235,6 @@ export class ConsolePage {
       )
     ));
     list.hidden = completions.length === 0;
-    this.#input.ariaExpanded = String(!list.hidden);
     this.#select(-1);
   }
 
@@ -197,7 +250,7 @@ export class ConsolePage {
 /** Formats a Pub/Sub message, MONITOR lines or another push. */
 function pushText(push) {
   if (push.monitor !== undefined) return push.monitor.join("\n");
-  if (push.message === undefined) return replyText(push);
+  if (push.message === undefined) return JSON.stringify(push);
   return `(message) ${argumentText(push.message.channel)} ${replyText(push.message.data)}`;
 }
 

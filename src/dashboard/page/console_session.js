@@ -1,9 +1,12 @@
 // The console's own WebSocket connection, so that SELECT, MULTI, SUBSCRIBE and blocking commands do
-// not affect the feed.
+// not affect the feed. As in redis-cli, a new connection gets the former one's database and user.
+import { ConsoleState } from "./console_state.js";
+import { parseMessage } from "./reply_texts.js";
 
 const CLOSED = { error: "The connection was closed before the reply arrived." };
 
 export class ConsoleSession {
+  state;
   #url;
   #listener;
   #socket = null;
@@ -16,29 +19,41 @@ export class ConsoleSession {
   constructor(url, listener) {
     this.#url = url;
     this.#listener = listener;
+    this.state = new ConsoleState(this.#firstUser);
   }
 
-  /** Connects if necessary. Resolves to `{result}` or `{error}`. */
-  async run(command) {
+  /** Connects if necessary. Resolves to `{result}` or `{error}`, which `parse` makes of the text. */
+  async run(command, parse = parseMessage) {
     if (this.#socket === null) this.#ready = this.#connect();
     const socket = this.#socket;
-    return await this.#ready ?? await this.#send(socket, command);
+    const failure = await this.#ready;
+    if (failure !== null) return failure;
+    const reply = await this.#send(socket, command, parse);
+    this.state.note(command, reply);
+    return reply;
   }
 
-  /** Ends the session, with its transaction, subscriptions and blocked command. */
+  /** Ends the connection, with its transaction, subscriptions and blocked command. */
   close() {
     const socket = this.#socket;
+    this.state.firstUser = this.#firstUser;
     if (socket === null) return;
     this.#socket = null;
+    this.state.queued = null;
     socket.close();
-    for (const resolve of this.#pending.values()) resolve(CLOSED);
+    for (const resolve of this.#pending.values()) resolve(JSON.stringify(CLOSED));
     this.#pending.clear();
     this.#listener.onClosed();
   }
 
+  get #firstUser() {
+    return this.#listener.credentials()?.user ?? "default";
+  }
+
   async #connect() {
-    const socket = this.#socket = new WebSocket(this.#url);
-    socket.onmessage = ({ data }) => this.#socket === socket && this.#received(JSON.parse(data));
+    const socket = new WebSocket(this.#url);
+    this.#socket = socket;
+    socket.onmessage = ({ data }) => this.#socket === socket && this.#received(data);
     const isOpen = await new Promise((resolve) => {
       socket.onopen = () => resolve(true);
       socket.onclose = () => {
@@ -47,26 +62,45 @@ export class ConsoleSession {
       };
     });
     if (!isOpen) return { error: "Cannot reach the server." };
+    const failure = await this.#logIn(socket) ?? await this.#restore(socket);
+    // Close after a failure, or commands could run as another user or in another database.
+    if (failure !== null && this.#socket === socket) this.close();
+    return failure;
+  }
+
+  /** Logs in as the dashboard's user. Returns the failure, or null. */
+  async #logIn(socket) {
     const credentials = this.#listener.credentials();
     if (credentials === null) return null;
     const reply = await this.#send(socket, ["AUTH", credentials.user, credentials.password]);
-    if (reply.error === undefined) return null;
-    // Close after a failed login, or commands could run as the default user.
-    if (this.#socket === socket) this.close();
-    return reply;
+    return reply.error === undefined ? null : reply;
   }
 
-  #send(socket, command) {
+  /** Returns the failure, or null. A state that the server rejects is given up. */
+  async #restore(socket) {
+    const { prompt, restoringCommands } = this.state;
+    for (const command of restoringCommands) {
+      const { error } = await this.#send(socket, command);
+      if (error === undefined) continue;
+      if (socket !== this.#socket) return CLOSED;
+      this.state = new ConsoleState(this.#firstUser);
+      return { error: `Not run: cannot return to ${prompt.slice(0, -1)}: ${error}` };
+    }
+    return null;
+  }
+
+  async #send(socket, command, parse = JSON.parse) {
     if (socket !== this.#socket) return CLOSED;
     const id = this.#nextId++;
     socket.send(JSON.stringify({ id, command }));
-    return new Promise((resolve) => this.#pending.set(id, resolve));
+    return parse(await new Promise((resolve) => this.#pending.set(id, resolve)));
   }
 
-  #received(message) {
-    const resolve = this.#pending.get(message.id);
-    this.#pending.delete(message.id);
-    if (resolve === undefined) this.#listener.onPush(message);
-    else resolve(message);
+  #received(text) {
+    const id = Number(/^\{"id":(\d+),/.exec(text)?.[1]);
+    const resolve = this.#pending.get(id);
+    this.#pending.delete(id);
+    if (resolve === undefined) this.#listener.onPush(JSON.parse(text));
+    else resolve(text);
   }
 }

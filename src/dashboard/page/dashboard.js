@@ -3,9 +3,11 @@
 import { chartList } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
 import { ConsolePage } from "./console_page.js";
+import { DataTable } from "./data_table.js";
 import { setText, setTextWithUnits } from "./dom.js";
 import { FeedClient } from "./feed_client.js";
 import { InferencePage } from "./inference_page.js";
+import { largestFirst, STORED } from "./inference_tables.js";
 import { KeyApi } from "./key_api.js";
 import { KeyBrowser } from "./key_browser.js";
 import { Navigation } from "./navigation.js";
@@ -18,6 +20,7 @@ import { DISK_TILES, OVERVIEW_TILES, PROXY_TILES, Tiles } from "./tiles.js";
 import { upstreamNotice } from "./upstream_notice.js";
 
 const SOCKET_URL = `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/ws`;
+const CONNECTION_TEXTS = { live: "live", lost: "reconnecting", login: "login required" };
 const byId = (id) => document.getElementById(id);
 
 const state = {
@@ -31,10 +34,14 @@ const state = {
   /** The chosen time range in seconds, or null. The choice may precede the first message. */
   rangeS: null,
   notReadyReason: null,
-  isLost: false,
+  /** A key of CONNECTION_TEXTS, or null before the first connection. */
+  connection: null,
+  /** Whether requests may have failed since the server was last ready. */
+  wasUnavailable: false,
   frame: 0,
 };
 const tiles = new Tiles(byId("tiles"), OVERVIEW_TILES);
+const stored = new DataTable(byId("stored"), STORED);
 /** The disk cache's tiles, or null if the server has no disk cache. */
 let diskTiles = null;
 let proxyTiles = null;
@@ -50,12 +57,14 @@ const client = new FeedClient(SOCKET_URL, {
   onState,
   onMessage,
   onLoginNeeded(reason) {
-    byId("lamp").className = "lamp";
-    byId("state").textContent = "login required";
+    onState("login");
     passwordDialog.ask(reason);
   },
 });
-const passwordDialog = new PasswordDialog(byId("password"), (given) => client.logIn(given));
+const passwordDialog = new PasswordDialog(byId("password"), (credentials) => {
+  client.logIn(credentials);
+  state.pages.console?.restart();
+});
 const navigation = new Navigation(byId("navigation"), (name) => {
   byId("window").hidden = name !== "overview" && name !== "inference";
   state.pages[name]?.activate?.();
@@ -88,12 +97,18 @@ function onMessage(message) {
   drawCharts();
   if (now === undefined) return;
   const { seconds } = state.history;
-  tiles.show({ now, last: (field) => seconds.last(field) });
+  const figures = {
+    now,
+    last: (field) => seconds.last(field),
+    recent: (...fields) => seconds.recentCount(...fields),
+  };
+  tiles.show(figures);
+  stored.show(largestFirst(now.namespaces));
   byId("disk-tiles").hidden = now.disk === undefined;
   if (now.disk !== undefined) {
     (diskTiles ??= new Tiles(byId("disk-tiles"), DISK_TILES)).show(now.disk);
   }
-  if (now.proxy !== undefined) showProxy(seconds, now);
+  if (now.proxy !== undefined) showProxy(seconds, figures);
   showNotice(".node-notice", nodeNotice(now.nodes ?? []));
   tables.show({ now, slow, parameters });
   state.pages.inference.show(now);
@@ -102,14 +117,17 @@ function onMessage(message) {
   const uptime = durationText((now.atMs - startedAtMs) / 1000);
   setTextWithUnits(byId("facts"), `${version} · ${workers} · up ${uptime}`);
   state.notReadyReason = now.notReadyReason;
+  const isReady = now.notReadyReason === null;
+  if (isReady && state.wasUnavailable) state.pages.keys.refresh?.();
+  state.wasUnavailable = !isReady;
   showBanner();
 }
 
-function showProxy(samples, now) {
+function showProxy(samples, figures) {
   byId("proxy-tiles").hidden = false;
   proxyTiles ??= new Tiles(byId("proxy-tiles"), PROXY_TILES);
-  proxyTiles.show({ now, recent: (...fields) => samples.recentCount(...fields) });
-  showNotice(".upstream-notice", upstreamNotice(samples, now.routes));
+  proxyTiles.show(figures);
+  showNotice(".upstream-notice", upstreamNotice(samples, figures.now.routes));
 }
 
 function showNotice(selector, { lines, isFailing }) {
@@ -182,14 +200,16 @@ function showMoment() {
 }
 
 function onState(name) {
-  state.isLost = name === "lost";
+  state.connection = name;
+  state.wasUnavailable ||= name !== "live" && state.facts !== null;
   byId("lamp").className = `lamp ${name}`;
-  byId("state").textContent = state.isLost ? "reconnecting" : "live";
+  byId("state").textContent = CONNECTION_TEXTS[name];
   showBanner();
 }
 
 function showBanner() {
-  const { isLost, notReadyReason } = state;
+  const { connection, notReadyReason } = state;
+  const isLost = connection === "lost";
   const notReady = notReadyReason === null ? "" : `The server is not ready: ${notReadyReason}.`;
   setText(
     byId("banner"),

@@ -5,6 +5,7 @@ const RETRY_MS_FIRST = 500;
 const RETRY_MS_MAX = 5000;
 /** A message is due every second. After this long without one, the connection counts as dead. */
 const SILENCE_MS_MAX = 8000;
+const OUTDATED_LOGIN = "The server no longer accepts the password.";
 
 export class FeedClient {
   /** `{user, password}`, or null if the server has not asked. They are kept only in memory. */
@@ -16,6 +17,10 @@ export class FeedClient {
   #retryTimer = 0;
   #heardAtMs = 0;
   #isAwaitingLogin = false;
+  /** Whether the credentials have worked before. */
+  #wasAccepted = false;
+  /** The version of the server's users at the connection's first message. */
+  #usersVersion = null;
 
   /**
    * The listener has `onMessage(message)`; `onState(state)` for "live" and "lost";
@@ -33,6 +38,7 @@ export class FeedClient {
     const socket = new WebSocket(this.#url);
     this.#socket = socket;
     this.#heardAtMs = Date.now();
+    this.#usersVersion = null;
     const isCurrent = () => this.#socket === socket;
     socket.onopen = () => isCurrent() && this.#start();
     socket.onmessage = ({ data }) => isCurrent() && this.#received(JSON.parse(data));
@@ -41,6 +47,7 @@ export class FeedClient {
 
   logIn(credentials) {
     this.credentials = credentials;
+    this.#wasAccepted = false;
     this.#isAwaitingLogin = false;
     this.connect();
   }
@@ -68,14 +75,23 @@ export class FeedClient {
     this.#heardAtMs = Date.now();
     if (subscribed === "dashboard") {
       this.#retryMs = RETRY_MS_FIRST;
-      this.#listener.onState("live");
-    } else if (dashboard !== undefined) this.#listener.onMessage(dashboard);
-    else if (id === "auth" && error.startsWith("WRONGPASS")) {
-      this.#askForLogin("Wrong user name or password.");
+      this.#wasAccepted = true;
+      if (!this.#isAwaitingLogin) this.#listener.onState("live");
+    } else if (dashboard !== undefined) {
+      this.#listener.onMessage(dashboard);
+      this.#checkUsers(dashboard.now?.usersVersion);
+    } else if (id === "auth" && error.startsWith("WRONGPASS")) {
+      this.#askForLogin(this.#wasAccepted ? OUTDATED_LOGIN : "Wrong user name or password.");
     } else if (id === undefined && error.startsWith("NOAUTH")) this.#askForLogin("");
     else if (id === undefined && error.startsWith("NOPERM")) {
       this.#askForLogin("The dashboard needs a user who may run INFO.");
     }
+  }
+
+  /** Logs in again if any user has changed, because a connection outlasts its password. */
+  #checkUsers(version = this.#usersVersion) {
+    this.#usersVersion ??= version;
+    if (version !== this.#usersVersion && !this.#isAwaitingLogin) this.connect();
   }
 
   #askForLogin(reason) {

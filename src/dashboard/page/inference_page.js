@@ -12,11 +12,13 @@ import {
   ROUTES,
   UPSTREAMS,
 } from "./inference_tables.js";
+import { callTexts, leasedPrefixes } from "./model_calls.js";
 import {
   bytesText,
   countText,
   durationText,
   estimated,
+  modelTimeText,
   partText,
   rangeText,
   timeText,
@@ -32,50 +34,37 @@ const IS_ESTIMATED = "isAnswerCountEstimated";
  */
 const TILES = [
   {
-    id: "saved-share",
-    label: "Share saved",
-    needsProxy: true,
-    figure: ({ models }) =>
-      models("inputs") === 0 ? "–" : partText(models("savedInputs") / models("inputs")),
-    detail: ({ models }) => `of ${countText(models("inputs"))} cacheable inputs`,
-  },
-  {
-    id: "answers",
-    label: "Cached answers",
-    needsProxy: true,
-    figure: ({ last }) => estimated(last(IS_ESTIMATED), countText(last("cachedAnswers"))),
-    detail: ({ last, now }) =>
-      (last(IS_ESTIMATED) ? "an estimate" : "counted") + (now.nodes === null ? "" : ", this node"),
-  },
-  {
-    id: "answer-bytes",
-    label: "Size of answers",
-    needsProxy: true,
-    figure: ({ last }) => estimated(last(IS_ESTIMATED), bytesText(last("cachedAnswerBytes"))),
-    detail: ({ now }) => `in memory, of ${bytesText(now.memory.limitBytes)}`,
-  },
-  waitTile("hit", "Hits, p99"),
-  waitTile("miss", "Misses, p99"),
-  {
-    id: "saved-inputs",
-    label: "Inputs saved",
-    figure: ({ models, prefixes }) => {
-      const sampled = prefixes("savedCalls");
-      return estimated(sampled > 0, countText(models("savedInputs") + sampled));
-    },
-    detail: ({ rate }) => rate("savedInputsPerS"),
+    id: "saved-calls",
+    label: "Model calls saved",
+    figure: ({ now }) => callTexts(now).saved,
+    detail: ({ rate }) => rate("savedCallsPerS"),
   },
   {
     id: "model-calls",
     label: "Model calls made",
-    figure: ({ models, prefixes }) => countText(models("calls") + prefixes("modelCalls")),
+    figure: ({ now }) => callTexts(now).made,
     detail: ({ rate }) => rate("modelCallsPerS"),
   },
   {
     id: "saved-time",
     label: "Model time saved",
-    figure: ({ models, prefixes }) => durationText(models("savedMs") / 1000 + prefixes("savedS")),
+    figure: ({ models, prefixes }) => modelTimeText(models("savedMs") / 1000 + prefixes("savedS")),
     detail: () => "an estimate",
+  },
+  {
+    id: "saved-inputs",
+    label: "Inputs saved",
+    needsProxy: true,
+    figure: ({ models }) => countText(models("savedInputs")),
+    detail: () => "texts, rows or prompts",
+  },
+  {
+    id: "saved-share",
+    label: "Share of inputs saved",
+    needsProxy: true,
+    figure: ({ models }) =>
+      models("inputs") === 0 ? "–" : partText(models("savedInputs") / models("inputs")),
+    detail: ({ models }) => `of ${countText(models("inputs"))} cacheable inputs`,
   },
   {
     id: "saved-tokens",
@@ -85,6 +74,26 @@ const TILES = [
       estimated(models("cachedInputs") > 0, countText(Math.round(models("savedTokens")))),
     detail: ({ rate }) => rate("savedTokensPerS"),
   },
+  {
+    id: "answers",
+    label: "Cached answers",
+    needsProxy: true,
+    figure: ({ last }) => answersText(last, countText(last("cachedAnswers"))),
+    detail: ({ last, now }) => {
+      if (isUnsampled(last)) return "too few among the keys to estimate";
+      return (last(IS_ESTIMATED) ? "an estimate" : "counted") +
+        (now.nodes === null ? "" : ", this node");
+    },
+  },
+  {
+    id: "answer-bytes",
+    label: "Size of answers",
+    needsProxy: true,
+    figure: ({ last }) => answersText(last, bytesText(last("cachedAnswerBytes"))),
+    detail: ({ now }) => `in memory, of ${bytesText(now.memory.limitBytes)}`,
+  },
+  waitTile("hit", "Hits, p99"),
+  waitTile("miss", "Misses, p99"),
   {
     id: "coalesced",
     label: "Coalesced",
@@ -122,7 +131,7 @@ const FAILURES = [
 
 const SHARE_CHART = {
   id: "saved-share",
-  title: "Share saved",
+  title: "Share of inputs saved",
   ...SHARE_AXIS,
   series: [{ label: "of cacheable inputs", colour: "c2", fill: true }],
   data: (samples) => {
@@ -156,6 +165,15 @@ const FIRST_BYTE_CHART = {
     ),
 };
 
+/** Whether a sample of the keys had no answer. Beside a large table, there may still be some. */
+function isUnsampled(last) {
+  return last(IS_ESTIMATED) > 0 && last("cachedAnswers") === 0;
+}
+
+function answersText(last, text) {
+  return isUnsampled(last) ? "–" : estimated(last(IS_ESTIMATED), text);
+}
+
 function waitTile(outcome, label) {
   const text = (ms) => ms === 0 ? "–" : timeText(1000 * ms);
   return {
@@ -182,16 +200,16 @@ function countChart(id, title, series) {
 
 /**
  * Returns the page's charts. The model calls that were made have their own chart, because they
- * would be invisible on the scale of the inputs that the cache saved.
+ * would be invisible on the scale of those that the cache saved.
  */
 function chartList(hasProxy) {
   return [
-    SHARE_CHART,
-    countChart("saved-inputs", "Inputs saved per second", [["saved", "c2", "savedInputsPerS"]]),
+    countChart("saved-calls", "Model calls saved per second", [["saved", "c2", "savedCallsPerS"]]),
     countChart("model-calls", "Model calls made per second", [
       ["made", "c3", "modelCallsPerS"],
-      ...hasProxy ? [["passed through", "c5", "bypassedPerS"]] : [],
+      ...hasProxy ? [["of these, passed through", "c5", "bypassedPerS"]] : [],
     ]),
+    SHARE_CHART,
     ...hasProxy ? ANSWER_CHARTS : [],
     countChart("stampedes", "Stampede protection", [
       ["coalesced/s", "c1", "coalescedPerS"],
@@ -246,7 +264,7 @@ export class InferencePage {
   show(now) {
     this.#now = now;
     this.#queryRates.add(now);
-    const namespaces = this.#namespaces();
+    const namespaces = leasedPrefixes(now);
     if (this.#hint !== null) this.#hint.hidden = total(namespaces, "modelCalls") > 0;
     for (const [id, table] of this.#proxyTables) table.show(now[id]);
     this.#prefixes.show(namespaces);
@@ -268,13 +286,7 @@ export class InferencePage {
       rate,
       last: (field) => this.#seconds.last(field),
       models: (field) => total(now.models, field),
-      prefixes: (field) => total(this.#namespaces(), field),
+      prefixes: (field) => total(leasedPrefixes(now), field),
     });
-  }
-
-  /** Returns the key prefixes. Omits the proxy's prefix, because its keys are counted by model. */
-  #namespaces() {
-    const { namespaces, models } = this.#now;
-    return namespaces.filter(({ name }) => name !== "proxy" || models.length === 0);
   }
 }

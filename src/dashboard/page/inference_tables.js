@@ -1,11 +1,13 @@
-// The tables of the Inference page. `≈` marks an estimate.
+// The tables of the Inference page, and the Overview's table of stored keys. `≈` marks an estimate.
+import { madeCalls, savedCalls } from "./model_calls.js";
 import {
   bytesText,
   countText,
-  durationText,
   estimated,
+  modelTimeText,
   partText,
   timeText,
+  wholeText,
 } from "./number_texts.js";
 import { nameOf } from "./upstream_notice.js";
 
@@ -72,8 +74,10 @@ export const MODELS = {
   empty: "No requests yet. Give a client one of the base URLs above.",
   columns: [
     { label: "Model", mono: true, whole: true, text: ({ name }) => name === "" ? "(none)" : name },
+    { label: "Calls saved", number: true, text: (model) => wholeText(savedCalls(model)) },
+    { label: "Calls made", number: true, text: (model) => wholeText(madeCalls(model)) },
     {
-      label: "Saved",
+      label: "Inputs saved",
       number: true,
       text: ({ inputs, savedInputs }) => inputs === 0 ? "–" : partText(savedInputs / inputs),
     },
@@ -81,7 +85,6 @@ export const MODELS = {
     countColumn("Hits", "hits"),
     countColumn("Coalesced", "collapsed"),
     countColumn("Partial", "partial"),
-    countColumn("Model calls", "calls"),
     countColumn("Not stored", "notStored"),
     {
       label: "Mean call",
@@ -97,7 +100,7 @@ export const MODELS = {
     {
       label: "Time saved",
       number: true,
-      text: ({ savedMs }) => `≈ ${durationText(savedMs / 1000)}`,
+      text: ({ savedMs }) => `≈ ${modelTimeText(savedMs / 1000)}`,
     },
     {
       label: "Passed through",
@@ -138,29 +141,52 @@ export const REQUESTS = {
   ],
 };
 
+const NO_PREFIXES = "No keys yet. A prefix is the part of a key before its first colon.";
+const PREFIX_COLUMN = {
+  label: "Prefix",
+  mono: true,
+  whole: true,
+  text: ({ name }) => name === "" ? "(none)" : name,
+};
+const HIT_RATE_COLUMN = {
+  label: "Hit rate",
+  number: true,
+  text: ({ hits, misses }) => hits + misses === 0 ? "–" : `≈ ${partText(hits / (hits + misses))}`,
+};
+const SIZE_COLUMNS = [
+  { label: "Keys", number: true, text: (it) => estimated(!it.isExact, countText(it.keys)) },
+  { label: "Memory", number: true, text: (it) => estimated(!it.isExact, bytesText(it.bytes)) },
+];
+
+export const STORED = {
+  id: "stored",
+  title: "Stored keys by prefix",
+  empty: NO_PREFIXES,
+  columns: [PREFIX_COLUMN, ...SIZE_COLUMNS, HIT_RATE_COLUMN],
+};
+
+/** Returns the prefixes that have keys, as the rows of STORED. */
+export function largestFirst(namespaces) {
+  return namespaces.filter(({ keys }) => keys > 0).sort((a, b) => b.bytes - a.bytes);
+}
+
 export const PREFIXES = {
   id: "namespaces",
   title: "Key prefixes",
-  empty: "No keys yet. A prefix is the part of a key before its first colon.",
+  empty: NO_PREFIXES,
   columns: [
-    { label: "Prefix", mono: true, whole: true, text: ({ name }) => name === "" ? "(none)" : name },
-    {
-      label: "Hit rate",
-      number: true,
-      text: ({ hits, misses }) =>
-        hits + misses === 0 ? "–" : `≈ ${partText(hits / (hits + misses))}`,
-    },
+    PREFIX_COLUMN,
+    HIT_RATE_COLUMN,
     modelColumn("Calls saved", ({ savedCalls }) => `≈ ${countText(savedCalls)}`),
-    modelColumn("Time saved", ({ savedS }) => `≈ ${durationText(savedS)}`),
-    modelColumn("Model calls", ({ modelCalls }) => countText(modelCalls)),
+    modelColumn("Time saved", ({ savedS }) => `≈ ${modelTimeText(savedS)}`),
+    modelColumn("Calls made", ({ modelCalls }) => countText(modelCalls)),
     modelColumn("Mean call", ({ computeS }) => timeText(computeS * 1e6)),
     countColumn("Leases", "leases"),
     countColumn("Waiters", "waiters"),
     countColumn("Coalesced", "coalesced"),
     countColumn("Stale hits", "staleHits"),
     { label: "Lookups", number: true, text: (row) => `≈ ${countText(row.hits + row.misses)}` },
-    { label: "Keys", number: true, text: (it) => estimated(!it.isExact, countText(it.keys)) },
-    { label: "Memory", number: true, text: (it) => estimated(!it.isExact, bytesText(it.bytes)) },
+    ...SIZE_COLUMNS,
     { label: "Rule", mono: true, whole: true, text: ({ rules }) => rules.join("\n") || "–" },
   ],
 };

@@ -40,33 +40,41 @@ export class KeyApi {
   }
 
   /**
-   * Scans from a cursor ("0" at first), and yields `{keys, cursor}` for each request. The scan is
-   * complete when the last cursor is "0" again. A key may repeat. A text without `*`, `?` or `[`
-   * matches anywhere in a key. `type` is "" for any. It pauses after about `visitedMax` keys.
+   * Searches from a position (undefined at first), and yields `{keys, next}` for each step. `next`
+   * is null after the last. A key may repeat. `type` is "" for any. It pauses after about
+   * `visitedMax` keys.
    */
-  async *scan(text, type, cursor, visitedMax) {
-    const isPattern = /[*?[]/.test(text);
-    const match = isPattern ? text : text === "" ? "*" : `*${text.replaceAll("\\", "\\\\")}*`;
-    const exactKeys = [];
+  async *scan(text, type, position, visitedMax) {
     // Look up the exact key first, because the scan might reach it late.
-    if (cursor === "0" && !isPattern && text !== "") {
-      const [{ result = "none" }] = await this.commands([["TYPE", text]]);
-      if (type === "" ? result !== "none" : result === type) exactKeys.push(text);
+    let keys = position === undefined ? await this.#exactKeys(text, type) : [];
+    let scans = position ?? patternsOf(text).map((match) => ({ match, cursor: "0" }));
+    for (let visited = 0; visited < visitedMax && scans.length > 0; visited += COUNT_PER_REQUEST) {
+      const pages = await Promise.all(scans.map((scan) => this.#scanStep(scan, type)));
+      scans = scans.map(({ match }, i) => ({ match, cursor: pages[i].cursor }))
+        .filter(({ cursor }) => cursor !== "0");
+      keys.push(...pages.flatMap((page) => page.keys));
+      yield { keys, next: scans.length > 0 ? scans : null };
+      keys = [];
     }
-    let next = cursor, requests = 0;
-    do {
-      const query = new URLSearchParams({
-        match,
-        cursor: next,
-        count: COUNT_PER_REQUEST,
-        db: this.database,
-        ...type === "" ? {} : { type },
-      });
-      const page = await this.#fetch(`/v1/keys?${query}`);
-      next = page.cursor;
-      requests++;
-      yield { keys: [...exactKeys.splice(0), ...page.keys], cursor: next };
-    } while (next !== "0" && requests * COUNT_PER_REQUEST < visitedMax);
+  }
+
+  async #exactKeys(text, type) {
+    if (text === "") return [];
+    const keys = [...new Set([text, text.trim()])];
+    const replies = await this.commands(keys.map((key) => ["TYPE", key]));
+    const types = replies.map(({ result = "none" }) => result);
+    return keys.filter((_, i) => type === "" ? types[i] !== "none" : types[i] === type);
+  }
+
+  #scanStep({ match, cursor }, type) {
+    const query = new URLSearchParams({
+      match,
+      cursor,
+      count: COUNT_PER_REQUEST,
+      db: this.database,
+      ...type === "" ? {} : { type },
+    });
+    return this.#fetch(`/v1/keys?${query}`);
   }
 
   /**
@@ -190,6 +198,17 @@ export class KeyApi {
     const problem = await response.json().catch(() => ({}));
     throw new Error(problem.detail ?? `The server returned status ${response.status}.`);
   }
+}
+
+/**
+ * Returns the glob patterns for a search. A text with `*` is a pattern, and any other is a part of a
+ * key. `?` and `[` are common in keys, so a text with them is both.
+ */
+function patternsOf(given) {
+  const text = given.trim() || given || "*";
+  if (text.includes("*")) return [text];
+  const part = `*${text.replace(/[?[\]\\]/g, "\\$&")}*`;
+  return /[?[]/.test(text) ? [part, text] : [part];
 }
 
 /** Converts the reply of PTTL or HPTTL to a time on the browser's clock; Infinity without a TTL. */

@@ -16,7 +16,8 @@ export class KeyBrowser {
   #view;
   #place;
   #query = null;
-  #cursor = "0";
+  /** Where the search goes on: undefined at its start, and null after its end. */
+  #position;
   /** Numbers the searches, so that the reply to an earlier one is ignored. */
   #searchNumber = 0;
 
@@ -28,7 +29,7 @@ export class KeyBrowser {
       onChanged: (facts) => this.#list.update(facts),
       onRemoved: (key) => this.#drop(key),
     });
-    const onSelected = (key) => this.#panel.open(key);
+    const onSelected = (key) => this.#panel.select(key);
     this.#list = new KeyList(this.#part("table"), onSelected);
     this.#tree = new KeyTree(this.#part("tree"), {
       onSelected,
@@ -46,6 +47,10 @@ export class KeyBrowser {
     const database = this.#part("database");
     for (let i = 0; i < DATABASE_COUNT; i++) database.add(new Option(`db ${i}`, i));
     database.addEventListener("change", () => {
+      if (!this.#panel.mayDiscard()) {
+        database.value = String(this.#api.database);
+        return;
+      }
       this.#api.database = Number(database.value);
       this.#panel.close();
       this.#find();
@@ -61,6 +66,13 @@ export class KeyBrowser {
     if (this.#query === null) this.#find();
   }
 
+  /** Reads the keys again, after the server has been unavailable. */
+  refresh() {
+    if (this.#query === null) return;
+    this.#find();
+    this.#panel.refresh();
+  }
+
   #part(name) {
     return this.#root.querySelector(`#key-${name}`);
   }
@@ -69,7 +81,7 @@ export class KeyBrowser {
     const isTree = this.#part("view").querySelector(":checked").value === "tree";
     this.#view = isTree ? this.#tree : this.#list;
     this.#query = [this.#part("text").value, this.#part("type").value];
-    this.#cursor = "0";
+    this.#position = undefined;
     this.#list.clear();
     this.#tree.clear();
     return this.#findMore();
@@ -78,7 +90,7 @@ export class KeyBrowser {
   async #findMore() {
     const number = ++this.#searchNumber;
     const isCurrent = () => number === this.#searchNumber;
-    const isFirst = this.#cursor === "0";
+    const isFirst = this.#position === undefined;
     const view = this.#view;
     const more = this.#part("more");
     const status = this.#part("status");
@@ -87,27 +99,27 @@ export class KeyBrowser {
     try {
       await this.#scan(view, isCurrent);
       if (!isCurrent()) return;
-      view.show(this.#cursor === "0");
-      more.hidden = this.#cursor === "0" || view.isFull;
+      view.show(this.#position === null);
+      more.hidden = this.#position === null || view.isFull;
       status.textContent = view.statusText(this.#place);
       if (!isFirst) (more.hidden ? view.element : more).focus();
     } catch (error) {
       if (!isCurrent()) return;
       view.show(false);
       status.textContent = error.message;
-      more.hidden = this.#cursor === "0";
+      more.hidden = !this.#position;
     }
   }
 
   /** Adds the next keys to the view. The tree needs only their names. */
   async #scan(view, isCurrent) {
     const wantedSize = view.size + view.scanLimits.found;
-    const pages = this.#api.scan(...this.#query, this.#cursor, view.scanLimits.visited);
-    for await (const { keys, cursor } of pages) {
+    const pages = this.#api.scan(...this.#query, this.#position, view.scanLimits.visited);
+    for await (const { keys, next } of pages) {
       const found = view === this.#list ? await this.#api.describe(keys) : keys;
       if (!isCurrent()) return;
       view.add(found);
-      this.#cursor = cursor;
+      this.#position = next;
       if (view.size >= wantedSize || view.isFull) return;
     }
   }

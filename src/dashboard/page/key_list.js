@@ -30,6 +30,7 @@ export class KeyList {
   #sort = { column: "name", direction: 1 };
   #isComplete = false;
 
+  /** `onSelected(key)` returns false if the key was not opened. */
   constructor(root, onSelected) {
     this.element = root;
     this.#body = root.querySelector("tbody");
@@ -100,9 +101,9 @@ export class KeyList {
       element("td", { className: "number" }),
     );
     row.addEventListener("click", () => {
+      if (!this.#onSelected(facts.key)) return;
       this.#body.querySelector("[aria-current]")?.removeAttribute("aria-current");
       row.ariaCurrent = "true";
-      this.#onSelected(facts.key);
     });
     this.#entries.set(JSON.stringify(facts.key), { name, row });
     this.update(facts);

@@ -7,7 +7,7 @@ import { JSON_TYPE, KEY_GONE } from "./key_api.js";
 import { bytesText, durationText, wholeText } from "./number_texts.js";
 import { ENTRY_KEY, entryText } from "./proxy_entry.js";
 import { bytesOf, formattedJson, hexLines, isBinary, keyText } from "./value_texts.js";
-import { isLikelyFloat32, VECTOR_TYPES, vectorOf, vectorText } from "./vectors.js";
+import { VECTOR_TYPES, vectorText, vectorTypesOf } from "./vectors.js";
 
 const TICK_MS = 1000;
 const HEX_BYTES_MAX = 2048;
@@ -22,6 +22,9 @@ export class KeyPanel {
   #facts = null;
   /** The stored text with the user's edits. The text area itself shows every line ending as LF. */
   #edited = new ExactText("");
+  /** The view of the open key's elements, or null if it is no collection. */
+  #collection = null;
+  #isRefreshing = false;
   /** Changes whenever a key is opened or closed, so that late replies are ignored. */
   #generation = 0;
 
@@ -35,18 +38,53 @@ export class KeyPanel {
     this.#on("format", "change", () => this.#showValue());
     this.#on("ttl-form", "submit", () => this.#expire(Number(this.#part("ttl").value)));
     this.#on("persist", "click", () => this.#expire(null));
-    this.#on("reload", "click", () => this.open(this.#key));
+    this.#on("reload", "click", () => this.select(this.#key));
     this.#on("remove", "click", () => this.#confirm(true));
     this.#on("keep", "click", () => this.#confirm(false));
     this.#on("remove-now", "click", () => this.#remove());
-    setInterval(() => this.#showTtl(), TICK_MS);
+    addEventListener("beforeunload", (event) => this.#hasEdit && event.preventDefault());
+    setInterval(() => this.#tick(), TICK_MS);
+  }
+
+  /** Opens a key, unless the user keeps an unsaved edit instead. Returns whether it does. */
+  select(key) {
+    if (!this.mayDiscard()) return false;
+    this.#open(key);
+    return true;
+  }
+
+  /** Asks the user before an unsaved edit is lost. */
+  mayDiscard() {
+    return !this.#hasEdit || confirm(`Discard the unsaved edit of ${keyText(this.#key)}?`);
+  }
+
+  /** Reads the open key again. A collection keeps its page, and an unsaved edit stays. */
+  async refresh() {
+    if (this.#key === null || this.#isRefreshing) return;
+    if (this.#hasEdit) return this.#report("The edit has not been saved.");
+    this.#isRefreshing = true;
+    await this.#try(async (isCurrent) => {
+      const facts = await this.#api.read(this.#key);
+      if (!isCurrent() || this.#hasEdit) return;
+      if (this.#collection === null || facts?.type !== this.#facts.type) {
+        return await this.#show(facts);
+      }
+      this.#showFacts(facts);
+      await this.#collection.load(facts);
+    });
+    this.#isRefreshing = false;
+  }
+
+  get #hasEdit() {
+    const facts = this.#facts;
+    return facts !== null && isEditable(facts) && this.#edited.text !== facts.value;
   }
 
   /**
    * Opens a key. The previous key is closed first, because its forms would otherwise act on the new
    * one.
    */
-  async open(key) {
+  async #open(key) {
     if (this.#key !== key) this.close();
     this.#key = key;
     this.#generation++;
@@ -61,7 +99,10 @@ export class KeyPanel {
   }
 
   close() {
-    this.#key = this.#facts = null;
+    this.#key = null;
+    this.#facts = null;
+    this.#collection = null;
+    this.#part("ttl").value = "";
     this.#generation++;
     this.#report("");
     this.#part("open").hidden = true;
@@ -72,26 +113,32 @@ export class KeyPanel {
     return this.#root.querySelector(`#key-${name}`);
   }
 
-  async #show(facts) {
+  #showFacts(facts) {
     this.#facts = facts;
+    setTextWithUnits(this.#part("facts"), facts === null ? "" : factsText(facts));
+    this.#showTtl();
+    if (facts !== null) this.#listener.onChanged(facts);
+  }
+
+  async #show(facts) {
+    this.#showFacts(facts);
+    this.#collection = null;
     this.#part("empty").hidden = true;
     this.#part("open").hidden = false;
     this.#part("name").textContent = keyText(this.#key);
-    setTextWithUnits(this.#part("facts"), facts === null ? "" : factsText(facts));
-    this.#part("collection").replaceChildren();
+    for (const name of ["collection", "format"]) this.#part(name).replaceChildren();
     for (const name of ["editor", "preview", "formats"]) this.#part(name).hidden = true;
-    this.#showTtl();
     if (facts === null) return this.#report(KEY_GONE);
-    this.#listener.onChanged(facts);
     if (facts.type in COLLECTIONS) {
-      const view = new CollectionView(this.#api, facts);
+      const view = new CollectionView(this.#api, facts.type, (formats) => {
+        if (view === this.#collection) this.#offer(formats);
+      });
+      this.#collection = view;
       this.#part("collection").append(view.root);
-      return await view.load();
+      return await view.load(facts);
     }
     if (facts.value === null) return this.#report("The value is too large to display.");
-    const formats = formatsOf(facts);
-    this.#part("format").replaceChildren(...formats.map((format) => new Option(format)));
-    this.#part("formats").hidden = formats.length === 1;
+    this.#offer(formatsOf(facts));
     if (isEditable(facts)) {
       this.#part("value").value = facts.value;
       this.#edited = new ExactText(facts.value);
@@ -99,8 +146,20 @@ export class KeyPanel {
     this.#showValue();
   }
 
+  /** Fills the Format menu, which keeps the user's choice. */
+  #offer(formats) {
+    const menu = this.#part("format");
+    const chosen = menu.value;
+    const names = new Set(chosen === "" || formats.length === 0 ? formats : [...formats, chosen]);
+    menu.replaceChildren(...[...names].map((it) => new Option(it, it, false, it === chosen)));
+    this.#part("formats").hidden = names.size <= 1;
+    this.#collection?.showAs(menu.value);
+  }
+
   #showValue() {
-    const facts = this.#facts, format = this.#part("format").value;
+    const facts = this.#facts;
+    const format = this.#part("format").value;
+    if (this.#collection !== null) return this.#collection.showAs(format);
     const isEditing = format === "Text" && isEditable(facts);
     this.#part("editor").hidden = !isEditing;
     this.#part("preview").hidden = isEditing;
@@ -140,7 +199,7 @@ export class KeyPanel {
       if (!isCurrent()) return;
       this.#part("ttl").value = "";
       if (expiresAtMs === null) return await this.#show(null);
-      if (this.#facts === null) return await this.open(this.#key);
+      if (this.#facts === null) return await this.#open(this.#key);
       this.#facts.expiresAtMs = expiresAtMs;
       this.#listener.onChanged(this.#facts);
       this.#showTtl();
@@ -164,6 +223,18 @@ export class KeyPanel {
     this.#part("remove").hidden = isAsking;
     this.#part("sure").hidden = !isAsking;
     if (movesFocus) this.#part(isAsking ? "keep" : "remove").focus();
+  }
+
+  /** Counts the TTLs down, and reads the key again once it or one of its fields has expired. */
+  #tick() {
+    if (this.#facts === null || this.#root.closest("[hidden]") !== null) return;
+    this.#showTtl();
+    this.#collection?.showTtls();
+    const expiresAtMs = Math.min(
+      this.#facts.expiresAtMs,
+      this.#collection?.expiresAtMs ?? Infinity,
+    );
+    if (expiresAtMs <= Date.now()) this.refresh();
   }
 
   #showTtl() {
@@ -201,22 +272,16 @@ function isEditable({ type, value, isComplete }) {
   return type === "string" && isComplete && typeof value === "string";
 }
 
-/** The formats in which a value can be shown, the most likely one first. */
+/** The formats in which a value can be shown, the default first. Bytes do not reveal a number's type. */
 function formatsOf({ key, type, value, isComplete }) {
   if (type === JSON_TYPE) return ["JSON"];
-  const bytes = bytesOf(value), isText = typeof value === "string";
-  const vectors = isComplete && isBinary(value)
-    ? Object.keys(VECTOR_TYPES).filter((each) => vectorOf(bytes, each) !== null)
-    : [];
+  const isText = typeof value === "string";
   return [
-    ...new Set([
-      ...ENTRY_KEY.test(key) ? ["Proxy entry"] : [],
-      ...vectors.length > 0 && isLikelyFloat32(bytes) ? ["FLOAT32"] : [],
-      ...isText && isComplete && formattedJson(value) !== null ? ["JSON"] : [],
-      ...isText ? ["Text"] : [],
-      "Hex",
-      ...vectors,
-    ]),
+    ...ENTRY_KEY.test(key) ? ["Proxy entry"] : [],
+    ...isText && isComplete && formattedJson(value) !== null ? ["JSON"] : [],
+    ...isText ? ["Text"] : [],
+    "Hex",
+    ...isComplete && isBinary(value) ? vectorTypesOf(bytesOf(value)) : [],
   ];
 }
 

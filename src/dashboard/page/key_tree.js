@@ -22,7 +22,7 @@ export class KeyTree {
   #isComplete = false;
   #selectedName = null;
 
-  /** The listener has `onSelected(key)`, and `onNarrowed(pattern)` to scan only one prefix. */
+  /** The listener has `onSelected(key)` as for the list, and `onNarrowed(pattern)` for one prefix. */
   constructor(root, listener) {
     this.element = root;
     this.#listener = listener;
@@ -111,9 +111,8 @@ export class KeyTree {
   #keyRow(name, parent) {
     const id = `key ${name}`;
     const button = this.#button(id, "branch", () => {
-      this.#selectedName = name;
+      if (this.#listener.onSelected(keyOf(name))) this.#selectedName = name;
       this.#draw(id);
-      this.#listener.onSelected(keyOf(name));
     });
     button.ariaCurrent = name === this.#selectedName ? "true" : null;
     button.append(label(name.slice(parent.prefix.length), ""));

@@ -44,6 +44,11 @@ export function durationText(seconds) {
   return `${Math.floor(s / 86_400)} d ${Math.floor(s % 86_400 / 3600)} h`;
 }
 
+/** A sum of model calls' times, which may be below a second. */
+export function modelTimeText(seconds) {
+  return seconds > 0 && seconds < 1 ? timeText(seconds * 1e6) : durationText(seconds);
+}
+
 /** A time range of whole minutes or hours. */
 export function rangeText(seconds) {
   return seconds < 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`;

@@ -90,5 +90,7 @@ export function patternOf(prefix) {
   const escaped = prefix.slice(0, PATTERN_BYTES_MAX).replace(/[*?[\]\\]/g, "\\$&");
   const text = keyOf(escaped);
   const isTypable = typeof text === "string" && !/\p{Cc}/u.test(text);
-  return `${isTypable ? text : escaped.replace(/[^ -~]/g, "?")}*`;
+  const pattern = `${isTypable ? text : escaped.replace(/[^ -~]/g, "?")}*`;
+  // A search drops the spaces around its text.
+  return pattern.replace(/^\s/, "\\$&");
 }

@@ -74,8 +74,9 @@ export class SampleColumns {
   /** The events of the last minute, from the fields that hold their rates. */
   recentCount(...fields) {
     const first = this.times.findIndex((time) => time > this.times.at(-1) - RECENT_S);
-    const rates = fields.flatMap((field) => this.column(field).slice(first));
-    const count = rates.reduce((sum, rate) => sum + rate, 0);
+    const spansS = this.column("spanS").slice(first);
+    const countsOf = (field) => this.column(field).slice(first).map((rate, i) => rate * spansS[i]);
+    const count = fields.flatMap(countsOf).reduce((sum, each) => sum + each, 0);
     return count > 0 ? Math.max(1, Math.round(count)) : 0;
   }
 

@@ -1,8 +1,16 @@
 // The headline figures at the top of a page.
 import { setText, setTextWithUnits } from "./dom.js";
+import { callTexts } from "./model_calls.js";
 import { bytesText, countText, partText, timeText } from "./number_texts.js";
 
+/** Their functions receive `now`, `last(field)`, and `recent(...fields)` for the last minute's events. */
 export const OVERVIEW_TILES = [
+  {
+    id: "overview-saved-calls",
+    label: "Model calls saved",
+    figure: ({ now }) => callTexts(now).saved,
+    detail: ({ now }) => `${callTexts(now).made} made`,
+  },
   {
     id: "requests",
     label: "Commands per second",
@@ -38,8 +46,14 @@ export const OVERVIEW_TILES = [
     id: "keys",
     label: "Keys",
     figure: ({ last }) => countText(last("keys")),
-    detail: ({ last }) =>
-      `${countText(last("expiredPerS") + last("evictedPerS"))} expired or evicted/s`,
+    detail: ({ now }) => `${countText(now.expiredKeys)} expired so far`,
+  },
+  {
+    id: "evicted",
+    label: "Keys evicted",
+    figure: ({ now }) => countText(now.evictedKeys),
+    detail: ({ recent }) => `${countText(recent("evictedPerS"))} in the last minute`,
+    isWarning: ({ recent }) => recent("evictedPerS") > 0,
   },
   {
     id: "clients",
@@ -52,7 +66,6 @@ export const OVERVIEW_TILES = [
 
 const RESPONSE_FIELDS = ["proxy2xxPerS", "proxy3xxPerS", "proxy4xxPerS", "proxy5xxPerS"];
 
-/** Their functions also receive `recent(...fields)`, which counts the events of the last minute. */
 export const PROXY_TILES = [
   {
     id: "proxy-responses",
@@ -128,7 +141,10 @@ function evictions(disk) {
 export class Tiles {
   #tiles;
 
-  /** A tile has `id`, `label`, `figure(data)`, `detail(data)` and, for a bar, `part(data)`. */
+  /**
+   * A tile has `id`, `label`, `figure(data)` and `detail(data)`. It may have `part(data)` for a bar,
+   * and `isWarning(data)`.
+   */
   constructor(parent, tiles) {
     this.#tiles = tiles.map((tile) => {
       const box = document.createElement("div");
@@ -151,16 +167,17 @@ export class Tiles {
       }
       box.append(label, value);
       parent.append(box);
-      return { ...tile, elements: { figure, detail, bar } };
+      return { ...tile, elements: { box, figure, detail, bar } };
     });
   }
 
   show(data) {
-    for (const { figure, detail, part, elements } of this.#tiles) {
+    for (const { figure, detail, part, isWarning, elements } of this.#tiles) {
       const text = figure(data);
       setText(elements.figure, text);
       elements.figure.style.setProperty("--characters", String(text.length));
       setTextWithUnits(elements.detail, detail(data));
+      elements.box.classList.toggle("warning", isWarning?.(data) ?? false);
       if (part !== undefined) elements.bar.value = part(data);
     }
   }

@@ -3,7 +3,7 @@
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-const ESCAPES = { "\n": "\\n", "\r": "\\r", "\t": "\\t", '"': '\\"', "\\": "\\\\" };
+const ESCAPES = { "\n": "n", "\r": "r", "\t": "t", "\x07": "a", "\b": "b", '"': '"', "\\": "\\" };
 const BINARY_BYTES_SHOWN = 24;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]|[^\s"[\]{},:]+/g;
 /** Deeper levels are not indented further, which bounds the size of the formatted text. */
@@ -34,17 +34,15 @@ export function keyText(key) {
   return typeof key === "string" && !/\p{Cc}/u.test(key) ? key : quotedText(key);
 }
 
-/**
- * Quotes a value, with redis-cli's escapes for control characters and for bytes that are not UTF-8.
- */
+/** Quotes a value as redis-cli does, which escapes all bytes but printable ASCII. */
+export function quotedBytes(value) {
+  const characters = Array.from(bytesOf(value), (byte) => String.fromCharCode(byte));
+  return `"${characters.join("").replace(/[^ -~]|["\\]/g, escaped)}"`;
+}
+
+/** Like `quotedBytes()`, but a text keeps its letters. */
 export function quotedText(value) {
-  const text = typeof value === "string"
-    ? value.replace(/[\p{Cc}"\\]/gu, (char) => ESCAPES[char] ?? hexEscapes(encoder.encode(char)))
-    : atob(value.base64).replace(
-      /[^ -~]|["\\]/g,
-      (char) => ESCAPES[char] ?? hexEscapes([char.charCodeAt(0)]),
-    );
-  return `"${text}"`;
+  return isBinary(value) ? quotedBytes(value) : `"${value.replace(/[\t\r\n"\\]/g, escaped)}"`;
 }
 
 /** A command argument as it would be typed: quoted only if necessary. */
@@ -71,12 +69,17 @@ export function loggedArgumentText(base64) {
   return `${start}… (binary, ${kept.length + Number(omitted)} bytes)`;
 }
 
-function hexEscapes(bytes) {
-  return Array.from(bytes, (byte) => `\\x${hex(byte)}`).join("");
+function escaped(character) {
+  return `\\${ESCAPES[character] ?? `x${hex(character.charCodeAt(0))}`}`;
 }
 
 function hex(number, digits = 2) {
   return number.toString(16).padStart(digits, "0");
+}
+
+/** The bytes in hexadecimal, separated by spaces. */
+export function hexText(bytes) {
+  return Array.from(bytes, (byte) => hex(byte)).join(" ");
 }
 
 /** A hex dump: offset, 16 bytes, and their printable characters. */
@@ -85,7 +88,7 @@ export function hexLines(bytes) {
   for (let at = 0; at < bytes.length; at += 16) {
     const part = Array.from(bytes.subarray(at, at + 16));
     const text = part.map((b) => b >= 32 && b < 127 ? String.fromCharCode(b) : ".").join("");
-    lines.push(`${hex(at, 6)}  ${part.map((byte) => hex(byte)).join(" ").padEnd(48)} ${text}`);
+    lines.push(`${hex(at, 6)}  ${hexText(part).padEnd(48)} ${text}`);
   }
   return lines.join("\n");
 }

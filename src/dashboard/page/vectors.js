@@ -21,6 +21,11 @@ export function vectorOf(bytes, type) {
   );
 }
 
+/** Returns the types whose size fits the length of the bytes. */
+export function vectorTypesOf({ length }) {
+  return Object.keys(VECTOR_TYPES).filter((type) => length % VECTOR_TYPES[type][0] === 0);
+}
+
 /** Whether the bytes look like an embedding. Other data read as floats has extreme exponents. */
 export function isLikelyFloat32(bytes) {
   const numbers = vectorOf(bytes, "FLOAT32") ?? [];

@@ -108,7 +108,7 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
   ]),
   section("Stats", [
     { help: "Evicted keys.", read: total("evicted"),
-      info: "evicted_keys", stats: "evicted_keys", prometheus: "mayfly_evicted_keys_total", history: "evictedPerS" },
+      info: "evicted_keys", stats: "evicted_keys", prometheus: "mayfly_evicted_keys_total", history: "evictedPerS", dashboard: "evictedKeys" },
     { help: "New keys that the admission filter rejected.", read: total("rejected"),
       info: "admission_rejected_keys", stats: "admission_rejected_keys", prometheus: "mayfly_admission_rejected_keys_total" },
     { help: "New keys that the admission filter accepted.", read: total("admitted"),

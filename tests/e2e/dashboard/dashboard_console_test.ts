@@ -1,11 +1,12 @@
 // suite: long
 // The dashboard's console in a real browser.
 import assert from "node:assert/strict";
+import type { Page } from "playwright-core";
 import { TestBrowser } from "../../support/clients/browser.ts";
 import { goTo, runInConsole, untilText } from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import { startServer } from "../../support/servers/server.ts";
+import { freePort, startServer } from "../../support/servers/server.ts";
 
 Deno.test({
   name: "the console completes commands, shows their syntax and runs them in one session",
@@ -16,7 +17,7 @@ Deno.test({
     await using browser = await TestBrowser.start();
     const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
     await goTo(page, "Console");
-    const input = page.getByRole("combobox", { name: "Command" });
+    const input = page.getByRole("textbox", { name: "Command" });
     const run = (line: string) => runInConsole(page, line), output = page.getByRole("log");
 
     await input.fill("xgro");
@@ -51,7 +52,7 @@ Deno.test({
     await untilText(output, /blpop queue 0…$/);
     await page.getByRole("button", { name: "Disconnect" }).click();
     await untilText(output, /closed before the reply/);
-    await run("subscribe news");
+    await run("subscribe news sport");
     await client.command("PUBLISH", "news", "hello");
     await untilText(output, /\(message\) news "hello"$/);
     assert.deepEqual(errors, []);
@@ -79,3 +80,116 @@ Deno.test("the console has help, and prints STATS as JSON", needs("chromium"), a
   assert.equal(await page.locator("#console-input").inputValue(), "help HSETNX ");
   assert.deepEqual(errors, []);
 });
+
+/** Pastes a text from the clipboard into the console, and presses Enter. */
+async function paste(page: Page, text: string): Promise<void> {
+  await page.context().grantPermissions(["clipboard-write"]);
+  await page.evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`);
+  await page.getByRole("textbox", { name: "Command" }).fill("");
+  await page.keyboard.press("Control+V");
+  await page.keyboard.press("Enter");
+}
+
+Deno.test("the console runs each line of a paste as one command", needs("chromium"), async () => {
+  await using server = await startServer({ workers: 1 });
+  using client = await connect(server.port);
+  await client.command("MSET", "gone", "1", "keepme", "2");
+  await using browser = await TestBrowser.start();
+  const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+  await goTo(page, "Console");
+  const output = page.getByRole("log");
+  await paste(page, "DEL gone\r\n\r\nAUTH nobody hunter2\nGET keepme\n");
+  await untilText(output, /^DEL gone\(integer\) 1AUTH \(redacted\).*GET keepme"2"$/);
+
+  await paste(page, 'SET script "first\nDEL keepme\n"');
+  await untilText(output, /Nothing was run: line 1 has unbalanced quotes\.$/);
+  await paste(page, "BLPOP queue 0\nDEL keepme");
+  await untilText(output, /BLPOP queue 0…$/);
+  await page.getByRole("button", { name: "Disconnect" }).click();
+  await untilText(output, /Lines that were not run: 1\./);
+  assert.equal(await runInConsole(page, "KEYS *"), '1) "keepme"');
+  assert.deepEqual(errors, []);
+});
+
+Deno.test("the console reads and prints data as redis-cli does", needs("chromium"), async () => {
+  await using server = await startServer({ workers: 1 });
+  using client = await connect(server.port);
+  const letters = new TextEncoder().encode("ä@@");
+  await client.pipeline([
+    ["HSET", "e1", "error", "timeout"],
+    ["HSET", "e2", "base64", "aGk="],
+    ["HSET", "e3", "b", "OK", "10", "x", "2", "y", Uint8Array.of(255), "z", "base64:/w==", "t"],
+    ["HSETROWS", "1", "row", "FIELDS", "1", "f", "FP32", letters],
+  ]);
+  await using browser = await TestBrowser.start();
+  const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+  await goTo(page, "Console");
+  const replies = [
+    ["HGETALL e1", '1# "error" => "timeout"'],
+    ["HGETALL e2", '1# "base64" => "aGk="'],
+    [
+      "HGETALL e3",
+      '1# "b" => "OK"\n2# "10" => "x"\n3# "2" => "y"\n4# "\\xff" => "z"\n5# "base64:/w==" => "t"',
+    ],
+    ["HGET e3 b", '"OK"'],
+    ['SET q k="a b"', "OK"],
+    ["MULTI", "OK"],
+    ...["HGETALL e1", "HGETALL q", "GET q", "PING"].map((line) => [line, "QUEUED"]),
+    [
+      "EXEC",
+      '1) 1# "error" => "timeout"\n2) (error) WRONGTYPE Operation against a key holding the ' +
+      'wrong kind of value\n3) "k=a b"\n4) PONG',
+    ],
+  ];
+  for (const [line, reply] of replies) assert.equal(await runInConsole(page, line), reply, line);
+  assert.match(await runInConsole(page, "HMATRIX 1 row FP32 TEXT FIELDS 1 f"), /"\\xc3\\xa4@@"/);
+  assert.deepEqual(errors, []);
+});
+
+Deno.test(
+  "the console shows its user and database, and keeps them",
+  needs("chromium"),
+  async () => {
+    const httpPort = freePort();
+    const options = { workers: 1, port: freePort(), flags: ["--http-port", String(httpPort)] };
+    const addUser = async (): Promise<void> => {
+      using client = await connect(options.port);
+      await client.command(..."ACL SETUSER ro on >pw ~* +@read +@connection".split(" "));
+      await client.pipeline([["SELECT", "1"], ["SET", "a", "one"]]);
+    };
+    await using first = await startServer(options);
+    await addUser();
+    await using browser = await TestBrowser.start();
+    const { page } = await browser.open(`http://127.0.0.1:${httpPort}/`);
+    await goTo(page, "Console");
+    const run = (line: string): Promise<string> => runInConsole(page, line);
+    const prompts = [
+      ["SELECT 99", "default@db0>"],
+      ["MULTI", "default@db0(TX)>"],
+      ["SELECT 2", "default@db0(TX)>"],
+      ["EXEC", "default@db2>"],
+      ["HELLO 3 AUTH ro pw", "ro@db2>"],
+      ["RESET", "default@db0>"],
+      ["SELECT 1", "default@db1>"],
+      ["AUTH ro wrong", "default@db1>"],
+      ["AUTH ro pw", "ro@db1>"],
+    ];
+    for (const [line, prompt] of prompts) {
+      await run(line);
+      assert.equal(await page.locator("#console-prompt").textContent(), prompt, line);
+    }
+
+    await first.kill();
+    await untilText(page.getByRole("log"), /Disconnected/);
+    await using second = await startServer(options);
+    await addUser();
+    assert.equal(await run("GET a"), '"one"');
+    assert.match(await run("DEL a"), /NOPERM/);
+
+    await second.kill();
+    await using _withoutUser = await startServer(options);
+    assert.match(await run("SET a 1"), /^\(error\) Not run: cannot return to ro@db1: WRONGPASS/);
+    assert.equal(await page.locator("#console-prompt").textContent(), "default@db0>");
+    assert.equal(await run("DBSIZE"), "(integer) 0");
+  },
+);

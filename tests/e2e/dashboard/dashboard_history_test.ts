@@ -87,10 +87,10 @@ Deno.test("the Inference page shows the share saved and the cached answers", nee
   await untilText(page.locator("#tile-model-calls .figure"), /^1$/);
   await untilAnswers(/^10counted$/);
   clock.advance(60_000);
-  await untilText(legend(page, "Share saved"), /–$/);
+  await untilText(legend(page, "Share of inputs saved"), /–$/);
   await proxy.post(EMBEDDINGS, texts(25));
   await proxy.command("SET", "proxy:not-an-answer", "x");
-  await untilText(legend(page, "Share saved"), /40\.0 %$/);
+  await untilText(legend(page, "Share of inputs saved"), /40\.0 %$/);
   await untilAnswers(/^25counted$/);
   await untilText(legend(page, "Cached answers"), /^answers25$/);
   const size = await untilText(page.locator("#tile-answer-bytes .figure"), /^[\d.]+ KiB$/);
@@ -119,6 +119,8 @@ Deno.test("the Inference page shows the share saved and the cached answers", nee
   const keyOf = (i: number) => i % 2 === 0 ? `k${i}` : `proxy:m:${String(i).padStart(64, "0")}`;
   await client.pipeline(Array.from({ length: 30_000 }, (_, i) => ["SET", keyOf(i), "v"]));
   await untilAnswers(/^≈ 1[45](?:\.\d)?kan estimate$/);
+  await client.command("DELPREFIX", "proxy:");
+  await untilAnswers(/^–too few among the keys/);
   await client.command("FLUSHALL");
   await untilAnswers(/^0counted$/);
   assert.equal(await page.locator("#tile-answer-bytes .figure").textContent(), "0 B");

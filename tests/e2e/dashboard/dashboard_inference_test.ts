@@ -73,8 +73,8 @@ Deno.test({
       "#prefixes",
       /^llm\|≈ 99\.0 %\|≈ 99\|≈ [^|]*[1-9][^|]*\|1\|[\d.]+ m?s\|0\|0\|1\|0\|≈ 100\|1\|\d+ B\|/,
     );
-    await untilText(page.locator("#tile-saved-inputs .figure"), /^≈ 99$/);
-    await untilText(page.locator("#tile-saved-inputs .detail"), /^[\d.]*[1-9][\d.]*\/s over /);
+    await untilText(page.locator("#tile-saved-calls .figure"), /^≈ 99$/);
+    await untilText(page.locator("#tile-saved-calls .detail"), /^[\d.]*[1-9][\d.]*\/s over /);
     assert.ok(await page.getByText("No model calls have been measured").isHidden());
 
     await untilRow(
@@ -101,11 +101,11 @@ Deno.test(
     await using browser = await TestBrowser.start();
     const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
     for (let loads = 0; loads < 2; loads++) {
-      await untilText(page.locator("#tile-saved-inputs dd"), /^40?\.?\d*[1-9]\d*\/s over /);
+      await untilText(page.locator("#tile-saved-calls dd"), /^40?\.?\d*[1-9]\d*\/s over /);
       await untilText(page.locator("#tile-coalesced .detail"), /^[\d.]*[1-9]\d*\/s over /);
-      assert.equal(await page.locator("#tile-model-calls .figure").textContent(), "1");
+      assert.equal(await page.locator("#tile-model-calls .figure").textContent(), "2");
       const [row] = await rowsOf(page.locator("#models tbody"));
-      assert.match(row, /^<b>m\|80\.0 %\|5\|3\|1\|0\|1\|0\|[^|]+\|52\|≈ [^|]+\|1 sampled$/);
+      assert.match(row, /^<b>m\|4\|2\|80\.0 %\|5\|3\|1\|0\|0\|[^|]+\|52\|≈ [^|]+\|1 sampled$/);
       await page.reload();
     }
     assert.deepEqual(errors, []);
@@ -129,7 +129,7 @@ Deno.test(
     await using browser = await TestBrowser.start();
     const { page } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
     await untilText(page.locator("#tile-saved-inputs .figure"), /^11$/);
-    assert.match((await rowsOf(page.locator("#models tbody")))[0], /^m\|55\.0 %\|20\|/);
+    assert.match((await rowsOf(page.locator("#models tbody")))[0], /^m\|3\|5\|55\.0 %\|20\|/);
 
     const fill = (prefix: string, length: number) =>
       proxy.command("MSET", ...Array.from({ length }, (_, i) => [`${prefix}:${i}`, "v"]).flat());

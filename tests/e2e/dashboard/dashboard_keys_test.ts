@@ -41,6 +41,7 @@ Deno.test({
     await page.getByRole("button", { name: "Save value" }).click();
     await untilText(message, /^Not saved/);
     assert.equal(plain(await client.command("GET", key)), "theirs");
+    page.once("dialog", (dialog) => dialog.accept());
     await page.getByRole("button", { name: "Reload" }).click();
     await until("the other value", async () => await value.inputValue() === "theirs");
     await value.fill("mine");

@@ -45,7 +45,7 @@ Deno.test({
     await untilText(page.locator("#tile-hits .figure"), /^(?:[1-9]\d?\.\d|100) %$/);
     await untilText(page.locator("#tile-p99 .figure"), /^≈ .*(?:µs|ms)$/);
     await untilText(page.locator("#tile-keys .figure"), /^50$/);
-    await untilText(page.locator("#tile-keys .detail"), /^0 expired or evicted/);
+    await untilText(page.locator("#tile-keys .detail"), /^0 expired/);
     // Each chart has drawn something, and its legend says what.
     const charts = page.locator("#charts > [role=group]");
     assert.equal(await charts.count(), 14);

@@ -13,7 +13,7 @@ const WIDTHS_PX = [320, 390, 761, 1000, 1181, 1300, 1440, 1920];
 /** Adds a row of tiles that the server's messages do not overwrite. */
 const ADD_TILES = `import("/dashboard/tiles.js").then(({ Tiles }) => {
   const row = Object.assign(document.createElement("dl"), { id: "widest", className: "tiles" });
-  document.querySelector("#tiles").after(row);
+  document.querySelector("#proxy-tiles").after(row);
   const tiles = ${JSON.stringify(FIGURES)}.map((text, i) => ({
     id: "widest-" + i,
     label: "Figure",

@@ -112,13 +112,14 @@ Deno.test({
       '"\\x00\\xff"|bytes|–',
       `${"x".repeat(120)}…`,
       "clicks|41|1 h 2",
-      "full|FLOAT32 × 2 [0.25, -1.5]",
+      String.raw`full|"\x00\x00\x80>\x00\x00\xc0\xbf"`,
       "half|FLOAT16 × 2 [1, 0.5]",
     ];
     for (const text of expected) assert.ok(fields.includes(text), `${text} in ${fields}`);
     await page.locator("#key-rows summary").click();
     await untilText(page.locator("#key-rows pre"), /^x{999}$/);
     await openKey(page, "user:10");
+    await page.getByLabel("Format", { exact: true }).selectOption("FLOAT32");
     await untilText(page.locator("#key-preview"), /^FLOAT32 × 2 \[0\.25, -1\.5\]$/);
     await openKey(page, "doc");
     await untilText(page.locator("#key-preview"), /^\{\n {2}"a": \[\n {4}1, 2\n/);

@@ -39,7 +39,7 @@ export async function choose(page: Page, label: string): Promise<void> {
 
 /** Runs a line in the console and returns the text of its reply. */
 export async function runInConsole(page: Page, line: string): Promise<string> {
-  await page.getByRole("combobox", { name: "Command" }).fill(line);
+  await page.getByRole("textbox", { name: "Command" }).fill(line);
   await page.keyboard.press("Enter");
   return await untilText(page.locator("#console-output .command + pre").last(), /^(?!…$)/);
 }

@@ -206,6 +206,13 @@ Deno.test("SampleColumns leaves a gap for missing samples, and drops the oldest"
   ]);
 });
 
+Deno.test("SampleColumns counts the events of a sample that is longer than a second", () => {
+  const samples = new SampleColumns(10, 0);
+  const columns = { atMs: [1000, 3000], spanS: [1, 2], evictedPerS: [4, 10] };
+  samples.append({ ...columns, families: [], heat: [[], []] });
+  assert.equal(samples.recentCount("evictedPerS"), 24);
+});
+
 Deno.test("number_texts formats numbers for display", () => {
   const counts = [0, 0.126, 9.99, 12.34, 999, 999.4, 999.9, 1000, 12_345, 1e6, 2.5e9, 4e15];
   assert.deepEqual(

@@ -1,16 +1,20 @@
 // The dashboard's formatting, parsing and rates, without a browser.
 import assert from "node:assert/strict";
 import { CommandCatalog } from "../../../src/dashboard/page/command_catalog.js";
-import { replyText, splitLine } from "../../../src/dashboard/page/command_line.js";
+import { splitLine } from "../../../src/dashboard/page/command_line.js";
 import { QueryRates } from "../../../src/dashboard/page/query_rates.js";
+import { parseMessage, resultText } from "../../../src/dashboard/page/reply_texts.js";
 import { timeMarks } from "../../../src/dashboard/page/time_marks.js";
 import {
   argumentText,
+  bytesOf,
   formattedJson,
   loggedArgumentText,
+  quotedBytes,
 } from "../../../src/dashboard/page/value_texts.js";
 import { isLikelyFloat32, vectorOf } from "../../../src/dashboard/page/vectors.js";
 import { HttpPath } from "../../support/engine/http_path.ts";
+import fc from "../../support/seeded_fast_check.ts";
 
 Deno.test("timeMarks() never repeats a label, and omits seconds for whole minutes", () => {
   for (const stepS of [1, 5, 15, 30, 60, 300]) {
@@ -32,7 +36,15 @@ Deno.test("argumentText() escapes binary data, and splitLine() reads it back", (
     assert.deepEqual(splitLine(` set  ${text} 'it\\'s' `), ["set", value, "it's"]);
   }
   assert.deepEqual(splitLine('json.set k $ {"a":1}'), ["json.set", "k", "$", '{"a":1}']);
-  for (const line of ['get "a', "get 'a", 'get "a"b']) assert.equal(splitLine(line), null, line);
+  assert.deepEqual(splitLine(`k="a\\tb c" l='d e' x""\tf\u3000g`), [
+    "k=a\tb c",
+    "l=d e",
+    "x",
+    "f\u3000g",
+  ]);
+  for (const line of ['get "a', "get 'a", 'get "a"b', 'del a"b c"d', "get a'b"]) {
+    assert.equal(splitLine(line), null, line);
+  }
 });
 
 Deno.test("loggedArgumentText() abbreviates binary data, and keeps text that was cut inside a character", () => {
@@ -41,12 +53,35 @@ Deno.test("loggedArgumentText() abbreviates binary data, and keeps text that was
   assert.equal(text("\xc3\xa4\xe2\x82"), '"ä... (384 more bytes)"');
 });
 
-Deno.test("replyText() numbers nested replies as redis-cli does", () => {
+Deno.test("resultText() numbers nested replies as redis-cli does, and prints reports as they are", () => {
+  const text = (name: string, result: unknown): string =>
+    resultText(name, parseMessage(JSON.stringify({ result })).result);
   assert.equal(
-    replyText(["a", [1, null], { b: 1.5 }, []]),
-    '1) "a"\n2) 1) (integer) 1\n   2) (nil)\n3) 1# "b" => (double) 1.5\n4) (empty array)',
+    text("eval", ['a":', [1, null], { b: 1.5 }, []]),
+    '1) "a\\":"\n2) 1) (integer) 1\n   2) (nil)\n3) 1# "b" => (double) 1.5\n4) (empty array)',
   );
-  assert.equal(replyText("# Server\r\nport:1\r\n"), "# Server\nport:1");
+  assert.equal(text("info", "# Server\r\nport:1\r\n"), "# Server\nport:1");
+  assert.equal(text("get", "a\nb\x07"), '"a\\nb\\a"');
+});
+
+Deno.test("any hash goes through a command line, /v1/command and parseMessage() unchanged", async () => {
+  const http = new HttpPath();
+  const name = fc.oneof(
+    fc.constantFrom("error", "base64", "base64:/w==", "1", "0", '":', "\\").map(bytesOf),
+    fc.uint8Array({ maxLength: 4 }),
+  ).map((bytes: Uint8Array) => quotedBytes({ base64: bytes.toBase64() }));
+  const hash = fc.uniqueArray(fc.tuple(name, name), { minLength: 1, selector: ([field]) => field });
+  await fc.assert(fc.asyncProperty(hash, async (pairs) => {
+    const lines = ["DEL h", `HSET h ${pairs.flat().join(" ")}`, "MULTI", "HGETALL h", "EXEC"];
+    const response = await http.request("/v1/command", {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(lines.map(splitLine)),
+    });
+    const text = await response.text();
+    const [map] = parseMessage(text.slice(text.indexOf('{"result":['), -1)).result;
+    assert.deepEqual([...map].map((pair) => pair.map(quotedBytes)), pairs);
+  }));
 });
 
 Deno.test("formattedJson() indents without changing numbers, strings or the order of members", () => {
