@@ -6,7 +6,7 @@ import type { Cells } from "./cells.ts";
 import { checkKeys, type TableKeys } from "./key_check.ts";
 import type { KeyTemplate } from "./key_template.ts";
 import { isUnnamedIndex } from "./parquet/pandas_columns.ts";
-import { RowBatch } from "./row_batch.ts";
+import { joined, RowBatch } from "./row_batch.ts";
 import type { Table } from "./table.ts";
 import type { TableOptions } from "./table_options.ts";
 import { CALL_BYTES } from "./table_target.ts";
@@ -41,16 +41,11 @@ export class RowSource {
 
   /** Yields the rows, in batches that make about one call for each of `nodeCount` nodes. */
   async *batches(nodeCount: number): AsyncGenerator<RowBatch> {
-    const { template, keys: { keptRows } } = this;
-    const names = [...template.columns, ...this.fields];
+    const bytes = CALL_BYTES * nodeCount;
     const rowsMax = Math.min(CALL_ROWS_MAX * nodeCount, Math.ceil(this.#rate / BATCHES_PER_SECOND));
     let dueAtMs = performance.now();
     let count = 0;
-    for (
-      const { columns, rowInTable } of this.table.slices(names, CALL_BYTES * nodeCount, rowsMax)
-    ) {
-      const all = new RowBatch(template.render(columns), columns.slice(template.columns.length));
-      const batch = keptRows === null ? all : all.filter((row) => keptRows[rowInTable + row] === 1);
+    for (const batch of joined(this.#keptRows(bytes, rowsMax), bytes, rowsMax)) {
       for (const [i, cells] of batch.columns.entries()) this.nullCounts[i] += countNulls(cells);
       // Time that was lost to a slow server is not made up in a burst.
       dueAtMs = Math.max(dueAtMs + 1000 * batch.count / this.#rate, performance.now());
@@ -59,6 +54,15 @@ export class RowSource {
       yield batch;
       count += batch.count;
       this.line.report(count, count / this.rowCount);
+    }
+  }
+
+  *#keptRows(bytes: number, rowsMax: number): Generator<RowBatch> {
+    const { table, template, fields, keys: { keptRows } } = this;
+    const slices = table.slices([...template.columns, ...fields], bytes, rowsMax);
+    for (const { columns, rowInTable } of slices) {
+      const all = new RowBatch(template.render(columns), columns.slice(template.columns.length));
+      yield keptRows === null ? all : all.filter((row) => keptRows[rowInTable + row] === 1);
     }
   }
 }

@@ -108,8 +108,11 @@ function isParquetFile(path: string): boolean {
   return latin1(start) === PARQUET_MAGIC;
 }
 
-/** Sorts `part-10` after `part-9`. */
 function namesIn(folder: string): string[] {
-  const { compare } = new Intl.Collator("en", { numeric: true });
-  return Array.from(Deno.readDirSync(folder), ({ name }) => name).sort(compare);
+  return Array.from(Deno.readDirSync(folder), ({ name }) => name).sort(compareNames);
+}
+
+/** Sorts `part-10` after `part-9`. */
+function compareNames(a: string, b: string): number {
+  return a.length - b.length || (a < b ? -1 : 1);
 }

@@ -1,8 +1,15 @@
 // `mayfly import` of a folder: parts, markers, partitions, and folders whose files are not the rows.
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
-import { hashesOf, imports, USER_KEY, writeParquet } from "../../support/data/parquet_files.ts";
+import {
+  hashesOf,
+  ids,
+  imports,
+  USER_KEY,
+  writeParquet,
+} from "../../support/data/parquet_files.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ask } from "../../support/servers/node_group.ts";
 import { sharedServer } from "../../support/servers/shared_server.ts";
 
 function touch(folder: DataDirectory, name: string): void {
@@ -59,6 +66,16 @@ Deno.test("import joins parts whose columns differ, and checks keys across them"
   assert.match(await imports(1, server, folder.path, ...USER_KEY, "--latest", "n"), /cannot order/);
   writeParquet(folder, "part-11.parquet", { id: [1n] });
   assert.match(await imports(1, server, folder.path, ...USER_KEY), /row 1 of .*part-11.* repeated/);
+});
+
+Deno.test("import sends the rows of small parts together", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  for (const id of ids(0, 30)) writeParquet(folder, `n=${id}/0.parquet`, { id: [id], x: [0.5] });
+  await imports(0, server, folder.path, ...USER_KEY);
+  assert.match(`${await ask(server, "INFO", "commandstats")}`, /cmdstat_hsetrows:calls=1,/);
+  const expected = ids(0, 30).map((id) => [`user:${id}`, { x: "0.5", n: `${id}` }]);
+  assert.deepEqual(await hashesOf(server), Object.fromEntries(expected));
 });
 
 Deno.test("import refuses a folder whose files are not its rows", async () => {
