@@ -3,7 +3,7 @@ import type { CompressionCodec, Compressors, DataReader, PageHeader } from "hypa
 import { parquetHeader } from "hyparquet/src/column.js";
 import { decompressPage } from "hyparquet/src/datapage.js";
 import { compressors } from "hyparquet-compressors";
-import { brotliDecompressSync, crc32, gunzipSync, zstdDecompressSync } from "node:zlib";
+import { crc32, gunzipSync, zstdDecompressSync } from "node:zlib";
 import { readRange } from "../../transfer/file_range.ts";
 
 export interface StoredPage {
@@ -20,7 +20,6 @@ const HEADER_BYTES_MAX = 16 * 1_048_576;
 const COMPRESSORS: Compressors = {
   ...compressors,
   GZIP: (input, length) => gunzipSync(input, outputOptions(length)),
-  BROTLI: (input, length) => brotliDecompressSync(input, outputOptions(length)),
   ZSTD: (input, length) => zstdDecompressSync(input, outputOptions(length)),
 };
 
