@@ -145,6 +145,13 @@ Deno.test("beside 0.10.0, HSETROWS stores text or fails clearly", {
   const oldReplica = await cluster.add();
   await untilReply(oldReplica, new RegExp(`^${TABLE_KEYS.length}$`), "DBSIZE");
   await checkTable(oldReplica);
+  {
+    // The part that the old node asks for also reports its absent field.
+    using client = await connectTo(oldReplica);
+    const reply = await client.command(...hmatrix(TABLE_KEYS.slice(0, 2), ["absent"], "FP32 TEXT"));
+    assert.equal((reply as unknown[]).length, 2);
+    assert.deepEqual([...matrixOf(reply, Float32Array).statuses], [1, 1]);
+  }
 
   await cluster.stop(oldReplica);
   await untilReply(upgraded, /^\+OK/, "CLUSTER", "SETFORMAT", "6");

@@ -82,9 +82,10 @@ Deno.test("--prune removes nothing after a load that has failed", async () => {
   await using server = await sharedServer({ workers: 2 });
   await imports(0, server, numbered(folder, 0, 4), ...USER_KEY);
   await ask(server, "RPUSH", "user:4", "a");
+  await ask(server, "SET", "user:6", "b");
   assert.match(
-    await imports(1, server, numbered(folder, 1, 5), ...PRUNE),
-    /the key "user:4" holds a list, not a hash\. At least 0 of 4 rows were written/,
+    await imports(1, server, numbered(folder, 1, 8), ...PRUNE),
+    /the key "user:4" holds a list, not a hash\. At least 0 of 7 rows were written/,
   );
   assert.equal(await ask(server, "HLEN", "user:0"), 2);
 });
