@@ -1,6 +1,7 @@
 // One connection to a node that holds rows of a table.
 import { sleep } from "../../runtime/sleep.ts";
 import { type Endpoint, ErrorReply, type RawReply } from "../client/connection.ts";
+import { ERROR } from "../client/reply_reader.ts";
 import {
   IS_REDIRECTED,
   REDIRECT_RETRIES_MAX,
@@ -45,6 +46,18 @@ export class NodeLink implements Disposable {
       { length: keys.count },
       (_, row) => (reply as StoredRow).slice(row * names.length, (row + 1) * names.length),
     );
+  }
+
+  /** Returns the number of each row's fields. A key of another type has none. */
+  async countFields(batch: RowBatch): Promise<number[]> {
+    const { name, replies } = this.connection;
+    const counts: number[] = [];
+    await this.askEach("HLEN", batch, (row) => {
+      const error = replies.kind === ERROR ? replies.text() : null;
+      if (error?.startsWith("WRONGTYPE") === false) throw new ErrorReply(name, "HLEN", error);
+      counts[row] = error === null ? replies.number : 0;
+    });
+    return counts;
   }
 
   /** Sends a command that is safe to repeat. Throws an ErrorReply. */

@@ -14,25 +14,29 @@ export class RowComparison {
   equalCount = 0;
   readonly differences: SkippedKeys = new SkippedKeys();
 
-  constructor(readonly source: RowSource) {}
+  /** If `isWhole`, a row also differs if it has a field that is none of the table's columns. */
+  constructor(readonly source: RowSource, readonly isWhole: boolean) {}
 
   run(target: TableTarget): Promise<void> {
     return target.run(this.source.batches(target.nodes.length), async (batch, link) => {
       const rows = await link.readRows(batch, this.source.fields);
-      for (const [row, stored] of rows.entries()) this.#compare(batch, row, stored);
+      const fieldCounts = this.isWhole ? await link.countFields(batch) : null;
+      for (const [row, stored] of rows.entries()) {
+        const reasons = this.#compare(batch, row, stored, fieldCounts?.[row] ?? 0);
+        if (reasons.length === 0) this.equalCount++;
+        for (const reason of reasons) this.differences.add(reason, batch.keys.textOf(row));
+      }
     });
   }
 
-  #compare({ keys, columns }: RowBatch, row: number, stored: StoredRow): void {
+  /** Returns the ways in which a row differs. */
+  #compare({ columns }: RowBatch, row: number, stored: StoredRow, fieldCount: number): string[] {
     const wrong = this.source.fields.filter((_, i) => !isEqual(columns[i], row, stored[i]));
-    if (wrong.length === 0) this.equalCount++;
-    else if (stored.every((value) => value === null)) {
-      this.differences.add("the row is missing", keys.textOf(row));
-    } else {
-      for (const name of wrong) {
-        this.differences.add(`the field ${JSON.stringify(name)} differs`, keys.textOf(row));
-      }
-    }
+    const storedCount = stored.reduce((sum, value) => sum + Number(value !== null), 0);
+    const reasons = wrong.length > 0 && storedCount === 0
+      ? ["the row is missing"]
+      : wrong.map((name) => `the field ${JSON.stringify(name)} differs`);
+    return fieldCount > storedCount ? [...reasons, "the row has further fields"] : reasons;
   }
 }
 

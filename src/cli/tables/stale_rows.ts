@@ -29,8 +29,13 @@ export class StaleRows {
     return this.#stale.size;
   }
 
-  /** Scans the server. Unless `isForced`, it throws if over half of the rows are stale. */
-  async find(isForced: boolean): Promise<void> {
+  *keyTexts(): Generator<string> {
+    for (const keys of this.#stale.blocks) {
+      for (let row = 0; row < keys.count; row++) yield keys.textOf(row);
+    }
+  }
+
+  async find(): Promise<void> {
     await this.target.run(this.#scan(), async (batch, link) => {
       const rows = this.isWhole ? null : await link.readRows(batch, this.source.fields);
       for (let row = 0; row < batch.count; row++) {
@@ -38,10 +43,14 @@ export class StaleRows {
         if (rows?.[row].some((value) => value !== null) ?? true) this.#stale.add(batch.keys, row);
       }
     });
-    if (isForced || this.count <= this.#currentCount) return;
+  }
+
+  /** Throws if over half of the rows are stale. */
+  checkShare(): void {
+    if (this.count <= this.#currentCount) return;
     throw new Error(
       `--prune would remove ${this.count} of ${this.count + this.#currentCount} rows, such as ` +
-        `${JSON.stringify(this.#stale.blocks[0].textOf(0))}, so nothing was written: ` +
+        `${JSON.stringify(this.keyTexts().next().value)}, so nothing was written: ` +
         "check the table and --key, or pass --force",
     );
   }

@@ -2,6 +2,7 @@
 import { counted } from "../../config/counted.ts";
 import { isBug } from "../../process/thread_failure.ts";
 import { endpointOf } from "../client/client_options.ts";
+import { onStopSignal } from "../stop_signal.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { ProgressLine } from "../transfer/progress_line.ts";
 import { watchServers } from "../transfer/server_checks.ts";
@@ -34,7 +35,7 @@ export async function importTable(
   const source = new RowSource(table, options, line);
   const target = await TableTarget.find(endpointOf(options), options.db ?? 0);
   const { headline, notes, differenceCount } =
-    await (options.verify ? verify(source, target) : load(source, target, options));
+    await (options.verify ? verify(source, target, options) : load(source, target, options));
   line.clear();
   const details = [...describeColumns(source), ...describeKeys(source), ...notes];
   const lines = [`${path}: ${headline} in ${line.seconds.toFixed(2)} s`, ...details];
@@ -49,10 +50,12 @@ async function load(
 ): Promise<Outcome> {
   const checkServers = await watchServers(target.nodes, true);
   const stale = prune ? new StaleRows(source, target, replace) : null;
-  await stale?.find(force);
+  await stale?.find();
+  if (!force) stale?.checkShare();
   const words = [...replace ? ["REPLACE"] : [], ...ttl === undefined ? [] : ["EX", String(ttl)]];
   const writer = new RowWriter(target, source.fields, words);
   const notes: string[] = [];
+  using _signals = onStopSignal(() => target.interrupt());
   try {
     await writer.write(source.batches(target.nodes.length));
     await checkServers();
@@ -70,16 +73,26 @@ async function load(
     });
   }
   if (stale !== null) {
-    const effect = replace ? "deleted" : "lost these columns";
-    notes.push(`pruned: ${counted(stale.count, "row")} that the table lacks ${effect}`);
+    const effect = replace ? "deleted" : "removed these columns from";
+    notes.push(`--prune ${effect} ${counted(stale.count, "row")} that the table lacks`);
   }
   return { headline: `${counted(writer.writtenCount, "row")} stored`, notes, differenceCount: 0 };
 }
 
-async function verify(source: RowSource, target: TableTarget): Promise<Outcome> {
-  const comparison = new RowComparison(source);
+/** Finds what a load with the same flags would change. */
+async function verify(
+  source: RowSource,
+  target: TableTarget,
+  { replace, prune }: TableOptions,
+): Promise<Outcome> {
+  const comparison = new RowComparison(source, replace);
   await comparison.run(target);
   const { equalCount, differences } = comparison;
+  if (prune) {
+    const stale = new StaleRows(source, target, replace);
+    await stale.find();
+    for (const key of stale.keyTexts()) differences.add("the table lacks the row", key);
+  }
   return {
     headline: `${equalCount} of ${counted(source.rowCount, "row")} equal`,
     notes: differences.lines("different").map((text) => text.trimStart()),

@@ -34,9 +34,8 @@ export function addTableOptions(command: Command): Command {
     new Option("--ttl <seconds>", "let the rows expire after this time")
       .argParser(timeParser("s", 1, TTL_SECONDS_MAX)).conflicts("verify"),
     new Option("--rate <rows>", "the most rows per second").argParser(integerParser(1, RATE_MAX)),
-    new Option("--prune", "remove the columns from matching hashes that the table lacks")
-      .conflicts("verify"),
-    new Option("--force", "let --prune remove over half of the rows"),
+    new Option("--prune", "remove the columns from matching hashes that the table lacks"),
+    new Option("--force", "let --prune remove over half of the rows").conflicts("verify"),
   ];
   for (const option of options) command.addOption(option.helpGroup(HELP_GROUP));
   return command;
@@ -53,7 +52,10 @@ export function refuseOtherFlags(command: Command, isTable: boolean): void {
       throw new ToolFailure(EXIT_USAGE, `${option.long} applies only to Parquet files`);
     }
   }
-  const { force, prune, key } = command.opts<TableOptions>();
+  const { force, prune, key, verify, replace } = command.opts<TableOptions>();
+  if (verify && replace && !isTable) {
+    throw new ToolFailure(EXIT_USAGE, "--verify takes --replace only for Parquet files");
+  }
   if (force && !prune) throw new ToolFailure(EXIT_USAGE, "--force applies only to --prune");
   if (prune && key !== undefined && !/[^{}]/.test(key.prefix)) {
     throw new ToolFailure(

@@ -16,6 +16,7 @@ export type BatchTask = (batch: RowBatch, link: NodeLink) => Promise<void>;
 
 export class TableTarget {
   readonly nodes: readonly Endpoint[];
+  #isInterrupted = false;
 
   private constructor(seed: Endpoint, readonly map: ClusterMap | null, readonly database: number) {
     this.nodes = map?.primaries ?? [seed];
@@ -25,6 +26,11 @@ export class TableTarget {
     const map = await ClusterMap.read(seed);
     if (map?.isComplete === false) throw new SlotsUnserved(seed);
     return new TableTarget(seed, map, database);
+  }
+
+  /** Makes `run()` throw instead of starting another task. */
+  interrupt(): void {
+    this.#isInterrupted = true;
   }
 
   /** Runs `task` on parts of the batches. After an error it waits for the running tasks, and throws. */
@@ -45,6 +51,7 @@ export class TableTarget {
           lanes.get(node)!.push(lane);
           await lane.done;
           if (errors.length > 0) throw errors[0];
+          if (this.#isInterrupted) throw new Error("the import was interrupted");
           lane.done = task(part, lane.link).catch((error) => void errors.push(error));
           // The sockets make progress only while the event loop runs.
           await sleep(0);

@@ -2,6 +2,7 @@
 import { counted } from "../../config/counted.ts";
 import { formatMemorySize } from "../../config/memory_size.ts";
 import { ConnectionError, type Endpoint } from "../client/connection.ts";
+import { onStopSignal } from "../stop_signal.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { evictedIn } from "./server_checks.ts";
 import { FollowedPrimary } from "./followed_primary.ts";
@@ -14,12 +15,6 @@ import { sleep } from "../../runtime/sleep.ts";
 const REPORT_MS = 10_000;
 /** After catching up, a target is reported as behind once its lag reaches this. */
 const BEHIND_MS = 5000;
-/**
- * Signals within this time count as one, because a terminal and a task runner may both deliver the
- * same Ctrl-C. A later signal ends the tool at once.
- */
-const SAME_SIGNAL_MS = 1000;
-const EXIT_INTERRUPTED = 130;
 
 /**
  * Replicates `source` into `target` until a stop signal. Throws unless the target ends up with
@@ -142,16 +137,4 @@ function statusOf(followers: readonly Follower[]): string {
   const lag = formatMemorySize(sum(({ lagBytes }) => lagBytes));
   const age = Number.isFinite(lagS) ? `, ${lagS.toFixed(1)} s` : "";
   return `offset ${sum(({ appliedOffset }) => appliedOffset ?? 0)}, lag ${lag}${age}`;
-}
-
-function onStopSignal(stop: () => void): Disposable {
-  const signals: Deno.Signal[] = Deno.build.os === "windows" ? ["SIGINT"] : ["SIGINT", "SIGTERM"];
-  let firstAtMs: number | undefined;
-  const listener = () => {
-    firstAtMs ??= performance.now();
-    if (performance.now() - firstAtMs > SAME_SIGNAL_MS) Deno.exit(EXIT_INTERRUPTED);
-    stop();
-  };
-  for (const signal of signals) Deno.addSignalListener(signal, listener);
-  return { [Symbol.dispose]: () => signals.forEach((s) => Deno.removeSignalListener(s, listener)) };
 }

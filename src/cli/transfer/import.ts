@@ -50,7 +50,7 @@ export function importCommand(output: ToolOutput): Command {
     )
     .addOption(
       new Option("--verify", "write nothing, but compare the source with the target")
-        .conflicts(["follow", "replace"]),
+        .conflicts("follow"),
     )
     .option(
       "--ttl-tolerance <ms>",

@@ -51,7 +51,7 @@ def run_guide(in_cluster: bool = False) -> types.SimpleNamespace:
         if kind == "sh":
             for line in block.splitlines():
                 run_command(line)
-        elif not (in_cluster and "VECGET" in block):
+        elif not (in_cluster and re.search("VECGET|transaction=True", block)):
             run_python(block, names)
         if in_cluster and "Cluster" not in names:
             run_python(next(block for _, block in BLOCKS if "class Cluster" in block), names)

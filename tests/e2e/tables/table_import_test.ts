@@ -135,7 +135,7 @@ Deno.test("import refuses flags that do not apply to its source", async () => {
     [[path, ...USER_KEY, "--skip", "existing"], /--skip does not apply/],
     [[path, ...USER_KEY, "--follow"], /--follow does not apply/],
     [[path, ...USER_KEY, "--verify", "--ttl-tolerance", "5"], /--ttl-tolerance does not apply/],
-    [[path, ...USER_KEY, "--verify", "--prune"], /cannot be used with/],
+    [[path, ...USER_KEY, "--verify", "--prune", "--force"], /cannot be used with/],
     [[path, ...USER_KEY, "--verify", "--ttl", "5"], /cannot be used with/],
     [[path, ...USER_KEY, "--force"], /--force applies only to --prune/],
     [[path, "--key", "{id}:user", "--prune"], /fixed prefix/],

@@ -38,15 +38,15 @@ Deno.test("--prune removes the table's columns from the rows that it lacks", asy
   await ask(server, "HSET", "user:3", "clicks", "1");
   await ask(server, "SET", "user:8", "text");
   const path = numbered(folder, 0, 3);
-  assert.match(await imports(0, server, path, ...PRUNE), /pruned: 2 rows .* lost these columns/);
+  assert.match(await imports(0, server, path, ...PRUNE), /removed these columns from 2 rows/);
   const expected = {
     ...Object.fromEntries([0, 1, 2].map((id) => [`user:${id}`, { n: `${id}`, m: `${id}` }])),
     ...Object.fromEntries(others.map((key) => [key, { n: "kept" }])),
     "user:8": "+string",
   };
   assert.deepEqual(await hashesOf(server), { ...expected, "user:3": { clicks: "1" } });
-  assert.match(await imports(0, server, path, ...PRUNE), /pruned: 0 rows/);
-  assert.match(await imports(0, server, path, ...PRUNE, "--replace"), /pruned: 1 row .* deleted/);
+  assert.match(await imports(0, server, path, ...PRUNE), /from 0 rows/);
+  assert.match(await imports(0, server, path, ...PRUNE, "--replace"), /deleted 1 row /);
   assert.deepEqual(await hashesOf(server), expected);
 });
 
@@ -75,6 +75,28 @@ Deno.test("--prune needs --force for over half of the rows, and then writes noth
   assert.equal(await ask(server, "DBSIZE"), 10_000);
   await imports(0, server, numbered(folder, 0, 1), ...PRUNE, "--force");
   assert.deepEqual(await hashesOf(server), { "user:0": { n: "0", m: "0" } });
+});
+
+Deno.test("--verify also finds what --prune and --replace would remove", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  await imports(0, server, numbered(folder, 0, 9), ...USER_KEY);
+  const before = await hashesOf(server);
+  const flags = [numbered(folder, 0, 2), ...USER_KEY, "--columns", "n"];
+  await imports(0, server, ...flags, "--verify");
+  assert.match(
+    await imports(1, server, ...flags, "--verify", "--prune"),
+    /2 of 2 rows equal[^]* 7 different: the table lacks the row: "user:[2-8]"[^]*found 7 diff/,
+  );
+  assert.match(
+    await imports(1, server, ...flags, "--verify", "--replace"),
+    /0 of 2 rows equal[^]* 2 different: the row has further fields[^]*found 2 diff/,
+  );
+  assert.deepEqual(await hashesOf(server), before);
+  await imports(0, server, ...flags, "--replace", "--prune", "--force");
+  await imports(0, server, ...flags, "--replace", "--prune", "--verify");
+  await ask(server, "SET", "user:1", "text");
+  assert.match(await imports(1, server, ...flags, "--replace", "--verify"), /missing: "user:1"/);
 });
 
 Deno.test("--prune removes nothing after a load that has failed", async () => {

@@ -2,12 +2,12 @@
 // `mayfly import` of a table into full, restarting, restricted and clustered servers.
 import assert from "node:assert/strict";
 import { ids, imports, USER_KEY, writeParquet } from "../../support/data/parquet_files.ts";
-import { needs, needsNodeRuntime } from "../../support/needs.ts";
+import { needs, needsNodeRuntime, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { needsReference, startReference } from "../../support/servers/redis_server.ts";
-import { runMayfly, startServer } from "../../support/servers/server.ts";
+import { MayflyProcess, runMayfly, startServer } from "../../support/servers/server.ts";
 
 const SLOWLY = ["--rate", "2000"];
 
@@ -75,6 +75,26 @@ Deno.test("an import outlasts a dropped connection, fails with the server, and c
   assert.equal(await ask(third, "DBSIZE"), 4000);
 });
 
+Deno.test(
+  "an interrupted import reports its rows, and prunes nothing",
+  needsUnix("signals"),
+  async () => {
+    using folder = new DataDirectory();
+    await using server = await startServer();
+    await ask(server, "HSET", "user:-1", "text", "stale");
+    const flags = [...USER_KEY, ...SLOWLY, "--prune", "--force", "-p", `${server.port}`];
+    const loader = new MayflyProcess(["import", tableOf(folder, 0, 40_000), ...flags], {});
+    await untilKeys(server, 100);
+    loader.signal("SIGINT");
+    assert.equal(await loader.exit, 1);
+    const written = Number(await ask(server, "DBSIZE")) - 1;
+    assert.match(
+      loader.output().stderr,
+      new RegExp(`interrupted. At least ${written} of 40000 rows`),
+    );
+  },
+);
+
 Deno.test("an import needs only the permission for HSETROWS on its keys", async () => {
   using folder = new DataDirectory();
   await using server = await startServer();
@@ -140,7 +160,7 @@ Deno.test(
     const flags = [tableOf(folder, 2000, 60_000), ...USER_KEY];
     assert.match(
       await imports(0, second, ...flags, "--prune"),
-      /58000 rows stored[^]*pruned: 2000 rows/,
+      /58000 rows stored[^]*from 2000 rows/,
     );
     await imports(0, first, ...flags, "--verify");
     const [one, other] = await sizes();
