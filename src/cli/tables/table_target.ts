@@ -8,8 +8,8 @@ import type { RowBatch } from "./row_batch.ts";
 
 export const CALL_BYTES = 1_048_576;
 const CALL_BYTES_MAX = 1.5 * CALL_BYTES;
-/** With this many calls in flight per node, neither the server nor the reader waits for the other. */
-const CALLS_PER_NODE = 4;
+/** Two calls keep a node and the loader busy. Four are no faster, and raise its readers' p99 by half. */
+const CALLS_PER_NODE = 2;
 
 /** Handles a batch whose keys have one primary. */
 export type BatchTask = (batch: RowBatch, link: NodeLink) => Promise<void>;
