@@ -66,7 +66,7 @@ async function measureTable(bench: Bench, python: string, table: Table): Promise
   const redis = bench.peers.filter(({ name }) => name === "redis");
   await withServers(bench, [...loaded, ...redis], GROUP, async (servers) => {
     await runScript(bench, servers, GROUP, python, "table_client.py", table);
-    for (const server of servers.slice(0, loaded.length)) await recordSizes(server, "");
+    for (const server of servers) await recordSizes(server, "");
   });
   for (const [i, peer] of kept.entries()) {
     const written = loaded.includes(peer) ? mayflies[i] : peer;
@@ -113,6 +113,7 @@ async function savedSizes({ port }: RunningServer): Promise<Record<string, numbe
   await untilCompacted({ port });
   await connection.ask(["SAVE"]);
   const info = `${await connection.ask(["INFO"])}`;
-  const field = (name: string): number => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)![1]);
-  return { memory: field("used_memory"), snapshot: field("snapshot_bytes") };
+  // Redis does not report the size of its snapshot.
+  const fields = info.matchAll(/^(?:used_(memory)|(snapshot)_bytes):(\d+)/gm);
+  return Object.fromEntries(fields.map((match) => [match[1] ?? match[2], Number(match[3])]));
 }
