@@ -50,6 +50,7 @@ import type { Clock } from "../clock.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { BATCH_TURN_MS, KEYS_PER_GROUP } from "../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
+import { namespaceBytes } from "../telemetry/namespace_metrics.ts";
 import type { DroppingWriter, ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_TEXT } from "../protocol/request_batch.ts";
 import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
@@ -213,7 +214,12 @@ export class Engine implements Runners {
       () => this.#prepareBetweenBatches(),
     );
     const { leases } = this.#context, { namespaces } = metrics;
-    leases.noteComputed = (key, ms) => namespaces.noteComputed(key, 0, key.length, ms);
+    leases.noteComputed = (key, ms) => {
+      // The proxy's only key without a namespace is its record of versions, which no model computes.
+      const isRecord = this.#context.session.proxyVerb !== undefined &&
+        namespaceBytes(key, 0, key.length) === 0;
+      if (!isRecord) namespaces.noteComputed(key, 0, key.length, ms);
+    };
     leases.noteStaleHit = (key) => namespaces.noteStaleHit(key);
     leases.noteWaiters = (key, change) => namespaces.noteWaiters(key, change);
     leases.noteAnswer = (key, hits, misses) => {

@@ -9,7 +9,7 @@ export const OVERVIEW_TILES = [
     id: "overview-saved-calls",
     label: "Model calls saved",
     figure: ({ now }) => callTexts(now).saved,
-    detail: ({ now }) => `${callTexts(now).made} made`,
+    detail: ({ now }) => `${callTexts(now).made} made, since the start`,
   },
   {
     id: "requests",

@@ -8,6 +8,7 @@ import { ageS } from "../store/cache_entry.ts";
 import { joinAnswer } from "./batch_answer.ts";
 import type { BatchSlots, Slot } from "./batch_slots.ts";
 import { cachedEnvelope, type Envelope } from "./envelope.ts";
+import { roundedSize } from "./output_entries.ts";
 
 /** What the client pays for. A late audit keeps it, so it refers to nothing else of the batch. */
 export interface Bill {
@@ -63,15 +64,14 @@ export class BatchOutcome {
     const { statistics, zeroesHitUsage } = this.parts;
     const { api, body, inputs, model, report } = this.request;
     const { distinct, ordered } = this.slots;
-    const cached = { count: 0, tokens: 0, modelMs: 0, storedAtMs: Infinity };
+    const cached = { count: 0, tokens: 0, modelMs: this.#savedMs(), storedAtMs: Infinity };
     for (const slot of distinct) {
       if (slot.isComputed) continue;
-      const { tokens, modelMs, storedAtMs } = slot.output!.description;
+      const { tokens, storedAtMs } = slot.output!.description;
       cached.storedAtMs = Math.min(cached.storedAtMs, storedAtMs);
       if (this.audited.has(slot)) continue;
       cached.count++;
       cached.tokens += tokens;
-      cached.modelMs += modelMs;
     }
     statistics.add(model, "cachedInputs", cached.count);
     statistics.saved(model, cached);
@@ -91,6 +91,24 @@ export class BatchOutcome {
       headers: namesSavings ? withTokensSaved(this.headers, cached.tokens) : this.headers,
       body: joinAnswer(api.list!, envelope, found, texts),
     };
+  }
+
+  /**
+   * Estimates the time of one call for all inputs, less that of the batch's own calls. It takes the
+   * lowest time per byte, because an input from a small call carries most of a call's fixed time.
+   */
+  #savedMs(): number {
+    let msPerByte = Infinity;
+    let bytes = 0;
+    let spentMs = 0;
+    for (const slot of this.slots.distinct) {
+      const { modelMs } = slot.output!.description;
+      const size = roundedSize(this.request.inputs![slot.position]);
+      msPerByte = Math.min(msPerByte, modelMs / size);
+      if (slot.isComputed) spentMs += modelMs;
+      if (slot.isComputed || !this.audited.has(slot)) bytes += size;
+    }
+    return Math.max(0, msPerByte * bytes - spentMs);
   }
 
   #missReason(): string {

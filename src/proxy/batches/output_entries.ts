@@ -68,7 +68,7 @@ function sizesOf(
 }
 
 /** Keeps the top three bits of an input's size, so that many outputs have the same description. */
-function roundedSize({ start, end }: Span): number {
+export function roundedSize({ start, end }: Span): number {
   const shift = Math.max(0, 29 - Math.clz32(end - start));
   return end - start >> shift << shift;
 }

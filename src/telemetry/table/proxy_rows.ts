@@ -39,7 +39,7 @@ export const MODEL_COUNTERS = {
   sentInputs: { info: "inputs_sent", prometheus: "mayfly_proxy_embedding_inputs_total", labels: { source: "model" } },
   savedTokens: { help: "Tokens that the reused answers reported. For embeddings it is estimated from the inputs' lengths.",
     info: { tokens_saved: Math.round }, prometheus: "mayfly_proxy_tokens_saved_total" },
-  savedMs: { help: "Estimated model time saved: the time that the reused answers took.",
+  savedMs: { help: "Estimated model time saved: the time that the reused answers took. A batch counts the lowest time per byte among its inputs.",
     info: { model_ms_saved: Math.round }, prometheus: "mayfly_proxy_model_seconds_saved_total", unit: "ms" },
   inputs: { help: "Inputs of cacheable requests: each text or row of a batch, and one for any other request.",
     info: "inputs", prometheus: "mayfly_proxy_inputs_total" },

@@ -77,6 +77,13 @@ Deno.test("the dashboard counts the calls of the model server", needs("chromium"
       assert.equal(await page.locator("#tile-saved-inputs .figure").textContent(), "0");
     },
 
+    async "without the record of a new model version"() {
+      await proxy.command("MODELVERSION", "2");
+      await until("the record is stored", () => proxy.command("EXISTS", "proxy-versions"), Boolean);
+      await proxy.post(CHAT, chat("d"));
+      assert.equal(await compare(1), 1);
+    },
+
     async "with checks and audits, also those that fail"() {
       model.wordsOf = () => ["same"];
       let requestCount = 0;

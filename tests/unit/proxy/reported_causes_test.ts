@@ -85,6 +85,16 @@ Deno.test("a shared call saves the tokens of all clients but one", async () => {
   await assertCounts(s, { model_calls: 1, tokens_saved: 14, output_tokens_saved: 8 });
 });
 
+Deno.test("a batch saves the time of one call, also if its inputs came from many", async () => {
+  using s = new VersionSimulation(BATCH);
+  await resetCounts(s);
+  s.delayMs = 1000;
+  for (const letters of ["abcd", "abce", "abcf", "abef"]) {
+    await Promise.all([s.start({ model: "m", input: [...letters] }), s.wait(2)]);
+  }
+  await assertCounts(s, { model_calls: 3, model_ms: 3000, model_ms_saved: 1000 });
+});
+
 Deno.test("checked and audited vectors count as billed, and not as saved", async () => {
   using s = await AgedCache.start(BATCH, 10);
   await resetCounts(s);
