@@ -78,9 +78,9 @@ Deno.test("the dashboard counts the calls of the model server", needs("chromium"
     },
 
     async "without the record of a new model version"() {
+      await proxy.post(CHAT, chat("d"));
       await proxy.command("MODELVERSION", "2");
       await until("the record is stored", () => proxy.command("EXISTS", "proxy-versions"), Boolean);
-      await proxy.post(CHAT, chat("d"));
       assert.equal(await compare(1), 1);
     },
 
