@@ -1,7 +1,7 @@
 // What the dashboard's key browser reads of each type, through the HTTP routes.
 import assert from "node:assert/strict";
 import { readGroups, readPage } from "../../../../src/dashboard/page/collection_pages.js";
-import { expiryOf, KeyApi } from "../../../../src/dashboard/page/key_api.js";
+import { KeyApi } from "../../../../src/dashboard/page/key_api.js";
 import { HttpPath } from "../../../support/engine/http_path.ts";
 
 const NAMES = Array.from({ length: 250 }, (_, i) => `name ${i}`);
@@ -28,7 +28,7 @@ Deno.test("the key browser pages through every type without an error reply", () 
       ["XREADGROUP", "GROUP", "workers", "ann", "COUNT", 2, "STREAMS", "stream", ">"],
     ]);
     const expected = {
-      hash: NAMES.map((name) => [name, "value", expiryOf(-1)]).sort(),
+      hash: NAMES.map((name) => [name, "value", Infinity]).sort(),
       set: NAMES.map((name) => [name]).sort(),
       list: NAMES.map((name, i) => [`${i}`, name]),
       zset: NAMES.map((name, i) => [`${i}`, name, `${i + 0.5}`]),
