@@ -62,7 +62,7 @@ export function importCommand(output: ToolOutput): Command {
     .action(async (from: string, options: ImportOptions) => {
       const isServer = /^rediss?:\/\//.test(from);
       const isTable = !isServer &&
-        (options.key !== undefined || reading(from, () => holdsParquet(from)));
+        (options.key !== undefined || !options.follow && reading(from, () => holdsParquet(from)));
       refuseOtherFlags(command, isTable);
       if (isTable) {
         const { importTable } = await import("../tables/table_import.ts");
