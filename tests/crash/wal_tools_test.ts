@@ -116,7 +116,7 @@ Deno.test("mayfly wal repair keeps the WAL after a corrupt snapshot: keys are mi
   const name = "snapshot-0000000000000009.mfs";
   for (const [offset, kept] of [[20, ""], [500_000, "a"], [700_000, "ab"]] as const) {
     const whole = Deno.readFileSync(`${data}/${name}`);
-    change(`${data}/${name}`, (bytes) => bytes.fill(7, offset, offset + 1));
+    change(`${data}/${name}`, (bytes) => bytes.fill(~bytes[offset], offset, offset + 1));
     assert.equal((await runHere("wal", "verify", data)).code, 4);
     const into = `${folder}/new${offset}`, repair = await runHere("wal", "repair", data, into);
     assert.match(repair.stdout, /^skipped: snapshot-0{15}9\.mfs: \d+ bytes from offset \d+: /);
