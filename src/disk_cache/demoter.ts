@@ -151,8 +151,12 @@ export class Demoter {
     return this.#moveBatch(nowMs);
   }
 
-  /** Whether so many keys have been removed since the last sample that a pause should end early. */
+  /**
+   * Whether a pause, in which writers evict, should end early. That is so if many keys have been
+   * removed since the last sample, or if memory was short only for one large command.
+   */
   get isSampleOutdated(): boolean {
+    if (this.#state.hasRoom(this.#options.store.account, 2, 0)) return true;
     const { entries, evicted } = this.#keyCounts(), then = this.#countsAtLastSample;
     return Math.max(evicted - then.evicted, then.entries - entries) >
       then.entries * OUTDATED_FRACTION;

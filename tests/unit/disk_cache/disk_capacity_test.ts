@@ -110,6 +110,16 @@ test("the disk thread stops backing off when large values replace small keys", a
   assert.equal(demoter.isSampleOutdated, true);
 });
 
+test("the disk thread stops backing off after a large command has emptied memory", async () => {
+  const server = new Server();
+  const { demoter } = server.mover;
+  await server.putOnDisk(names(10), 4096);
+  server.store.disk.demandBytes = server.store.account.limitBytes;
+  assert.ok(demoter.step()! > 0);
+  assert.equal(demoter.isSampleOutdated, true);
+  assert.equal(demoter.step(), null);
+});
+
 test("a write to a large value on disk needs no memory for the copy that was read", async () => {
   const server = new Server();
   await server.putOnDisk(names(100));
