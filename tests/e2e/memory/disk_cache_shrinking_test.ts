@@ -17,8 +17,9 @@ Deno.test("a smaller --disk-cache keeps what fits, and prefers values that were 
     size: string,
     capacityBytes: number,
     use: (client: RespClient) => Promise<void>,
+    memory = "8mb",
   ): Promise<void> => {
-    await using server = await startDurable(data, "--disk-cache", size, "--maxmemory", "8mb");
+    await using server = await startDurable(data, "--disk-cache", size, "--maxmemory", memory);
     using client = await connect(server.port, PATIENT);
     assert.equal(Deno.statSync(path).size, SECTOR_BYTES + capacityBytes);
     assert.equal(existsSync(`${path}.old`), false);
@@ -50,10 +51,11 @@ Deno.test("a smaller --disk-cache keeps what fits, and prefers values that were 
     await client.command("SAVE");
   });
 
+  // The file is now full, so a read whose copies exceeded the memory would evict keys.
   await run("16mb", 16 * MIB, async (client) => {
     assert.equal(Number(await client.command("EXISTS", ...hot)), hot.length);
     const count = Number(await client.command("DBSIZE"));
     assert.ok(count * MEAN_VALUE_BYTES > 0.95 * 16 * MIB, `${count} keys`);
     assert.equal(await countMisses(client), KEYS.length - count);
-  });
+  }, "64mb");
 });
