@@ -95,6 +95,24 @@ Deno.test(
   },
 );
 
+Deno.test("a restart fails the import before any pruning", needsUnix("SIGSTOP"), async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  await using first = await startServer({ flags: data.flags("always") });
+  await ask(first, "HSET", "user:-1", "text", "stale");
+  const flags = [...USER_KEY, ...SLOWLY, "--prune", "--force", "-p", `${first.port}`];
+  const loader = new MayflyProcess(["import", tableOf(folder, 0, 8000), ...flags], {});
+  await untilKeys(first, 100);
+  // A stopped loader cannot give up while the server starts.
+  loader.signal("SIGSTOP");
+  await first.kill();
+  await using second = await startServer({ flags: data.flags("always"), port: first.port })
+    .finally(() => loader.signal("SIGCONT"));
+  assert.equal(await loader.exit, 1);
+  assert.match(loader.output().stderr, /has restarted.* At least 8000 of 8000 rows/);
+  assert.equal(await ask(second, "HGET", "user:-1", "text"), "stale");
+});
+
 Deno.test("an import needs only the permission for HSETROWS on its keys", async () => {
   using folder = new DataDirectory();
   await using server = await startServer();
