@@ -26,7 +26,6 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "mvn": { apt: "maven", brew: "maven" },
   "nats-server": { apt: "nats-server", brew: "nats-server" },
   "nc": { apt: "netcat-openbsd" },
-  "Node.js 26": { conda: "nodejs=26" },
   "ollama": { conda: "'ollama=0.24=cpu*'" },
   "openssl": { apt: "openssl", brew: "openssl" },
   "php": { apt: "php-cli php-redis", brew: "php" },

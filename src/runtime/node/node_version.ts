@@ -1,7 +1,10 @@
 // The versions of Node.js that can run the server, and those that it has been tested on.
 
-/** The oldest version that is known to have `node:ffi`, `net.BoundSocket` and the server's flags. */
-export const NODE_VERSION_MIN: string = "26.10";
+/**
+ * The first version with the fixes of Node's advisory of 11 November 2026. In older ones, any HTTP/2
+ * client can end the process or read other connections' responses, before it gives a password.
+ */
+export const NODE_VERSION_MIN: string = "26.13.1";
 /** The newest version that has passed all tests. The Dockerfile and `.ci/run` repeat it. */
 export const NODE_VERSION_TESTED: string = "26.15.1";
 

@@ -77,11 +77,11 @@ Deno.test("the task refuses an old or missing Node.js and an unknown runtime", N
   assert.match(runTask(later)[1], /^mayfly: .*FSYNC/m);
 });
 
-Deno.test("the adapter itself refuses an old Node.js in one line", NODE, () => {
+Deno.test("the adapter itself refuses the last unpatched Node.js in one line", NODE, () => {
   const [program, ...args] = mayflyCommand(undefined, { runtime: "node" });
-  const old = moduleOf('Object.defineProperty(process.versions, "node", { value: "26.0.0" })');
+  const old = moduleOf('Object.defineProperty(process.versions, "node", { value: "26.13.0" })');
   const { status, stderr } = spawnSync(program, [`--import=${old}`, ...args, "--version"]);
-  const line = `mayfly: Node.js 26.0.0 is too old, ${NODE_VERSION_MIN} or later is needed\n`;
+  const line = `mayfly: Node.js 26.13.0 is too old, ${NODE_VERSION_MIN} or later is needed\n`;
   assert.deepEqual([status, `${stderr}`], [1, line]);
 });
 

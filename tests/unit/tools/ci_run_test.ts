@@ -1,6 +1,6 @@
 // `.ci/run` runs the checks and both test tasks, and adds up their totals.
 import assert from "node:assert/strict";
-import { NODE_VERSION_MIN, NODE_VERSION_TESTED } from "../../../src/runtime/node/node_version.ts";
+import { NODE_VERSION_TESTED, oldNodeError } from "../../../src/runtime/node/node_version.ts";
 import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
@@ -52,8 +52,10 @@ Deno.test(".ci/run ends with the total of all tasks, and fails if any does", {
   assert.deepEqual(await run(`${good}; return 9`, good), [1, "10 passed, 1 failed, 2 skipped"]);
 });
 
-Deno.test(".ci/run installs the oldest supported and the newest tested Node.js", () => {
+Deno.test(".ci/run installs an earlier supported and the newest tested Node.js", () => {
   const script = Deno.readTextFileSync(`${ROOT}.ci/run`);
-  assert.ok(script.includes(`'nodejs=${NODE_VERSION_MIN}'`));
-  assert.ok(script.includes(`)@${NODE_VERSION_TESTED}"`));
+  const oldest = /^install_node "\$oldest_node" (\S+)$/m.exec(script)![1];
+  assert.equal(oldNodeError(oldest), null);
+  assert.notEqual(oldest, NODE_VERSION_TESTED);
+  assert.ok(script.includes(`install_node "$tested_node" ${NODE_VERSION_TESTED}\n`));
 });
