@@ -9,11 +9,13 @@ const WITH_OPERAND = 2;
 export const EXPIRY = WITH_OPERAND | 4;
 /** An option that hardly ends a sentence, as GET or LEASE can, and so shows that options are meant. */
 const DECISIVE = 8;
+const ZERO = 48;
 
 const OPTIONS: readonly { readonly name: string; readonly kind: number }[] = [
   ...["ex", "px", "exat", "pxat", "ttl"].map((name) => ({ name, kind: EXPIRY })),
   ...["nx", "xx", "keepttl"].map((name) => ({ name, kind: FLAG | DECISIVE })),
-  ...["softex", "softpx"].map((name) => ({ name, kind: WITH_OPERAND | DECISIVE })),
+  ...["softex", "softpx", "ifeq", "ifne", "ifdeq", "ifdne"]
+    .map((name) => ({ name, kind: WITH_OPERAND | DECISIVE })),
   { name: "get", kind: FLAG },
   { name: "lease", kind: WITH_OPERAND },
 ];
@@ -22,8 +24,8 @@ const OPTIONS_BY_INITIAL = Array.from(
   { length: 256 },
   (_, byte) => OPTIONS.filter(({ name }) => name.charCodeAt(0) === byte),
 );
-/** No option or valid operand is longer, so that a long value need not be scanned. */
-const WORD_BYTES_MAX = 24;
+/** Options and operands are shorter, so that a long value need not be scanned. A UUID or a SHA-256 fits. */
+const WORD_BYTES_MAX = 65;
 
 export function optionKind(bytes: Uint8Array, start: number, end: number): number {
   const options = OPTIONS_BY_INITIAL[bytes[start] | 32];
@@ -34,18 +36,25 @@ export function optionKind(bytes: Uint8Array, start: number, end: number): numbe
 }
 
 /**
- * Returns the offset of the options at the end of `bytes[start..end)` if one of them is decisive, and
- * otherwise −1. The first word is always the value. An operand may be invalid or missing, so that
+ * Returns the offset of the options at the end of `bytes[start..end)` if they are meant as options,
+ * and otherwise −1. They are if one of them is decisive, or if GET or LEASE follows an expiry. With
+ * `inAnyOrder`, the expiry may also come last, as it can after a sentence that ends in "get".
+ *
+ * The first word is always the value. A decisive option's operand may be invalid or missing, so that
  * SET rejects a mistyped option instead of storing it.
  */
 export function findDecisiveOptions(
   { bytes, view }: RequestBatch,
   start: number,
   end: number,
+  inAnyOrder: boolean,
 ): number {
   let optionsAt = -1;
   let isDecided = false;
   let needsOption = false;
+  let precedesNumber = false;
+  let hasExpiry = false;
+  let hasGetOrLease = false;
   while (start < end && isBlank(bytes[start])) start++;
   for (let wordEnd = end; wordEnd > start;) {
     while (isBlank(bytes[wordEnd - 1])) wordEnd--;
@@ -59,7 +68,14 @@ export function findDecisiveOptions(
     if (needsOption && (kind & WITH_OPERAND) === 0) break;
     needsOption = kind === NO_OPTION;
     if (!needsOption) optionsAt = word;
-    isDecided ||= (kind & DECISIVE) !== 0;
+    if (kind === EXPIRY && precedesNumber) {
+      hasExpiry = true;
+      isDecided ||= hasGetOrLease;
+    } else if (kind === FLAG || kind === WITH_OPERAND && precedesNumber) {
+      hasGetOrLease = true;
+      isDecided ||= hasExpiry && inAnyOrder;
+    } else isDecided ||= (kind & DECISIVE) !== 0;
+    precedesNumber = bytes[word] >= ZERO && bytes[word] <= ZERO + 9;
     wordEnd = word;
   }
   return isDecided ? optionsAt : -1;

@@ -37,7 +37,7 @@ export function splitText(batch: RequestBatch, start: number, end: number): numb
   }
   const key = skipBlanks(bytes, nameEnd, end);
   const keyEnd = endOfWord(bytes, key, end);
-  if (isSet && findDecisiveOptions(batch, keyEnd, end) >= 0) {
+  if (isSet && findDecisiveOptions(batch, keyEnd, end, true) >= 0) {
     const count = splitSetAsRedis(batch, name, end);
     if (count > 0) return count;
   }
@@ -68,10 +68,10 @@ function splitSetAsRedis(
   let count = splitWords(batch, start, end);
   if (count <= FIRST_OPTION) return 0;
   // Look again after the value, because the words that were found may be part of a quoted phrase.
-  const optionsAt = findDecisiveOptions(batch, argEnd[first + VALUE] - 1, end);
-  if (optionsAt < 0) return 0;
-  if (optionsAt !== argStart[first + FIRST_OPTION]) {
-    return batch.refuseLine(start, TEXT_OPTIONS_AMBIGUOUS);
+  const valueLast = argEnd[first + VALUE] - 1;
+  if (findDecisiveOptions(batch, valueLast, end, true) !== argStart[first + FIRST_OPTION]) {
+    const isText = findDecisiveOptions(batch, valueLast, end, false) < 0;
+    return isText ? 0 : batch.refuseLine(start, TEXT_OPTIONS_AMBIGUOUS);
   }
   // A word such as {"a":1}, which Redis would reject, stays as it is.
   if (quoting.hasPhrase || !quoting.hasStrayQuote) count = unquote(batch, start, end);

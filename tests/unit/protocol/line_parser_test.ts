@@ -289,6 +289,25 @@ Deno.test("parseRequests() splits SET's options if one is decisive, after one wo
   assert.deepEqual(text("SET k NX EX 5"), ["SET", "k", "NX", "EX", "5"]);
 });
 
+Deno.test("parseRequests() reads GET, LEASE and conditions beside SET's expiry as Redis does", () => {
+  const lines = ["EX 60 GET", "get px 5", "EXAT 9 LEASE 7", "LEASE 7 EX 60 GET", "LEASE 7 EX 60"]
+    .concat(
+      `IFEQ ${"f".repeat(64)}`,
+      "EX 60 IFNE old",
+      "IFDEQ 0123456789abcdef GET",
+      "ifdne 0 EX 60",
+    );
+  for (const options of lines) {
+    assert.deepEqual(text(`SET k v ${options}`), ["SET", "k", "v", ...options.split(" ")]);
+  }
+  assert.deepEqual(text('SET k "a b" TTL 60 GET'), ["SET", "k", "a b", "ex", "60", "GET"]);
+  assert.deepEqual(text("SET k a b EX 60 GET"), [""]);
+  for (const value of ["what you get", "the lease ends", "sign the lease 5"]) {
+    assert.deepEqual(text(`SET k ${value} EX 60`), ["SET", "k", value, "EX", "60"]);
+  }
+  assert.deepEqual(text("SET k my ex will get"), ["SET", "k", "my ex will get"]);
+});
+
 Deno.test("parseRequests() turns a refused text line into a command without a name", () => {
   const values = [
     "love you xx",
