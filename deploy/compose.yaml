@@ -4,6 +4,7 @@
 #   docker compose --file deploy/compose.yaml up --build
 #
 # The container's user has no rights: the file has to be readable for all.
+# A full server evicts only the proxy's entries and declared caches: add MAYFLY_CACHE_RULE: "answer:* evict=yes" for yours.
 # MAYFLY_DISK_CACHE=16gb before the command puts a disk cache on the volume. `compose.proxy.yaml` adds the model proxy.
 services:
   mayfly:

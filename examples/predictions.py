@@ -1,5 +1,6 @@
 # Cached predictions and features with redis-py. Twenty threads request the same few predictions,
-# and GETLEASE lets only one of them compute each.
+# and GETLEASE lets only one of them compute each. Start the server with
+# --cache-rule 'v1:score:* evict=yes', so that it evicts predictions when it is full, and no features.
 import os
 import struct
 import sys

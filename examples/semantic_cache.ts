@@ -1,5 +1,6 @@
 // A semantic cache: a question gets the stored answer of the nearest earlier one, if that is near
 // enough. The simulated model's embeddings compare only words, while real ones compare meaning.
+// Start the server with --cache-rule 'questions:* evict=yes', so that it evicts answers when it is full.
 import { Buffer } from "node:buffer";
 import { CHAT_MODEL, connectRedis, embeddingModel, explain, openai } from "./clients.ts";
 

@@ -1,4 +1,5 @@
 # A cache that begins empty whenever its pod does. Each pod is a cache of its own, so there is one.
+# Its persistence is off, so it evicts any key when it is full.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -4,6 +4,7 @@
 #   kubectl apply --filename deploy/kubernetes/cluster.yaml
 #
 # Clients connect to mayfly-cluster:6379, as a Redis Cluster or as a Sentinel with the master name "main".
+# A full group evicts only the proxy's entries and declared caches: set MAYFLY_CACHE_RULE to "answer:* evict=yes" for yours.
 # To move the primary before draining its machine, send CLUSTER FAILOVER to the replica.
 # For another group, copy the StatefulSet and the PodDisruptionBudget with its number, then run `mayfly cluster add-group`.
 apiVersion: v1

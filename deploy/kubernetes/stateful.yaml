@@ -1,4 +1,5 @@
 # A server that keeps its entries on a volume, over restarts and moves of its pod.
+# When full, it evicts only the proxy's entries and declared caches: set MAYFLY_CACHE_RULE to "answer:* evict=yes" for yours.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -98,11 +98,17 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Over 5 % of the responses of {{ $labels.instance }} are 5xx. Its Inference page has the reasons."
+      - alert: MayflyMemoryFillsUp
+        expr: mayfly_memory_unevictable_bytes > 0.8 * mayfly_memory_limit_bytes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Keys that cannot be evicted take over four fifths of the memory of {{ $labels.instance }}. Raise maxmemory, declare the cached keys with a rule that has evict=yes, or use allkeys-lru if all keys are a cache."
       - alert: MayflyWritesRejected
         expr: increase(mayfly_out_of_memory_replies_total[5m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} rejects writes with OOM. Give cached keys a TTL, raise maxmemory, or choose another eviction policy."
+          summary: "{{ $labels.instance }} rejects writes with OOM. Raise maxmemory, declare the cached keys with a rule that has evict=yes, or use allkeys-lru if all keys are a cache."
       - alert: MayflyUnreadableRows
         expr: increase(mayfly_unreadable_rows_total[5m]) > 0
         labels: { severity: warning }

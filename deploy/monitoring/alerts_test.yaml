@@ -262,8 +262,22 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: "mayfly", instance: "a:7171" }
             exp_annotations:
-              summary: "a:7171 rejects writes with OOM. Give cached keys a TTL, raise maxmemory, or choose another eviction policy."
+              summary: "a:7171 rejects writes with OOM. Raise maxmemory, declare the cached keys with a rule that has evict=yes, or use allkeys-lru if all keys are a cache."
       - { alertname: MayflyWritesRejected, eval_time: 25m }
+  - interval: 1m
+    input_series:
+      - series: mayfly_memory_unevictable_bytes{job="mayfly",instance="a:7171"}
+        values: 79x10 81x19
+      - series: mayfly_memory_limit_bytes{job="mayfly",instance="a:7171"}
+        values: 100x30
+    alert_rule_test:
+      - { alertname: MayflyMemoryFillsUp, eval_time: 10m }
+      - alertname: MayflyMemoryFillsUp
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171" }
+            exp_annotations:
+              summary: "Keys that cannot be evicted take over four fifths of the memory of a:7171. Raise maxmemory, declare the cached keys with a rule that has evict=yes, or use allkeys-lru if all keys are a cache."
   - interval: 1m
     input_series:
       - series: mayfly_unreadable_rows_total{job="mayfly",instance="a:7171"}

@@ -19,7 +19,7 @@ export interface CacheRule {
   maxAgeMs: number;
   fieldTtlMs: number;
   persists: boolean;
-  /** Whether the keys are evicted even without a TTL, or never. Null leaves that to the policy. */
+  /** Whether the keys are a declared cache, or never evicted. See `eviction_classes.ts` for null. */
   evicts: boolean | null;
   /**
    * Whether clients share pooled connections. If so, a read waits for a lease even on the
@@ -77,7 +77,7 @@ export class CacheRules extends PrefixTable<CacheRule> {
     super(all);
     this.affectsReads = all.some(affectsReads);
     this.affectsWrites = all.some(affectsWrites);
-    this.affectsEviction = all.some((rule) => rule.evicts !== null);
+    this.affectsEviction = all.some((rule) => rule.evicts !== null || affectsReads(rule));
     this.protectsKeys = all.some((rule) => rule.evicts === false);
     this.evictionId = this.affectsEviction ? evictionIdOf(all) : 0;
   }
@@ -102,8 +102,8 @@ export class CacheRules extends PrefixTable<CacheRule> {
 /** Returns a positive hash. A rule without `evict` counts too, because it hides shorter prefixes. */
 function evictionIdOf(rules: readonly CacheRule[]): number {
   let id = 1;
-  for (const { prefix, evicts } of rules) {
-    for (const character of `${prefix} ${evicts} `) {
+  for (const rule of rules) {
+    for (const character of `${rule.prefix} ${rule.evicts} ${affectsReads(rule)} `) {
       id = Math.imul(id ^ character.codePointAt(0)!, FNV_PRIME);
     }
   }

@@ -253,7 +253,8 @@ export function parseConfig(
     notices.push(`${unsupported} and is ignored`);
   }
   const conflictError = portError(settings) ?? tlsError(settings) ?? clusterError(settings) ??
-    diskCacheError(settings) ?? lostProtectionError(values as FlagValues, explicit, own);
+    diskCacheError(settings, policyReason) ??
+    lostProtectionError(values as FlagValues, explicit, own);
   if (conflictError !== null) return { error: conflictError };
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
   // A cluster node persists to the replication log instead of a local WAL.
@@ -308,6 +309,7 @@ function clusterError({ clusterTlsCertFile, clusterTlsKeyFile }: ResolvedFlags):
 
 function diskCacheError(
   { diskCacheBytes, cluster, evictionPolicy, admission }: ResolvedFlags,
+  policyReason: string,
 ): string | null {
   if (diskCacheBytes === 0) return null;
   if (cluster !== null) {
@@ -315,7 +317,7 @@ function diskCacheError(
   }
   const conflict = diskCacheConflict(evictionPolicy, admission);
   const flag = admission === "none"
-    ? `--maxmemory-policy ${evictionPolicy}`
+    ? `--maxmemory-policy ${evictionPolicy} (${policyReason})`
     : `--admission ${admission}`;
   return conflict === null ? null : `--disk-cache cannot be combined with ${flag}: ${conflict}`;
 }

@@ -14,6 +14,7 @@ export const EVICTION_POLICIES = [
 ] as const;
 export type EvictionPolicy = typeof EVICTION_POLICIES[number];
 
+/** Evicts only the declared caches, by LRU. See `eviction_classes.ts`. */
 export const NO_EVICTION = 0;
 export const ALLKEYS_LRU = 1;
 const VOLATILE_LRU = 2;
@@ -54,21 +55,19 @@ export function clockKindOf(policy: number, isAdmitting: boolean): number {
   return policy === ALLKEYS_SIEVE ? BY_VISITS : BY_RECENCY;
 }
 
-/**
- * Returns whether the admission filter applies. It does not without eviction, or with volatile-ttl.
- */
+/** Returns whether the admission filter applies. It does not with volatile-ttl. */
 export function usesAdmission(policy: number, admission: number): boolean {
-  return admission !== 0 && policy !== NO_EVICTION && policy !== VOLATILE_TTL;
+  return admission !== 0 && policy !== VOLATILE_TTL;
 }
 
 export function isLru(policy: number): boolean {
-  return policy === ALLKEYS_LRU || policy === VOLATILE_LRU;
+  return policy === NO_EVICTION || policy === ALLKEYS_LRU || policy === VOLATILE_LRU;
 }
 
-/** Returns whether a policy evicts only keys with a TTL, and those of declared caches. */
-export function isVolatile(policy: number): boolean {
-  return policy === VOLATILE_LRU || policy === VOLATILE_LFU || policy === VOLATILE_RANDOM ||
-    policy === VOLATILE_TTL;
+/** Returns whether a policy evicts every key that no cache rule protects. */
+export function isAllKeys(policy: number): boolean {
+  return policy === ALLKEYS_LRU || policy === ALLKEYS_LFU || policy === ALLKEYS_RANDOM ||
+    policy === ALLKEYS_SIEVE;
 }
 
 /** Returns why the disk cache cannot work with this policy and admission filter, or null. */

@@ -619,10 +619,10 @@ export const FLAGS = {
     parameter: "maxmemory-policy",
     group: "Memory",
     fallback: null,
-    absent: "volatile-lru",
-    byDefault: "volatile-lru, unless other settings imply one",
+    absent: "noeviction",
+    byDefault: "noeviction, unless other settings imply one",
     help: `eviction policy: ${EVICTION_POLICIES.slice(1).join(", ")}; ` +
-      "noeviction rejects writes",
+      "noeviction evicts only declared caches, and then rejects writes",
   },
   admission: {
     ...oneOf(ADMISSIONS, "<filter>"),

@@ -49,6 +49,8 @@ function rulesFor(values: FlagValues): Rule[] {
   const hasHttp = (values.httpPort ?? values.httpsPort) !== null;
   const hasTcp = (values.port ?? values.tlsPort) !== null;
   const hasCacheFile = values.diskCacheBytes > 0 && values.diskCacheDir === null;
+  const isAdmitting = values.admission !== "none";
+  const mayDeclareCache = hasProxy || values.cacheRules !== "";
   // deno-fmt-ignore
   return [
     [/^host$/, !hasTcp && !hasHttp && !hasProxy, "without a TCP port"],
@@ -60,7 +62,8 @@ function rulesFor(values: FlagValues): Rule[] {
     [/^proxy-(?:ignore-text|miss-status|record-header)$/, !hasRecordings, "without --proxy-record or --proxy-replay"],
     [OF_PROXY_CACHE, hasRecordings, "on recordings"],
     [OF_UPSTREAM_CALLS, isReplaying, "with --proxy-replay"],
-    [/^admission$/, values.admission !== "none" && /^(?:noeviction|volatile-ttl)$/.test(policy), `with --maxmemory-policy ${policy}`],
+    [/^admission$/, isAdmitting && policy === "volatile-ttl", `with --maxmemory-policy ${policy}`],
+    [/^admission$/, isAdmitting && policy === "noeviction" && !mayDeclareCache, "with --maxmemory-policy noeviction and no declared cache"],
     [/^lfu-/, !policy.endsWith("-lfu"), `with --maxmemory-policy ${policy}`],
     [/^disk-cache-/, values.diskCacheBytes === 0, "without --disk-cache"],
     [/^(?:fsync|persistence$)/, isNode, "with --cluster, where NATS stores the data"],

@@ -7,6 +7,7 @@
 // evicted, so are a transaction that contains such a command, a script without a `#!lua` line whose
 // first write is one, and a function or `#!lua` script without the flag `allow-oom` or `no-writes`.
 import type { CommandContext } from "../commands/context/context.ts";
+import { NO_EVICTION } from "../config/eviction_policies.ts";
 import type { Store } from "../store/store.ts";
 import type { MemoryReservation } from "./memory_reservation.ts";
 
@@ -100,7 +101,7 @@ export class MemoryAdmission {
    */
   #catchUp(): boolean {
     const { staging, nowMs } = this.#context, endsAtMs = performance.now() + SLICE_MS;
-    while (staging.reclaim(nowMs, 0) && this.#reservation.evictor.isOn) {
+    while (staging.reclaim(nowMs, 0)) {
       if (!this.#account.isOverdrawn || performance.now() >= endsAtMs) return true;
     }
     return false;
@@ -118,7 +119,9 @@ export class MemoryAdmission {
     const account = this.#account;
     const { evictor } = this.#reservation;
     if (account.hasHeadroom(bytes)) return true;
-    if (evictor.isOn && evictor.canFree(Math.min(bytes, account.limitBytes))) return true;
+    // Under the other policies, a transaction's later writes can evict its earlier ones.
+    const keepsWrites = this.#context.services.settings.evictionPolicy === NO_EVICTION;
+    if (evictor.canFree(keepsWrites ? bytes : Math.min(bytes, account.limitBytes))) return true;
     evictor.reclaimPending(bytes);
     return account.hasHeadroom(bytes);
   }

@@ -7,7 +7,7 @@
 // versions. RENAME and MOVE evict nothing.
 import { copiedBytes } from "../commands/keys/value_move.ts";
 import * as errors from "../protocol/error_replies.ts";
-import { BY_FREQUENCY, clockKindOf, isVolatile } from "../config/eviction_policies.ts";
+import { BY_FREQUENCY, clockKindOf, isAllKeys } from "../config/eviction_policies.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { RECORDER_CREDIT_BYTES, WAL_RECORD_BYTES_MAX } from "../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
@@ -59,6 +59,8 @@ export class MemoryReservation {
   readonly #metrics: WorkerMetrics;
   /** The memory that the running write needs. Set by `cannotFit()`. */
   #neededBytes = 0;
+  /** That memory without its margin. Keys are evicted if they can free this much. */
+  #neededBytesMin = 0;
   /**
    * Whether the running write reads source keys, which must not be evicted. Set by `cannotFit()`.
    */
@@ -129,7 +131,7 @@ export class MemoryReservation {
    * it runs, the evictor can wait for WAL space only by blocking the worker.
    */
   admitsRemovals(keptBytes: number): boolean {
-    if (this.#effects === null || !this.evictor.isOn) return true;
+    if (this.#effects === null || !this.evictor.hasVictims) return true;
     return this.#effects.admitAdditional(keptBytes, REMOVALS_RESERVED_BYTES, this.#context.nowMs);
   }
 
@@ -169,7 +171,7 @@ export class MemoryReservation {
   evictHeld(command: Command, tries: number): boolean {
     const { evictor } = this;
     evictor.spared = this.#sparedKeys(command);
-    const hasSucceeded = evictor.canFree(this.#neededBytes, this.#hasSources) &&
+    const hasSucceeded = evictor.canFree(this.#neededBytesMin, this.#hasSources) &&
       this.#evictInShards(command, tries);
     evictor.spared = NONE_SPARED;
     return hasSucceeded;
@@ -280,6 +282,7 @@ export class MemoryReservation {
     this.#neededBytes = retry.isTotal
       ? bytes
       : Math.max(bytes, this.logBytes - fixedBytes(c.argCount));
+    this.#neededBytesMin = this.#neededBytes - retry.marginBytes;
     // A single-key write evicts its own key as a last resort. A source key cannot be evicted.
     this.#hasSources = command.kind === CHANGE_ALL && command.valueArgument >= 0;
     if (store.account.overdraft !== NO_OVERDRAFT) return false;
@@ -314,15 +317,16 @@ export class MemoryReservation {
     const bytes = c.retry.needsMemory
       ? this.#neededBytes * (1 + tries * ESTIMATE_STEP) + fixedBytes(1)
       : Math.max(logBytes, c.retry.bytes);
+    const { hasVictims } = this.evictor;
     const beganMs = performance.now();
     const hasSucceeded = c.staging.reclaim(
       c.nowMs,
       bytes + spareBytes,
       true,
-      c.retry.needsMemory ? this.#neededBytes : bytes,
+      c.retry.needsMemory ? this.#neededBytesMin : bytes,
       c.retry.needsMemory && this.#hasSources,
     );
-    if (this.evictor.isOn) {
+    if (hasVictims) {
       const tookMs = performance.now() - beganMs;
       c.services.latencyEvents.note("eviction-cycle", tookMs, c.nowMs);
     }
@@ -341,7 +345,7 @@ export class MemoryReservation {
   /** Counts a write that does not fit, and returns its error. */
   reject(): string {
     this.#metrics.counters[COUNTER.outOfMemory]++;
-    return errors.memoryFull(isVolatile(this.#context.services.settings.evictionPolicy));
+    return errors.memoryFull(isAllKeys(this.#context.services.settings.evictionPolicy));
   }
 }
 

@@ -69,7 +69,7 @@ export function putDocuments(
     if (ref === 0) {
       refs.forEach((each, i) => entries.discardPrepared(shardOf(documents[i].keyIndex), each));
       const shards = Math.min(chains, c.store.shards.length);
-      return c.retry.forMemory(copiedBytes + shards * SIZE_CLASS_MARGIN_BYTES);
+      return c.retry.forMemory(copiedBytes, shards * SIZE_CLASS_MARGIN_BYTES);
     }
     refs.push(ref);
   }

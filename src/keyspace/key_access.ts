@@ -192,7 +192,8 @@ export class KeyAccess extends KeyReader {
   /** Requests a retry once about `bytes` of memory have been freed for a collection. */
   requestMemory(bytes: number): false {
     return this.retry.forMemory(
-      bytes > INLINE_VALUE_BYTES_MAX ? bytes + COLLECTION_MARGIN_BYTES : bytes,
+      bytes,
+      bytes > INLINE_VALUE_BYTES_MAX ? COLLECTION_MARGIN_BYTES : 0,
     );
   }
 

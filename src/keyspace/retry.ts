@@ -14,6 +14,8 @@ export class Retry {
    * is the amount needed in addition to the arguments.
    */
   bytes = 0;
+  /** The part of `bytes` that the write may not need. */
+  marginBytes: number = 0;
   /** Whether `bytes` covers the whole write, however long its arguments are. */
   isTotal = false;
   #reason = NO_REQUEST;
@@ -40,8 +42,10 @@ export class Retry {
     return this.#request(DISK, 0, null);
   }
 
-  forMemory(bytes = 0): false {
-    return this.#request(MEMORY, bytes, null);
+  forMemory(bytes = 0, marginBytes = 0): false {
+    this.#request(MEMORY, bytes + marginBytes, null);
+    this.marginBytes = marginBytes;
+    return false;
   }
 
   /** Requests the memory for a whole write, whose size the handler has computed. */

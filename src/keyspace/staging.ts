@@ -255,7 +255,7 @@ export class Staging {
     keepsSpared = false,
   ): boolean {
     const { evictor } = this;
-    if (evictor?.isOn && evictor.canFree(neededBytes, keepsSpared)) {
+    if (evictor?.canFree(neededBytes, keepsSpared)) {
       return evictor.reclaim(bytes, isReserved);
     }
     const { usedBytes } = this.#store.account;

@@ -545,8 +545,9 @@ export class StringAccess {
   }
 
   #requestMemory(valueBytes: number): false {
-    const bytes = valueBytes + (valueBytes > PLAIN_VALUE_BYTES_MAX ? SIZE_CLASS_MARGIN_BYTES : 0);
-    return this.c.retry.forMemory(valueBytes <= LONG_VALUE_BYTES_MAX ? bytes : 0);
+    if (valueBytes > LONG_VALUE_BYTES_MAX) return this.c.retry.forMemory();
+    const marginBytes = valueBytes > PLAIN_VALUE_BYTES_MAX ? SIZE_CLASS_MARGIN_BYTES : 0;
+    return this.c.retry.forMemory(valueBytes, marginBytes);
   }
 
   #requestMemoryForPairs(from: number, end: number): false {
@@ -559,7 +560,8 @@ export class StringAccess {
       if (valueBytes > PLAIN_VALUE_BYTES_MAX) long++;
     }
     return c.retry.forMemory(
-      bytes + Math.min(long, c.store.shards.length) * SIZE_CLASS_MARGIN_BYTES,
+      bytes,
+      Math.min(long, c.store.shards.length) * SIZE_CLASS_MARGIN_BYTES,
     );
   }
 

@@ -27,7 +27,7 @@ export interface StartupFacts {
 }
 
 const EVICTION: Readonly<Record<EvictionPolicy, string>> = {
-  "noeviction": "writes are rejected",
+  "noeviction": "only declared caches are evicted, and then writes are rejected",
   "allkeys-lru": "the least recently used keys are evicted",
   "volatile-lru": "the least recently used keys with a TTL are evicted",
   "allkeys-lfu": "the least frequently used keys are evicted",

@@ -8,15 +8,18 @@ export const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
 export const NO_OVERFLOW = "ERR increment or decrement would overflow";
 export const SYNTAX = "ERR syntax error";
 export const VALUE_CORRUPT = "ERR the compressed value of this key is corrupt";
+/** The remedies for a memory that is full of keys which cannot be evicted. */
+export const EVICTION_REMEDIES: string =
+  "raise --maxmemory, declare the cached keys with --cache-rule 'PREFIX* evict=yes', " +
+  "or use --maxmemory-policy allkeys-lru if all keys are a cache";
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
-const OUT_OF_EVICTABLE_MEMORY =
-  `${OUT_OF_MEMORY} Keys without a TTL are not evicted: give the stored ` +
-  "cache keys a TTL, raise --maxmemory, or use --maxmemory-policy allkeys-lru";
+const OUT_OF_EVICTABLE_MEMORY = `${OUT_OF_MEMORY} To make room, ${EVICTION_REMEDIES}`;
 
-/** Returns the error for a write that does not fit. `keepsLastingKeys` is for a volatile policy. */
-export function memoryFull(keepsLastingKeys: boolean): string {
-  return keepsLastingKeys ? OUT_OF_EVICTABLE_MEMORY : OUT_OF_MEMORY;
+/** Returns the error for a write that does not fit. `evictsAnyKey` is for an `allkeys` policy. */
+export function memoryFull(evictsAnyKey: boolean): string {
+  return evictsAnyKey ? OUT_OF_MEMORY : OUT_OF_EVICTABLE_MEMORY;
 }
+
 /** The error for a WAL that cannot be written, in Redis's wording for an AOF failure. */
 export function walFailed(reason: string): string {
   // The reason may already be a complete error, because a cluster node chooses its own error code.

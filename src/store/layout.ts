@@ -101,10 +101,12 @@ export const PACKED_ROWS = WATCHED_KEYS + 5;
 export const FLUSHED_KEYS = WATCHED_KEYS + 13;
 /** The stripe at which the freeing of flushed keys continues. */
 export const NEXT_STRIPE = WATCHED_KEYS + 15;
-/** The ID of the cache rules for which LASTING_KEYS and PROTECTED_KEYS are valid. */
+/** The ID of the cache rules for which LASTING_KEYS and the next two counts are valid. */
 export const RULES_ID = WATCHED_KEYS + 16;
 /** The number of keys that cache rules protect from eviction. */
 export const PROTECTED_KEYS = RULES_ID + 1;
+/** The number of keys in declared caches. */
+export const CACHE_KEYS = RULES_ID + 2;
 /**
  * The number of primary buckets. Every lookup reads it and the next word, so they are in a cache
  * line of their own, which other workers' writes rarely invalidate.

@@ -38,7 +38,7 @@ export interface ShardMemory {
 
 /**
  * Returns the byte offsets of a shard's regions. They are, in order: header and buckets, expiry
- * index, watch table, flush stripes, marks of volatile buckets, admission sketch and window.
+ * index, watch table, flush stripes, two sets of bucket marks, admission sketch and window.
  */
 function regionsOf(bucketCount: number) {
   const align = (bytes: number) => Math.ceil(bytes / REGION_ALIGN_BYTES) * REGION_ALIGN_BYTES;
@@ -47,7 +47,7 @@ function regionsOf(bucketCount: number) {
   const watches = bounds + align(L.ALIGN_BYTES + L.boundLevels(bucketCount)[3] * 8);
   const stripes = watches + align(L.WATCH_TABLE_BYTES);
   const marks = stripes + align(bucketCount / BUCKETS_PER_STRIPE * 2);
-  const admission = marks + align(bucketCount / 8);
+  const admission = marks + align(2 * bucketCount / 8);
   const end = admission + align((sketchEnd(reachBytes) + windowWords(reachBytes)) * 4);
   return { bounds, watches, stripes, marks, admission, end };
 }
@@ -117,8 +117,9 @@ export class Shard {
   readonly watches: Int32Array<SharedArrayBuffer>;
   /** The flushed databases of each stripe. See `flush_stripes.ts`. */
   readonly stripes: Uint16Array<SharedArrayBuffer>;
-  /** One bit per primary bucket. See `volatile_buckets.ts`. */
-  readonly volatileBuckets: Int32Array<SharedArrayBuffer>;
+  /** Each has one bit per primary bucket. See `bucket_marks.ts`. */
+  readonly volatileMarks: Int32Array<SharedArrayBuffer>;
+  readonly cacheMarks: Int32Array<SharedArrayBuffer>;
   /** The admission filter's estimates of how often keys are accessed. See `frequency_sketch.ts`. */
   readonly sketch: Int32Array<SharedArrayBuffer>;
   /** The most blocks of counters that `sketch` may grow to. */
@@ -200,7 +201,9 @@ export class Shard {
       start + regions.stripes,
       bucketCount / BUCKETS_PER_STRIPE,
     );
-    this.volatileBuckets = new Int32Array(buffer, start + regions.marks, bucketCount / 32);
+    const marks = new Int32Array(buffer, start + regions.marks, 2 * bucketCount / 32);
+    this.volatileMarks = marks.subarray(0, marks.length / 2);
+    this.cacheMarks = marks.subarray(marks.length / 2);
     this.bucketMask = bucketCount - 1;
     [this.boundsFirst, this.boundsSecond, this.boundsThird] = levels;
     this.sketch = new Int32Array(buffer, start + regions.admission, sketchEnd(reachBytes));

@@ -66,6 +66,7 @@ const TIMED_COUNT_AT = SUM_NS_AT + 1;
 const MONITORS = 0;
 const SLOW_LOG_NUMBER = 1;
 const USED_PEAK_KIB = 2;
+const UNEVICTABLE_KIB = 3;
 const PROCESS_WORDS = 16;
 
 const CALL_HOMES_BYTES = 65_536;
@@ -326,6 +327,15 @@ export class Metrics {
       Atomics.compareExchange(cells, USED_PEAK_KIB, peak, usedKib);
     }
     return Atomics.load(cells, USED_PEAK_KIB) * 1024;
+  }
+
+  /** The latest estimate of the used memory that eviction cannot free. */
+  get unevictableBytes(): number {
+    return Atomics.load(this.#process, UNEVICTABLE_KIB) * 1024;
+  }
+
+  set unevictableBytes(bytes: number) {
+    Atomics.store(this.#process, UNEVICTABLE_KIB, Math.round(bytes / 1024));
   }
 
   /** The ID of the next slow log entry. */

@@ -1,5 +1,5 @@
-// Takes a sample for the history every second, and estimates namespace sizes and TTLs from a sample
-// of keys. One worker does this for all, in short time slices.
+// Takes a sample for the history every second, and estimates namespace sizes, TTLs and evictable
+// memory from a sample of keys. One worker does this for all, in short time slices.
 import { toWallMs } from "../clock.ts";
 import { AnswerCensus } from "./answer_census.ts";
 import { DayHistory } from "./day_history.ts";
@@ -14,11 +14,18 @@ import {
 import { DATABASE_COUNT, LIGHT_BATCHES_PER_S_MAX } from "../limits.ts";
 import { SYNC_TIME_EXPONENT_MIN } from "../wal/wal_state.ts";
 import { InferenceRates } from "./inference_rates.ts";
+import { MemoryWarning } from "./memory_warning.ts";
 import { MetricSource } from "./metric_source.ts";
 import { valuesByName } from "./metric_table.ts";
 import { NamespaceEstimate, SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
-import { isInSlots, type SlotMask, type Store, StoreWatch } from "../store/store.ts";
+import {
+  EvictableEstimate,
+  isInSlots,
+  type SlotMask,
+  type Store,
+  StoreWatch,
+} from "../store/store.ts";
 import { forecastInSteps } from "./forecast_walk.ts";
 import type { ServerFacts } from "./server_facts.ts";
 import { runPaced } from "../runtime/pacing.ts";
@@ -54,6 +61,7 @@ export function startSampling(
   services: ServerFacts,
   store: Store,
   nowMs: () => number,
+  warn: (text: string) => void,
 ): () => void {
   const { history, forecast, ttls } = services.metrics;
   const sampler = new Sampler(services, store);
@@ -62,10 +70,20 @@ export function startSampling(
   const hasProxy = services.config.proxyPort !== null;
   const schedule = new CensusSchedule();
   const watch = new StoreWatch(store.shards);
+  const evictable = new EvictableEstimate(store.shards);
+  const warning = new MemoryWarning();
   sampler.take(nowMs());
+  function* estimateUnevictable(isDue: boolean): Generator<void> {
+    const { settings, metrics } = services;
+    const bytes = yield* evictable.unevictableBytes(settings.evictionPolicy, isDue, store.totals());
+    metrics.unevictableBytes = bytes;
+    const text = warning.check(bytes, settings.maxmemoryBytes);
+    if (text !== null) warn(text);
+  }
   function* estimate(keys: number): Generator<void> {
     const changes = watch.takeChangeCount();
     const isDue = schedule.isDue(keys, changes);
+    yield* estimateUnevictable(isDue);
     census.answers.advance(changes);
     const isOwed = census.isPostponed || (hasProxy && census.answers.needsSample);
     if (isDue || isOwed) yield* census.inSteps(nowMs());

@@ -1,6 +1,7 @@
 // suite: long
 // Redis's behaviour for commands that each need a server in a particular state.
 import assert from "node:assert/strict";
+import { memoryFull } from "../../src/protocol/error_replies.ts";
 import { connect, ErrorReply, plain } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
 import { sharedServer } from "../support/servers/shared_server.ts";
@@ -30,7 +31,7 @@ Deno.test("at full memory, SET GET and GETSET keep the old value and reply only 
       full = (await client.pipeline(calls)).some((reply) => reply instanceof ErrorReply);
     }
   }
-  const oom = "-OOM command not allowed when used memory > 'maxmemory'.";
+  const oom = `-${memoryFull(false)}`;
   const large = pattern(300_000, 2);
   const replies = await client.pipeline([
     ["GETSET", "block", large],

@@ -212,7 +212,7 @@ export class TransactionPlan {
    */
   #stageOne(c: CommandContext, command: Command): boolean {
     // A value that was received into a block has one attempt, because a failure frees it.
-    const triesMax = this.#reservation.evictor.isOn && c.batch.stagedArg < 0
+    const triesMax = this.#reservation.evictor.hasVictims && c.batch.stagedArg < 0
       ? EVICTION_TRIES_MAX
       : 1;
     for (let tries = 0; tries < triesMax; tries++) {

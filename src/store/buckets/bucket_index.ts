@@ -9,7 +9,7 @@ import { grown } from "../../bytes/grown_array.ts";
 import { ADDED_PER_REPORT } from "../eviction/access_clock.ts";
 import { enterWindow } from "../eviction/admission_window.ts";
 import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
-import { copyVolatileMark, unmarkVolatile } from "./volatile_buckets.ts";
+import { copyMarks, unmarkBucket } from "./bucket_marks.ts";
 import { clearWords } from "../memory/word_ranges.ts";
 import * as L from "../layout.ts";
 import { assertWriteLocked } from "../lock_checks.ts";
@@ -157,7 +157,8 @@ export function clearIndex(shard: Shard): void {
   assertWriteLocked(shard);
   const words = shard.words, buckets = shard.buckets;
   clearBounds(shard);
-  clearWords(shard.volatileBuckets, 0, Math.ceil(words[L.BUCKETS] / 32));
+  clearWords(shard.volatileMarks, 0, Math.ceil(words[L.BUCKETS] / 32));
+  clearWords(shard.cacheMarks, 0, Math.ceil(words[L.BUCKETS] / 32));
   clearWords(buckets, L.BUCKET_BASE, L.BUCKET_BASE + words[L.BUCKETS] * L.BUCKET_WORDS);
   clearWords(buckets, L.BUCKET_BASE + words[L.OVERFLOW_LOW] * L.BUCKET_WORDS, buckets.length);
   words[L.BUCKETS] = L.INITIAL_BUCKETS;
@@ -278,7 +279,7 @@ function split(shard: Shard): void {
   if (added === words[L.HIGH_MASK]) words[L.HIGH_MASK] = added * 2 + 1;
   reinsertDrained(shard, count);
   splitBound(shard, from, added);
-  copyVolatileMark(shard, from, added);
+  copyMarks(shard, from, added);
   if (added % BUCKETS_PER_STEP === 0) chargeIndex(shard);
 }
 
@@ -291,8 +292,9 @@ function merge(shard: Shard): void {
   reinsertDrained(shard, count);
   const into = removed & (words[L.HIGH_MASK] >>> 1);
   mergeBound(shard, removed, into);
-  copyVolatileMark(shard, removed, into);
-  unmarkVolatile(shard, removed);
+  copyMarks(shard, removed, into);
+  unmarkBucket(shard.volatileMarks, removed);
+  unmarkBucket(shard.cacheMarks, removed);
   if (removed % BUCKETS_PER_STEP === 0) chargeIndex(shard);
 }
 

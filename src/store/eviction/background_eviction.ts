@@ -1,5 +1,4 @@
 // Background eviction, which keeps some memory free and maintains the policy's clocks and sketch.
-import { NO_EVICTION } from "../../config/eviction_policies.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { isAdmissionDue, isAdmitting, maintainSketch, setAdmitting } from "./admission.ts";
@@ -98,7 +97,6 @@ export class BackgroundEviction {
     const state = this.#store.eviction[shard.number].words;
     rejuvenateClocks(shard, state, this.#store.accessClock.tick);
     this.#store.compactInBackground(shard, this.#choice.nowMs);
-    if (this.#choice.policy === NO_EVICTION) return false;
     if (this.#victims.isDiskReady) return false;
     const words = shard.words;
     const { account } = this.#store;

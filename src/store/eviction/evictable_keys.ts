@@ -1,13 +1,18 @@
 // Which keys the eviction policy and the cache rules allow to be evicted, and how many there are.
 //
-// Each shard counts the keys that are exempt under each kind of policy, and marks the buckets of the
-// others (`volatile_buckets.ts`). It stores the ID of the rules that both are valid for. A thread that
+// Each shard counts the keys that each kind of policy evicts or exempts, and marks the buckets of the
+// former (`bucket_marks.ts`). It stores the ID of the rules that both are valid for. A thread that
 // has different rules invalidates them when it changes a key, and the evictor then counts again.
 import type { CacheRules } from "../../config/cache_rules.ts";
-import { evictionClassOf, isLastingClass, PROTECTED_KEY } from "../../config/eviction_classes.ts";
-import { isVolatile } from "../../config/eviction_policies.ts";
+import {
+  evictionClassOf,
+  isCacheClass,
+  isLastingClass,
+  PROTECTED_KEY,
+} from "../../config/eviction_classes.ts";
+import { isAllKeys, NO_EVICTION } from "../../config/eviction_policies.ts";
 import { bucketNumber, CHAIN_READ_MAX, nextBucketWord } from "../buckets/bucket_index.ts";
-import { markVolatile, nextVolatileBucket } from "../buckets/volatile_buckets.ts";
+import { markBucket, nextMarkedBucket } from "../buckets/bucket_marks.ts";
 import * as L from "../layout.ts";
 import { expiresAtMsOf, keyBytesOf, keyStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -19,7 +24,8 @@ export type ExemptionTest = (shard: Shard, ref: number) => boolean;
 
 /** Returns the test for the keys that must not be evicted, or null if all may be. */
 export function exemptionOf(policy: number, rules: CacheRules): ExemptionTest | null {
-  if (isVolatile(policy)) return isLasting;
+  if (policy === NO_EVICTION) return isUndeclared;
+  if (!isAllKeys(policy)) return isLasting;
   return rules.protectsKeys ? isProtected : null;
 }
 
@@ -31,6 +37,10 @@ function isLasting(shard: Shard, ref: number): boolean {
   const hasTtl = expiresAtMsOf(shard, ref) !== 0;
   if (hasTtl && !shard.rules.protectsKeys) return false;
   return isLastingClass(classOfRecord(shard, ref), hasTtl);
+}
+
+function isUndeclared(shard: Shard, ref: number): boolean {
+  return !isCacheClass(classOfRecord(shard, ref), expiresAtMsOf(shard, ref) !== 0);
 }
 
 function classOfRecord(shard: Shard, ref: number): number {
@@ -55,15 +65,24 @@ export function countEvictable(
     words[L.RULES_ID] = INVALID_ID;
     return;
   }
-  let lasting = 0;
-  if (keys !== expiring || rules.protectsKeys) {
-    const keyClass = classOfRecord(shard, ref);
-    if (keyClass === PROTECTED_KEY) words[L.PROTECTED_KEYS] += keys;
-    if (isLastingClass(keyClass, true)) lasting += expiring;
-    if (isLastingClass(keyClass, false)) lasting += keys - expiring;
-    words[L.LASTING_KEYS] += lasting;
-  }
-  if (keys > lasting) markVolatile(shard, bucketNumber(shard, hash >>> shard.addressShift));
+  const keyClass = classOfRecord(shard, ref);
+  const lasting = (isLastingClass(keyClass, true) ? expiring : 0) +
+    (isLastingClass(keyClass, false) ? keys - expiring : 0);
+  const cached = (isCacheClass(keyClass, true) ? expiring : 0) +
+    (isCacheClass(keyClass, false) ? keys - expiring : 0);
+  if (keyClass === PROTECTED_KEY) words[L.PROTECTED_KEYS] += keys;
+  if (cached !== 0) words[L.CACHE_KEYS] += cached;
+  words[L.LASTING_KEYS] += lasting;
+  if (keys <= lasting) return;
+  const bucket = bucketNumber(shard, hash >>> shard.addressShift);
+  markBucket(shard.volatileMarks, bucket);
+  if (cached > 0) markBucket(shard.cacheMarks, bucket);
+}
+
+export function clearEvictableCounts({ words }: Shard): void {
+  words[L.PROTECTED_KEYS] = 0;
+  words[L.LASTING_KEYS] = 0;
+  words[L.CACHE_KEYS] = 0;
 }
 
 /** Whether the shard's counts and marks are not those of this thread's rules. */
@@ -75,8 +94,7 @@ export function needsRecount({ words, rules }: Shard): boolean {
 export function recountEvictable(shard: Shard): void {
   const { words } = shard;
   words[L.RULES_ID] = shard.rules.evictionId;
-  words[L.PROTECTED_KEYS] = 0;
-  words[L.LASTING_KEYS] = 0;
+  clearEvictableCounts(shard);
   const count = (ref: number, hash: number): void =>
     countEvictable(shard, hash, ref, 1, expiresAtMsOf(shard, ref) !== 0 ? 1 : 0);
   for (let bucket = 0; bucket < words[L.BUCKETS]; bucket++) visitBucket(shard, bucket, count);
@@ -89,7 +107,8 @@ export function recountEvictable(shard: Shard): void {
 export function candidateCount(shard: Shard, policy: number): number {
   const { words } = shard;
   if (needsRecount(shard)) return words[L.ENTRIES];
-  return words[L.ENTRIES] - words[isVolatile(policy) ? L.LASTING_KEYS : L.PROTECTED_KEYS];
+  if (policy === NO_EVICTION) return words[L.CACHE_KEYS];
+  return words[L.ENTRIES] - words[isAllKeys(policy) ? L.PROTECTED_KEYS : L.LASTING_KEYS];
 }
 
 /** Returns false only if all keys of a shard may be evicted. Takes no lock. */
@@ -97,12 +116,19 @@ export function mayHaveExemptKeys(shard: Shard, policy: number): boolean {
   return needsRecount(shard) || candidateCount(shard, policy) < shard.words[L.ENTRIES];
 }
 
+/** Returns the marks of the buckets with keys that the policy evicts, or null if it uses none. */
+export function marksOf(shard: Shard, policy: number): Int32Array | null {
+  if (policy === NO_EVICTION) return shard.cacheMarks;
+  return isAllKeys(policy) ? null : shard.volatileMarks;
+}
+
 /**
  * Returns the first bucket from `from` on that may have a key which the policy evicts, or at least the
  * number of buckets. Takes no lock.
  */
 export function nextCandidateBucket(shard: Shard, policy: number, from: number): number {
-  return isVolatile(policy) && !needsRecount(shard) ? nextVolatileBucket(shard, from) : from;
+  const marks = marksOf(shard, policy);
+  return marks === null || needsRecount(shard) ? from : nextMarkedBucket(shard, marks, from);
 }
 
 /** Calls `visit` for each key of a bucket. Without the lock it may see torn records. */

@@ -12,7 +12,6 @@
 // Evicting small keys only frees slots, so pages are then compacted, or as a last resort emptied.
 // Expiry and compaction lose no key, so both come before further evictions.
 // Memory that is about to be freed in any shard (`pending_memory.ts`) comes before the first one.
-import { NO_EVICTION } from "../../config/eviction_policies.ts";
 import { DISK_KEYS_FRACTION_MAX } from "../../limits.ts";
 import * as L from "../layout.ts";
 import { isOnDisk } from "../record.ts";
@@ -89,14 +88,9 @@ export class Evictor {
     this.#victims.expiryBoundMs = boundMs;
   }
 
-  get isOn(): boolean {
-    return this.#choice.policy !== NO_EVICTION;
-  }
-
   /** Whether the policy may evict any of the keys that exist. */
   get hasVictims(): boolean {
-    return this.isOn &&
-      (!this.#victims.hasUnevictableKeys || this.evictable.hasCandidates(this.#choice.policy));
+    return this.evictable.hasCandidates(this.#choice.policy) || !this.#victims.hasUnevictableKeys;
   }
 
   /** Sets the policy, the time and the admission setting for the calls that follow. */
@@ -121,19 +115,18 @@ export class Evictor {
   /**
    * Returns whether eviction could make a write of `bytes` fit. This call evicts nothing. With
    * `keepsSpared`, the keys in `spared` do not count as evictable, because the write reads them.
-   * Under `noeviction` it returns true.
    */
   canFree(bytes: number, keepsSpared = false): boolean {
     const kept = keepsSpared ? this.#victims.spared : NONE_SPARED;
     const { policy } = this.#choice;
-    if (policy === NO_EVICTION || this.evictable.covers(bytes, policy, kept)) return true;
+    if (this.evictable.covers(bytes, policy, kept)) return true;
     if (bytes > this.#store.account.ceilingBytes) return false;
     return this.reclaimPending(bytes) || this.evictable.covers(bytes, policy, kept);
   }
 
   /**
-   * Like `reclaim()`, but takes only memory that is about to be freed, and so works under any
-   * policy. Returns whether `bytes` are free now.
+   * Like `reclaim()`, but takes only memory that is about to be freed, and so evicts nothing.
+   * Returns whether `bytes` are free now.
    */
   reclaimPending(bytes: number, isReserved = false): boolean {
     if (!this.#locks.mayLockShards) return false;
@@ -175,7 +168,7 @@ export class Evictor {
   #makeRoom(shard: Shard, tries: number, units: number): boolean {
     // A write of many keys would go on to evict in its other shards.
     if (tries === 0 && units === 0 && freePending(shard, PARTS_PER_LOCK)) return true;
-    if (this.#choice.policy === NO_EVICTION || this.#victims.isDiskReady) return false;
+    if (this.#victims.isDiskReady) return false;
     if (this.pending.hasWork) return false;
     // Pages that are freed here would go to the backlog, and not to this write.
     if (tries > 0 && this.#store.account.backlogUnits > 0) return false;
@@ -249,7 +242,6 @@ export class Evictor {
     const pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
     // Evict nothing for a value that can never fit.
     if (pages * L.PAGE_BYTES > account.limitBytes) return false;
-    if (this.#choice.policy === NO_EVICTION) return this.reclaimPending(bytes, isReserved);
     // The write returns to `makeRoom()`, because slots are cheaper to free than pages.
     if (this.#awaitsExpiry && isReserved) {
       this.#awaitsExpiry = false;

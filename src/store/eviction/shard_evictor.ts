@@ -2,8 +2,8 @@
 import {
   ALLKEYS_SIEVE,
   clockKindOf,
+  isAllKeys,
   isLru,
-  isVolatile,
   NO_EVICTION,
 } from "../../config/eviction_policies.ts";
 import { windowSizeMin } from "./admission_window.ts";
@@ -165,7 +165,7 @@ export class ShardEvictor {
     this.choice.tick = this.#store.accessClock.tick;
     this.choice.stamp = accessStamp(kind, this.choice.tick, false);
     // Sampling prefers the expired keys that `expire()` had to leave, which the clocks do not show.
-    const hasOverdueKeys = isVolatile(this.choice.policy) &&
+    const hasOverdueKeys = !isAllKeys(this.choice.policy) &&
       this.expiryBoundMs < this.choice.nowMs && this.#store.isDue(shard, this.choice.nowMs);
     if (this.isPlainLru && this.#evictableShare(shard) >= FAST_PATH_SHARE_MIN && !hasOverdueKeys) {
       return expired + this.#evictStalest(shard, state.words, count, usedMin);

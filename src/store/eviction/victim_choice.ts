@@ -13,21 +13,25 @@ import {
   ALLKEYS_SIEVE,
   BY_SEGMENT,
   clockKindOf,
-  isVolatile,
   VOLATILE_RANDOM,
   VOLATILE_TTL,
 } from "../../config/eviction_policies.ts";
 import { nextRandom, staleness, unprotect, UNPROTECTED } from "./access.ts";
 import { nextBucketWord } from "../buckets/bucket_index.ts";
 import { earliestExpiryMs, lowerBound, takeDueBucket } from "../buckets/expiry_index.ts";
-import { nextVolatileBucket, unmarkVolatile } from "../buckets/volatile_buckets.ts";
+import { nextMarkedBucket, unmarkBucket } from "../buckets/bucket_marks.ts";
 import * as L from "../layout.ts";
 import { expiresAtMsOf, isExpired } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { HAND } from "./eviction_state.ts";
 import { LARGE_VALUE_BYTES } from "./shard_ages.ts";
-import { candidateCount, type ExemptionTest, mayHaveExemptKeys } from "./evictable_keys.ts";
+import {
+  candidateCount,
+  type ExemptionTest,
+  marksOf,
+  mayHaveExemptKeys,
+} from "./evictable_keys.ts";
 import { chooseBySieve } from "./sieve_hand.ts";
 
 /** Keys sampled per victim. */
@@ -82,7 +86,7 @@ export function chooseVictim(
   spared: readonly number[] = [],
 ): number {
   const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = choice;
-  const isByMarks = isVolatile(policy);
+  const marks = marksOf(shard, policy);
   if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
@@ -112,9 +116,9 @@ export function chooseVictim(
   for (let chains = 0, skipped = 0; seen < SAMPLE_KEYS; bucket++) {
     if (chains >= (seen === 0 ? chainsUntilFirst : CHAINS_MAX)) break;
     if (bucket >= count) bucket = 0;
-    if (isByMarks) {
-      // Skip buckets of lasting keys, so that their records are not read.
-      const next = nextVolatileBucket(shard, bucket);
+    if (marks !== null) {
+      // Skip buckets of exempt keys, so that their records are not read.
+      const next = nextMarkedBucket(shard, marks, bucket);
       skipped += next - bucket;
       bucket = next;
       if (skipped >= count) break;
@@ -129,7 +133,7 @@ export function chooseVictim(
         if (ref === 0) break;
         if (isExempt !== null && isExempt(shard, ref)) continue;
         let score: number;
-        if (isByMarks && isExpired(shard, ref, nowMs)) score = Infinity;
+        if (marks !== null && isExpired(shard, ref, nowMs)) score = Infinity;
         else if (isRandom) score = nextRandom();
         else if (policy === VOLATILE_TTL) score = rankByExpiry(shard, ref);
         else score = staleness(clocks[base * 2 + L.BUCKET_CLOCKS + position], stamp);
@@ -143,7 +147,7 @@ export function chooseVictim(
         }
       }
     }
-    if (isByMarks && seen === seenBefore) unmarkVolatile(shard, bucket);
+    if (marks !== null && seen === seenBefore) unmarkBucket(marks, bucket);
   }
   if (!isRandom) state[HAND] = bucket;
   if (stalest !== 0 && seen - protectedCount < UNPROTECTED_MIN) unprotect(shard, stalest, stamp);

@@ -9,18 +9,18 @@ import {
   BY_SEGMENT,
   BY_VISITS,
   clockKindOf,
-  isVolatile,
+  isAllKeys,
   VOLATILE_RANDOM,
   VOLATILE_TTL,
 } from "../../config/eviction_policies.ts";
 import { clockOf } from "../buckets/bucket_index.ts";
-import { unmarkVolatile } from "../buckets/volatile_buckets.ts";
+import { unmarkBucket } from "../buckets/bucket_marks.ts";
 import * as L from "../layout.ts";
 import { isExpired } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { accessStamp, nextRandom, staleness, unprotect } from "./access.ts";
 import { POOL_HAND } from "./eviction_state.ts";
-import { candidateCount, nextCandidateBucket, visitBucket } from "./evictable_keys.ts";
+import { candidateCount, marksOf, nextCandidateBucket, visitBucket } from "./evictable_keys.ts";
 import { type Choice, rankByExpiry } from "./victim_choice.ts";
 
 /** The pool is used only while the shards average at most this many evictable keys. */
@@ -70,7 +70,7 @@ export function hasFewCandidates(shards: readonly Shard[], policy: number): bool
   if (shards.length === 1) return false;
   let left = shards.length * KEYS_PER_SHARD_MAX;
   for (let i = 0; i < shards.length && left >= 0; i++) {
-    left -= isVolatile(policy) ? candidateCount(shards[i], policy) : shards[i].words[L.ENTRIES];
+    left -= isAllKeys(policy) ? shards[i].words[L.ENTRIES] : candidateCount(shards[i], policy);
   }
   return left >= 0;
 }
@@ -110,6 +110,7 @@ export class VictimPool {
   /** Lists the evictable keys of a shard, whose write lock is held and whose counts are valid. */
   add(shard: Shard): void {
     const { policy, isExempt } = this.#choice;
+    const marks = marksOf(shard, policy);
     const sizeMax = this.size + candidateCount(shard, policy);
     const list = (ref: number, hash: number, slot: number): void => {
       if (isExempt?.(shard, ref)) return;
@@ -123,7 +124,7 @@ export class VictimPool {
       if (bucket >= shard.words[L.BUCKETS]) return;
       const sizeBefore = this.size;
       visitBucket(shard, bucket, list);
-      if (isVolatile(policy) && this.size === sizeBefore) unmarkVolatile(shard, bucket);
+      if (marks !== null && this.size === sizeBefore) unmarkBucket(marks, bucket);
       else read++;
     }
   }
@@ -152,7 +153,7 @@ export class VictimPool {
 
   #rankOf(shard: Shard, ref: number, clock: number, age: number): number {
     const { policy, nowMs, stamp } = this.#choice;
-    if (isVolatile(policy) && isExpired(shard, ref, nowMs)) return Infinity;
+    if (!isAllKeys(policy) && isExpired(shard, ref, nowMs)) return Infinity;
     if (policy === VOLATILE_TTL) return rankByExpiry(shard, ref);
     if (policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM) return nextRandom();
     switch (this.#kind) {

@@ -304,6 +304,13 @@ export class Hash extends HashReader {
       if (this.isInParts) i32[this.header + D.WORDS] += location.entryWords - before;
       if (location.entryWords < before) this.#noteShortened();
     } else {
+      if (this.isInParts && large.isCrowded(shard, this.header)) {
+        // The last split has lacked memory. In a full cache a field always finds some small slot, so
+        // nothing would be evicted, and the segments would grow until they rejected all fields.
+        const isSplit = this.#splitWhileCrowded();
+        this.seek();
+        if (!isSplit) return false;
+      }
       const isAdded = isOutsideName(this.name.bytes)
         ? this.#addOutsideName(valueBytes, expiresAtMs)
         : expiresAtMs === 0 && this.#addShort(valueBytes) || this.#add(valueBytes, expiresAtMs);
@@ -883,8 +890,8 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Splits segments while they are too full on average. Stops if out of memory. */
-  #splitWhileCrowded(): void {
+  /** Splits segments while they are too full on average. Returns false if out of memory. */
+  #splitWhileCrowded(): boolean {
     const { shard } = this, i32 = shard.i32;
     for (
       let left = large.RESIZE_STEPS_MAX;
@@ -894,9 +901,10 @@ export class Hash extends HashReader {
       const isTooLong = !O.fitsOrder(0, i32[this.header + D.WORDS]);
       if (isTooLong && O.hasOrder(shard, this.header)) this.#dropOrder();
       const bytes = D.directoryBytes(i32[this.header + D.SEGMENTS] + 1);
-      if (bytes > valueBytesOf(shard, this.ref) && !this.#resizeDirectory(bytes)) return;
-      if (!large.split(shard, this.header, this.ownerHash, this.k0, this.k1)) return;
+      if (bytes > valueBytesOf(shard, this.ref) && !this.#resizeDirectory(bytes)) return false;
+      if (!large.split(shard, this.header, this.ownerHash, this.k0, this.k1)) return false;
     }
+    return true;
   }
 
   #resizeDirectory(bytes: number): boolean {

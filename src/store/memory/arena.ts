@@ -155,6 +155,7 @@ function allocateNearbySlot(shard: Shard, sizeClass: number): number {
  */
 export function reuseSlot(shard: Shard, units: number, unitsMin: number, unitsMax: number): number {
   assertLocked(shard);
+  if (!mayReuseSlots(shard)) return 0;
   const heads = shard.words, wanted = CLASS_OF_UNITS[units];
   for (let each = wanted; each < CLASS_UNITS.length && CLASS_UNITS[each] <= unitsMax; each++) {
     if (heads[L.CLASS_HEADS + each] !== 0) return allocateSlot(shard, CLASS_UNITS[each]);
@@ -165,13 +166,23 @@ export function reuseSlot(shard: Shard, units: number, unitsMin: number, unitsMa
   return 0;
 }
 
-/** Counts free slots of `unitsMin` to `unitsMax` units. Stops after `countMax` slots or pages. */
+/**
+ * Whether free slots of other sizes may be used. Beside a declared cache they may not, and a write
+ * evicts instead. Other keys would settle in the victims' slots for good, and fill the memory up to
+ * twice as early.
+ */
+function mayReuseSlots({ words }: Shard): boolean {
+  return words[L.CACHE_KEYS] === 0 || words[L.CACHE_KEYS] === words[L.ENTRIES];
+}
+
+/** Counts the slots of `unitsMin` to `unitsMax` units for `reuseSlot()`, up to `countMax` slots or pages. */
 export function countFreeSlots(
   shard: Shard,
   unitsMin: number,
   unitsMax: number,
   countMax: number,
 ): number {
+  if (!mayReuseSlots(shard)) return 0;
   const { words, pages } = shard;
   let free = 0, seen = 0;
   for (let each = CLASS_OF_UNITS[unitsMin]; CLASS_UNITS[each] <= unitsMax; each++) {

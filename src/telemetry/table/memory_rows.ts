@@ -62,6 +62,8 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
     { read: functionCount, info: "number_of_functions" },
     { help: "The maxmemory limit.", read: (s) => s.services.settings.maxmemoryBytes, info: withHuman("maxmemory"),
       stats: "maxmemory_bytes", prometheus: "mayfly_memory_limit_bytes", history: "limitBytes", dashboard: "memory.limitBytes" },
+    { help: "Used memory that eviction cannot free, estimated every second.", read: (s) => s.services.metrics.unevictableBytes,
+      info: "used_memory_unevictable", prometheus: "mayfly_memory_unevictable_bytes" },
     { read: (s) => s.store.account.overdraftBytes, info: "maxmemory_overdraft" },
     { read: (s) => s.store.account.atomicLimitBytes, info: "maxmemory_hard_limit" },
     { read: (s) => EVICTION_POLICIES[s.services.settings.evictionPolicy], info: "maxmemory_policy" },

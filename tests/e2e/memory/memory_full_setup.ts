@@ -1,12 +1,13 @@
 // Shared set-up of the tests of a full server.
 import assert from "node:assert/strict";
+import { memoryFull } from "../../../src/protocol/error_replies.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { readInfo, untilInfo } from "../../support/servers/server_numbers.ts";
 
 export const MIB = 1 << 20;
 export const MAXMEMORY = 16 * MIB;
-export const OOM = "-OOM command not allowed when used memory > 'maxmemory'.";
+export const OOM = `-${memoryFull(false)}`;
 
 let server: RunningServer;
 export let client: RespClient;

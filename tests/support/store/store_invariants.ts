@@ -8,10 +8,11 @@ import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import { DISK_REFERENCE_BYTES } from "../../../src/store/string/disk_reference.ts";
 import {
   evictionClassOf,
+  isCacheClass,
   isLastingClass,
   PROTECTED_KEY,
 } from "../../../src/config/eviction_classes.ts";
-import { nextVolatileBucket } from "../../../src/store/buckets/volatile_buckets.ts";
+import { nextMarkedBucket } from "../../../src/store/buckets/bucket_marks.ts";
 import { needsRecount } from "../../../src/store/eviction/evictable_keys.ts";
 import { keyBytesOf, keyStartOf } from "../../../src/store/record.ts";
 import * as L from "../../../src/store/layout.ts";
@@ -219,6 +220,7 @@ class ShardCheck {
   #flushed = 0;
   #lasting = 0;
   #protected = 0;
+  #cached = 0;
   #remoteSlots = 0;
   #onDisk = 0;
   #onDiskBytes = 0;
@@ -705,7 +707,14 @@ class ShardCheck {
     const keyClass = evictionClassOf(shard.rules, shard.u8, start, start + keyBytesOf(shard, ref));
     if (keyClass === PROTECTED_KEY) this.#protected++;
     if (isLastingClass(keyClass, hasTtl)) this.#lasting++;
-    else this.#same(`${where}: next volatile bucket`, nextVolatileBucket(shard, bucket), bucket);
+    else this.#checkMark(shard.volatileMarks, bucket, `${where}: next volatile bucket`);
+    if (!isCacheClass(keyClass, hasTtl)) return;
+    this.#cached++;
+    this.#checkMark(shard.cacheMarks, bucket, `${where}: next bucket of a cache`);
+  }
+
+  #checkMark(marks: Int32Array, bucket: number, what: string): void {
+    this.#same(what, nextMarkedBucket(this.shard, marks, bucket), bucket);
   }
 
   #checkCounts(entries: number[], expiring: number[]): void {
@@ -721,6 +730,7 @@ class ShardCheck {
     if (!needsRecount(this.shard)) {
       this.#same("lasting keys", this.#words[L.LASTING_KEYS], this.#lasting);
       this.#same("protected keys", this.#words[L.PROTECTED_KEYS], this.#protected);
+      this.#same("keys of caches", this.#words[L.CACHE_KEYS], this.#cached);
     }
     if (this.#flushed === 0) this.#same("flushed databases", this.#words[L.FLUSHED_DATABASES], 0);
     this.census.entries += total;

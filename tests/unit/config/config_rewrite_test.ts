@@ -134,7 +134,7 @@ Deno.test("rewriteParameters() changes a line in place, and adds none for a defa
   ]]);
   assert.equal(
     server.rewrite(),
-    "lua-time-limit 12 # short\nmaxmemory-policy volatile-lru\nreplica-priority 4\n",
+    "lua-time-limit 12 # short\nmaxmemory-policy noeviction\nreplica-priority 4\n",
   );
 });
 

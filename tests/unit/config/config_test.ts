@@ -60,7 +60,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     port: 6379,
     workerCount: 3,
     maxmemoryBytes: 4 * GIB,
-    evictionPolicy: "volatile-lru",
+    evictionPolicy: "noeviction",
     policyReason: "the default",
     admission: "none",
     grantedBytes: 8 * GIB,

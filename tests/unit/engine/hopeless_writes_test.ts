@@ -28,6 +28,10 @@ const SETUPS: Readonly<Record<string, { flags: string[]; jobTtl: string[] }>> = 
     flags: [...RULE, "--maxmemory-policy", "allkeys-lfu", "--admission", "tinylfu"],
     jobTtl: [],
   },
+  "noeviction with a declared cache": {
+    flags: ["--maxmemory-policy", "noeviction", "--cache-rule", "answer:* evict=yes"],
+    jobTtl: ["EX", "1000"],
+  },
   "volatile-lru": { flags: ["--maxmemory-policy", "volatile-lru"], jobTtl: [] },
   "volatile-ttl with evict=no": {
     flags: [...RULE, "--maxmemory-policy", "volatile-ttl"],
@@ -89,7 +93,7 @@ for (const [name, { flags, jobTtl }] of Object.entries(SETUPS)) {
     await cache.fill("job:", 500, 20_000, jobTtl);
     await cache.fill("answer:", 2000, 2000, ["EX", "1000"]);
     for (const [write, request] of Object.entries(HOPELESS)) {
-      assert.match((await cache.run(request)).slice(-200), /OOM/, write);
+      assert.match((await cache.run(request)).slice(-300), /OOM/, write);
       assert.equal(cache.evicted, 0, write);
     }
     assert.equal(await cache.run(command("SET", "new", text(4 * MB))), "+OK\r\n");

@@ -1,69 +1,25 @@
-// Keys without a TTL stay under the default policy, and declared caches still accept every write.
+// Keys without a TTL stay under the volatile policies, and declared caches still accept every write.
 import assert from "node:assert/strict";
-import { ALLKEYS_LRU, NO_EVICTION } from "../../../src/config/eviction_policies.ts";
-import type { Settings } from "../../../src/config/settings.ts";
+import { ALLKEYS_LRU } from "../../../src/config/eviction_policies.ts";
 import { plain } from "../../support/clients/resp_client.ts";
-import { EngineClient } from "../../support/engine/engine_client.ts";
-import { EnginePath } from "../../support/engine/engine_path.ts";
+import {
+  type KeyName,
+  named,
+  OOM,
+  proxyEntry,
+  REMEDIES,
+  SmallCache,
+  TTL,
+} from "../../support/engine/small_cache.ts";
 import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
 
-const OOM = "OOM command not allowed when used memory > 'maxmemory'.";
-const REMEDIES = / TTL.* --maxmemory.* --maxmemory-policy allkeys-lru$/;
-const TTL = ["EX", "3600"];
 const VOLATILE_POLICIES = ["volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"];
 
-type KeyName = (n: number) => string;
-
-function named(prefix: string): KeyName {
-  return (n) => `${prefix}:${n}`;
-}
-
-const proxyEntry: KeyName = (n) => `proxy:small:${n.toString(16).padStart(64, "0")}`;
-
-/** A cache of 4 MiB, unless the flags say otherwise. */
-class Cache {
-  readonly path: EnginePath;
-  readonly client: EngineClient;
-
+class Cache extends SmallCache {
   constructor(...flags: string[]) {
-    this.path = new EnginePath(null, ["--maxmemory", "4mb", ...flags]);
-    this.client = new EngineClient(this.path.engine);
-  }
-
-  async ask(...words: string[]): Promise<unknown> {
-    return plain(await this.client.command(...words));
-  }
-
-  /** Sets `count` keys, and returns the errors. */
-  async fill(
-    key: KeyName,
-    count: number,
-    bytes: number,
-    options: string[] = [],
-  ): Promise<string[]> {
-    const value = "x".repeat(bytes);
-    const errors: string[] = [];
-    for (let n = 0; n < count; n += 100) {
-      const length = Math.min(100, count - n);
-      const calls = Array.from({ length }, (_, i) => ["SET", key(n + i), value, ...options]);
-      const replies = (await this.client.pipeline(calls)).map((reply) => String(plain(reply)));
-      errors.push(...replies.filter((reply) => reply !== "+OK"));
-    }
-    return errors;
-  }
-
-  count(key: KeyName, count: number): Promise<unknown> {
-    return this.ask("EXISTS", ...Array.from({ length: count }, (_, n) => key(n)));
-  }
-
-  get settings(): Settings {
-    return this.path.engine.services.settings;
-  }
-
-  get evicted(): number {
-    return this.path.engine.store.totals().evicted;
+    super("--maxmemory-policy", "volatile-lru", ...flags);
   }
 }
 
@@ -95,8 +51,6 @@ Deno.test("a cache that is full of lasting keys names the remedies, and can be d
   assert.equal(await cache.ask("LPOP", "jobs"), "first");
   assert.equal(await cache.ask("DEL", ...Array.from({ length: 2000 }, (_, n) => `doc:${n}`)), 2000);
   assert.deepEqual(await cache.fill(named("doc"), 1000, 600), []);
-  cache.settings.evictionPolicy = NO_EVICTION;
-  assert.equal((await cache.fill(named("more"), 3000, 600))[0], `-${OOM}`);
   cache.settings.evictionPolicy = ALLKEYS_LRU;
   assert.deepEqual(await cache.fill(named("more"), 3000, 600), []);
 });
@@ -128,12 +82,12 @@ Deno.test("a rejected write reads no bucket of another key", async () => {
   assert.equal(await cache.count(named("answer"), 3000), 0);
   let reads = 0;
   for (const shard of cache.path.engine.store.shards) {
-    const { volatileBuckets } = shard;
+    const { volatileMarks } = shard;
     const get = (): Int32Array => {
       reads++;
-      return volatileBuckets;
+      return volatileMarks;
     };
-    Object.defineProperty(shard, "volatileBuckets", { get });
+    Object.defineProperty(shard, "volatileMarks", { get });
   }
   for (const bytes of [600, 50_000, 500_000]) {
     assert.equal((await cache.fill(named("new"), 20, bytes)).length, 20);

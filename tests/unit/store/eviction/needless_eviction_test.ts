@@ -192,6 +192,7 @@ Deno.test("keys that a cache rule has stopped protecting can be evicted again", 
 function emptyOnePage(cache: FullStore): number {
   const victims = new ShardEvictor(cache.store, cache.log);
   victims.choice.policy = ALLKEYS_LRU;
+  victims.resetExemption();
   return cache.inFirstShard((shard) => emptyPage(cache.store, victims, shard));
 }
 

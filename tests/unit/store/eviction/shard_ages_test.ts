@@ -7,7 +7,7 @@ import { EVICT_ANY_KEY } from "../../../support/eviction_flags.ts";
 
 const CACHES: Readonly<Record<string, { flags: readonly string[]; ttl: string[] }>> = {
   "under allkeys-lru": { flags: EVICT_ANY_KEY, ttl: [] },
-  "with a TTL": { flags: [], ttl: ["EX", "3600"] },
+  "with a TTL": { flags: ["--maxmemory-policy", "volatile-lru"], ttl: ["EX", "3600"] },
   "under persist=no": { flags: ["--cache-rule", "k* persist=no"], ttl: [] },
 };
 

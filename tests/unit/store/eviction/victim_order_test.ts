@@ -182,9 +182,10 @@ Deno.test("a crowded shard takes another's turn according to the policy's order"
     cache.fill("small", 200, 10, LATER_MS + 1e6);
     cache.place("placed", 40);
     const placed = cache.hashesOf(cache.fill("placed", 40, 10));
-    const { choice } = new ShardEvictor(store, log);
-    choice.policy = EVICTION_POLICIES.indexOf(policy as EvictionPolicy);
-    const crowded = new CrowdedShards(store.shards, choice);
+    const victims = new ShardEvictor(store, log);
+    victims.choice.policy = EVICTION_POLICIES.indexOf(policy as EvictionPolicy);
+    victims.resetExemption();
+    const crowded = new CrowdedShards(store.shards, victims.choice);
     const shareOfTurns = (shard: number, spared: number[]): number =>
       Array.from({ length: 200 }).filter(() =>
         crowded.substituteFor(store.shards[shard], store.accessClock.tick, spared)
