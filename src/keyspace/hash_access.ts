@@ -26,6 +26,7 @@ import { COMPUTED, DELETED, EXPIRES, HashChanges, SET } from "./hash_changes.ts"
 import { HashReader, LOG_BYTES_PER_FIELD } from "./hash_reader.ts";
 import { PaddedBytes } from "./padded_bytes.ts";
 import { findRepeats, mayEvictMuch, REPEATED } from "./repeated_names.ts";
+import { restoredRow } from "./restored_row.ts";
 
 export { KEEP_EXPIRY };
 
@@ -575,6 +576,16 @@ export class HashAccess extends HashReader {
     const bytes = words * 4 + longBytes;
     if (!c.hasLogSpace(bytes + fields.length * LOG_BYTES_PER_FIELD)) return false;
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    const row = c.store.allowsRowBlocks ? restoredRow(fields, c.nowMs) : null;
+    // HSETROWS packs rows of any width, so a restored table needs the same.
+    const packed = row === null
+      ? DECLINED
+      : hash.prepareAll(shard, key, row, expiresAtMs, c.nowMs, 1);
+    if (packed === NO_MEMORY) return c.requestMemory(0);
+    if (packed !== DECLINED) {
+      this.#link(keyIndex);
+      return true;
+    }
     this.isNew = hash.prepare(shard, key, words, expiresAtMs, c.nowMs, fields.length);
     if (!this.isNew) return this.c.requestMemory(bytes);
     for (fields.rewind(); fields.next();) {

@@ -62,8 +62,9 @@ export class PackingHash extends Hash {
     pairs: FieldPairs,
     expiresAtMs: number,
     nowMs: number,
+    fieldsMin: number = PACKED_FIELDS_MIN,
   ): number {
-    if (pairs.count < PACKED_FIELDS_MIN || !shard.schemas.isOn) return DECLINED;
+    if (pairs.count < fieldsMin || !shard.schemas.isOn) return DECLINED;
     const result = this.#rowEditor.create(shard, key, pairs, expiresAtMs);
     if (result === DECLINED) this.#declinedKeyHash = key.hash;
     if (result >= 0) this.openForWrite(shard, this.#rowEditor.row.ref, 0, key.hash, nowMs);
