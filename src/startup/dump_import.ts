@@ -1,18 +1,27 @@
 // Imports the RDB file that a server finds in its data directory at startup. A server that cannot load
 // the data of Redis there refuses to start, because its first write would make it ignore that data.
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { type Config } from "../config/config.ts";
 import { LogThreads } from "../process/wal_threads.ts";
 import { Logger } from "../process/logger.ts";
 import { EXIT_ENVIRONMENT, Supervisor } from "../process/supervisor.ts";
-import { beginImport, discardImport, endImport, hasOwnData } from "./startup_import.ts";
+import { forgetImport, isImported, retireDump } from "./imported_dump.ts";
+import {
+  beginImport,
+  discardImport,
+  endImport,
+  hasOwnData,
+  lastWriteAtMs,
+  modifiedAtMs,
+} from "./startup_import.ts";
 import { counted } from "../config/counted.ts";
 import { refuse } from "./process_exit.ts";
 import { findRedisData, namesIn, type RedisData } from "./redis_data.ts";
 
-/** Returns the RDB file to import, or null. Exits if the directory has other data of Redis. */
-export function planImport(config: Config): string | null {
-  const { dataDir, isPersistent, cluster, fileParameters } = config;
+/** Returns the RDB file to import, or null. Exits if data of Redis would be ignored wrongly. */
+export function planImport(config: Config, logger: Logger): string | null {
+  const { isPersistent, cluster, fileParameters } = config;
+  const dataDir = resolve(config.dataDir);
   const named = (name: string, usual: string): string =>
     fileParameters.findLast((each) => each.name === name)?.text ?? usual;
   const dump = named("dbfilename", "dump.rdb");
@@ -20,10 +29,14 @@ export function planImport(config: Config): string | null {
   const ownsDirectory = isPersistent || cluster !== null;
   try {
     if (ownsDirectory) discardImport(dataDir);
+    const names = namesIn(dataDir);
     // A node that has run before gets its data from its shard group.
-    if (cluster !== null && namesIn(dataDir).includes("cluster")) return null;
-    if (hasOwnData(dataDir)) return null;
-    const found = findRedisData(resolve(dataDir), { dump, appendOnlyFile });
+    if (cluster !== null && names.includes("cluster") || hasOwnData(dataDir)) {
+      if (names.includes(dump)) return planBesideData(dataDir, join(dataDir, dump), config, logger);
+      if (isPersistent) forgetImport(dataDir);
+      return null;
+    }
+    const found = findRedisData(dataDir, { dump, appendOnlyFile });
     if (found === null) return null;
     if (found.kind !== "dump" || cluster !== null) {
       refuse(refusalOf(found, config), EXIT_ENVIRONMENT);
@@ -31,8 +44,38 @@ export function planImport(config: Config): string | null {
     if (isPersistent) beginImport(dataDir, found.path);
     return found.path;
   } catch (error) {
-    refuse(`--data-dir ${dataDir} cannot be used: ${(error as Error).message}`, EXIT_ENVIRONMENT);
+    refuse(
+      `--data-dir ${config.dataDir} cannot be used: ${(error as Error).message}`,
+      EXIT_ENVIRONMENT,
+    );
   }
+}
+
+/** Like `planImport()`, for a dump in a directory that has data of its own. */
+function planBesideData(
+  directory: string,
+  path: string,
+  config: Config,
+  logger: Logger,
+): string | null {
+  const wasImported = isImported(directory, path);
+  if (wasImported && config.isPersistent) {
+    retireDump(directory, path, logger);
+    return null;
+  }
+  const steps = `start mayfly with ${importSteps(path, config)}`;
+  if (config.cluster !== null || wasImported || modifiedAtMs(path) <= lastWriteAtMs(directory)) {
+    logger.warning(
+      `${path} is ignored, because the directory has data of mayfly. It is never updated, so it ` +
+        `is no current backup: move it away. To import it, ${steps}`,
+    );
+    return null;
+  }
+  // Without persistence, the WAL is neither loaded nor changed.
+  if (!config.isPersistent) return path;
+  const reason = "it is newer than the data that mayfly has in this directory";
+  const restore = "move it into an empty --data-dir, and start mayfly there";
+  refuse(notImported(path, reason, restore), EXIT_ENVIRONMENT);
 }
 
 /** Imports the file, and with a `log` writes the first snapshot. Only then is the server ready. */
@@ -51,9 +94,10 @@ export async function runImport(
   if (failure !== null) {
     return supervisor.fail(`cannot write a snapshot of ${path}: ${failure}`, EXIT_ENVIRONMENT);
   }
+  const future = log === null ? ", which each start without persistence loads" : "";
   if (log !== null) endImport(config.dataDir);
-  const future = log === null ? "each start without persistence loads" : "is no longer used";
-  logger.info(`imported ${counted(keys, "key")} from ${path}, which ${future}`);
+  logger.info(`imported ${counted(keys, "key")} from ${path}${future}`);
+  if (log !== null) retireDump(resolve(config.dataDir), path, logger);
   for (const line of warnings) logger.warning(`${path}: ${line.trim()}`);
   supervisor.loaded();
 }

@@ -2,10 +2,12 @@
 //
 // A marker file exists from before the first key is stored until the first snapshot is complete. A
 // startup that finds it discards the WAL and the snapshots, and imports again.
+import { statSync } from "node:fs";
 import { join } from "node:path";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
 import { FRAME_HEADER_BYTES, readFrameHeader } from "../wal/files/frame.ts";
 import { FILE_HEADER_BYTES, filesOf, segmentName } from "../wal/files/segment.ts";
+import { fingerprintOf, IMPORTED_MARKER } from "./imported_dump.ts";
 import { namesIn } from "./redis_data.ts";
 
 const MARKER = "IMPORTING";
@@ -20,21 +22,33 @@ export function hasOwnData(directory: string): boolean {
   );
 }
 
+/** Returns when the WAL or a snapshot was last written. */
+export function lastWriteAtMs(directory: string): number {
+  return Math.max(...ownFiles(directory).map((name) => modifiedAtMs(join(directory, name))));
+}
+
+/** Returns 0 for a link to nothing. */
+export function modifiedAtMs(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}
+
 /** Deletes what an unfinished import has left. The caller must hold the directory's lock. */
 export function discardImport(directory: string): void {
   if (!namesIn(directory).includes(MARKER)) return;
   for (const name of ownFiles(directory)) Deno.removeSync(join(directory, name));
   new DirectoryDisk(directory).syncDirectory();
-  endImport(directory);
-}
-
-export function beginImport(directory: string, path: string): void {
-  Deno.writeTextFileSync(join(directory, MARKER), `${path} is being imported\n`);
+  Deno.removeSync(join(directory, MARKER));
   new DirectoryDisk(directory).syncDirectory();
 }
 
+export function beginImport(directory: string, path: string): void {
+  Deno.writeTextFileSync(join(directory, MARKER), fingerprintOf(path));
+  new DirectoryDisk(directory).syncDirectory();
+}
+
+/** Commits the import, and in the same step records that the file is still to be renamed. */
 export function endImport(directory: string): void {
-  Deno.removeSync(join(directory, MARKER));
+  Deno.renameSync(join(directory, MARKER), join(directory, IMPORTED_MARKER));
   new DirectoryDisk(directory).syncDirectory();
 }
 

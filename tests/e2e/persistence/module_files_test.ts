@@ -117,7 +117,12 @@ Deno.test("documents, indexes and other keys arrive at startup, from a dump and 
 
   await ask(server, "FT.DROPINDEX", "docs");
   await ask(server, "FLUSHALL");
-  const run = await runHere("import", `${data.path}/dump.rdb`, "--port", String(server.port));
+  const run = await runHere(
+    "import",
+    `${data.path}/dump.rdb.imported`,
+    "--port",
+    String(server.port),
+  );
   assert.equal(run.code, 1);
   await assertImported(server, run.stdout);
 

@@ -8,6 +8,7 @@ import {
   startReference,
 } from "../../support/servers/redis_server.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
+import { bindMount } from "../../support/servers/bind_mount.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 
 const PASSWORD = `a\\b "ä" it's`;
@@ -191,7 +192,10 @@ withEach("dump.rdb in an empty data directory is imported once", async (referenc
     dump = Deno.readFileSync(`${other.directory}/dump.rdb`);
   for (const step of ["first", "interrupted", "later"]) {
     // What a crash before the first snapshot leaves.
-    if (step === "interrupted") Deno.writeTextFileSync(`${other.directory}/IMPORTING`, "");
+    if (step === "interrupted") {
+      Deno.writeTextFileSync(`${other.directory}/IMPORTING`, "");
+      Deno.renameSync(`${other.directory}/dump.rdb.imported`, `${other.directory}/dump.rdb`);
+    }
     await using server = await startServer({ workers: 2, flags: persistent(other.directory) });
     using client = await connect(server.port);
     if (step === "later") assert.equal(await run(client, "GET counter"), "6");
@@ -199,7 +203,7 @@ withEach("dump.rdb in an empty data directory is imported once", async (referenc
     await run(client, "INCR counter; WAITAOF 1 0 0");
     await server.kill();
   }
-  assert.deepEqual(Deno.readFileSync(`${other.directory}/dump.rdb`), dump);
+  assert.deepEqual(Deno.readFileSync(`${other.directory}/dump.rdb.imported`), dump);
 });
 
 withEach("import replays an appendonlydir, also given one of its files", async (reference) => {
@@ -263,14 +267,6 @@ Deno.test("CONFIG GET dir is absolute", async () => {
 });
 
 const MOUNTS = needsTmpfs();
-
-/** Mounts a path onto itself, as a container runtime mounts a volume. */
-function bindMount(path: string, mode: "ro" | "rw"): Disposable {
-  const execute = (program: string, ...args: string[]) =>
-    assert.ok(new Deno.Command(program, { args }).outputSync().success, program);
-  execute("mount", "--bind", "-o", mode, path, path);
-  return { [Symbol.dispose]: () => execute("umount", "--lazy", path) };
-}
 
 Deno.test("CONFIG REWRITE writes a bind-mounted file", MOUNTS, async () => {
   using folder = new Folder();

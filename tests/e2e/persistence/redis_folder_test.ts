@@ -2,8 +2,9 @@
 // A server that is started on Redis's folder loads the data, or refuses to start and says how to.
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
-import { needs } from "../../support/needs.ts";
+import { needs, needsAll, needsTmpfs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
+import { bindMount } from "../../support/servers/bind_mount.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { needsReference, startReference } from "../../support/servers/redis_server.ts";
@@ -128,18 +129,80 @@ test("without persistence, each start loads the dump that the config file names"
   assert.equal([...Deno.readDirSync(path)].length, 4);
 });
 
-test("a server that has stored anything ignores the files of Redis", async () => {
-  using directory = new DataDirectory();
+const filesIn = ({ path }: DataDirectory): string[] =>
+  [...Deno.readDirSync(path)].map(({ name }) => name).filter((name) => /^(?:dump|IMP)/.test(name))
+    .sort();
+
+/** Starts a server, increments `n`, and kills it. Returns the new value and the log. */
+async function incrementIn(directory: DataDirectory): Promise<string> {
   await using server = await startServer({ workers: 1, flags: directory.flags("always") });
-  await ask(server, "SET", "n", "own");
-  await server.stop();
-  Deno.writeFileSync(`${directory.path}/dump.rdb`, await createDump());
-  Deno.writeTextFileSync(`${directory.path}/appendonly.aof`, OLD_LOG);
-  assert.equal(await valueAfterStart(directory.flags("always")), "own");
+  const value = await ask(server, "INCR", "n");
+  await server.kill();
+  return `${value} ${server.output().stderr}`;
+}
+
+function redate(path: string, offsetMs: number): void {
+  const time = new Date(Date.now() + offsetMs);
+  Deno.utimeSync(path, time, time);
+}
+
+test("an imported dump is renamed, and replaces no earlier one", async () => {
+  using directory = new DataDirectory();
+  const dump = await createDump();
+  const path = `${directory.path}/dump.rdb`;
+  Deno.writeFileSync(path, dump);
+  Deno.writeTextFileSync(`${path}.imported`, "earlier");
+  assert.match(await incrementIn(directory), /^2 .*renamed .*imported\.2.* return to Redis/s);
+  assert.deepEqual(filesIn(directory), ["dump.rdb.imported", "dump.rdb.imported.2"]);
+  assert.deepEqual(Deno.readFileSync(`${path}.imported.2`), dump);
+  assert.doesNotMatch(await incrementIn(directory), /dump\.rdb/);
+  // The same file again is a restore.
+  Deno.writeFileSync(path, dump);
+  assert.match(await refusalOf(directory.path), /dump\.rdb was not imported: it is newer/);
 });
 
+test("beside stored data, a newer dump stops the start, and an older one causes a warning", async () => {
+  using directory = new DataDirectory();
+  const path = `${directory.path}/dump.rdb`;
+  await incrementIn(directory);
+  Deno.writeFileSync(path, await createDump());
+  Deno.writeTextFileSync(`${directory.path}/appendonly.aof`, OLD_LOG);
+  const withoutWal = ["--data-dir", directory.path];
+  for (let i = 0; i < 2; i++) {
+    assert.match(await refusalOf(directory.path), /it is newer .* into an empty --data-dir/);
+    assert.equal(await valueAfterStart(withoutWal), "1");
+  }
+  redate(path, -60_000);
+  assert.equal(await valueAfterStart(withoutWal), null);
+  assert.match(await incrementIn(directory), /^2 .*WARN[^\n]*dump\.rdb is ignored/s);
+  assert.deepEqual(filesIn(directory), ["dump.rdb"]);
+});
+
+Deno.test(
+  "a dump that cannot be renamed is imported once, and renamed by a later start",
+  needsAll(needsReference(), needsTmpfs()),
+  async () => {
+    using directory = new DataDirectory();
+    const path = `${directory.path}/dump.rdb`;
+    const dump = await createDump();
+    Deno.writeFileSync(path, dump);
+    redate(path, 3_600_000);
+    {
+      using _ = bindMount(path, "ro");
+      assert.match(await incrementIn(directory), /^2 .*WARN[^\n]*cannot be renamed/s);
+      assert.match(await incrementIn(directory), /^3 .*WARN[^\n]*cannot be renamed/s);
+    }
+    // A crash between the import and the rename leaves the same files.
+    Deno.writeFileSync(path, await createDump("redis.call('SET', 'n', 7)"));
+    assert.match(await refusalOf(directory.path), /it is newer/);
+    Deno.writeFileSync(path, dump);
+    assert.match(await incrementIn(directory), /^4 .*renamed/s);
+    assert.deepEqual(filesIn(directory), ["dump.rdb.imported"]);
+  },
+);
+
 Deno.test({
-  name: "a new cluster node refuses a dump, and one that has run before ignores it",
+  name: "a new cluster node refuses a dump, and one that has run before warns of it",
   ...needsReference().ignore ? needsReference() : needs("nats-server"),
   async fn() {
     const dump = await createDump();
@@ -151,6 +214,7 @@ Deno.test({
     Deno.mkdirSync(`${directory.path}/cluster`);
     const node = await cluster.primary([await cluster.add("--data-dir", directory.path)]);
     await untilReply(node, /^0$/, "DBSIZE");
+    assert.match(node.output().stderr, /WARN.*dump\.rdb is ignored/);
   },
 });
 
