@@ -2,11 +2,13 @@
 import type { EditableFile, WriteResult } from "./collection_writer.ts";
 import { Crc64 } from "./crc64.ts";
 import { FOOTER_BYTES } from "./footer.ts";
+import { encodeIndex, INDEX_FIELD, type SavedIndex } from "./saved_index.ts";
 import { RdbWriter } from "./writer.ts";
 
 const EOF = 255;
 const SELECT_DATABASE = 254;
 const EXPIRES_AT_MS = 252;
+const AUXILIARY = 250;
 const LIBRARY = 245;
 const BUFFER_BYTES = 1_048_576;
 /** The overhead of one key: database, expiry time, type and key length. */
@@ -101,11 +103,18 @@ export class RdbFileWriter {
 
   /** Writes a function library. */
   library(code: Uint8Array): void {
-    const head = new RdbWriter();
-    head.byte(LIBRARY);
-    head.length(code.length);
-    this.append(head.finish(0));
-    this.append(code);
+    this.#metadata(LIBRARY, code);
+  }
+
+  index(index: SavedIndex): void {
+    this.#metadata(AUXILIARY, encoder.encode(INDEX_FIELD), encodeIndex(index));
+  }
+
+  #metadata(opcode: number, ...strings: Uint8Array[]): void {
+    const writer = new RdbWriter();
+    writer.byte(opcode);
+    for (const string of strings) writer.verbatim(string);
+    this.append(writer.finish(0));
   }
 
   finish(): void {

@@ -12,10 +12,12 @@
 import { dataViewOf } from "../../bytes/pooled_arrays.ts";
 import { slotOf } from "../../bytes/slots.ts";
 import type { RdbFileWriter } from "../../rdb/file_writer.ts";
+import type { SavedIndex } from "../../rdb/saved_index.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import { type SlotMask, stripeOfHash, StripeSet } from "../../store/store.ts";
 import type { ScratchFile } from "../services.ts";
+import { DeferredFile } from "./deferred_file.ts";
 
 /** The size of a write or read. A smaller backup needs no file. */
 const CHUNK_BYTES = 1_048_576;
@@ -47,13 +49,13 @@ export interface ServerState {
   readonly databases: ReadonlyMap<number, { readonly number: number; readonly flushCount: number }>;
   readonly slots: SlotMask;
   readonly libraries: readonly Uint8Array[];
+  readonly indexes: readonly SavedIndex[];
 }
 
 export class KeySpool implements Disposable {
   /** Takes the value of the key that was begun last. */
-  readonly writer = new RdbWriter(new Uint8Array(2 * CHUNK_BYTES), (bytes) => this.#store(bytes));
-  readonly #openFile: () => ScratchFile;
-  #file: ScratchFile | null = null;
+  readonly writer = new RdbWriter(new Uint8Array(2 * CHUNK_BYTES), (bytes) => this.#defer(bytes));
+  readonly #file: DeferredFile;
   #fileBytes = 0;
   readonly #passEnds = [0];
   readonly #header = new Uint8Array(HEADER_BYTES);
@@ -66,7 +68,7 @@ export class KeySpool implements Disposable {
   #windowAt = 0;
 
   constructor(openFile: () => ScratchFile) {
-    this.#openFile = openFile;
+    this.#file = new DeferredFile(openFile);
   }
 
   get length(): number {
@@ -94,7 +96,7 @@ export class KeySpool implements Disposable {
 
   /** Replaces bytes that the writer has taken in one call. */
   overwrite(at: number, bytes: Uint8Array): void {
-    if (at < this.#fileBytes) this.#file!.write(bytes, at);
+    if (at < this.#fileBytes) this.#file.defer(bytes, at);
     else this.writer.overwrite(at - this.#fileBytes, bytes);
   }
 
@@ -111,14 +113,15 @@ export class KeySpool implements Disposable {
     return bytes;
   }
 
-  /** Call it between two holds of a lock, so that the buffer is rarely written out under one. */
+  /** Writes to the disk, which the other methods avoid. Call it often, and without a lock. */
   makeRoom(): void {
+    this.#file.flush();
     if (this.writer.filledBytes >= CHUNK_BYTES) this.#flush();
   }
 
   /** Writes out the buffer if there is a file, so that reading needs no further disk space. */
   finish(): void {
-    if (this.#file === null) this.#setWindow(this.writer.finish(0), 0);
+    if (this.#fileBytes === 0) this.#setWindow(this.writer.finish(0), 0);
     else this.#flush();
   }
 
@@ -139,7 +142,7 @@ export class KeySpool implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#file?.close();
+    this.#file[Symbol.dispose]();
   }
 
   /** Writes the key of the record at `at` if it is current. Returns the end of the record. */
@@ -175,7 +178,7 @@ export class KeySpool implements Disposable {
     const buffer = this.writer.finish(
       Math.min(Math.max(count, CHUNK_BYTES), this.#fileBytes - at),
     );
-    this.#file!.read(buffer, at);
+    this.#file.read(buffer, at);
     this.#setWindow(buffer, at);
     return 0;
   }
@@ -187,14 +190,15 @@ export class KeySpool implements Disposable {
   }
 
   #flush(): void {
-    this.#store(this.writer.finish(0));
+    const bytes = this.writer.finish(0);
+    this.#file.write(bytes, this.#fileBytes);
+    this.#fileBytes += bytes.length;
     this.writer.clear();
   }
 
-  #store(bytes: Uint8Array): void {
+  #defer(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    this.#file ??= this.#openFile();
-    this.#file.write(bytes, this.#fileBytes);
+    this.#file.defer(bytes, this.#fileBytes);
     this.#fileBytes += bytes.length;
   }
 }

@@ -9,7 +9,10 @@
 // only in that last pause, which takes correspondingly longer.
 import { globMatches } from "../../bytes/glob.ts";
 import { DATABASE_COUNT } from "../../limits.ts";
+import type { SavedIndex } from "../../rdb/saved_index.ts";
 import { runNow, runSlice, type WaitingWork } from "../../runtime/pacing.ts";
+import { decodeDefinition } from "../../search/definition.ts";
+import { commandsOf } from "../../search/definition_commands.ts";
 import { type KeyRange, record, type Shard, type Store, stripeOfHash } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SLICE_MS } from "../context/turns.ts";
@@ -26,6 +29,8 @@ export interface KeySelection {
   readonly databases: readonly number[];
   /** A glob pattern, or null for all keys. */
   readonly pattern: Uint8Array | null;
+  /** Selects only the search indexes of the databases. */
+  readonly omitsKeys?: true;
 }
 
 export const ALL_KEYS: KeySelection = {
@@ -69,20 +74,27 @@ export class PointInTimeCopy {
    * wait for. Throws if a value cannot be read or written.
    */
   advance(sliceMs: number = this.#pauseMs || SLICE_MS): IteratorResult<unknown, ServerState> {
-    const startedAtMs = performance.now();
+    try {
+      return this.pausesWriters ? this.#runInPause(sliceMs) : this.#run(sliceMs);
+    } finally {
+      this.#store.releaseReadLocks();
+    }
+  }
+
+  #run(sliceMs: number): IteratorResult<unknown, ServerState> {
     const next = () => {
       this.#spool.makeRoom();
       return this.#work.next();
     };
-    const run = () => runSlice({ next }, sliceMs);
-    try {
-      if (!this.pausesWriters) return run();
-      const step = this.#store.withWritersPaused(run);
-      this.longestPauseMs = Math.max(this.longestPauseMs, performance.now() - startedAtMs);
-      return step;
-    } finally {
-      this.#store.releaseReadLocks();
-    }
+    return runSlice({ next }, sliceMs);
+  }
+
+  #runInPause(sliceMs: number): IteratorResult<unknown, ServerState> {
+    const startedAtMs = performance.now();
+    const step = this.#store.withWritersPaused(() => runSlice(this.#work, sliceMs));
+    this.longestPauseMs = Math.max(this.longestPauseMs, performance.now() - startedAtMs);
+    this.#spool.makeRoom();
+    return step;
   }
 
   *#copy(): WaitingWork<ServerState> {
@@ -111,6 +123,7 @@ export class PointInTimeCopy {
    * 0 without yielding if there are none, and otherwise about the number of bytes copied.
    */
   *#scanDatabases(): WaitingWork<number> {
+    if (this.#selection.omitsKeys) return 0;
     const store = this.#store;
     const databases = this.#selection.databases
       .map((number) => this.#context.services.settings.databaseAt(number))
@@ -171,13 +184,19 @@ export class PointInTimeCopy {
 
   #readState(): ServerState {
     const { settings, cluster } = this.#context.services;
-    const { changeMarks, functions } = this.#store;
+    const { changeMarks, functions, searches } = this.#store;
     const databases = new Map(this.#selection.databases.map((number) => {
       const database = settings.databaseAt(number);
       return [database, { number, flushCount: changeMarks.flushCountOf(database) }];
     }));
+    const indexes = searches.list().flatMap(({ database, name, text }): SavedIndex[] => {
+      const number = databases.get(database)?.number;
+      if (number === undefined) return [];
+      return [{ database: number, commands: commandsOf(name, decodeDefinition(text)) }];
+    });
     return {
       databases,
+      indexes,
       slots: cluster?.slots.listedSlots?.slice() ?? null,
       libraries: functions.names.flatMap((name) => functions.find(name) ?? []),
     };

@@ -31,27 +31,30 @@ export class RdbTransfer {
   }
 
   /**
-   * Sends the file, or an error. Returns early if the client disconnects. If the file has begun, a
+   * Sends the file, or an error, once the `previous` transfer has ended. Returns early if the client disconnects. If the file has begun, a
    * failure leaves out the final mark, so that the client knows that the file is incomplete.
    */
-  async send(selection: Partial<KeySelection>): Promise<void> {
+  async send(selection: Partial<KeySelection>, previous: Promise<unknown>): Promise<void> {
     const { services } = this.#context;
+    const keepalive = setInterval(() => this.#push(encoder.encode("\n")), KEEPALIVE_MS);
     try {
+      await previous;
       using spool = new KeySpool(await services.prepareScratchFile!());
       const state = await this.#copy(spool, { ...ALL_KEYS, ...selection });
+      clearInterval(keepalive);
       if (state !== null) await this.#sendFile(spool, state);
     } catch (error) {
       const problem = `the backup failed: ${(error as Error).message.replace(/[\r\n]+/g, " ")}`;
       services.log("warning", problem);
       if (!this.#hasBegunFile) this.#push(encoder.encode(`-ERR ${problem}\r\n`));
+    } finally {
+      clearInterval(keepalive);
     }
   }
 
   /** Fills the spool. Returns null if the client has disconnected. */
   async #copy(spool: KeySpool, selection: KeySelection): Promise<ServerState | null> {
     const { changeMarks } = this.#context.store;
-    const keepalive = setInterval(() => this.#push(encoder.encode("\n")), KEEPALIVE_MS);
-    using _ = { [Symbol.dispose]: () => clearInterval(keepalive) };
     while (!changeMarks.tryBegin()) {
       if (this.#session.isClosing) return null;
       await sleep(POLL_MS);
@@ -95,6 +98,7 @@ export class RdbTransfer {
     this.#push(encoder.encode(`$EOF:${mark}\r\n`));
     const writer = new RdbFileWriter((bytes) => this.#push(bytes.slice()));
     for (const code of state.libraries) writer.library(code);
+    for (const index of state.indexes) writer.index(index);
     for (const work = spool.writeKeys(writer, state); !runSlice(work, SLICE_MS).done;) {
       await this.#context.services.yieldToClients();
       while (session.bufferedBytes().output > UNSENT_BYTES_MAX && !session.isClosing) {

@@ -1,4 +1,4 @@
-// SYNC and REPLCONF, as far as `redis-cli --rdb`, `--functions-rdb` and `mayfly export` need them.
+// SYNC and REPLCONF, as far as `redis-cli --rdb`, `--functions-rdb` and our own tools need them.
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -35,10 +35,9 @@ function replconf(c: CommandContext): void {
       return c.reply.error(NO_REPLICAS);
     }
     if (option === "rdb-filter-only") {
-      if (!c.argIs(i + 1, "FUNCTIONS")) {
-        return c.reply.error(`ERR Unsupported rdb-filter-only option: ${c.argExcerpt(i + 1)}`);
-      }
-      declare({ databases: [] });
+      if (c.argIs(i + 1, "FUNCTIONS")) declare({ databases: [] });
+      else if (c.argIs(i + 1, "INDEXES")) declare({ omitsKeys: true });
+      else return c.reply.error(`ERR Unsupported rdb-filter-only option: ${c.argExcerpt(i + 1)}`);
     } else if (option === "rdb-match") {
       // As in KEYS, a lone star also matches the empty key.
       declare({ pattern: c.argIs(i + 1, "*") ? null : c.argBytes(i + 1).slice() });
@@ -64,9 +63,10 @@ function sync(c: CommandContext): void {
   if (isReplica || !isPlainTcp || services.prepareScratchFile === undefined) {
     return c.reply.error(NO_REPLICAS);
   }
-  const transfer = lastTransfer.then(async () => {
+  const previous = lastTransfer;
+  const transfer = Promise.resolve().then(async () => {
     const { RdbTransfer } = await importTransfer();
-    await new RdbTransfer({ store, services, runners }, session).send(selection);
+    await new RdbTransfer({ store, services, runners }, session).send(selection, previous);
     return () => {};
   }).finally(() => {
     session.isClosing = true;

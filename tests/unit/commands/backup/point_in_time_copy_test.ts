@@ -18,6 +18,7 @@ import { digestOf } from "../../../../src/rdb/value_digest.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import { runNow } from "../../../../src/runtime/pacing.ts";
 import { UnlinkedFile } from "../../../../src/startup/unlinked_file.ts";
+import { Store } from "../../../../src/store/store.ts";
 import { commandSequences, inFull } from "../../../contract/random_commands.ts";
 import { DiskMover } from "../../../support/engine/disk_mover.ts";
 import { EngineClient, errorOf } from "../../../support/engine/engine_client.ts";
@@ -73,7 +74,17 @@ class Server {
 }
 
 class Backup {
-  readonly spool = new KeySpool(() => new UnlinkedFile());
+  /** The bytes that were written to the disk while writers were paused. */
+  bytesWrittenInPause = 0;
+  #isPaused = false;
+  readonly spool = new KeySpool(() => {
+    const file = new UnlinkedFile();
+    file.write = (bytes, offset) => {
+      if (this.#isPaused) this.bytesWrittenInPause += bytes.length;
+      UnlinkedFile.prototype.write.call(file, bytes, offset);
+    };
+    return file;
+  });
   readonly copy: PointInTimeCopy;
   state: ServerState | null = null;
 
@@ -83,6 +94,12 @@ class Backup {
     context.nowMs = engine.clock.nowMs();
     assert.ok(engine.store.changeMarks.tryBegin());
     this.copy = new PointInTimeCopy(context, this.spool, selection);
+    engine.store.withWritersPaused = <Result>(read: () => Result): Result => {
+      this.#isPaused = true;
+      const result = Store.prototype.withWritersPaused.call(engine.store, read) as Result;
+      this.#isPaused = false;
+      return result;
+    };
   }
 
   async step(sliceMs: number | undefined = 0): Promise<void> {
@@ -289,6 +306,27 @@ Deno.test("a backup of one database and a pattern follows SWAPDB", async () => {
   const backup = await new Backup(server, selection).catchUp();
   await server.run("MSET a2 1 b2 1; SWAPDB 0 1; SET a3 1");
   assert.deepEqual([...(await backup.contents()).keys()].sort(), ["0 a1", "0 a2"]);
+});
+
+Deno.test("a pause waits for the disk only once it has copied 64 MiB", async () => {
+  const server = new Server(new EnginePath(null, ["--maxmemory", "256mb"]));
+  for (const count of [20, 24]) {
+    const backup = await new Backup(server).catchUp();
+    await server.repeat(count, (i) => `SETRANGE k${i} ${3 * 2 ** 20} ${count}`);
+    await backup.assertCurrent();
+    assert.equal(backup.bytesWrittenInPause > 0, count * 3 > 64, `${count} values`);
+  }
+});
+
+Deno.test("a backup has the indexes of its databases at the point in time", async () => {
+  const server = new Server(new EnginePath(null, [], { hasIndexMemory: true }));
+  await server.run("SET key 1; FT.CREATE dropped SCHEMA a TAG");
+  const selection = { databases: [0], pattern: null, omitsKeys: true } as const;
+  const backup = await new Backup(server, selection).catchUp();
+  await server.run("FT.DROPINDEX dropped; FT.CREATE new SCHEMA a TAG; SET late 1");
+  await server.run("SELECT 1; FT.CREATE other SCHEMA a TAG");
+  assert.equal((await backup.contents()).size, 0);
+  assert.deepEqual(backup.state!.indexes.map(({ commands }) => commands[0][1]), ["new"]);
 });
 
 async function serverWithDiskValues(): Promise<Server> {

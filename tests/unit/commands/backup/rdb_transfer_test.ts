@@ -1,10 +1,11 @@
-// What a client of SYNC receives when the backup fails.
+// What a client of SYNC receives when the backup waits or fails.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { RdbTransfer } from "../../../../src/commands/backup/rdb_transfer.ts";
 import { ProcessState } from "../../../../src/config/settings.ts";
 import { EngineClient } from "../../../support/engine/engine_client.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { until } from "../../../support/polling.ts";
 
 /** A server with 3 MB of values, whose temporary file cannot be written. */
 async function startServer() {
@@ -19,13 +20,14 @@ async function startServer() {
       close: () => void file.closeCount++,
     }));
   await client.pipeline(Array.from({ length: 3000 }, (_, i) => ["SET", `k${i}`, "v".repeat(1000)]));
-  const receive = async (): Promise<string> => {
-    const pushed: Uint8Array[] = [];
+  const pushed: Uint8Array[] = [];
+  const receive = async (previous: Promise<unknown> = Promise.resolve()): Promise<string> => {
+    pushed.length = 0;
     Object.assign(client.session, { push: (bytes: Uint8Array) => pushed.push(bytes) });
-    await new RdbTransfer({ store, services, runners: engine }, client.session).send({});
+    await new RdbTransfer({ store, services, runners: engine }, client.session).send({}, previous);
     return Buffer.concat(pushed).toString("latin1").trimStart();
   };
-  return { client, file, receive, store, settings: services.settings };
+  return { client, file, pushed, receive, store, settings: services.settings };
 }
 
 Deno.test("a backup that cannot write its file sends an error, and releases the store", async () => {
@@ -34,6 +36,17 @@ Deno.test("a backup that cannot write its file sends an error, and releases the 
   assert.deepEqual([file.closeCount, store.watchCount()], [1, 0]);
   await client.command("FLUSHALL");
   assert.match(await receive(), /^\$EOF:(\w{40})\r\nREDIS[^]*\1$/);
+});
+
+Deno.test("a backup sends empty lines while it waits for the previous one", async () => {
+  const { client, pushed, receive } = await startServer();
+  await client.command("FLUSHALL");
+  const previous = Promise.withResolvers<void>();
+  const received = receive(previous.promise);
+  await until("something is sent", () => pushed.length > 0);
+  assert.match(Buffer.concat(pushed).toString(), /^\n+$/);
+  previous.resolve();
+  assert.match(await received, /^\$EOF:/);
 });
 
 Deno.test("a backup fails if its node begins to reload", async () => {
