@@ -10,6 +10,7 @@ import { foreignTypeName, VALKEY_TYPE_MAX, VERSION_VALKEY } from "./foreign_type
 import { unpack } from "./lzf.ts";
 import { KEY_METADATA } from "./module.ts";
 import { RdbReader } from "./reader.ts";
+import { decodeIndex, INDEX_FIELD, type SavedIndex } from "./saved_index.ts";
 
 const EOF = 255;
 const SELECT_DATABASE = 254;
@@ -124,9 +125,13 @@ export class RdbFileReader {
   type = 0;
   /** The key's expiry time in Unix milliseconds, or 0 if it has none. */
   expiresAtMs = 0;
+  /** Is added to the expiry times of keys, if the file's writer had another clock. */
+  clockOffsetMs = 0;
   database = 0;
   /** The code of the function libraries read so far. */
   readonly libraries: Uint8Array[] = [];
+  /** The search indexes that mayfly has saved. */
+  readonly indexes: SavedIndex[] = [];
   /** The data that modules have stored outside of keys, each starting with the module type's ID. */
   readonly moduleData: Uint8Array[] = [];
   /** The file's properties that concern replication. */
@@ -202,7 +207,7 @@ export class RdbFileReader {
           // Clamp the time, because 0 means no expiry here, and numbers above 2^53 would not be
           // exact.
           this.expiresAtMs = Math.min(
-            Math.max(1, Number(this.#view.getBigInt64(this.#at, true))),
+            Math.max(1, Number(this.#view.getBigInt64(this.#at, true)) + this.clockOffsetMs),
             Number.MAX_SAFE_INTEGER,
           );
           this.#at += 8;
@@ -220,6 +225,7 @@ export class RdbFileReader {
         case AUXILIARY: {
           const name = decoder.decode(this.#readString()), value = this.#readString();
           if (name.startsWith("repl-")) this.properties.set(name, decoder.decode(value));
+          if (name === INDEX_FIELD) this.indexes.push(decodeIndex(value));
           break;
         }
         case FREQUENCY:

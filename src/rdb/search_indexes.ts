@@ -4,8 +4,10 @@
 //   index   name | flags | field count, field* | rule | [stop words] | [synonyms] | timeout | aliases
 //
 // A file holds no index contents. Redis also rebuilds them from the keys.
+import type { RdbFileReader } from "./file_reader.ts";
 import { ModuleReader } from "./module.ts";
 import { RdbReader } from "./reader.ts";
+import type { SavedIndex } from "./saved_index.ts";
 
 const SEARCH_TYPE = "ft_index0";
 /** The encodings of RediSearch 2.8 to 8.8. */
@@ -35,17 +37,16 @@ const FLAT = 0, HNSW = 1;
 const NUMBER_TYPES = ["FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16", "INT8", "UINT8"];
 const METRICS = ["L2", "IP", "COSINE"];
 
-export interface ModuleData {
-  /** The commands that create the search indexes and their aliases. */
-  readonly commands: string[][];
+export interface FileIndexes {
+  readonly indexes: SavedIndex[];
   /** The module types whose data cannot be read. */
   readonly unreadable: string[];
 }
 
-/** Converts the data that modules have stored outside of keys. */
-export function readModuleData(records: readonly Uint8Array[], skipsIndexes = false): ModuleData {
-  const found: ModuleData = { commands: [], unreadable: [] };
-  for (const record of records) {
+/** Returns the indexes of a file that has been read to its end: mayfly's own, and RediSearch's. */
+export function indexesOf(file: RdbFileReader, skipsIndexes: boolean = false): FileIndexes {
+  const found: FileIndexes = { indexes: skipsIndexes ? [] : [...file.indexes], unreadable: [] };
+  for (const record of file.moduleData) {
     const view = new DataView(record.buffer, record.byteOffset, record.length);
     const reader = ModuleReader.open(new RdbReader(view, 0, record.length, Infinity));
     if (reader === null) continue;
@@ -54,14 +55,14 @@ export function readModuleData(records: readonly Uint8Array[], skipsIndexes = fa
     if (reader.holdsOnlyCounts() || skipsIndexes && name === SEARCH_TYPE) continue;
     const isKnown = name === SEARCH_TYPE && version >= VERSION_MIN && version <= VERSION_MAX;
     reader.unsigned();
-    const commands = isKnown ? reader.list(() => readIndex(reader)).flat() : [];
-    if (isKnown && reader.end()) found.commands.push(...commands);
+    const indexes = isKnown ? reader.list(() => readIndex(reader)) : [];
+    if (isKnown && reader.end()) found.indexes.push(...indexes);
     else found.unreadable.push(`${name}, version ${version}`);
   }
   return found;
 }
 
-function readIndex(reader: ModuleReader): string[][] {
+function readIndex(reader: ModuleReader): SavedIndex {
   const name = reader.text(), flags = reader.unsigned();
   const schema = reader.list(() => readField(reader)).flat(), options = readRule(reader);
   if (flags & HAS_STOPWORDS) options.push(...counted("STOPWORDS", reader.texts()));
@@ -71,11 +72,13 @@ function readIndex(reader: ModuleReader): string[][] {
   const timeoutMs = reader.unsigned();
   if (flags & IS_TEMPORARY) options.push("TEMPORARY", String(Math.ceil(timeoutMs / 1000)));
   if (flags & IS_WIDE) options.push("MAXTEXTFIELDS");
-  return [
+  const commands = [
     ["FT.CREATE", name, ...options, ...namesOf(INVERTED_OPTIONS, ~flags), "SCHEMA", ...schema],
     ...reader.texts().map((alias) => ["FT.ALIASUPDATE", alias, name]),
     ...synonyms,
   ];
+  // RediSearch indexes only the first database.
+  return { database: 0, commands, isFromRedis: true };
 }
 
 function readRule(reader: ModuleReader): string[] {

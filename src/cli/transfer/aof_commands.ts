@@ -7,7 +7,7 @@ import type { LocalCollection } from "../../rdb/collection.ts";
 import { fileCollection } from "../../rdb/file_collection.ts";
 import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
-import { readModuleData } from "../../rdb/search_indexes.ts";
+import { indexesOf } from "../../rdb/search_indexes.ts";
 import { hasPreamble } from "./aof_files.ts";
 import { readRange } from "./file_range.ts";
 import { CorruptLog, LogReader, textOf, type Words } from "./log_reader.ts";
@@ -82,10 +82,12 @@ export class AofCommands {
       yield* this.#restore(key.slice(), payload, String(expiresAtMs));
     }
     for (const code of reader.libraries) yield ["FUNCTION", "LOAD", "REPLACE", code];
-    const { commands, unreadable } = readModuleData(reader.moduleData);
+    const { indexes, unreadable } = indexesOf(reader);
     this.unreadable.push(...unreadable);
+    for (const { database, commands } of indexes) {
+      yield* [["SELECT", String(database)], ...commands];
+    }
     yield ["SELECT", "0"];
-    yield* commands;
     file.seekSync(reader.endBytes, Deno.SeekMode.Start);
   }
 

@@ -1,5 +1,6 @@
 // Imports into a cluster: sends each key to the primary of its slot, and follows slots that move.
 import { slotOf } from "../../bytes/slots.ts";
+import type { SavedIndex } from "../../rdb/saved_index.ts";
 import type { Endpoint } from "../client/connection.ts";
 import { ClusterMap, SlotsUnserved } from "./cluster_map.ts";
 import { CommandBatch } from "./command_batch.ts";
@@ -65,8 +66,8 @@ export class ClusterTarget {
   }
 
   /** Sends an index definition to one node, which passes it on to the other nodes. */
-  changeIndex(command: readonly string[]): Promise<void> {
-    return this.#targetOf(this.#map.primaries[0] ?? this.seed).changeIndex(command);
+  createIndex(index: SavedIndex): Promise<void> {
+    return this.#targetOf(this.#map.primaries[0] ?? this.seed).createIndex(index);
   }
 
   close(): void {

@@ -66,12 +66,14 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
         keys += await (batch instanceof CommandBatch ? run(batch) : storeLarge(host, batch));
         await yieldToClients();
       });
-      const { codes, commands = [], unreadable = [] } = await source.definitions();
+      const { codes, indexes = [], unreadable = [] } = await source.definitions();
       for (const code of codes) await command("FUNCTION", "LOAD", code);
-      await command("SELECT", "0");
-      for (const words of commands) await run(addCommand(new CommandBatch(), words), /^/);
-      const hasIndexes = commands.some(([name]) => name === "FT.CREATE");
-      if (hasIndexes && settings.searchDialect === 0) notes.push(DIALECT_NOTE);
+      for (const { database, commands } of indexes) {
+        await command("SELECT", String(database));
+        for (const words of commands) await run(addCommand(new CommandBatch(), words), /^/);
+      }
+      const needsDialect = indexes.some((index) => index.isFromRedis);
+      if (needsDialect && settings.searchDialect === 0) notes.push(DIALECT_NOTE);
       for (const name of unreadable) skipped.add(UNREADABLE_MODULE_DATA, name);
     } finally {
       source.close();

@@ -11,15 +11,13 @@ import {
   payloadFor,
 } from "../../rdb/file_formats.ts";
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
-import type { Endpoint } from "../client/connection.ts";
 import { endpointOf } from "../client/client_options.ts";
 import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
 import { EXPORTED_PARTS, type LargeKey } from "./import_source.ts";
 import { LiveSource } from "./live_source.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
-import { BackupDenied, ServerBackup } from "./server_backup.ts";
-import type { KeyConsumer, ServerSource, SourceReader } from "./server_source.ts";
+import type { KeyConsumer, SourceReader } from "./server_source.ts";
 import { findSourceNodes, singleNode } from "./source_nodes.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { addTransferOptions, type TransferOptions } from "./transfer_options.ts";
@@ -37,8 +35,6 @@ interface ExportOptions extends TransferOptions {
 const CONNECTIONS = 8;
 const KEYS_PER_REPORT = 500;
 const NO_PRODUCERS = "the stream was written, but its IDMP records need --format redis-8.8";
-const NO_POINT_IN_TIME = "keys that changed meanwhile may be missing or repeated: give the user " +
-  "+sync +replconf %R~*, or pass --skip point-in-time";
 const NO_INDEX = "is not exported: create it again after an import (see --skip indexes)";
 /** The servers that load a format, but abort on its form of a length. See `back_lengths.ts`. */
 const ABORTS: Readonly<Partial<Record<FileFormat, string>>> = {
@@ -50,8 +46,8 @@ const ABORTS: Readonly<Partial<Record<FileFormat, string>>> = {
 const decoder = new TextDecoder();
 
 /**
- * Creates the command. It fails unless the file has everything that the flags select. Evictions and
- * search indexes cause only warnings, because a healthy cache has both.
+ * Creates the command. It fails unless the file has everything that the flags select. The
+ * evictions and search indexes that a scan misses cause only warnings, because a healthy cache has both.
  */
 export function exportCommand(output: ToolOutput): Command {
   return addTransferOptions(new Command("export"), EXPORTED_PARTS)
@@ -129,11 +125,11 @@ export async function exportTo(
   const transfer = async (reader: SourceReader): Promise<void> => {
     while (await reader.find() !== null) await reader.read(take);
   };
-  const libraries = new Map<Endpoint, readonly Uint8Array[]>();
+  source.reception = { folder: dirname(path), line };
   for (const server of source.sources) {
-    using backup = await receiveBackup(source, server, dirname(path));
+    using backup = await source.receive(server);
     if (backup !== null) {
-      libraries.set(server.node, await backup.read(take, takeLarge, server.valueBytesMax));
+      await backup.read(source.choiceFor(server), take, takeLarge);
       continue;
     }
     const readers = Array.from({ length: CONNECTIONS }, () => server.reader());
@@ -146,33 +142,20 @@ export async function exportTo(
     output.warn(`${key} has an element of a length at which ${ABORTS[format]}`);
   }
   await source.verify();
-  // Only a scan can miss keys because of an eviction.
-  if (source.loss !== null && libraries.size < source.sources.length) {
-    output.warn(source.loss.message);
-  }
-  const { codes } = await source.definitions(libraries);
+  // A file of one point in time is a complete backup, whatever was evicted before or after.
+  if (source.loss !== null && source.hasScanned) output.warn(source.loss.message);
+  const { codes, indexes = [] } = await source.definitions();
   for (const code of codes) writer.library(code);
+  for (const index of indexes) writer.index(index);
   writer.finish();
   file.keep();
   const lines = [`${path}: ${counted(count, "key")}`];
   if (codes.length > 0) {
     lines.push(`  ${counted(codes.length, "function library", "function libraries")}`);
   }
-  return `${[...lines, ...skipped.lines()].join("\n")}\n`;
-}
-
-/** Returns the server's keys at one point in time, or null if they have to be scanned instead. */
-async function receiveBackup(
-  { options, skipped }: LiveSource,
-  { node }: ServerSource,
-  folder: string,
-): Promise<ServerBackup | null> {
-  if (options.skip?.includes("point-in-time")) return null;
-  try {
-    return await ServerBackup.receive(node, options, folder);
-  } catch (error) {
-    if (!(error instanceof BackupDenied)) throw error;
-    skipped.add(`one point in time (${error.message}), so ${NO_POINT_IN_TIME}`, node.name);
-    return null;
+  if (indexes.length > 0) {
+    const amount = counted(indexes.length, "search index", "search indexes");
+    lines.push(`  ${amount}, which only mayfly loads`);
   }
+  return `${[...lines, ...skipped.lines()].join("\n")}\n`;
 }

@@ -1,8 +1,9 @@
 // An RDB file as the source of an import.
+import { globMatches } from "../../bytes/glob.ts";
 import { UnreadableValue } from "../../rdb/collection.ts";
 import { fileCollection, type ReadRange } from "../../rdb/file_collection.ts";
 import { RdbFileReader } from "../../rdb/file_reader.ts";
-import { readModuleData } from "../../rdb/search_indexes.ts";
+import { indexesOf } from "../../rdb/search_indexes.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { readRange } from "./file_range.ts";
 import { addRestore, addSet } from "./import_commands.ts";
@@ -10,11 +11,14 @@ import type { Definitions, ImportSource, SkippedPart, StoreBatch } from "./impor
 import type { ProgressLine } from "./progress_line.ts";
 import { Spool } from "./spool.ts";
 
-export interface FileImportOptions {
+export interface KeyChoice {
   /** Selects keys. Null selects all keys. */
   readonly matches: ((key: Uint8Array) => boolean) | null;
   /** The only database to import, or null for all. */
   readonly database: number | null;
+}
+
+export interface FileImportOptions extends KeyChoice {
   readonly replaces: boolean;
   readonly skip?: readonly SkippedPart[];
   /** Keys that have expired by this time are skipped. The default is the current time. */
@@ -27,6 +31,20 @@ export interface FileImportOptions {
 type Read = (into: Uint8Array) => number | null;
 
 const STRING = 0;
+
+/** Returns the test for a glob pattern, or null for no pattern. */
+export function keyMatcher(match: string | null): KeyChoice["matches"] {
+  if (match === null) return null;
+  const pattern = new TextEncoder().encode(match);
+  // As in SCAN, a lone star also matches the empty key.
+  return (key) => match === "*" || globMatches(pattern, key);
+}
+
+/** Returns whether the reader's current key is chosen. */
+export function isSelected(reader: RdbFileReader, { database, matches }: KeyChoice): boolean {
+  return (database === null || database === reader.database) &&
+    (matches === null || matches(reader.key));
+}
 
 /**
  * Opens an RDB file and validates all of it first, so that nothing is imported from a corrupt file.
@@ -75,6 +93,8 @@ interface OpenedFile {
   readonly isChecked: boolean;
   /** Whether other data may follow the keys. */
   readonly isPreamble?: boolean;
+  /** Our clock minus that of the file's writer. */
+  readonly clockOffsetMs?: number;
   /** Without this, each large collection is copied to a temporary file. */
   readonly range?: ReadRange;
   fail(error: unknown): never;
@@ -95,6 +115,7 @@ export class FileSource implements ImportSource {
   constructor(read: Read, choice: FileImportOptions, file: OpenedFile) {
     this.#reader = new RdbFileReader(read, !file.isChecked);
     this.#reader.isPreamble = file.isPreamble ?? false;
+    this.#reader.clockOffsetMs = file.clockOffsetMs ?? 0;
     if (choice.valueBytesMax !== undefined) this.#reader.valueBytesMax = choice.valueBytesMax;
     if (file.range === undefined) {
       this.#reader.onUnbuffered = (bytes) => (this.#spool ??= new Spool()).write(bytes);
@@ -113,9 +134,13 @@ export class FileSource implements ImportSource {
   }
 
   definitions(): Definitions {
-    const { libraries, moduleData } = this.#reader, { skip = [] } = this.#options;
-    const codes = skip.includes("functions") ? [] : libraries;
-    return { codes, ...readModuleData(moduleData, skip.includes("indexes")) };
+    const { skip = [], database } = this.#options;
+    const { indexes, unreadable } = indexesOf(this.#reader, skip.includes("indexes"));
+    return {
+      codes: skip.includes("functions") ? [] : this.#reader.libraries,
+      indexes: indexes.filter((index) => database === null || index.database === database),
+      unreadable,
+    };
   }
 
   close(): void {
@@ -164,8 +189,7 @@ export class FileSource implements ImportSource {
     let database = -1;
     while (!batch.isFull && this.#nextKey()) {
       const reader = this.#reader;
-      if (choice.database !== null && choice.database !== reader.database) continue;
-      if (choice.matches !== null && !choice.matches(reader.key)) continue;
+      if (!isSelected(reader, choice)) continue;
       if (reader.expiresAtMs !== 0 && reader.expiresAtMs <= nowMs) {
         this.expired++;
         continue;

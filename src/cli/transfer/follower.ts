@@ -333,7 +333,7 @@ export class Follower implements Disposable {
       );
       for (const result of results) if (result.status === "rejected") throw result.reason;
       await storeDefinitions(source.definitions(), targets[0], true, tally);
-      if (tally.indexes > 0) this.notify(DIALECT_NOTE);
+      if (tally.needsDialect) this.notify(DIALECT_NOTE);
     } finally {
       source.close();
       for (const each of targets) each.close();

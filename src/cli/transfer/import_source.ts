@@ -1,20 +1,25 @@
 // The interface of import sources, which supply keys as batches of commands that store them.
 import type { Collection } from "../../rdb/collection.ts";
-import type { ModuleData } from "../../rdb/search_indexes.ts";
+import type { FileIndexes } from "../../rdb/search_indexes.ts";
 import type { CommandBatch } from "./command_batch.ts";
 
 /** What the user can exclude with `--skip`. */
-const SOURCE_PARTS = ["evicted", "functions", "indexes", "stray-keys"] as const;
-export const SKIPPED_PARTS = [...SOURCE_PARTS, "existing", "truncated"] as const;
-export const EXPORTED_PARTS = [...SOURCE_PARTS, "point-in-time"] as const;
-export type SkippedPart = typeof SKIPPED_PARTS[number] | typeof EXPORTED_PARTS[number];
+export const EXPORTED_PARTS = [
+  "evicted",
+  "functions",
+  "indexes",
+  "point-in-time",
+  "stray-keys",
+] as const;
+export const SKIPPED_PARTS = [...EXPORTED_PARTS, "existing", "truncated"] as const;
+export type SkippedPart = typeof SKIPPED_PARTS[number];
 
-/** Reported with a source's search indexes, whose definitions do not include the dialect. */
+/** Reported with the indexes of RediSearch, whose definitions do not include the dialect. */
 export const DIALECT_NOTE =
   "set search-default-dialect to the source's value (1 by default), or queries that depend on it fail";
 
 /** What a source has besides keys. */
-export interface Definitions extends Partial<ModuleData> {
+export interface Definitions extends Partial<FileIndexes> {
   /** The source code of each function library. */
   readonly codes: readonly Uint8Array[];
 }

@@ -1,7 +1,10 @@
 // The server that an import writes to, and the import's counters.
+import { isDeepStrictEqual } from "node:util";
 import { UnreadableValue } from "../../rdb/collection.ts";
+import { indexName, type SavedIndex } from "../../rdb/saved_index.ts";
 import { CommandBatch } from "./command_batch.ts";
 import type { Definitions, LargeKey } from "./import_source.ts";
+import { readServerIndexes } from "./server_backup.ts";
 import { DATABASE_MAX } from "./server_source.ts";
 import { addCommand } from "./import_commands.ts";
 import { compareKeys, compareLargeKey, compareLibrary } from "./key_comparison.ts";
@@ -58,13 +61,13 @@ export function checkTargetError(target: string, reason: string): void {
 
 /** Loads function libraries and creates search indexes. Existing indexes are kept. */
 export async function storeDefinitions(
-  { codes, commands = [], unreadable = [] }: Definitions,
-  target: Pick<ImportTarget, "loadLibrary" | "changeIndex">,
+  { codes, indexes = [], unreadable = [] }: Definitions,
+  target: Pick<ImportTarget, "loadLibrary" | "createIndex">,
   replaces: boolean,
   { skipped }: ImportTally,
 ): Promise<void> {
   for (const code of codes) await target.loadLibrary(code, replaces);
-  for (const command of commands) await target.changeIndex(command);
+  for (const index of indexes) await target.createIndex(index);
   for (const name of unreadable) skipped.add(UNREADABLE_MODULE_DATA, name);
 }
 
@@ -74,6 +77,8 @@ export class ImportTally {
   libraries = 0;
   /** Search indexes created. */
   indexes = 0;
+  /** Whether one of them came from RediSearch. */
+  needsDialect = false;
   /** Keys, libraries and indexes that already existed, and are equal or may differ. */
   kept = 0;
 
@@ -83,10 +88,14 @@ export class ImportTally {
 export class ImportTarget {
   readonly link: RetryingConnection;
   readonly #tally: ImportTally;
+  readonly #node: RetryingEndpoint;
   #hasDefaultTtls: boolean | undefined;
+  /** The target's own indexes, which are read when the first is found to exist. */
+  #indexes: readonly SavedIndex[] | undefined;
 
   constructor(node: RetryingEndpoint, tally: ImportTally, readonly options: TargetOptions = {}) {
     this.link = new RetryingConnection(node);
+    this.#node = node;
     this.#tally = tally;
   }
 
@@ -289,17 +298,40 @@ export class ImportTarget {
     else this.#tally.skipped.add(reason, text.split("\n", 1)[0]);
   }
 
-  /** Runs a command that creates a search index or adds to its definition. */
-  async changeIndex(command: readonly string[]): Promise<void> {
-    const tally = this.#tally, reason = await this.#define(command);
-    if (reason === null) tally.indexes += Number(command[0] === "FT.CREATE");
-    else if (reason === EXISTS && this.options.skipsExisting) tally.kept++;
-    else tally.skipped.add(reason === EXISTS ? INDEX_EXISTS : reason, command[1]);
+  /** Creates a search index with its aliases. An existing index of that name keeps its schema. */
+  async createIndex(index: SavedIndex): Promise<void> {
+    const tally = this.#tally;
+    const { database, commands: [create, ...additions] } = index;
+    const reason = await this.#define(create, database);
+    if (reason === null) {
+      tally.indexes++;
+      tally.needsDialect ||= index.isFromRedis === true;
+    } else if (reason === EXISTS && (this.options.skipsExisting || await this.#hasEqual(index))) {
+      tally.kept++;
+    } else {
+      return tally.skipped.add(
+        reason === EXISTS ? INDEX_EXISTS : reason,
+        indexName(index),
+        database,
+      );
+    }
+    for (const command of additions) {
+      const failure = await this.#define(command, database);
+      if (failure !== null) tally.skipped.add(failure, command[1], database);
+    }
+  }
+
+  /** Returns false also if the target does not tell its definitions. */
+  async #hasEqual({ database, commands: [create] }: SavedIndex): Promise<boolean> {
+    this.#indexes ??= await readServerIndexes(this.#node);
+    return this.#indexes.some((own) =>
+      own.database === database && isDeepStrictEqual(own.commands[0], create)
+    );
   }
 
   /** Returns null on success, and otherwise EXISTS or the error reply. */
-  async #define(command: readonly string[]): Promise<string | null> {
-    const reply = await this.link.query(command);
+  async #define(command: readonly string[], database: number = 0): Promise<string | null> {
+    const reply = await this.link.query(command, database);
     if (!(reply instanceof ErrorReply)) return null;
     return /already exists/.test(reply.reason) ? EXISTS : reply.reason;
   }

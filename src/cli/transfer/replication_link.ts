@@ -19,6 +19,9 @@ const MARK_BYTES = 40;
 const SILENCE_MS_MAX = 60_000;
 export const IS_TEMPORARY =
   /^(?:LOADING|NOMASTERLINK|MASTERDOWN|BUSY|TRYAGAIN|CLUSTERDOWN|ERR max number)/;
+/** Valkey sends its own RDB types only to a replica of a version that knows them. */
+const VALKEY_VERSION = ["version", "9.1.0"];
+const TICK_MS = 250;
 const decoder = new TextDecoder();
 
 /** A snapshot and the stream of changes that follows it. */
@@ -60,14 +63,9 @@ export class ReplicationLink implements Disposable {
   /** Continues `history` if the primary can, and returns it. Otherwise receives a new snapshot. */
   async synchronize(history: History | null, sourceMs: number): Promise<History> {
     const connection = this.#connection;
-    await connection.open();
-    // Valkey sends its own RDB types only to a replica of a version that knows them.
-    for (const option of [["capa", "eof", "capa", "psync2"], ["version", "9.1.0"]]) {
-      // If REPLCONF is rejected, the reply to PSYNC gives a better error.
-      await connection.ask(["REPLCONF", ...option]).catch((error) => {
-        if (!(error instanceof ErrorReply)) throw error;
-      });
-    }
+    // If REPLCONF is rejected, the reply to PSYNC gives a better error.
+    await this.offer(["capa", "eof", "capa", "psync2"]);
+    await this.offer(VALKEY_VERSION);
     const from = history === null ? ["?", "-1"] : [history.id, `${history.receivedOffset + 1}`];
     await connection.write(encodeRequest(["PSYNC", ...from]));
     this.#socket = connection.detach();
@@ -90,16 +88,34 @@ export class ReplicationLink implements Disposable {
     return created;
   }
 
-  /** Receives only a snapshot, with these options of REPLCONF. The mark at its end is kept. */
-  async receiveFile(options: readonly string[], into: Spool): Promise<void> {
+  /** Sends options of REPLCONF. Returns false if the server rejects them. */
+  async offer(options: readonly string[]): Promise<boolean> {
+    await this.#connection.open();
+    return await this.#connection.ask(["REPLCONF", ...options]).then(() => true, (error) => {
+      if (error instanceof ErrorReply) return false;
+      throw error;
+    });
+  }
+
+  /** Receives only a snapshot, as `redis-cli --rdb` does. The mark at its end is kept. */
+  async receiveFile(into: Spool, onTick: () => void): Promise<void> {
     const connection = this.#connection;
-    await connection.open();
-    await connection.ask(["REPLCONF", ...options]);
+    await this.offer(VALKEY_VERSION);
+    // Without `capa eof`, even a diskless server would write the file to its own disk.
+    await connection.ask(["REPLCONF", "capa", "eof", "rdb-only", "1"]);
     await connection.write(encodeRequest(["SYNC"]));
     this.#socket = connection.detach();
-    const line = await this.#readLine();
-    if (line.startsWith("-")) throw new ErrorReply(connection.name, "SYNC", line.slice(1));
-    await this.#receiveSnapshot(line, into);
+    const timer = setInterval(() => {
+      this.#closeIfSilent();
+      onTick();
+    }, TICK_MS);
+    try {
+      const line = await this.#readLine();
+      if (line.startsWith("-")) throw new ErrorReply(connection.name, "SYNC", line.slice(1));
+      await this.#receiveSnapshot(line, into);
+    } finally {
+      clearInterval(timer);
+    }
   }
 
   /** Appends to the history's stream until the connection ends. */
@@ -120,7 +136,7 @@ export class ReplicationLink implements Disposable {
    * regularly: it also closes a connection that has gone silent.
    */
   acknowledge(offset: number): void {
-    if (performance.now() - this.#lastReadAtMs > SILENCE_MS_MAX) return this[Symbol.dispose]();
+    this.#closeIfSilent();
     if (!this.#isStreaming || this.#isAcknowledging || this.#socket === null) return;
     this.#isAcknowledging = true;
     // FAILOVER promotes any replica whose offset equals the primary's, so stay one byte short, or at
@@ -135,6 +151,10 @@ export class ReplicationLink implements Disposable {
     this.#connection.close();
     closeQuietly(this.#socket);
     this.#socket = null;
+  }
+
+  #closeIfSilent(): void {
+    if (performance.now() - this.#lastReadAtMs > SILENCE_MS_MAX) this[Symbol.dispose]();
   }
 
   async #receiveSnapshot(line: string, into: Spool): Promise<void> {

@@ -31,7 +31,7 @@ const CA_FILE_VARIABLE = "MAYFLY_SOURCE_TLS_CA_CERT_FILE";
 /** The highest database number in a server's default configuration. */
 export const DATABASE_MAX = 15;
 /** The highest database that is read. Some reverse proxies accept any number. */
-const SCANNED_DATABASE_MAX = 16_383;
+export const SCANNED_DATABASE_MAX = 16_383;
 /** Errors from SELECT that mean there are no more databases. */
 export const NO_DATABASE = /out of range|invalid DB index|not allowed in cluster mode/i;
 const PTTL = batchWord("PTTL"), PEXPIRETIME = batchWord("PEXPIRETIME"), DUMP = batchWord("DUMP");
@@ -95,6 +95,8 @@ function sourcePassword(): string | null {
 export class ServerSource implements Disposable {
   /** Whether to read expiry times. A TTL would be shortened by the time that its request waits. */
   readsExpiryTimes = false;
+  /** Our clock minus the server's, or 0 if they are close. */
+  clockOffsetMs = 0;
   budget = new ReplyBudget();
   /** `read()` leaves larger keys in `largeKeys`, for `readLarge()`. */
   valueBytesMax = Infinity;

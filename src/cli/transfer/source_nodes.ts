@@ -6,6 +6,8 @@ import { watchServers } from "./server_checks.ts";
 
 export interface SourceNodes {
   readonly nodes: readonly RetryingEndpoint[];
+  /** In a cluster: the node of each slot. */
+  readonly owners?: readonly (Endpoint | undefined)[];
   /** Describes each node's evictions, and throws if the servers changed. Call it after reading. */
   verify(): Promise<string[]>;
 }
@@ -22,7 +24,11 @@ export async function findSourceNodes(seed: RetryingEndpoint): Promise<SourceNod
   const checkNodes = () => Promise.all(map.primaries.map((node) => checkNode(node, map)));
   await checkNodes();
   const checkRestarts = await watchServers(map.primaries);
-  return { nodes: map.primaries, verify: () => checkNodes().then(checkRestarts) };
+  return {
+    nodes: map.primaries,
+    owners: map.owners,
+    verify: () => checkNodes().then(checkRestarts),
+  };
 }
 
 /** Throws unless the node itself confirms its slots. */

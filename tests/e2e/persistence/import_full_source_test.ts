@@ -20,6 +20,7 @@ const MIXED_FILL = `for i = 1, 1000 do
   end
 end`;
 const SMALL_FILL = "for i = 1, 500 do redis.call('SETRANGE', '{a}' .. i, 6000, 'x') end";
+const SCAN = ["--skip", "point-in-time"];
 const addressOf = ({ port }: Server) => `redis://127.0.0.1:${port}`;
 const configure = (server: Server, words: string) =>
   ask(server, "CONFIG", "SET", ...words.split(" "));
@@ -42,10 +43,13 @@ Deno.test("a scan needs little of the source's memory", needsReference(), async 
   await using source = await startReference();
   await using target = await sharedServer({ workers: 1 });
   await fill(source, 1_500_000, MIXED_FILL);
-  assert.match(await exits(0, target, "import", addressOf(source)), / 1000 keys stored/);
+  assert.match(await exits(0, target, "import", addressOf(source), ...SCAN), / 1000 keys stored/);
   assert.match(await exits(0, target, "import", addressOf(source), "--verify"), / 1000 keys equal/);
   await ask(source, "ACL", "SETUSER", "default", "-memory");
-  assert.match(await exits(0, source, "export", `${source.directory}/out.rdb`), / 1000 keys/);
+  assert.match(
+    await exits(0, source, "export", `${source.directory}/out.rdb`, ...SCAN),
+    / 1000 keys/,
+  );
   assert.equal(evictedIn(`${await ask(source, "INFO")}`), 0);
 });
 
@@ -56,7 +60,7 @@ Deno.test("evictions in the source fail only an import", needsReference(), async
   for (const source of [single, cluster.nodes[0]]) {
     const file = `${single.directory}/${source.port}.rdb`;
     const loss = new RegExp(
-      `${source.port} has evicted \\d+ keys? during the scan.*--skip evicted`,
+      `${source.port} has evicted \\d+ keys? during the copy.*--skip evicted`,
     );
     const check = async (code: number, server: Server, ...args: string[]) => {
       // With only small keys, no eviction before the scan frees enough memory for it.
@@ -67,11 +71,13 @@ Deno.test("evictions in the source fail only an import", needsReference(), async
     await check(1, target, "import", addressOf(source), "--verify");
     await check(0, target, "import", addressOf(source), "--skip", "evicted");
     await fill(source, 0, SMALL_FILL);
-    const { code, warnings } = await runHere("export", file, "--port", `${source.port}`);
+    const { code, warnings } = await runHere("export", file, ...SCAN, "--port", `${source.port}`);
     assert.equal(code, 0);
     assert.match(warnings.join(), loss);
     await exits(0, target, "import", file);
     await check(0, source, "export", file, "--skip", "evicted");
+    await fill(source, 0, SMALL_FILL);
+    assert.deepEqual((await runHere("export", file, "--port", `${source.port}`)).warnings, []);
   }
 });
 

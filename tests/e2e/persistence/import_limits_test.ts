@@ -60,7 +60,11 @@ Deno.test(
     await untilReply(target, /^3$/, "DBSIZE");
     await check("startup");
     for (
-      const from of [dump, `redis://127.0.0.1:${source.port}`, `${source.directory}/appendonlydir`]
+      const from of [
+        `${dump}.imported`,
+        `redis://127.0.0.1:${source.port}`,
+        `${source.directory}/appendonlydir`,
+      ]
     ) {
       assert.equal((await runHere("import", from, "--port", String(target.port))).code, 0);
       await check(from);
@@ -85,7 +89,8 @@ async function importUpTo(writes: number, address: string, { port }: Server): Pr
     read: (into: Uint8Array) => socket.read(into),
     close: () => socket.close(),
   } as ClientSocket;
-  const open = () => Promise.resolve(dying), all = { database: 0, match: null };
+  const open = () => Promise.resolve(dying),
+    all = { database: 0, match: null, skip: ["point-in-time"] } as const;
   const target = new ImportTarget({ name: "target", login: null, open }, new ImportTally());
   const source = new LiveSource(await singleNode(parseAddress(address).link), all);
   await source.transfer((batch, database) => target.store(batch, database))

@@ -119,6 +119,8 @@ Deno.test(
     await importing(0, "--replace");
 
     await run(source, "ACL SETUSER default -function");
+    await importing(0);
+    await run(source, "ACL SETUSER default -sync");
     assert.match(await importing(1), /NOPERM.*"functions"/);
     await importing(0, "--skip", "functions");
     await importing(2, "--skip", "function");
@@ -126,7 +128,8 @@ Deno.test(
       await run(source, `SELECT 70; SET far 1; ACL SETUSER default ${rule}`);
       assert.match(await importing(1), /0 to 15: "far"/);
     }
-    await importing(0, "--db", "0");
+    assert.match(await importing(1, "--db", "0"), /may have taken writes.*NOPERM.*'info'/);
+    await importing(0, "--db", "0", "--skip", "point-in-time");
   },
 );
 
@@ -161,6 +164,7 @@ Deno.test(
         line,
       );
     }
+    await run(source, "ACL SETUSER default -sync");
     for (const skip of [[], ["--skip", "indexes"]]) {
       const flags = ["--format", "redis-8.8", "--port", `${source.port}`, ...skip];
       const { code, warnings } = await runHere("export", file, ...flags);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { exportTo } from "../../../src/cli/transfer/export.ts";
 import { FileSource, openFile } from "../../../src/cli/transfer/file_source.ts";
-import type { ImportSource } from "../../../src/cli/transfer/import_source.ts";
+import type { ImportSource, SkippedPart } from "../../../src/cli/transfer/import_source.ts";
 import { ImportTally, ImportTarget } from "../../../src/cli/transfer/import_target.ts";
 import { LiveSource } from "../../../src/cli/transfer/live_source.ts";
 import { ProgressLine } from "../../../src/cli/transfer/progress_line.ts";
@@ -40,8 +40,9 @@ const CHOICE = { matches: null, database: null, replaces: false, valueBytesMax: 
 const addressOf = ({ port }: Server): string => `redis://127.0.0.1:${port}`;
 const linkTo = (server: Server) => parseAddress(addressOf(server)).link;
 
-async function paged(server: Server): Promise<LiveSource> {
-  const source = new LiveSource(await singleNode(linkTo(server)), { database: null, match: null });
+async function paged(server: Server, skip: readonly SkippedPart[] = []): Promise<LiveSource> {
+  const choice = { database: null, match: null, skip };
+  const source = new LiveSource(await singleNode(linkTo(server)), choice);
   source.sources[0].valueBytesMax = 0;
   return await source.open();
 }
@@ -115,6 +116,7 @@ Deno.test(
         () => openFile(file, CHOICE, new ProgressLine(null)),
         () => piped(file),
         () => paged(redis),
+        () => paged(redis, ["point-in-time"]),
       ]
     ) {
       await ask(server, "FLUSHALL");
@@ -128,7 +130,7 @@ Deno.test(
       assert.match(skipped.lines().join(), /the value differs: "list"/);
     }
     // Keys whose pages cannot be read are dumped.
-    await ask(redis, "ACL", "SETUSER", "default", "-lrange", "-hmget", "-xinfo");
+    await ask(redis, "ACL", "SETUSER", "default", "-lrange", "-hmget", "-xinfo", "-sync");
     await ask(server, "FLUSHALL");
     assert.equal((await imported(await paged(redis), server)).stored, KEYS);
     await exported(redis, file, "redis-8.8");

@@ -1,59 +1,15 @@
 // suite: long
 // `redis-cli --rdb` and `mayfly export` while clients move jobs, and when they cannot succeed.
 import assert from "node:assert/strict";
-import { connect, plain } from "../../support/clients/resp_client.ts";
+import { connect } from "../../support/clients/resp_client.ts";
 import { needs, needsAll, needsTmpfs } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
+import { assertEachJobOnce, fill, moveJobs } from "./moving_jobs.ts";
 
 type Server = { readonly port: number };
-
-const LISTS = Array.from({ length: 20 }, (_, i) => `{queue}:${i}`);
-const JOBS = 2000;
-const ANSWERS = 30_000;
-const ADD_JOBS = "for i = 1, ARGV[1] do redis.call('RPUSH', KEYS[i % #KEYS + 1], i) end";
-const MOVE_JOB = "local job = redis.call('LPOP', KEYS[1]) " +
-  "if job then redis.call('RPUSH', KEYS[2], job) end";
-const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
-
-async function fill(server: Server): Promise<void> {
-  using client = await connect(server.port, { timeoutMs: 60_000 });
-  await client.pipeline([
-    ...Array.from({ length: ANSWERS }, (_, i) => ["SET", `answer:${i}`, "x".repeat(200)]),
-    ["EVAL", ADD_JOBS, `${LISTS.length}`, ...LISTS, `${JOBS}`],
-    ["SET", "", "the empty key"],
-    ["FUNCTION", "LOAD", LIBRARY],
-  ]);
-}
-
-/** Moves jobs between the lists, on four connections, until the result is disposed of. */
-function moveJobs(server: Server): AsyncDisposable {
-  let isMoving = true;
-  const movers = Array.from({ length: 4 }, async (_, turn) => {
-    using client = await connect(server.port, { timeoutMs: 60_000 });
-    while (isMoving) {
-      const from = LISTS[turn % LISTS.length];
-      const to = LISTS[turn++ * 7 % 19];
-      await client.pipeline([
-        ["LMOVE", from, to, "LEFT", "RIGHT"],
-        ["EVAL", MOVE_JOB, "2", to, from],
-        ["LMOVE", from, to, "LEFT", "RIGHT"],
-        ["MULTI"],
-        ["INCR", "{queue}:debit"],
-        ["INCR", "{queue}:credit"],
-        ["EXEC"],
-      ]);
-    }
-  });
-  return {
-    async [Symbol.asyncDispose]() {
-      isMoving = false;
-      await Promise.all(movers);
-    },
-  };
-}
 
 /** Returns the error output, or "" on success. */
 async function saveWithRedisCli({ port }: Server, file: string): Promise<string> {
@@ -73,15 +29,7 @@ async function assertWhole(...files: string[]): Promise<void> {
   for (const file of files) {
     await client.pipeline([["FLUSHALL"], ["FUNCTION", "FLUSH"]]);
     assert.equal((await runHere("import", file, "--port", `${server.port}`)).error, "");
-    const lists = await client.pipeline(LISTS.map((list) => ["LRANGE", list, "0", "-1"]));
-    const jobs = lists.flatMap((list) => plain(list) as string[]);
-    assert.deepEqual([jobs.length, new Set(jobs).size], [JOBS, JOBS], file);
-    assert.equal(
-      await ask(server, "GET", "{queue}:debit"),
-      await ask(server, "GET", "{queue}:credit"),
-    );
-    assert.equal(await ask(server, "EXISTS", "", "answer:0", `answer:${ANSWERS - 1}`), 3);
-    assert.equal(await ask(server, "FCALL", "one", "0"), 1);
+    await assertEachJobOnce(server, file);
   }
 }
 
@@ -116,18 +64,35 @@ Deno.test(
   },
 );
 
-Deno.test("an export fails for a user without SYNC, unless it may skip the point in time", async () => {
+Deno.test("without SYNC, an export fails if the server takes writes, unless it may skip that", async () => {
   await using server = await startServer({ workers: 1 });
   using folder = new DataDirectory();
   const file = `${folder.path}/dump.rdb`;
   await fill(server);
   await ask(server, "ACL", "SETUSER", "default", "-@admin", "+acl");
-  assert.match(await saveWithExport(server, file), /NOPERM.*\+sync.*--skip point-in-time/);
-  await assertWhole(file);
-  assert.equal(await saveWithExport(server, file, "--skip", "point-in-time"), "");
-  await ask(server, "ACL", "SETUSER", "default", "+sync", "+replconf", "resetkeys", "%R~*");
   assert.equal(await saveWithExport(server, file), "");
-  await ask(server, "ACL", "SETUSER", "default", "resetkeys", "~answer:*");
+  await assertWhole(file);
+  {
+    await using _ = moveJobs(server);
+    assert.match(
+      await saveWithExport(server, file),
+      /NOPERM.*took writes.*\+sync.*--skip point-in-time/,
+    );
+    assert.equal(await saveWithExport(server, file, "--skip", "point-in-time"), "");
+  }
+  await ask(
+    server,
+    "ACL",
+    "SETUSER",
+    "default",
+    "+sync",
+    "+replconf",
+    "-scan",
+    "resetkeys",
+    "%R~*",
+  );
+  assert.equal(await saveWithExport(server, file), "");
+  await ask(server, "ACL", "SETUSER", "default", "+scan", "-info", "resetkeys", "~answer:*");
   assert.match(await saveWithExport(server, file, "--match", "answer:*"), /access to all keys/);
 });
 

@@ -84,6 +84,7 @@ async function start(program: string, options: RedisOptions): Promise<RunningRed
     args: [
       `${directory}/redis.conf`,
       ...["--port", `${port}`, "--bind", "127.0.0.1", "--save", "", "--dir", directory],
+      ...["--repl-diskless-sync-delay", "0"],
       ...["--appendonly", isLogged ? "yes" : "no", ...flags],
     ],
     // SORT ALPHA follows the locale.

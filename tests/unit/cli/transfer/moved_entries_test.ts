@@ -322,6 +322,7 @@ Deno.test("an import from a server reads a template hash with HGETALL, and names
   } as unknown as ClientSocket;
   const source = liveOf({ name: "it", login: null, open: () => Promise.resolve(socket) }, {
     database: 0,
+    skip: ["point-in-time"],
   });
   source.sources[0].readsExpiryTimes = true;
   const to = new EnginePath(), { skipped } = await bring(source, linkTo(to));
