@@ -29,3 +29,14 @@ Deno.test("a float64 reads back", () => {
   });
   fc.assert(property, { numRuns: RUNS });
 });
+
+Deno.test("a large float32 has the digits that toPrecision() gives", () => {
+  const floats = fc.tuple(fc.noBias(fc.integer({ min: 1e6, max: 9e6 })), fc.nat(7), fc.boolean());
+  const property = fc.property(floats, ([digits, exponent, isNegative]) => {
+    const value = Math.fround(digits * 10 ** exponent * (isNegative ? -1 : 1));
+    const expected = [6, 7, 8, 9].map((count) => Number(value.toPrecision(count)))
+      .find((short) => Math.fround(short) === value);
+    assert.equal(textOf(Float32Array.of(value)), String(expected));
+  });
+  fc.assert(property, { numRuns: RUNS });
+});
