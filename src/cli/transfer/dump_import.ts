@@ -4,10 +4,12 @@ import { addCommand } from "./import_commands.ts";
 import { openFile } from "./file_source.ts";
 import { DIALECT_NOTE, type LargeKey } from "./import_source.ts";
 import { commandPages } from "./value_commands.ts";
-import { HARMLESS, UNREADABLE_MODULE_DATA } from "./import_target.ts";
+import { EXPANDS_TOO_MUCH, HARMLESS, largeKeyOf, UNREADABLE_MODULE_DATA } from "./import_target.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
-import { EVICTION_POLICIES } from "../../config/eviction_policies.ts";
+import { counted } from "../../config/counted.ts";
+import { evictionClassOf, isCacheClass } from "../../config/eviction_classes.ts";
+import { NO_EVICTION } from "../../config/eviction_policies.ts";
 import type { Settings } from "../../config/settings.ts";
 import { limitLoadedStore, type Store } from "../../store/store.ts";
 import type { ImportedMessage } from "../../process/worker_messages.ts";
@@ -31,7 +33,8 @@ export interface ImportHost {
 
 /**
  * Stores all keys and function libraries of the file, or returns an error, after which the server must
- * not serve. Only values of unsupported types and unsupported search indexes are skipped.
+ * not serve. Only values of unsupported types and unsupported search indexes are skipped, and only
+ * declared caches are evicted.
  */
 export async function importDump(host: ImportHost, path: string): Promise<ImportedMessage> {
   const { settings, store, reportAlive, yieldToClients } = host;
@@ -44,14 +47,16 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     for (const [entry, reply] of replies.entries()) {
       if (reply[0] !== "-") continue;
       const key = batch.keyTextOf(entry), reason = reply.slice(1);
-      if (!maySkip.test(reason)) throw keyError(key, reason);
-      skipped.add(reason, key);
+      const large = reason.includes(EXPANDS_TOO_MUCH) ? largeKeyOf(batch.commands(entry)[0]) : null;
+      if (large !== null) await storeLarge(host, large);
+      else if (maySkip.test(reason)) skipped.add(reason, key);
+      else throw keyError(key, reason);
     }
     return batch.count - (skipped.count - before);
   };
   const command = (...words: (string | Uint8Array)[]) => run(addCommand(new CommandBatch(), words));
-  // Disable eviction during the import, because it would drop keys silently.
-  settings.evictionPolicy = EVICTION_POLICIES.indexOf("noeviction");
+  // Another policy would take a forgotten --maxmemory for a reason to drop keys.
+  settings.evictionPolicy = NO_EVICTION;
   store.account.limitBytes = settings.maxmemoryBytes * (1 + EXCESS_FRACTION_MAX);
   let keys = 0;
   const notes: string[] = [];
@@ -78,6 +83,12 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     } finally {
       source.close();
     }
+    const { evicted } = store.totals();
+    if (evicted > 0) {
+      notes.push(
+        `evicted: ${counted(evicted, "key")} of declared caches, which exceeded maxmemory`,
+      );
+    }
     return { type: "imported", keys, warnings: [...skipped.lines(), ...notes], error: null };
   } catch (error) {
     return { type: "imported", keys: 0, warnings: [], error: (error as Error).message };
@@ -98,6 +109,7 @@ async function storeLarge(
   { key, collection, expiresAtMs }: LargeKey,
 ): Promise<number> {
   const batch = new CommandBatch();
+  const evictedBefore = host.store.totals().evicted;
   const flush = async (): Promise<void> => {
     const errors = decoder.decode(await host.run(batch.commands())).match(/(?<=^-).*/gm);
     const error = errors?.find((text) => !HARMLESS.test(text));
@@ -110,5 +122,11 @@ async function storeLarge(
   }
   addCommand(batch, expiresAtMs === 0 ? ["PERSIST", key] : ["PEXPIREAT", key, String(expiresAtMs)]);
   await flush();
+  // If the key itself was evicted midway, it has only the later elements.
+  const keyClass = evictionClassOf(host.settings.cacheRules, key, 0, key.length);
+  if (isCacheClass(keyClass, false) && host.store.totals().evicted > evictedBefore) {
+    addCommand(batch, ["DEL", key]);
+    await flush();
+  }
   return 1;
 }

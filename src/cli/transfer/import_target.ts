@@ -29,7 +29,7 @@ import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection
 export const CONNECTIONS = 8;
 const NO_KEY = -2;
 const BAD_FORMAT = "ERR Bad data format";
-const EXPANDS_TOO_MUCH = "decompresses to more than";
+export const EXPANDS_TOO_MUCH = "decompresses to more than";
 /**
  * Errors that do not affect a value that is stored in pieces. A producer's record may outlive its
  * stream entry, and the pieces also arrive if the user may not run transactions.
@@ -198,12 +198,9 @@ export class ImportTarget {
 
   /** Stores the value of a RESTORE command that the target would reject as too large. */
   async #restoreInPieces(restore: Uint8Array[], database: number): Promise<void> {
-    const [, key, time, payload] = restore, collection = collectionIn(payload);
-    if (collection === null) {
-      return this.#tally.skipped.add(BAD_FORMAT, new TextDecoder().decode(key));
-    }
-    const expiresAtMs = Number(textOf(time)), replaces = textOf(restore.at(-1)) === "REPLACE";
-    await this.#storeLarge({ key, collection, expiresAtMs, replaces }, database, NEVER);
+    const large = largeKeyOf(restore);
+    if (large === null) this.#tally.skipped.add(BAD_FORMAT, new TextDecoder().decode(restore[1]));
+    else await this.#storeLarge(large, database, NEVER);
   }
 
   async #storeLarge(large: LargeKey, database: number, willRetry: Retry): Promise<void> {
@@ -335,4 +332,13 @@ export class ImportTarget {
     if (!(reply instanceof ErrorReply)) return null;
     return /already exists/.test(reply.reason) ? EXISTS : reply.reason;
   }
+}
+
+/** Returns the key of a RESTORE command, or null if its payload is not a valid collection. */
+export function largeKeyOf(restore: readonly Uint8Array[]): LargeKey | null {
+  const [, key, time, payload] = restore;
+  const collection = collectionIn(payload);
+  if (collection === null) return null;
+  const replaces = textOf(restore.at(-1)) === "REPLACE";
+  return { key, collection, expiresAtMs: Number(textOf(time)), replaces };
 }

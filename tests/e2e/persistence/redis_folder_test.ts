@@ -2,6 +2,7 @@
 // A server that is started on Redis's folder loads the data, or refuses to start and says how to.
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
+import { EVICT_ANY_KEY } from "../../support/eviction_flags.ts";
 import { needs, needsAll, needsTmpfs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { bindMount } from "../../support/servers/bind_mount.ts";
@@ -107,6 +108,24 @@ test("a dump that is cut, corrupt or too large stops the start until that is cor
   // Nothing has been written, so a dump that arrives later is still imported.
   Deno.writeFileSync(path, dump);
   assert.equal(await valueAfterStart(directory.flags("always")), "1");
+});
+
+test("a dump that exceeds the memory loses only declared caches, and keeps no part of a key", async () => {
+  using directory = new DataDirectory();
+  const dump = await createDump(`for i = 1, 12000 do
+    redis.call('SET', 'answer:' .. i, string.rep('a', 1000))
+    redis.call('SET', 'session:' .. i, string.rep('s', 300), 'EX', 3600)
+    for j = 1, 8 do redis.call('HSET', 'answer:large', i .. ':' .. j, redis.sha1hex(i .. j):rep(20)) end
+  end`);
+  Deno.writeFileSync(`${directory.path}/dump.rdb`, dump);
+  const flags = ["--maxmemory", "16mb", "--cache-rule", "answer:* evict=yes"];
+  await using server = await startServer({
+    workers: 1,
+    flags: [...directory.flags("never"), ...flags],
+  });
+  assert.equal((await ask(server, "KEYS", "session:*") as unknown[]).length, 12_000);
+  assert.equal(await ask(server, "EXISTS", "answer:large"), 0);
+  assert.match(server.output().stderr, /evicted: \d+ keys of declared caches/);
 });
 
 test("a key that cannot be stored stops the start", async () => {
@@ -229,7 +248,7 @@ Deno.test(
     await ask(source, "CONFIG", "SET", "maxmemory-policy", "noeviction");
     const args = ["-p", String(source.port), "--rdb", `${directory.path}/dump.rdb`];
     assert.ok((await new Deno.Command("redis-cli", { args }).output()).success);
-    const flags = [...directory.flags("interval"), "--maxmemory", "31mb"];
+    const flags = [...directory.flags("interval"), "--maxmemory", "31mb", ...EVICT_ANY_KEY];
     await using target = await startServer({ workers: 1, flags });
     assert.equal(await ask(target, "DBSIZE"), await ask(source, "DBSIZE"));
     using writer = await connect(target.port);
