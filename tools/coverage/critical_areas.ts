@@ -19,7 +19,7 @@ export const CRITICAL_AREAS: ReadonlyMap<string, readonly RegExp[]> = new Map([
     /^src\/proxy\/content\//,
     /^src\/proxy\/keys\//,
     /^src\/proxy\/policy\//,
-    /^src\/proxy\/retention\//,
+    /^src\/proxy\/revalidation\//,
     /^src\/proxy\/versions\//,
     /^src\/proxy\/.*\/(?:cache_entry|decimal_words)\.ts/,
     /^src\/proxy\/.*\/proxy_headers\.ts/,

@@ -15,7 +15,7 @@ import type { Forwarded } from "../outcomes/outcome.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
 import { acceptsOldAnswer, isLive, refreshes } from "../policy/request_policy.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { gateOf } from "../retention/subjects.ts";
+import { gateOf } from "../revalidation/subjects.ts";
 import { ageS } from "../store/cache_entry.ts";
 import { type FoundEntry, lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
 import { callOf, type CallRequest } from "./call_request.ts";

@@ -1,4 +1,4 @@
-// Applies the leases, audits and doubts of retention/ to an answer that is cached whole.
+// Applies the leases, audits and doubts of revalidation/ to an answer that is cached whole.
 import { embeds } from "../apis/api.ts";
 import { apiNamed } from "../apis/api_table.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
@@ -7,20 +7,20 @@ import { headerValue } from "../messages/proxy_headers.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { AnswerInspection } from "../policy/storing_policy.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
-import { isComparable } from "../retention/answer_match.ts";
-import { checkInBackground } from "../retention/background_check.ts";
-import { type CheckGate, UNATTENDED_MS_MAX } from "../retention/check_gate.ts";
-import type { Checks } from "../retention/checks.ts";
-import { inputSize } from "../retention/input_size.ts";
-import type { Reading, Sample, SampleRole } from "../retention/sample.ts";
-import { SampleCalls, type SampleInputs } from "../retention/sample_calls.ts";
+import { isComparable } from "../revalidation/answer_match.ts";
+import { checkInBackground } from "../revalidation/background_check.ts";
+import { type CheckGate, UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
+import type { Checks } from "../revalidation/checks.ts";
+import { inputSize } from "../revalidation/input_size.ts";
+import type { Reading, Sample, SampleRole } from "../revalidation/sample.ts";
+import { SampleCalls, type SampleInputs } from "../revalidation/sample_calls.ts";
 import {
   checksOf,
   freshSinceMs,
   gateOf,
   parametersOf,
   unauditedSinceMs,
-} from "../retention/subjects.ts";
+} from "../revalidation/subjects.ts";
 import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
 import { namedBy } from "../versions/named_version.ts";
 import { callOf, type CallRequest, type DueEntry } from "./call_request.ts";

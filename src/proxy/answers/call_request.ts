@@ -6,8 +6,8 @@ import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { fetchesUrl } from "../policy/request_doubts.ts";
 import { refreshes } from "../policy/request_policy.ts";
 import type { ExpectedAnswer, StoringParts } from "../policy/storing_policy.ts";
-import type { StoredEntry } from "../retention/check_coverage.ts";
-import type { SampleRole } from "../retention/sample.ts";
+import type { StoredEntry } from "../revalidation/check_coverage.ts";
+import type { SampleRole } from "../revalidation/sample.ts";
 import type { RequestVersion } from "../versions/request_version.ts";
 
 /** It is plain data, because it is sent between workers. */

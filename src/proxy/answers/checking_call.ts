@@ -2,9 +2,9 @@
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { Piece } from "../messages/answer_source.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { UNATTENDED_MS_MAX } from "../retention/check_gate.ts";
-import { isRefusal, unlessSilent } from "../retention/optional_call.ts";
-import { gateOf } from "../retention/subjects.ts";
+import { UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
+import { isRefusal, unlessSilent } from "../revalidation/optional_call.ts";
+import { gateOf } from "../revalidation/subjects.ts";
 import type { Following, Joined } from "./running_calls.ts";
 
 /**

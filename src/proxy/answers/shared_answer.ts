@@ -32,7 +32,7 @@ import {
   PIECE_BYTES_MAX,
   STREAM_WAIT_MS_MAX,
 } from "../resources/proxy_limits.ts";
-import { gateOf } from "../retention/subjects.ts";
+import { gateOf } from "../revalidation/subjects.ts";
 import {
   type AnswerDescription,
   decodeAnswer,

@@ -6,7 +6,7 @@
 //
 // A batch is audited at most once, and every other cycle passes through `call`. That phase is entered
 // at most `OUTPUT_CALLS_MAX` times, so every batch ends.
-import { NOISE_CALLS_MAX } from "../retention/model_noise.ts";
+import { NOISE_CALLS_MAX } from "../revalidation/model_noise.ts";
 
 export type Phase = "lookUp" | "choose" | "call" | "verify" | "assemble";
 

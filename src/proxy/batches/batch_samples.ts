@@ -8,21 +8,21 @@ import { embeds } from "../apis/api.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { AUDIT_WAIT_MS_MAX, checkInBackground, isWrong } from "../retention/background_check.ts";
-import type { StoredEntry } from "../retention/check_coverage.ts";
-import { type CheckGate, UNATTENDED_MS_MAX } from "../retention/check_gate.ts";
-import type { Checks } from "../retention/checks.ts";
-import { inputSize } from "../retention/input_size.ts";
-import type { Sample, SampleRole } from "../retention/sample.ts";
-import { SampleCalls } from "../retention/sample_calls.ts";
+import { AUDIT_WAIT_MS_MAX, checkInBackground, isWrong } from "../revalidation/background_check.ts";
+import type { StoredEntry } from "../revalidation/check_coverage.ts";
+import { type CheckGate, UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
+import type { Checks } from "../revalidation/checks.ts";
+import { inputSize } from "../revalidation/input_size.ts";
+import type { Sample, SampleRole } from "../revalidation/sample.ts";
+import { SampleCalls } from "../revalidation/sample_calls.ts";
 import {
   checksOf,
   freshSinceMs,
   gateOf,
   parametersOf,
   unauditedSinceMs,
-} from "../retention/subjects.ts";
-import { usableVectors } from "../retention/vector_match.ts";
+} from "../revalidation/subjects.ts";
+import { usableVectors } from "../revalidation/vector_match.ts";
 import { BatchInputs, readingOf } from "./batch_inputs.ts";
 import type { BatchOutcome } from "./batch_outcome.ts";
 import { SAMPLED_CALLS_MAX } from "./batch_phases.ts";

@@ -2,8 +2,8 @@
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import type { StoringParts } from "../policy/storing_policy.ts";
 import type { SharedSet } from "../resources/shared_set.ts";
-import type { CheckParts } from "../retention/check_parts.ts";
-import type { RecentWidths } from "../retention/recent_widths.ts";
+import type { CheckParts } from "../revalidation/check_parts.ts";
+import type { RecentWidths } from "../revalidation/recent_widths.ts";
 
 export interface ProxyParts extends CheckParts, StoringParts {
   readonly widths: RecentWidths;

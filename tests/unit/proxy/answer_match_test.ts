@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import type { Api } from "../../../src/proxy/apis/api.ts";
 import { apiNamed, LISTED } from "../../../src/proxy/apis/api_table.ts";
-import { contentOf, distanceBetween } from "../../../src/proxy/retention/answer_match.ts";
-import { verdictOnThree } from "../../../src/proxy/retention/answer_rule.ts";
+import { contentOf, distanceBetween } from "../../../src/proxy/revalidation/answer_match.ts";
+import { verdictOnThree } from "../../../src/proxy/revalidation/answer_rule.ts";
 
 const CHAT = apiNamed("OpenAI completions");
 const RERANK = apiNamed("reranking");

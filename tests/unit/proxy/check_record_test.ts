@@ -5,13 +5,13 @@ import {
   lapsedBefore,
   NO_COVERAGE,
   withMatch,
-} from "../../../src/proxy/retention/check_coverage.ts";
+} from "../../../src/proxy/revalidation/check_coverage.ts";
 import {
   decodeRecord,
   EMPTY_RECORD,
   encodeRecord,
-} from "../../../src/proxy/retention/check_record.ts";
-import { convertRecord } from "../../../src/proxy/retention/former_checks.ts";
+} from "../../../src/proxy/revalidation/check_record.ts";
+import { convertRecord } from "../../../src/proxy/revalidation/former_checks.ts";
 import { HEAP } from "../../../src/proxy/store/cache_entry.ts";
 import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store/store_access.ts";

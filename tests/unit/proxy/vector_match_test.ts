@@ -1,7 +1,7 @@
 // The comparison of an old vector with its recomputation, in each encoding.
 import assert from "node:assert/strict";
 import { unpackVector } from "../../../src/proxy/apis/packed_vectors.ts";
-import { differenceOf } from "../../../src/proxy/retention/vector_match.ts";
+import { differenceOf } from "../../../src/proxy/revalidation/vector_match.ts";
 
 const base64 = ({ buffer }: ArrayBufferView) => new Uint8Array(buffer).toBase64();
 const halves = (vector: number[]) => new Uint16Array(Float32Array.from(vector).buffer);

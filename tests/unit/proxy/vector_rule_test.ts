@@ -1,15 +1,15 @@
 // The tables of vector_rule.ts and vector_verdict.ts, row by row.
 import assert from "node:assert/strict";
-import { covers, NO_COVERAGE, withMatch } from "../../../src/proxy/retention/check_coverage.ts";
-import { EMPTY_RECORD, NO_NOISE, NO_STREAK } from "../../../src/proxy/retention/check_record.ts";
+import { covers, NO_COVERAGE, withMatch } from "../../../src/proxy/revalidation/check_coverage.ts";
+import { EMPTY_RECORD, NO_NOISE, NO_STREAK } from "../../../src/proxy/revalidation/check_record.ts";
 import type {
   Answer,
   ComparedSample,
   Knowledge,
   SampleRole,
   Verdict,
-} from "../../../src/proxy/retention/sample.ts";
-import { applyAnswer, stateOf } from "../../../src/proxy/retention/vector_rule.ts";
+} from "../../../src/proxy/revalidation/sample.ts";
+import { applyAnswer, stateOf } from "../../../src/proxy/revalidation/vector_rule.ts";
 
 const HOUR_MS = 3_600_000;
 const NOW_MS = 2400 * HOUR_MS;
